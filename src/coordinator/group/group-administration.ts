@@ -49,7 +49,7 @@ function* list(groups: Iterable<[string, Group]>, matches: (group: Group) => boo
   return listed;
 }
 
-/** Describes a classic group. An unknown group is reported as Dead. */
+/** Describes a classic group. An unknown group, or a group of another type, is reported as Dead. */
 export function describeGroup(state: GroupState, groupId: string, apiVersion: number): DescribedGroup {
   const group = state.context.committed(state.groups).get(groupId);
   if (!(group instanceof ClassicGroup)) {
@@ -67,6 +67,8 @@ export function describeGroup(state: GroupState, groupId: string, apiVersion: nu
       members: [],
     };
   }
+  // The protocol and the members' metadata may change during a rebalance, so only a stable group reports
+  // them.
   const protocol = group.state === 'Stable' ? group.protocolName : null;
   return {
     errorCode: ErrorCode.NONE,

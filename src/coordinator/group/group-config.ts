@@ -34,8 +34,8 @@ export interface ConsumerGroupConfig {
   /** `group.consumer.regex.refresh.interval.ms`. */
   readonly regexRefreshIntervalMs: number;
   /**
-   * Work units per assignment slice; larger assignments are computed incrementally. Defaults to
-   * `GROUP_LIMITS.assignmentWork`, and tests set it lower.
+   * Partitions and members processed per step of an incremental assignment. Defaults to
+   * `GROUP_LIMITS.assignmentStepSize`; tests set it lower.
    */
   readonly assignmentWork?: number | undefined;
 }
@@ -62,7 +62,7 @@ export const GROUP_LIMITS = {
    */
   regexLength: 4096,
   regexProgramSize: 4000,
-  /** Partitions and members processed per slice of a target assignment, about a millisecond of work. */
+  /** Partitions and members processed per step of an incremental assignment, about a millisecond of work. */
   assignmentWork: 2_000,
   /** Topics that a regex may match, so that the result fits in one record. */
   regexTopics: 10_000,

@@ -16,7 +16,7 @@ export interface DeletionProgress {
   readonly remaining: readonly string[];
 }
 
-/** About two milliseconds of work. */
+/** Maximum number of tombstones per step, about two milliseconds of work. */
 const RECORDS_PER_STEP = 500;
 /** How long a partially deleted group stays locked if no request resumes the deletion. */
 const LOCK_TIMEOUT_MS = 10_000;
@@ -52,7 +52,7 @@ export class GroupDeletion {
     for (; done < groupIds.length && records.length < RECORDS_PER_STEP; done++) {
       const groupId = groupIds[done] as string;
       const group = groups.get(groupId);
-      // A partially deleted group may have expired in the meantime.
+      // A partially deleted group may have expired in the meantime, which counts as a successful deletion.
       const missingGroupError = this.isLocked(groupId) ? ErrorCode.NONE : ErrorCode.GROUP_ID_NOT_FOUND;
       const errorCode = group === undefined ? missingGroupError : group.validateDeleteGroup();
       if (group !== undefined && errorCode === ErrorCode.NONE) {

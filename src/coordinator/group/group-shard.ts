@@ -191,6 +191,8 @@ export class GroupShard implements Coordinator {
       return EMPTY_RESULT;
     }
     const group = this.#consumerGroup(request.groupId);
+    // A classic member joins a consumer group that has members, but replaces an empty one with a classic
+    // group.
     if (group?.isEmpty === false) return this.#consumer.classicMembers.join(group, client, request, respond);
     return this.#classic.join(client, request, respond);
   }

@@ -50,6 +50,8 @@ export function withEpochs(
   let epochs = partitionEpochs;
   for (const [topicId, partitionIds] of partitions) {
     const previous = epochs.get(topicId);
+    // The ids are sorted, so the last is the highest. The limit keeps an invalid record from causing a huge
+    // allocation.
     const length = Math.min((partitionIds.at(-1) ?? 0) + 1, MAX_PARTITIONS);
     let updated: Int32Array;
     if (previous !== undefined && previous.length >= length) updated = previous.slice();

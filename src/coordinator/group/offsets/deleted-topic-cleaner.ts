@@ -51,6 +51,7 @@ export class DeletedTopicCleaner {
       for (const topic of topics) {
         for (const [partition, offset] of byTopic.get(topic) ?? []) {
           const key = { groupId, topic, partition };
+          // Keep an offset that was committed again after the round started.
           if (offsets.get(key) === offset) this.#records.push(offsetTombstone(key));
           if (++this.#scanned >= ENTRIES_PER_STEP) yield;
         }

@@ -64,6 +64,7 @@ export function upgrade(
 function convertMembers(state: GroupState, classic: ClassicGroup): ConsumerMember[] | Rejection {
   const classicMembers = [...classic.members.values()];
   const selectedProtocol = classic.protocolName ?? '';
+  // During a rebalance, new members may not support the protocol of the previous generation.
   const isSupportedByAll = classicMembers.every((member) => member.metadata(selectedProtocol) !== undefined);
   const protocol = isSupportedByAll ? selectedProtocol : classic.selectProtocol();
   const owned = new Set<string>();

@@ -111,6 +111,7 @@ function updateDerivedState(
   after: ConsumerMember | undefined,
 ): ConsumerGroup {
   const { data } = group;
+  // Members are immutable, so comparing references is enough to skip the update.
   const sameEpochs =
     before?.assigned === after?.assigned &&
     before?.pendingRevocation === after?.pendingRevocation &&

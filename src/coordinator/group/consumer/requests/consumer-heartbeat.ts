@@ -91,6 +91,7 @@ export class ConsumerHeartbeat {
     const change = this.#membership.updateSubscription(draft, previous, { member, updated, mayDescribe });
     if (change instanceof Rejection) return change;
     const { namesChanged, regex } = change;
+    // A new group must leave epoch 0. An unresolved regex bumps the epoch later, when its topics are known.
     this.#membership.maybeBumpGroupEpoch(
       draft,
       previous.groupEpoch === 0 || namesChanged || regex === 'resolved',
@@ -131,6 +132,8 @@ export class ConsumerHeartbeat {
       );
     }
     if (existing === undefined) return group.members.get(memberId) ?? newConsumerMember(memberId);
+    // The current owner of the instance id must leave first. A classic static member never announces that it
+    // is leaving, so it can always be replaced.
     if (existing.classic === null && existing.memberEpoch !== LEAVE_GROUP_STATIC_EPOCH) {
       return new Rejection(
         ErrorCode.UNRELEASED_INSTANCE_ID,
@@ -148,6 +151,8 @@ export class ConsumerHeartbeat {
     previous: ConsumerMember,
     reconciled: ConsumerMember,
   ): ConsumerHeartbeatResponseData {
+    // A client sends all fields after an error, when it may have missed a response, so the assignment is
+    // resent.
     const isFullRequest =
       request.rebalanceTimeoutMs !== -1 &&
       (request.subscribedTopicNames !== null || request.subscribedTopicRegex !== null) &&
@@ -219,8 +224,8 @@ export function validateInstanceId(
 }
 
 /**
- * Accepts the previous epoch too, since the member may have missed a response, provided that it owns only
- * partitions that are still assigned to it.
+ * Accepts the current epoch, and epoch 0 from a member that rejoins. Also accepts the previous epoch, since
+ * the member may have missed a response, provided that it owns only partitions that are still assigned to it.
  */
 function validateMemberEpoch(
   member: ConsumerMember,
@@ -238,6 +243,9 @@ function validateMemberEpoch(
   );
 }
 
+/**
+ * Applies a heartbeat to the member. A field that is null or -1 is unchanged since the previous heartbeat.
+ */
 function updatedMember(
   member: ConsumerMember,
   client: HeartbeatClientInfo,

@@ -14,7 +14,10 @@ import { GroupDraft } from '../group-draft.ts';
 import { Rejection } from '../rejection.ts';
 import { groupHash } from './topic-hash.ts';
 
-/** How a member's regex subscription has changed. */
+/**
+ * How a member's regex subscription has changed: not at all, to a regex that has yet to be resolved
+ * (`updated`), or to no regex or an already resolved one (`resolved`).
+ */
 export type RegexChange = 'none' | 'updated' | 'resolved';
 
 /** Filters topics down to those the subscribing client is authorized to describe. */
@@ -78,6 +81,7 @@ export class RegexResolver {
     let isNew = false;
     if (from !== to) {
       outcome = 'updated';
+      // Delete the old regex if this member was its only subscriber.
       if (from !== '' && before.data.subscribedRegexes.get(from) === 1) {
         draft.push(regexTombstone(before.groupId, from));
       }
@@ -97,6 +101,8 @@ export class RegexResolver {
   #maybeRefresh(group: ConsumerGroup, before: ConsumerGroup, isNew: boolean, mayDescribe: TopicFilter): void {
     const { context, config } = this.#state;
     if (this.#jobs.has(group.groupId)) return;
+    // A group's regexes are resolved together, so any of them has the time and version of the last
+    // resolution.
     const last = before.data.resolvedRegexes.values().next().value;
     const lastMs = last?.timestampMs ?? Number.NEGATIVE_INFINITY;
     if (context.wallMs <= lastMs + MIN_REFRESH_INTERVAL_MS) return;
@@ -141,6 +147,7 @@ export class RegexResolver {
         if (pattern.matches(topic.name) && matches.length < GROUP_LIMITS.regexTopics)
           matches.push(topic.name);
       }
+      // Charge for the topic itself, so that the step ends even if there are no patterns.
       remaining--;
     }
     this.#state.context.schedule(job.timer, 1);
@@ -152,6 +159,7 @@ export class RegexResolver {
     const draft = new GroupDraft(group);
     let hasChanged = false;
     for (const { regex, matches } of job.patterns) {
+      // The last subscriber dropped the regex during the resolution.
       if (!group.data.subscribedRegexes.has(regex)) continue;
       const topics = [...job.mayDescribe(matches)].sort();
       const before = group.data.resolvedRegexes.get(regex)?.topics ?? [];

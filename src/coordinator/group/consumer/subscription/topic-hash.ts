@@ -64,6 +64,7 @@ const topicHashCache = new WeakMap<TopicImage, bigint>();
 export function topicHash(image: MetadataImage, topic: TopicImage): bigint {
   const cached = topicHashCache.get(topic);
   if (cached !== undefined) return cached;
+  // The size is only an estimate; the buffer grows if the replicas have racks.
   const input = new HashInput(64 + topic.name.length * 2 + topic.partitionCount * 4);
   input.byte(0);
   input.uuid(topic.id);
