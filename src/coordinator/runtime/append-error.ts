@@ -12,7 +12,10 @@ const RESPONSE_ERRORS: ReadonlyMap<ErrorCode, ErrorCode> = new Map([
   [ErrorCode.INVALID_FETCH_SIZE, ErrorCode.UNKNOWN_SERVER_ERROR],
 ]);
 
-/** Maps a log append error to an error code that group and transaction clients can handle. */
+/**
+ * Maps a log append error to an error code that group and transaction clients can handle. Other errors are
+ * returned unchanged.
+ */
 export function appendErrorToResponseError(errorCode: ErrorCode): ErrorCode {
   return RESPONSE_ERRORS.get(errorCode) ?? errorCode;
 }

@@ -19,7 +19,8 @@ export function compileBoundedPattern(
 ): RE2JS | string {
   if (text.length > maxLength) return `it has more than ${maxLength} characters`;
   const tooLarge = 'its compiled program is too large';
-  // Estimate the size first, because compiling a million instructions would take a second.
+  // Estimate the size first, because compiling a million instructions would take a second. The estimate is
+  // rough, so it rejects only patterns that are far over the limit.
   if (estimateProgramSize(text) > 2 * maxProgramSize) return tooLarge;
   let pattern: RE2JS;
   try {

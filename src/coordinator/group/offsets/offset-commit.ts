@@ -49,6 +49,7 @@ export function commitOffsets(
         offsetCommitRecord(
           { groupId: request.groupId, topic: name, partition: partitionIndex },
           {
+            // Not stored in the record; it is filled in when the record is replayed.
             recordOffset: -1,
             committedOffset: partition.committedOffset,
             leaderEpoch: partition.committedLeaderEpoch,
@@ -78,7 +79,8 @@ function validateCommitRequest(
         ? ErrorCode.GROUP_ID_NOT_FOUND
         : ErrorCode.ILLEGAL_GENERATION;
     }
-    // A consumer that does not use group management: the records create a simple group.
+    // A consumer that does not use group management: the records create a simple group. At the group limit,
+    // return a retriable error, because deleted or expired groups will make room.
     return state.groups.size < GROUP_LIMITS.groupsPerShard
       ? ErrorCode.NONE
       : ErrorCode.COORDINATOR_NOT_AVAILABLE;

@@ -54,6 +54,7 @@ export function addOffsetTombstones(
     }
   }
   for (const key of state.offsets.pendingKeysFor(groupId)) {
+    // The tombstone for the committed offset also removes the pending one.
     if (state.offsets.get(key) !== undefined) continue;
     if (records.length >= maxRecords) return false;
     records.push(offsetTombstone(key));

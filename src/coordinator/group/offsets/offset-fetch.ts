@@ -74,7 +74,7 @@ function fetchFromSnapshot(request: OffsetFetchGroupRequest, snapshot: OffsetSna
   const { memberId, memberEpoch } = request;
   const errorCode =
     snapshot.group?.validateOffsetFetch(memberId, memberEpoch) ?? ErrorCode.GROUP_ID_NOT_FOUND;
-  // An unknown group is not an error: its offsets are returned as -1.
+  // An unknown group is not an error; it is treated as a group without offsets.
   if (errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.GROUP_ID_NOT_FOUND)
     return { errorCode, response: null };
   const offsets = errorCode === ErrorCode.NONE ? snapshot.offsets : undefined;

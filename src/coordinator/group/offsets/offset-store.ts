@@ -156,7 +156,7 @@ export class OffsetStore {
     setOrDelete(this.#openTransactions, groupId, topics);
   }
 
-  /** Runs in O(groups). */
+  /** Runs in O(groups × topics). */
   checkInvariants(): void {
     let count = 0;
     this.#offsets.view().forEach((topics) => {

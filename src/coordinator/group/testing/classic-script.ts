@@ -347,6 +347,7 @@ export class ClassicScript {
     const known = this.#names.get(memberId);
     if (known !== undefined) return known;
     if (memberId.length < UUID_LENGTH) return memberId;
+    // The id has appeared in a record before its client received it. It has the form `<prefix>-<uuid>`.
     const prefix = memberId.slice(0, -UUID_LENGTH - 1);
     this.#registerMemberId(this.#clients.get(prefix) ?? prefix, memberId);
     return this.#names.get(memberId) as string;
@@ -404,7 +405,10 @@ function errorName(errorCode: number | undefined): string {
   return ERROR_NAMES.get(errorCode ?? 0) ?? String(errorCode);
 }
 
-/** Encodes a version 0 subscription to one topic. */
+/**
+ * Encodes a version 0 subscription to one topic: int16 version, int32 topic count, int16 name length, the
+ * name, and int32 -1 for null user data.
+ */
 function subscription(topic: string): Buffer {
   const name = Buffer.from(topic);
   const out = Buffer.alloc(2 + 4 + 2 + name.length + 4);

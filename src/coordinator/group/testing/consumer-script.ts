@@ -172,6 +172,7 @@ export class ConsumerScript {
     const clientInfo = {
       clientId: client,
       clientHost: '10.0.0.1',
+      // Clients are not authorized for topics whose names start with "secret".
       mayDescribe: (topics: readonly string[]) => topics.filter((topic) => !topic.startsWith('secret')),
     };
     this.harness.write(

@@ -151,6 +151,7 @@ export class GroupHarness {
       {
         create: (context) => new GroupShard(context, this.config, () => this.metadata),
         random: this.#random.fork(),
+        // The default `max.message.bytes`.
         maxBatchBytes: () => 1_048_588,
         lingerMs: this.#lingerMs,
         writeTimeoutMs: 5_000,

@@ -143,6 +143,7 @@ export class TransactionHarness {
             },
           ),
         random: new Random(1),
+        // The default `max.message.bytes`.
         maxBatchBytes: () => 1_048_588,
         lingerMs: -1,
         writeTimeoutMs: 5_000,
