@@ -11,8 +11,8 @@ export interface CoordinatorResult<R> {
   /** Appended together, in this order; empty if no durable state changes. */
   readonly records: readonly CoordinatorRecord[];
   /**
-   * Sent once the records are committed or, if there are none, once all earlier records are. An error
-   * response is sent immediately. Null if the operation responds through its own callback.
+   * Sent once the records are committed or, if there are none, once all earlier records are. Sent immediately
+   * if `errorCode` is not `NONE`. Null if the operation responds through its own callback.
    */
   readonly response: R | null;
   /** If not `NONE`, the whole operation was rejected without changing any state. */

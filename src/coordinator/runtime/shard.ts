@@ -40,7 +40,10 @@ export interface Now {
 
 export type ShardState = 'loading' | 'active' | 'closed';
 
-/** Receives the result of an operation: `NONE` and its response, or an error and null. */
+/**
+ * Receives the result of an operation: `NONE` and its response, or an error. The response is null on error,
+ * unless the operation itself rejected the request and supplied one.
+ */
 export type OperationCallback<R> = (errorCode: ErrorCode, response: R | null) => void;
 
 /** Maximum bytes of records waiting to be appended. Further operations are rejected. */
@@ -349,6 +352,7 @@ export class Shard<C extends Coordinator> {
    */
   appended(baseOffset: number): boolean {
     const batch = this.#appending;
+    // The shard was closed while the append was in flight.
     if (batch === null) return this.#state === 'closed';
     this.#appending = null;
     this.#queuedBytes -= batch.sizeBytes - EMPTY_BATCH_BYTES;
@@ -409,6 +413,7 @@ export class Shard<C extends Coordinator> {
       const deadlineMs = batch.firstDeadlineMs;
       if (deadlineMs === null) continue;
       next = Math.min(next, deadlineMs);
+      // Deadlines never decrease across batches, so the first one is the earliest.
       break;
     }
     return next === Number.POSITIVE_INFINITY ? null : next;

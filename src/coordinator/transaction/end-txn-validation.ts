@@ -44,6 +44,7 @@ export function validateEndTxnWithEpochBump(
   if (isEnding(transaction)) return ErrorCode.CONCURRENT_TRANSACTIONS;
   const { state, producerEpoch } = transaction;
   const isCurrent = producer.producerEpoch === producerEpoch;
+  // The first attempt exhausted the epochs, so the producer was given a new id with epoch 0.
   const isRetryAfterRotation =
     transaction.previousProducerId === producer.producerId &&
     transaction.producerId !== producer.producerId &&

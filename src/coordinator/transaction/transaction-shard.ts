@@ -176,7 +176,9 @@ export class TransactionShard implements Coordinator {
     };
     const { producerEpoch } = current;
     const isCurrent = expected === null || expected.producerEpoch === producerEpoch;
+    // The transaction timed out in the producer's last epoch, which bumped the epoch to the maximum.
     const wasTimedOut = producerEpoch === MAX_EPOCH && expected?.producerEpoch === current.lastProducerEpoch;
+    // The epoch cannot be bumped again, so rotate to a new producer id.
     if (isExhausted(producerEpoch) && (isCurrent || wasTimedOut)) {
       if (newProducerId === null) return responseResult(NEEDS_PRODUCER_ID);
       const lastProducerEpoch = expected?.producerEpoch ?? NONE;
@@ -268,6 +270,7 @@ export class TransactionShard implements Coordinator {
     const decision = bumpsEpoch
       ? validateEndTxnWithEpochBump(current, producer, isCommitted)
       : validateEndTxn(current, producer, isCommitted);
+    // The response must carry a usable epoch, and the maximum epoch is reserved for fencing.
     if (decision === 'done' && bumpsEpoch && current.producerEpoch === MAX_EPOCH)
       return this.#rotateProducerId(transactionalId, current, newProducerId);
     if (decision === 'done') {
@@ -313,6 +316,7 @@ export class TransactionShard implements Coordinator {
       : responseResult(response);
   }
 
+  /** CONCURRENT_TRANSACTIONS is retriable, so only the other errors need the leadership check. */
   #reject<R>(errorCode: ErrorCode, response: R): CoordinatorResult<R> {
     return errorCode === ErrorCode.CONCURRENT_TRANSACTIONS
       ? responseResult(response)
@@ -333,6 +337,7 @@ export class TransactionShard implements Coordinator {
   ): CoordinatorResult<ProducerIdResult> {
     const version = this.#host.version();
     const fenced = this.#prepareEnd(current, false, { version, nextProducerId: NONE, bumpsEpoch: true });
+    // Before version 2, a fenced producer must not be able to resume by retrying with its old epoch.
     const ended = version < FIRST_VERSION_WITH_EPOCH_BUMP ? { ...fenced, lastProducerEpoch: NONE } : fenced;
     return this.#writePrepareRecord(transactionalId, ended, {
       errorCode,

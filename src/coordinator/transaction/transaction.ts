@@ -41,11 +41,10 @@ export type TransactionPartitions = ReadonlyMap<string, ReadonlySet<number>>;
 /** The immutable state of a transactional id: its producer and its latest transaction. */
 export interface Transaction {
   readonly producerId: number;
-  /** The producer id that was in use before the last rotation. */
+  /** The producer id before the last state change. It differs from `producerId` right after a rotation. */
   readonly previousProducerId: number;
   /** The producer id that takes over when the transaction completes; -1 unless the epochs are exhausted. */
   readonly nextProducerId: number;
-  /** -1 until the first InitProducerId completes. */
   readonly producerEpoch: number;
   /** The previous epoch, kept so that a retry using it gets the same response. Not stored in the log. */
   readonly lastProducerEpoch: number;
