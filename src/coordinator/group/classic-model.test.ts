@@ -49,6 +49,7 @@ class Consumer {
   constructor(harness: GroupHarness, index: number) {
     this.#harness = harness;
     this.#name = `c${index}`;
+    // The first consumer is a static member.
     this.#instance = index === 0 ? 'static' : null;
   }
 
@@ -101,6 +102,7 @@ class Consumer {
       protocols: [
         {
           name: 'range',
+          // A version 0 subscription to topic t.
           metadata: Buffer.from('0000000000010001740000000000', 'hex'),
         },
       ],

@@ -306,7 +306,7 @@ class Model {
   readonly harness: GroupHarness;
   readonly members: readonly Member[];
 
-  /** @param assignmentWork work units per assignment step */
+  /** @param assignmentStepSize partitions and members processed per assignment step */
   constructor(seed: number, assignmentWork: number) {
     const consumer = { ...TEST_CONFIG.consumer, assignmentWork };
     this.harness = new GroupHarness({ initialRebalanceDelayMs: 100, consumer }, { seed });

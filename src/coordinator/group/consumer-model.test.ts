@@ -48,6 +48,7 @@ class Consumer {
   constructor(harness: GroupHarness, index: number) {
     this.#harness = harness;
     this.#name = `c${index}`;
+    // The first two consumers are static members.
     this.#instanceId = index < 2 ? `i${index}` : null;
     this.memberId = `${this.#name}.0`;
   }
@@ -229,7 +230,7 @@ class Model {
   #version = 1;
   #groupEpoch = 0;
 
-  /** @param assignmentWork work units per assignment step */
+  /** @param assignmentStepSize partitions and members processed per assignment step */
   constructor(seed: number, assignmentWork: number) {
     const consumer = { ...TEST_CONFIG.consumer, assignmentWork };
     this.harness = new GroupHarness({ consumer }, { seed });

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { metadataOf } from '../../testing/metadata-fixtures.ts';
 import { subscriptionHash, topicHash } from './topic-hash.ts';
 
+// The expected hash depends on this topic id.
 const ID = 'hyx1S0pWQpK2oXX6MGwWxA';
 
 test("a topic hash matches Apache Kafka's, with racks sorted", () => {
