@@ -82,6 +82,7 @@ function createFixture(options: Partial<ShardOptions<NumberCoordinator>> = {}) {
     },
     NOW,
   );
+  // `put` records each outcome as `name:errorCode:response`.
   const outcomes: string[] = [];
   const put = (name: string, value: number, nowMs = 0): void =>
     shard.write(

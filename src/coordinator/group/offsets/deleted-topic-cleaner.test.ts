@@ -34,6 +34,7 @@ function commit(harness: GroupHarness, groupId: string, name: string, partitions
 }
 
 function harnessWithOffsets(): GroupHarness {
+  // Long group ids make the tombstones exceed one batch.
   const harness = new GroupHarness({ offsetsRetentionCheckIntervalMs: 86_400_000 });
   const allPartitions = Array.from({ length: PARTITIONS }, (_, i) => i);
   for (let i = 0; i < GROUPS; i++) {
