@@ -5,7 +5,7 @@ import { compileBoundedPattern } from './bounded-pattern.ts';
 
 const BOUNDS = { maxLength: 100, maxProgramSize: 1000 };
 
-test('patterns within the limits compile, including those with unusual syntax', () => {
+test('patterns within the limits compile, including those with unusual syntax, but an unmatched parenthesis is rejected', () => {
   for (const text of [
     '',
     'a.*b|c+',
@@ -22,7 +22,7 @@ test('patterns within the limits compile, including those with unusual syntax', 
   }
 });
 
-test('an oversized pattern is rejected without being compiled', (t) => {
+test('an oversized pattern is rejected, without being compiled if it is far over the limit', (t) => {
   const compile = t.mock.method(RE2JS, 'compile');
   for (const text of ['(a{1000}){1000}', '((a{0,100}b){100}){100}', '(?:[a-z]{999}|b){999,}'])
     assert.equal(compileBoundedPattern(text, BOUNDS), 'its compiled program is too large', text);
