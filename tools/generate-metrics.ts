@@ -2,9 +2,10 @@
 import { METRICS } from '../src/node/metrics/metrics-page.ts';
 import { writeGeneratedSection } from './generated-section.ts';
 
-const rows = METRICS.map(({ name, kind, label, help }) => {
+const rows = METRICS.map(({ name, alias, kind, label, help }) => {
   const labelSuffix = label === undefined ? '' : `{${label}}`;
-  return `| \`odradek_${name}${labelSuffix}\` | ${kind} | ${help} |`;
+  const aliasNote = alias === undefined ? '' : ` Also exported as \`odradek_${alias}\`.`;
+  return `| \`odradek_${name}${labelSuffix}\` | ${kind} | ${help}${aliasNote} |`;
 });
 writeGeneratedSection(
   'docs/operations.md',

@@ -26,7 +26,7 @@ export const DEFAULT_ADDRESS = `127.0.0.1:${DEFAULT_PORT}`;
 const MAX_TIMEOUT_MS = 2_147_483_647;
 
 /** Adds the options in `ConnectionFlags`, except `--bootstrap-controller`. */
-export function withConnectionOptions(command: Command): Command {
+export function withConnectionOptions(command: Command, jsonHelp = 'print output as JSON'): Command {
   return command
     .option(
       '-b, --bootstrap-server <host:port>',
@@ -44,7 +44,7 @@ export function withConnectionOptions(command: Command): Command {
       'maximum time to wait for an operation, including retries, e.g. 500ms, 30s or 2m',
       '30s',
     )
-    .option('--json', 'print output as JSON');
+    .option('--json', jsonHelp);
 }
 
 /** Adds all options in `ConnectionFlags`, including `--bootstrap-controller`. */

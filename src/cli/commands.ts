@@ -24,12 +24,12 @@ export const COMMANDS: readonly LazyCommand[] = [
   },
   {
     name: 'transactions',
-    summary: 'Inspect transactions and abort hanging ones',
+    summary: 'Inspect transactions and producers, and abort hanging transactions',
     load: async () => (await import('./transactions/command.ts')).transactionsCommand(),
   },
   {
     name: 'configs',
-    summary: 'Describe and alter topic, broker, group and client configs',
+    summary: 'Describe and alter configs for topics, brokers, groups and other resources',
     load: async () => (await import('./configs/command.ts')).configsCommand(),
   },
   {
@@ -39,12 +39,12 @@ export const COMMANDS: readonly LazyCommand[] = [
   },
   {
     name: 'users',
-    summary: 'Manage SCRAM users and passwords',
+    summary: 'List, add and remove SCRAM users',
     load: async () => (await import('./users/command.ts')).usersCommand(),
   },
   {
     name: 'quotas',
-    summary: 'Manage quotas for users, client IDs and IP addresses',
+    summary: 'List, set and remove quotas for users, client IDs and IP addresses',
     load: async () => (await import('./quotas/command.ts')).quotasCommand(),
   },
   {

@@ -36,7 +36,8 @@ Examples:
 
 Configuration:
   Command-line options override environment variables (KAFKA_LOG_DIRS sets log.dirs), which override the
-  config file or the built-in development defaults. See docs/configuration.md for all settings.
+  config file or the built-in development defaults. For all settings, see docs/configuration.md in the
+  Odradek repository.
 
 Exit codes:
   0         success or clean shutdown
@@ -75,6 +76,7 @@ async function main(): Promise<void> {
     exit(EXIT_USAGE);
   }
   configureOutput(program, out, err);
+  unquoteDefaults(program);
   rejectRepeatedOptions(program);
   try {
     await program.parseAsync(args, { from: 'user' });
@@ -105,6 +107,13 @@ function configureOutput(command: Command, out: (line: string) => void, err: (li
   for (const subcommand of command.commands) configureOutput(subcommand, out, err);
 }
 
+/** Makes the help show string defaults as they are typed. Commander would quote them. */
+function unquoteDefaults(command: Command): void {
+  for (const option of command.options)
+    if (typeof option.defaultValue === 'string') option.defaultValueDescription ??= option.defaultValue;
+  for (const subcommand of command.commands) unquoteDefaults(subcommand);
+}
+
 /** Returns the full command name, such as `odradek groups list`. */
 function commandPath(command: Command): string {
   return command.parent === null ? command.name() : `${commandPath(command.parent)} ${command.name()}`;
@@ -126,7 +135,7 @@ function formatStartOptions(command: Command): string {
   const width = Math.max(...options.map((option) => option.flags.length));
   return [
     'Options for start:',
-    ...options.map((option) => `  ${option.flags.padEnd(width)}  ${option.description}`),
+    ...options.map((option) => help.formatItem(option.flags, width, option.description, help)),
   ].join('\n');
 }
 

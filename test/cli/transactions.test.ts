@@ -56,7 +56,7 @@ test('odradek transactions lists and describes transactions, and finds and abort
   const text = await cli.text(['transactions', 'describe', 'shop-1']);
   assert.match(text, /^shop-1 {2}Ongoing\n/);
   assert.match(text, new RegExp(`producer +${shop.producerId}, epoch ${shop.producerEpoch}\n`));
-  assert.match(text, /time-out +10m\n +open since +\d{4}-\S+Z \(\d+\w+\)\n +1 partition +orders:0\n$/);
+  assert.match(text, /timeout +10m\n +open since +\d{4}-\S+Z \(\d+\w+\)\n +1 partition +orders:0\n$/);
 
   assert.equal((await cli.call(['transactions', 'find-hanging'])).stderr, 'No hanging transactions found.\n');
   const hanging = (await cli.json(['transactions', 'find-hanging', '--older-than', '0ms'])) as object[];

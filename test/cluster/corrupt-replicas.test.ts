@@ -116,11 +116,12 @@ test('corruption at different offsets of every replica is repaired under load, a
       async () => {
         // A leader detects corruption only when the batch is read, so consume from the beginning.
         const { code } = await cliOf(cluster, id).call(['consume', TOPIC]);
-        return code === 0 && (await sumMetric(cluster, 'damaged_replicas')) === 0;
+        return code === 0 && (await sumMetric(cluster, 'corrupt_replicas')) === 0;
       },
       CLUSTER_WAIT,
     );
   }
+  assert.equal(await sumMetric(cluster, 'corrupt_replicas_total'), 3);
   assert.equal(await sumMetric(cluster, 'damaged_replicas_total'), 3);
   const written = await load.stop();
   await waitForIsr(cluster, 1, TOPIC);
@@ -143,10 +144,10 @@ test('a replica whose log was truncated after a clean shutdown stays out of the 
   await eventually('all replicas are identical', () => replicasAreEqual(cluster, TOPIC), CLUSTER_WAIT);
   await eventually(
     'the replica is repaired',
-    async () => (await sumMetric(cluster, 'damaged_replicas')) === 0,
+    async () => (await sumMetric(cluster, 'corrupt_replicas')) === 0,
     CLUSTER_WAIT,
   );
-  assert.equal(await sumMetric(cluster, 'damaged_replicas_total'), 1);
+  assert.equal(await sumMetric(cluster, 'corrupt_replicas_total'), 1);
   await makeLeader(cluster, 3);
   const read = await cliOf(cluster, 3).text(['consume', TOPIC]);
   assert.deepEqual(read.trimEnd().split('\n'), lines);

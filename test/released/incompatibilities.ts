@@ -1,11 +1,12 @@
 /**
  * Lists everything in `released` that `current` lacks or has changed, each with its path. Additions are
  * compatible: an object may gain members, a list of names may gain names, a range (a pair of numbers) may
- * widen, and a command's usage may gain optional arguments.
+ * widen, and a command's usage may gain optional arguments. The names of placeholders are ignored.
  */
 export function findIncompatibilities(released: unknown, current: unknown, path = ''): string[] {
   const mismatch = () => [`${path}: ${JSON.stringify(released)} is ${JSON.stringify(current) ?? 'missing'}`];
-  if (path.endsWith('/usage') && extendsUsage(String(released), String(current))) return [];
+  if (path.endsWith('/usage') && extendsUsage(syntaxOf(released), syntaxOf(current))) return [];
+  if (/\/options\/--[\w-]+$/.test(path) && syntaxOf(released) === syntaxOf(current)) return [];
   if (typeof released !== 'object' || released === null) return released === current ? [] : mismatch();
   if (typeof current !== 'object' || current === null) return mismatch();
   if (isRange(released) && isRange(current))
@@ -27,6 +28,11 @@ function isRange(value: object): value is [number, number] {
 
 function isNames(value: object): value is string[] {
   return Array.isArray(value) && value.every((item) => typeof item === 'string');
+}
+
+/** Replaces each placeholder name, preserving whether the value is required and whether it is variadic. */
+function syntaxOf(text: unknown): string {
+  return String(text).replace(/(?<!\S)(?!\[options\])([<[])\S+?((?:\.\.\.)?[>\]])(?!\S)/g, '$1value$2');
 }
 
 function extendsUsage(released: string, current: string): boolean {

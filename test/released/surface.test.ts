@@ -17,6 +17,10 @@ const CORRECTIONS: Readonly<Record<number, Readonly<Record<string, string>>>> = 
     '/settings/broker/replica.alter.log.dirs.io.max.bytes.per.second: "9223372036854775807" is missing':
       THROTTLE_REASON,
   },
+  2: {
+    '/commands/quotas set/usage: "[options] <client-or-quota...>" is "[options] <entity...> <quota=value...>"':
+      'the command has always required both an entity and a quota',
+  },
 };
 
 test('the surface of every released version is preserved, apart from known corrections', async () => {
@@ -29,6 +33,18 @@ test('the surface of every released version is preserved, apart from known corre
       `compared with ${commit}`,
     );
   }
+});
+
+test('placeholders may be renamed, but flags and the arity of values may not change', () => {
+  const command = (usage: string, flags: string) => ({ usage, options: { '--offset': flags } });
+  const released = command('[options] <topic...>', '-o, --offset <place>');
+  const count = (usage: string, flags: string) =>
+    findIncompatibilities(released, command(usage, flags)).length;
+  assert.equal(count('[options] <topic[:partition,...]...>', '-o, --offset <position>'), 0);
+  for (const flags of ['--offset <place>', '-O, --offset <place>', '-o, --offset [place]', '-o, --offset'])
+    assert.equal(count('[options] <topic...>', flags), 1, flags);
+  for (const usage of ['[options] <topic>', '[options] <topic...> <offset>', '[name] <topic...>'])
+    assert.equal(count(usage, '-o, --offset <place>'), 1, usage);
 });
 
 test('removals and changes are detected, and additions are allowed', () => {

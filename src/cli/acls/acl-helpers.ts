@@ -44,7 +44,7 @@ export function parseAclResources(
     const nearest = nearestName(kind, Object.keys(RESOURCE_TYPES));
     const suggestion = nearest === null ? '' : ` (did you mean ${nearest}?)`;
     throw new UsageError(
-      `unknown resource kind "${kind}"${suggestion}; expected one of ${Object.keys(RESOURCE_TYPES).join(', ')}`,
+      `unknown resource type "${kind}"${suggestion}; expected one of ${Object.keys(RESOURCE_TYPES).join(', ')}`,
     );
   }
   if (name !== CLUSTER_KIND) return { resourceType, names };

@@ -4,40 +4,41 @@ import { collectValues, withConfirmationOption, withConnectionOptions } from '..
 import { addAcls } from './add.ts';
 import { listAcls } from './list.ts';
 import { removeAcls } from './remove.ts';
+import { type Example, withExamples } from '../help-examples.ts';
 
 const HELP = `
-Resource kinds:
-  topic, group, cluster, transaction, token, user
-  The cluster resource takes no name. The name "*" matches every resource of a kind.
+Resource types:
+  topic, group, cluster, transaction (TransactionalId), token (DelegationToken), user
+  The cluster resource takes no name. The name "*" matches every resource of a type.
 
 Operations:
   read, write, create, delete, alter, describe, describe-configs, alter-configs, cluster-action,
   idempotent-write, create-tokens, describe-tokens, all
-  Allowing read, write, delete or alter also allows describe.
+  Allowing read, write, delete or alter also allows describe.`;
 
-Examples:
-  # Allow anna to consume from and produce to a topic
-  odradek acls add topic orders --user anna --operation read,write
-
-  # Allow anna to join any consumer group whose name starts with "app-"
-  odradek acls add group app- --prefixed --user anna --operation read
-
-  # List anna's ACLs
-  odradek acls list --user anna
-
-  # Remove anna's ACLs for a topic
-  odradek acls remove topic orders --user anna`;
+const EXAMPLES: readonly Example[] = [
+  [
+    'Allow alice to consume from and produce to a topic',
+    'odradek acls add topic orders --user alice --operation read,write',
+  ],
+  [
+    'Allow alice to join any consumer group whose name starts with "app-"',
+    'odradek acls add group app- --prefixed --user alice --operation read',
+  ],
+  ["List alice's ACLs", 'odradek acls list --user alice'],
+  ["Remove alice's ACLs for a topic", 'odradek acls remove topic orders --user alice'],
+];
 
 export function aclsCommand(): Command {
   const acls = new Command('acls')
     .helpCommand(false)
     .description('List, add and remove access control lists (ACLs).')
     .addHelpText('after', HELP);
-  withFilterOptions(withConnectionOptions(acls.command('list [kind] [name...]')))
-    .description('List ACLs, optionally filtered by resource kind and name.')
+  withFilterOptions(withConnectionOptions(acls.command('list [resource-type] [name...]')))
+    .description('List ACLs, optionally filtered by resource type and name.')
     .addHelpText('after', HELP)
     .action(listAcls);
-  withConnectionOptions(acls.command('add <kind> [name...]'))
+  withConnectionOptions(acls.command('add <resource-type> [name...]'))
     .description('Add ACLs that allow or deny operations on resources. DENY overrides ALLOW.')
     .requiredOption(
       '-u, --user <name>',
@@ -60,12 +61,14 @@ export function aclsCommand(): Command {
     .option('--dry-run', 'show the ACLs without adding them')
     .addHelpText('after', HELP)
     .action(addAcls);
-  withFilterOptions(withConfirmationOption(withConnectionOptions(acls.command('remove <kind> [name...]'))))
-    .description('Remove matching ACLs. If no name is given, matches every resource of the given kind.')
+  withFilterOptions(
+    withConfirmationOption(withConnectionOptions(acls.command('remove <resource-type> [name...]'))),
+  )
+    .description('Remove matching ACLs. If no name is given, all resources of that type match.')
     .option('--dry-run', 'show the matching ACLs without removing them')
     .addHelpText('after', HELP)
     .action(removeAcls);
-  return acls;
+  return withExamples(acls, EXAMPLES);
 }
 
 function withFilterOptions(command: Command): Command {

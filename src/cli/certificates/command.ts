@@ -8,7 +8,7 @@ import { type Example, withExamples } from '../help-examples.ts';
 
 const EXAMPLES: readonly Example[] = [
   ['Generate a CA, a node certificate and an admin certificate in ./certificates', 'odradek certificates'],
-  ['Issue a client certificate from the same CA', 'odradek certificates anna'],
+  ['Issue a client certificate from the same CA', 'odradek certificates alice'],
   [
     'Reissue the node certificate with an additional host name',
     'odradek certificates node --host kafka.example --force',
@@ -32,14 +32,14 @@ export function certificatesCommand(): Command {
       'Generate a CA and PEM certificates for development. Each certificate is valid for both server ' +
         'and client authentication. In production, use your own CA.',
     )
-    .argument('[name...]', `names to issue certificates for (default: ${DEFAULT_NAMES.join(' ')})`)
+    .argument('[name...]', `names to issue certificates for (default: ${DEFAULT_NAMES.join(' and ')})`)
     .option('-d, --directory <directory>', 'output directory', './certificates')
     .option(
       '--host <name>',
       'additional host name or IP address to include in the certificates (comma-separated or repeated)',
       collectValues,
     )
-    .option('--days <number>', 'validity period in days', '365')
+    .option('--days <days>', 'validity period in days', '365')
     .option('-f, --force', 'overwrite existing certificates; running nodes reload them automatically')
     .action(generateCertificates);
   return withExamples(command, EXAMPLES);

@@ -34,7 +34,8 @@ export function clusterCommand(): Command {
     .enablePositionalOptions()
     .allowExcessArguments(true)
     .description(
-      "Show the cluster's nodes, feature levels and controller quorum. Use the subcommands to change them.",
+      'Describe the cluster and manage its nodes, features and controller quorum. Without a subcommand, ' +
+        'the cluster is described.',
     )
     .action(async (flags: ConnectionFlags, command: Command) => {
       const [subcommand] = command.args;
@@ -42,7 +43,7 @@ export function clusterCommand(): Command {
       await describeCluster(flags);
     })
     .hook('preSubcommand', inheritOptions);
-  withControllerOptions(cluster.command('add-controller <node...>'))
+  withControllerOptions(cluster.command('add-controller <node-id...>'))
     .description('Add running controllers to the quorum as voters.')
     .option(
       '--directory-id <id>',
@@ -55,12 +56,16 @@ export function clusterCommand(): Command {
     )
     .option('--dry-run', 'show the change without applying it')
     .action(addControllers);
-  withControllerOptions(cluster.command('remove-controller <node...>'))
+  withControllerOptions(cluster.command('remove-controller <node-id...>'))
     .description('Remove voters from the quorum. They keep running as observers until you stop them.')
-    .option('--force', 'remove even if the quorum would lose its majority or the controller would rejoin')
+    .option(
+      '--force',
+      'remove the voter even if the quorum would lose its majority, or if ' +
+        'controller.quorum.auto.join.enable would add it back',
+    )
     .option('--dry-run', 'show the change without applying it')
     .action(removeControllers);
-  withControllerOptions(cluster.command('unregister <broker...>'))
+  withControllerOptions(cluster.command('unregister <broker-id...>'))
     .description('Unregister brokers that have been permanently shut down.')
     .option('--force', 'unregister even if the broker is running or has the only replica of a partition')
     .action(unregisterBrokers);

@@ -37,13 +37,23 @@ export async function describeCluster(flags: ConnectionFlags): Promise<void> {
     });
     const undersized = session.bootstrapsFromControllers ? [] : await findUndersizedInternalTopics(admin);
     if (session.json) {
-      const lackingTopics = undersized.map(({ topic, replicas, configured, setting }) => ({
+      const undersizedInternalTopics = undersized.map(({ topic, replicas, configured, setting }) => ({
         topic,
         replicas,
         configured,
         setting,
       }));
-      const output = { clusterId, controllerId, nodes, brokers, features, quorum, lackingTopics };
+      const output = {
+        clusterId,
+        controllerId,
+        nodes,
+        brokers,
+        features,
+        quorum,
+        undersizedInternalTopics,
+        // Alias for scripts written against earlier releases.
+        lackingTopics: undersizedInternalTopics,
+      };
       session.out(JSON.stringify(output, null, 2));
       return;
     }

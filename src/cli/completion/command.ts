@@ -17,7 +17,7 @@ To enable completion in every new shell:
 /** @param commands all commands except `start` */
 export function completionCommand(commands: readonly LazyCommand[]): Command {
   return new Command('completion')
-    .argument('[shell]', SHELLS.join(', '))
+    .argument('[shell]', 'bash, zsh or fish (required)')
     .description('Print a shell script that completes commands, options, topics, groups and config names.')
     .addOption(new Option('--line <text>', 'print the completions for a partial command line').hideHelp())
     .allowExcessArguments(false)

@@ -43,7 +43,7 @@ export async function completeValue(context: ValueContext): Promise<readonly Can
   if (fixed !== undefined) return asCandidates(fixed);
   if (option === '--feature') return ADVERTISED_FEATURES.map(({ name }) => ({ word: `${name}=` }));
   if (option === '--profile') return asCandidates(new ProfileStore().list());
-  if (placeholder === 'kind') return asCandidates(CONFIG_KINDS);
+  if (placeholder === 'resource-type') return asCandidates(CONFIG_KINDS);
   if (placeholder === 'shell') return asCandidates(SHELLS);
   if (option !== null && /^--(\w+-)?config$|^--set$/.test(option)) return configCandidates(context);
   if (placeholder.startsWith('topic')) return await topicCandidates(context);

@@ -114,7 +114,7 @@ export async function checkDeletedConfigsExist(
   if (described === undefined || described.error !== null) return;
   const unknown = names.find((name) => !described.configs.some((config) => config.name === name));
   if (unknown === undefined) return;
-  const message = `cannot alter configs for ${formatResource(resource)}: unknown config ${unknown}`;
+  const message = `alter configs of ${formatResource(resource)}: unknown config ${unknown}`;
   const error = new ClientError('BROKER_ANSWER', message, { errorCode: ErrorCode.INVALID_CONFIG });
   throw withConfigSuggestion(error, resource.type, names);
 }

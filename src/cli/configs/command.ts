@@ -4,36 +4,41 @@ import { collectValues, withConnectionOptions } from '../command-options.ts';
 import { runAlterConfigs } from './alter.ts';
 import { withConfigChangeOptions } from './changes.ts';
 import { runDescribeConfigs } from './describe.ts';
+import { type Example, withExamples } from '../help-examples.ts';
 
 const HELP = `
-Resource kinds:
+Resource types:
   topic NAME           topic configs
   broker ID            configs of one broker; use "broker default" for cluster-wide defaults
   broker-logger ID     log levels of one broker (Apache Kafka brokers only)
   group NAME           consumer group configs
   client-metrics NAME  a client metrics subscription
-  client ENTITY        quotas for user=NAME, client-id=ID, both, or ip=ADDRESS;
-                       a type without a name, such as "user", sets the default for that type
+  client ENTITY        client quotas. ENTITY is user=NAME and/or client-id=ID, or ip=ADDRESS. Omit the
+                       value (just "user") to select the default entity. See "odradek quotas --help".`;
 
-Examples:
-  # Show the non-default configs of a topic
-  odradek configs describe topic orders
-
-  # Set the default retention time for all brokers
-  odradek configs alter broker default -c log.retention.ms=86400000
-
-  # Limit the produce rate of a user and client ID
-  odradek configs alter client user=alice client-id=app -c producer_byte_rate=1000000`;
+const EXAMPLES: readonly Example[] = [
+  ['Show the non-default configs of a topic', 'odradek configs describe topic orders'],
+  [
+    'Set the default retention time for all brokers',
+    'odradek configs alter broker default -c log.retention.ms=86400000',
+  ],
+  [
+    'Limit the produce rate of a user and client ID',
+    'odradek configs alter client user=alice client-id=app -c producer_byte_rate=1000000',
+  ],
+];
 
 export function configsCommand(): Command {
   const configs = new Command('configs')
     .helpCommand(false)
-    .description('Describe and alter configs for topics, brokers, groups, client metrics and clients.')
-    .addHelpText('after', HELP);
-  withConnectionOptions(configs.command('describe <kind> [name...]'))
     .description(
-      'Show configs with their values and sources. If no name is given, describes every resource of that ' +
-        'kind.',
+      'Describe and alter configs for topics, brokers, groups, client metrics subscriptions and client quotas.',
+    )
+    .addHelpText('after', HELP);
+  withConnectionOptions(configs.command('describe <resource-type> [name...]'))
+    .description(
+      'Show configs with their values and sources. If no name is given, all resources of that type are ' +
+        'described.',
     )
     .option(
       '-c, --config <name>',
@@ -43,9 +48,9 @@ export function configsCommand(): Command {
     .option('-a, --all', 'include configs that have their default value')
     .addHelpText('after', HELP)
     .action(runDescribeConfigs);
-  withConfigChangeOptions(withConnectionOptions(configs.command('alter <kind> <name...>')))
+  withConfigChangeOptions(withConnectionOptions(configs.command('alter <resource-type> <name...>')))
     .description('Set or delete config overrides.')
     .addHelpText('after', HELP)
     .action(runAlterConfigs);
-  return configs;
+  return withExamples(configs, EXAMPLES);
 }

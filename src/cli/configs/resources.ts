@@ -37,7 +37,7 @@ export function parseResourceType(kind: string): number | null {
   const nearest = nearestName(kind, CONFIG_KINDS);
   const suggestion = nearest === null ? '' : ` (did you mean ${nearest}?)`;
   throw new UsageError(
-    `unknown resource kind "${kind}"${suggestion}; expected one of ${CONFIG_KINDS.join(', ')}`,
+    `unknown resource type "${kind}"${suggestion}; expected one of ${CONFIG_KINDS.join(', ')}`,
   );
 }
 
@@ -72,7 +72,7 @@ export async function listAllResources(session: Session, type: number): Promise<
     return toResources((await listConfigResources(admin, type)).sort());
   } catch (error) {
     if (!(error instanceof ClientError) || error.reason !== 'VERSION_UNSUPPORTED') throw error;
-    throw new UsageError('this broker cannot list resources of this kind; specify a resource name');
+    throw new UsageError('this broker cannot list resources of this type; specify a resource name');
   }
 }
 

@@ -20,14 +20,17 @@ const EXAMPLES: readonly Example[] = [
 ];
 
 export function consumeCommand(): Command {
-  const command = withConnectionOptions(new Command('consume'))
+  const command = withConnectionOptions(
+    new Command('consume'),
+    'print each record as one line of JSON (see below)',
+  )
     .description(
       'Consume records and print them. By default, reads each partition from the beginning and exits ' +
         'at its current end offset.',
     )
     .argument('<topic...>', 'topics to consume')
-    .option('-p, --partition <number,...>', 'consume only these partitions', joinValues)
-    .option('-o, --offset <place>', 'where to start: earliest, latest or an offset (default: earliest)')
+    .option('-p, --partition <partition,...>', 'consume only these partitions', joinValues)
+    .option('-o, --offset <position>', 'where to start: earliest, latest or an offset (default: earliest)')
     .option('--newest <count>', 'start this many records before the end of each partition')
     .option(
       '--since <time>',
@@ -37,8 +40,8 @@ export function consumeCommand(): Command {
     .option('-n, --max-messages <count>', 'exit after this many records')
     .option(
       '-g, --group <group>',
-      'join this consumer group, resume from its committed offsets and commit the printed records; the ' +
-        'start options apply only to partitions without a committed offset',
+      'join this consumer group, resume from its committed offsets and commit the offsets of printed ' +
+        'records; --offset, --newest and --since apply only to partitions without a committed offset',
     )
     .option('--session-timeout <duration>', 'consumer group session timeout', '45s')
     .addOption(

@@ -44,7 +44,7 @@ export function groupsCommand(): Command {
     .action(listGroups);
   withConnectionOptions(groups.command('describe [group...]'))
     .description(
-      'Show members, assignments, committed offsets and lag. Describes all groups if none is specified.',
+      'Show members, assignments, committed offsets and lag. By default, all groups are described.',
     )
     .option('--members', 'show only members and their assignments')
     .option('--offsets', 'show only offsets and lag')
@@ -77,7 +77,10 @@ function addResetOffsetsCommand(groups: Command): void {
       '--to-datetime <time>',
       'reset to the first offset at or after a timestamp, e.g. 2026-01-31T12:00:00 (UTC by default)',
     )
-    .option('--by-duration <duration>', 'reset to the offset from this long ago, e.g. 90m, 7d or PT1H30M')
+    .option(
+      '--by-duration <duration>',
+      'reset to the first offset at or after now minus this duration, e.g. 90m, 7d or PT1H30M',
+    )
     .option('--from-file <file>', 'reset to the offsets in a CSV file of topic,partition,offset lines')
     .option('--export', 'print the new offsets as CSV for use with --from-file')
     .option('--execute', 'apply the reset instead of previewing it')

@@ -29,7 +29,7 @@ export async function deleteOffsets(groupId: string, flags: DeleteOffsetsFlags):
     const rows = results.map(({ topic, partition, error }) => [
       topic,
       partition,
-      error === null ? 'forgotten' : 'kept',
+      error === null ? 'deleted' : 'kept',
     ]);
     for (const line of formatTable(['TOPIC', 'PARTITION', 'OFFSET'], rows)) session.out(line);
   });

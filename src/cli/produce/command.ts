@@ -21,7 +21,10 @@ Transactions:
   stops the command. Starting another producer with the same ID fences this one.`;
 
 export function produceCommand(): Command {
-  const command = withConnectionOptions(new Command('produce'))
+  const command = withConnectionOptions(
+    new Command('produce'),
+    'read each line as a JSON record (see below) and print the summary as JSON',
+  )
     .description(
       'Produce one record per line of standard input or a file. With --json, each line is a record in ' +
         'the format printed by "odradek consume --json".',
@@ -40,7 +43,7 @@ export function produceCommand(): Command {
     )
     .option('-k, --key <key>', 'key for all records')
     .option(
-      '-p, --partition <number>',
+      '-p, --partition <partition>',
       'partition for all records (default: chosen by key hash, or arbitrary if there is no key)',
     )
     .option('--repartition', 'with --json, ignore the partition field of each line')

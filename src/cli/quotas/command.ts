@@ -3,32 +3,37 @@ import { Command } from 'commander';
 import { ConfigOperation } from '../../client/admin/configs.ts';
 import { type ConnectionFlags, UsageError, withConnectionOptions } from '../command-options.ts';
 import { alterQuotas, describeQuotas, isQuotaArgument, removeAllQuotas } from '../configs/quotas.ts';
+import { type Example, withExamples } from '../help-examples.ts';
 
 const HELP = `
 Entities:
   user=NAME, client-id=ID  a user, a client ID, or the combination of both
   ip=ADDRESS               a client IP address
-  user, client-id, ip      without a name, the default for that entity type
+  user, client-id, ip      the default entity of that type (no value given)
 
 Quotas:
   producer_byte_rate        bytes produced per second
   consumer_byte_rate        bytes fetched per second
-  request_percentage        percentage of a broker's CPU time for handling requests
+  request_percentage        CPU time for handling requests; 100 equals one core
   controller_mutation_rate  partitions created or deleted per second
-  connection_creation_rate  new connections per second (ip entities only)
+  connection_creation_rate  new connections per second (ip entities only)`;
 
-Examples:
-  # Limit one application of one user to producing 1 MB/s
-  odradek quotas set user=alice client-id=app producer_byte_rate=1000000
-
-  # Set the default fetch quota for all client IDs
-  odradek quotas set client-id consumer_byte_rate=5000000
-
-  # Limit the connection rate of an IP address
-  odradek quotas set ip=10.0.0.7 connection_creation_rate=20
-
-  # Remove all quotas of an entity
-  odradek quotas remove user=alice client-id=app`;
+const EXAMPLES: readonly Example[] = [
+  [
+    'Limit a user and client ID to a produce rate of 1 MB/s',
+    'odradek quotas set user=alice client-id=app producer_byte_rate=1000000',
+  ],
+  [
+    'Set the default fetch quota for all client IDs',
+    'odradek quotas set client-id consumer_byte_rate=5000000',
+  ],
+  [
+    'Limit the connection rate of an IP address',
+    'odradek quotas set ip=10.0.0.7 connection_creation_rate=20',
+  ],
+  ['Remove all quotas of an entity', 'odradek quotas remove user=alice client-id=app'],
+  ['List the quotas of a user', 'odradek quotas list user=alice'],
+];
 
 interface QuotaChangeFlags extends ConnectionFlags {
   readonly dryRun?: boolean;
@@ -37,23 +42,27 @@ interface QuotaChangeFlags extends ConnectionFlags {
 export function quotasCommand(): Command {
   const quotas = new Command('quotas')
     .helpCommand(false)
+    // Commander allows one variadic argument, so `set` and `remove` spell out their own usage.
+    .configureHelp({ subcommandTerm: (command) => `${command.name()} ${command.usage()}` })
     .description('List, set and remove quotas for users, client IDs and IP addresses.')
     .addHelpText('after', HELP);
-  withConnectionOptions(quotas.command('list [client...]'))
+  withConnectionOptions(quotas.command('list [entity...]'))
     .description('List quotas, optionally filtered by entity.')
     .addHelpText('after', HELP)
     .action(describeQuotas);
-  withConnectionOptions(quotas.command('set <client-or-quota...>'))
+  withConnectionOptions(quotas.command('set <entity...>'))
+    .usage('[options] <entity...> <quota=value...>')
     .description('Set one or more quotas for an entity.')
     .option('--dry-run', 'validate the change on the broker without applying it')
     .addHelpText('after', HELP)
     .action(setQuotas);
-  withConnectionOptions(quotas.command('remove <client-or-quota...>'))
+  withConnectionOptions(quotas.command('remove <entity...>'))
+    .usage('[options] <entity...> [quota...]')
     .description('Remove the named quotas from an entity, or all of its quotas if none is named.')
     .option('--dry-run', 'validate the change on the broker without applying it')
     .addHelpText('after', HELP)
     .action(removeQuotas);
-  return quotas;
+  return withExamples(quotas, EXAMPLES);
 }
 
 async function setQuotas(args: readonly string[], flags: QuotaChangeFlags): Promise<void> {

@@ -27,15 +27,17 @@ export function startCommand(): Command {
     )
     .option('-p, --port <port>', 'client listener port, or 0 for any free port (default: 9092)')
     .option('-d, --data-dir <directory>', 'data directory (default: ./odradek-data)')
-    .option(
-      '-s, --set <name=value>',
-      'override a broker config, e.g. log.retention.hours=24 (repeatable)',
-      collect,
-      [],
+    .addOption(
+      new Option(
+        '-s, --set <name=value>',
+        'override a broker config, e.g. log.retention.hours=24 (repeatable)',
+      )
+        .argParser(collect)
+        .default([], 'none'),
     )
     .option('--admin-port <port>', 'serve /metrics, /healthz and /readyz over HTTP on this port')
     .option(
-      '--nodes <number>',
+      '--nodes <count>',
       'start a development cluster with this many nodes, on consecutive ports from --port, with data ' +
         'in ./odradek-cluster',
     )
@@ -52,7 +54,7 @@ export function startCommand(): Command {
     .option('--check', 'validate the config, keystores and directories, print the config and exit')
     .option(
       '--log-format <format>',
-      'log format: human, json or auto (default: auto, which is human on a terminal)',
+      'log format: human, json or auto; auto is human on a terminal, otherwise json (default: auto)',
     )
     .option('--log-level <level>', 'log level: debug, info, warn or error (default: info)')
     .addOption(new Option('--member').hideHelp())

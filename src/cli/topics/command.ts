@@ -31,7 +31,7 @@ const EXAMPLES: readonly Example[] = [
     'Move all replicas off broker 3 at up to 10 MB/s',
     'odradek topics reassign --all --away-from 3 --throttle 10000000',
   ],
-  ['Find the offsets from one hour ago', 'odradek topics offsets orders --at 1h'],
+  ['Find the offsets as of one hour ago', 'odradek topics offsets orders --at 1h'],
   ['Add partitions and enable compaction', 'odradek topics alter orders -p 12 -c cleanup.policy=compact'],
   [
     'Delete records older than seven days from partitions 0 and 1',
@@ -40,6 +40,8 @@ const EXAMPLES: readonly Example[] = [
   ['Delete all topics whose name starts with "test-"', "odradek topics delete --regex 'test-.*'"],
 ];
 
+const PARTITIONS_HELP = 'To select partitions, append them to the topic name, e.g. orders:0,1.';
+
 export function topicsCommand(): Command {
   const topics = new Command('topics')
     .helpCommand(false)
@@ -47,7 +49,7 @@ export function topicsCommand(): Command {
   withConnectionOptions(topics.command('list [regex...]'))
     .description(
       'List topics with their partition count and replication factor, optionally filtered by regular ' +
-        'expressions.',
+        'expressions that must match the entire name.',
     )
     .option('--internal', 'include internal topics')
     .action(listTopics);
@@ -68,8 +70,8 @@ export function topicsCommand(): Command {
     .action(createTopics);
   withConnectionOptions(topics.command('describe [name...]'))
     .description(
-      "Show each topic's configs and its partitions' leaders, replicas and offsets. Describes all " +
-        'topics if none is specified.',
+      "Show each topic's configs and its partitions' leaders, replicas and offsets. By default, all " +
+        'topics are described.',
     )
     .option('--internal', 'include internal topics')
     .option('--regex', REGEX_HELP)
@@ -82,7 +84,7 @@ export function topicsCommand(): Command {
   addElectLeadersCommand(topics);
   addReassignCommand(topics);
   withConnectionOptions(topics.command('offsets <topic...>'))
-    .description('Show the earliest and latest offsets of topics. Use topic:0,1 to select partitions.')
+    .description(`Show the earliest and latest offsets of topics. ${PARTITIONS_HELP}`)
     .option(
       '--at <time>',
       'also show the first offset at or after a timestamp (e.g. 2026-01-31T12:00:00, UTC by default) ' +
@@ -109,14 +111,14 @@ export function topicsCommand(): Command {
 
 function addTrimCommand(topics: Command): void {
   withConfirmationOption(withConnectionOptions(topics.command('trim [topic...]')))
-    .description('Delete records from the beginning of topics. Use topic:0,1 to select partitions.')
+    .description(`Delete records from the beginning of topics. ${PARTITIONS_HELP}`)
     .option('-o, --offset <offset>', 'delete records before this offset')
     .option(
       '--before <time>',
       'delete records before a timestamp (e.g. 2026-01-31T12:00:00, UTC by default) or older than a ' +
         'duration (e.g. 90m, 7d)',
     )
-    .option('--all', 'delete all records')
+    .option('--all', 'delete all records of the specified topics')
     .option(
       '--from-file <file>',
       'read offsets from a CSV file (topic,partition,offset) or a kafka-delete-records.sh JSON file',
@@ -129,14 +131,14 @@ function addReassignCommand(topics: Command): void {
   withConnectionOptions(topics.command('reassign [topic...]'))
     .description(
       'Balance replicas across brokers with minimal data movement, and wait for the reassignment to ' +
-        'complete. Use topic:0,1 to select partitions.',
+        `complete. ${PARTITIONS_HELP}`,
     )
     .option('--all', 'reassign all topics, including internal topics')
     .option('--internal', 'reassign internal topics that have fewer replicas than configured')
     .option('--brokers <ids>', 'target brokers, e.g. 1,2,3 (default: all live brokers)', joinValues)
     .option('--away-from <ids>', 'move all replicas off these brokers', joinValues)
     .option('-r, --replication-factor <count>', 'new replication factor (default: unchanged)')
-    .option('--throttle <bytes>', 'limit replication traffic to and from each broker, in bytes per second')
+    .option('--throttle <bytes-per-second>', 'limit replication traffic to and from each broker to this rate')
     .option('--dry-run', 'show the plan without executing it')
     .option('--no-wait', 'start the reassignment and exit without waiting')
     .option('--status', 'show reassignments in progress')
@@ -147,10 +149,7 @@ function addReassignCommand(topics: Command): void {
 
 function addElectLeadersCommand(topics: Command): void {
   withConfirmationOption(withConnectionOptions(topics.command('elect-leaders [topic...]')))
-    .description(
-      "Move leadership to each partition's preferred replica if it is in sync. Use topic:0,1 to select " +
-        'partitions.',
-    )
+    .description(`Move leadership to each partition's preferred replica if it is in sync. ${PARTITIONS_HELP}`)
     .option('--all', 'run the election for all topics')
     .option('--unclean', 'elect any live replica for leaderless partitions; may lose data')
     .action(electTopicLeaders);

@@ -40,7 +40,7 @@ export function transactionsCommand(): Command {
     .description("Show a transaction's producer, state, timeout and partitions.")
     .action(describeTransactions);
   withConnectionOptions(transactions.command('producers <topic[:partition,...]...>'))
-    .description('List the active producers of partitions and their open transactions.')
+    .description("List each partition's active producers and their open transactions.")
     .action(listProducers);
   withConnectionOptions(transactions.command('find-hanging [topic[:partition,...]...]'))
     .description(

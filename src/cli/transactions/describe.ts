@@ -30,7 +30,7 @@ export async function describeTransactions(ids: readonly string[], flags: Connec
       const rows = [
         ['producer', `${transaction.producerId}, epoch ${transaction.producerEpoch}`],
         ['coordinator', `broker ${transaction.coordinator}`],
-        ['time-out', formatDuration(transaction.timeoutMs)],
+        ['timeout', formatDuration(transaction.timeoutMs)],
       ];
       if (startTimeMs !== null)
         rows.push(['open since', `${formatTimestamp(startTimeMs)} (${formatDuration(nowMs - startTimeMs)})`]);

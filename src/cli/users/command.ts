@@ -24,6 +24,7 @@ import {
 import { confirm, withSession } from '../session.ts';
 import { formatTable } from '../output/table.ts';
 import { readTextFile } from '../text-file.ts';
+import { type Example, withExamples } from '../help-examples.ts';
 
 const DEFAULT_MECHANISM = 'SCRAM-SHA-512';
 /** Random bytes in a generated password, which encode to 24 base64url characters. */
@@ -31,20 +32,14 @@ const PASSWORD_BYTES = 18;
 
 const HELP = `
 SCRAM credentials work on every listener whose sasl.enabled.mechanisms includes their mechanism.
-PLAIN users are defined in the broker config and cannot be managed with this command.
+PLAIN users are defined in the broker config and cannot be managed with this command.`;
 
-Examples:
-  # Create a user and print a generated password
-  odradek users add anna
-
-  # Read the password from a file
-  odradek users add anna --password-file password.txt
-
-  # Use a different mechanism
-  odradek users add anna --mechanism SCRAM-SHA-256
-
-  # Remove all of a user's credentials
-  odradek users remove anna`;
+const EXAMPLES: readonly Example[] = [
+  ['Create a user and print a generated password', 'odradek users add alice'],
+  ['Read the password from a file', 'odradek users add alice --password-file password.txt'],
+  ['Use a different mechanism', 'odradek users add alice --mechanism SCRAM-SHA-256'],
+  ["Remove all of a user's credentials", 'odradek users remove alice'],
+];
 
 interface AddUserFlags extends ConnectionFlags {
   readonly passwordFile?: string;
@@ -62,7 +57,7 @@ export function usersCommand(): Command {
     .description('List, add and remove SCRAM users.')
     .addHelpText('after', HELP);
   withConnectionOptions(users.command('list [user...]'))
-    .description('List users and their SCRAM mechanisms. Lists all users if none is specified.')
+    .description('List users and their SCRAM mechanisms. By default, all users are listed.')
     .action(listUsers);
   withConnectionOptions(users.command('add <user>'))
     .description('Create a SCRAM user, or change the password of an existing one.')
@@ -82,7 +77,7 @@ export function usersCommand(): Command {
     .description("Delete a user's SCRAM credentials. Existing connections are not closed.")
     .option('--mechanism <name>', 'delete only the credential for this mechanism (repeatable)', collectValues)
     .action(removeUser);
-  return users;
+  return withExamples(users, EXAMPLES);
 }
 
 async function listUsers(names: readonly string[], flags: ConnectionFlags): Promise<void> {

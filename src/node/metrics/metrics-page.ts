@@ -16,7 +16,8 @@ export const METRICS: readonly Metric[] = [
   },
   {
     kind: 'counter',
-    name: 'answers_total',
+    name: 'responses_total',
+    alias: 'answers_total',
     help: 'Responses sent.',
     label: 'api',
     value: (c) => perApi(c, (api) => api.responses),
@@ -24,7 +25,9 @@ export const METRICS: readonly Metric[] = [
   {
     kind: 'counter',
     name: 'request_errors_total',
-    help: 'Errors returned in responses.',
+    help:
+      'Produce requests with an error, plus request and partition errors in Fetch responses. ' +
+      'Always 0 for other APIs.',
     label: 'api',
     value: (c) => perApi(c, (api) => api.errors),
   },
@@ -44,7 +47,10 @@ export const METRICS: readonly Metric[] = [
   {
     kind: 'counter',
     name: 'connections_closed_total',
-    help: 'Connections closed.',
+    help:
+      'Connections closed, by reason: peer (by the client), local (by this node), reset (socket error), ' +
+      'frame-size (invalid request size), frame-timeout (stalled request) or range (segment became ' +
+      'unavailable during a response).',
     label: 'reason',
     value: (c) => c.closed,
   },
@@ -93,13 +99,15 @@ export const METRICS: readonly Metric[] = [
   },
   {
     kind: 'gauge',
-    name: 'longest_turn_seconds',
-    help: 'Longest time spent handling frames in one event loop iteration.',
+    name: 'event_loop_iteration_max_seconds',
+    alias: 'longest_turn_seconds',
+    help: 'Longest time spent handling frames in one event loop iteration since startup.',
     value: (c) => c.longestIterationMs / 1000,
   },
   {
     kind: 'counter',
-    name: 'long_turns_total',
+    name: 'slow_event_loop_iterations_total',
+    alias: 'long_turns_total',
     help: 'Event loop iterations that spent more than 5 ms handling frames.',
     value: (c) => c.longIterations,
   },
@@ -124,19 +132,19 @@ export const METRICS: readonly Metric[] = [
   {
     kind: 'gauge',
     name: 'transactional_ids',
-    help: 'Transactional ids coordinated by this broker.',
+    help: 'Transactional IDs coordinated by this broker.',
     value: (_, g) => g.transactions.ids,
   },
   {
     kind: 'gauge',
     name: 'open_transactions',
-    help: 'Transactional ids with an open transaction.',
+    help: 'Transactional IDs with an open transaction.',
     value: (_, g) => g.transactions.open,
   },
   {
     kind: 'gauge',
     name: 'ending_transactions',
-    help: 'Ended transactions with markers still to be written.',
+    help: 'Transactions that are committing or aborting and still have markers to write.',
     value: (_, g) => g.transactions.ending,
   },
   {
@@ -160,13 +168,13 @@ export const METRICS: readonly Metric[] = [
   {
     kind: 'counter',
     name: 'failed_appends_total',
-    help: 'Batches that were rejected or not acknowledged.',
+    help: 'Partition appends that failed or were not acknowledged.',
     value: (c) => c.failedAppends,
   },
   {
     kind: 'counter',
     name: 'fetched_record_bytes_total',
-    help: 'Bytes of record batches returned by fetches.',
+    help: 'Bytes of record batches returned to consumers.',
     value: (c) => c.recordBytesFetched,
   },
   {
@@ -209,7 +217,7 @@ export const METRICS: readonly Metric[] = [
   {
     kind: 'counter',
     name: 'auto_created_topics_total',
-    help: 'Topics created automatically on a client request.',
+    help: 'Topics created by auto.create.topics.enable.',
     value: (c) => c.topicsAutoCreated,
   },
   { kind: 'gauge', name: 'partitions', help: 'Replicas on this broker.', value: (_, g) => g.partitions },
@@ -307,7 +315,7 @@ export class MetricsPage {
     // `prom-client` is CommonJS, so in a bundle its exports are available only on `default`.
     const { Counter, Gauge, Registry } = (await import('prom-client')).default;
     const registry = new Registry();
-    for (const metric of METRICS) {
+    for (const metric of METRICS.flatMap(withAlias)) {
       const options = {
         name: `odradek_${metric.name}`,
         help: metric.help,
@@ -334,6 +342,11 @@ export class MetricsPage {
     }
     return registry;
   }
+}
+
+function withAlias(metric: Metric): Metric[] {
+  if (metric.alias === undefined) return [metric];
+  return [metric, { ...metric, name: metric.alias, help: `Alias of odradek_${metric.name}.` }];
 }
 
 function setGauge(gauge: Gauge, metric: Metric, value: MetricValue): void {

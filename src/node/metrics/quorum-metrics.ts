@@ -25,7 +25,7 @@ export const QUORUM_METRICS: readonly Metric[] = [
     'Elections of an out-of-sync replica as leader, which may lose records.',
     (q) => q.uncleanLeaderElections,
   ),
-  gauge('metadata_error_count', 'Failures to read or write the metadata log.', (q) => q.metadataErrors),
+  gauge('metadata_error_count', 'Failures to open or replay the metadata log.', (q) => q.metadataErrors),
   gauge(
     'timed_out_broker_heartbeat_count',
     'Brokers fenced by this controller after a heartbeat timeout.',
@@ -35,11 +35,11 @@ export const QUORUM_METRICS: readonly Metric[] = [
   {
     kind: 'gauge',
     name: 'raft_current_state',
-    help: '1 for the current role of this node in the quorum.',
+    help: 'Current Raft state of this node, given by the state label. The value is always 1.',
     label: 'state',
     value: (_, { quorum }) => new Map(quorum === null ? [] : [[quorum.role, 1]]),
   },
-  gauge('raft_current_leader', 'Id of the quorum leader, or -1 if unknown.', (q) => q.leaderId),
+  gauge('raft_current_leader', 'ID of the quorum leader, or -1 if unknown.', (q) => q.leaderId),
   gauge('raft_current_epoch', 'Current quorum epoch.', (q) => q.epoch),
   gauge('raft_high_watermark', 'High watermark of the metadata log.', (q) => q.highWatermark),
   gauge('raft_log_end_offset', 'End offset of the metadata log.', (q) => q.logEndOffset),

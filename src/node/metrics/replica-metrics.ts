@@ -11,7 +11,8 @@ export const REPLICA_METRICS: readonly Metric[] = [
   ),
   gauge(
     'under_min_isr_partition_count',
-    'Partitions led by this broker whose ISR is smaller than min.insync.replicas. They reject acks=all.',
+    'Partitions led by this broker whose ISR is smaller than min.insync.replicas. ' +
+      'Produce requests with acks=all fail.',
     (r) => r.underMinIsr,
   ),
   gauge(
@@ -24,24 +25,30 @@ export const REPLICA_METRICS: readonly Metric[] = [
     'Replicas on this broker whose log is offline or cannot be created.',
     (r) => r.offlineReplicas,
   ),
-  gauge(
-    'damaged_replicas',
-    'Replicas on this broker with a corrupt log, whether repairable or not.',
-    (r) => r.corruptReplicas,
-  ),
+  {
+    ...gauge(
+      'corrupt_replicas',
+      'Replicas on this broker with a corrupt log, whether repairable or not.',
+      (r) => r.corruptReplicas,
+    ),
+    alias: 'damaged_replicas',
+  },
   gauge(
     'unrepairable_replicas',
     'Corrupt replicas that no other replica can repair. Their intact records are still served.',
     (r) => r.unrepairableReplicas,
   ),
-  counter(
-    'damaged_replicas_total',
-    'Times that a replica on this broker was found to be corrupt.',
-    (c) => c.corruptReplicas,
-  ),
+  {
+    ...counter(
+      'corrupt_replicas_total',
+      'Times that a replica on this broker was found to be corrupt.',
+      (c) => c.corruptReplicas,
+    ),
+    alias: 'damaged_replicas_total',
+  },
   gauge(
     'partitions_with_late_transactions_count',
-    'Partitions with a transaction that is still open well past transaction.max.timeout.ms.',
+    'Partitions with a transaction that is still open more than 5 minutes past transaction.max.timeout.ms.',
     (r) => r.lateTransactions,
   ),
   counter('isr_expands_total', 'ISR expansions of partitions led by this broker.', (c) => c.isrExpands),
@@ -53,7 +60,7 @@ export const REPLICA_METRICS: readonly Metric[] = [
   {
     kind: 'gauge',
     name: 'replica_fetcher_lag',
-    help: 'Maximum follower lag of each fetcher, in records. The label contains the fetcher index and leader id.',
+    help: 'Maximum follower lag of each fetcher, in records. The label is ReplicaFetcherThread-INDEX-LEADER_ID.',
     label: 'fetcher',
     value: (_, { replicas }) => replicas.fetcherLags,
   },

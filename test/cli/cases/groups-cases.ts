@@ -166,7 +166,7 @@ export const groupsCases: readonly CliCase[] = [
     async run(cli) {
       await createAndConsume(cli, 'forgot');
       const deleteOffsets = ['groups', 'delete-offsets', 'forgot', '--yes', '--topic'];
-      assert.match(await cli.text([...deleteOffsets, 'forgot:1']), /^forgot +1 +forgotten$/m);
+      assert.match(await cli.text([...deleteOffsets, 'forgot:1']), /^forgot +1 +deleted$/m);
       assert.deepEqual(await committedOffsets(cli, 'forgot'), [5]);
       assert.deepEqual(await cli.json([...deleteOffsets, 'forgot']), [
         { topic: 'forgot', partition: 0, deleted: true, error: null },

@@ -137,7 +137,7 @@ export const topicsCases: readonly CliCase[] = [
       ])
         assert.match(
           await alter('cannot-alter', ...args),
-          /^1 odradek: (?:cannot )?alter configs (?:of|for) topic cannot-alter: .*retension\.ms.* \(did you mean retention\.ms\?\)\n$/,
+          /^1 odradek: alter configs of topic cannot-alter: .*retension\.ms.* \(did you mean retention\.ms\?\)\n$/,
         );
       assert.match(
         await alter('canot-alter', '-p', '9'),
