@@ -19,7 +19,7 @@ releases and messages are not, so match the code in alerts and scripts. It is th
 and the human format. A logger passed to an [embedded broker](embedding.md) receives it with the other fields.
 
 \`\`\`json
-{"time":"2026-01-31T12:00:00.000Z","level":"info","message":"Stopped cleanly","event":"node.stopped"}
+{"time":"2026-01-31T12:00:00.000Z","level":"info","message":"Shutdown complete","event":"node.stopped"}
 \`\`\`
 
 Lines that a client or a failing disk can trigger repeatedly are rate limited. \`logger.repeats_suppressed\`

@@ -116,18 +116,18 @@ export class ActiveController {
     result: ControllerResult<unknown>,
     { reason }: ChangeCause,
   ): Steps<MetadataBatch[] | null> {
-    let problem = 'the records exceed the maximum batch size';
+    let detail = 'the records exceed the maximum batch size';
     try {
       const batches = yield* this.#batchesOf(result);
       if (batches !== null) return batches;
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
-      problem = error.message;
+      detail = error.message;
     }
-    this.#options.logger.warn('Rejecting a change that the metadata log cannot store', {
+    this.#options.logger.warn('Rejecting a metadata change that exceeds the limits of the metadata log', {
       event: 'controller.change_rejected',
       reason,
-      problem,
+      detail,
     });
     return null;
   }

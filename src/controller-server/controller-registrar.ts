@@ -1,4 +1,4 @@
-import { ErrorCode } from '../base/errors.ts';
+import { ErrorCode, errorName } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
 import type { Uuid } from '../base/uuid.ts';
 import type { Clock, TimerHandle } from '../io/clock.ts';
@@ -73,6 +73,7 @@ export class ControllerRegistrar implements MetadataPublisher {
       logger.debug('Controller registration failed; retrying', {
         event: 'controller.registration_failed',
         errorCode: code,
+        error: errorName(code),
       });
       this.#retryLater();
     });

@@ -84,7 +84,7 @@ test('without a clean shutdown marker, the log is truncated at the first invalid
 });
 
 test('a corrupt quorum-state either fails startup with its path or still yields a higher epoch than the log', () => {
-  expectErrors('controller.activation_failed', 'controller.offline');
+  expectErrors('controller.load_failed', 'controller.offline');
   const machine = stoppedMachine();
   const path = `${machine.logPath}/quorum-state`;
   const original = machine.disk.readFile(path);

@@ -308,7 +308,7 @@ test('corrupt snapshots are deleted if the log is complete', () => {
 });
 
 test('a corrupt snapshot fails startup with its file name if the log no longer has its records', () => {
-  expectErrors('controller.activation_failed', 'controller.offline');
+  expectErrors('controller.load_failed', 'controller.offline');
   const { machine } = stoppedWithSnapshots();
   corruptSnapshots(machine, 0.7);
   for (const { name } of machine.disk.list(machine.logPath)) {

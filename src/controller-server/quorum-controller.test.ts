@@ -256,7 +256,7 @@ test('startup on a full disk fails with DISK_FAILED and can be retried', () => {
 });
 
 test('startup rejects a quorum-state that is corrupt or lists other voters', () => {
-  expectErrors('controller.activation_failed', 'controller.offline');
+  expectErrors('controller.load_failed', 'controller.offline');
   const machine = new ControllerMachine();
   machine.start();
   machine.stop();
@@ -281,7 +281,7 @@ test('startup rejects a quorum-state that is corrupt or lists other voters', () 
 });
 
 test('a node formatted as the sole dynamic voter becomes the leader only if its directory id matches', () => {
-  expectErrors('controller.activation_failed', 'controller.offline');
+  expectErrors('controller.load_failed', 'controller.offline');
   const machine = new ControllerMachine();
   machine.start();
   const { directoryId } = machine.directory as LogDirectory;

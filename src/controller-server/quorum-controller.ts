@@ -251,7 +251,7 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     this.#unwatchDirectory();
     this.#log.close((error) => {
       if (error !== null)
-        this.#logger.error('Failed to close the metadata log cleanly', {
+        this.#logger.error('Failed to close the metadata log cleanly; the next startup will recover it', {
           event: 'metadata.log_close_failed',
           error,
         });
@@ -491,8 +491,8 @@ export class QuorumController extends RequestChannel implements MetadataSource {
       return this.#onWriteFailed(error.message);
     }
     if (!(error instanceof BrokerError)) throw error;
-    this.#logger.error('Failed to become the active controller', {
-      event: 'controller.activation_failed',
+    this.#logger.error('Failed to load or replay the metadata log', {
+      event: 'controller.load_failed',
       error,
     });
     return this.#goOffline(error);

@@ -131,7 +131,7 @@ export class ClusterNode {
       logger,
       signal: startupAbort.signal,
       onStorageLost: (error) => {
-        logger.error('Stopping because of a storage failure', { event: 'node.storage_failed', error });
+        logger.error('Shutting down because of a storage failure', { event: 'node.storage_failed', error });
         void this.stop().catch(() => undefined);
       },
     });

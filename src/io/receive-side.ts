@@ -150,7 +150,7 @@ export class ReceiveSide implements BudgetUser {
   onStalled(): void {
     this.#source.abort(
       'frame-timeout',
-      'a partial frame stalled while other connections were waiting for its memory',
+      'the peer stalled in the middle of a message while other connections were waiting for memory',
     );
   }
 

@@ -147,7 +147,10 @@ export class LogCore implements IndexOwner {
 
   onSpillFinished(error: DiskError | null): void {
     if (error !== null && !this.offline)
-      this.logger.warn('Failed to write index', { event: 'index.write_failed', error });
+      this.logger.warn('Failed to write index file; record data is not affected', {
+        event: 'index.write_failed',
+        error,
+      });
     this.background.end();
   }
 
@@ -189,7 +192,7 @@ export class LogCore implements IndexOwner {
   markBroken(cause: Error): void {
     this.broken = true;
     this.directory.hasBrokenLog = true;
-    this.logger.error('Log is offline until the broker restarts', {
+    this.logger.error('Taking log offline until the broker restarts', {
       event: 'log.offline',
       path: this.location.path,
       error: cause,
@@ -203,7 +206,7 @@ export class LogCore implements IndexOwner {
     const isCleaned = this.config.cleanupPolicy.includes('compact') || this.offsets.cleaned > 0;
     if (isCleaned || this.#reportedMissing.has(segment)) return;
     this.#reportedMissing.add(segment);
-    this.logger.error('Records are missing from a segment', {
+    this.logger.error('Records are missing from a segment; check the disk', {
       event: 'log.records_missing_in_segment',
       segment: segment.file.path,
       offset,
@@ -211,14 +214,18 @@ export class LogCore implements IndexOwner {
     this.reportCorruption(offset, 'records are missing');
   }
 
-  onOffsetGap(segment: Segment, next: Segment): void {
+  onOffsetGap(segment: Segment, next: Segment, missingOffset: number): void {
     if (segment.isGapLogged) return;
     segment.isGapLogged = true;
-    this.logger.warn('Offset gap between segments; expected only if the topic was compacted earlier', {
-      event: 'log.offset_gap',
-      segment: segment.file.path,
-      nextOffset: next.baseOffset,
-    });
+    this.logger.warn(
+      'Found an offset gap between segments; records may have been lost unless the topic was once compacted',
+      {
+        event: 'log.offset_gap',
+        segment: segment.file.path,
+        missingOffset,
+        nextBaseOffset: next.baseOffset,
+      },
+    );
   }
 
   /**
@@ -227,7 +234,11 @@ export class LogCore implements IndexOwner {
    */
   onReadFailed(offset: number, error: DiskError): void {
     if (this.offline) return;
-    this.failureLogger.error('Failed to read from log', { event: 'log.read_failed', offset, error });
+    this.failureLogger.error('Failed to read from log; check the disk and the open file limit', {
+      event: 'log.read_failed',
+      offset,
+      error,
+    });
     if (isResourceExhausted(error)) return this.reportFailure(error);
     const { segments } = this;
     (this.unreadableSegments ??= new WeakSet()).add(
@@ -269,10 +280,10 @@ export class LogCore implements IndexOwner {
           error,
         });
       } else
-        this.logger.error('Failed to rebuild index: the segment is corrupt or unreadable', {
+        this.logger.error('Failed to rebuild index: the segment is corrupt or unreadable; check the disk', {
           event: 'index.rebuild_failed',
           segment: segment.file.path,
-          error,
+          error: error ?? undefined,
         });
       this.background.end();
       if (error !== null && !(error instanceof DiskError)) throw error;

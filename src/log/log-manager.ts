@@ -223,11 +223,14 @@ export class LogManager {
   markStray(log: PartitionLog): void {
     const { topic, partition, directory } = log;
     const target = `${directory.path}/${strayDirectoryName(topic, partition, this.#environment.random)}`;
-    this.#environment.logger.warn('Renaming stray log that belongs to no topic in the cluster metadata', {
-      event: 'log.stray_renamed',
-      path: log.path,
-      newPath: target,
-    });
+    this.#environment.logger.warn(
+      'Renaming stray log that belongs to no topic in the cluster metadata; delete it if its data is not needed',
+      {
+        event: 'log.stray_renamed',
+        path: log.path,
+        newPath: target,
+      },
+    );
     this.#closeAndRename(log, target, () => undefined);
   }
 
@@ -293,7 +296,11 @@ export class LogManager {
     const onClosed = (log: PartitionLog, error: DiskError | null): void => {
       if (error !== null || log.directory.offline) uncleanDirectories.add(log.directory);
       if (error !== null)
-        logger.error('Failed to close log cleanly', { event: 'log.close_failed', path: log.path, error });
+        logger.error('Failed to close log cleanly; the next startup will run log recovery', {
+          event: 'log.close_failed',
+          path: log.path,
+          error,
+        });
     };
     const finish = (): void => this.#finishClose(options, uncleanDirectories, done);
     const closeLogs = (): void =>

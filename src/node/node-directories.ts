@@ -33,7 +33,7 @@ export async function openNodeDirectories(
   const storedId = directories[0]?.clusterId ?? '';
   if (id !== null && id !== storedId)
     environment.logger.warn(
-      'Ignoring the given cluster ID: the log directories are already formatted with another',
+      'Ignoring the configured cluster ID: the log directories are already formatted with a different one',
       { event: 'node.cluster_id_ignored', clusterId: storedId, given: id },
     );
   return directories;

@@ -123,9 +123,13 @@ export class NodeShutdown {
     timeoutMs: number,
   ): Promise<void> {
     const timer = new CallbackTimer(() => {
-      this.#options.logger.warn('Timed out waiting for in-flight requests; closing their connections', {
-        event: 'node.drain_timed_out',
-      });
+      this.#options.logger.warn(
+        'Timed out waiting for in-flight requests during shutdown; closing their connections',
+        {
+          event: 'node.drain_timed_out',
+          timeoutMs,
+        },
+      );
       abort();
     });
     this.#options.wheel.schedule(timer, this.#options.clock.monotonicMs() + timeoutMs);

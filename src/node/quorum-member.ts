@@ -318,7 +318,7 @@ export class QuorumMember {
         'no voters are known: one controller must be formatted with --standalone, or all with ' +
         '--initial-controllers'
       );
-    return 'no leader is elected: a majority of the voters must be running and connected';
+    return 'no leader has been elected: a majority of the voters must be running and connected';
   }
 
   #leader(): ControllerLocation {

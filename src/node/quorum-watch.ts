@@ -58,24 +58,24 @@ export class QuorumWatch {
   #onUnavailable(nowMs: number): void {
     const { logger, toleranceMs, diagnose } = this.#options;
     this.#lostSinceMs ??= nowMs;
-    const forMs = Math.round(nowMs - this.#lostSinceMs);
-    if (forMs < toleranceMs) return;
-    const why = diagnose();
+    const durationMs = Math.round(nowMs - this.#lostSinceMs);
+    if (durationMs < toleranceMs) return;
+    const reason = diagnose();
     if (this.#problem === null) {
       logger.warn('No contact with the metadata quorum leader', {
         event: 'quorum.leader_unreachable',
-        forMs,
-        why,
+        durationMs,
+        reason,
       });
       this.#nextErrorMs = this.#lostSinceMs + ERROR_AFTER_MS;
     } else if (nowMs >= this.#nextErrorMs) {
       logger.error('Metadata quorum is unavailable; leader elections and topic changes are blocked', {
         event: 'quorum.unavailable',
-        forMs,
-        why,
+        durationMs,
+        reason,
       });
       this.#nextErrorMs = nowMs + ERROR_AFTER_MS;
     }
-    this.#problem = why;
+    this.#problem = reason;
   }
 }

@@ -443,3 +443,8 @@ function indexByKey(): (ApiDescription | undefined)[] {
 export function apiByKey(key: number): ApiDescription | null {
   return BY_KEY[key] ?? null;
 }
+
+/** Returns the name of an API for use in messages, or `API key N` if the key is unknown. */
+export function apiName(key: number): string {
+  return apiByKey(key)?.name ?? `API key ${key}`;
+}

@@ -128,7 +128,7 @@ export class MetadataObserver implements MetadataSource {
     this.#removeOfflineListener();
     this.#log.close((error) => {
       if (error !== null)
-        this.#logger.error('Failed to close the metadata log cleanly', {
+        this.#logger.error('Failed to close the metadata log cleanly; the next startup will recover it', {
           event: 'metadata.log_close_failed',
           error,
         });

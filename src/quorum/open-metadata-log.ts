@@ -79,11 +79,14 @@ function restoreCleanShutdownMarker(
   const marker = Buffer.from(formatCleanShutdown(directory.markerBrokerEpoch));
   environment.disk.replaceFile(path, marker, (error) => {
     if (error !== null)
-      environment.logger.warn('Failed to restore the clean shutdown marker of the metadata log directory', {
-        event: 'metadata.shutdown_marker_restore_failed',
-        path,
-        error,
-      });
+      environment.logger.warn(
+        'Failed to restore the clean shutdown marker of the metadata log directory; the next startup will assume an unclean shutdown',
+        {
+          event: 'metadata.shutdown_marker_restore_failed',
+          path,
+          error,
+        },
+      );
     done();
   });
 }

@@ -69,7 +69,7 @@ export class PeerMonitor {
     this.#failures.set(address, failure);
     if (failure.isLogged || nowMs < failure.sinceMs + WARN_AFTER_MS) return;
     failure.isLogged = true;
-    this.#logger.warn('Requests to a quorum member keep failing', {
+    this.#logger.warn('Requests to a quorum member keep failing; check that it is running and reachable', {
       event: 'quorum.peer_unreachable',
       address,
       why: reason,

@@ -120,7 +120,7 @@ export class RaftClient {
       },
       onFlushed: (ticket) => this.dispatch((nowMs) => this.machine.onFlushed(ticket, nowMs)),
       onWriteFailed: (endOffset, why) => {
-        this.#logger.warn('Failed to write to the metadata log', {
+        this.#logger.warn('Failed to write to the metadata log; check the disk and the open file limit', {
           event: 'metadata.log_write_failed',
           why,
           epoch: this.machine.epoch,
@@ -378,7 +378,7 @@ export class RaftClient {
       done(buildResponse(effect, this.#log, this.#store));
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      this.#logger.warn('Failed to read metadata snapshot for a FetchSnapshot request', {
+      this.#logger.warn('Failed to read metadata snapshot; failing the FetchSnapshot request', {
         event: 'metadata.snapshot_read_failed',
         error,
       });

@@ -369,7 +369,7 @@ export class RaftMachine {
   #warnClusterIdMismatch({ destination: { host, port } }: SentRequest): void {
     const { clusterId } = this.#quorum.options;
     this.#quorum.warn(
-      'Peer belongs to another cluster; compare cluster.id in meta.properties on both nodes',
+      'Peer belongs to a different cluster; compare cluster.id in meta.properties on both nodes',
       { event: 'raft.cluster_id_mismatch', peer: `${host}:${port}`, localClusterId: clusterId },
     );
   }

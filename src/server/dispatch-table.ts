@@ -4,7 +4,7 @@
  */
 import { assert } from '../base/assert.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
-import { ApiKey } from '../protocol/api-keys.ts';
+import { ApiKey, apiName } from '../protocol/api-keys.ts';
 import { type Codec, codecOf } from '../protocol/codec.ts';
 import { decodeRequestHeader, encodeResponse } from '../protocol/headers.ts';
 import { MetadataImage } from '../metadata/metadata-image.ts';
@@ -148,15 +148,15 @@ export class DispatchTable implements Dispatcher {
     const apiKey = frame.buffer.readInt16BE(frame.start);
     const apiVersion = frame.buffer.readInt16BE(frame.start + 2);
     const handler = apiKey < 0 ? undefined : this.#entries[apiKey];
-    if (handler === undefined) return `API ${apiKey} is not supported`;
+    if (handler === undefined) return `${apiName(apiKey)} is not supported on this listener`;
     const isSupported = apiVersion >= handler.minVersion && apiVersion <= handler.maxVersion;
     if (!isSupported && handler.handleUnsupported === null) {
-      return `version ${apiVersion} of API ${apiKey} is not supported`;
+      return `version ${apiVersion} of ${apiName(apiKey)} is not supported`;
     }
     try {
       return this.#decode({ connection, frame, sink, handler, isSupported });
     } catch (error) {
-      if (error instanceof ProtocolError) return `API ${apiKey} version ${apiVersion}: ${error.message}`;
+      if (error instanceof ProtocolError) return `${apiName(apiKey)} version ${apiVersion}: ${error.message}`;
       throw error;
     }
   }

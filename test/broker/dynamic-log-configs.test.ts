@@ -65,9 +65,9 @@ testInWorlds('setting an ignored config dynamically logs one warning that omits 
   await world.advance(20);
   const warnings = world.lines.filter(isEvent('config.dynamic_ignored'));
   assert.deepEqual(
-    warnings.map(({ fields }) => fields['setting']),
+    warnings.map(({ fields }) => fields['config']),
     ['remote.fetch.max.wait.ms'],
   );
-  assert.match(String(warnings[0]?.fields['why']), /tiered storage/);
+  assert.match(String(warnings[0]?.fields['reason']), /tiered storage/);
   assert.doesNotMatch(JSON.stringify(warnings), /1234567/);
 });

@@ -6,7 +6,7 @@ import { isEvent } from '../harness/logged-events.ts';
 import { type VirtualNode, VirtualNodes } from './virtual-nodes.ts';
 
 function diagnosisOf({ lines }: VirtualNode): string {
-  return String(lines.find(isEvent('quorum.leader_unreachable'))?.fields['why']);
+  return String(lines.find(isEvent('quorum.leader_unreachable'))?.fields['reason']);
 }
 
 test('losing the quorum is logged and fails /readyz until the quorum recovers', async () => {

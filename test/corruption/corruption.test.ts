@@ -20,7 +20,7 @@ expectErrors(
   'replica.unrepairable',
   'log.records_missing_at_end',
   'log.records_missing_between_segments',
-  'controller.activation_failed',
+  'controller.load_failed',
   'controller.offline',
   'log.transactional_batch_corrupt',
   'coordinator.load_failed',

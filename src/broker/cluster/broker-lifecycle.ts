@@ -204,10 +204,13 @@ export class BrokerLifecycle implements MetadataPublisher {
       this.#isRefreshing = false;
       const code = response?.errorCode ?? errorCode;
       if (code !== ErrorCode.NONE)
-        logger.warn("Failed to register this broker's log directories with the controller", {
-          event: 'broker.registration_update_failed',
-          error: errorName(code),
-        });
+        logger.warn(
+          "Failed to register this broker's log directories with the controller, which cannot track log directory failures on this broker yet",
+          {
+            event: 'broker.registration_update_failed',
+            error: errorName(code),
+          },
+        );
     });
   }
 
@@ -255,13 +258,17 @@ export class BrokerLifecycle implements MetadataPublisher {
       code === ErrorCode.KAFKA_STORAGE_ERROR ||
       code === ErrorCode.REQUEST_TIMED_OUT;
     if (isRetriable && nowMs + RETRY_MS < this.#registrationDeadlineMs) {
-      const why =
+      const reason =
         code === ErrorCode.DUPLICATE_BROKER_REGISTRATION
           ? `another broker with node.id ${this.#options.brokerId} is running, or its session has not expired yet`
-          : errorName(code);
+          : undefined;
       // Retries are frequent, so log only when the error changes.
       if (code !== this.#lastError)
-        logger.warn('Broker registration failed; retrying', { event: 'broker.registration_failed', why });
+        logger.warn('Broker registration failed; retrying', {
+          event: 'broker.registration_failed',
+          error: errorName(code),
+          reason,
+        });
       this.#lastError = code;
       wheel.schedule(this.#timer, nowMs + RETRY_MS);
       return;
@@ -283,11 +290,11 @@ export class BrokerLifecycle implements MetadataPublisher {
   }
 
   #continueShutdown(): void {
-    const why = this.#shutdownAbortReason();
-    if (why === null) return this.#heartbeat();
+    const reason = this.#shutdownAbortReason();
+    if (reason === null) return this.#heartbeat();
     this.#options.logger.warn('Controlled shutdown did not complete; shutting down anyway', {
       event: 'broker.controlled_shutdown_failed',
-      why,
+      reason,
     });
     return this.stop();
   }
@@ -329,7 +336,7 @@ export class BrokerLifecycle implements MetadataPublisher {
       const code = response?.errorCode ?? errorCode;
       if (code !== ErrorCode.NONE || response === null) {
         if (code !== this.#lastError)
-          this.#options.logger.warn('Heartbeat to the controller failed', {
+          this.#options.logger.warn('Heartbeat to the controller failed; retrying', {
             event: 'broker.heartbeat_failed',
             error: errorName(code),
           });
@@ -358,7 +365,10 @@ export class BrokerLifecycle implements MetadataPublisher {
     const { heartbeatIntervalMs, logger } = this.#options;
     if (isFenced) {
       if (this.#state === 'active')
-        logger.warn('The controller fenced this broker', { event: 'broker.fenced' });
+        logger.warn('The controller fenced this broker; it cannot lead partitions until it is unfenced', {
+          event: 'broker.fenced',
+          brokerEpoch: this.#brokerEpoch,
+        });
       this.#state = 'registered';
       this.#scheduleTick(Math.min(RETRY_MS, heartbeatIntervalMs));
       return;

@@ -155,7 +155,7 @@ export class ControllerRequestSender {
     this.#options.logger.warn('Request to the controller failed and will not be retried', {
       event: 'broker.controller_request_failed',
       api,
-      why: message,
+      reason: message,
     });
     return errorCode;
   }

@@ -36,15 +36,15 @@ export class IneffectiveConfigWarner implements MetadataPublisher {
     const base = name.replace(LISTENER_PREFIX, '');
     const isStatic =
       RESTART_REQUIRED_CONFIGS.has(base) || brokerConfigDefinition(name)?.updateMode === 'read-only';
-    const why = isStatic
-      ? "it is read only from this node's static configuration"
+    const reason = isStatic
+      ? "it can only be set in this node's static configuration"
       : ignoredReason('broker', base);
-    if (why === null) return;
+    if (reason === null) return;
     this.#warned.add(name);
-    this.#logger.warn('Dynamic configuration in the cluster metadata has no effect', {
+    this.#logger.warn('Ignoring a dynamic broker config that is set in the cluster metadata', {
       event: 'config.dynamic_ignored',
-      setting: name,
-      why,
+      config: name,
+      reason,
     });
   }
 }

@@ -38,7 +38,7 @@ export function forwardLocally<Request, Response>(
     logger.warn('Request to the controller failed and will not be retried', {
       event: 'broker.controller_request_failed',
       api: call.name,
-      why: error.message,
+      reason: error.message,
     });
     return clock.defer(() => done(ErrorCode.INVALID_REQUEST, null));
   }

@@ -47,7 +47,7 @@ export class OverriddenConfigWarner implements MetadataPublisher {
     const effective = parseConfigValue(definition, stored).typed?.text;
     const configured = parseConfigValue(definition, this.#config.settingText(setting) ?? '').typed?.text;
     if (effective === undefined || effective === configured) return;
-    this.#warn(setting, effective, `odradek configs alter broker ${resource} -c ${name}=VALUE`);
+    this.#warn(setting, configured, effective, `odradek configs alter broker ${resource} -c ${name}=VALUE`);
   }
 
   /**
@@ -63,16 +63,22 @@ export class OverriddenConfigWarner implements MetadataPublisher {
     const { value, text } = topicConfigValue(this.#config, stored, 'min.insync.replicas');
     if (Number(value) >= configured) return;
     const remedy = `odradek configs alter topic ${TRANSACTION_STATE_TOPIC} -c min.insync.replicas=${configured}`;
-    this.#warn(TRANSACTION_MIN_ISR, text, remedy);
+    this.#warn(TRANSACTION_MIN_ISR, String(configured), text, remedy);
   }
 
-  #warn(setting: string, effective: string | null, remedy: string): void {
+  #warn(
+    setting: string,
+    staticValue: string | null | undefined,
+    effectiveValue: string | null,
+    remedy: string,
+  ): void {
     if (this.#warned.has(setting)) return;
     this.#warned.add(setting);
     this.#logger.warn('Dynamic configuration in the cluster metadata overrides the static configuration', {
       event: 'config.static_overridden',
-      setting,
-      effective,
+      config: setting,
+      staticValue,
+      effectiveValue,
       remedy,
     });
   }

@@ -1,4 +1,4 @@
-import { ErrorCode } from '../../base/errors.ts';
+import { ErrorCode, errorName } from '../../base/errors.ts';
 import type { ControllerCallback } from '../../metadata/channel/controller-channel.ts';
 import type { Logger } from '../../base/logger.ts';
 import { forward, type ForwardServices } from '../../server/forward.ts';
@@ -102,10 +102,11 @@ export function createInternalTopic(
     );
     if (failure !== undefined) {
       const { errorCode, errorMessage } = failure;
-      logger.warn('Failed to create internal topic', {
+      logger.warn('Failed to create internal topic; requests that need it will fail until it exists', {
         event: 'topic.internal_creation_failed',
         topic: settings.name,
         errorCode,
+        error: errorName(errorCode),
         why: errorMessage,
       });
     }

@@ -1,5 +1,5 @@
 import { BrokerError } from '../../base/broker-error.ts';
-import { ErrorCode } from '../../base/errors.ts';
+import { ErrorCode, errorName } from '../../base/errors.ts';
 import type { LogFields, Logger } from '../../base/logger.ts';
 import type { Random } from '../../base/random.ts';
 import { CallbackTimer, type TimerWheel } from '../../base/timer-wheel.ts';
@@ -71,10 +71,13 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
         writeTimeoutMs: options.writeTimeoutMs,
         onWork: () => options.wakes.wake(this),
         onError: (error) =>
-          options.logger.error('Coordinator operation failed', {
-            event: 'coordinator.operation_failed',
-            ...this.#errorFields(error),
-          }),
+          options.logger.error(
+            'Coordinator operation failed with an unexpected error; please report this as a bug',
+            {
+              event: 'coordinator.operation_failed',
+              ...this.#errorFields(error),
+            },
+          ),
       },
       this.now(),
     );
@@ -122,7 +125,7 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
       work();
     } catch (error) {
       const { clock, logger } = this.#options;
-      logger.error('Coordinator failed; reloading its partition', {
+      logger.error('Unexpected error in the coordinator; reloading its state from the partition', {
         event: 'coordinator.failed',
         ...this.#errorFields(error),
       });
@@ -249,11 +252,14 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
     }
     if (!this.shard.appended(baseOffset)) {
       const { topic, partition } = this.partition;
-      this.#options.logger.warn('Another writer appended to a coordinator partition; reloading it', {
-        event: 'coordinator.unexpected_append',
-        topic,
-        partition,
-      });
+      this.#options.logger.warn(
+        'Coordinator partition contains records that this coordinator did not write; reloading it',
+        {
+          event: 'coordinator.unexpected_append',
+          topic,
+          partition,
+        },
+      );
       this.#reload();
       return;
     }
@@ -262,13 +268,17 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
 
   #onAppendFailed(errorCode: ErrorCode, why: string | null): void {
     const { topic, partition } = this.partition;
-    this.#options.logger.warn('Failed to write to coordinator partition', {
-      event: 'coordinator.write_failed',
-      topic,
-      partition,
-      errorCode,
-      why,
-    });
+    this.#options.logger.warn(
+      'Failed to write to coordinator partition; rolling back the unwritten changes and failing their requests',
+      {
+        event: 'coordinator.write_failed',
+        topic,
+        partition,
+        errorCode,
+        error: errorName(errorCode),
+        why,
+      },
+    );
     this.shard.appendFailed(errorCode, this.now());
     this.#options.wakes.wake(this);
   }

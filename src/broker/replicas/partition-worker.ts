@@ -180,7 +180,7 @@ export class PartitionWorker {
       // Log only the first failure.
       if (work.isRetry !== true) {
         const { partition: index } = partition;
-        logger.error('Failed to open or create the log; partition is offline', {
+        logger.error('Failed to open or create the log; the replica on this broker is offline', {
           event: 'replica.offline',
           topic: topic.name,
           partition: index,

@@ -168,17 +168,22 @@ export class ReplicaDeltaApplier {
    * segments, and loading it would remove their leader epochs.
    */
   #rejectTiered(topic: TopicPartitions, partition: Partition, registration: PartitionRegistration): void {
-    const reason = 'this version has no tiered storage; move its replicas to Apache Kafka brokers';
+    const remedy = "move the topic's replicas to Apache Kafka brokers";
     if (!this.#loggedTieredTopics.has(topic))
-      this.#options.logger.error('Replicas of a tiered topic are offline', {
-        event: 'replica.tiered_unsupported',
-        topic: topic.name,
-        reason,
-      });
+      this.#options.logger.error(
+        "Tiered storage is not supported; taking the topic's replicas on this broker offline",
+        {
+          event: 'replica.tiered_unsupported',
+          topic: topic.name,
+          remedy,
+        },
+      );
     this.#loggedTieredTopics.add(topic);
     this.#worker.cancelAssignment(partition);
     partition.markOffline();
-    partition.log?.takeOffline(new Error(`remote.storage.enable was set: ${reason}`));
+    partition.log?.takeOffline(
+      new Error(`remote.storage.enable was set, but tiered storage is not supported; ${remedy}`),
+    );
     // Report the replica so that another one can take over.
     if (registration.replicas.length > 1) this.#worker.notifyAssigned(partition, registration);
   }

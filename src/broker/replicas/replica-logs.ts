@@ -93,7 +93,7 @@ export class ReplicaLogs {
       return log;
     }
     if (log !== null) {
-      this.#logger.warn('Deleting the log of an earlier topic with the same name', {
+      this.#logger.warn('Deleting a log left over from a deleted topic with the same name', {
         event: 'replica.stale_log_deleted',
         path: log.path,
       });
@@ -111,7 +111,7 @@ export class ReplicaLogs {
       this.#logs.delete(topic, partition);
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
-      this.#logger.error('Failed to remove the files of a deleted partition', {
+      this.#logger.error('Failed to delete the log of a removed replica; its files remain on disk', {
         event: 'replica.delete_failed',
         path: log.path,
         error,

@@ -136,12 +136,15 @@ export class ReplicaMoves {
       return ErrorCode.NONE;
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      logger.warn('Failed to start moving replica to another log directory', {
-        event: 'replica.move_start_failed',
-        path: log.path,
-        to: directory.path,
-        error,
-      });
+      logger.warn(
+        'Failed to start moving replica to another log directory; it stays in its current directory',
+        {
+          event: 'replica.move_start_failed',
+          path: log.path,
+          to: directory.path,
+          error,
+        },
+      );
       return ErrorCode.KAFKA_STORAGE_ERROR;
     }
   }
@@ -292,7 +295,7 @@ export class ReplicaMoves {
 
   #fail(move: Move, reason: string): void {
     if (this.#hasEnded(move)) return;
-    this.#options.logger.error('Failed to move replica to another log directory', {
+    this.#options.logger.error('Failed to move replica to another log directory; abandoning the move', {
       event: 'replica.move_failed',
       path: move.log.path,
       to: move.future.directory.path,

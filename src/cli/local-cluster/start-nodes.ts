@@ -87,10 +87,13 @@ export async function startNodes(flags: StartFlags, count: string): Promise<void
         startMs: Math.round(uptimeMs()),
       });
       notifyReady((error) =>
-        logger.warn('Failed to notify the service manager of readiness', {
-          event: 'node.notify_failed',
-          error,
-        }),
+        logger.warn(
+          'Failed to notify the service manager of readiness; it may time out and stop this process',
+          {
+            event: 'node.notify_failed',
+            error,
+          },
+        ),
       );
       if (!human) return;
       const out = lineSink('stdout');
@@ -141,7 +144,11 @@ function startNode(
   });
   disk.replaceFile(file, Buffer.from(`${program.pid}\n`), (error) => {
     if (error !== null)
-      logger.warn('Failed to write PID file', { event: 'cluster.pid_file_write_failed', file, error });
+      logger.warn('Failed to write PID file; continuing without it', {
+        event: 'cluster.pid_file_write_failed',
+        file,
+        error,
+      });
   });
   return program;
 }

@@ -109,10 +109,13 @@ export class NodeSupervisor {
       if (running.length === 0) this.#system.exit(EXIT_FAILURE);
       else void this.#stop(EXIT_FAILURE);
     } else if (running.length === 0) {
-      this.#logger.error('Last node exited', { event: 'cluster.last_node_exited', ...exitDetails });
+      this.#logger.error('The last running node exited; the cluster is down', {
+        event: 'cluster.last_node_exited',
+        ...exitDetails,
+      });
       this.#system.exit(EXIT_FAILURE);
     } else {
-      this.#logger.warn('Node exited; the other nodes keep running', {
+      this.#logger.warn('Node exited; the other nodes are still running', {
         event: 'cluster.node_exited',
         ...exitDetails,
         startAgain: command,
@@ -154,7 +157,7 @@ export class NodeSupervisor {
   }
 
   #finish(exitCode: number): void {
-    if (exitCode === 0) this.#logger.info('All nodes stopped cleanly', { event: 'cluster.stopped' });
+    if (exitCode === 0) this.#logger.info('All nodes shut down cleanly', { event: 'cluster.stopped' });
     this.#system.exit(exitCode);
   }
 }

@@ -70,10 +70,13 @@ export class SecureMode {
       this.#certificates.setBootstrapServers(servers.join());
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
-      logger.warn('Failed to write the bootstrap servers to the client configuration files', {
-        event: 'tls.client_config_write_failed',
-        error,
-      });
+      logger.warn(
+        'Failed to write the bootstrap servers to the client configuration files; pass --bootstrap-server to clients',
+        {
+          event: 'tls.client_config_write_failed',
+          error,
+        },
+      );
     }
     const commandConfig = this.#certificates.propertiesPath(SecureProfileUser.ADMIN);
     return { commandConfig, lines: this.#formatInstructions(servers, serversFor('SASL_SSL')) };

@@ -79,10 +79,13 @@ export async function serve(service: Service, system: ServeSystem): Promise<void
   const close = async (running: RunningBroker) => {
     try {
       await running.close();
-      logger.info('Stopped cleanly', { event: 'node.stopped' });
+      logger.info('Shutdown complete', { event: 'node.stopped' });
       system.exit(0);
     } catch (error) {
-      logger.error('Failed to shut down cleanly', { event: 'node.shutdown_failed', error });
+      logger.error('Failed to shut down cleanly; the next startup may run log recovery', {
+        event: 'node.shutdown_failed',
+        error,
+      });
       system.exit(EXIT_FAILURE);
     }
   };
@@ -106,7 +109,7 @@ export async function serve(service: Service, system: ServeSystem): Promise<void
     else startupAbort.abort();
   });
   system.onUncaught((error) => {
-    logger.error('Stopping because of an unexpected error; please report it', {
+    logger.error('Exiting because of an unexpected error; please report this as a bug', {
       event: 'node.uncaught_error',
       error,
     });
@@ -119,7 +122,9 @@ export async function serve(service: Service, system: ServeSystem): Promise<void
     broker = await service.startBroker(startupAbort.signal);
   } catch (error) {
     if (stopping && error instanceof BrokerError && error.code === START_ABANDONED) {
-      logger.info('Stopped while waiting for the other controllers', { event: 'node.startup_aborted' });
+      logger.info('Startup aborted by a shutdown request while waiting for the controller quorum', {
+        event: 'node.startup_aborted',
+      });
       system.exit(0);
       return;
     }
@@ -129,7 +134,7 @@ export async function serve(service: Service, system: ServeSystem): Promise<void
   }
   void broker.storageLost.then((error) => {
     // Exit with a failure code so that the service manager sees that the broker is down.
-    logger.error('Stopping because of a storage failure', {
+    logger.error('Shutting down because of a storage failure', {
       event: 'node.storage_failed',
       reason: error.message,
       error: error.cause,
@@ -156,7 +161,10 @@ function announceReady(service: Service, system: ServeSystem, broker: RunningBro
     startMs: Math.round(system.uptimeMs()),
   });
   system.notifyReady((error) =>
-    logger.warn('Failed to notify the service manager of readiness', { event: 'node.notify_failed', error }),
+    logger.warn('Failed to notify the service manager of readiness; it may time out and stop this process', {
+      event: 'node.notify_failed',
+      error,
+    }),
   );
   if (!service.human) return;
   const [address] = addresses;

@@ -91,10 +91,10 @@ export class LogWriter implements AppendHost {
     core.attachSegment(segment);
     core.tail.clear();
     core.directoryDirty = true;
-    background.run((done) => sealed.indexes.persist(true, done), this.#onAuxiliaryWriteFailed);
+    background.run((done) => sealed.indexes.persist(true, done), this.#onIndexWriteFailed);
     background.run(
       (done) => snapshots.write(baseOffset, producers, clock, done),
-      this.#onAuxiliaryWriteFailed,
+      this.#onSnapshotWriteFailed,
     );
     // Flush the sealed segment early to shorten recovery after a crash.
     this.#flusher.flushNow();
@@ -125,10 +125,17 @@ export class LogWriter implements AppendHost {
     }
   }
 
-  /** Not fatal: the next flush writes the indexes from memory, and recovery works without a snapshot. */
-  readonly #onAuxiliaryWriteFailed = (error: DiskError): void => {
-    this.#core.logger.warn('Failed to write an index or producer state snapshot; no records are lost', {
-      event: 'log.auxiliary_write_failed',
+  /** Not fatal: the next flush writes the indexes from memory. */
+  readonly #onIndexWriteFailed = (error: DiskError): void => {
+    this.#core.logger.warn('Failed to write index file; record data is not affected', {
+      event: 'index.write_failed',
+      error,
+    });
+  };
+
+  readonly #onSnapshotWriteFailed = (error: DiskError): void => {
+    this.#core.logger.warn('Failed to write producer state snapshot; the state can be rebuilt from the log', {
+      event: 'log.producer_snapshot_write_failed',
       error,
     });
   };

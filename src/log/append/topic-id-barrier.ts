@@ -72,7 +72,7 @@ export class TopicIdBarrier {
    * other error fails the log directory, as a failed fsync does.
    */
   #onWriteFailed(error: DiskError): void {
-    this.#core.logger.warn('Failed to write partition.metadata', {
+    this.#core.logger.warn('Failed to write partition.metadata; rejecting the pending appends', {
       event: 'log.partition_metadata_write_failed',
       error,
     });

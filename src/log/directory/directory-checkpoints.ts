@@ -158,9 +158,9 @@ export class DirectoryCheckpoints {
           // file.
           removeBootId(disk, this.directory.path);
         } catch (failure) {
-          logger.warn('Failed to delete the boot ID file', {
+          logger.warn('Failed to delete the boot ID file during shutdown; record data is not affected', {
             event: 'log_dir.boot_id_delete_failed',
-            path,
+            path: this.directory.path,
             error: failure,
           });
         }
@@ -256,7 +256,10 @@ export class DirectoryCheckpoints {
       this.#lastWritten.set(file, text);
       return null;
     }
-    logger.warn('Failed to write checkpoint file', { event: 'log_dir.checkpoint_write_failed', path, error });
+    logger.warn(
+      'Failed to write checkpoint file; the log directory goes offline unless the cause is a lack of disk space or file descriptors',
+      { event: 'log_dir.checkpoint_write_failed', path, error },
+    );
     if (!isResourceExhausted(error)) this.directory.fail(error);
     return error;
   }

@@ -98,7 +98,7 @@ function* openAll(
     if (meta === null && !options.formatBlank) throw notFormattedError(path, 'it has no meta.properties');
     const directoryId = meta?.directoryId ?? randomUuid(random);
     if (meta?.directoryId === null)
-      environment.logger.warn('Assigning a directory ID to a log directory that has none', {
+      environment.logger.warn('meta.properties has no directory.id; generating one', {
         event: 'log_dir.id_assigned',
         path: `${path}/${META_PROPERTIES_FILE}`,
         directoryId,

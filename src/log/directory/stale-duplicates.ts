@@ -97,11 +97,14 @@ function rename(
   const newPath = `${directory.path}/${strayDirectoryName(topic, partition, random)}`;
   disk.rename(path, newPath);
   directory.listing?.invalidate();
-  logger.warn('Renamed the duplicate log of a deleted topic', {
-    event: 'log.duplicate_renamed',
-    path,
-    newPath,
-  });
+  logger.warn(
+    'Renamed a stale copy of a partition that exists in several log directories; delete it if its data is not needed',
+    {
+      event: 'log.duplicate_renamed',
+      path,
+      newPath,
+    },
+  );
 }
 
 /** Runs `action` if the directory is online. Any disk error but resource exhaustion takes it offline. */

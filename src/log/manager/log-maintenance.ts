@@ -74,11 +74,14 @@ export class LogMaintenance {
       yield* log.applyRetentionInSteps(nowMs);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      this.#environment.logger.warn('Failed to delete old segments', {
-        event: 'log.retention_failed',
-        path: log.path,
-        error,
-      });
+      this.#environment.logger.warn(
+        'Failed to delete old segments; the log may exceed its retention limits',
+        {
+          event: 'log.retention_failed',
+          path: log.path,
+          error,
+        },
+      );
     }
   }
 

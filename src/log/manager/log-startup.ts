@@ -115,11 +115,14 @@ export class LogStartup {
     const record = (then: () => void): void =>
       writeBootId(disk, directory.path, (error) => {
         if (error !== null)
-          logger.warn('Failed to write the boot ID file', {
-            event: 'log_dir.boot_id_write_failed',
-            path: directory.path,
-            error,
-          });
+          logger.warn(
+            'Failed to write the boot ID file; writes lost in an operating system crash may go undetected',
+            {
+              event: 'log_dir.boot_id_write_failed',
+              path: directory.path,
+              error,
+            },
+          );
         then();
       });
     if (logsWithGaps.length === 0) return record(done);

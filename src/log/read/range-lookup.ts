@@ -28,7 +28,7 @@ export interface ReadContext extends CompactionState {
   /** Called when the segment has no batch at `offset` and compaction does not explain the gap. */
   onRecordsMissing(segment: Segment, offset: number): void;
   /** Called for an offset gap between two segments when there is no evidence of data loss. */
-  onOffsetGap(segment: Segment, next: Segment): void;
+  onOffsetGap(segment: Segment, next: Segment, missingOffset: number): void;
   onReadFailed(offset: number, error: DiskError): void;
 }
 
@@ -99,7 +99,7 @@ function checkSegmentEnd(
   if (offset >= next.baseOffset || isCompacted(log)) return;
   if (hasCorruptOffsets(segment, scanner, offset, next.baseOffset) || detectLostTail(segment, scanner))
     log.onRecordsMissing(segment, offset);
-  else if (!segment.hasLegalTailGap) log.onOffsetGap(segment, next);
+  else if (!segment.hasLegalTailGap) log.onOffsetGap(segment, next, offset);
 }
 
 /** Reports a gap at `offset` within a segment if it is caused by a corrupt batch header. */

@@ -132,8 +132,13 @@ function* findLogs(
     const path = `${directory.path}/${entry.name}`;
     if (parsed.state === 'delete') {
       deleted.push(path);
-    } else if (parsed.state !== 'live') {
-      logger.warn('Ignoring the directory of a stray replica, or of a future replica without a current log', {
+    } else if (parsed.state === 'future') {
+      logger.warn(
+        'Ignoring future replica directory that has no current replica; delete it if its data is not needed',
+        { event: 'log_dir.future_directory_ignored', path },
+      );
+    } else if (parsed.state === 'stray') {
+      logger.warn('Ignoring stray partition directory; delete it if its data is not needed', {
         event: 'log_dir.stray_directory_ignored',
         path,
       });

@@ -172,5 +172,8 @@ export function* writeRebuiltIndexes(context: LoadContext, segment: Segment): St
   segment.seal();
   const error = yield* awaitDisk((done) => segment.replaceIndexes(done));
   if (error !== null)
-    context.logger.warn('Failed to write rebuilt indexes', { event: 'index.rebuilt_write_failed', error });
+    context.logger.warn('Failed to write rebuilt index files; record data is not affected', {
+      event: 'index.rebuilt_write_failed',
+      error,
+    });
 }

@@ -84,7 +84,7 @@ function* load(context: LoadContext): Steps<PartitionLog> {
   );
   const hasLostRecords = logEndOffset < expectedEndOffset;
   if (hasLostRecords)
-    context.logger.error('Records are missing at the end of the log', {
+    context.logger.error('Records are missing at the end of the log; check the disk', {
       event: 'log.records_missing_at_end',
       path,
       logEndOffset,
@@ -272,7 +272,10 @@ function readTopicId(context: LoadContext): { readonly topicId: Uuid; readonly i
     return { topicId: parsePartitionMetadata(text), isWritten: true };
   } catch (error) {
     if (!(error instanceof CheckpointFormatError)) throw error;
-    logger.warn('Failed to parse partition.metadata', { event: 'log.partition_metadata_corrupt', error });
+    logger.warn('Failed to parse partition.metadata; treating the file as missing', {
+      event: 'log.partition_metadata_corrupt',
+      error,
+    });
     return fallback;
   }
 }
@@ -299,7 +302,7 @@ function* loadSegments(context: LoadContext): Steps<LoadedSegments> {
     if (end !== null && end.isTorn) {
       // A clean shutdown never leaves a segment in this state.
       context.logger.warn(
-        'Segment is inconsistent despite a clean shutdown; truncating at the first invalid batch, if any',
+        'Segment is inconsistent although the last shutdown was clean; discarding any invalid data at its end',
         {
           event: 'log.corrupt_after_clean_shutdown',
           segment: end.segment.file.path,

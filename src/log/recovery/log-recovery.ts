@@ -43,11 +43,14 @@ function* recoverSegmentAt(
   const recovered = yield* recoverSegment(segment, options);
   const { corruptOffset } = recovered;
   if (corruptOffset >= 0)
-    logger.error('Found a corrupt transactional batch during log recovery', {
-      event: 'log.transactional_batch_corrupt',
-      segment: segment.file.path,
-      damagedOffset: corruptOffset,
-    });
+    logger.error(
+      'Found a corrupt transactional batch during log recovery; the transaction state may be incomplete',
+      {
+        event: 'log.transactional_batch_corrupt',
+        segment: segment.file.path,
+        damagedOffset: corruptOffset,
+      },
+    );
   return { segment, ...recovered };
 }
 
@@ -214,7 +217,7 @@ function* sealRecoveredSegment(context: LoadContext, segment: Segment, nextOffse
   if (producers.size === 0 || snapshots.offsets.includes(nextOffset)) return;
   const error = yield* awaitDisk((done) => snapshots.write(nextOffset, producers, clock, done));
   if (error !== null)
-    logger.warn('Failed to write producer state snapshot', {
+    logger.warn('Failed to write producer state snapshot; the state can be rebuilt from the log', {
       event: 'log.producer_snapshot_write_failed',
       error,
     });

@@ -40,7 +40,7 @@ export function checkSealedEnd(
   if (irregularities.has(`gap-after ${baseOffset}`)) return;
   if (isTorn || indexedOffset >= endOffset) irregularities.add(`lost-after ${baseOffset}`);
   if (irregularities.has(`lost-after ${baseOffset}`))
-    logger.error('Records are missing before the next segment', {
+    logger.error('Records are missing between two segments; check the disk', {
       event: 'log.records_missing_between_segments',
       segment: file.path,
       offset: endOffset,
@@ -170,7 +170,7 @@ export function* rebuildCorruptTransactionIndexes(
     const source = { snapshots, scanner, nowMs: resources.environment.clock.wallMs() };
     const error = yield* rebuildTransactionIndex(source, segments, i);
     if (error !== null)
-      logger.warn('Failed to write rebuilt transaction index', {
+      logger.warn('Failed to write rebuilt transaction index; check the disk', {
         event: 'index.transaction_index_write_failed',
         path: txnIndex.path,
         error,

@@ -111,7 +111,7 @@ export class LogStartDeletion {
       yield* snapshots.removeBelow(segments.first.baseOffset);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      logger.warn('Failed to delete old producer state snapshot', {
+      logger.warn('Failed to delete old producer state snapshot; the file remains on disk', {
         event: 'log.producer_snapshot_delete_failed',
         error,
       });

@@ -229,7 +229,7 @@ export class MetadataSnapshots {
   *#resetLog(id: SnapshotId): Steps<void> {
     const log = this.#log;
     this.#logger.warn(
-      'Metadata log ends before the latest snapshot; truncating it fully and restarting at the snapshot',
+      'Metadata log ends before the latest snapshot; discarding the log and continuing from the snapshot',
       { event: 'metadata.log_reset', logEndOffset: log.logEndOffset, snapshot: snapshotFileName(id) },
     );
     const error = yield* awaitDisk((done) => log.truncateFullyAndStartAt(id.endOffset, done));
@@ -395,10 +395,13 @@ export class MetadataSnapshots {
       }
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      this.#logger.warn('Failed to delete old metadata snapshots', {
-        event: 'metadata.retention_failed',
-        error,
-      });
+      this.#logger.warn(
+        'Failed to delete old metadata snapshots; the metadata log may exceed its retention limits',
+        {
+          event: 'metadata.retention_failed',
+          error,
+        },
+      );
     }
   }
 
@@ -445,7 +448,7 @@ export class MetadataSnapshots {
         unlink();
       } catch (error) {
         if (!(error instanceof DiskError)) throw error;
-        this.#logger.warn('Failed to remove the file of a deleted metadata snapshot', {
+        this.#logger.warn('Failed to remove the file of a deleted metadata snapshot; it remains on disk', {
           event: 'metadata.snapshot_delete_failed',
           error,
         });

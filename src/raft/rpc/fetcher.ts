@@ -170,13 +170,16 @@ function appendFetched(quorum: Quorum, correlationId: number, batches: readonly 
       batch.epoch >= log.lastEpoch &&
       batch.epoch <= quorum.epoch;
     if (!isContiguous) {
-      quorum.warn('Leader sent a batch that is not contiguous with the local log', {
-        event: 'raft.unexpected_batch',
-        baseOffset: batch.baseOffset,
-        batchEpoch: batch.epoch,
-        logEndOffset: log.endOffset,
-        lastEpoch: log.lastEpoch,
-      });
+      quorum.warn(
+        'Ignoring a batch from the leader whose offset or epoch does not follow the local metadata log',
+        {
+          event: 'raft.unexpected_batch',
+          baseOffset: batch.baseOffset,
+          batchEpoch: batch.epoch,
+          logEndOffset: log.endOffset,
+          lastEpoch: log.lastEpoch,
+        },
+      );
       break;
     }
     log.append(batch.epoch, batch.endOffset - batch.baseOffset);

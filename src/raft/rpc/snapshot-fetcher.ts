@@ -95,10 +95,13 @@ export function handleFetchSnapshotResponse(
     position + lengthBytes <= size &&
     lengthBytes > 0;
   if (!isNextChunk) {
-    quorum.warn('Leader sent a snapshot chunk that does not continue the download', {
-      event: 'raft.unexpected_snapshot_chunk',
-      snapshot: `${download.id.endOffset}-${download.id.epoch}`,
-    });
+    quorum.warn(
+      'Leader sent a snapshot chunk with an unexpected ID, position or size; abandoning the download',
+      {
+        event: 'raft.unexpected_snapshot_chunk',
+        snapshot: `${download.id.endOffset}-${download.id.epoch}`,
+      },
+    );
     abandonDownload(quorum, role);
     return 'failed';
   }

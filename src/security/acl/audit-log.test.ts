@@ -39,7 +39,7 @@ test('logs a denial as one line with the principal, host, operation, resource an
     {
       time: '1970-01-01T00:00:00.000Z',
       level: 'info',
-      message: 'Access decision',
+      message: 'Authorization decision',
       component: 'authorizer',
       result: 'denied',
       principal: 'User:anna',

@@ -87,7 +87,7 @@ export class AuditLog {
     }
     this.#logged.set(key, { atMs: nowMs, fields, heldBack: 0 });
     client.count++;
-    this.#logger.info('Access decision', { event: 'acl.decision', ...fields });
+    this.#logger.info('Authorization decision', { event: 'acl.decision', ...fields });
   }
 
   #clientEntries(fields: LoggedEntry['fields'], nowMs: number): ClientEntries {
@@ -107,9 +107,9 @@ export class AuditLog {
       entries.delete(key);
       if (heldBack === 0) continue;
       if (entries === this.#logged)
-        this.#logger.info('Access decision', { event: 'acl.decision', ...fields, heldBack });
+        this.#logger.info('Authorization decision', { event: 'acl.decision', ...fields, heldBack });
       else
-        this.#logger.info('Suppressed access decisions for a client that exceeded the audit log limit', {
+        this.#logger.info('Suppressed audit log lines for a client that exceeded the audit log limit', {
           event: 'acl.decisions_suppressed',
           ...fields,
           heldBack,

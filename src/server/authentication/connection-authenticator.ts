@@ -39,11 +39,14 @@ export class ConnectionAuthenticator {
       ports: securityPorts,
       image: () => table.metadata,
       onProblem: (problem) =>
-        peerLogger.warn('Request to the OAuth identity provider failed', {
-          event: 'sasl.identity_provider_failed',
-          problem,
-          listener: listenerName,
-        }),
+        peerLogger.warn(
+          'Request to the OAuth identity provider failed; OAUTHBEARER clients may be unable to authenticate',
+          {
+            event: 'sasl.identity_provider_failed',
+            problem,
+            listener: listenerName,
+          },
+        ),
     });
     if (sasl !== null) {
       const services: SaslServices = {

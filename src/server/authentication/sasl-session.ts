@@ -18,7 +18,7 @@
 import { assert } from '../../base/assert.ts';
 import { ErrorCode } from '../../base/errors.ts';
 import { CallbackTimer } from '../../base/timer-wheel.ts';
-import { ApiKey } from '../../protocol/api-keys.ts';
+import { ApiKey, apiName } from '../../protocol/api-keys.ts';
 import type { SaslAuthenticateResponse } from '../../protocol/messages/sasl-authenticate.ts';
 import type { SaslHandshakeResponse } from '../../protocol/messages/sasl-handshake.ts';
 import type { InputOf } from '../../protocol/schema.ts';
@@ -81,7 +81,7 @@ export class SaslSession implements Dispatcher, SaslExchange {
     if (this.#state === 'raw-token') return this.#parseRawToken(frame, sink);
     const apiKey = lengthBytes < API_KEY_BYTES ? -1 : frame.buffer.readInt16BE(frame.start);
     if (this.#state === 'handshake' && apiKey !== ApiKey.SASL_HANDSHAKE && apiKey !== ApiKey.API_VERSIONS)
-      return `unexpected API ${apiKey} before SASL authentication; the client may not be configured for SASL`;
+      return `unexpected ${apiName(apiKey)} request before SASL authentication; the client may not be configured for SASL`;
     return table.parse(connection, frame, sink);
   }
 
@@ -98,7 +98,7 @@ export class SaslSession implements Dispatcher, SaslExchange {
       return this.#reject(
         context,
         buildErrorResponse(table.handler(apiKey), apiVersion, body ?? {}, ErrorCode.ILLEGAL_SASL_STATE),
-        this.#failure ?? `unexpected API ${apiKey} during SASL authentication`,
+        this.#failure ?? `unexpected ${apiName(apiKey)} request during SASL authentication`,
       );
     return table.handle(request);
   }

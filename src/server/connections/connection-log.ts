@@ -8,8 +8,8 @@ const PRE_AUTHENTICATION_HINT =
 
 /** Logs a frame that is not a valid request. */
 export function logMalformed(logger: Logger, connection: Connection, reason: string): void {
-  logger.warn('Closing connection after a malformed request', {
-    event: 'connection.malformed_request',
+  logger.warn('Closing connection after an invalid request', {
+    event: 'connection.invalid_request',
     reason,
     ...peerFields(connection),
   });
@@ -22,16 +22,26 @@ export function logMalformed(logger: Logger, connection: Connection, reason: str
 export function logClosed(
   logger: Logger,
   connection: Connection,
-  cause: { readonly reason: string; readonly detail: string },
+  cause: { readonly reason: 'frame-size' | 'frame-timeout' | 'range'; readonly detail: string },
 ): void {
   const hint =
     connection.awaitsAuthentication && cause.reason === 'frame-size' ? { hint: PRE_AUTHENTICATION_HINT } : {};
-  logger.warn('Closed connection after a protocol or transfer error', {
-    event: 'connection.aborted',
-    ...cause,
-    ...hint,
-    ...peerFields(connection),
-  });
+  const fields = { ...cause, ...hint, ...peerFields(connection) };
+  if (cause.reason === 'frame-size')
+    logger.warn('Closed connection: invalid request size', {
+      ...fields,
+      event: 'connection.invalid_request_size',
+    });
+  else if (cause.reason === 'frame-timeout')
+    logger.warn('Closed connection: timed out receiving a request while request memory was exhausted', {
+      ...fields,
+      event: 'connection.receive_timed_out',
+    });
+  else
+    logger.warn('Closed connection: a log segment became unavailable while the response was being sent', {
+      ...fields,
+      event: 'connection.segment_unavailable',
+    });
 }
 
 /**
@@ -44,7 +54,7 @@ export function logHandlerFailure(
   context: RequestContext | null,
   error: unknown,
 ): void {
-  logger.error('Request handler failed; closing the connection', {
+  logger.error('Request handler failed with an unexpected error; closing the connection', {
     event: 'request.handler_failed',
     apiKey: context?.apiKey,
     apiVersion: context?.apiVersion,

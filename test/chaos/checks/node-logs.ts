@@ -8,7 +8,7 @@ import type { History } from '../history.ts';
 const BUG = /AssertionFailure|"\w+Stack":|^\s+at /;
 const ERROR = /"level":"error"/;
 /** Events logged when a node loses contact with the quorum or a partition has no in-sync replica to elect. */
-const isOutageEvent = isEvent('quorum.unavailable', 'controller.activation_failed', 'controller.offline');
+const isOutageEvent = isEvent('quorum.unavailable', 'controller.load_failed', 'controller.offline');
 /** Matches the same errors in releases that predate event codes, which run during a rolling upgrade. */
 const OUTAGE_MESSAGE = /"message":"[^"]*(quorum|controller)/i;
 /** Summarizes repeats of a line that was already checked. It may be logged long after the fault. */

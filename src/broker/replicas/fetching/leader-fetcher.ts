@@ -417,7 +417,7 @@ export class LeaderFetcher {
     this.#session.exclude(follower);
     if (fetchState.failures === 0 && !TRANSIENT_ERRORS.has(errorCode)) {
       const { topic, partition } = follower;
-      logger.warn('Failed to replicate partition from its leader; retrying', {
+      logger.warn('Failed to replicate partition from its leader; retrying unless the local log is offline', {
         event: 'replica.fetch_failed',
         topic,
         partition,

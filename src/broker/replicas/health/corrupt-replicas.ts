@@ -69,7 +69,7 @@ export class CorruptReplicas {
     if (existing !== undefined) existing.task.verifiedOffset = Math.min(existing.task.verifiedOffset, offset);
     if (log === null || existing !== undefined) return;
     counters.corruptReplicas++;
-    logger.error('Replica has a corrupt batch; check the disk', {
+    logger.error('Replica log is corrupt or unreadable; check the disk', {
       event: 'replica.corrupt',
       topic,
       partition: index,
@@ -85,11 +85,15 @@ export class CorruptReplicas {
     // reported.
     log.corruption.writeMarker(offset, (error) => {
       if (error !== null)
-        logger.warn('Failed to persist the corruption marker; it will not survive a restart', {
-          event: 'replica.corruption_marker_write_failed',
-          topic,
-          error,
-        });
+        logger.warn(
+          'Failed to write the corruption marker file; after a restart the broker will not know that this replica is corrupt',
+          {
+            event: 'replica.corruption_marker_write_failed',
+            topic,
+            partition: index,
+            error,
+          },
+        );
       corrupt.isPersisted = true;
       const registration = image().topics.byId(topicId)?.partition(index);
       if (registration !== undefined) this.#advance(partition, registration);
@@ -220,12 +224,15 @@ export class CorruptReplicas {
     if (corrupt.isUnrepairable) return;
     corrupt.isUnrepairable = true;
     const { topic, partition: index, log } = partition;
-    this.#options.logger.error('Cannot repair corrupt batch: no other replica is in sync', {
-      event: 'replica.unrepairable',
-      topic,
-      partition: index,
-      offset: corrupt.offset,
-      path: log?.path,
-    });
+    this.#options.logger.error(
+      'Cannot repair corrupt replica: no other replica is in sync; intact records are still served',
+      {
+        event: 'replica.unrepairable',
+        topic,
+        partition: index,
+        offset: corrupt.offset,
+        path: log?.path,
+      },
+    );
   }
 }

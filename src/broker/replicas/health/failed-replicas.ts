@@ -155,12 +155,15 @@ export class FailedReplicas {
     if (!this.#withdrawn.has(partition)) {
       history.backoffMs = Math.min(Math.max(2 * history.backoffMs, INITIAL_BACKOFF_MS), MAX_BACKOFF_MS);
       const { topic, partition: index } = partition;
-      logger.warn('Replica cannot write and is leaving the ISR; check the disk', {
-        event: 'replica.failed',
-        topic,
-        partition: index,
-        error,
-      });
+      logger.warn(
+        'Replica cannot write to its log and is leaving the ISR; check the disk and the open file limit',
+        {
+          event: 'replica.failed',
+          topic,
+          partition: index,
+          error,
+        },
+      );
     }
     this.#track(partition);
     this.#report(partition, registration, LOST_DIRECTORY);

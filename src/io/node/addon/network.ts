@@ -36,7 +36,8 @@ import { errorName } from './system-error.ts';
 const LISTEN_BACKLOG = 511;
 /** Minimum size of a large-frame buffer. Anything smaller is either a copy or a view of shared memory. */
 const LARGE_FRAME_BUFFER_BYTES = 128 * 1024;
-const STALLED_DETAIL = 'a partial frame stalled while other connections were waiting for its memory';
+const STALLED_DETAIL =
+  'the peer stalled in the middle of a message while other connections were waiting for memory';
 /** TLS connection IDs start here, far above any ID that the addon will assign. */
 const FIRST_TLS_ID = 2 ** 48;
 /** In tests, this byte overwrites frames that are no longer valid. */
@@ -514,7 +515,9 @@ function closeDetail(reason: CloseReason, value: number, limits: ConnectionLimit
     return `frame size ${value} is outside the allowed range of 0 to ${limits.maxFrameBytes} bytes`;
   if (reason === 'frame-timeout') return STALLED_DETAIL;
   if (value !== 0) return errorName(value);
-  return reason === 'range' ? 'a file range was truncated or its lease expired' : '';
+  return reason === 'range'
+    ? 'the segment was truncated, or the client took too long to read the response'
+    : '';
 }
 
 /** @param limit the process's open file limit */

@@ -69,7 +69,8 @@ export class PortableConnection implements ReceiveSource {
       gate: shared.gateFor(options.limits),
     });
     this.#queue = new SendQueue(
-      (range) => this.abort('range', `${range.path} was truncated or its lease expired`),
+      (range) =>
+        this.abort('range', `${range.path} was truncated, or the client took too long to read the response`),
       () => {
         if (this.#pendingWrites === 0) this.#pump();
       },

@@ -81,7 +81,7 @@ export class ReloadingContext<Settings extends TlsSettings> {
       this.#side.report(
         'warn',
         'Failed to load the dynamic TLS configuration; using the static configuration',
-        { event: 'tls.dynamic_config_invalid', problem: first.message },
+        { event: 'tls.dynamic_config_invalid', error: first.message },
       );
       return loaded;
     }
