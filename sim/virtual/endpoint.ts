@@ -86,7 +86,7 @@ export class Endpoint implements ReceiveSource {
       gate: owner.budgetGateFor(options.limits),
     });
     this.#queue = new SendQueue((range) =>
-      this.abort('range', `${range.path} was truncated or its lease expired`),
+      this.abort('range', `${range.path} was truncated, or the client took too long to read the response`),
     );
   }
 
