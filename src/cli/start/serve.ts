@@ -76,19 +76,6 @@ export async function serve(service: Service, system: ServeSystem): Promise<void
   let firstSignalMs = 0;
   const startupAbort = new AbortController();
 
-  const close = async (running: RunningBroker) => {
-    try {
-      await running.close();
-      logger.info('Shutdown complete', { event: 'node.stopped' });
-      system.exit(0);
-    } catch (error) {
-      logger.error('Failed to shut down cleanly; the next startup may run log recovery', {
-        event: 'node.shutdown_failed',
-        error,
-      });
-      system.exit(EXIT_FAILURE);
-    }
-  };
   system.onTerminationSignal((signal) => {
     if (stopping && (signal === null || system.uptimeMs() < firstSignalMs + DUPLICATE_SIGNAL_WINDOW_MS))
       return;
@@ -105,7 +92,7 @@ export async function serve(service: Service, system: ServeSystem): Promise<void
         event: 'node.signal_received',
         signal,
       });
-    if (broker !== null) void close(broker);
+    if (broker !== null) void shutDown(broker, logger, system);
     else startupAbort.abort();
   });
   system.onUncaught((error) => {
@@ -141,7 +128,7 @@ export async function serve(service: Service, system: ServeSystem): Promise<void
     });
     system.exit(EXIT_FAILURE);
   });
-  if (stopping) await close(broker);
+  if (stopping) await shutDown(broker, logger, system);
   else announceReady(service, system, broker);
 }
 
@@ -183,4 +170,18 @@ function boundAdvertisedListeners(config: BrokerConfig, broker: RunningBroker): 
     const bound = broker.addresses.find((address) => address.listenerName === endpoint.listenerName);
     return { ...endpoint, port: endpoint.port === 0 ? (bound?.port ?? 0) : endpoint.port };
   });
+}
+
+async function shutDown(running: RunningBroker, logger: Logger, system: ServeSystem): Promise<void> {
+  try {
+    await running.close();
+    logger.info('Shutdown complete', { event: 'node.stopped' });
+    system.exit(0);
+  } catch (error) {
+    logger.error('Failed to shut down cleanly; the next startup may run log recovery', {
+      event: 'node.shutdown_failed',
+      error,
+    });
+    system.exit(EXIT_FAILURE);
+  }
 }
