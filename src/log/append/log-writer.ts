@@ -161,6 +161,8 @@ export class LogWriter implements AppendHost {
     if (batch.partitionLeaderEpoch !== epochs.latestEpoch)
       epochs.assign(batch.partitionLeaderEpoch, baseOffset);
     if (batch.hasProducerId) this.#publishProducer(segment, batch, reserved);
+    // A follower copies its leader's gaps. Record them, so that recovery does not mistake them for
+    // corruption.
     if (baseOffset > offsets.end && !config.cleanupPolicy.includes('compact'))
       this.#core.irregularities.add('offset-gap');
     offsets.end = endOffset;
@@ -200,6 +202,7 @@ export class LogWriter implements AppendHost {
   onWriteFailed(error: DiskError): void {
     // A read-only file system fails the whole directory, so that the controller moves its leaderships.
     if (isReadOnly(error)) this.#core.directory.fail(error);
+    // The partial write could not be truncated, so the file no longer matches the log.
     else if (error.code === 'ECUT') this.#takeOffline(error);
     else {
       this.#core.failureLogger.error('Failed to append to log; the write was rolled back', {

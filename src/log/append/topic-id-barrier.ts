@@ -48,6 +48,7 @@ export class TopicIdBarrier {
       this.#pipeline.resume();
     };
     reset(onReset, (error) => {
+      // The failure affects the replica only if appends are waiting.
       if (!this.#pipeline.isIdle) this.#core.reportFailure(error);
       this.#pipeline.rejectIfPaused('Failed to write the checkpoint files of the log directory');
     });

@@ -37,6 +37,7 @@ export class ChunkReader {
   #position = 0;
   /** File position at which reading stops. */
   #end = 0;
+  /** Position of the next batch in `buffer`. */
   #next = 0;
   #filled = 0;
 

@@ -28,6 +28,7 @@ import { groupSegments } from './segment-groups.ts';
 import { swapSegments } from './segment-swap.ts';
 
 const MIN_MAP_BYTES = 64 * SLOT_BYTES;
+/** Records processed between yields. */
 const RECORDS_PER_STEP = 64;
 
 export interface CleaningContext {
@@ -66,6 +67,7 @@ export class CleaningPass {
   #endOffset = 0;
   /** The segment being read. */
   #source: Segment | null = null;
+  /** The group of segments being rewritten. */
   #sources: readonly Segment[] = [];
 
   constructor(core: LogCore, deleter: SegmentDeleter, range: CleaningRange, context: CleaningContext) {
@@ -76,6 +78,7 @@ export class CleaningPass {
     this.#context = context;
     this.#nowMs = clock.wallMs();
     this.#truncationCount = core.truncationCount;
+    // Each dirty offset has at most one key, so a small range needs only a small map.
     const maxKeys = range.firstUncleanableOffset - range.firstDirtyOffset;
     const requiredBytes = Math.max(Math.ceil((maxKeys + 1) / context.loadFactor) * SLOT_BYTES, MIN_MAP_BYTES);
     this.#map = new OffsetMap(
@@ -107,6 +110,7 @@ export class CleaningPass {
     yield* this.#buildMap();
     const endOffset = this.#map.latestOffset + 1;
     stats.onMapCompleted(this.#map.utilization, this.#core.resources.environment.clock.monotonicMs());
+    // Rewrite every segment that starts below the end of the map, but never the active segment.
     const count = segments.floor(endOffset - 1) + 1;
     const cleaned = segments.all().slice(0, Math.min(count, segments.count - 1));
     const groups = groupSegments(cleaned, {
@@ -158,6 +162,7 @@ export class CleaningPass {
           return;
         }
       }
+      // The map covers the whole segment, including any offset gap at its end.
       this.#map.latestOffset = Math.max(this.#map.latestOffset, end - 1);
     }
     this.#source = null;
@@ -206,6 +211,7 @@ export class CleaningPass {
     const { firstDirtyOffset } = this.#range;
     const map = this.#map;
     this.#context.stats.addMapRecordsRead(view.recordCount);
+    // Markers and aborted records are not mapped. A marker is passed on only to end its transaction.
     if (view.isControl) transactions.isObsoleteMarker(view);
     else if (!transactions.isAborted(view) && view.recordCount > 0) {
       const { baseOffset } = view;
@@ -313,18 +319,20 @@ export class CleaningPass {
   }
 
   #shouldRetain(cursor: RecordCursor, offset: number, horizonMs: number | null): boolean {
+    // Markers are removed at the batch level, and records beyond the map must not be compacted yet.
     if (this.#view.isControl || offset > this.#map.latestOffset) return true;
     if (cursor.keyStart < 0) {
       this.#context.stats.addInvalidRecord();
       return false;
     }
+    // Drop a superseded record. The latest record for a key is kept unless it is an expired tombstone.
     if (offset < this.#map.get(cursor.buffer, cursor.keyStart, cursor.keyEnd)) return false;
     return cursor.valueStart >= 0 || !this.#hasExpired(horizonMs);
   }
 
   /**
-   * True if a tombstone or marker may be removed. A replica outside the ISR may have the records that it
-   * deletes or aborts, and would serve them if it never received it.
+   * Whether a tombstone or marker may be removed. That also requires all replicas to be in sync: a lagging
+   * replica that missed the tombstone or marker would keep serving the deleted or aborted records.
    */
   #hasExpired(horizonMs: number | null): boolean {
     const { resources, topic, partition } = this.#core;
