@@ -182,7 +182,7 @@ export class FollowerRun {
     const network = this.#host(ADDRESS.host);
     network.listen({
       ...ADDRESS,
-      limits: limits(),
+      limits: connectionLimits(),
       handler: {
         onOpen: (connection) => network.setCredits(connection, 1),
         onFrames: (frames) => {
@@ -219,7 +219,7 @@ export class FollowerRun {
     const connect = (): void => {
       network.connect({
         ...ADDRESS,
-        limits: limits(),
+        limits: connectionLimits(),
         handler: {
           onOpen: (connection) => sendFetch(network, connection, offset),
           onFrames: (frames) => {
@@ -289,7 +289,7 @@ function endOffsetOf(generation: Generation): number {
   return Math.max(0, ...[...generation.keys()].map((offset) => offset + 1));
 }
 
-function limits(): ConnectionLimits {
+function connectionLimits(): ConnectionLimits {
   return {
     maxFrameBytes: MAX_FRAME_BYTES,
     budget: { maxBytes: 64 * MAX_FRAME_BYTES, usedBytes: 0 },

@@ -17,7 +17,7 @@ export function drawRacks<Plan extends ClusterPlan & { readonly readers: readonl
   if (!random.chance(RACKS_SHARE)) return plan;
   const nodes = plan.nodes.map((node) => ({ ...node, rack: `rack${node.id}` }));
   const racks = nodes.filter(({ isBroker }) => isBroker).map(({ rack }) => rack);
-  const rackAwareReaders = plan.readers.map((reader) => ({
+  const followerReaders = plan.readers.map((reader) => ({
     ...reader,
     rackAwareReaders: { rack: random.pick(racks), metadataMaxAgeMs: random.pick([200, 1_000, 5_000]) },
   }));
@@ -25,6 +25,6 @@ export function drawRacks<Plan extends ClusterPlan & { readonly readers: readonl
     ...plan,
     nodes,
     settings: { ...plan.settings, 'replica.selector.class': RACK_AWARE_SELECTOR },
-    readers: [...plan.readers, ...rackAwareReaders],
+    readers: [...plan.readers, ...followerReaders],
   };
 }

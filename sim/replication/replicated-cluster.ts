@@ -134,12 +134,12 @@ export class ReplicatedCluster {
       this.#compacted.start();
     }
     if (security === undefined) return;
-    const host = this.host('intruder');
-    const intruder = new Intruder(host, this.machines.brokers);
+    const intruderHost = this.host('intruder');
+    const intruder = new Intruder(intruderHost, this.machines.brokers);
     this.machines.every(
       security.intruderEveryMs,
-      () => intruder.attempt(host.random.pick(topics).name),
-      host.random,
+      () => intruder.attempt(intruderHost.random.pick(topics).name),
+      intruderHost.random,
     );
   }
 

@@ -63,12 +63,16 @@ export class MetadataDurabilityChecker implements Checker {
 
 /**
  * Whether the image reflects the change.
- * @param mayBeDeleted whether a client has requested deletion of the topic
+ * @param isDeletionRequested whether a client has requested deletion of the topic
  */
-export function hasChange(image: MetadataImage, change: MetadataChange, mayBeDeleted: boolean): boolean {
+export function hasChange(
+  image: MetadataImage,
+  change: MetadataChange,
+  isDeletionRequested: boolean,
+): boolean {
   const topic = image.topics.byId(change.topicId);
   if (change.type === 'delete') return topic === undefined;
-  if (topic === undefined) return mayBeDeleted;
+  if (topic === undefined) return isDeletionRequested;
   switch (change.type) {
     case 'create':
       return topic.name === change.name && topic.partitionCount >= change.partitions;
