@@ -92,6 +92,7 @@ export class DirectoryCheckpoints {
 
   /** Durably writes the log start offsets. Calls made before the write starts share it. */
   saveLogStarts(done: DiskCallback): void {
+    // Only the first waiter schedules the write.
     if (this.#logStartWaiters.push(done) > 1) return;
     this.#environment.clock.defer(() => {
       const waiters = this.#logStartWaiters.splice(0);
@@ -198,6 +199,7 @@ export class DirectoryCheckpoints {
   }
 
   *#write(files: readonly CheckpointKind[]): Steps<DiskError | null> {
+    // Orphans are gone only once all files have been rewritten.
     if (files !== ALL_CHECKPOINTS) return yield* this.#writeFiles(files);
     this.#orphansBeingRemoved = this.#orphans;
     this.#orphans = new Set();
@@ -224,6 +226,7 @@ export class DirectoryCheckpoints {
       const offset = log.offsets.checkpointable[field];
       if (needsEntry(log, field, offset)) {
         entries.push({ topic: log.topic, partition: log.partition, offset });
+        // Until the write completes, a restart may find either the old or the new value.
         log.offsets.checkpointed[field] = Math.max(log.offsets.checkpointed[field], offset);
         written.push({ log, offset });
       } else {
