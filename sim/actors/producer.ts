@@ -192,6 +192,7 @@ export class ProducerActor {
         this.#onProduceResult(batch, partition?.errorCode ?? null, partition?.baseOffset ?? -1);
       },
     );
+    // With acks=0, the callback may already have run and removed the batch.
     if (sent && this.#batches.includes(batch)) batch.state = 'sent';
     return sent;
   }

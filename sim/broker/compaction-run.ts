@@ -101,6 +101,7 @@ export class CompactionRun {
       minCleanableDirtyRatio: random.pick([0, 0.01, 0.4]),
       deleteRetentionMs: DELETE_RETENTION_MS,
       fileDeleteDelayMs: random.pick([0, 30, 60_000]),
+      // 2^63 is the default, which means no limit.
       maxCompactionLagMs: random.pick([2 ** 63, 80]),
       minCompactionLagMs: random.pick([0, 0, 40]),
       ...(this.#hasLargeBatches ? LARGE_SEGMENTS : {}),
@@ -112,6 +113,7 @@ export class CompactionRun {
         threads: random.pick([1, 2]),
         backoffMs: random.pick([3, 20]),
         ioBufferBytes: random.pick([400, 4_096, 65_536]),
+        // The small size fits 64 offset map slots of 24 bytes for each of two threads.
         dedupeBufferBytes: random.pick([2 * 64 * 24, 1 << 20]),
         loadFactor: random.pick([0.1, 0.5, 0.9]),
       },

@@ -7,6 +7,7 @@ const MAX_RETAINED_LINES = 200;
 export class Trace {
   readonly #recentLines: string[] = [];
   readonly #print: ((line: string) => void) | null;
+  /** The two 32-bit halves of the hash, initialized with FNV offset bases. */
   #low = 0x811c9dc5;
   #high = 0xcbf29ce4;
   #lines = 0;
