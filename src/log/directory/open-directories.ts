@@ -104,6 +104,7 @@ function* openAll(
         directoryId,
       });
     try {
+      // Format a blank directory, or upgrade a file that has version 0 or no directory ID.
       if (meta?.version !== 1 || meta.directoryId === null) {
         const text = formatMetaProperties({ clusterId, nodeId: options.nodeId, directoryId });
         const error = yield* awaitDisk((done) =>

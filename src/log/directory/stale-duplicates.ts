@@ -52,6 +52,10 @@ export function* renameStaleDuplicates(
   }
 }
 
+/**
+ * Renames the duplicates that belong to a deleted topic, and then empty ones without a topic ID until one log
+ * remains.
+ */
 function resolve(
   environment: LogEnvironment,
   duplicates: readonly Duplicate[],
