@@ -179,8 +179,8 @@ export class LogCore implements IndexOwner {
   }
 
   /**
-   * Whether the partition directory has disappeared. Checks only if something was written since the last
-   * call.
+   * Whether the partition directory has disappeared. Checks the disk only after a write or a read error since
+   * the last call.
    */
   hasLostDirectory(): boolean {
     if (this.offline || this.offsets.end === this.#checkedEndOffset) return false;
@@ -203,6 +203,7 @@ export class LogCore implements IndexOwner {
   // Callbacks for the read path.
 
   onRecordsMissing(segment: Segment, offset: number): void {
+    // Gaps are expected in a compacted log.
     const isCleaned = this.config.cleanupPolicy.includes('compact') || this.offsets.cleaned > 0;
     if (isCleaned || this.#reportedMissing.has(segment)) return;
     this.#reportedMissing.add(segment);

@@ -288,8 +288,10 @@ export class LogManager {
     this.#maintenance.stop();
     this.#resources.failureLimiter.flush();
     this.#directoryDeleter.close();
+    // A log whose directory has disappeared has lost records, so its shutdown must not count as clean.
     for (const log of this.#registry.openLogs()) log.checkDirectoryExists();
     const uncleanDirectories = new Set(this.#registry.lazyLogs.close());
+    // A log that has not been loaded since a crash still needs recovery.
     for (const { trusted, directory } of this.#registry.lazyLogs.all())
       if (!trusted) uncleanDirectories.add(directory);
     const { clock, logger } = this.#environment;

@@ -18,6 +18,7 @@ export class LogCloser {
   readonly #done: () => void;
   #next = 0;
   #inFlight = 0;
+  /** Prevents recursion when a log closes synchronously. Stays set while the loop yields. */
   #isLooping = false;
 
   /**

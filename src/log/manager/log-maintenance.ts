@@ -29,6 +29,7 @@ export class LogMaintenance {
   constructor(environment: LogEnvironment, registry: LogRegistry, options: LogMaintenanceOptions) {
     this.#environment = environment;
     this.#registry = registry;
+    // The defaults are Kafka's.
     this.#timers = new MaintenanceScheduler(environment.clock, {
       initialDelayMs: options.initialTaskDelayMs ?? 30_000,
       recoveryPointMs: options.recoveryPointIntervalMs ?? 60_000,

@@ -129,6 +129,7 @@ export class LogStartup {
     let remaining = logsWithGaps.length;
     for (const log of logsWithGaps) {
       log.flush((error) => {
+        // If any flush fails, the boot ID is not recorded.
         if (error !== null || --remaining > 0) return;
         this.#registry.checkpointsOf(directory).save('recoveryPoints', () => record(() => {}));
       });
