@@ -218,6 +218,8 @@ export class ProducerStateManager<Ticket> {
   #checkSequence(batch: BatchView, state: EffectiveState): ProducerCheckResult<Ticket> {
     const { producerId, producerEpoch: epoch, baseSequence } = batch;
     if (state.epoch !== NONE) return checkNextSequence(batch, state.epoch, state.lastSequence);
+    // An unknown producer may start at any sequence, since its state may have expired. The exception is a
+    // producer whose earlier batch failed.
     const expected = this.#expected.get(producerId);
     // Accept lower sequences: an earlier batch may arrive late because it was first sent to the previous
     // leader.
