@@ -70,6 +70,7 @@ export function readLog(log: ReadContext, fetchOffset: number, options: ReadOpti
       hasMoreData(segments, i + 1, upperBound)
     )
       continue;
+    // Take a copy, because `endPositionBelow` overwrites `located`.
     const first = { ...located };
     const endPosition = endPositionBelow(log, i, upperBound);
     const lengthBytes = chooseLength(log, segment, first, endPosition, options);
@@ -195,6 +196,7 @@ function chooseLength(
   const row = positionCache.find(segment, baseOffset);
   const cached = row < 0 ? 0 : positionCache.readLength(row, maxBytes);
   if (cached > 0) return cached;
+  // End at the last indexed batch boundary within `maxBytes`, or else in the middle of a batch.
   const boundary = segment.offsetIndex.floorOfPosition(position + maxBytes);
   const lengthBytes = boundary >= position + sizeBytes ? boundary - position : maxBytes;
   if (row >= 0) positionCache.putReadLength(row, maxBytes, lengthBytes);
@@ -224,6 +226,7 @@ function isFollowedByZeros(
     positionCache.putTrailingZeros(row, lengthBytes, areZeros);
     return areZeros;
   } catch (error) {
+    // This is only an optimization, so it must neither fail nor delay the read.
     if (!(error instanceof DiskError || error instanceof ColdRead)) throw error;
     return false;
   }

@@ -56,8 +56,8 @@ export interface DirectoryLoadOptions {
 }
 
 /**
- * Loads the logs of a directory, except those that can be loaded lazily. After a crash, the logs with the
- * most bytes to recover are loaded first.
+ * Loads the logs of a directory, except those that can be loaded lazily and those of tiered topics. After a
+ * crash, the logs with the most bytes to recover are loaded first.
  * @throws DiskError after closing all logs that were opened
  */
 export function* loadDirectory(
@@ -128,6 +128,7 @@ function* findLogs(
   yield* listing.ready();
   for (const entry of listing.entries()) {
     const parsed = entry.kind === 'directory' ? parsePartitionDirectory(entry.name) : null;
+    // The metadata log is loaded separately, for Raft.
     if (parsed === null || parsed.topic === METADATA_TOPIC) continue;
     const path = `${directory.path}/${entry.name}`;
     if (parsed.state === 'delete') {

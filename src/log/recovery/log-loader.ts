@@ -90,6 +90,7 @@ function* load(context: LoadContext): Steps<PartitionLog> {
       logEndOffset,
       promised: expectedEndOffset,
     });
+  // No readable record is left, so restart with an empty segment at the log start offset.
   if (segments.length === 0 || logEndOffset < logStartOffset) {
     for (const segment of segments.toReversed()) segment.discard();
     segments = [createSegment(disk, path, logStartOffset, clock.wallMs())];

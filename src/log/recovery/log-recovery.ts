@@ -78,6 +78,7 @@ export function* recoverFrom(
   if (first < baseOffsets.length) context.epochs.truncateFromEnd(baseOffsets[first] as number);
   for (let i = first; i < baseOffsets.length; i++) {
     const baseOffset = baseOffsets[i] as number;
+    // An empty overlapping segment has no stale batches, so the segments after it may still be valid.
     if (i > 0 && baseOffset < logEndOffset && isEmpty(context, baseOffset)) {
       removeSegments(context, [baseOffset]);
       continue;
