@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { ZERO_UUID } from '../../base/uuid.ts';
 import { rounds } from '../../../test/harness/rounds.ts';
 import { ErrorCode } from '../../base/errors.ts';
 import type { JoinGroupResponseData, SyncGroupResponseData } from './classic/classic-member.ts';
@@ -242,7 +243,7 @@ class Consumer {
       memberId: this.memberId,
       groupInstanceId: this.#instance,
       retentionTimeMs: -1,
-      topics: [{ name: 't', topicId: 'AAAAAAAAAAAAAAAAAAAAAA', partitions }],
+      topics: [{ name: 't', topicId: ZERO_UUID, partitions }],
     };
     this.#harness.write(
       (shard) => shard.commitOffsets(request, 9),

@@ -8,6 +8,7 @@ import { ConsumerProtocolAssignment } from '../../protocol/messages/consumer-pro
 import { ConsumerProtocolSubscription } from '../../protocol/messages/consumer-protocol-subscription.ts';
 import type { JoinGroupResponseData, SyncGroupResponseData } from './classic/classic-member.ts';
 import { ConsumerGroup } from './consumer/consumer-group.ts';
+import { LEAVE_GROUP_EPOCH } from './consumer/consumer-member.ts';
 import { metadataOf, topicIdOf } from './testing/metadata-fixtures.ts';
 import { type AppendMode, GroupHarness, TEST_CONFIG } from './testing/group-harness.ts';
 
@@ -79,7 +80,7 @@ class ConsumerProtocolMember implements Member {
   }
 
   leave(): void {
-    this.#send(-1);
+    this.#send(LEAVE_GROUP_EPOCH);
     this.crash();
   }
 

@@ -5,6 +5,7 @@ import { rounds } from '../../../test/harness/rounds.ts';
 import { ErrorCode } from '../../base/errors.ts';
 import type { ConsumerGroupHeartbeatRequest } from '../../protocol/messages/consumer-group-heartbeat.ts';
 import { ConsumerGroup } from './consumer/consumer-group.ts';
+import { LEAVE_GROUP_EPOCH, LEAVE_GROUP_STATIC_EPOCH } from './consumer/consumer-member.ts';
 import type { ConsumerHeartbeatResponseData } from './consumer/requests/consumer-heartbeat.ts';
 import { topicPartitionsOf } from './consumer/partitions.ts';
 import { metadataOf, topicIdOf, topicNameOf } from './testing/metadata-fixtures.ts';
@@ -131,14 +132,14 @@ class Consumer {
   }
 
   leave(): void {
-    this.#sendLeave(-1);
+    this.#sendLeave(LEAVE_GROUP_EPOCH);
     this.#reset();
   }
 
   /** A static member leaves temporarily, and its next incarnation replaces it. */
   pause(): void {
     if (this.#instanceId === null) return;
-    this.#sendLeave(-2);
+    this.#sendLeave(LEAVE_GROUP_STATIC_EPOCH);
     this.crash();
   }
 
@@ -326,7 +327,10 @@ class Model {
     for (const [memberId, { memberEpoch }] of group.members) {
       const before = this.#epochs.get(memberId) ?? -1;
       // A static member that left temporarily has epoch -2 until it is replaced.
-      assert.ok(memberEpoch >= before || memberEpoch === -2, `the epoch of ${memberId} must never decrease`);
+      assert.ok(
+        memberEpoch >= before || memberEpoch === LEAVE_GROUP_STATIC_EPOCH,
+        `the epoch of ${memberId} must never decrease`,
+      );
       this.#epochs.set(memberId, memberEpoch);
     }
   }

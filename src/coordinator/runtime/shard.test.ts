@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ZERO_UUID } from '../../base/uuid.ts';
 import { ErrorCode } from '../../base/errors.ts';
 import { readVectors } from '../../../test/harness/data/schemas.ts';
 import { Random } from '../../base/random.ts';
@@ -61,7 +62,7 @@ function setRecord(name: string, value: number, metadata = ''): CoordinatorRecor
       metadata,
       commitTimestampMs: 0,
       expireTimestampMs: -1,
-      topicId: 'AAAAAAAAAAAAAAAAAAAAAA',
+      topicId: ZERO_UUID,
     },
   );
 }

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ErrorCode } from '../../../base/errors.ts';
+import { ZERO_UUID } from '../../../base/uuid.ts';
 import { finishSteps } from '../../../base/steps.ts';
 import { Timeline } from '../../../base/timeline/timeline.ts';
 import { offsetCommitRecord, offsetTombstone } from '../group-records.ts';
@@ -18,7 +20,7 @@ function offset(committedOffset: number, recordOffset = 0): OffsetAndMetadata {
     metadata: '',
     commitTimestampMs: 0,
     expireTimestampMs: -1,
-    topicId: 'AAAAAAAAAAAAAAAAAAAAAA',
+    topicId: ZERO_UUID,
   };
 }
 
@@ -114,8 +116,12 @@ test("loading a log with transactional commits in Apache Kafka's format applies 
         results.push(`${committedOffset}/${errorCode}`);
     },
   );
-  assert.deepEqual(results, ['5/0', '-1/0', '-1/88'], 'an offset in an open transaction is unstable');
-  shard.close(16);
+  assert.deepEqual(
+    results,
+    ['5/0', '-1/0', `-1/${ErrorCode.UNSTABLE_OFFSET_COMMIT}`],
+    'an offset in an open transaction is unstable',
+  );
+  shard.close(ErrorCode.NOT_COORDINATOR);
 });
 
 test('stable offsets are returned in slices from a snapshot taken at request time', () => {
@@ -137,7 +143,11 @@ test('stable offsets are returned in slices from a snapshot taken at request tim
     }
     const results = finishSteps(slices).topics?.[0]?.partitions ?? [];
     assert.equal(results.length, count);
-    assert.ok(results.every(({ committedOffset, errorCode }) => committedOffset === 5 && errorCode === 0));
+    assert.ok(
+      results.every(
+        ({ committedOffset, errorCode }) => committedOffset === 5 && errorCode === ErrorCode.NONE,
+      ),
+    );
     coordinator.replayTransactionEnd(7, false);
     for (let partition = 0; partition < count; partition++)
       coordinator.replay(offsetCommitRecord({ ...KEY, partition }, offset(5)), count, -1);

@@ -1,3 +1,4 @@
+import { ZERO_UUID } from '../../../base/uuid.ts';
 import { ErrorCode } from '../../../base/errors.ts';
 import { finishSteps } from '../../../base/steps.ts';
 import type { GroupMetadataKey, GroupMetadataValue } from '../../../protocol/records/group-metadata.ts';
@@ -202,7 +203,7 @@ export class ClassicScript {
         };
         return {
           name: topic,
-          topicId: 'AAAAAAAAAAAAAAAAAAAAAA',
+          topicId: ZERO_UUID,
           partitions: [{ ...committed, committedMetadata: named.get('metadata') ?? null }],
         };
       });

@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ErrorCode } from '../../../../base/errors.ts';
 import { metadataOf } from '../../testing/metadata-fixtures.ts';
 import { GroupHarness, TEST_CONFIG } from '../../testing/group-harness.ts';
 import { ConsumerGroup } from '../consumer-group.ts';
+import { LEAVE_GROUP_EPOCH, LEAVE_GROUP_STATIC_EPOCH } from '../consumer-member.ts';
 import type { TopicPartitions } from '../partitions.ts';
 
 const PARTITIONS = 12;
@@ -50,7 +52,8 @@ class Members {
       (shard) => shard.consumerHeartbeat(clientInfo, request),
       (errorCode, response) => {
         if (memberEpoch < 0) this.#members.delete(memberId);
-        else if (errorCode !== 0 || response === null) Object.assign(state, { epoch: 0, owned: [] });
+        else if (errorCode !== ErrorCode.NONE || response === null)
+          Object.assign(state, { epoch: 0, owned: [] });
         else {
           state.epoch = response.memberEpoch;
           if (response.assignment) state.owned = [...response.assignment.topicPartitions];
@@ -101,7 +104,7 @@ test('a static member can be replaced at any step of an assignment', () => {
   for (let step = 0; step < STEPS; step++) {
     const members = groupWithJoiningMember();
     members.runTicks(step);
-    members.heartbeat('a', { memberEpoch: -2 });
+    members.heartbeat('a', { memberEpoch: LEAVE_GROUP_STATIC_EPOCH });
     members.heartbeat('a2', { instanceId: 'i' });
     members.runTicks(STEPS);
     members.settle();
@@ -133,7 +136,7 @@ test('no assignment is written for a group state that was rolled back', () => {
     members.harness.appendMode = 'commit';
     members.heartbeat('e');
     members.runTicks(STEPS);
-    members.heartbeat('d', { memberEpoch: -1 });
+    members.heartbeat('d', { memberEpoch: LEAVE_GROUP_EPOCH });
     members.settle();
   }
 });
@@ -145,10 +148,11 @@ test("a recreated group does not inherit the deleted group's in-progress assignm
     members.settle();
     members.heartbeat('b');
     members.runTicks(step);
-    for (const memberId of ['a', 'b']) members.heartbeat(memberId, { memberEpoch: -1 });
+    for (const memberId of ['a', 'b']) members.heartbeat(memberId, { memberEpoch: LEAVE_GROUP_EPOCH });
     members.harness.write(
       (shard) => shard.delete(['g']),
-      (errorCode, progress) => assert.deepEqual([errorCode, progress?.results[0]?.errorCode], [0, 0]),
+      (errorCode, progress) =>
+        assert.deepEqual([errorCode, progress?.results[0]?.errorCode], [ErrorCode.NONE, ErrorCode.NONE]),
     );
     members.heartbeat('c');
     const group = members.harness.shard.coordinator.state.groups.get('g');
