@@ -38,6 +38,7 @@ export function checkSealedEnd(
   const { baseOffset, file } = segment;
   if (endOffset >= nextOffset || isCompacted({ config, offsets: checkpointed })) return;
   if (irregularities.has(`gap-after ${baseOffset}`)) return;
+  // A gap alone proves nothing, but a torn tail or an index entry within the gap does.
   if (isTorn || indexedOffset >= endOffset) irregularities.add(`lost-after ${baseOffset}`);
   if (irregularities.has(`lost-after ${baseOffset}`))
     logger.error('Records are missing between two segments; check the disk', {
@@ -115,6 +116,7 @@ export function openSegment(context: LoadContext, baseOffset: number): Segment |
   opened.push(segment);
   segment.restore(file.sizeBytes);
   segment.markFlushed();
+  // Free the index pages that were read for validation.
   offsetIndex.table.release();
   timeIndex.table.release();
   txnIndex.release();

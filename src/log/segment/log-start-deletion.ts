@@ -118,6 +118,7 @@ export class LogStartDeletion {
     }
     const { disk } = resources.environment;
     const error = yield* awaitDisk((done) => disk.flushDirectory(location.path, done));
+    // Deletions added in the meantime may not be covered by this flush.
     if (error === null && this.#unsyncedDeletions === deletionCount) this.#unsyncedDeletions = 0;
   }
 }
