@@ -211,8 +211,8 @@ function consumerConfigOf(config: BrokerConfig): ConsumerGroupConfig {
     heartbeatIntervalMs: config.get('group.consumer.heartbeat.interval.ms'),
     maxSize: config.get('group.consumer.max.size'),
     assignors: config.get('group.consumer.assignors').map((name) => assignorNames.get(name) ?? name),
-    mayUpgrade: policy === 'upgrade' || policy === 'bidirectional',
-    mayDowngrade: policy === 'downgrade' || policy === 'bidirectional',
+    upgradeEnabled: policy === 'upgrade' || policy === 'bidirectional',
+    downgradeEnabled: policy === 'downgrade' || policy === 'bidirectional',
     regexRefreshIntervalMs: config.get('group.consumer.regex.refresh.interval.ms'),
   };
 }

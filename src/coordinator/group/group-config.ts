@@ -29,8 +29,8 @@ export interface ConsumerGroupConfig {
   /** `group.consumer.assignors`, by name; the first is the default. */
   readonly assignors: readonly string[];
   /** `group.consumer.migration.policy`. */
-  readonly mayUpgrade: boolean;
-  readonly mayDowngrade: boolean;
+  readonly upgradeEnabled: boolean;
+  readonly downgradeEnabled: boolean;
   /** `group.consumer.regex.refresh.interval.ms`. */
   readonly regexRefreshIntervalMs: number;
   /**

@@ -23,8 +23,8 @@ export const TEST_CONFIG: GroupConfig = {
     heartbeatIntervalMs: 5_000,
     maxSize: 1_000,
     assignors: ['uniform', 'range'],
-    mayUpgrade: true,
-    mayDowngrade: true,
+    upgradeEnabled: true,
+    downgradeEnabled: true,
     regexRefreshIntervalMs: 600_000,
   },
 };

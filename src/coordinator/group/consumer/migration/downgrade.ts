@@ -40,7 +40,7 @@ export function mayDowngrade(
   return (
     remaining > 0 &&
     group.data.classicMemberCount - classicLeaving === remaining &&
-    config.consumer.mayDowngrade &&
+    config.consumer.downgradeEnabled &&
     remaining <= config.maxGroupSize
   );
 }
@@ -58,7 +58,7 @@ export function mayDowngradeReplacing(
   return (
     replaced.classic === null &&
     group.data.classicMemberCount === group.members.size - 1 &&
-    config.consumer.mayDowngrade &&
+    config.consumer.downgradeEnabled &&
     group.members.size <= config.maxGroupSize
   );
 }

@@ -31,7 +31,7 @@ export function upgrade(
 ): GroupDraft | Rejection {
   const { groupId } = classic;
   const { consumer } = state.config;
-  if (!consumer.mayUpgrade) return upgradeRejection(groupId, 'online upgrade is disabled');
+  if (!consumer.upgradeEnabled) return upgradeRejection(groupId, 'online upgrade is disabled');
   if (classic.protocolType !== 'consumer') {
     return upgradeRejection(groupId, 'the group does not use the consumer embedded protocol');
   }
