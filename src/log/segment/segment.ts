@@ -282,6 +282,7 @@ export class Segment {
 
   onIndexesRebuilt(bytesSinceEntry: number): void {
     this.hasCorruptIndex = false;
+    // Invalidate the cached positions, which may have come from the corrupt index.
     this.positionCacheId = 0;
     this.#isMaxTimestampUnverified = false;
     this.#bytesSinceEntry = bytesSinceEntry;
