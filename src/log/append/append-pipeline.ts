@@ -321,7 +321,7 @@ export class AppendPipeline implements GatedPipeline {
     while (position < end) {
       view.at(buffer, position);
       assert(
-        view.magic === 2 && position + view.sizeBytes <= end,
+        view.magic === CURRENT_MAGIC && position + view.sizeBytes <= end,
         'internal batches must be complete and use magic 2',
       );
       entry.maxTimestampMs = Math.max(entry.maxTimestampMs, view.maxTimestamp);

@@ -10,6 +10,10 @@ import { UncleanableLogError } from './cleaning-error.ts';
 
 /** Messages processed between yields. */
 const MESSAGES_PER_STEP = 64;
+/** Positions of the fixed fields within a message. Only magic 1 has a timestamp. */
+const MessageField = { length: 8, magic: 16, attributes: 17, timestamp: 18 } as const;
+/** Size of a magic 0 message with no key or value. */
+const MIN_MESSAGE_BYTES = 26;
 /** Position of the key within a message, indexed by magic. */
 const KEY_POSITION = [18, 26] as const;
 
@@ -26,7 +30,7 @@ interface Message {
  */
 export function* convertLegacy(buffer: Buffer, start: number, compute: Compute): Steps<Buffer[]> {
   if (!isLegacyCrcValid(buffer, start)) throw corruptEntryError(buffer, start, 'invalid CRC');
-  const attributes = buffer.readInt8(start + 17);
+  const attributes = buffer.readInt8(start + MessageField.attributes);
   const codec = (attributes & BatchAttribute.codecMask) as CompressionCodec;
   const { offset, record } = messageAt(buffer, start);
   const isLogAppendTime = (attributes & BatchAttribute.logAppendTime) !== 0;
@@ -66,8 +70,10 @@ function* innerMessages(
   const messages: Message[] = [];
   for (let at = 0; at < block.length; ) {
     const sizeBytes =
-      at + BATCH_OVERHEAD_BYTES <= block.length ? block.readInt32BE(at + 8) + BATCH_OVERHEAD_BYTES : 0;
-    if (sizeBytes < 26 || at + sizeBytes > block.length)
+      at + BATCH_OVERHEAD_BYTES <= block.length
+        ? block.readInt32BE(at + MessageField.length) + BATCH_OVERHEAD_BYTES
+        : 0;
+    if (sizeBytes < MIN_MESSAGE_BYTES || at + sizeBytes > block.length)
       throw corruptEntryError(buffer, start, 'malformed inner messages');
     messages.push(messageAt(block, at));
     at += sizeBytes;
@@ -76,16 +82,16 @@ function* innerMessages(
   const last = messages.at(-1);
   if (last === undefined) throw corruptEntryError(buffer, start, 'the compressed wrapper is empty');
   // With magic 1, inner offsets are relative and the wrapper has the absolute offset of the last message.
-  const shift = buffer.readInt8(start + 16) === 0 ? 0 : offset - last.offset;
+  const shift = buffer.readInt8(start + MessageField.magic) === 0 ? 0 : offset - last.offset;
   return messages.map((message) => ({ ...message, offset: message.offset + shift }));
 }
 
 function messageAt(buffer: Buffer, start: number): Message {
-  const magic = buffer.readInt8(start + 16) as 0 | 1;
-  const end = start + buffer.readInt32BE(start + 8) + BATCH_OVERHEAD_BYTES;
+  const magic = buffer.readInt8(start + MessageField.magic) as 0 | 1;
+  const end = start + buffer.readInt32BE(start + MessageField.length) + BATCH_OVERHEAD_BYTES;
   const key = bytesAt(buffer, start + KEY_POSITION[magic], end);
   const value = bytesAt(buffer, key.end, end);
-  const timestampMs = magic === 0 ? NONE : readInt64(buffer, start + 18);
+  const timestampMs = magic === 0 ? NONE : readInt64(buffer, start + MessageField.timestamp);
   return { offset: readInt64(buffer, start), record: { key: key.bytes, value: value.bytes, timestampMs } };
 }
 

@@ -232,6 +232,7 @@ export class LogCleaner {
     }
   }
 
+  /** The loop of one cleaner. Ends when no log is due, on shutdown, or when `threads` has been lowered. */
   *#cleanAll(): Steps<void> {
     while (this.#running <= this.#settings.threads) {
       const candidate = yield* this.#findDirtiestLog();

@@ -8,6 +8,8 @@ import { KeyHash } from './key-hash.ts';
 export const SLOT_BYTES = 24;
 const SLOT_WORDS = 6;
 const SLOT_DOUBLES = 3;
+/** Index of the offset among a slot's doubles. The key hash takes the first two. */
+const OFFSET_INDEX = 2;
 
 /**
  * Maps each key in the dirty section of a log to its latest offset. Keys are represented by a 128-bit keyed
@@ -50,7 +52,7 @@ export class OffsetMap {
    */
   put(bytes: Uint8Array, start: number, end: number, offset: number): boolean {
     const slot = this.#find(bytes, start, end);
-    const at = slot * SLOT_DOUBLES + 2;
+    const at = slot * SLOT_DOUBLES + OFFSET_INDEX;
     if (this.#offsets[at] === 0) {
       if (this.size >= this.capacity) return false;
       this.size++;
@@ -63,7 +65,7 @@ export class OffsetMap {
 
   /** Returns the latest offset of the key `[start, end)` of `bytes`, or -1 if it is absent. */
   get(bytes: Uint8Array, start: number, end: number): number {
-    return (this.#offsets[this.#find(bytes, start, end) * SLOT_DOUBLES + 2] as number) - 1;
+    return (this.#offsets[this.#find(bytes, start, end) * SLOT_DOUBLES + OFFSET_INDEX] as number) - 1;
   }
 
   /** Returns the key's slot, or the empty slot where it belongs. At least one slot is always empty. */
@@ -74,7 +76,7 @@ export class OffsetMap {
     let slot = ((out[0] as number) >>> 0) % this.#slots;
     for (;;) {
       const at = slot * SLOT_WORDS;
-      if (this.#offsets[slot * SLOT_DOUBLES + 2] === 0) return slot;
+      if (this.#offsets[slot * SLOT_DOUBLES + OFFSET_INDEX] === 0) return slot;
       if (
         words[at] === out[0] &&
         words[at + 1] === out[1] &&

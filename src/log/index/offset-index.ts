@@ -4,6 +4,8 @@ import { EntryTable } from './entry-table.ts';
 
 /** An entry is an int32 offset relative to the base offset, and the int32 file position of the batch. */
 export const OFFSET_ENTRY_BYTES = 8;
+const OFFSET_FIELD = 0;
+const POSITION_FIELD = 4;
 /**
  * Interpolation probes before a lookup falls back to binary search, in case the entries are unevenly spaced.
  */
@@ -53,12 +55,12 @@ export class OffsetIndex {
 
   /** Returns the last offset of the batch at entry `i`. */
   offsetAt(i: number): number {
-    return this.baseOffset + this.#field(i, 0);
+    return this.baseOffset + this.#field(i, OFFSET_FIELD);
   }
 
   /** Returns the file position of the batch at entry `i`. */
   positionAt(i: number): number {
-    return this.#field(i, 4);
+    return this.#field(i, POSITION_FIELD);
   }
 
   append(lastOffset: number, position: number): void {
@@ -67,12 +69,12 @@ export class OffsetIndex {
     assert(last < 0 || position > this.positionAt(last), 'index positions must increase');
     const at = this.table.grow();
     this.table.bytes().writeInt32BE(lastOffset - this.baseOffset, at);
-    this.table.bytes().writeInt32BE(position, at + 4);
+    this.table.bytes().writeInt32BE(position, at + POSITION_FIELD);
   }
 
   /** Returns the last entry with an offset <= `offset`, or -1 if there is none. @throws DiskError */
   floorOfOffset(offset: number): number {
-    return this.#floor(offset - this.baseOffset, 0);
+    return this.#floor(offset - this.baseOffset, OFFSET_FIELD);
   }
 
   /** Returns the last entry whose field at `fieldStart` is <= `value`. Checks the entries in memory first. */
@@ -146,7 +148,7 @@ export class OffsetIndex {
 
   /** Returns the last indexed batch boundary <= `position`, or 0 if there is none. @throws DiskError */
   floorOfPosition(position: number): number {
-    const i = this.#floor(position, 4);
+    const i = this.#floor(position, POSITION_FIELD);
     return i < 0 ? 0 : this.positionAt(i);
   }
 
@@ -155,7 +157,7 @@ export class OffsetIndex {
    * DiskError
    */
   firstFromPosition(position: number): number {
-    const i = this.#floor(position - 1, 4) + 1;
+    const i = this.#floor(position - 1, POSITION_FIELD) + 1;
     return i < this.count ? i : -1;
   }
 
