@@ -23,6 +23,7 @@ const DEFAULT_PORT = 9092;
 const DEFAULT_CONTROLLER_PORT = 9093;
 /** Address of a broker started with the default settings. */
 export const DEFAULT_ADDRESS = `127.0.0.1:${DEFAULT_PORT}`;
+/** The protocol encodes timeouts as int32, which allows about 24 days. */
 const MAX_TIMEOUT_MS = 2_147_483_647;
 
 /** Adds the options in `ConnectionFlags`, except `--bootstrap-controller`. */
@@ -99,6 +100,7 @@ export function parseAddresses(
   return entries
     .filter((text) => text !== '')
     .map((text) => {
+      // The host is either a bracketed IPv6 address or a name without colons.
       const address = /^(\[[^\]]+\]|[^:[\]]+)$/.test(text) ? `${text}:${defaultPort}` : text;
       const port = Number(/^(?:\[[^\]]+\]|[^:[\]]+):(\d{1,5})$/.exec(address)?.[1]);
       if (port >= 1 && port <= 65_535) return address;

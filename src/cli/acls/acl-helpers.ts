@@ -20,6 +20,7 @@ const RESOURCE_TYPES: Readonly<Record<string, number>> = {
   user: 7,
 };
 const CLUSTER_KIND = 'cluster';
+// The only name that Kafka accepts for the cluster resource.
 const CLUSTER_NAME = 'kafka-cluster';
 
 /** Options that define or filter ACLs. */
@@ -33,7 +34,11 @@ export interface AclFlags extends ConnectionFlags {
   readonly dryRun?: boolean;
 }
 
-/** Parses a resource kind and its names. An empty list of names matches all resources. @throws UsageError */
+/**
+ * Parses a resource kind and its names. For the cluster, which takes no name, returns Kafka's fixed resource
+ * name.
+ * @throws UsageError
+ */
 export function parseAclResources(
   kind: string,
   names: readonly string[],
@@ -93,6 +98,7 @@ export function buildAclFilters(
     (flags.host ?? []).map((host) => ({ host })),
     parseOperations(flags.operation ?? []).map((operation) => ({ operation })),
   ];
+  // Build the Cartesian product. An option that is not set does not restrict the filters.
   return alternatives
     .filter((choices) => choices.length > 0)
     .reduce<AclBindingFilter[]>(

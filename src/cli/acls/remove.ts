@@ -19,6 +19,7 @@ export async function removeAcls(
       else session.note('No matching ACLs found.');
       return;
     }
+    // Show the matching ACLs before the confirmation prompt.
     if (flags.yes !== true && flags.dryRun !== true)
       for (const line of formatAclTable(acls)) session.note(line);
     for (const acl of acls) if (acl.permission === 'deny') session.note(denyWarning(acl));

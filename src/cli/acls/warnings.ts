@@ -16,6 +16,7 @@ export function aclWarnings({ host, principal, resourceName, patternType }: AclB
     );
   else if (principal !== 'User:*' && principal.includes('*'))
     warnings.push(`"*" in principal ${principal} is not a wildcard; only User:* matches every user.`);
+  // A distinguished name such as CN=a,O=b legitimately contains commas.
   else if (principal.includes(',') && !principal.includes('='))
     warnings.push(`${principal} is a single principal; repeat --user to name several.`);
   if (resourceName.includes('*') && (resourceName !== '*' || patternType === AclPattern.PREFIXED))

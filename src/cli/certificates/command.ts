@@ -54,6 +54,7 @@ function generateCertificates(names: readonly string[], flags: CertificatesFlags
   directory.issue(certificateNames, { hosts, days, overwrite: flags.force === true });
   const out = lineSink('stdout');
   out(`Wrote certificates for ${certificateNames.join(', ')} to ${directory.path}, valid for ${days} days.`);
+  // The instructions below apply only to the default certificates.
   if (names.length > 0) return;
   const [node = '', admin = ''] = DEFAULT_NAMES;
   const settings = Object.entries({

@@ -29,6 +29,7 @@ export async function describeCluster(flags: ConnectionFlags): Promise<void> {
     });
     // Brokers report an arbitrary broker as the controller, so use the quorum leader instead.
     const controllerId = quorum?.leaderId ?? null;
+    // Controllers do not serve broker or topic metadata.
     const brokers = session.bootstrapsFromControllers ? [] : await fetchBrokers(session, clusterInfo);
     const nodes = mergeNodeDescriptions({
       brokers,
@@ -66,6 +67,7 @@ export async function describeCluster(flags: ConnectionFlags): Promise<void> {
   });
 }
 
+/** Includes fenced brokers if the cluster can report them; otherwise returns only the live brokers. */
 async function fetchBrokers({ admin }: Session, clusterInfo: Pick<ClusterInfo, 'brokers'>) {
   const described = await nullIfUnsupported(describeBrokers(admin));
   return described ?? clusterInfo.brokers.map((broker) => ({ ...broker, isFenced: false }));

@@ -109,6 +109,7 @@ function printLogDir(
     lag,
     ...(replicas.some((replica) => replica.isFuture) ? [isFuture ? 'future' : 'current'] : []),
   ]);
+  // The REPLICA column appears only while a replica is being moved to this directory.
   const header = ['TOPIC', 'PARTITION', 'SIZE', 'LAG', 'REPLICA'].slice(0, rows[0]?.length);
   for (const line of formatTable(header, rows)) session.out(`  ${line}`);
 }

@@ -24,8 +24,8 @@ export interface NodeDescription {
   readonly port: number | null;
   readonly rack: string | null;
   /**
-   * `fenced`: the controller has fenced the broker. `silent`: the node has stopped fetching metadata. Null if
-   * unknown.
+   * `fenced`: the controller has fenced the broker. `silent`: a node that is not a known broker has stopped
+   * fetching metadata. Null if unknown.
    */
   readonly state: 'active' | 'fenced' | 'silent' | null;
 }

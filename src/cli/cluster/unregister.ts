@@ -17,8 +17,9 @@ interface AtRiskPartition {
   readonly partition: number;
 }
 
-/** Brokers fetch metadata at least every 500 ms. */
+/** Longer than the 500 ms between a running broker's metadata fetches. */
 const POLL_INTERVAL_MS = 1_000;
+/** Number of consecutive polls in which the fetch time must advance; see `isFetching`. */
 const POLL_COUNT = 2;
 /** The reported timestamp of a single fetch can vary slightly between responses. */
 const CLOCK_JITTER_MS = 100;
@@ -29,6 +30,7 @@ const MAX_LISTED_PARTITIONS = 10;
 export async function unregisterBrokers(brokers: readonly string[], flags: UnregisterFlags): Promise<void> {
   const ids = [...new Set(brokers.map((text) => parseInteger('broker', text)))];
   await withSession(flags, async (session) => {
+    // Controllers cannot list brokers, so the registration check is skipped when connected to one.
     const registered = session.bootstrapsFromControllers ? null : await describeBrokers(session.admin);
     for (const id of ids) {
       const broker = registered?.find(({ nodeId }) => nodeId === id);

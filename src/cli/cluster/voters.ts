@@ -170,6 +170,7 @@ async function checkAutoJoinDisabled(
   quorum: QuorumDescription,
   voter: QuorumReplica,
 ): Promise<void> {
+  // A stopped controller cannot rejoin.
   if (isSilent(voter, quorum) || !(await hasAutoJoinEnabled(session, quorum, voter.nodeId))) return;
   throw new PreconditionError(
     `controller ${voter.nodeId} has controller.quorum.auto.join.enable=true and would rejoin the ` +
