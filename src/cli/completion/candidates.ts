@@ -32,6 +32,7 @@ export async function completeLine(
   const [, ...words] = splitCommandLine(line);
   const prefix = words.pop() ?? '';
   const [name] = words;
+  // A line that does not begin with a command name runs the default command, `start`.
   const loaded = name === undefined || name.startsWith('-') ? null : await load(name);
   if (loaded === null && name !== undefined && !name.startsWith('-')) return [];
   const parser = new PartialCommandParser(loaded ?? start);
@@ -93,6 +94,7 @@ class PartialCommandParser {
     if (commands.length > 0)
       return commands.map((command) => ({ word: command.name(), description: command.description() }));
     const declared = this.#command.registeredArguments;
+    // Beyond the declared arguments, only a variadic last argument accepts more values.
     const argument = declared[this.#args.length] ?? declared.at(-1);
     if (argument === undefined || (this.#args.length >= declared.length && !argument.variadic)) return [];
     const candidates = await values({ ...this.#baseContext(), option: null, placeholder: argument.name() });
@@ -110,6 +112,7 @@ class PartialCommandParser {
     const option = this.#findOption(hasAttachedValue ? word.slice(0, 2) : word);
     if (option === undefined) return;
     if (hasAttachedValue) this.#addOptionValue(option, word.slice(2));
+    // In Commander, `required` means that the option takes a value.
     else if (option.required) this.#pendingOption = option;
     else this.#addOptionValue(option, '');
   }

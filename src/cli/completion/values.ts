@@ -49,6 +49,7 @@ export async function completeValue(context: ValueContext): Promise<readonly Can
   if (placeholder.startsWith('topic')) return await topicCandidates(context);
   if (placeholder.startsWith('group')) return await groupCandidates(context);
   if (command.parent?.name() === 'cluster' && option === null) return await nodeCandidates(context);
+  // Only positional names of existing resources remain. `create` takes a new name, which cannot be completed.
   if (option !== null || placeholder !== 'name' || command.name() === 'create') return [];
   switch (command.parent?.name()) {
     case 'topics':
@@ -86,6 +87,7 @@ async function resourceCandidates(context: ValueContext): Promise<Candidate[]> {
       return await groupCandidates(context);
     case ResourceType.BROKER:
       return [{ word: 'default' }];
+    // The `client` kind takes quota entities instead of resource names.
     case null:
       return asCandidates(['user', 'user=', 'client-id', 'client-id=', 'ip', 'ip=']);
     default:
@@ -121,6 +123,7 @@ async function nodeCandidates(context: ValueContext): Promise<Candidate[]> {
     const brokers = options.bootstrapsFromControllers === true ? [] : await describeBrokers(admin);
     const brokerIds = brokers.map(({ nodeId }) => nodeId);
     if (subcommand === 'unregister') return brokerIds.map(String);
+    // For `add-controller`, offer the observers that are not brokers.
     return replicaIds(true)
       .filter((id) => !brokerIds.includes(id))
       .map(String);

@@ -25,6 +25,7 @@ export async function runAlterConfigs(
     throw new UsageError(
       'no changes specified; use --config, --delete-config, --append-config or --subtract-config',
     );
+  // The `client` kind refers to quotas, which have a separate API.
   if (type === null) {
     await alterQuotas(names, flags, changes);
     return;

@@ -111,6 +111,7 @@ export async function checkDeletedConfigsExist(
   // checked.
   if (names.length === 0 || resource.type === ResourceType.BROKER) return;
   const [described] = await describeConfigs(admin, [resource], names);
+  // If the resource cannot be described, leave it to the alter request to report the error.
   if (described === undefined || described.error !== null) return;
   const unknown = names.find((name) => !described.configs.some((config) => config.name === name));
   if (unknown === undefined) return;

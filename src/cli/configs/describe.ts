@@ -33,6 +33,7 @@ export async function runDescribeConfigs(
   flags: DescribeConfigsFlags,
 ): Promise<void> {
   const type = parseResourceType(kind);
+  // The `client` kind refers to quotas, which have a separate API.
   if (type === null) {
     await describeQuotas(names, flags);
     return;
@@ -109,6 +110,7 @@ function formatValue({ value, isSensitive }: DescribedConfig): string {
 
 /** Formats the value that this config overrides, with its source and, if different, its name. */
 function formatOverriddenValue({ name, source, isSensitive, synonyms }: DescribedConfig): string {
+  // Synonyms are listed in order of precedence.
   const next = synonyms.find((synonym) => synonym.source !== source);
   if (next === undefined || isSensitive || !next.value) return '';
   const setting = next.name === name ? next.value : `${next.name}=${next.value}`;

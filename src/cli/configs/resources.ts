@@ -25,7 +25,9 @@ export const CONFIG_KINDS: readonly string[] = [...Object.keys(RESOURCE_TYPES), 
 /** Resource types whose name is a broker ID. */
 const BROKER_RESOURCE_TYPES: readonly number[] = [ResourceType.BROKER, ResourceType.BROKER_LOGGER];
 
-/** Used in place of a broker ID to select the cluster-wide default. */
+/**
+ * Used in place of a broker ID to select the cluster-wide default, whose resource name is the empty string.
+ */
 const DEFAULT_BROKER_NAME = 'default';
 
 /** Returns the resource type for a kind, or null for client quotas. @throws UsageError */

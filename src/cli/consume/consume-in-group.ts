@@ -39,6 +39,7 @@ export async function consumeInGroup(
   });
   const groups = new GroupAdmin(ports, options);
   try {
+    // Each iteration consumes one assignment, until the group rebalances.
     for (let done = false; !done && !shouldStop(); ) {
       const partitions = await member.join();
       const assignments = await resolveGroupOffsets(context, groups, { groupId, partitions, start });

@@ -90,8 +90,8 @@ async function consumeWithoutGroup(
 }
 
 /**
- * Returns the requested partitions of each topic, or all of them if `partitions` is null. @throws
- * ClientError, UsageError
+ * Returns the requested partitions of each topic, or all of them if `partitions` is null.
+ * @throws ClientError, UsageError
  */
 async function resolvePartitions(
   session: Session,

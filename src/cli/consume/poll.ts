@@ -28,6 +28,7 @@ export async function pollAndPrint({ consumer, printer }: ConsumeContext): Promi
 export function hasReachedEnd({ consumer, follow }: ConsumeContext, ranges: readonly OffsetRange[]): boolean {
   if (follow) return false;
   return ranges.every(({ topic, partition, offset, end }) => {
+    // A partition with an empty range is never assigned, so its start offset stands in for its position.
     const position = Math.max(consumer.position(topic, partition), typeof offset === 'number' ? offset : 0);
     return position >= (end ?? 0);
   });

@@ -39,6 +39,7 @@ export class RecordPrinter {
     );
     // The leader epoch is known only for the last fetched record.
     const leaderEpoch = toPrint.length === records.length ? epoch : -1;
+    // If the output was closed, the records may not have been printed and must not be committed.
     if (this.#sink.open)
       this.#uncommitted.set(`${topic}-${partition}`, {
         topic,

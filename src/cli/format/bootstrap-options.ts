@@ -48,6 +48,7 @@ export function resolveInitialVoters(
     );
   if (initialControllers !== undefined) {
     const voters = parseInitialVoters(initialControllers);
+    // A string is a parse error.
     if (typeof voters === 'string') throw new UsageError(`invalid --initial-controllers: ${voters}`);
     return voters;
   }
