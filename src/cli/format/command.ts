@@ -3,7 +3,22 @@ import { Command, Option } from 'commander';
 import { collectValues } from '../command-options.ts';
 import type { FormatFlags } from './flags.ts';
 
-const EXAMPLES = '-KEEP-';
+const EXAMPLES = `
+Format every node with the same cluster ID, and choose the initial voters in one of three ways:
+  controller.quorum.voters  Static quorum. List the voters in every node's config and omit -s, -I and -N.
+  --initial-controllers     Dynamic quorum. Pass the same list on every node.
+  --standalone              Dynamic quorum with this node as its only voter. Format the other controllers
+                            with --no-initial-controllers, then run "odradek cluster add-controller".
+
+Examples:
+  # Format the first controller of a new cluster
+  odradek format -c server.properties -t "$(odradek random-uuid)" --standalone
+
+  # Format a member of a dynamic quorum with two initial voters
+  odradek format -c server.properties -t CLUSTER_ID -I 1@kafka-1:9093:DIRECTORY_ID,2@kafka-2:9093:DIRECTORY_ID
+
+  # Create a SCRAM user while formatting
+  odradek format -c server.properties -t CLUSTER_ID -S 'SCRAM-SHA-512=[name=alice,password=secret]'`;
 
 /** The options match those of `kafka-storage.sh format`. */
 export function formatCommand(): Command {
