@@ -241,9 +241,8 @@ export class EntryTable implements SpillableTable {
    */
   truncate(count: number): void {
     if (count >= this.count) return;
-    // The first case drops the entire tail.
     if (count <= this.#first && this.#first > 0) {
-      // Keep the last entry in memory, because the next append is compared with it.
+      // The entire tail is dropped. Load the new last entry, because the next append is compared with it.
       const last = count === 0 ? null : this.#copyOf(count - 1);
       this.#setTail(Math.max(count - 1, 0), last ?? (this.#tail === null ? null : EMPTY_BUFFER));
     } else if (this.#persisting) {

@@ -68,9 +68,8 @@ export function* loadLog(
 function* load(context: LoadContext): Steps<PartitionLog> {
   const { resources, request, epochs, producers, snapshots, path } = context;
   epochs.onDecrease = () => context.irregularities.add('epoch-decrease');
-  const loaded = yield* loadSegments(context);
+  let { segments, logEndOffset } = yield* loadSegments(context);
   const { disk, clock } = resources.environment;
-  let { segments, logEndOffset } = loaded;
   const { checkpointed } = request;
   const { topicId, isWritten } = readTopicId(context);
   // If a log has no topic ID and ends below the checkpointed start offset, that offset belongs to a deleted
