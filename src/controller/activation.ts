@@ -48,6 +48,7 @@ export function abortRecord(): MetadataRecord {
   return metadataRecord('AbortTransactionRecord', { reason: 'Controller failover' });
 }
 
+/** Returns the last level that `records` set for the feature, or 0 if they set none. */
 function levelIn(records: readonly MetadataRecord[], name: string): number {
   let level = 0;
   for (const record of records) {

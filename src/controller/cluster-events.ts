@@ -88,6 +88,9 @@ export function* clusterEvents(change: MetadataChange): IterableIterator<Cluster
   }
 }
 
+/**
+ * A `flatMap` callback that returns the id of the broker that the record changes, or `[]` for other records.
+ */
 function brokerIdOf({ type, value }: MetadataRecord): number | never[] {
   if (type === 'FenceBrokerRecord' || type === 'UnfenceBrokerRecord') return value.id;
   const isBrokerRecord =
@@ -145,6 +148,7 @@ function* partitionEvents(
     const fields = { partition, previousLeader: before.leader, ...isr, elr: after.elr.join() };
     yield { event: 'controller.partition_offline', fields };
   } else {
+    // RECOVERING alone does not prove an unclean election, since the state may remain from an earlier one.
     const wasInSync = before.isr.includes(leader) || before.elr.includes(leader);
     const isUnclean = after.leaderRecoveryState === RECOVERING && !wasInSync;
     yield {
@@ -164,6 +168,7 @@ function reassignmentEvent(
     sameList(before.removingReplicas, after.removingReplicas);
   if (isUnchanged) return null;
   if (isReassigning(after)) return 'controller.reassignment_started';
+  // The reassignment has ended, or needed no copying. It was canceled if the original replicas are back.
   const original = before.replicas.filter((id) => !before.addingReplicas.includes(id));
   const isReverted = isReassigning(before) && sameList(original, after.replicas);
   return isReverted ? 'controller.reassignment_cancelled' : 'controller.reassignment_completed';

@@ -128,6 +128,7 @@ export class ControllerState {
     }
     for (const { name, before } of delta.topics?.changedTopics.values() ?? []) {
       if (++count % TOPICS_PER_STEP === 0) yield;
+      // Only new topics need to be indexed, since a topic's name never changes.
       if (before !== null || !canCollide(name)) continue;
       const names = this.#collisions.get(normalizeTopicName(name)) ?? PersistentSet.empty<string>();
       this.#collisions.set(normalizeTopicName(name), names.add(name));

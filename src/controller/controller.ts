@@ -173,6 +173,7 @@ export class Controller {
     const { image, transactionStartOffset } = this.#state;
     this.#context.heartbeats.reset(image, nowMs, this.#colocatedBrokerId);
     const abortRecords = transactionStartOffset === null ? [] : [abortRecord()];
+    // Bootstrapping always sets `metadata.version`, so an image without features belongs to a new cluster.
     if (image.features.levels.size === 0) {
       const initialRecords = initialClusterRecords(
         bootstrap,
@@ -232,7 +233,8 @@ export class Controller {
     const deadlineMs = heartbeats.nextDeadlineMs(this.#state.image);
     if (deadlineMs === null || deadlineMs > nowMs) return { records: [], response: null };
     // A timer this late means that the controller itself stalled and may have unread heartbeats, so do not
-    // fence.
+    // fence. A deadline of 0 or less is not a session expiry; it means that a shutdown or fencing is due
+    // immediately.
     if (deadlineMs > 0 && nowMs - deadlineMs > configRules.brokerSessionTimeoutMs / 2) {
       heartbeats.extendAll(nowMs);
       return { records: [], response: null };

@@ -224,6 +224,7 @@ export function replaceIncarnation(
   const isrPartitions = index
     .withIsrMember(brokerId)
     .filter((topicPartition) => !isRetaining || !isRetained(topicPartition));
+  // Without ELR, clean and unclean shutdowns both just remove the broker from the ISRs.
   if (image.features.level(ELR_FEATURE) === 0)
     return leaderAndIsrUpdates(context, isrPartitions, { ...NO_BROKER_CHANGE, removed: brokerId });
   const partitions = [...isrPartitions, ...index.withElrMember(brokerId)];
@@ -254,6 +255,7 @@ export function handleOfflineDirectories(
   offline: readonly Uuid[],
 ): MetadataRecord[] {
   const remaining = broker.logDirs.filter((id) => !offline.includes(id));
+  // None of the reported directories is still registered, so there is nothing left to do.
   if (remaining.length === broker.logDirs.length) return [];
   const { topics } = context.state.image;
   const affected = context.state.index.withIsrMember(broker.id).filter(({ topicId, partitionId }) => {
@@ -302,6 +304,7 @@ function leaderAndIsrUpdates(
         ...rules,
         isAcceptableLeader: (brokerId) => {
           if (brokerId === removed || brokerId === unclean) return false;
+          // The image still shows `added` as fenced, because its unfence record has not been replayed yet.
           if (brokerId !== added && !isActive(context, brokerId)) return false;
           return isDirectoryOnline(context, partition, brokerId);
         },
@@ -323,7 +326,10 @@ function distinct(partitions: readonly TopicIdPartition[]): TopicIdPartition[] {
   });
 }
 
-/** Builds a BrokerRegistrationChangeRecord with the lowest version that can represent the change. */
+/**
+ * Builds a BrokerRegistrationChangeRecord with the lowest version that can represent the change. For
+ * `fenced`, 1 fences and -1 unfences; for `inControlledShutdown`, 1 starts the shutdown. 0 means no change.
+ */
 function registrationChange(
   broker: BrokerRegistration,
   change: { fenced?: number; inControlledShutdown?: number; logDirs?: Uuid[] },

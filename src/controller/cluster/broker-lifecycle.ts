@@ -62,6 +62,7 @@ export function registerBroker(
     ...(existing === undefined ? releaseRetainedLeadership(context) : []),
     ...(isSameIncarnation ? [] : replaceIncarnation(context, registrationAt(nextOffset), wasClean)),
   ];
+  // A new epoch is the offset of the registration record, which follows the cleanup records.
   const broker = registrationAt(isSameIncarnation ? existing.epoch : nextOffset + cleanupRecords.length);
   // Write the registration last. The records may span several batches, and if the controller fails partway
   // through, the broker's retry is still treated as a new incarnation, which completes the cleanup.
@@ -106,6 +107,8 @@ export function processBrokerHeartbeat(
     response: {
       throttleTimeMs: 0,
       errorCode: ErrorCode.NONE,
+      // The broker epoch is the offset of the registration record, so the broker has replayed its
+      // registration.
       isCaughtUp: request.currentMetadataOffset >= broker.epoch,
       isFenced: next === 'fenced' || next === 'shutdown-now',
       shouldShutDown: next === 'shutdown-now',
@@ -189,13 +192,17 @@ function nextState(
   switch (stateOf(broker)) {
     case 'fenced':
       if (request.wantShutDown) return 'shutdown-now';
+      // Unfence the broker only after it has replayed its own registration record.
       return !request.wantFence && request.currentMetadataOffset >= broker.epoch ? 'unfenced' : 'fenced';
     case 'unfenced':
       if (request.wantShutDown) {
+        // A controlled shutdown is needed only if there are leaderships to hand over.
         return !request.wantFence && index.leadsAny(broker.id) ? 'controlled-shutdown' : 'shutdown-now';
       }
       return request.wantFence ? 'fenced' : 'unfenced';
     default: {
+      // The broker is in controlled shutdown. It may exit once its leaderships have been handed over and all
+      // active brokers have applied those changes, so that they no longer direct clients to it.
       if (index.leadsAny(broker.id) && !hasBumpedRetainedEpochs(context, broker))
         return 'controlled-shutdown';
       const shutdownOffset = context.heartbeats.controlledShutdownOffset(broker.id, broker.epoch);
@@ -234,6 +241,7 @@ function registrationError(
   const { image } = context.state;
   if (request.clusterId !== context.clusterId) return ErrorCode.INCONSISTENT_CLUSTER_ID;
   if (request.brokerId < 0) return ErrorCode.INVALID_REQUEST;
+  // ZooKeeper migration is not supported. Kafka rejects such brokers with the same error.
   if (request.isMigratingZkBroker) return ErrorCode.BROKER_ID_NOT_REGISTERED;
   if (
     hasDirectoryAssignment(image.features.metadataVersion) &&
@@ -254,6 +262,7 @@ function registrationError(
   if (!features.some(({ name }) => name === METADATA_VERSION_FEATURE)) return ErrorCode.INVALID_REGISTRATION;
   for (const [name, level] of image.features.levels) {
     const feature = features.find((supported) => supported.name === name);
+    // A broker that does not list a feature supports only level 0 (disabled).
     const [min, max] =
       feature === undefined ? [0, 0] : [feature.minSupportedVersion, feature.maxSupportedVersion];
     if (level < min || level > max) return ErrorCode.UNSUPPORTED_VERSION;
@@ -261,6 +270,7 @@ function registrationError(
   return ErrorCode.NONE;
 }
 
+/** Whether there is at least one id, and no id is repeated, reserved or registered by another broker. */
 function areValidDirectories(context: ControllerContext, brokerId: number, ids: readonly Uuid[]): boolean {
   if (ids.length === 0 || new Set(ids).size !== ids.length || ids.some(isReservedDirectory)) return false;
   for (const other of context.state.image.cluster.brokers.values()) {

@@ -121,7 +121,8 @@ function changeRecords(
 
 /**
  * Clears the eligible leader replicas that were determined under the previous `min.insync.replicas`. Kafka
- * writes one ClearElrRecord, but released versions of Odradek derive other partition epochs from it.
+ * writes a single ClearElrRecord, but released versions of Odradek and Kafka disagree on whether that record
+ * bumps the partition epoch (see `clearElrEpochBump`). A PartitionChangeRecord per partition is unambiguous.
  */
 function* clearElrRecords(
   { state }: ControllerContext,
@@ -175,6 +176,7 @@ function validateResourceName({ resourceType, resourceName }: ConfigAlteration):
       return error === null ? null : apiError(ErrorCode.INVALID_TOPIC_EXCEPTION, error);
     }
     case ConfigResourceType.BROKER:
+      // The empty name selects the cluster-wide defaults; any other name must be a node id.
       return isEmpty || /^(0|[1-9]\d{0,9})$/.test(resourceName)
         ? null
         : apiError(ErrorCode.INVALID_REQUEST, 'Unable to parse broker name as a base 10 number.');
