@@ -55,6 +55,7 @@ export function updateFeatures(
     throttleTimeMs: 0,
     errorCode: ErrorCode.NONE,
     errorMessage: null,
+    // Since v2, the response has only a top-level error and no per-feature results.
     results:
       apiVersion >= 2
         ? []
@@ -87,6 +88,7 @@ function featureRecords(context: ControllerContext, updates: readonly FeatureUpd
   const { image } = context.state;
   const records: MetadataRecord[] = [];
   for (const { feature: name, maxVersionLevel: featureLevel } of updates) {
+    // The Raft layer writes `kraft.version`; see `kraftVersionUpgrade`.
     if (name === KRAFT_VERSION_FEATURE || featureLevel === image.features.level(name)) continue;
     if (name === ELR_FEATURE && featureLevel > 0) records.push(...minInsyncReplicasRecords(context));
     records.push(metadataRecord('FeatureLevelRecord', { name, featureLevel }));
@@ -131,6 +133,7 @@ function validateUpdate(
       ErrorCode.INVALID_UPDATE_VERSION,
       `Invalid update version ${level} for feature ${feature}. ${message}`,
     );
+  // v0 has an `allowDowngrade` flag instead of an upgrade type.
   const upgradeType = apiVersion > 0 ? update.upgradeType : update.allowDowngrade ? SAFE_DOWNGRADE : UPGRADE;
   if (upgradeType < UPGRADE || upgradeType > UNSAFE_DOWNGRADE) {
     return invalid('The controller does not support the given upgrade type.');

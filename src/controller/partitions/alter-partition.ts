@@ -63,6 +63,7 @@ function alterSinglePartition(
 ): PartitionResponse {
   const partition = topic.partition(proposal.partitionIndex);
   if (partition === undefined) return errorResponse(proposal, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+  // v3 replaced the list of broker ids with a list of ids and broker epochs (KIP-903).
   const isr = apiVersion >= 3 ? proposal.newIsrWithEpochs.map((state) => state.brokerId) : proposal.newIsr;
   const errorCode =
     validateEpochs(brokerId, partition, proposal) ??
@@ -83,6 +84,8 @@ function alterSinglePartition(
   // A no-op proposal succeeds without bumping the epochs.
   const after = record === null ? partition : mergePartition(partition, record.value);
   if (record !== null) records.push(record);
+  // The change can move leadership, for example by completing a reassignment. The record is still written;
+  // the error tells the former leader to wait for new metadata.
   if (after.leader !== partition.leader) return errorResponse(proposal, ErrorCode.NEW_LEADER_ELECTED);
   return {
     partitionIndex: proposal.partitionIndex,
@@ -122,6 +125,7 @@ function validateIsr(
   if (isr.length === 0 || !areDistinctReplicas || !isr.includes(brokerId)) return ErrorCode.INVALID_REQUEST;
   const state = proposal.leaderRecoveryState;
   if (state !== RECOVERED && state !== RECOVERING) return ErrorCode.INVALID_REQUEST;
+  // A recovering leader must be alone in the ISR, and a recovered leader cannot go back to recovering.
   if (state === RECOVERING && (isr.length > 1 || partition.leaderRecoveryState === RECOVERED)) {
     return ErrorCode.INVALID_REQUEST;
   }
@@ -141,6 +145,7 @@ function validateEligibility(
   const { cluster } = context.state.image;
   for (const [i, replica] of isr.entries()) {
     const proposedEpoch = apiVersion >= 3 ? (proposal.newIsrWithEpochs[i]?.brokerEpoch ?? -1) : -1;
+    // An epoch of -1 is unknown and is not checked.
     const isStale = proposedEpoch !== -1 && proposedEpoch !== cluster.broker(replica)?.epoch;
     if (!isActive(context, replica) || isStale) return ErrorCode.INELIGIBLE_REPLICA;
   }

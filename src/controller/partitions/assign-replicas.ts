@@ -71,9 +71,11 @@ function assignReplica(
     },
     {
       ...rules,
+      // Only the loss of a replica may trigger an unclean election, not an ordinary directory assignment.
       election: isOnline ? 'online' : rules.election,
       isAcceptableLeader: (replica) => {
         if (!isActive(context, replica)) return false;
+        // The image still has this broker's previous directory, so use the state of the reported one.
         return replica === broker.id ? isOnline : isDirectoryOnline(context, partition, replica);
       },
     },

@@ -90,6 +90,7 @@ export function changePartition(
       isr = [elected.leader];
       elr = [];
       if (partition.leaderRecoveryState !== RECOVERING) change.leaderRecoveryState = RECOVERING;
+      // -
     } else if (elr.includes(elected.leader)) {
       isr = [elected.leader];
       elr = elr.filter((replica) => replica !== elected.leader);
