@@ -24,6 +24,7 @@ export function allocateProducerIds(
   }
   const producerIdStart = image.producerIds?.nextProducerId ?? 0;
   const nextProducerId = producerIdStart + PRODUCER_ID_BLOCK_SIZE;
+  // Producer ids are held in JavaScript numbers, so the id space is exhausted at 2^53.
   if (!Number.isSafeInteger(nextProducerId)) return errorResult(ErrorCode.UNKNOWN_SERVER_ERROR);
   return {
     records: [

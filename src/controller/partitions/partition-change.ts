@@ -92,6 +92,7 @@ export function changePartition(
       if (partition.leaderRecoveryState !== RECOVERING) change.leaderRecoveryState = RECOVERING;
       // -
     } else if (elr.includes(elected.leader)) {
+      // A leader elected from the ELR moves into the ISR, which was empty.
       isr = [elected.leader];
       elr = elr.filter((replica) => replica !== elected.leader);
     }
@@ -100,10 +101,12 @@ export function changePartition(
   if (!sameList(removingReplicas, partition.removingReplicas))
     change.removingReplicas = [...removingReplicas];
   if (!sameList(addingReplicas, partition.addingReplicas)) change.addingReplicas = [...addingReplicas];
-  // Bump the leader epoch so that the removed replicas notice the change.
+  // Setting the leader to its current value bumps the leader epoch, so that the removed replicas notice the
+  // change.
   const removesReplicas = partition.replicas.some((replica) => !replicas.includes(replica));
   if (change.leader === NO_LEADER_CHANGE && removesReplicas) change.leader = partition.leader;
   if (!sameList(elr, partition.elr)) change.eligibleLeaderReplicas = [...elr];
+  // Without ELR, the ISR never becomes empty: its last member is the only record of which replica may lead.
   if (!sameList(isr, partition.isr) && (isr.length > 0 || rules.elrEnabled)) change.isr = [...isr];
   if (
     needsEpochBumpOnIsrShrink(rules.metadataVersion) &&
@@ -156,6 +159,10 @@ function targetElr(
     .sort((a, b) => a - b);
 }
 
+/**
+ * Picks the leader in the order documented at `changePartition`. Returns `NO_LEADER` if there is no
+ * candidate.
+ */
 function electLeader(
   partition: PartitionRegistration,
   isr: readonly number[],

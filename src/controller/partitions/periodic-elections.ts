@@ -48,6 +48,7 @@ export class PeriodicElections {
   run(nowMs: number): MetadataRecord[] | null {
     if (this.#context.state.index.hasLeaderlessPartitions && this.#nextUncleanElectionMs <= nowMs) {
       const { records, isComplete } = electUncleanLeaders(this.#context);
+      // An incomplete round stays due, so that the next call continues it.
       this.#nextUncleanElectionMs = isComplete
         ? nowMs + this.#context.configRules.uncleanElectionIntervalMs
         : nowMs;
@@ -78,8 +79,8 @@ export class PeriodicElections {
   }
 
   /**
-   * Returns null if the preferred replica is already the leader or is ineligible, or if the partition was
-   * deleted.
+   * Returns null if the partition was deleted or is leaderless, or if the preferred replica is already the
+   * leader or is ineligible.
    */
   #electPreferredLeader({ topicId, partitionId }: TopicIdPartition): MetadataRecord | null {
     const topic = this.#context.state.image.topics.byId(topicId);

@@ -109,6 +109,7 @@ function reassignmentTarget(
   const error = validateReplicas(context, replicas, null);
   if (error !== null) return error;
   const { removingReplicas } = partition;
+  // If a reassignment is in progress, its target determines the current replication factor.
   const replicationFactor = partition.replicas.filter(
     (replica) => !removingReplicas.includes(replica),
   ).length;
@@ -133,7 +134,8 @@ function cancellationTarget(
   if (!isReassigning(partition)) return apiError(ErrorCode.NO_REASSIGNMENT_IN_PROGRESS);
   const { election, minIsr } = topicRules(context, name);
   const { addingReplicas, isr } = partition;
-  // Rejected for compatibility with Apache Kafka, although no data would be lost.
+  // Only new replicas are in sync. Rejected for compatibility with Apache Kafka, although
+  // `revertReassignment` would lose no data.
   if (election !== 'unclean' && isr.every((replica) => addingReplicas.includes(replica))) {
     const message = `Unable to revert partition assignment for ${name}:${partitionId} because it would require an unclean leader election.`;
     return apiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message);

@@ -51,9 +51,9 @@ export function revertReassignment(
 }
 
 /**
- * The result of a reassignment that can complete with this ISR; null if it cannot, or none is in progress.
- * The new replicas must be in sync. Replicas that it does not move must be in sync only if fewer replicas are
- * added than removed, because completing could then shrink the ISR (KAFKA-19975).
+ * Returns the result of a reassignment that can complete with this ISR, or null if it cannot or none is in
+ * progress. The new replicas must be in sync. The replicas that stay must also be in sync if no replica is
+ * added or more are removed than added, because completing could then shrink the ISR (KAFKA-19975).
  */
 export function completeReassignment(
   assignment: Assignment,

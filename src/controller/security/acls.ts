@@ -94,6 +94,9 @@ function validateCreation(creation: Creation): string | null {
   return `Could not parse principal from \`${principal}\` (no colon is present separating the principal type from the principal name)`;
 }
 
+/**
+ * Whether `code` names a specific value, as opposed to UNKNOWN, the filter code ANY, or a code above `max`.
+ */
 function isConcrete(code: number, max: number): boolean {
   return code > ANY && code <= max;
 }

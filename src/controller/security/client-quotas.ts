@@ -25,6 +25,7 @@ export function alterClientQuotas(
   request: ControllerApis[typeof ApiKey.ALTER_CLIENT_QUOTAS]['request'],
 ): ControllerResult<ControllerApis[typeof ApiKey.ALTER_CLIENT_QUOTAS]['response']> {
   const counts = new Map<string, number>();
+  // With an empty quota name, the key identifies just the entity.
   const keyOf = ({ entity }: Entry) => clientQuotaKey({ entity, key: '' });
   for (const entry of request.entries) counts.set(keyOf(entry), (counts.get(keyOf(entry)) ?? 0) + 1);
   const records: MetadataRecord[] = [];
@@ -98,6 +99,7 @@ function validateEntity(entity: Entity): string | null {
 function validateQuotaValue(table: ConfigTable, key: string, value: number): string | null {
   const definition = Object.hasOwn(table, key) ? table[key] : undefined;
   if (definition === undefined) return `Invalid configuration key ${key}`;
+  // The negated comparison also rejects NaN.
   if (!(value > 0)) return `Quota ${key} must be greater than 0`;
   const { type } = definition;
   const max = MAX_VALUES[type];

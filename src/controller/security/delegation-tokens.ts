@@ -51,6 +51,7 @@ export function createDelegationToken(
     expiryTimestampMs: 0,
     maxTimestampMs: 0,
     tokenId: '',
+    // The controller has no secret key, so the server fills in the HMAC.
     hmac: Buffer.alloc(0),
     throttleTimeMs: 0,
   };

@@ -35,6 +35,7 @@ export class ExpiredTokenSweeper {
     for (const { value } of delegationTokens.records.values())
       if (isExpired(value, provenance.timestampMs) && removals.length < MAX_REMOVALS_PER_BATCH)
         removals.push(metadataRecord('RemoveDelegationTokenRecord', { tokenId: value.tokenId }));
+    // After a full batch, more expired tokens may remain, so the sweep stays due.
     this.#nextSweepMs = removals.length < MAX_REMOVALS_PER_BATCH ? nowMs + SWEEP_INTERVAL_MS : nowMs;
     return removals;
   }

@@ -34,6 +34,7 @@ export function alterScramCredentials(
   const outcomes = new Map<string, MetadataRecord | ApiError>();
   const add = (name: string, mechanism: number, outcome: () => MetadataRecord | ApiError): void => {
     const previous = outcomes.get(name);
+    // A user's first error is the one reported. A second operation after a valid one fails as a duplicate.
     if (previous !== undefined && 'errorCode' in previous) return;
     outcomes.set(
       name,
