@@ -42,6 +42,7 @@ test('a broker registers as fenced with its record offset as the epoch, and is u
     ...registration(1),
     features: [...registration(1).features],
   });
+  // The bootstrap records occupy offsets 0 to 8.
   assert.equal(response.brokerEpoch, 9);
   assert.equal(records.length, 1);
   assert.match(records[0] as string, /^RegisterBrokerRecord v3 brokerId=1 .*brokerEpoch=9 .*logDirs=/);
@@ -74,6 +75,7 @@ test('registration is rejected for a wrong cluster id, invalid directories, unsu
   const successor = registration(1, { incarnation: 7 });
   assert.equal(harness.send(ApiKey.BROKER_REGISTRATION, successor).response.errorCode, 101);
   assert.equal(code({}), 0);
+  // Let the session of the previous incarnation expire.
   harness.advance(9000);
   assert.equal(harness.send(ApiKey.BROKER_REGISTRATION, successor).response.errorCode, 0);
 });
@@ -99,6 +101,7 @@ test('a broker whose session expires is fenced, loses leadership and leaves the 
   harness.advance(5000);
   harness.heartbeat(2);
   harness.heartbeat(3);
+  // The session timeout is 9000 ms.
   assert.deepEqual(harness.advance(3999), []);
   assert.deepEqual(harness.advance(1).sort(), [
     'BrokerRegistrationChangeRecord v0 brokerId=1 brokerEpoch=9 fenced=1',
@@ -126,6 +129,7 @@ test('a disconnected broker is fenced after 1.5 heartbeat intervals unless it se
   disconnect(2);
   harness.advance(2000);
   harness.heartbeat(2);
+  // The heartbeat interval is 2000 ms, so broker 1 is fenced 3000 ms after it disconnects.
   assert.deepEqual(harness.advance(999), []);
   assert.equal(harness.advance(1).length, 3);
   assert.equal(harness.controller.image.cluster.isUnfenced(1), false);

@@ -121,7 +121,10 @@ export class ControllerHarness {
     );
   }
 
-  /** Formats a partition as `<leader> e<leaderEpoch> isr=[...] elr=[...] last=[...]` for assertions. */
+  /**
+   * Formats a partition as `<leader> e<leaderEpoch> isr=[...] elr=[...] last=[...]` for assertions. `last` is
+   * the last known leader, and ` recovering` is appended after an unclean election.
+   */
   partition(topic: string, partitionId: number): string {
     const found = this.controller.image.topics.byName(topic)?.partition(partitionId);
     assert(found !== undefined, `unknown partition ${topic}-${partitionId}`);
@@ -187,6 +190,7 @@ export function registration(
   } = {},
 ): ControllerApis[typeof ApiKey.BROKER_REGISTRATION]['request'] {
   const name = `${brokerId}_${options.incarnation ?? options.previousBrokerEpoch ?? 0}`;
+  // Pads a readable name to a valid 22-character base64 UUID.
   const id = (kind: string) => `${kind}${name}`.padEnd(21, 'x') + 'A';
   return {
     brokerId,

@@ -23,6 +23,7 @@ export class RandomRequests {
 
   next(image: MetadataImage): AnyControllerRequest {
     const random = this.#random;
+    // The ranges below are relative weights; heartbeats are the most frequent request.
     const kind = random.below(21);
     if (kind < 2) return this.#registration(image);
     if (kind < 9) return this.#heartbeat(image);
@@ -101,6 +102,7 @@ export class RandomRequests {
     const configs = [
       {
         name: random.pick(['retention.ms', 'min.insync.replicas', 'unclean.leader.election.enable']),
+        // SET (0) or DELETE (1).
         configOperation: random.below(2),
         value: random.pick(['1', '2', 'true']),
       },
@@ -119,6 +121,7 @@ export class RandomRequests {
     const random = this.#random;
     const topicPartitions = [{ topic: random.pick(TOPIC_NAMES), partitions: [0, 1, 0] }];
     const body = {
+      // Preferred (0), unclean (1) or invalid (2).
       electionType: random.below(3),
       topicPartitions: random.chance(0.5) ? null : topicPartitions,
       timeoutMs: 1,
@@ -134,6 +137,7 @@ export class RandomRequests {
         if (leader >= 0) candidates.push({ topic, partitionId, leader });
     }
     const chosen = candidates[random.below(Math.max(1, candidates.length))];
+    // No partition has a leader, so send a request that changes nothing: unregister an unknown broker.
     if (chosen === undefined)
       return { apiKey: ApiKey.UNREGISTER_BROKER, apiVersion: 0, body: { brokerId: 99 } };
     const partition = chosen.topic.partition(chosen.partitionId);

@@ -80,6 +80,7 @@ class StripedPlacer {
   next(count: number): number[] {
     const start = this.#start++;
     const racks = this.#racks.map((_, i) => this.#racks[(i + start) % this.#racks.length] as Rack);
+    // The first replica becomes the leader, so start at a rack that has an unfenced broker.
     const leaderRack = racks.findIndex((rack) => rack.hasUnfenced);
     const replicas: number[] = [];
     const remaining = new Map<Rack, number[]>();

@@ -85,6 +85,7 @@ export function deleteTopics(
   for (const deletion of deletions.distinct()) {
     const topic = deletions.topicOf(deletion);
     const error = validateDeletion(context, deletion, apiVersion, deletions);
+    // `validateDeletion` rejects unknown topics, so the UNKNOWN_SERVER_ERROR fallback is only defensive.
     if (error !== null || topic === undefined) {
       responses.push({ ...deletion, ...(error ?? apiError(ErrorCode.UNKNOWN_SERVER_ERROR)) });
     } else if (deletions.isReferencedByNameAndId(topic)) {
@@ -266,7 +267,10 @@ function* automaticPlacements(
   );
 }
 
-/** Skips ids below 100, which are reserved, and ids starting with `-`, which look like command-line flags. */
+/**
+ * Skips ids that are in use, ids below 100, which are reserved for topics as for directories, and ids
+ * starting with `-`, which look like command-line flags.
+ */
 function newTopicId(context: ControllerContext): Uuid {
   for (;;) {
     const id = randomUuid(context.random);
@@ -361,6 +365,7 @@ function validateDeletion(
   deletions: TopicDeletions,
 ): ApiError | null {
   if (!context.configRules.deleteTopicEnable) {
+    // Clients older than v3 do not know TOPIC_DELETION_DISABLED.
     const code = apiVersion < 3 ? ErrorCode.INVALID_REQUEST : ErrorCode.TOPIC_DELETION_DISABLED;
     return apiError(code, 'Topic deletion is disabled.');
   }
