@@ -51,6 +51,7 @@ test('after random requests and rollbacks, the state equals a fresh replay of th
     append(controller, log, controller.activate(nowMs, bootstrapRecords()).records);
     let committed = log.length - 1;
     controller.release(committed);
+    // The offsets at which a batch ended, from the committed offset onward. Only these can be committed.
     const snapshotOffsets = [committed];
     for (let i = 0; i < 150; i++) {
       nowMs += random.below(1500);
@@ -204,6 +205,7 @@ test('loading a newer snapshot discards uncommitted state and updates the indexe
     });
     const { delta, image: published } = finishSteps(follower.loadSnapshot(image));
     assert.deepEqual(imageContent(published), imageContent(image), `seed ${seed}`);
+    // The delta needs at most the image's records plus a few removals.
     assert.ok(delta.recordCount <= [...image.toRecords()].length + 10);
     follower.checkInvariants();
     follower.release(log.length + 10);

@@ -43,6 +43,7 @@ test('an upgrade requires support from all brokers, and a downgrade must be expl
   assert.equal(update(harness, [['share.version', 2]]).response.errorCode, REJECTED);
   assert.equal(update(harness, [['no.such', 1]]).response.errorCode, REJECTED);
   assert.equal(update(harness, [['share.version', 0]]).response.errorCode, REJECTED);
+  // 4 is not a valid upgrade type.
   assert.equal(update(harness, [['share.version', 0, 4]]).response.errorCode, REJECTED);
   assert.equal(update(harness, [['share.version', -1, SAFE]]).response.errorCode, REJECTED);
   assert.deepEqual(update(harness, [['share.version', 0, SAFE]]).records, [

@@ -87,6 +87,7 @@ test('an incremental load publishes the same image as a synchronous one, atomica
   for (const record of records()) abandoned.replay(record, offset++);
   const abandonedSteps = abandoned.completeBatchInSteps(provenance);
   for (let i = 0; i < count / 2; i++) abandonedSteps.next();
+  // Roll back to the empty state halfway through the load.
   abandoned.rollbackTo(-1);
   assert.equal(abandoned.nextOffset, 0);
   abandoned.checkInvariants();

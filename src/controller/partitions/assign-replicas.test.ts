@@ -45,6 +45,7 @@ test('a broker with several directories reports replica assignments without losi
 test('assignments for an unknown topic, partition, replica or broker epoch are rejected', () => {
   const harness = cluster();
   assert.deepEqual(assign(harness, DIRS[0] as string, [0], { topicId: 'nosuchnosuchnosuchnosA' }), [100]);
+  // The topic has only partitions 0 and 1.
   assert.deepEqual(assign(harness, DIRS[0] as string, [7]), [3]);
   harness.createTopic('b', [[2]]);
   const topicId = harness.controller.image.topics.byName('b')?.id as string;

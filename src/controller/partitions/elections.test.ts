@@ -195,6 +195,7 @@ test('a replica whose directory is missing after a clean shutdown is not elected
       registration(1, { previousBrokerEpoch, ...(logDirs && { logDirs }) }),
     );
     harness.heartbeat(1);
+    // Broker 1 is elected only if it registered with its original directory.
     const isLeader = logDirs === undefined;
     assert.equal(
       harness.partition('a', 0),

@@ -29,7 +29,10 @@ interface Change {
   readonly minIsr?: number;
 }
 
-/** Returns the fields that the change record sets, ignoring directories. */
+/**
+ * Returns the fields that the change record sets, ignoring directories and the recovery state, or null if
+ * there is no record. `last` is the last known leader.
+ */
 function changedFields(change: Change): Record<string, unknown> | null {
   const { partition = {}, target = {}, election = 'online', active = [1, 2, 3], minIsr = 2 } = change;
   const rules = {
