@@ -21,6 +21,7 @@ function alter(
   return { records, code: entry?.errorCode, message: entry?.errorMessage };
 }
 
+/** Builds a request entry. A null quota value removes the quota. */
 function entryOf(names: EntityNames, quotas: Readonly<Record<string, number | null>>) {
   const entity = Object.entries(names).map(([entityType, entityName]) => ({ entityType, entityName }));
   const ops = Object.entries(quotas).map(([key, value]) => ({

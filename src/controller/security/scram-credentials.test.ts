@@ -14,6 +14,7 @@ function upsertion(
   return { name, mechanism: 1, iterations: 4096, ...keys, ...overrides };
 }
 
+/** Sends the request and returns the number of records written and the error code for each user. */
 function codes(
   harness: ControllerHarness,
   request: Parameters<typeof harness.send<typeof ApiKey.ALTER_USER_SCRAM_CREDENTIALS>>[1],
