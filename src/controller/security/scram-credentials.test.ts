@@ -26,7 +26,7 @@ function codes(
   ];
 }
 
-test('credentials are set, replaced and removed', () => {
+test('credentials are set and removed, and removing a missing credential fails', () => {
   const harness = new ControllerHarness();
   assert.deepEqual(codes(harness, { deletions: [], upsertions: [upsertion('anna'), upsertion('ben')] }), [
     2,
