@@ -168,6 +168,7 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
         if (!log.offline) clock.schedule(clock.monotonicMs() + READ_RETRY_BACKOFF_MS, this.#reload);
         return done();
       }
+      // Unlike a read error, a corrupt or invalid record would fail again, so the load is not retried.
       if (error !== null || endOffset === undefined) {
         logger.error(
           'Failed to load coordinator partition; its requests are rejected until leadership moves or this broker restarts',
@@ -211,6 +212,7 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
       return;
     }
     const records = batch.records.map(({ key, value }) => ({ key, value, timestampMs }));
+    // A transactional batch needs a sequence number, but the coordinator does not track sequences.
     const transaction = producer === null ? {} : { ...producer, baseSequence: 0, transactional: true };
     const input = { records, baseOffset: batch.baseOffset, ...transaction };
     buildCompressedBatch(
@@ -237,8 +239,10 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
       start: 0,
       end: buffer.length,
       origin: 'coordinator',
+      // Unused, because the batch does not come from a Produce request.
       produceVersion: 0,
     } as const;
+    // With acks=-1, the append is rejected if the ISR is smaller than `min.insync.replicas`.
     const errorCode = this.partition.append({ ...append, nowMs, transactionVersion, acks: -1 }, (outcome) =>
       this.#guard(() => this.#onAppended(outcome)),
     );
