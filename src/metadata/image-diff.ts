@@ -71,6 +71,7 @@ function* topicsBetween(
   }
   for (const topic of to.all()) {
     const before = from.byId(topic.id);
+    // Unchanged topics may be shared between images, in which case there is nothing to compare.
     if (before === topic) continue;
     if (before === undefined) {
       yield* topic.toRecords(metadataVersion);

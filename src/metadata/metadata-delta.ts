@@ -171,6 +171,7 @@ export class MetadataDelta {
       case 'RemoveTopicRecord':
         return this.#configsDelta().removeTopic(topics.replayRemove(record.value.topicId));
       case 'ClearElrRecord': {
+        // The epoch bump depends on which implementation wrote the record; see `clearElrEpochBump`.
         const controllers = new Map([
           ...this.image.cluster.controllers,
           ...(this.#cluster?.changedControllers ?? []),

@@ -28,7 +28,10 @@ export function matchesAcl(filter: AclFilter, acl: Omit<Acl, 'id'>): boolean {
   );
 }
 
-/** Returns an error message if the filter contains an unknown code, or null. */
+/**
+ * Returns an error message if the filter contains an unknown code, or null. The messages are the ones that
+ * Kafka's `AclControlManager` returns.
+ */
 export function validateAclFilter(filter: AclFilter): string | null {
   const { resourceTypeFilter, patternTypeFilter, operation, permissionType } = filter;
   const isPatternValid =

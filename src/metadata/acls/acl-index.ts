@@ -54,6 +54,7 @@ export class AclIndex {
     tree.visitPrefixes(resourceName, (acls, isExact) => {
       for (const acl of acls) if (isExact || acl.patternType === PatternType.PREFIXED) visit(acl);
     });
+    // If the resource is itself named `*`, the wildcard ACLs were already visited above.
     if (resourceName === WILDCARD) return;
     for (const acl of tree.get(WILDCARD) ?? []) if (acl.patternType === PatternType.LITERAL) visit(acl);
   }

@@ -67,6 +67,8 @@ export class NameTree<V> {
       position += child.label.length;
     }
     const rest = name.slice(position);
+    // `node` is the deepest node whose name is a prefix of `name`. Update it, then copy the path up to the
+    // root.
     let changed = rest === '' ? { ...node, value: update(node.value) } : withBranch(node, rest, update(null));
     for (let parent = path.pop(); parent !== undefined; parent = path.pop()) {
       changed = withChild(parent, changed.label, compress(changed));
@@ -94,13 +96,17 @@ function lowerBound(children: readonly TreeNode<unknown>[], code: number): numbe
   return low;
 }
 
-/** Inserts `rest` below `node`, splitting a child if it shares a prefix. No child's full label may match. */
+/**
+ * Inserts a node for the name suffix `rest` below `node`, splitting a child that shares a prefix with it. No
+ * child's complete label may be a prefix of `rest`.
+ */
 function withBranch<V>(node: TreeNode<V>, rest: string, value: V | null): TreeNode<V> {
   if (value === null) return node;
   const leaf: TreeNode<V> = { label: rest, value, children: [] };
   const sibling = node.children[lowerBound(node.children, rest.charCodeAt(0))];
   if (sibling === undefined || sibling.label.charCodeAt(0) !== rest.charCodeAt(0))
     return withChild(node, rest, leaf);
+  // The labels share at least their first character. Split the sibling at the end of the common prefix.
   let commonLength = 1;
   while (
     commonLength < rest.length &&

@@ -16,10 +16,7 @@ export interface ControllerCall<K extends ControllerApiKey> {
   readonly context: ForwardContext | null;
 }
 
-/**
- * Implements every `ControllerChannel` method with `submit`. The node's own requests use the latest API
- * version.
- */
+/** Implements every `ControllerChannel` method on top of `submit`. */
 export abstract class RequestChannel implements ControllerChannel {
   /** Sends a request to the controller. `done` must be called exactly once, asynchronously. */
   protected abstract submit<K extends ControllerApiKey>(

@@ -55,7 +55,8 @@ export function brokerFromRecord(record: Readonly<RegisterBrokerRecord>): Broker
 
 /**
  * Applies a BrokerRegistrationChangeRecord. For `fenced`, 1 fences and -1 unfences. For
- * `inControlledShutdown`, 1 starts the shutdown. A value of 0 leaves either field unchanged.
+ * `inControlledShutdown`, 1 starts the shutdown. A value of 0 or an empty `logDirs` leaves that field
+ * unchanged.
  */
 export function mergeBroker(
   broker: BrokerRegistration,

@@ -17,6 +17,7 @@ export function changesMetadata(high: MetadataVersion, low: MetadataVersion): bo
   return false;
 }
 
+/** Version 2 of RegisterBrokerRecord adds the ZooKeeper migration flag, and version 3 the log directories. */
 export function registerBrokerRecordVersion(level: MetadataVersion): number {
   if (hasDirectoryAssignment(level)) return 3;
   return level >= 8 ? 2 : 1;
