@@ -50,6 +50,7 @@ class RecordSource {
   next(): MetadataRecord[] {
     const random = this.#random;
     this.#serial++;
+    // The ranges below are relative weights.
     const kind = random.below(12);
     if (kind < 2) return this.#newTopic();
     if (kind < 5) return this.#changePartition();
@@ -182,6 +183,7 @@ class RecordSource {
         return [
           metadataRecord('AccessControlEntryRecord', {
             id,
+            // Allows User:a to read the topic with the literal name `x`.
             resourceType: 2,
             resourceName: 'x',
             patternType: 3,
@@ -350,10 +352,12 @@ test('an inconsistent or unknown record is rejected with an error that identifie
   assert.throws(() => delta.replay(feature('metadata.version', 30)), { code: 'METADATA_UNSUPPORTED' });
   delta.replay(metadataRecord('TopicRecord', { name: 'a', topicId }));
   assert.throws(() => delta.replay(metadataRecord('TopicRecord', { name: 'a', topicId })), /already exists/);
+  // A record starts with the frame version, type and record version. Type 99 is unknown.
   assert.throws(() => decodeRecord(Buffer.from([1, 99, 0, 0]), 7), {
     code: 'METADATA_UNSUPPORTED',
     message: /offset 7 .*type 99/,
   });
+  // A NoOpRecord (type 20) followed by an extra byte.
   assert.throws(() => decodeRecord(Buffer.from([1, 20, 0, 0, 0]), 8), { code: 'METADATA_CORRUPT' });
 });
 

@@ -50,7 +50,8 @@ export class FetchReader {
    */
   read(log: PartitionLog, fetchOffset: number, options: PartitionReadOptions, result: PartitionRead): void {
     const { state } = this.#leader;
-    // The leader may have this offset already, and OFFSET_OUT_OF_RANGE would make the consumer reset.
+    // A follower may be behind the leader, which may already have this offset. OFFSET_OUT_OF_RANGE would make
+    // the consumer reset its position.
     if (state === null && fetchOffset > log.logEndOffset)
       return failRead(result, ErrorCode.OFFSET_NOT_AVAILABLE);
     const follower = options.follower ?? null;
@@ -64,6 +65,7 @@ export class FetchReader {
       this.#leader.onFollowerFetch(follower, log.logEndOffset);
     else if (this.#abandonedReads?.shouldVerify(fetchOffset))
       log.corruption.verifyInBackground(fetchOffset, options.maxBytes);
+    // The fetch has used up its byte limit, so return only the offsets.
     if (options.maxBytes <= 0 && !options.minOneBatch) {
       if (isInRange(log, fetchOffset)) this.#fillOffsets(log, result);
       else failRead(result, ErrorCode.OFFSET_OUT_OF_RANGE);
@@ -83,7 +85,10 @@ export class FetchReader {
     result.lengthBytes = read.lengthBytes;
   }
 
-  /** Returns true and fills in `result` if the fetcher's log diverges or its position is unknown. */
+  /**
+   * Returns true if the fetch must not proceed, after filling in `result` with the diverging epoch, or with
+   * OFFSET_OUT_OF_RANGE if the fetcher's position cannot be checked against this log.
+   */
   #checkDivergence(
     log: PartitionLog,
     fetchOffset: number,

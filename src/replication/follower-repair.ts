@@ -56,6 +56,7 @@ export class FollowerRepair {
     const { logStartOffset } = this.#log;
     return {
       fetchOffset,
+      // Report the epoch of the last record before the corrupt batch, as if the log ended there.
       lastFetchedEpoch: fetchOffset > logStartOffset ? this.#log.epochOfOffset(fetchOffset - 1) : -1,
       logStartOffset,
     };
@@ -74,8 +75,10 @@ export class FollowerRepair {
       this.#emptyResponses = 0;
       return this.#repair.applyLeaderBatches(records, onApplied);
     }
+    // If the leader has committed records at this offset, an empty response is transient, so fetch again.
     if (highWatermark > fetchOffset || ++this.#emptyResponses < MAX_EMPTY_RESPONSES)
       return done(ErrorCode.NONE, null);
+    // The leader's log ends here and cannot supply the corrupt batch, so drop it and everything after it.
     this.#task.mayLackRecords = true;
     return this.#log.truncateTo(fetchOffset, (error) => {
       if (error === null) this.restart(done);

@@ -27,9 +27,9 @@ export function directoryReportClearsElr({ controllers }: ClusterImage, activeId
 }
 
 /**
- * Released versions register without the marker, but they list these two features first, whereas Kafka uses
- * hash order. A snapshot written by Kafka reorders the features, so a released version in such a snapshot is
- * mistaken for Kafka.
+ * Released versions of Odradek register without `PRODUCT_MARKER`, but they list `metadata.version` and the
+ * ELR feature first, whereas Kafka uses hash order. A snapshot written by Kafka reorders the features, so a
+ * released version in such a snapshot is mistaken for Kafka.
  */
 function isOdradek({ features }: ControllerRegistration): boolean {
   if (features.some(({ name }) => name === PRODUCT_MARKER.name)) return true;

@@ -18,7 +18,7 @@ export const INTERNAL_TOPICS: ReadonlySet<string> = new Set([
   '__share_group_state',
 ]);
 
-/** Replication factor config for each internal topic. */
+/** Replication factor config for the group and transaction coordinator topics. */
 export const INTERNAL_REPLICATION_FACTORS: ReadonlyMap<string, InternalReplicationFactor> = new Map([
   [GROUP_METADATA_TOPIC, 'offsets.topic.replication.factor'],
   [TRANSACTION_STATE_TOPIC, 'transaction.state.log.replication.factor'],

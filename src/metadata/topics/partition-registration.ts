@@ -59,6 +59,7 @@ export interface PartitionRegistration {
 
 export function partitionFromRecord(record: Readonly<PartitionRecord>): PartitionRegistration {
   const replicas = internBrokers(record.replicas);
+  // Records from before metadata.version 17 have no directories.
   const directories = internDirectories(
     record.directories.length === 0 ? replicas.map(() => MIGRATING_DIRECTORY) : record.directories,
   );
@@ -103,6 +104,7 @@ export function mergePartition(
     lastKnownElr: intern(record.lastKnownElr ?? partition.lastKnownElr, NO_BROKERS),
     leader: setsLeader ? record.leader : partition.leader,
     leaderRecoveryState:
+      // -1 means no change.
       record.leaderRecoveryState === -1 ? partition.leaderRecoveryState : record.leaderRecoveryState,
     leaderEpoch: setsLeader ? partition.leaderEpoch + 1 : partition.leaderEpoch,
     partitionEpoch: partition.partitionEpoch + 1,

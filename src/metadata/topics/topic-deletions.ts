@@ -11,7 +11,10 @@ export function deletionKey({ name, topicId }: TopicDeletion): string {
   return name === null ? topicId : `${topicId} ${name}`;
 }
 
-/** The INVALID_REQUEST message for an entry that occurs `count` times in a request; null if it is valid. */
+/**
+ * Returns the INVALID_REQUEST message for an entry that occurs `count` times in a request, or null if the
+ * entry is valid.
+ */
 export function validateTopicDeletion({ name, topicId }: TopicDeletion, count: number): string | null {
   if (name === null && topicId === ZERO_UUID) return 'Neither topic name nor id were specified.';
   if (name !== null && topicId !== ZERO_UUID) return 'You may not specify both topic name and topic id.';
