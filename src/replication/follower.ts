@@ -136,10 +136,15 @@ export class Follower {
     const finish = this.#beginOperation(done);
     const { logEndOffset } = this.#log;
     const onTruncated = this.#afterTruncation(finish);
+    // A repair may be fetching below the leader's log start offset. Those batches are deleted instead of
+    // repaired.
     if (this.#isRepairing) this.#log.advanceLogStart(Math.min(leader.startOffset, logEndOffset));
+    // The follower is ahead of the leader, for example after an unclean election.
     if (leader.endOffset < logEndOffset) return this.#log.truncateTo(leader.endOffset, onTruncated);
+    // The follower is so far behind that the leader has deleted the records it needs next.
     if (leader.startOffset > logEndOffset)
       return this.#log.truncateFullyAndStartAt(leader.startOffset, onTruncated);
+    // Restart the repair from the new log start offset.
     if (this.#isRepairing) return onTruncated(null);
     // Nothing has changed, so an immediate fetch would fail in the same way.
     return finish(ErrorCode.OFFSET_OUT_OF_RANGE, 'the leader rejected a fetch offset that is within its log');
@@ -160,6 +165,7 @@ export class Follower {
     return (errorCode, errorMessage) => {
       this.#busy = false;
       done(errorCode, errorMessage);
+      // `done` may have started another operation.
       if (!this.#busy) for (const callback of this.#idleCallbacks.splice(0)) callback();
     };
   }
@@ -187,6 +193,7 @@ export class Follower {
         nowMs,
       },
       (result) => {
+        // A batch cannot be split, so restart the empty log at the batch's base offset and append again.
         if (result.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE && this.#startsInsideFirstBatch(records))
           return log.truncateFullyAndStartAt(firstOffset(records), (error) => {
             if (error === null) this.#append(fetched, nowMs, done);
@@ -208,7 +215,7 @@ export class Follower {
 
   #onAppended(fetched: FetchedRecords, result: AppendResult, done: FollowerCallback): void {
     const { errorCode, errorMessage } = result;
-    // Following the leader's log start offset is how a full disk gets the space that DeleteRecords frees.
+    // The disk may be full. Still adopt the leader's log start offset, so that DeleteRecords can free space.
     if (errorCode === ErrorCode.KAFKA_STORAGE_ERROR)
       return this.#applyLeaderOffsets(fetched, () => done(errorCode, errorMessage));
     if (errorCode !== ErrorCode.NONE) return done(errorCode, errorMessage);
@@ -229,6 +236,8 @@ export class Follower {
     log.highWatermark = Math.max(log.highWatermark, Math.min(highWatermark, log.logEndOffset));
     log.advanceLogStart(Math.min(logStartOffset, log.highWatermark));
     this.#onProgress();
+    // Checkpoint a new log start offset before reporting it, so that deleted records do not reappear after a
+    // crash.
     const startOffset = log.logStartOffset;
     if (logStartOffset <= this.#durableLogStartOffset) return done();
     return log.saveLogStart(log, (error) => {

@@ -41,8 +41,8 @@ export interface ReplicaRules {
   /** Monotonic clock. */
   readonly nowMs: () => number;
   /**
-   * Returns the broker's epoch if it is eligible for the ISR (registered, unfenced and not shutting down), or
-   * -1.
+   * Returns the broker's epoch, or -1 if it is not eligible for the ISR (unregistered, fenced or shutting
+   * down).
    */
   readonly eligibleEpoch: (brokerId: number) => number;
 }
@@ -195,6 +195,8 @@ export class LeaderState {
    */
   validateFollowerFetch({ replicaId, brokerEpoch }: FollowerFetch, currentLeaderEpoch: number): ErrorCode {
     if (!this.#followers.has(replicaId))
+      // The leader may not have seen the reassignment that adds this replica yet; UNKNOWN_LEADER_EPOCH makes
+      // the follower retry. Without a leader epoch in the request, it is unknown which side is stale.
       return currentLeaderEpoch >= 0 ? ErrorCode.UNKNOWN_LEADER_EPOCH : ErrorCode.NOT_LEADER_OR_FOLLOWER;
     const isStale = brokerEpoch >= 0 && this.#rules.eligibleEpoch(replicaId) > brokerEpoch;
     return isStale ? ErrorCode.NOT_LEADER_OR_FOLLOWER : ErrorCode.NONE;
@@ -203,6 +205,7 @@ export class LeaderState {
   /** Applies a change of the replicas or the ISR within the same leader epoch. */
   updateAssignment(assignment: Assignment): boolean {
     assert(assignment.leaderEpoch === this.leaderEpoch, 'a new leader epoch requires a new leader state');
+    // Find the replicas that the controller removed on its own, as opposed to at this leader's request.
     for (const id of this.#proposedIsr ?? this.#isr)
       if (this.#isr.includes(id) && !assignment.isr.includes(id)) this.#onRemovedByController(id);
     if (assignment.partitionEpoch > this.#partitionEpoch) this.#proposedIsr = null;
@@ -235,6 +238,8 @@ export class LeaderState {
     // A restarted broker must catch up again before it is considered in sync.
     if (follower.brokerEpoch !== request.brokerEpoch && follower.brokerEpoch !== -1)
       follower.lastCaughtUpMs = Number.NEGATIVE_INFINITY;
+    // Under constant writes, a follower may never reach the current log end offset. If it has reached the log
+    // end offset as of its previous fetch, it was caught up at the time of that fetch.
     if (request.fetchOffset >= logEndOffset) follower.lastCaughtUpMs = nowMs;
     else if (request.fetchOffset >= follower.lastFetchLeaderEndOffset)
       follower.lastCaughtUpMs = Math.max(follower.lastCaughtUpMs, follower.lastFetchMs);
@@ -248,8 +253,8 @@ export class LeaderState {
   }
 
   /**
-   * Records that the follower is sent the records at `fetchOffset`. Returns true if they should be checked
-   * for corruption, which is on the 4th, 8th, 16th, ... consecutive repeat.
+   * Records that the records at `fetchOffset` are being sent to the follower. Returns true if they should be
+   * checked for corruption, which is on the 4th, 8th, 16th, ... consecutive repeat.
    */
   onRecordsSent(replicaId: number, fetchOffset: number): boolean {
     const follower = this.#followers.get(replicaId);
@@ -280,6 +285,7 @@ export class LeaderState {
     if (this.hasPendingIsrChange || this.#isr.length === 1) return null;
     const isr = this.#isr.filter((id) => {
       const follower = this.#followers.get(id);
+      // The leader has no follower state and always stays in the ISR.
       return follower === undefined || this.#isCaughtUp(follower);
     });
     return isr.length < this.#isr.length ? this.#members(isr) : null;
@@ -346,6 +352,7 @@ export class LeaderState {
     for (const id of this.#replicas) {
       if (id === this.localId) continue;
       const existing = this.#followers.get(id);
+      // A new follower that is in the ISR gets a full `maxLagMs` to send its first fetch.
       const lastCaughtUpMs = this.#isr.includes(id) ? this.#rules.nowMs() : Number.NEGATIVE_INFINITY;
       followers.set(
         id,
@@ -355,6 +362,7 @@ export class LeaderState {
           brokerEpoch: -1,
           lastCaughtUpMs,
           lastFetchMs: Number.NEGATIVE_INFINITY,
+          // There is no previous fetch to catch up to.
           lastFetchLeaderEndOffset: Number.POSITIVE_INFINITY,
           sentOffset: -1,
           repeats: 0,
@@ -374,11 +382,17 @@ export class LeaderState {
     return !mustCatchUp && epoch >= 0 && (brokerEpoch === -1 || brokerEpoch === epoch);
   }
 
+  /**
+   * Whether a follower outside the ISR is caught up and eligible. The high watermark waits for such a
+   * follower, which could otherwise keep trailing it and never qualify to join.
+   */
   #isAboutToJoin(replicaId: number, follower: FollowerState): boolean {
     return follower.endOffset >= 0 && this.#isCaughtUp(follower) && this.#isEligible(replicaId, follower);
   }
 
   #advanceHighWatermark(): boolean {
+    // Nothing is committed below the minimum ISR, so that eligible leader replicas keep every committed
+    // record.
     if (!this.hasMinIsr) return false;
     const isr = this.maximalIsr;
     let minEndOffset = this.#localEndOffset;

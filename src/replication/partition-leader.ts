@@ -8,7 +8,7 @@ import { type LeaderAppend, rejectedAppend } from './leader-append.ts';
 import { type Assignment, type FollowerFetch, type IsrMember, LeaderState } from './leader-state.ts';
 import type { IsrProposalResult, ReplicaHost } from './replica-host.ts';
 
-/** What the leader role needs to know about its partition. */
+/** The state of the partition that the leader role reads. */
 export interface PartitionContext {
   readonly topicId: Uuid;
   readonly partition: number;
@@ -18,6 +18,7 @@ export interface PartitionContext {
   readonly partitionEpoch: number;
   readonly lastStableOffset: number;
   readonly stopped: boolean;
+  /** Returns `NONE` if this broker is the leader. Pass -1 to skip the leader epoch check. */
   checkLeader(currentLeaderEpoch: number): ErrorCode;
 }
 
@@ -37,7 +38,8 @@ interface PausedAppend {
 
 /**
  * The leader role of a partition. Accepts writes, carries out the decisions of `LeaderState` on the high
- * watermark and the ISR, and completes the operations that wait for followers. It outlives leader epochs.
+ * watermark and the ISR, and completes the operations that wait for followers. One instance serves all leader
+ * epochs.
  */
 export class PartitionLeader {
   readonly #partition: PartitionContext;
@@ -209,6 +211,8 @@ export class PartitionLeader {
     const { log } = this.#partition;
     if (log === null || this.#state === null) return;
     if (this.#state.onLocalEndAdvanced(log.acknowledgedEndOffset)) this.#publishHighWatermark();
+    // Followers read up to the log end offset, so wake delayed fetches even if the high watermark is
+    // unchanged.
     else this.#onProgress();
   }
 
@@ -220,10 +224,13 @@ export class PartitionLeader {
     this.#proposeIsr(state.expandedIsr(follower.replicaId));
   }
 
-  /** Proposes to remove lagging followers from the ISR, and stops waiting for them. */
+  /**
+   * Proposes to remove lagging followers from the ISR, and stops waiting for replicas outside the ISR that
+   * are no longer about to join it.
+   */
   maybeShrinkIsr(): void {
     const state = this.#state;
-    // Followers cannot fetch from an offline log, so their lag is not their fault.
+    // Followers cannot fetch from an offline log, so they must not be removed for lagging behind it.
     if (state === null || state.isOnlyReplica || this.#partition.log?.offline === true) return;
     this.#proposeIsr(state.shrunkIsr());
     if (state.reevaluate()) this.#publishHighWatermark();
@@ -242,6 +249,7 @@ export class PartitionLeader {
       partitionEpoch,
       isr,
       onResult: (result) => {
+        // Ignore the response if the leader epoch has ended or a metadata update has superseded the proposal.
         if (this.#state !== state || !state.isProposed(proposed)) return;
         if (result.kind === 'changed') this.#onIsrCommitted(result);
         else if (state.onProposalRejected()) this.#publishHighWatermark();
@@ -267,6 +275,9 @@ export class PartitionLeader {
   }
 }
 
+/**
+ * Returns the result for a replicated acks=all append. The ISR may have shrunk since the append was accepted.
+ */
 function acknowledgementCode(state: LeaderState): ErrorCode {
   return state.maximalIsr.length >= state.effectiveMinInsyncReplicas
     ? ErrorCode.NONE

@@ -17,7 +17,7 @@ export interface PartitionReadOptions {
   readonly currentLeaderEpoch: number;
   /** The epoch of the fetcher's last record, or -1 to skip the divergence check (docs/formats.md §25). */
   readonly lastFetchedEpoch: number;
-  /** See `ReadOptions`. */
+  /** Whether to return `PartitionRead.cold` instead of blocking on the disk. */
   readonly withoutWaiting?: boolean;
   /** Whether the consumer may also fetch from a follower (KIP-392). */
   readonly anyReplica?: boolean;
@@ -35,7 +35,7 @@ export interface PartitionRead {
   /** A lease that the caller must release, or null if there are no records. */
   range: FileRange | null;
   lengthBytes: number;
-  /** See `ReadResult`. */
+  /** Set if the read would have blocked on the disk; see `ReadResult.cold`. */
   cold: ColdRead | null;
   /** Where the fetcher's log diverges from this one, or null if it does not. */
   divergingEpoch: EpochEnd | null;

@@ -161,6 +161,7 @@ export class Partition {
         prepare((futureLog) => {
           if (futureLog !== null && this.#log === previous) this.#switchLog(previous, futureLog);
           this.#leader.resumeAppends(() => {
+            // The follower was ended above and role changes were suspended, so start the assigned role now.
             if (!this.isLeader && !this.#stopped) this.#changeRole();
           });
         }),
@@ -185,12 +186,14 @@ export class Partition {
   assign(assignment: Assignment): void {
     assert(!this.#stopped, 'a stopped partition cannot be assigned');
     const previous = this.#assignment;
+    // The metadata image can lag behind an AlterPartition response that has already been applied.
     if (previous !== null && assignment.partitionEpoch < previous.partitionEpoch) return;
     this.#assignment = assignment;
     const isSameEpoch = previous?.leaderEpoch === assignment.leaderEpoch;
     if (isSameEpoch && this.isLeader) {
       this.#leader.updateAssignment(assignment);
     } else if (!isSameEpoch || (this.#follower?.ended !== false && !this.#isChangingRole)) {
+      // Either the epoch is new, or no role is running or about to start in the current epoch.
       this.#changeRole();
     }
   }
@@ -205,9 +208,11 @@ export class Partition {
     const startRole = (): void => {
       // A newer role change or a log replacement has superseded this one.
       if (this.#assignment?.leaderEpoch !== assignment?.leaderEpoch || this.#log !== log) return;
+      // A log replacement starts the role when it finishes, or an earlier callback has already started it.
       if (this.#leader.areAppendsPaused || !this.#isChangingRole) return;
       this.#isChangingRole = false;
       if (log.offline) return;
+      // Leading with a log that has lost records would make the other in-sync replicas truncate their copies.
       const mustDeclineLeadership = log.corruption.hasLostRecords && (this.#assignment?.isr.length ?? 0) > 1;
       if (mustDeclineLeadership && this.#assignment?.leaderId === this.localId) return;
       if (this.#assignment?.leaderId === this.localId) this.#leader.beginEpoch(log, this.#assignment);
@@ -224,6 +229,7 @@ export class Partition {
 
   #becomeFollower(log: PartitionLog): void {
     const { leaderId, leaderEpoch } = this;
+    // There is no other broker to fetch from.
     if (leaderId < 0 || leaderId === this.localId) return;
     const beganInSync = this.isInSync(this.localId);
     const onProgress = (): void => this.#watchers?.notify();
@@ -325,7 +331,7 @@ export class Partition {
     return this.#leader.awaitAcknowledgement(waiter, leaderEpoch);
   }
 
-  /** Removes the waiter of a request that no longer waits for it. */
+  /** Removes the waiter, for a request that no longer needs the acknowledgement. */
   cancelAcknowledgement(waiter: AcknowledgementWaiter): void {
     this.#leader.cancelAcknowledgement(waiter);
   }

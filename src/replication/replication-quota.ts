@@ -30,6 +30,7 @@ export class ReplicationQuota {
   /** Replaces the set of throttled partitions of `topic`. */
   setThrottledPartitions(topic: string, partitions: ReadonlySet<number> | 'all'): void {
     if (partitions === 'all' || partitions.size > 0) this.#throttled.set(topic, partitions);
+    // The topic was not throttled and still is not, so the version stays the same.
     else if (!this.#throttled.delete(topic)) return;
     this.#version++;
   }
@@ -44,7 +45,7 @@ export class ReplicationQuota {
     this.#rate.record(bytes, nowMs);
   }
 
-  /** Returns 0 if replication may proceed, or else the whole milliseconds to wait before checking again. */
+  /** Returns 0 if replication may proceed, or else the time to wait before checking again, rounded up. */
   waitMs(nowMs: number): number {
     return Math.min(MAX_WAIT_MS, Math.ceil(this.#rate.delayMs(this.#bytesPerSecond, nowMs)));
   }
@@ -57,7 +58,8 @@ export class ReplicationQuota {
 
 /**
  * Returns the partitions whose replica on `brokerId` is throttled.
- * @param text the value of `leader.replication.throttled.replicas` or its follower counterpart, if set
+ * @param text the value of `leader.replication.throttled.replicas` or its follower counterpart, if set:
+ * either `*` or a comma-separated list of `partition:brokerId` pairs
  */
 export function throttledPartitions(text: string | undefined, brokerId: number): ReadonlySet<number> | 'all' {
   const pairs = (text ?? '').split(',').map((pair) => pair.trim());
