@@ -31,7 +31,10 @@ class FakeLog {
     this.appends.push({ request, done });
   }
 
-  /** Completes the oldest pending append with one record, which is also flushed by default. */
+  /**
+   * Completes the oldest pending append, if any, and adds one record to the log, which is also flushed by
+   * default.
+   */
   publish(flushed = true): void {
     const append = this.appends.shift();
     const baseOffset = this.logEndOffset++;
@@ -290,6 +293,7 @@ test('an offline log returns a storage error, and stopping a partition fails its
   partition.stop();
   assert.equal(waiter.result, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   assert.equal(partition.checkLeader(-1), ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+  // A late flush after the partition has stopped must not throw.
   assert.equal(partition.stopped, true);
   log.flush();
 });

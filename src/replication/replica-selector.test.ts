@@ -9,6 +9,7 @@ const RACKS = new Map([
   [4, 'b'],
 ]);
 
+/** Selects a replica with broker 1 as the leader. Each follower is `[brokerId, endOffset, lagMs]`. */
 function choose(rack: string, followers: readonly (readonly [number, number, number])[]): number {
   const replicas: ReadReplica[] = followers.map(([brokerId, endOffset, lagMs]) => {
     return { brokerId, endOffset, lagMs };

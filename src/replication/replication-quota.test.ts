@@ -55,6 +55,7 @@ test('without a limit nothing is throttled, and a limit of 0 throttles until a f
   assert.equal(quota.waitMs(0), 0);
   assert.equal(quota.byteRate(0), 1e12);
   quota.setLimit(0);
+  // The wait is capped at 500 ms, and the window is 11 samples of 1000 ms.
   assert.equal(quota.waitMs(0), 500);
   assert.equal(quota.waitMs(10_900), 100);
   assert.equal(quota.waitMs(11_000), 0);
