@@ -157,7 +157,7 @@ test('a leader starts its epoch at the log end offset and stamps it on appends',
   partition.checkInvariants();
 });
 
-test('a sole replica acknowledges on publish, or on flush if the topic requires it', () => {
+test('a sole replica acknowledges an append when it completes, or when it is flushed if the topic requires it', () => {
   const { log, partition } = createLeader();
   log.publish();
   assert.equal(wait(partition, 1).result, ErrorCode.NONE);
