@@ -100,7 +100,7 @@ export class ConsumerGroups {
     if (members.length > 0 && mayDowngrade(this.#state, group, members)) {
       const deps = { state: this.#state, downgradeHandler: this.#downgradeHandler };
       const ids = new Set(members.map(({ memberId }) => memberId));
-      const records = downgrade(deps, group, { leaving: ids, rebalance: true });
+      const records = downgrade(deps, group, { leavingIds: ids, rebalance: true });
       if (records !== null) return { ...EMPTY_RESULT, records, response };
     }
     return removeMembers(this.#state, group, leaving);

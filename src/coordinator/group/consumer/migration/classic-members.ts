@@ -163,7 +163,7 @@ export class ClassicMembers {
     const deps = { state: this.#state, downgradeHandler: this.#downgradeHandler };
     // Only a rebalance can finish an incomplete reconciliation; Kafka does not start one here.
     const rebalance = hasChanged || !isReconciled(draft.group);
-    const downgradeOptions = { leaving: new Set<string>(), rebalance };
+    const downgradeOptions = { leavingIds: new Set<string>(), rebalance };
     return {
       draft,
       member: reconciled,

@@ -73,7 +73,7 @@ export function mayDowngradeReplacing(
  * then no member may receive a partition that another still owns. If it does not rebalance, all members have
  * already reached their targets.
  *
- * @param change `leaving` has the ids of the members to omit
+ * @param change `leavingIds` has the ids of the members to omit
  */
 export function downgrade(
   deps: {
@@ -81,14 +81,14 @@ export function downgrade(
     readonly downgradeHandler: DowngradeHandler;
   },
   group: ConsumerGroup,
-  change: { readonly leaving: ReadonlySet<string>; readonly rebalance: boolean },
+  change: { readonly leavingIds: ReadonlySet<string>; readonly rebalance: boolean },
 ): readonly CoordinatorRecord[] | null {
   const { state, downgradeHandler } = deps;
   const { groupId, groupEpoch } = group;
   const classic = new ClassicGroup(state.context, groupId);
   const protocols = new Map<string, readonly MemberProtocol[]>();
   for (const [memberId, member] of group.members) {
-    if (change.leaving.has(memberId) || member.classic === null) continue;
+    if (change.leavingIds.has(memberId) || member.classic === null) continue;
     protocols.set(memberId, member.classic.supportedProtocols);
     classic.add(toClassicMember(member, member.classic));
   }
