@@ -150,7 +150,7 @@ function printMembers(session: Session, members: readonly MemberDescription[]): 
   ]);
   const header = ['MEMBER', 'INSTANCE', 'CLIENT', 'HOST', 'READS'];
   const hasStaticMembers = members.some(({ instanceId }) => instanceId !== null);
-  /** unused */
+  // Hide the INSTANCE column unless the group has static members.
   const hiddenColumn = hasStaticMembers ? -1 : header.indexOf('INSTANCE');
   const visibleCells = <T>(cells: readonly T[]) => cells.filter((_, i) => i !== hiddenColumn);
   for (const line of formatTable(visibleCells(header), rows.map(visibleCells))) session.out(`  ${line}`);
