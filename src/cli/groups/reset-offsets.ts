@@ -97,6 +97,7 @@ async function planReset(
       },
       key,
     );
+    // `--to-current` keeps the committed offset even if it is out of range.
     const clamped = target.kind === 'current' ? offset : Math.min(Math.max(offset, startOffset), endOffset);
     if (clamped !== offset)
       session.note(
@@ -116,6 +117,7 @@ interface PartitionOffsets {
   readonly startOffset: number;
   readonly endOffset: number;
   readonly committedOffset: number | null;
+  /** -1 if no record is at or after the target time, or the target is not a time. */
   readonly offsetForTime: number;
   readonly fileOffset: number;
 }

@@ -56,7 +56,9 @@ export function parseResetTarget(flags: ResetFlags): ResetTarget {
  */
 export function parseTimestampMs(option: string, text: string): number {
   if (/^\d+$/.test(text)) return parseInteger(option, text, 0, Number.MAX_SAFE_INTEGER);
+  // `Date.parse` would read a time without a zone as local time.
   const zoned = /T.*(Z|[+-]\d\d(:?\d\d)?)$/i.test(text) || !text.includes('T') ? text : `${text}Z`;
+  // Normalize the zone offsets +02 and +0200 to +02:00.
   const value = Date.parse(
     zoned.replace(/([+-]\d\d)(\d\d)?$/, (all, hours: string, minutes?: string) =>
       text.includes('T') ? `${hours}:${minutes ?? '00'}` : all,
@@ -97,6 +99,7 @@ const ISO_UNITS_MS = [86_400_000, 3_600_000, 60_000, 1000];
  */
 export function parseAnyDurationMs(option: string, text: string): number {
   const match = ISO_DURATION.exec(text);
+  // The pattern also matches a bare `P` or `PT`, which is not a valid duration.
   if (match === null || !/\d/.test(text)) return parseDurationMs(option, text);
   return match.slice(1).reduce((sum, value, i) => sum + Number(value ?? 0) * (ISO_UNITS_MS[i] ?? 0), 0);
 }

@@ -56,6 +56,7 @@ export class NodeSupervisor {
   #isReady = false;
   /** Null until shutdown begins. */
   #exitCode: number | null = null;
+  /** 0 until the first signal. */
   #firstSignalMs = 0;
 
   constructor(logger: Logger, system: SupervisorSystem) {
@@ -147,6 +148,7 @@ export class NodeSupervisor {
    */
   async #stop(exitCode: number): Promise<void> {
     this.#exitCode = exitCode;
+    // A node that is not ready has no clients to serve, so it is closed without leaving first.
     const leaving: Promise<void>[] = [];
     for (const child of this.#children) {
       if (child.state === 'ready') leaving.push(leave(child));

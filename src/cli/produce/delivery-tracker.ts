@@ -42,7 +42,10 @@ export class DeliveryTracker {
     this.#committed = this.#acknowledged;
   }
 
-  /** Records the result of a send. @param lineNumber null if the entire input is one record */
+  /**
+   * Records the result of a send.
+   * @param lineNumber null if the entire input is one record
+   */
   onDelivery(error: ClientError | null, lineNumber: number | null): void {
     if (error === null) this.#acknowledged++;
     else if (++this.#failed <= MAX_REPORTED_FAILURES)
@@ -66,7 +69,10 @@ export class DeliveryTracker {
     else session.note(`Wrote ${pluralize(this.written, 'record')} to ${printable(this.#topic, 249)}.`);
   }
 
-  /** Prints the summary after a signal. @param inFlight number of records sent but not yet acknowledged */
+  /**
+   * Prints the summary after a signal.
+   * @param inFlight number of records sent but not yet acknowledged
+   */
   interrupted(inFlight: number): void {
     const session = this.#session;
     this.#warnInvalidUtf8();

@@ -30,6 +30,7 @@ function findStringEnd(json: string, start: number): number {
   for (let end = json.indexOf(QUOTE, start + 1); ; end = json.indexOf(QUOTE, end + 1)) {
     let backslashes = 0;
     while (json.charCodeAt(end - 1 - backslashes) === BACKSLASH) backslashes++;
+    // An odd number of backslashes escapes the quote.
     if (backslashes % 2 === 0) return end;
   }
 }

@@ -81,6 +81,7 @@ export class Input {
           );
         if (maxBatchBytes !== null && minBatchBytes(record) > maxBatchBytes)
           throw new InvalidLineError(recordTooLargeMessage(maxBatchBytes));
+        // A file with CR line endings is read as a single line, so the flag is cleared by any second line.
         hasCrLineEndings = lines++ === 0 && (record.value?.includes('\r') ?? false);
       }
     });
