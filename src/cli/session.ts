@@ -85,8 +85,8 @@ export async function withSession(
 }
 
 /**
- * Adds hints to an initial connection error: where the address came from, or that it may be the wrong node
- * type.
+ * Adds hints to an initial connection error: where the address came from, or that it may refer to a
+ * controller instead of a broker, or vice versa.
  */
 function withConnectionHint(error: unknown, origin: string): unknown {
   if (!(error instanceof ClientError)) return error;

@@ -165,6 +165,7 @@ function parseHeaders(headers: unknown): { key: string; value: Buffer | null }[]
     checkFieldNames(header, HEADER_FIELDS, ' in a header');
     const { key } = header;
     if (typeof key !== 'string') throw new InvalidLineError(`has a header without a key; ${expected}`);
+    // Called only to validate the key, which stays a string.
     encodeUtf8(key, 'a header key', '');
     return { key, value: readBytesField(header, 'value', 'a header value') ?? null };
   });

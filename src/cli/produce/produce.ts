@@ -35,7 +35,9 @@ export interface ProduceFlags extends ConnectionFlags {
   readonly transactionDuration?: string;
 }
 
+/** Values of the Produce request's `acks` field by option value. */
 const ACKS: Readonly<Record<string, -1 | 0 | 1>> = { all: -1, '-1': -1, '1': 1, '0': 0 };
+/** Compression codec IDs, as stored in the batch attributes. */
 const CODECS: Readonly<Record<string, 0 | 1 | 2 | 3 | 4>> = { none: 0, gzip: 1, snappy: 2, lz4: 3, zstd: 4 };
 
 /** Free producer buffer space required before another record is added. */
@@ -101,6 +103,7 @@ export async function produce(topic: string, flags: ProduceFlags): Promise<void>
     if (inputError !== null) throw tracker.toUsageError(inputError);
     if (transactionError !== null) throw tracker.toTransactionError(transactionError);
     if (input.complete) return tracker.printSummary();
+    // A signal stopped the input. The producer has been flushed, so no records are in flight.
     tracker.interrupted(0);
     return exit(shutdown.exitCode);
   });
@@ -172,6 +175,7 @@ function parseInputFormat({ json, whole, raw, encoding, keySeparator }: ProduceF
     throw new UsageError('--raw cannot be combined with --encoding because it sends bytes unmodified');
   return {
     kind: json === true ? 'json' : whole === true ? 'whole' : 'lines',
+    // `--whole` input may be binary, so it is converted only if an encoding is specified.
     raw: raw === true || (whole === true && encoding === undefined),
     encoding: encoding === undefined ? null : parseEncoding('--encoding', encoding),
   };

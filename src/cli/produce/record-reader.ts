@@ -101,5 +101,6 @@ export class RecordReader {
 }
 
 function isBlank(line: Buffer): boolean {
+  // The length check avoids converting every large record to a string.
   return line.length < 100 && line.toString('latin1').trim() === '';
 }

@@ -35,6 +35,7 @@ const MIN_OVERHEAD_BYTES = 61 + 7;
 /** Returns a lower bound on the uncompressed size of a batch containing only this record. */
 export function minBatchBytes({ key, value, headers }: ProducerRecord): number {
   let size = MIN_OVERHEAD_BYTES + Buffer.byteLength(key ?? '') + Buffer.byteLength(value ?? '');
+  // Each header has two length prefixes of at least one byte.
   for (const header of headers ?? []) size += 2 + Buffer.byteLength(header.key) + (header.value?.length ?? 0);
   return size;
 }

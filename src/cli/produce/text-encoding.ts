@@ -102,6 +102,7 @@ function detectUtf16(prefix: Buffer): string | null {
   const zeros = [0, 0];
   for (const [i, byte] of sample.entries()) if (byte === 0) zeros[i % 2] = (zeros[i % 2] ?? 0) + 1;
   const [even = 0, odd = 0] = zeros;
+  // At least 70% of the code units must have a zero high byte, and none may have a zero low byte.
   const threshold = Math.floor(sample.length / 2) * 0.7;
   if (even === 0 && odd >= threshold) return 'utf-16le';
   return odd === 0 && even >= threshold ? 'utf-16be' : null;

@@ -83,6 +83,8 @@ export class TransactionBatcher {
       this.#isInTransaction = false;
       this.#onCommitted();
     } catch (error) {
+      // After a retriable error such as a timeout, the commit may still have succeeded, so do not try to
+      // abort.
       const isOutcomeUnknown = error instanceof ClientError && error.retriable;
       if (isOutcomeUnknown) this.#isInTransaction = false;
       const text = 'the last transaction may or may not have been committed';
@@ -96,7 +98,7 @@ export class TransactionBatcher {
     try {
       await this.#producer.abort();
     } catch (error) {
-      // The coordinator aborts the transaction when it times out.
+      // A failed abort can be ignored, because the coordinator aborts the transaction when it times out.
       if (!(error instanceof ClientError)) throw error;
     }
   }

@@ -86,6 +86,7 @@ function createProfile(name: string, flags: CreateProfileFlags): void {
   profiles.use(name);
   lineSink('stdout')(`Created profile ${name} and set it as the current profile.`);
   try {
+    // Invalid security settings only cause a warning; the profile has already been saved.
     createSecurity(properties, `profile ${name}`);
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;

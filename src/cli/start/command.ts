@@ -57,6 +57,7 @@ export function startCommand(): Command {
       'log format: human, json or auto; auto is human on a terminal, otherwise json (default: auto)',
     )
     .option('--log-level <level>', 'log level: debug, info, warn or error (default: info)')
+    // Internal: marks a child process of `--nodes`.
     .addOption(new Option('--member').hideHelp())
     .allowExcessArguments(false)
     .action(async (flags: StartFlags) => {

@@ -43,6 +43,7 @@ export async function resolveConfig(settings: Settings): Promise<BrokerConfig> {
 export async function resolveStartupConfig(settings: Settings): Promise<BrokerConfig> {
   const config = await resolveConfig(settings);
   const clusterSettings = withoutSingleNodeDefaults(settings);
+  // No single-node defaults are in effect, so there is nothing to omit.
   if (clusterSettings.size === settings.size) return config;
   const isMember = await isClusterMember(config, { isFormatted, hasSoleVoter, isLocalHost });
   return isMember ? await resolveConfig(clusterSettings) : config;

@@ -28,5 +28,6 @@ async function isRemotelyReachable(host: string): Promise<boolean> {
   if (isLoopback(host)) return false;
   if (isAddress(host)) return true;
   const address = await new Promise<string | null>((resolve) => resolveHost(host, resolve));
+  // Assume that a name which cannot be resolved is reachable.
   return address === null || !isLoopback(address);
 }
