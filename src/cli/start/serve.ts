@@ -29,7 +29,7 @@ export interface RunningBroker {
   readonly adminAddress: { readonly host: string; readonly port: number } | null;
   /** Resolves when a storage failure prevents the broker from continuing. */
   readonly storageLost: Promise<Error>;
-  /** See `Broker.leave`. */
+  /** See `Broker.prepareShutdown`. */
   leave(): Promise<void>;
   /** Completes in-flight requests, flushes the logs and writes the clean shutdown marker. */
   close(): Promise<void>;
@@ -77,6 +77,7 @@ export async function serve(service: Service, system: ServeSystem): Promise<void
   const startupAbort = new AbortController();
 
   system.onTerminationSignal((signal) => {
+    // Ignore a repeated request from the parent, and a duplicate of the first signal.
     if (stopping && (signal === null || system.uptimeMs() < firstSignalMs + DUPLICATE_SIGNAL_WINDOW_MS))
       return;
     if (stopping && signal !== null) {
@@ -155,6 +156,7 @@ function announceReady(service: Service, system: ServeSystem, broker: RunningBro
   );
   if (!service.human) return;
   const [address] = addresses;
+  // A dedicated controller has no client address.
   if (address === undefined) return;
   if (instructions !== undefined) instructions.lines.forEach(system.out);
   else

@@ -39,6 +39,7 @@ export async function alterTopics(names: readonly string[], flags: AlterTopicsFl
       for (const topic of topics) await checkDeletedConfigsExist(admin, topic, changes);
       collectErrors(await alterConfigs(admin, topics, changes, options));
     }
+    // Do not add partitions to a topic whose config change failed.
     const remaining = topicNames.filter((name) => !errors.has(name));
     if (partitions !== null && remaining.length > 0)
       collectErrors(await admin.createPartitions(remaining, partitions, options));

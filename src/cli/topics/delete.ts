@@ -17,6 +17,8 @@ export async function deleteTopics(names: readonly string[], flags: DeleteTopics
         ? `Delete topic ${topics[0]} and all its records`
         : `Delete topics ${topics.join(', ')} and all their records`,
     );
+  // Explicit names are confirmed before connecting. Patterns are confirmed once the matching topics are
+  // known.
   if (flags.regex !== true && !(await confirmDeletion(names))) return;
   await withSession(flags, async (session) => {
     const topics = await selectTopics(session, names, flags);

@@ -17,6 +17,7 @@ const RESULT_MESSAGES: Readonly<Record<ElectionType, readonly [elected: string, 
 /** Implements `odradek topics elect-leaders`. */
 export async function electTopicLeaders(args: readonly string[], flags: ElectLeadersFlags): Promise<void> {
   const { all = false, unclean = false } = flags;
+  // Exactly one of `--all` and the topic arguments is required.
   if (all === args.length > 0)
     throw new UsageError('specify either topics (use topic:0,1 to select partitions) or --all');
   const question = 'Run an unclean leader election, which may lose acknowledged records';

@@ -22,6 +22,7 @@ export async function findUndersizedInternalTopics(admin: Admin): Promise<Unders
   const topics = await admin.describeTopics([...INTERNAL_REPLICATION_FACTORS.keys()]);
   const { brokers } = await admin.describeCluster();
   const [firstBroker] = brokers;
+  // Internal topics are created on first use, so none may exist yet.
   if (topics.every(({ partitions }) => partitions.length === 0) || firstBroker === undefined) return [];
   const broker = { type: ResourceType.BROKER, name: String(firstBroker.nodeId) };
   const [described] = await describeConfigs(admin, [broker], [...INTERNAL_REPLICATION_FACTORS.values()]);

@@ -30,6 +30,7 @@ export interface ReassignFlags extends ConnectionFlags {
   readonly replicationFactor?: string;
   readonly throttle?: string;
   readonly dryRun?: boolean;
+  /** False with `--no-wait`. */
   readonly wait?: boolean;
   readonly status?: boolean;
   readonly cancel?: boolean;
@@ -121,6 +122,7 @@ async function cancelReassignments(
     ? reassignments
     : await submitReassignments(
         session,
+        // A null replica list cancels the reassignment.
         reassignments.map((entry) => ({ ...entry, replicas: null })),
       );
   if (session.json) session.out(JSON.stringify(canceled, null, 2));
@@ -154,6 +156,7 @@ async function executeReassignment(
     ];
     const isComplete = flags.wait !== false && (await waitForReassignments(session, inProgress));
     if (journal !== undefined) await revertThrottleIfIdle(session, journal);
+    // A signal interrupted the wait.
     if (flags.wait !== false && !isComplete) return;
     if (isComplete) await verifyReassignments(session, inProgress);
   }

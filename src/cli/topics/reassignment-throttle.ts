@@ -22,6 +22,7 @@ export async function startThrottle(
   const copies = await listReplicaMoves(session.admin, plan);
   if (copies.length === 0) return journal;
   const { changed, unchanged } = await planThrottle(session.admin, copies, bytesPerSecond, journal.configs);
+  // Save the journal first, so that the throttle can be reverted even if this command is killed.
   journal.save([...unchanged, ...changed]);
   await applyThrottle(session.admin, changed);
   return journal;

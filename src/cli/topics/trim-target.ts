@@ -106,7 +106,8 @@ export async function planTrim(
     return (await session.admin.listOffsets(queries)).map(({ offset }) => offset);
   };
   const earliest = await fetchOffsets(OffsetSpec.EARLIEST);
-  // Fetch the end offsets first, so that records produced in the meantime are not deleted.
+  // Fetch the end offsets before resolving the target, so that records produced in the meantime are not
+  // deleted.
   const latest = await fetchOffsets(OffsetSpec.LATEST);
   const targets = await resolveTargetOffsets(session, topicPartitions, target, fetchOffsets);
   return topicPartitions.map(({ topic, partition }, i) => {

@@ -47,7 +47,10 @@ export async function trimTopics(args: readonly string[], flags: TrimFlags): Pro
   });
 }
 
-/** Gives an upper bound, because compaction and transaction markers also consume offsets. */
+/**
+ * Gives an upper bound, because compaction leaves gaps in the offsets and transaction markers also occupy
+ * offsets.
+ */
 function describeDeletion(trims: readonly PlannedTrim[]): string {
   const offsets = trims.reduce((sum, { first, offset }) => sum + offset - first, 0);
   const topics = [...new Set(trims.map(({ topic }) => topic))].join(', ');

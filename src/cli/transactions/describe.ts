@@ -36,6 +36,7 @@ export async function describeTransactions(ids: readonly string[], flags: Connec
         rows.push(['open since', `${formatTimestamp(startTimeMs)} (${formatDuration(nowMs - startTimeMs)})`]);
       if (partitions.length > 0)
         rows.push([pluralize(partitions.length, 'partition'), formatPartitions(partitions)]);
+      // The table is used only for alignment, so drop its empty header.
       for (const line of formatTable(['', ''], rows).slice(1)) session.out(`  ${line}`);
     }
   });

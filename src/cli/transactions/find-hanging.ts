@@ -53,6 +53,7 @@ async function filterHanging(
       const { producerId, partitions } = await transactions.describe(transactionalId);
       for (const { topic, partition } of partitions) tracked.add(`${producerId} ${topic}:${partition}`);
     } catch (error) {
+      // The transactional ID may have expired since it was listed.
       const isExpired =
         error instanceof ClientError && error.errorCode === ErrorCode.TRANSACTIONAL_ID_NOT_FOUND;
       if (!isExpired) throw error;
