@@ -81,6 +81,7 @@ export class Broker {
     return await hold.holdWhile(async () => {
       const topics = toNewTopics(options.topics ?? []);
       const broker = new Broker(await startNode(options, hold));
+      // By default, only a broker on a fixed port keeps the process alive.
       if (options.keepAlive ?? broker.#resources.config.listeners.broker.some(({ port }) => port !== 0))
         broker.ref();
       try {

@@ -62,6 +62,7 @@ export class ClusterNode {
    */
   async start(): Promise<void> {
     await this.#options.hold.holdWhile(async () => {
+      // Wait for a stop or kill in progress, which still holds the ports and the directory lock.
       while (this.#incarnation !== null && this.#incarnation.termination !== null)
         await this.#incarnation.termination.catch(() => undefined);
       const incarnation = (this.#incarnation ??= this.#launch());
@@ -102,6 +103,7 @@ export class ClusterNode {
 
   #trackTermination(incarnation: Incarnation, work: Promise<void>): Promise<void> {
     const termination = work.finally(() => {
+      // A kill may have superseded this stop, in which case the kill clears the incarnation.
       if (incarnation.termination === termination) this.#incarnation = null;
     });
     incarnation.termination = termination;
@@ -115,6 +117,7 @@ export class ClusterNode {
     const ports = new KillablePorts(realPorts);
     const startupAbort = new AbortController();
     const killed = Promise.withResolvers<never>();
+    // Avoid an unhandled rejection if nothing awaits the promise when the node is killed.
     killed.promise.catch(() => undefined);
     const starting = Node.start({
       config,

@@ -92,6 +92,7 @@ export class Cluster {
     return await hold.holdWhile(async () => {
       const topics = toNewTopics(options.topics ?? []);
       const cluster = new Cluster(await prepareCluster(options, hold));
+      // By default, only a cluster on fixed ports keeps the process alive.
       if (options.keepAlive ?? (options.port ?? 0) !== 0) cluster.ref();
       try {
         await Promise.all(cluster.nodes.map((node) => node.start()));
@@ -149,6 +150,7 @@ export class Cluster {
     const { ports, lock } = this.#resources;
     this.unref();
     this.#client.close();
+    // All brokers leave the cluster before any node stops, because leaving needs a working controller quorum.
     await Promise.all(this.nodes.map((node) => node.leave()));
     await Promise.all(this.nodes.map((node) => node.stop()));
     lock.release();

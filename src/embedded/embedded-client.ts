@@ -96,6 +96,7 @@ export class EmbeddedClient {
 
   /** Produces the records and waits for all acknowledgments. @throws BrokerError for the first failure */
   async produce(topic: string, records: readonly ProducerRecord[]): Promise<ProducedRecord[]> {
+    // Fail immediately for an unknown topic instead of retrying until the timeout.
     if (!this.#autoCreateTopics) await this.#listPartitions(topic);
     return await asBrokerErrors(() => {
       const producer = this.#getProducer();

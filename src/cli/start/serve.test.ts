@@ -30,6 +30,7 @@ function setup(overrides: Record<string, string> = {}, human = true) {
   const served = serve(
     {
       config: developmentConfig(overrides, { hostName: 'h', workingDirectory: '/w' }),
+      // The slice removes the timestamp.
       logger: createLogger({ sink: (line) => lines.push(line.slice(25)), wallMs: () => 0, format: 'human' }),
       human,
       startBroker: () => started.promise,
@@ -64,6 +65,7 @@ function setup(overrides: Record<string, string> = {}, human = true) {
   };
 }
 
+/** Waits until pending promise callbacks have run. */
 const flushEventLoop = () => new Promise<void>((resolve) => setImmediate(resolve));
 
 test('logs the Ready line and prints two hints in human-readable mode', async () => {

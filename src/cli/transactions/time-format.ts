@@ -10,6 +10,7 @@ export function formatDuration(ms: number): string {
   const first = UNITS.findIndex(([, unitMs]) => ms >= unitMs);
   const [name, unitMs] = UNITS[first] ?? [];
   if (name === undefined || unitMs === undefined) return `${Math.max(0, Math.round(ms))}ms`;
+  // Seconds have no smaller unit; a divisor larger than `ms` makes the remainder 0.
   const [next, nextMs] = UNITS[first + 1] ?? ['', ms + 1];
   const rest = Math.floor((ms % unitMs) / nextMs);
   return `${Math.floor(ms / unitMs)}${name}${rest > 0 ? `${rest}${next}` : ''}`;
