@@ -74,6 +74,7 @@ export function addFault(node: Node, apiName: string, options: FaultOptions): Pe
   if (!(Number.isFinite(delayMs) && delayMs >= 0))
     throw invalidFaultError(`invalid delayMs ${String(delayMs)}: expected a non-negative number`);
   if (!(times >= 1)) throw invalidFaultError(`invalid times ${String(times)}: expected 1 or more`);
+  // Newer request versions identify topics by ID instead of by name.
   const isTopic = (nameOrId: unknown): boolean =>
     nameOrId === topic || nameOrId === node.topicId(topic ?? '');
   const fault: Fault = {

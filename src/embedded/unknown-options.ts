@@ -10,6 +10,7 @@ export function warnUnknownOptions(caller: string, options: object, known: objec
   const names = Object.keys(known);
   for (const [name, value] of Object.entries(options)) {
     if (value === undefined || names.includes(name)) continue;
+    // Try a prefix match first, so that `dataDir` suggests `dataDirectory`.
     const nearest =
       names.find((candidate) => candidate.toLowerCase().startsWith(name.toLowerCase())) ??
       nearestName(name, names);

@@ -7,7 +7,10 @@ export interface AdminSources {
   readonly metrics: MetricsPage;
   /** Returns null if the node is serving, otherwise the reason. */
   readonly unhealthy: () => string | null;
-  /** Returns null if the node also has a quorum and a session with the controller, otherwise the reason. */
+  /**
+   * Returns null if the node is serving and also has a quorum and a session with the controller, otherwise
+   * the reason.
+   */
   readonly notReady: () => string | null;
   readonly logger: Logger;
 }

@@ -25,8 +25,8 @@ export interface BrokerOptions {
   readonly ports: BrokerPorts;
   readonly logger: Logger;
   /**
-   * Target assignment work per event loop iteration; defaults to `GROUP_LIMITS.assignmentWork`. The simulator
-   * lowers it so that its small groups also take several steps.
+   * Partitions and members processed per step of an incremental group assignment; defaults to the value in
+   * `GROUP_LIMITS`. The simulator lowers it so that its small groups also take several steps.
    */
   readonly groupAssignmentWork?: number | undefined;
   /**

@@ -46,6 +46,7 @@ function clientTls(properties: ReadonlyMap<string, string>, report: TlsReport): 
       text: textOf,
       list: (name) => (textOf(name) ?? DEFAULTS[name]).split(',').flatMap((part) => part.trim() || []),
     }),
+    // As in Kafka, only an explicitly empty value disables host name verification.
     checksHostName: properties.get('ssl.endpoint.identification.algorithm')?.trim() !== '',
   };
   return { side: 'client', settings: () => settings, report };

@@ -49,11 +49,12 @@ export class ControllerConnections implements ControllerChannels {
     // A very short interval must still leave time to connect, authenticate and commit.
     const heartbeatMs = Math.max(config.get('broker.heartbeat.interval.ms'), sessionMs / 5);
     this.heartbeats = channel('heartbeat', heartbeatMs, heartbeatMs);
+    // Short attempts leave time to retry within the request timeout if the controller stops responding.
     this.internal = channel('alter-partition', Math.min(requestMs, 2 * heartbeatMs), requestMs);
     this.forwarding = channel('forwarding', requestMs, requestMs);
   }
 
-  /** See `ControllerRequestSender.followLeader`. */
+  /** Makes each sender check whether the active controller has changed. */
   followLeader(): void {
     for (const channel of [this.heartbeats, this.internal, this.forwarding]) channel.checkLeaderChange();
   }

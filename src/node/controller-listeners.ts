@@ -45,6 +45,7 @@ export class ControllerListeners {
    * @throws BrokerError `LISTEN_FAILED`
    */
   constructor(options: Omit<RequestServerOptions, 'cork' | 'uncork'>) {
+    // `cork` and `uncork` batch appends to the data logs, which these listeners never write to.
     this.#options = { ...options, cork() {}, uncork() {} };
     this.#server = new RequestServer(this.#options);
     const { controller, advertisedController } = options.config.listeners;

@@ -97,6 +97,7 @@ function* resolveClusterId({ ports, directory, nodes, clusterId }: LocalClusterO
         `${directory} contains a cluster of ${existing.nodeCount} nodes, not ${nodes.length}: start ` +
           `${existing.nodeCount} nodes, or choose another data directory`,
       );
+    // A required ID that differs from the stored one is rejected when the node directories are checked.
     return clusterId.isRequired && clusterId.id !== null ? clusterId.id : existing.clusterId;
   }
   const id = clusterId.id ?? randomUuid(random);

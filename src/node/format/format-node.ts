@@ -217,6 +217,7 @@ function* write(disk: Disk, plan: ReadonlyMap<string, readonly NewFile[]>): Step
     for (const path of plan.keys()) {
       yield* createDirectoryDurably(disk, path);
       releases.push(takeLock(disk, path));
+      // Check again under the lock, because another process may have formatted the directory since the scan.
       if (readMetaProperties(disk, path) !== null) throw alreadyFormattedError(path);
     }
     for (const [path, files] of plan) {

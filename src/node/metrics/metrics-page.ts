@@ -334,6 +334,7 @@ export class MetricsPage {
         new Counter({
           ...options,
           collect() {
+            // `prom-client` counters cannot be set, so reset the counter and add the current total.
             this.reset();
             forEachSeries(metric, read(), (labels, value) => this.inc(labels, value));
           },

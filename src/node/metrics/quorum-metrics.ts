@@ -60,6 +60,7 @@ function gauge(name: string, help: string, read: (quorum: QuorumGauges) => numbe
     kind: 'gauge',
     name,
     help,
+    // The metrics are 0 until the node has joined the quorum.
     value: (_, { quorum }) => (quorum === null ? 0 : read(quorum)),
   };
 }

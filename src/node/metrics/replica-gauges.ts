@@ -53,6 +53,7 @@ export function replicaGauges(sources: ReplicaSources): ReplicaGauges {
   const { brokerId, partitions, image, minInsyncReplicasOf, fetcherLags, byteRates, lateBeforeMs } = sources;
   const counts = { underReplicated: 0, underMinIsr: 0, atMinIsr: 0, offlineReplicas: 0, lateTransactions: 0 };
   for (const partition of partitions) {
+    // -1 skips the leader epoch check.
     if (partition.checkLeader(-1) === ErrorCode.KAFKA_STORAGE_ERROR) counts.offlineReplicas++;
     const registration = image.topics.byId(partition.topicId)?.partition(partition.partition);
     if (registration?.leader !== brokerId) continue;
@@ -60,6 +61,7 @@ export function replicaGauges(sources: ReplicaSources): ReplicaGauges {
     if (openSinceMs >= 0 && openSinceMs < lateBeforeMs) counts.lateTransactions++;
     const { isr, replicas } = registration;
     if (isr.length < expectedIsrSize(registration)) counts.underReplicated++;
+    // The effective minimum is capped at the replication factor.
     const minInsyncReplicas = Math.min(minInsyncReplicasOf(partition.topic), replicas.length);
     if (isr.length < minInsyncReplicas) counts.underMinIsr++;
     if (isr.length === minInsyncReplicas) counts.atMinIsr++;
