@@ -58,6 +58,7 @@ export class NodeShutdown {
     await this.#drain(isComplete ? DRAIN_TIMEOUT_MS : LEADER_DRAIN_TIMEOUT_MS);
   }
 
+  /** Resolves to whether this broker is known to lead no partitions that another broker could take over. */
   #controlledShutdown(): Promise<boolean> {
     const { lifecycle } = this.#parts;
     if (lifecycle === null) return Promise.resolve(true);
@@ -68,6 +69,7 @@ export class NodeShutdown {
   }
 
   async #close(): Promise<void> {
+    // An earlier `prepare` means that the whole cluster is stopping, so no voter could take over.
     if (this.#preparing !== null) this.#parts.member?.disableHandover();
     await this.prepare();
     await this.#drainMember();

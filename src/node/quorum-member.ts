@@ -341,6 +341,7 @@ export class QuorumMember {
     const listenerName = config.controllerListenerNames[0] ?? '';
     return {
       transport: this.#transport,
+      // Static voters have no directory ID and use kraft.version 0.
       voters: config.quorumVoters.map(({ nodeId, host, port }) => ({
         voterId: nodeId,
         voterDirectoryId: ZERO_UUID,

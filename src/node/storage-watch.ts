@@ -85,6 +85,7 @@ export class StorageWatch {
       return null;
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
+      // Other errors, such as running out of file descriptors, do not prove that the disk has failed.
       return error.code === 'EROFS' || error.code === 'EIO' ? error : null;
     }
   }

@@ -132,6 +132,7 @@ test('the voter snapshot is written only if initial voters are given', async () 
   const config = { ...staticQuorum.config, quorumVoters: [{}] };
   const levels = initialFeatureLevels({ metadataVersion: 14, hasDynamicQuorum: false });
   const record = metadataRecord('ConfigRecord', {
+    // BROKER; the empty name selects the cluster-wide default.
     resourceType: 4,
     resourceName: '',
     name: 'min.insync.replicas',
@@ -250,6 +251,7 @@ test('after a power failure each directory is formatted or blank, and the next f
     );
     for (const path of formatted) assert.deepEqual(machine.bootstrapOf(path), bootstrapRecords());
     if (formatted.includes('/data/metadata')) assert.equal(machine.voterSnapshot().voters?.length, 3);
+    // Some but not all of the three directories are formatted.
     if (formatted.length % 3 !== 0) partialFormats++;
     const { directories } = await machine.format({ voters: VOTERS, ignoreFormatted: true });
     assert.equal(directories.filter(({ isNew }) => !isNew).length, formatted.length);

@@ -56,14 +56,17 @@ export class BrokerStartup {
     }
     const server = this.#createServer(logs, replicas);
     parts.listeners = server.listen(config.listeners.broker);
+    // Older metadata may still name this broker as the leader of partitions that have since moved.
     void this.#waitForMetadata(() => this.#isRegistered()).then(() => partitions.enableRoles());
     await unlessAborted(member.unlessFailed(this.#register(logs)), ports.clock, signal);
+    // Directory assignments can be sent only once the broker has registered.
     replication.assignments.flush();
     await member.unlessFailed(
       this.#waitForMetadata(() => (isClean ? partitions.hasAppliedDeltas : partitions.settled)),
     );
     parts.state = 'serving';
     server.connections.serve();
+    // Has no effect if loading was already started above.
     partitions.start();
     partitions.whenSettled(() => moves.resume());
   }

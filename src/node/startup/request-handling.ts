@@ -67,6 +67,7 @@ function createServices(context: NodeContext, options: RequestHandlingOptions, r
   const { clock, network } = context.ports;
   const { connections } = options.server;
   const maxSessions = config.get('max.incremental.fetch.session.cache.slots');
+  // Delayed operations that are woken during an event loop iteration run together at its end.
   const wakes: WakeQueue = new WakeQueue(
     () => clock.defer(() => connections.runInIteration(() => wakes.startIteration())),
     () => connections.isInIteration,
