@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../base/errors.ts';
+import { ConfigOperationType } from '../metadata/configs/config-alterations.ts';
+import { ConfigResourceType } from '../metadata/configs/configurations-image.ts';
 import { metadataRecord } from '../metadata/metadata-record.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
 import { ControllerHarness, registration } from './testing/controller-harness.ts';
@@ -54,11 +56,11 @@ test('an upgrade requires support from all brokers, and a downgrade must be expl
   const upgrade = update(harness, [['share.version', 1]], { apiVersion: 1 });
   assert.deepEqual(upgrade.records, ['FeatureLevelRecord v0 name="share.version" featureLevel=1']);
   assert.deepEqual(upgrade.response.results, [
-    { feature: 'share.version', errorCode: 0, errorMessage: null },
+    { feature: 'share.version', errorCode: ErrorCode.NONE, errorMessage: null },
   ]);
   assert.equal(
     update(harness, [['share.version', 0]], { apiVersion: 0, allowDowngrade: true }).response.errorCode,
-    0,
+    ErrorCode.NONE,
   );
   const limitedFeatures = registration(2).features.map((feature) =>
     feature.name === 'group.version' ? { ...feature, maxSupportedVersion: 0 } : feature,
@@ -86,7 +88,7 @@ test('updates to several features are atomic, and validateOnly changes nothing',
   ]);
   assert.equal(duplicate.response.errorCode, ErrorCode.INVALID_REQUEST);
   const dryRun = update(harness, [['share.version', 0, SAFE]], { validateOnly: true });
-  assert.deepEqual([dryRun.response.errorCode, dryRun.records], [0, []]);
+  assert.deepEqual([dryRun.response.errorCode, dryRun.records], [ErrorCode.NONE, []]);
 });
 
 test('metadata.version can be downgraded only if no metadata would be lost', () => {
@@ -97,9 +99,9 @@ test('metadata.version can be downgraded only if no metadata would be lost', () 
   assert.match(downgrade(22, SAFE).errorMessage ?? '', /downgrade from 29 to 22\. Refusing/);
   assert.match(downgrade(7, UNSAFE).errorMessage ?? '', /Unsafe metadata downgrade/);
   assert.equal(downgrade(6, SAFE).errorCode, REJECTED);
-  assert.equal(downgrade(23, SAFE).errorCode, 0);
+  assert.equal(downgrade(23, SAFE).errorCode, ErrorCode.NONE);
   assert.equal(harness.controller.image.features.metadataVersion, 23);
-  assert.equal(update(harness, [['metadata.version', 29]]).response.errorCode, 0);
+  assert.equal(update(harness, [['metadata.version', 29]]).response.errorCode, ErrorCode.NONE);
   assert.equal(update(harness, [['metadata.version', 30]]).response.errorCode, REJECTED);
 });
 
@@ -113,9 +115,9 @@ test('ELR can be enabled together with the metadata.version it requires, which m
   harness.send(ApiKey.INCREMENTAL_ALTER_CONFIGS, {
     resources: [
       {
-        resourceType: 4,
+        resourceType: ConfigResourceType.BROKER,
         resourceName: '1',
-        configs: [{ name: 'min.insync.replicas', configOperation: 0, value: '2' }],
+        configs: [{ name: 'min.insync.replicas', configOperation: ConfigOperationType.SET, value: '2' }],
       },
     ],
     validateOnly: false,
@@ -153,7 +155,7 @@ test('kraft.version is upgraded through the quorum without a metadata record and
   assert.equal(updateKraftVersion(1, { validateOnly: true }).kraftVersionUpgrade, undefined);
   kraftVersion.level = 1;
   assert.equal(updateKraftVersion(1).kraftVersionUpgrade, undefined);
-  assert.equal(updateKraftVersion(1).response.errorCode, 0);
+  assert.equal(updateKraftVersion(1).response.errorCode, ErrorCode.NONE);
   assert.equal(updateKraftVersion(0).response.errorCode, REJECTED);
   assert.match(
     updateKraftVersion(0, { upgradeType: SAFE }).response.errorMessage ?? '',

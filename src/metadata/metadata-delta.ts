@@ -49,7 +49,9 @@ export class MetadataDelta {
   static *fromEmptyInSteps(image: MetadataImage): Steps<MetadataDelta> {
     const delta = new MetadataDelta(MetadataImage.EMPTY);
     let count = 0;
-    for (const record of image.toRecords(false)) {
+    // Topics are shared with `image` below instead of being replayed.
+    const withTopics = false;
+    for (const record of image.toRecords(withTopics)) {
       delta.replay(record);
       if (++count % RECORDS_PER_STEP === 0) yield;
     }
@@ -168,8 +170,10 @@ export class MetadataDelta {
         return topics.replayPartition(record.value);
       case 'PartitionChangeRecord':
         return topics.replayPartitionChange(record.value);
-      case 'RemoveTopicRecord':
-        return this.#configsDelta().removeTopic(topics.replayRemove(record.value.topicId));
+      case 'RemoveTopicRecord': {
+        const topicName = topics.replayRemove(record.value.topicId);
+        return this.#configsDelta().removeTopic(topicName);
+      }
       case 'ClearElrRecord': {
         // The epoch bump depends on which implementation wrote the record; see `clearElrEpochBump`.
         const controllers = new Map([

@@ -2,12 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Random } from '../base/random.ts';
 import { randomUuid } from '../base/uuid.ts';
+import { ConfigResourceType } from './configs/configurations-image.ts';
 import { recordsBetween } from './image-diff.ts';
 import { MetadataDelta } from './metadata-delta.ts';
 import { MetadataImage } from './metadata-image.ts';
 import { MetadataLoader } from './metadata-loader.ts';
 import { type MetadataRecord, decodeRecord, encodeRecord, metadataRecord } from './metadata-record.ts';
-import { NO_PARTITION_CHANGE } from './topics/partition-registration.ts';
+import { NO_LEADER, NO_LEADER_CHANGE, NO_PARTITION_CHANGE } from './topics/partition-registration.ts';
 
 function feature(name: string, featureLevel: number): MetadataRecord {
   return metadataRecord('FeatureLevelRecord', { name, featureLevel });
@@ -59,7 +60,7 @@ class RecordSource {
     if (kind === 8) {
       return [
         metadataRecord('ConfigRecord', {
-          resourceType: random.pick([2, 4]),
+          resourceType: random.pick([ConfigResourceType.TOPIC, ConfigResourceType.BROKER]),
           resourceName: random.pick(['', '1', 'topic-1', 'topic-2']),
           name: random.pick(['retention.ms', 'min.insync.replicas']),
           value: random.chance(0.3) ? null : String(this.#serial),
@@ -106,7 +107,7 @@ class RecordSource {
     }
     if (random.chance(0.1)) return [metadataRecord('ClearElrRecord', { topicName: topic.name })];
     const value = { ...NO_PARTITION_CHANGE, topicId: topic.id, partitionId: random.below(topic.partitions) };
-    const leader = random.pick([-2, -1, 1, 2, 3]);
+    const leader = random.pick([NO_LEADER_CHANGE, NO_LEADER, 1, 2, 3]);
     return [
       metadataRecord(
         'PartitionChangeRecord',
@@ -368,12 +369,12 @@ test('removing a topic removes its configs but not those of other resources with
     metadataRecord('ConfigRecord', { resourceType, resourceName: 'a', name: 'x', value: '1' });
   const delta = new MetadataDelta(MetadataImage.EMPTY);
   delta.replay(metadataRecord('TopicRecord', { name: 'a', topicId }));
-  delta.replay(config(2));
-  delta.replay(config(32));
+  delta.replay(config(ConfigResourceType.TOPIC));
+  delta.replay(config(ConfigResourceType.GROUP));
   delta.replay(metadataRecord('RemoveTopicRecord', { topicId }));
   const image = delta.apply({ offset: 3, epoch: 0, timestampMs: 0 });
-  assert.equal(image.configs.of(2, 'a').size, 0);
-  assert.equal(image.configs.of(32, 'a').get('x'), '1');
+  assert.equal(image.configs.of(ConfigResourceType.TOPIC, 'a').size, 0);
+  assert.equal(image.configs.of(ConfigResourceType.GROUP, 'a').get('x'), '1');
   assert.equal(image.topics.size, 0);
   assert.deepEqual([...(delta.topics?.deletedTopics ?? [])], []);
 });

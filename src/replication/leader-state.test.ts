@@ -79,14 +79,14 @@ test('a checkpointed high watermark is capped at the log end offset', () => {
 
 test("the high watermark never decreases or exceeds the leader's end offset", () => {
   const step = fc.oneof(
-    fc.record({ kind: fc.constant('local' as const), by: fc.nat(5) }),
+    fc.record({ kind: fc.constant('append' as const), by: fc.nat(5) }),
     fc.record({
       kind: fc.constant('fetch' as const),
       id: fc.integer({ min: 2, max: 4 }),
       offset: fc.nat(60),
     }),
-    fc.record({ kind: fc.constant('isr' as const), isr: fc.subarray([2, 3, 4]) }),
-    fc.record({ kind: fc.constant('min' as const), min: fc.integer({ min: 1, max: 4 }) }),
+    fc.record({ kind: fc.constant('set-isr' as const), isr: fc.subarray([2, 3, 4]) }),
+    fc.record({ kind: fc.constant('set-min-isr' as const), min: fc.integer({ min: 1, max: 4 }) }),
   );
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
@@ -94,10 +94,11 @@ test("the high watermark never decreases or exceeds the leader's end offset", ()
       let end = 0;
       let last = 0;
       for (const event of steps) {
-        if (event.kind === 'local') state.onLocalEndAdvanced((end += event.by));
+        if (event.kind === 'append') state.onLocalEndAdvanced((end += event.by));
         // A follower cannot be ahead of the leader.
         else if (event.kind === 'fetch') followerFetch(state, event.id, Math.min(event.offset, end));
-        else if (event.kind === 'isr') state.updateAssignment(assignment([1, ...event.isr], [1, 2, 3, 4]));
+        else if (event.kind === 'set-isr')
+          state.updateAssignment(assignment([1, ...event.isr], [1, 2, 3, 4]));
         else state.updateMinInsyncReplicas(event.min);
         state.checkInvariants();
         assert.ok(state.highWatermark >= last);
@@ -193,8 +194,8 @@ test('consumers may read from in-sync followers that have the offset', () => {
 test('repeated fetches of the same records trigger verification with exponential backoff', () => {
   const state = leader({ isr: [1, 2], localEndOffset: 10 });
   const verifiedAt: number[] = [];
-  for (let fetch = 0; fetch <= 40; fetch++) {
-    if (state.onRecordsSent(2, 5)) verifiedAt.push(fetch);
+  for (let repeat = 0; repeat <= 40; repeat++) {
+    if (state.onRecordsSent(2, 5)) verifiedAt.push(repeat);
   }
   assert.deepEqual(verifiedAt, [4, 8, 16, 32]);
   for (let offset = 6; offset < 16; offset++) assert.equal(state.onRecordsSent(2, offset), false);

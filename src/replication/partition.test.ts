@@ -20,7 +20,7 @@ class FakeLog {
   acknowledgedEndOffset = 0;
   highWatermark = 0;
   offline = false;
-  readonly corruption = { lacksRecords: false };
+  readonly corruption = { hasLostRecords: false };
   epochs: [number, number][] = [];
   epochEnd: EpochEnd | null = null;
   readonly appends: { request: AppendRequest; done: AppendCallback }[] = [];
@@ -127,7 +127,7 @@ function wait(partition: Partition, endOffset: number, leaderEpoch = 4): Waiter 
 
 function newRead(): PartitionRead {
   return {
-    errorCode: 0,
+    errorCode: ErrorCode.NONE,
     highWatermark: 0,
     lastStableOffset: 0,
     logStartOffset: 0,
@@ -277,7 +277,10 @@ test('a fetch from a divergent log returns the diverging epoch', () => {
     return { errorCode: read.errorCode, divergingEpoch: read.divergingEpoch };
   };
   for (let i = 0; i < 10; i++) log.publish();
-  assert.deepEqual(fetchAt(5, { epoch: 3, endOffset: 8 }), { errorCode: 0, divergingEpoch: null });
+  assert.deepEqual(fetchAt(5, { epoch: 3, endOffset: 8 }), {
+    errorCode: ErrorCode.NONE,
+    divergingEpoch: null,
+  });
   assert.deepEqual(fetchAt(9, { epoch: 3, endOffset: 8 }).divergingEpoch, { epoch: 3, endOffset: 8 });
   assert.deepEqual(fetchAt(5, { epoch: 2, endOffset: 8 }).divergingEpoch, { epoch: 2, endOffset: 8 });
   assert.equal(fetchAt(5, null).errorCode, ErrorCode.OFFSET_OUT_OF_RANGE);
@@ -293,7 +296,7 @@ test('an offline log returns a storage error, and stopping a partition fails its
   partition.stop();
   assert.equal(waiter.result, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   assert.equal(partition.checkLeader(-1), ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
-  // A late flush after the partition has stopped must not throw.
   assert.equal(partition.stopped, true);
+  // A late flush after the partition has stopped must not throw.
   log.flush();
 });

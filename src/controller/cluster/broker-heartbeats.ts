@@ -19,7 +19,7 @@ interface HeartbeatState {
    * The multi-batch transition in progress, if any. Once started, fencing completes even if heartbeats
    * resume.
    */
-  pendingTransition: 'no' | 'shutdown' | 'fence';
+  pendingTransition: 'none' | 'shutdown' | 'fence';
   /** Retained partitions that still need a leader epoch bump; null until the first bump. */
   pendingEpochBumps: Iterator<TopicIdPartition> | null;
   /** Whether the leader epochs of all retained partitions have been bumped. */
@@ -116,7 +116,7 @@ export class BrokerHeartbeats {
   setPendingTransition(
     brokerId: number,
     epoch: number,
-    pendingTransition: 'no' | 'shutdown' | 'fence',
+    pendingTransition: 'none' | 'shutdown' | 'fence',
   ): void {
     this.#getOrCreate(brokerId, epoch).pendingTransition = pendingTransition;
   }
@@ -207,7 +207,7 @@ function newHeartbeatState(epoch: number, lastContactMs: number | null, mayBeAli
     mayBeAlive,
     metadataOffset: -1,
     controlledShutdownOffset: -1,
-    pendingTransition: 'no',
+    pendingTransition: 'none',
     pendingEpochBumps: null,
     hasBumpedEpochs: false,
   };

@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
+import { ErrorCode } from '../../base/errors.ts';
 import { ZERO_UUID } from '../../base/uuid.ts';
+import { ConfigOperationType } from '../../metadata/configs/config-alterations.ts';
+import { ConfigResourceType } from '../../metadata/configs/configurations-image.ts';
 import { metadataRecord } from '../../metadata/metadata-record.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
 import { ControllerHarness, HARNESS_CLUSTER_ID, registration } from '../testing/controller-harness.ts';
@@ -65,19 +68,22 @@ test('registration is rejected for a wrong cluster id, invalid directories, unsu
   harness.startBroker(1);
   const code = (change: object) =>
     harness.send(ApiKey.BROKER_REGISTRATION, { ...registration(2), ...change }).response.errorCode;
-  assert.equal(code({ clusterId: `${HARNESS_CLUSTER_ID}x` }), 104);
-  assert.equal(code({ logDirs: [] }), 119);
-  assert.equal(code({ logDirs: ['AAAAAAAAAAAAAAAAAAAAAQ'] }), 119);
-  assert.equal(code({ logDirs: registration(1).logDirs }), 119);
+  assert.equal(code({ clusterId: `${HARNESS_CLUSTER_ID}x` }), ErrorCode.INCONSISTENT_CLUSTER_ID);
+  assert.equal(code({ logDirs: [] }), ErrorCode.INVALID_REGISTRATION);
+  assert.equal(code({ logDirs: ['AAAAAAAAAAAAAAAAAAAAAQ'] }), ErrorCode.INVALID_REGISTRATION);
+  assert.equal(code({ logDirs: registration(1).logDirs }), ErrorCode.INVALID_REGISTRATION);
   const [metadataVersion, ...rest] = registration(2).features;
-  assert.equal(code({ features: rest }), 119, 'without metadata.version');
-  assert.equal(code({ features: [metadataVersion] }), 35);
+  assert.equal(code({ features: rest }), ErrorCode.INVALID_REGISTRATION, 'without metadata.version');
+  assert.equal(code({ features: [metadataVersion] }), ErrorCode.UNSUPPORTED_VERSION);
   const successor = registration(1, { incarnation: 7 });
-  assert.equal(harness.send(ApiKey.BROKER_REGISTRATION, successor).response.errorCode, 101);
-  assert.equal(code({}), 0);
+  assert.equal(
+    harness.send(ApiKey.BROKER_REGISTRATION, successor).response.errorCode,
+    ErrorCode.DUPLICATE_BROKER_REGISTRATION,
+  );
+  assert.equal(code({}), ErrorCode.NONE);
   // Let the session of the previous incarnation expire.
   harness.advance(9000);
-  assert.equal(harness.send(ApiKey.BROKER_REGISTRATION, successor).response.errorCode, 0);
+  assert.equal(harness.send(ApiKey.BROKER_REGISTRATION, successor).response.errorCode, ErrorCode.NONE);
 });
 
 test('re-registering the same incarnation keeps its epoch and leaves it unfenced', () => {
@@ -91,9 +97,12 @@ test('re-registering the same incarnation keeps its epoch and leaves it unfenced
 
 test('heartbeats from an unknown broker or with a stale epoch are rejected', () => {
   const harness = new ControllerHarness();
-  assert.equal(harness.heartbeat(1, { brokerEpoch: 3 }).response.errorCode, 77);
+  assert.equal(harness.heartbeat(1, { brokerEpoch: 3 }).response.errorCode, ErrorCode.STALE_BROKER_EPOCH);
   const epoch = harness.startBroker(1);
-  assert.equal(harness.heartbeat(1, { brokerEpoch: epoch - 1 }).response.errorCode, 77);
+  assert.equal(
+    harness.heartbeat(1, { brokerEpoch: epoch - 1 }).response.errorCode,
+    ErrorCode.STALE_BROKER_EPOCH,
+  );
 });
 
 test('a broker whose session expires is fenced, loses leadership and leaves the ISR', () => {
@@ -179,9 +188,11 @@ test('a leaderless partition gets a leader within one interval of enabling uncle
   assert.equal(harness.partition('a', 0), '-1 e3 isr=[] elr=[3] last=[3]');
   assert.deepEqual(harness.advance(4000), [], 'unclean election is disabled for the topic');
   harness.heartbeat(1);
-  const configs = [{ name: 'unclean.leader.election.enable', configOperation: 0, value: 'true' }];
+  const configs = [
+    { name: 'unclean.leader.election.enable', configOperation: ConfigOperationType.SET, value: 'true' },
+  ];
   harness.send(ApiKey.INCREMENTAL_ALTER_CONFIGS, {
-    resources: [{ resourceType: 2, resourceName: 'a', configs }],
+    resources: [{ resourceType: ConfigResourceType.TOPIC, resourceName: 'a', configs }],
     validateOnly: false,
   });
   assert.deepEqual(harness.advance(3999), []);
@@ -270,7 +281,7 @@ suite('a broker with more partitions than fit in one batch', () => {
     assert.ok(first.records.length > 1 && first.records.length < 2 * COUNT, `${first.records.length}`);
     assert.ok(leaderCount(harness) > 0);
     assert.equal(harness.controller.nextDeadlineMs(), 0, 'the next batch is due');
-    assert.equal(harness.heartbeat(2).response.errorCode, 0);
+    assert.equal(harness.heartbeat(2).response.errorCode, ErrorCode.NONE);
     harness.advance(0);
     assert.equal(leaderCount(harness), 0);
     harness.heartbeat(2);
@@ -413,7 +424,7 @@ test('replicas in an offline directory are removed from the ISR', () => {
 test('unregistering removes a broker from every ISR and fails for an unknown broker', () => {
   const harness = cluster();
   const { records, response } = harness.send(ApiKey.UNREGISTER_BROKER, { brokerId: 1 });
-  assert.equal(response.errorCode, 0);
+  assert.equal(response.errorCode, ErrorCode.NONE);
   assert.deepEqual(recordTypes(records), [
     'PartitionChangeRecord',
     'PartitionChangeRecord',
@@ -421,14 +432,17 @@ test('unregistering removes a broker from every ISR and fails for an unknown bro
   ]);
   assert.equal(harness.controller.image.cluster.broker(1), undefined);
   assert.equal(harness.partition('a', 0), '2 e1 isr=[2,3] elr=[] last=[]');
-  assert.equal(harness.send(ApiKey.UNREGISTER_BROKER, { brokerId: 1 }).response.errorCode, 102);
+  assert.equal(
+    harness.send(ApiKey.UNREGISTER_BROKER, { brokerId: 1 }).response.errorCode,
+    ErrorCode.BROKER_ID_NOT_REGISTERED,
+  );
 });
 
 test('producer id blocks are consecutive and require a current broker epoch', () => {
   const harness = new ControllerHarness();
   assert.equal(
     harness.send(ApiKey.ALLOCATE_PRODUCER_IDS, { brokerId: 1, brokerEpoch: 0 }).response.errorCode,
-    77,
+    ErrorCode.STALE_BROKER_EPOCH,
   );
   const brokerEpoch = harness.startBroker(1);
   const first = harness.send(ApiKey.ALLOCATE_PRODUCER_IDS, { brokerId: 1, brokerEpoch });
@@ -437,7 +451,7 @@ test('producer id blocks are consecutive and require a current broker epoch', ()
   ]);
   assert.deepEqual(first.response, {
     throttleTimeMs: 0,
-    errorCode: 0,
+    errorCode: ErrorCode.NONE,
     producerIdStart: 0,
     producerIdLen: 1000,
   });
@@ -522,7 +536,7 @@ test('cleanup after an unclean broker shutdown completes when the controller fai
     controller.replay(record, log.length - 1);
   }
   controller.completeBatch({ offset: log.length - 1, epoch: 1, timestampMs: 0 });
-  assert.equal(harness.send(ApiKey.BROKER_REGISTRATION, body).response.errorCode, 0);
+  assert.equal(harness.send(ApiKey.BROKER_REGISTRATION, body).response.errorCode, ErrorCode.NONE);
   const partitions = Array.from({ length: 1_200 }, (_, i) => harness.partition('a', i));
   assert.deepEqual(
     new Set(partitions.map((text) => text.replace(/^.*isr/, 'isr'))),

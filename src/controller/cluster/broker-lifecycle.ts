@@ -127,7 +127,7 @@ export function fenceStaleBrokers(context: ControllerContext, nowMs: number): Me
   if (isComplete) context.heartbeats.timedOutCount++;
   // Once started, fencing always completes. Partitions that went offline get a leader when the broker is
   // unfenced.
-  context.heartbeats.setPendingTransition(broker.id, broker.epoch, isComplete ? 'no' : 'fence');
+  context.heartbeats.setPendingTransition(broker.id, broker.epoch, isComplete ? 'none' : 'fence');
   return records;
 }
 
@@ -146,7 +146,7 @@ function advanceShutdown(context: ControllerContext, broker: BrokerRegistration)
     ? bumpLeaderEpochs(context, broker)
     : shutDownBroker(context, broker);
   if (isRetaining && isComplete) heartbeats.markLeaderEpochsBumped(broker.id, broker.epoch);
-  heartbeats.setPendingTransition(broker.id, broker.epoch, isComplete ? 'no' : 'shutdown');
+  heartbeats.setPendingTransition(broker.id, broker.epoch, isComplete ? 'none' : 'shutdown');
   heartbeats.setControlledShutdownOffset(broker.id, broker.epoch, state.nextOffset + records.length - 1);
   return records;
 }

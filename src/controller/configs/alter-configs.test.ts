@@ -1,15 +1,22 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ErrorCode } from '../../base/errors.ts';
 import { ZERO_UUID } from '../../base/uuid.ts';
+import { ConfigOperationType } from '../../metadata/configs/config-alterations.ts';
+import { ConfigResourceType } from '../../metadata/configs/configurations-image.ts';
 import { metadataRecord } from '../../metadata/metadata-record.ts';
 import { ADVERTISED_FEATURES } from '../../metadata/features/supported-features.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
 import { ControllerHarness, createTopics } from '../testing/controller-harness.ts';
 
-const SET = 0;
-const DELETE = 1;
-const APPEND = 2;
-const SUBTRACT = 3;
+const { SET, DELETE, APPEND, SUBTRACT } = ConfigOperationType;
+const { TOPIC, BROKER, CLIENT_METRICS, GROUP } = ConfigResourceType;
+const UNKNOWN_OPERATION = 9;
+const UNKNOWN_RESOURCE_TYPE = 7;
+/** Protocol codes for config sources. */
+const DYNAMIC_BROKER_CONFIG = 2;
+const DYNAMIC_DEFAULT_BROKER_CONFIG = 3;
+const SAFE_DOWNGRADE = 2;
 /** In the order in which an Apache Kafka 4.2.1 controller registers them. */
 const KAFKA_FEATURES = [
   'group.version',
@@ -49,21 +56,21 @@ function withTopic(): ControllerHarness {
 
 test('IncrementalAlterConfigs supports SET, DELETE, APPEND and SUBTRACT', () => {
   const harness = withTopic();
-  const value = (name: string) => harness.controller.image.configs.of(2, 'a').get(name);
-  assert.deepEqual(alter(harness, 2, 'a', ['retention.ms', SET, '5']).records, [
+  const value = (name: string) => harness.controller.image.configs.of(TOPIC, 'a').get(name);
+  assert.deepEqual(alter(harness, TOPIC, 'a', ['retention.ms', SET, '5']).records, [
     'ConfigRecord v0 resourceType=2 resourceName="a" name="retention.ms" value="5"',
   ]);
   assert.deepEqual(
-    alter(harness, 2, 'a', ['retention.ms', SET, '5']).records,
+    alter(harness, TOPIC, 'a', ['retention.ms', SET, '5']).records,
     [],
     'setting the same value is a no-op',
   );
-  alter(harness, 2, 'a', ['cleanup.policy', APPEND, 'compact']);
+  alter(harness, TOPIC, 'a', ['cleanup.policy', APPEND, 'compact']);
   assert.equal(value('cleanup.policy'), 'delete,compact', 'appended to the default');
-  alter(harness, 2, 'a', ['cleanup.policy', SUBTRACT, 'delete']);
+  alter(harness, TOPIC, 'a', ['cleanup.policy', SUBTRACT, 'delete']);
   assert.equal(value('cleanup.policy'), 'compact');
-  assert.equal(alter(harness, 2, 'a', ['retention.ms', APPEND, '5']).code, 40);
-  assert.deepEqual(alter(harness, 2, 'a', ['retention.ms', DELETE, null]).records, [
+  assert.equal(alter(harness, TOPIC, 'a', ['retention.ms', APPEND, '5']).code, ErrorCode.INVALID_CONFIG);
+  assert.deepEqual(alter(harness, TOPIC, 'a', ['retention.ms', DELETE, null]).records, [
     'ConfigRecord v0 resourceType=2 resourceName="a" name="retention.ms"',
   ]);
   assert.equal(value('retention.ms'), undefined);
@@ -71,56 +78,74 @@ test('IncrementalAlterConfigs supports SET, DELETE, APPEND and SUBTRACT', () => 
 
 test('invalid config alterations are rejected', () => {
   const harness = withTopic();
-  assert.equal(alter(harness, 2, 'b', ['retention.ms', SET, '5']).code, 3);
-  assert.equal(alter(harness, 2, 'a', ['retention.ms', SET, 'x']).code, 40);
-  assert.equal(alter(harness, 2, 'a', ['retention.ms', SET, null]).code, 42);
-  assert.equal(alter(harness, 2, 'a', ['retention.ms', SET, '1'], ['retention.ms', SET, '2']).code, 42);
-  assert.equal(alter(harness, 2, 'a', ['retention.ms', 9, '1']).code, 42);
-  assert.equal(alter(harness, 7, 'a', ['x', SET, '1']).code, 42);
-  assert.equal(alter(harness, 4, 'one', ['x', SET, '1']).code, 42);
-  assert.equal(alter(harness, 4, '', ['node.id', SET, '3']).code, 42);
-  assert.equal(alter(harness, 4, '9', ['log.retention.ms', SET, '3']).code, 102);
-  assert.equal(alter(harness, 2, '', ['retention.ms', SET, '5']).code, 42);
-  assert.equal(alter(harness, 2, 'a b', ['retention.ms', SET, '5']).code, 17);
-  assert.equal(alter(harness, 32, 'g', ['no.such', SET, '1']).code, 40);
-  assert.equal(alter(harness, 32, 'g', ['consumer.session.timeout.ms', SET, '50000']).code, 0);
-  const duplicate = { resourceType: 2, resourceName: 'a', configs: [] };
+  assert.equal(
+    alter(harness, TOPIC, 'b', ['retention.ms', SET, '5']).code,
+    ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  );
+  assert.equal(alter(harness, TOPIC, 'a', ['retention.ms', SET, 'x']).code, ErrorCode.INVALID_CONFIG);
+  assert.equal(alter(harness, TOPIC, 'a', ['retention.ms', SET, null]).code, ErrorCode.INVALID_REQUEST);
+  assert.equal(
+    alter(harness, TOPIC, 'a', ['retention.ms', SET, '1'], ['retention.ms', SET, '2']).code,
+    ErrorCode.INVALID_REQUEST,
+  );
+  assert.equal(
+    alter(harness, TOPIC, 'a', ['retention.ms', UNKNOWN_OPERATION, '1']).code,
+    ErrorCode.INVALID_REQUEST,
+  );
+  assert.equal(alter(harness, UNKNOWN_RESOURCE_TYPE, 'a', ['x', SET, '1']).code, ErrorCode.INVALID_REQUEST);
+  assert.equal(alter(harness, BROKER, 'one', ['x', SET, '1']).code, ErrorCode.INVALID_REQUEST);
+  assert.equal(alter(harness, BROKER, '', ['node.id', SET, '3']).code, ErrorCode.INVALID_REQUEST);
+  assert.equal(
+    alter(harness, BROKER, '9', ['log.retention.ms', SET, '3']).code,
+    ErrorCode.BROKER_ID_NOT_REGISTERED,
+  );
+  assert.equal(alter(harness, TOPIC, '', ['retention.ms', SET, '5']).code, ErrorCode.INVALID_REQUEST);
+  assert.equal(
+    alter(harness, TOPIC, 'a b', ['retention.ms', SET, '5']).code,
+    ErrorCode.INVALID_TOPIC_EXCEPTION,
+  );
+  assert.equal(alter(harness, GROUP, 'g', ['no.such', SET, '1']).code, ErrorCode.INVALID_CONFIG);
+  assert.equal(
+    alter(harness, GROUP, 'g', ['consumer.session.timeout.ms', SET, '50000']).code,
+    ErrorCode.NONE,
+  );
+  const duplicate = { resourceType: TOPIC, resourceName: 'a', configs: [] };
   const { response } = harness.send(ApiKey.INCREMENTAL_ALTER_CONFIGS, {
     resources: [duplicate, duplicate],
     validateOnly: false,
   });
   assert.deepEqual(
     response.responses.map(({ errorCode }) => errorCode),
-    [42, 42],
+    [ErrorCode.INVALID_REQUEST, ErrorCode.INVALID_REQUEST],
   );
 });
 
 test('listeners cannot be updated dynamically', () => {
   const harness = withTopic();
-  const rejected = alter(harness, 4, '1', ['listeners', SET, 'PLAINTEXT://:1']);
-  assert.deepEqual([rejected.code, rejected.records], [42, []]);
+  const rejected = alter(harness, BROKER, '1', ['listeners', SET, 'PLAINTEXT://:1']);
+  assert.deepEqual([rejected.code, rejected.records], [ErrorCode.INVALID_REQUEST, []]);
   assert.match(rejected.message ?? '', /Cannot update listeners dynamically/);
 });
 
 test('AlterConfigs replaces all configs of the resource', () => {
   const harness = withTopic();
-  alter(harness, 2, 'a', ['retention.ms', SET, '5'], ['segment.ms', SET, '6']);
+  alter(harness, TOPIC, 'a', ['retention.ms', SET, '5'], ['segment.ms', SET, '6']);
   const configs = [{ name: 'segment.ms', value: '7' }];
-  const resources = [{ resourceType: 2, resourceName: 'a', configs }];
+  const resources = [{ resourceType: TOPIC, resourceName: 'a', configs }];
   assert.deepEqual(harness.send(ApiKey.ALTER_CONFIGS, { resources, validateOnly: true }).records, []);
   harness.send(ApiKey.ALTER_CONFIGS, { resources, validateOnly: false });
-  assert.deepEqual([...harness.controller.image.configs.of(2, 'a')], [['segment.ms', '7']]);
+  assert.deepEqual([...harness.controller.image.configs.of(TOPIC, 'a')], [['segment.ms', '7']]);
 });
 
 test('changing min.insync.replicas clears the ELR', () => {
   const harness = withTopic();
-  assert.deepEqual(alter(harness, 2, 'a', ['min.insync.replicas', SET, '2']).records, [
+  assert.deepEqual(alter(harness, TOPIC, 'a', ['min.insync.replicas', SET, '2']).records, [
     'ConfigRecord v0 resourceType=2 resourceName="a" name="min.insync.replicas" value="2"',
   ]);
   harness.heartbeat(2, { wantFence: true });
   assert.equal(harness.partition('a', 0), '1 e0 isr=[1] elr=[2] last=[]');
   const epoch = partitionEpoch(harness);
-  const { records } = alter(harness, 4, '', ['min.insync.replicas', SET, '2']);
+  const { records } = alter(harness, BROKER, '', ['min.insync.replicas', SET, '2']);
   // Every version of Odradek and Kafka bumps the partition epoch for this record type.
   assert.deepEqual(
     records.slice(1).map((record) => record.split(' ')[0]),
@@ -144,7 +169,7 @@ test('replaying a ClearElrRecord changes the partition epoch in the same way as 
       listeners: [],
       features: features.map((name) => ({ name, minSupportedVersion: 0, maxSupportedVersion: 29 })),
     });
-    alter(harness, 2, 'a', ['min.insync.replicas', SET, '2']);
+    alter(harness, TOPIC, 'a', ['min.insync.replicas', SET, '2']);
     harness.heartbeat(2, { wantFence: true });
     const epoch = partitionEpoch(harness);
     // The second record finds nothing to clear.
@@ -162,49 +187,61 @@ test('a value too long for a record is rejected, including one produced by APPEN
   for (let i = 1; replicas.length + 12 < 32_767; i++) replicas += `,${i}:1`;
   replicas += `,${'0'.repeat(32_767 - replicas.length - 4)}9:1`;
   assert.equal(replicas.length, 32_767);
-  assert.equal(alter(harness, 2, 'a', [name, SET, replicas]).code, 0);
-  assert.equal(alter(harness, 2, 'a', [name, APPEND, '0:2']).code, 40);
-  assert.equal(alter(harness, 2, 'a', [name, SET, `${replicas}0`]).code, 40);
-  assert.equal(harness.controller.image.configs.of(2, 'a').get(name), replicas);
+  assert.equal(alter(harness, TOPIC, 'a', [name, SET, replicas]).code, ErrorCode.NONE);
+  assert.equal(alter(harness, TOPIC, 'a', [name, APPEND, '0:2']).code, ErrorCode.INVALID_CONFIG);
+  assert.equal(alter(harness, TOPIC, 'a', [name, SET, `${replicas}0`]).code, ErrorCode.INVALID_CONFIG);
+  assert.equal(harness.controller.image.configs.of(TOPIC, 'a').get(name), replicas);
 });
 
 test('with ELR enabled, min.insync.replicas cannot be removed from the cluster or set per broker', () => {
   const harness = withTopic();
   const name = 'min.insync.replicas';
-  assert.equal(alter(harness, 4, '1', [name, SET, '2']).code, 40);
-  assert.equal(alter(harness, 4, '1', [name, DELETE, null]).code, 40);
-  assert.equal(alter(harness, 4, '', [name, DELETE, null]).code, 40);
+  assert.equal(alter(harness, BROKER, '1', [name, SET, '2']).code, ErrorCode.INVALID_CONFIG);
+  assert.equal(alter(harness, BROKER, '1', [name, DELETE, null]).code, ErrorCode.INVALID_CONFIG);
+  assert.equal(alter(harness, BROKER, '', [name, DELETE, null]).code, ErrorCode.INVALID_CONFIG);
   const resources = [
-    { resourceType: 4, resourceName: '', configs: [{ name: 'log.retention.ms', value: '5' }] },
+    { resourceType: BROKER, resourceName: '', configs: [{ name: 'log.retention.ms', value: '5' }] },
   ];
   const replaced = harness.send(ApiKey.ALTER_CONFIGS, { resources, validateOnly: false });
   assert.equal(
     replaced.response.responses[0]?.errorCode,
-    40,
+    ErrorCode.INVALID_CONFIG,
     'the replacement would remove min.insync.replicas',
   );
-  assert.equal(alter(harness, 4, '', [name, SET, '2']).code, 0);
+  assert.equal(alter(harness, BROKER, '', [name, SET, '2']).code, ErrorCode.NONE);
   const disableElr = [
-    { feature: 'eligible.leader.replicas.version', maxVersionLevel: 0, upgradeType: 2, allowDowngrade: true },
+    {
+      feature: 'eligible.leader.replicas.version',
+      maxVersionLevel: 0,
+      upgradeType: SAFE_DOWNGRADE,
+      allowDowngrade: true,
+    },
   ];
   const downgrade = { featureUpdates: disableElr, timeoutMs: 1, validateOnly: false };
-  assert.equal(harness.send(ApiKey.UPDATE_FEATURES, downgrade).response.errorCode, 0);
-  assert.equal(alter(harness, 4, '1', [name, SET, '2']).code, 0);
-  assert.equal(alter(harness, 4, '', [name, DELETE, null]).code, 0);
+  assert.equal(harness.send(ApiKey.UPDATE_FEATURES, downgrade).response.errorCode, ErrorCode.NONE);
+  assert.equal(alter(harness, BROKER, '1', [name, SET, '2']).code, ErrorCode.NONE);
+  assert.equal(alter(harness, BROKER, '', [name, DELETE, null]).code, ErrorCode.NONE);
 });
 
 test('client metrics configs are validated', () => {
   const harness = withTopic();
-  const code = (name: string, value: string) => alter(harness, 16, 'm', [name, SET, value]).code;
-  assert.equal(code('interval.ms', '99'), 42);
-  assert.equal(code('interval.ms', '3600001'), 42);
-  assert.equal(code('interval.ms', 'x'), 40);
+  const code = (name: string, value: string) => alter(harness, CLIENT_METRICS, 'm', [name, SET, value]).code;
+  assert.equal(code('interval.ms', '99'), ErrorCode.INVALID_REQUEST);
+  assert.equal(code('interval.ms', '3600001'), ErrorCode.INVALID_REQUEST);
+  assert.equal(code('interval.ms', 'x'), ErrorCode.INVALID_CONFIG);
   for (const match of ['a', 'client_id=', 'client_id=a=b', 'nobody=x', 'client_id=[', 'client_id=a,,']) {
-    assert.equal(code('match', match), 40, match);
+    assert.equal(code('match', match), ErrorCode.INVALID_CONFIG, match);
   }
-  assert.equal(code('match', 'client_software_name = Java, client_software_version=11\\.1.*'), 0);
-  assert.equal(code('match', 'client_id=(?!a)b'), 0, 'a regular expression that RE2 does not support');
-  assert.equal(code('no.such', '1'), 42);
+  assert.equal(
+    code('match', 'client_software_name = Java, client_software_version=11\\.1.*'),
+    ErrorCode.NONE,
+  );
+  assert.equal(
+    code('match', 'client_id=(?!a)b'),
+    ErrorCode.NONE,
+    'a regular expression that RE2 does not support',
+  );
+  assert.equal(code('no.such', '1'), ErrorCode.INVALID_REQUEST);
 });
 
 test("defaults for a new topic prefer the controller node's dynamic config to the cluster-wide one", () => {
@@ -216,8 +253,8 @@ test("defaults for a new topic prefer the controller node's dynamic config to th
     const config = response.topics[0]?.configs?.find(({ name }) => name === 'retention.ms');
     return [config?.value, config?.configSource];
   };
-  alter(harness, 4, '', ['log.retention.ms', SET, '5000']);
-  assert.deepEqual(retention(), ['5000', 3]);
-  alter(harness, 4, '1', ['log.retention.ms', SET, '7000']);
-  assert.deepEqual(retention(), ['7000', 2]);
+  alter(harness, BROKER, '', ['log.retention.ms', SET, '5000']);
+  assert.deepEqual(retention(), ['5000', DYNAMIC_DEFAULT_BROKER_CONFIG]);
+  alter(harness, BROKER, '1', ['log.retention.ms', SET, '7000']);
+  assert.deepEqual(retention(), ['7000', DYNAMIC_BROKER_CONFIG]);
 });

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ErrorCode } from '../../base/errors.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
 import { ControllerHarness, registration } from '../testing/controller-harness.ts';
 
@@ -36,7 +37,7 @@ function assign(harness: ControllerHarness, id: string, partitions: number[], ch
 
 test('a broker with several directories reports replica assignments without losing leadership', () => {
   const harness = cluster();
-  assert.deepEqual(assign(harness, DIRS[0] as string, [0, 1]), [0, 0]);
+  assert.deepEqual(assign(harness, DIRS[0] as string, [0, 1]), [ErrorCode.NONE, ErrorCode.NONE]);
   const partition = harness.controller.image.topics.byName('a')?.partition(0);
   assert.equal(partition?.directories[0], DIRS[0]);
   assert.equal(harness.partition('a', 0), '1 e0 isr=[1,2] elr=[] last=[]');
@@ -44,17 +45,19 @@ test('a broker with several directories reports replica assignments without losi
 
 test('assignments for an unknown topic, partition, replica or broker epoch are rejected', () => {
   const harness = cluster();
-  assert.deepEqual(assign(harness, DIRS[0] as string, [0], { topicId: 'nosuchnosuchnosuchnosA' }), [100]);
+  assert.deepEqual(assign(harness, DIRS[0] as string, [0], { topicId: 'nosuchnosuchnosuchnosA' }), [
+    ErrorCode.UNKNOWN_TOPIC_ID,
+  ]);
   // The topic has only partitions 0 and 1.
-  assert.deepEqual(assign(harness, DIRS[0] as string, [7]), [3]);
+  assert.deepEqual(assign(harness, DIRS[0] as string, [7]), [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]);
   harness.createTopic('b', [[2]]);
   const topicId = harness.controller.image.topics.byName('b')?.id as string;
-  assert.deepEqual(assign(harness, DIRS[0] as string, [0], { topicId }), [6]);
+  assert.deepEqual(assign(harness, DIRS[0] as string, [0], { topicId }), [ErrorCode.NOT_LEADER_OR_FOLLOWER]);
   const code = (brokerId: number, brokerEpoch: number) =>
     harness.send(ApiKey.ASSIGN_REPLICAS_TO_DIRS, { brokerId, brokerEpoch, directories: [] }).response
       .errorCode;
-  assert.equal(code(1, 3), 77);
-  assert.equal(code(9, 3), 77);
+  assert.equal(code(1, 3), ErrorCode.STALE_BROKER_EPOCH);
+  assert.equal(code(9, 3), ErrorCode.STALE_BROKER_EPOCH);
 });
 
 test('a replica assigned to a failed directory loses leadership and leaves the ISR, even if the assignment is unchanged', () => {
@@ -62,7 +65,7 @@ test('a replica assigned to a failed directory loses leadership and leaves the I
   assign(harness, DIRS[0] as string, [0]);
   // The same incarnation re-registers without the directory.
   harness.send(ApiKey.BROKER_REGISTRATION, registration(1, { logDirs: [DIRS[1] as string] }));
-  assert.deepEqual(assign(harness, DIRS[0] as string, [0, 1]), [0, 0]);
+  assert.deepEqual(assign(harness, DIRS[0] as string, [0, 1]), [ErrorCode.NONE, ErrorCode.NONE]);
   assert.equal(harness.partition('a', 0), '2 e1 isr=[2] elr=[] last=[]');
   assert.equal(harness.partition('a', 1), '2 e0 isr=[2] elr=[] last=[]');
 });

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { ErrorCode } from '../../base/errors.ts';
+import { ConfigOperationType } from '../../metadata/configs/config-alterations.ts';
+import { ConfigResourceType } from '../../metadata/configs/configurations-image.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
 import { alterIsr, ControllerHarness, registration } from '../testing/controller-harness.ts';
 
@@ -93,7 +95,7 @@ suite('ElectLeaders', () => {
     bounceBroker(harness, [['a', 0]]);
     const topicPartitions = [{ topic: 'a', partitions: [0, 0] }];
     const { records, response } = harness.send(ApiKey.ELECT_LEADERS, {
-      electionType: 0,
+      electionType: PREFERRED,
       topicPartitions,
       timeoutMs: 1,
     });
@@ -169,9 +171,11 @@ suite('automatic leader rebalancing', () => {
 
 test('with unclean election enabled, another replica takes over from the last in-sync replica and stays leader when it restarts', () => {
   const harness = cluster();
-  const configs = [{ name: 'unclean.leader.election.enable', configOperation: 0, value: 'true' }];
+  const configs = [
+    { name: 'unclean.leader.election.enable', configOperation: ConfigOperationType.SET, value: 'true' },
+  ];
   harness.send(ApiKey.INCREMENTAL_ALTER_CONFIGS, {
-    resources: [{ resourceType: 4, resourceName: '', configs }],
+    resources: [{ resourceType: ConfigResourceType.BROKER, resourceName: '', configs }],
     validateOnly: false,
   });
   alterIsr(harness, [['a', 0]], [1]);
@@ -208,11 +212,13 @@ test('a replica whose directory is missing after a clean shutdown is not elected
 
 test('unclean.leader.election.enable is parsed ignoring case and surrounding whitespace', () => {
   for (const [resourceType, resourceName] of [
-    [4, ''],
-    [2, 'a'],
+    [ConfigResourceType.BROKER, ''],
+    [ConfigResourceType.TOPIC, 'a'],
   ] as const) {
     const harness = cluster();
-    const configs = [{ name: 'unclean.leader.election.enable', configOperation: 0, value: 'True ' }];
+    const configs = [
+      { name: 'unclean.leader.election.enable', configOperation: ConfigOperationType.SET, value: 'True ' },
+    ];
     harness.send(ApiKey.INCREMENTAL_ALTER_CONFIGS, {
       resources: [{ resourceType, resourceName, configs }],
       validateOnly: false,

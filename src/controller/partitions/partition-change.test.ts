@@ -1,7 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LATEST_METADATA_VERSION } from '../../metadata/features/metadata-version.ts';
-import { type PartitionRegistration, RECOVERED } from '../../metadata/topics/partition-registration.ts';
+import {
+  NO_LEADER_CHANGE,
+  type PartitionRegistration,
+  RECOVERED,
+} from '../../metadata/topics/partition-registration.ts';
 import { changePartition, type Election, type PartitionTarget } from './partition-change.ts';
 
 const TOPIC = 'AAAAAAAAAAAAAAAAAAAAZw';
@@ -46,7 +50,15 @@ function changedFields(change: Change): Record<string, unknown> | null {
   if (record === null) return null;
   const { leader, isr, eligibleLeaderReplicas: elr, lastKnownElr: last, replicas } = record.value;
   const { removingReplicas: removing, addingReplicas: adding } = record.value;
-  const fields = { leader: leader === -2 ? null : leader, isr, elr, last, replicas, removing, adding };
+  const fields = {
+    leader: leader === NO_LEADER_CHANGE ? null : leader,
+    isr,
+    elr,
+    last,
+    replicas,
+    removing,
+    adding,
+  };
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== null));
 }
 

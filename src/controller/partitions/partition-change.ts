@@ -90,7 +90,6 @@ export function changePartition(
       isr = [elected.leader];
       elr = [];
       if (partition.leaderRecoveryState !== RECOVERING) change.leaderRecoveryState = RECOVERING;
-      // -
     } else if (elr.includes(elected.leader)) {
       // A leader elected from the ELR moves into the ISR, which was empty.
       isr = [elected.leader];

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ErrorCode } from '../../base/errors.ts';
 import { ControllerHarness } from '../testing/controller-harness.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
 
 type EntityNames = Readonly<Record<string, string | null>>;
 
-const INVALID_REQUEST = 42;
+const { NONE, INVALID_REQUEST } = ErrorCode;
 
 function alter(
   harness: ControllerHarness,
@@ -82,9 +83,9 @@ test('invalid entities and quotas are rejected with an error message', () => {
   assert.match(rejectionMessage({ user: 'a' }, { producer_byte_rate: 1.5 }), /cannot be a fractional value/);
   assert.match(rejectionMessage({ user: 'a' }, { producer_byte_rate: 1e30 }), /too large for a LONG/);
   assert.match(rejectionMessage({ ip: null }, { connection_creation_rate: 2 ** 31 }), /too large for an INT/);
-  assert.equal(alter(harness, { user: 'a' }, { request_percentage: 12.5 }).code, 0);
+  assert.equal(alter(harness, { user: 'a' }, { request_percentage: 12.5 }).code, NONE);
   for (const ip of ['127.0.0.1', '::1', 'localhost', null])
-    assert.equal(alter(harness, { ip }, { connection_creation_rate: 5 }).code, 0);
+    assert.equal(alter(harness, { ip }, { connection_creation_rate: 5 }).code, NONE);
 });
 
 test('a rejected entity does not affect the others, and a duplicate entity is not changed', () => {
@@ -102,7 +103,7 @@ test('a rejected entity does not affect the others, and a duplicate entity is no
   assert.equal(records.length, 1);
   const outcomes = response.entries.map(({ entity, errorCode }) => [entity[0]?.entityName, errorCode]);
   assert.deepEqual(outcomes, [
-    ['a', 0],
+    ['a', NONE],
     ['b', INVALID_REQUEST],
     ['c', INVALID_REQUEST],
   ]);

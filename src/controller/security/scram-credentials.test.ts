@@ -4,6 +4,9 @@ import { ErrorCode } from '../../base/errors.ts';
 import { ControllerHarness } from '../testing/controller-harness.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
 
+const SCRAM_SHA_256 = 1;
+const SCRAM_SHA_512 = 2;
+const UNKNOWN_MECHANISM = 3;
 const KEY = Buffer.from('key');
 
 function upsertion(
@@ -11,7 +14,7 @@ function upsertion(
   overrides: { readonly mechanism?: number; readonly iterations?: number } = {},
 ) {
   const keys = { salt: KEY, saltedPassword: KEY, storedKey: KEY, serverKey: KEY };
-  return { name, mechanism: 1, iterations: 4096, ...keys, ...overrides };
+  return { name, mechanism: SCRAM_SHA_256, iterations: 4096, ...keys, ...overrides };
 }
 
 /** Sends the request and returns the number of records written and the error code for each user. */
@@ -35,10 +38,10 @@ test('credentials are set and removed, and removing a missing credential fails',
   assert.deepEqual(
     codes(harness, {
       deletions: [
-        { name: 'anna', mechanism: 1 },
-        { name: 'ben', mechanism: 2 },
+        { name: 'anna', mechanism: SCRAM_SHA_256 },
+        { name: 'ben', mechanism: SCRAM_SHA_512 },
       ],
-      upsertions: [upsertion('carla', { mechanism: 2 })],
+      upsertions: [upsertion('carla', { mechanism: SCRAM_SHA_512 })],
     }),
     [2, { anna: ErrorCode.NONE, ben: ErrorCode.RESOURCE_NOT_FOUND, carla: ErrorCode.NONE }],
   );
@@ -49,28 +52,28 @@ test('each user is validated independently, with the same error codes as Kafka',
   const harness = new ControllerHarness();
   assert.deepEqual(
     codes(harness, {
-      deletions: [{ name: 'twice', mechanism: 3 }],
+      deletions: [{ name: 'firstErrorWins', mechanism: UNKNOWN_MECHANISM }],
       upsertions: [
-        upsertion('few', { iterations: 4095 }),
-        upsertion('many', { iterations: 16_385 }),
-        upsertion('odd', { mechanism: 3 }),
+        upsertion('tooFewIterations', { iterations: 4095 }),
+        upsertion('tooManyIterations', { iterations: 16_385 }),
+        upsertion('unknownMechanism', { mechanism: UNKNOWN_MECHANISM }),
         upsertion(''),
-        upsertion('double'),
-        upsertion('double', { mechanism: 2 }),
-        upsertion('twice'),
-        upsertion('good'),
+        upsertion('duplicate'),
+        upsertion('duplicate', { mechanism: SCRAM_SHA_512 }),
+        upsertion('firstErrorWins'),
+        upsertion('valid'),
       ],
     }),
     [
       1,
       {
-        few: ErrorCode.UNACCEPTABLE_CREDENTIAL,
-        many: ErrorCode.UNACCEPTABLE_CREDENTIAL,
-        odd: ErrorCode.UNSUPPORTED_SASL_MECHANISM,
+        tooFewIterations: ErrorCode.UNACCEPTABLE_CREDENTIAL,
+        tooManyIterations: ErrorCode.UNACCEPTABLE_CREDENTIAL,
+        unknownMechanism: ErrorCode.UNSUPPORTED_SASL_MECHANISM,
         '': ErrorCode.UNACCEPTABLE_CREDENTIAL,
-        double: ErrorCode.DUPLICATE_RESOURCE,
-        twice: ErrorCode.UNSUPPORTED_SASL_MECHANISM,
-        good: ErrorCode.NONE,
+        duplicate: ErrorCode.DUPLICATE_RESOURCE,
+        firstErrorWins: ErrorCode.UNSUPPORTED_SASL_MECHANISM,
+        valid: ErrorCode.NONE,
       },
     ],
   );

@@ -4,6 +4,7 @@ import { Random } from '../../base/random.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
 import { developmentConfig } from '../../config/sources/development-profile.ts';
 import type { MetadataRecord } from '../../metadata/metadata-record.ts';
+import { RECOVERED, RECOVERING } from '../../metadata/topics/partition-registration.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
 import { METADATA_RECORDS } from '../../protocol/metadata-record.ts';
 import type { FieldSpec } from '../../protocol/schema.ts';
@@ -86,7 +87,7 @@ export class ControllerHarness {
   startBroker(brokerId: number, options: { rack?: string; previousBrokerEpoch?: number } = {}): number {
     const { response } = this.send(ApiKey.BROKER_REGISTRATION, registration(brokerId, options));
     assert(
-      response.errorCode === 0,
+      response.errorCode === ErrorCode.NONE,
       `registration of broker ${brokerId} failed with error code ${response.errorCode}`,
     );
     const brokerEpoch = response.brokerEpoch as number;
@@ -130,7 +131,7 @@ export class ControllerHarness {
     assert(found !== undefined, `unknown partition ${topic}-${partitionId}`);
     const { leader, leaderEpoch, isr, elr, lastKnownElr, leaderRecoveryState } = found;
     const lists = `isr=[${isr.join()}] elr=[${elr.join()}] last=[${lastKnownElr.join()}]`;
-    return `${leader} e${leaderEpoch} ${lists}${leaderRecoveryState === 1 ? ' recovering' : ''}`;
+    return `${leader} e${leaderEpoch} ${lists}${leaderRecoveryState === RECOVERING ? ' recovering' : ''}`;
   }
 
   /**
@@ -258,7 +259,7 @@ export function alterIsr(
       leaderEpoch: partition.leaderEpoch,
       newIsr: [],
       newIsrWithEpochs: isr.map((id) => ({ brokerId: id, brokerEpoch: epochOf(id) })),
-      leaderRecoveryState: 0,
+      leaderRecoveryState: RECOVERED,
       partitionEpoch: partition.partitionEpoch,
     };
     return { topicId: topic.id, partitions: [proposal] };

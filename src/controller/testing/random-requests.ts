@@ -1,5 +1,6 @@
 import type { Random } from '../../base/random.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
+import { ConfigResourceType } from '../../metadata/configs/configurations-image.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { TopicImage } from '../../metadata/topics/topics-image.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
@@ -108,8 +109,8 @@ export class RandomRequests {
       },
     ];
     const resource = random.chance(0.8)
-      ? { resourceType: 2, resourceName: random.pick(TOPIC_NAMES) }
-      : { resourceType: 4, resourceName: '' };
+      ? { resourceType: ConfigResourceType.TOPIC, resourceName: random.pick(TOPIC_NAMES) }
+      : { resourceType: ConfigResourceType.BROKER, resourceName: '' };
     return {
       apiKey: ApiKey.INCREMENTAL_ALTER_CONFIGS,
       apiVersion: 1,

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { ErrorCode } from '../../base/errors.ts';
 import { Random } from '../../base/random.ts';
 import { finishSteps } from '../../base/steps.ts';
 import { placeReplicas, type UsableBroker } from './placement.ts';
@@ -27,7 +28,7 @@ test('every partition has distinct replicas and an unfenced leader, and spans as
       const unfenced = usable.filter((broker) => !broker.fenced);
       if (unfenced.length === 0 || replicationFactor > usable.length) {
         assert.ok('errorCode' in result);
-        assert.equal(result.errorCode, 38);
+        assert.equal(result.errorCode, ErrorCode.INVALID_REPLICATION_FACTOR);
         return;
       }
       assert.ok(!('errorCode' in result));

@@ -1,10 +1,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ErrorCode } from '../../base/errors.ts';
 import { ZERO_UUID } from '../../base/uuid.ts';
+import { ConfigResourceType } from '../../metadata/configs/configurations-image.ts';
 import { metadataRecord } from '../../metadata/metadata-record.ts';
+import { RECOVERED, RECOVERING } from '../../metadata/topics/partition-registration.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
 import { ControllerHarness, manualAssignments, createTopics } from '../testing/controller-harness.ts';
 import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
+
+/** Protocol codes for config sources. */
+const TOPIC_CONFIG = 1;
+const DYNAMIC_DEFAULT_BROKER_CONFIG = 3;
+const DEFAULT_CONFIG = 5;
 
 function cluster(brokers = 3, configs: Record<string, string> = {}): ControllerHarness {
   const harness = new ControllerHarness(configs);
@@ -21,7 +29,7 @@ function createAll(harness: ControllerHarness, topics: Topics): [string, number,
     ({ name, errorCode, errorMessage }) =>
       [name, errorCode, errorMessage ?? null] as [string, number, string | null],
   );
-  if (results.every(([, code]) => code !== 0)) assert.deepEqual(records, []);
+  if (results.every(([, code]) => code !== ErrorCode.NONE)) assert.deepEqual(records, []);
   return results;
 }
 
@@ -43,19 +51,23 @@ test('CreateTopics writes the topic, config and partition records and returns th
   ]);
   const [topic] = response.topics;
   assert.equal(topic?.topicId, harness.controller.image.topics.byName('a')?.id);
-  assert.equal(topic?.errorCode, 0);
+  assert.equal(topic?.errorCode, ErrorCode.NONE);
   assert.equal(topic?.numPartitions, 2);
   assert.equal(topic?.replicationFactor, 1);
   const config = (name: string) => topic?.configs?.find((described) => described.name === name);
   assert.deepEqual(config('retention.ms'), {
     name: 'retention.ms',
     value: '5000',
-    configSource: 1,
+    configSource: TOPIC_CONFIG,
     readOnly: false,
     isSensitive: false,
   });
-  assert.equal(config('min.insync.replicas')?.configSource, 3, 'bootstrap sets it as a cluster-wide default');
-  assert.equal(config('segment.bytes')?.configSource, 5);
+  assert.equal(
+    config('min.insync.replicas')?.configSource,
+    DYNAMIC_DEFAULT_BROKER_CONFIG,
+    'bootstrap sets it as a cluster-wide default',
+  );
+  assert.equal(config('segment.bytes')?.configSource, DEFAULT_CONFIG);
   assert.equal(config('internal.segment.bytes'), undefined);
 });
 
@@ -76,7 +88,7 @@ test('validateOnly returns the usual results without creating anything', () => {
   assert.deepEqual(records, []);
   assert.deepEqual(
     response.topics.map(({ errorCode }) => errorCode),
-    [0, 17],
+    [ErrorCode.NONE, ErrorCode.INVALID_TOPIC_EXCEPTION],
   );
   assert.equal(harness.controller.image.topics.size, 0);
 });
@@ -107,44 +119,54 @@ test('topic names are validated for syntax, length, existence, collisions and du
       names.map((name) => ({ name })),
     ).map(([name, code]) => [name.slice(0, 20), code]),
     [
-      ['', 17],
-      ['.', 17],
-      ['..', 17],
-      ['a b', 17],
-      ['ä', 17],
-      ['xxxxxxxxxxxxxxxxxxxx', 17],
-      ['taken', 36],
-      ['a_b', 17],
-      ['a.b', 36],
-      ['__cluster_metadata', 42],
-      ['c.d', 0],
-      ['c_d', 17],
-      ['twice', 42],
-      ['fine', 0],
+      ['', ErrorCode.INVALID_TOPIC_EXCEPTION],
+      ['.', ErrorCode.INVALID_TOPIC_EXCEPTION],
+      ['..', ErrorCode.INVALID_TOPIC_EXCEPTION],
+      ['a b', ErrorCode.INVALID_TOPIC_EXCEPTION],
+      ['ä', ErrorCode.INVALID_TOPIC_EXCEPTION],
+      ['xxxxxxxxxxxxxxxxxxxx', ErrorCode.INVALID_TOPIC_EXCEPTION],
+      ['taken', ErrorCode.TOPIC_ALREADY_EXISTS],
+      ['a_b', ErrorCode.INVALID_TOPIC_EXCEPTION],
+      ['a.b', ErrorCode.TOPIC_ALREADY_EXISTS],
+      ['__cluster_metadata', ErrorCode.INVALID_REQUEST],
+      ['c.d', ErrorCode.NONE],
+      ['c_d', ErrorCode.INVALID_TOPIC_EXCEPTION],
+      ['twice', ErrorCode.INVALID_REQUEST],
+      ['fine', ErrorCode.NONE],
     ],
   );
   const deleteRequest = { topics: [{ name: 'a.b', topicId: ZERO_UUID }], topicNames: [], timeoutMs: 1 };
-  assert.equal(harness.send(ApiKey.DELETE_TOPICS, deleteRequest).response.responses[0]?.errorCode, 0);
-  assert.deepEqual(createOne(harness, { name: 'a_b' }), [0, null], 'the colliding topic has been deleted');
+  assert.equal(
+    harness.send(ApiKey.DELETE_TOPICS, deleteRequest).response.responses[0]?.errorCode,
+    ErrorCode.NONE,
+  );
+  assert.deepEqual(
+    createOne(harness, { name: 'a_b' }),
+    [ErrorCode.NONE, null],
+    'the colliding topic has been deleted',
+  );
 });
 
 test('invalid partition counts and replication factors are rejected', () => {
   const harness = cluster(2);
   assert.deepEqual(createOne(harness, { name: 'a', numPartitions: 0 }), [
-    37,
+    ErrorCode.INVALID_PARTITIONS,
     'Number of partitions was set to an invalid non-positive value.',
   ]);
-  assert.equal(createOne(harness, { name: 'a', numPartitions: -2 })?.[0], 37);
-  assert.equal(createOne(harness, { name: 'a', replicationFactor: 0 })?.[0], 38);
+  assert.equal(createOne(harness, { name: 'a', numPartitions: -2 })?.[0], ErrorCode.INVALID_PARTITIONS);
+  assert.equal(
+    createOne(harness, { name: 'a', replicationFactor: 0 })?.[0],
+    ErrorCode.INVALID_REPLICATION_FACTOR,
+  );
   assert.deepEqual(createOne(harness, { name: 'a', replicationFactor: 3 }), [
-    38,
+    ErrorCode.INVALID_REPLICATION_FACTOR,
     'Unable to replicate the partition 3 time(s): The target replication factor of 3 cannot be reached because only 2 broker(s) are registered.',
   ]);
-  assert.equal(createOne(harness, { name: 'a', numPartitions: 10_001 })?.[0], 44);
+  assert.equal(createOne(harness, { name: 'a', numPartitions: 10_001 })?.[0], ErrorCode.POLICY_VIOLATION);
   harness.heartbeat(1, { wantFence: true });
   harness.heartbeat(2, { wantFence: true });
   assert.deepEqual(createOne(harness, { name: 'a' }), [
-    38,
+    ErrorCode.INVALID_REPLICATION_FACTOR,
     'Unable to replicate the partition 1 time(s): All brokers are currently fenced.',
   ]);
 });
@@ -161,7 +183,7 @@ test('a broker that is shutting down gets no new replicas until it is fenced', (
   harness.createTopic('led', [[1, 2, 3]]);
   harness.heartbeat(1, { wantShutDown: true });
   const sizing = { numPartitions: 6, replicationFactor: 2 };
-  assert.deepEqual(createOne(harness, { name: 'a', ...sizing }), [0, null]);
+  assert.deepEqual(createOne(harness, { name: 'a', ...sizing }), [ErrorCode.NONE, null]);
   for (const [, { replicas }] of harness.controller.image.topics.byName('a')?.inOrder() ?? [])
     assert.ok(!replicas.includes(1));
   assert.match(
@@ -171,7 +193,10 @@ test('a broker that is shutting down gets no new replicas until it is fenced', (
   harness.heartbeat(1, { wantFence: true });
   for (const id of [2, 3]) harness.heartbeat(id);
   assert.equal(harness.heartbeat(1, { wantShutDown: true }).response.shouldShutDown, true);
-  assert.deepEqual(createOne(harness, { name: 'b', ...sizing, replicationFactor: 3 }), [0, null]);
+  assert.deepEqual(createOne(harness, { name: 'b', ...sizing, replicationFactor: 3 }), [
+    ErrorCode.NONE,
+    null,
+  ]);
 });
 
 test('valid manual assignments are used unchanged and invalid ones are rejected', () => {
@@ -186,7 +211,7 @@ test('valid manual assignments are used unchanged and invalid ones are rejected'
         [3, 2],
       ]),
     ),
-    [0, null],
+    [ErrorCode.NONE, null],
   );
   assert.deepEqual(
     [...(harness.controller.image.topics.byName('a')?.inOrder() ?? [])].map(([, { replicas }]) => replicas),
@@ -195,14 +220,23 @@ test('valid manual assignments are used unchanged and invalid ones are rejected'
       [3, 2],
     ],
   );
-  assert.equal(assign('b', manualAssignments([[1]]), { replicationFactor: 1 })?.[0], 42);
-  assert.equal(assign('b', manualAssignments([[1]]), { numPartitions: 1 })?.[0], 42);
-  assert.equal(assign('b', manualAssignments([[]]))?.[0], 39);
+  assert.equal(
+    assign('b', manualAssignments([[1]]), { replicationFactor: 1 })?.[0],
+    ErrorCode.INVALID_REQUEST,
+  );
+  assert.equal(assign('b', manualAssignments([[1]]), { numPartitions: 1 })?.[0], ErrorCode.INVALID_REQUEST);
+  assert.equal(assign('b', manualAssignments([[]]))?.[0], ErrorCode.INVALID_REPLICA_ASSIGNMENT);
   assert.match(String(assign('b', manualAssignments([[1, 1]]))?.[1]), /more than once/);
   assert.match(String(assign('b', manualAssignments([[1, 9]]))?.[1]), /no such broker/);
   assert.match(String(assign('b', manualAssignments([[1, 2], [1]]))?.[1]), /not consistent/);
-  assert.equal(assign('b', [{ partitionIndex: 1, brokerIds: [1] }])?.[0], 39);
-  assert.equal(assign('b', [...manualAssignments([[1]]), ...manualAssignments([[2]])])?.[0], 39);
+  assert.equal(
+    assign('b', [{ partitionIndex: 1, brokerIds: [1] }])?.[0],
+    ErrorCode.INVALID_REPLICA_ASSIGNMENT,
+  );
+  assert.equal(
+    assign('b', [...manualAssignments([[1]]), ...manualAssignments([[2]])])?.[0],
+    ErrorCode.INVALID_REPLICA_ASSIGNMENT,
+  );
   harness.heartbeat(1, { wantFence: true });
   assert.match(String(assign('b', manualAssignments([[1]]))?.[1]), /fenced/);
 });
@@ -217,9 +251,12 @@ test('an invalid config fails only its own topic', () => {
   ];
   assert.deepEqual(
     createAll(harness, topics).map(([, code]) => code),
-    [40, 40, 40, 0],
+    [ErrorCode.INVALID_CONFIG, ErrorCode.INVALID_CONFIG, ErrorCode.INVALID_CONFIG, ErrorCode.NONE],
   );
-  assert.equal(harness.controller.image.configs.of(2, 'd').get('cleanup.policy'), 'compact');
+  assert.equal(
+    harness.controller.image.configs.of(ConfigResourceType.TOPIC, 'd').get('cleanup.policy'),
+    'compact',
+  );
 });
 
 test('DeleteTopics deletes topics by name or id, along with their configs', () => {
@@ -243,17 +280,17 @@ test('DeleteTopics deletes topics by name or id, along with their configs', () =
   assert.deepEqual(
     response.responses.map(({ name, errorCode }) => [name, errorCode]),
     [
-      ['a', 0],
-      ['b', 0],
-      [null, 100],
-      ['zzz', 3],
-      [null, 42],
-      ['c', 42],
+      ['a', ErrorCode.NONE],
+      ['b', ErrorCode.NONE],
+      [null, ErrorCode.UNKNOWN_TOPIC_ID],
+      ['zzz', ErrorCode.UNKNOWN_TOPIC_OR_PARTITION],
+      [null, ErrorCode.INVALID_REQUEST],
+      ['c', ErrorCode.INVALID_REQUEST],
     ],
   );
-  assert.equal(harness.controller.image.configs.of(2, 'a').size, 0);
+  assert.equal(harness.controller.image.configs.of(ConfigResourceType.TOPIC, 'a').size, 0);
   const v5Result = harness.send(ApiKey.DELETE_TOPICS, { topics: [], topicNames: ['c'], timeoutMs: 1 }, 5);
-  assert.equal(v5Result.response.responses[0]?.errorCode, 0);
+  assert.equal(v5Result.response.responses[0]?.errorCode, ErrorCode.NONE);
   assert.equal(harness.controller.image.topics.size, 0);
 });
 
@@ -283,10 +320,10 @@ test('DeleteTopics returns one error for a topic listed more than once and does 
   assert.deepEqual(
     response.responses.map(({ name, errorCode }) => [name, errorCode]),
     [
-      ['a', 42],
-      [null, 42],
-      ['c', 42],
-      ['d', 0],
+      ['a', ErrorCode.INVALID_REQUEST],
+      [null, ErrorCode.INVALID_REQUEST],
+      ['c', ErrorCode.INVALID_REQUEST],
+      ['d', ErrorCode.NONE],
     ],
   );
   const v5Result = harness.send(
@@ -301,8 +338,14 @@ test('DeleteTopics is rejected if topic deletion is disabled', () => {
   const harness = cluster(1, { 'delete.topic.enable': 'false' });
   createAll(harness, [{ name: 'a' }]);
   const request = { topics: [{ name: 'a', topicId: ZERO_UUID }], topicNames: ['a'], timeoutMs: 1 };
-  assert.equal(harness.send(ApiKey.DELETE_TOPICS, request).response.responses[0]?.errorCode, 73);
-  assert.equal(harness.send(ApiKey.DELETE_TOPICS, request, 2).response.responses[0]?.errorCode, 42);
+  assert.equal(
+    harness.send(ApiKey.DELETE_TOPICS, request).response.responses[0]?.errorCode,
+    ErrorCode.TOPIC_DELETION_DISABLED,
+  );
+  assert.equal(
+    harness.send(ApiKey.DELETE_TOPICS, request, 2).response.responses[0]?.errorCode,
+    ErrorCode.INVALID_REQUEST,
+  );
 });
 
 type NewPartitions = ControllerApis[typeof ApiKey.CREATE_PARTITIONS]['request']['topics'][number];
@@ -318,17 +361,19 @@ test('CreatePartitions appends partitions with the replication factor of partiti
     });
   const codes = (...topics: Partial<NewPartitions>[]) =>
     add(...topics).response.results.map((result) => result.errorCode);
-  assert.deepEqual(codes({ count: 1 }), [37]);
-  assert.deepEqual(codes({ count: 0 }), [37]);
-  assert.deepEqual(codes({ name: 'b' }), [3]);
-  assert.deepEqual(codes({}, {}), [42]);
-  assert.deepEqual(codes({ count: 3, assignments: [{ brokerIds: [1, 2] }] }), [39]);
-  assert.deepEqual(codes({ assignments: [{ brokerIds: [1] }] }), [39]);
-  assert.deepEqual(codes({ count: 10_002 }), [44]);
+  assert.deepEqual(codes({ count: 1 }), [ErrorCode.INVALID_PARTITIONS]);
+  assert.deepEqual(codes({ count: 0 }), [ErrorCode.INVALID_PARTITIONS]);
+  assert.deepEqual(codes({ name: 'b' }), [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]);
+  assert.deepEqual(codes({}, {}), [ErrorCode.INVALID_REQUEST]);
+  assert.deepEqual(codes({ count: 3, assignments: [{ brokerIds: [1, 2] }] }), [
+    ErrorCode.INVALID_REPLICA_ASSIGNMENT,
+  ]);
+  assert.deepEqual(codes({ assignments: [{ brokerIds: [1] }] }), [ErrorCode.INVALID_REPLICA_ASSIGNMENT]);
+  assert.deepEqual(codes({ count: 10_002 }), [ErrorCode.POLICY_VIOLATION]);
   const { records } = add({ assignments: [{ brokerIds: [3, 1] }] });
   assert.equal(records.length, 1);
   assert.match(records[0] as string, /^PartitionRecord v2 partitionId=1 topicId=a replicas=\[3,1\]/);
-  assert.deepEqual(codes({ count: 5 }), [0]);
+  assert.deepEqual(codes({ count: 5 }), [ErrorCode.NONE]);
   const topic = harness.controller.image.topics.byName('a');
   assert.equal(topic?.partitionCount, 5);
   assert.equal(topic?.partition(4)?.replicas.length, 2);
@@ -346,7 +391,7 @@ test('CreatePartitions rejects coordinator topics, whose key placement depends o
         validateOnly,
       });
       assert.deepEqual(records, []);
-      assert.equal(response.results[0]?.errorCode, 37);
+      assert.equal(response.results[0]?.errorCode, ErrorCode.INVALID_PARTITIONS);
       assert.match(response.results[0]?.errorMessage ?? '', /Cannot change the partition count of __\w+/);
     }
   }
@@ -364,7 +409,7 @@ test('AlterPartition accepts only a valid ISR proposed by the leader with the cu
       leaderEpoch: 0,
       newIsr: [],
       newIsrWithEpochs: isr.map((id) => ({ brokerId: id, brokerEpoch: epochOf(id) })),
-      leaderRecoveryState: 0,
+      leaderRecoveryState: RECOVERED,
       partitionEpoch: 0,
       ...change,
     };
@@ -377,30 +422,33 @@ test('AlterPartition accepts only a valid ISR proposed by the leader with the cu
     return { records, partition: response.topics[0]?.partitions[0] };
   };
   const code = (...args: Parameters<typeof alter>) => alter(...args).partition?.errorCode;
-  assert.equal(code([1, 2], { leaderEpoch: 1 }), 41);
-  assert.equal(code([1, 2], { partitionEpoch: 1 }), 41);
-  assert.equal(code([1, 2], {}, 2), 42);
-  assert.equal(code([2, 3]), 42);
-  assert.equal(code([]), 42);
-  assert.equal(code([1, 1]), 42);
-  assert.equal(code([1], { leaderRecoveryState: 1 }), 42);
-  assert.equal(code([1, 2], { partitionIndex: 5 }), 3);
-  assert.equal(code([1, 2], { newIsrWithEpochs: [{ brokerId: 1, brokerEpoch: 3 }] }), 107);
+  assert.equal(code([1, 2], { leaderEpoch: 1 }), ErrorCode.NOT_CONTROLLER);
+  assert.equal(code([1, 2], { partitionEpoch: 1 }), ErrorCode.NOT_CONTROLLER);
+  assert.equal(code([1, 2], {}, 2), ErrorCode.INVALID_REQUEST);
+  assert.equal(code([2, 3]), ErrorCode.INVALID_REQUEST);
+  assert.equal(code([]), ErrorCode.INVALID_REQUEST);
+  assert.equal(code([1, 1]), ErrorCode.INVALID_REQUEST);
+  assert.equal(code([1], { leaderRecoveryState: RECOVERING }), ErrorCode.INVALID_REQUEST);
+  assert.equal(code([1, 2], { partitionIndex: 5 }), ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+  assert.equal(
+    code([1, 2], { newIsrWithEpochs: [{ brokerId: 1, brokerEpoch: 3 }] }),
+    ErrorCode.INELIGIBLE_REPLICA,
+  );
   const shrunk = alter([1, 2]);
   assert.deepEqual(shrunk.records, ['PartitionChangeRecord v2 partitionId=0 topicId=a isr=[1,2]']);
   assert.deepEqual(shrunk.partition, {
     partitionIndex: 0,
-    errorCode: 0,
+    errorCode: ErrorCode.NONE,
     leaderId: 1,
     leaderEpoch: 0,
     isr: [1, 2],
-    leaderRecoveryState: 0,
+    leaderRecoveryState: RECOVERED,
     partitionEpoch: 1,
   });
-  assert.equal(code([1, 2, 3]), 95, 'the partition epoch is stale');
+  assert.equal(code([1, 2, 3]), ErrorCode.INVALID_UPDATE_VERSION, 'the partition epoch is stale');
   assert.deepEqual(alter([1, 2], { partitionEpoch: 1 }).records, [], 'nothing changes');
   harness.heartbeat(3, { wantFence: true });
-  assert.equal(code([1, 2, 3], { partitionEpoch: 1 }), 107);
+  assert.equal(code([1, 2, 3], { partitionEpoch: 1 }), ErrorCode.INELIGIBLE_REPLICA);
 });
 
 test('AlterPartition from a leader whose directory is offline elects another leader and returns NEW_LEADER_ELECTED', () => {
@@ -416,12 +464,12 @@ test('AlterPartition from a leader whose directory is offline elects another lea
     leaderEpoch: 0,
     newIsr: [],
     newIsrWithEpochs: [1, 2].map((id) => ({ brokerId: id, brokerEpoch: -1 })),
-    leaderRecoveryState: 0,
+    leaderRecoveryState: RECOVERED,
     partitionEpoch: 0,
   };
   const topicId = controller.image.topics.byName('a')?.id as string;
   const topics = [{ topicId, partitions: [proposal] }];
   const { response } = harness.send(ApiKey.ALTER_PARTITION, { brokerId: 1, brokerEpoch, topics });
-  assert.equal(response.topics[0]?.partitions[0]?.errorCode, 108);
+  assert.equal(response.topics[0]?.partitions[0]?.errorCode, ErrorCode.NEW_LEADER_ELECTED);
   assert.equal(harness.partition('a', 0), '2 e1 isr=[1,2] elr=[] last=[]');
 });

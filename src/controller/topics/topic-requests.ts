@@ -1,5 +1,5 @@
 import { ErrorCode } from '../../base/errors.ts';
-import { randomUuid, type Uuid } from '../../base/uuid.ts';
+import { ZERO_UUID, randomUuid, type Uuid } from '../../base/uuid.ts';
 import type { Steps } from '../../base/steps.ts';
 import { PersistentMap } from '../../base/timeline/persistent-map.ts';
 import { isReservedDirectory } from '../../metadata/cluster/directory-id.ts';
@@ -78,7 +78,7 @@ export function deleteTopics(
   apiVersion: number,
 ): ControllerResult<ControllerApis[typeof ApiKey.DELETE_TOPICS]['response']> {
   const requested: readonly TopicDeletion[] =
-    apiVersion >= 6 ? request.topics : request.topicNames.map((name) => ({ name, topicId: NO_ID }));
+    apiVersion >= 6 ? request.topics : request.topicNames.map((name) => ({ name, topicId: ZERO_UUID }));
   const deletions = new TopicDeletions(context, requested);
   const records: MetadataRecord[] = [];
   const responses: ControllerApis[typeof ApiKey.DELETE_TOPICS]['response']['responses'][number][] = [];
@@ -135,8 +135,6 @@ export function* createPartitions(
     response: { throttleTimeMs: 0, results },
   };
 }
-
-const NO_ID: Uuid = 'AAAAAAAAAAAAAAAAAAAAAA';
 
 /** Returns an error for each name that is duplicated, reserved, malformed, already in use or colliding. */
 function validateTopicNames(
@@ -353,7 +351,7 @@ class TopicDeletions {
 
   /** Whether the request references the topic once by name and also by id. */
   isReferencedByNameAndId({ name, id }: TopicImage): boolean {
-    const byName = this.#entries.get(deletionKey({ name, topicId: NO_ID }));
+    const byName = this.#entries.get(deletionKey({ name, topicId: ZERO_UUID }));
     return byName?.count === 1 && this.#entries.has(deletionKey({ name: null, topicId: id }));
   }
 }

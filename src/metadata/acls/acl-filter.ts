@@ -2,9 +2,11 @@ import { type Acl, PatternType, WILDCARD } from './acl-index.ts';
 
 /** Filter code that matches any resource type, operation or permission type (docs/formats.md §30). */
 export const ANY = 1;
+/** The highest valid protocol code of each kind. */
 export const MAX_RESOURCE_TYPE = 7;
 export const MAX_OPERATION = 15;
 export const MAX_PERMISSION = 3;
+const MAX_PATTERN_TYPE = PatternType.PREFIXED;
 
 /** Selects ACLs. A null string field matches any value. */
 export interface AclFilter {
@@ -35,7 +37,7 @@ export function matchesAcl(filter: AclFilter, acl: Omit<Acl, 'id'>): boolean {
 export function validateAclFilter(filter: AclFilter): string | null {
   const { resourceTypeFilter, patternTypeFilter, operation, permissionType } = filter;
   const isPatternValid =
-    isKnown(resourceTypeFilter, MAX_RESOURCE_TYPE) && isKnown(patternTypeFilter, PatternType.PREFIXED);
+    isKnown(resourceTypeFilter, MAX_RESOURCE_TYPE) && isKnown(patternTypeFilter, MAX_PATTERN_TYPE);
   if (!isPatternValid) return 'Unknown patternFilter.';
   const isEntryValid = isKnown(operation, MAX_OPERATION) && isKnown(permissionType, MAX_PERMISSION);
   return isEntryValid ? null : 'Unknown entryFilter.';
