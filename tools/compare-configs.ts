@@ -1,11 +1,11 @@
 /**
  * Compares the project's config definitions with Apache Kafka's, field by field and in both directions.
  *
- * Usage: node tools/compare-configs.ts [DIRECTORY] (default ../shared/protocol)
+ * Usage: node tools/compare-configs.ts DIRECTORY
  *
  * DIRECTORY contains broker-configs.tsv, topic-configs.tsv, group-configs.tsv, client-quota-configs.tsv,
  * client-metrics-configs.tsv and remote-log-metadata-configs.tsv. Exits with 1 if there are differences and
- * with 2 if the files cannot be read.
+ * with 2 if DIRECTORY is omitted or the files cannot be read.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -111,7 +111,11 @@ const tables: Record<string, [string, Row][]> = {
   'remote-log-metadata-configs.tsv': ownRows(remoteLogMetadataConfigs),
 };
 
-const directory = process.argv[2] ?? join(import.meta.dirname, '../../shared/protocol');
+const directory = process.argv[2];
+if (directory === undefined) {
+  console.error('usage: node tools/compare-configs.ts DIRECTORY');
+  process.exit(2);
+}
 const allDifferences: string[] = [];
 let compared = 0;
 for (const [file, own] of Object.entries(tables)) {

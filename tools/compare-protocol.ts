@@ -2,10 +2,10 @@
  * Compares the project's schemas, API table and error codes with Apache Kafka's, field by field and in both
  * directions.
  *
- * Usage: node tools/compare-protocol.ts [DIRECTORY] (default ../shared/protocol)
+ * Usage: node tools/compare-protocol.ts DIRECTORY
  *
  * DIRECTORY contains messages.json, records.json, api-keys.tsv and errors.tsv. Exits with 1 if there are
- * differences and with 2 if the files cannot be read.
+ * differences and with 2 if DIRECTORY is omitted or the files cannot be read.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -250,8 +250,13 @@ async function main(directory: string): Promise<number> {
   return differences.length === 0 ? 0 : 1;
 }
 
+const referenceDirectory = process.argv[2];
+if (referenceDirectory === undefined) {
+  console.error('usage: node tools/compare-protocol.ts DIRECTORY');
+  process.exit(2);
+}
 try {
-  process.exitCode = await main(process.argv[2] ?? '../shared/protocol');
+  process.exitCode = await main(referenceDirectory);
 } catch (error) {
   console.error(`cannot compare: ${error instanceof Error ? error.message : String(error)}`);
   process.exitCode = 2;

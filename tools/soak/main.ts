@@ -15,8 +15,12 @@ Runs the stages whose names start with NAME (default: all). Stages that already 
   --list      show the stages, their state and their commands
   --restart   discard the saved progress and choose a new seed
   --seed N    use this seed instead of a random one
+
+The reference-* stages are included only if ODRADEK_KAFKA_REFERENCE names a directory with Kafka's protocol
+and config definitions (see tools/compare-protocol.ts and tools/compare-configs.ts).
 `;
 const PROGRESS_FILE = join(ROOT, '.build', 'soak.json');
+const REFERENCE_DIRECTORY = process.env['ODRADEK_KAFKA_REFERENCE'];
 const STAGE_TIMEOUT_MS = 90 * 60_000;
 
 const { values, positionals } = parseArgs({
@@ -65,7 +69,7 @@ function main(): number {
   const version = codeVersion();
   const saved = values.restart ? null : loadProgress(PROGRESS_FILE, version, seed);
   let progress: Progress = saved ?? { version, seed: seed ?? randomInt(1, 2 ** 30), passed: [] };
-  const stages = soakStages(progress.seed).filter(
+  const stages = soakStages(progress.seed, REFERENCE_DIRECTORY).filter(
     ({ name }) => positionals.length === 0 || positionals.some((prefix) => name.startsWith(prefix)),
   );
   if (stages.length === 0) {

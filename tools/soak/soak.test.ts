@@ -21,7 +21,17 @@ test('a soak resumes only with the same code and seed', (t) => {
 });
 
 test('stages have distinct names and run programs that exist', () => {
-  const stages = soakStages(7);
+  const stages = soakStages(7, '/reference');
   assert.equal(new Set(stages.map(({ name }) => name)).size, stages.length);
   for (const { args } of stages) assert.ok(existsSync(join(ROOT, args[0] ?? '')), args[0]);
+});
+
+test('the reference stages are included only if a reference directory is given', () => {
+  const referenceArguments = (directory?: string): (string | undefined)[] =>
+    soakStages(7, directory)
+      .filter(({ name }) => name.startsWith('reference-'))
+      .map(({ args }) => args[1]);
+  assert.deepEqual(referenceArguments(), []);
+  assert.deepEqual(referenceArguments(''), []);
+  assert.deepEqual(referenceArguments('/reference'), ['/reference', '/reference']);
 });

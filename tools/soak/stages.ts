@@ -29,8 +29,10 @@ const CORRUPTION_PARTS = 20;
 /**
  * Returns all stages, cheapest first.
  * @param seed the first simulation seed, also used for all other stages
+ * @param referenceDirectory Kafka's protocol and config definitions; without it, the `reference-*` stages
+ * are omitted
  */
-export function soakStages(seed: number): Stage[] {
+export function soakStages(seed: number, referenceDirectory?: string): Stage[] {
   const seeded = ['--seed', String(seed)];
   const random = { ODRADEK_ROUNDS: 'full', ODRADEK_SEED: String(seed), ODRADEK_QUORUM_SEED: String(seed) };
   const tests = (name: string, args: readonly string[], env = {}): Stage => ({
@@ -89,8 +91,14 @@ export function soakStages(seed: number): Stage[] {
         '--default-timeouts',
       ],
     },
-    { name: 'reference-protocol', args: ['tools/compare-protocol.ts'] },
-    { name: 'reference-configs', args: ['tools/compare-configs.ts'] },
+    ...(referenceDirectory ? referenceComparisons(referenceDirectory) : []),
+  ];
+}
+
+function referenceComparisons(directory: string): Stage[] {
+  return [
+    { name: 'reference-protocol', args: ['tools/compare-protocol.ts', directory] },
+    { name: 'reference-configs', args: ['tools/compare-configs.ts', directory] },
   ];
 }
 
