@@ -223,6 +223,21 @@ suite('log manager', () => {
     assert.throws(() => harness.open(), { code: 'LOG_DUPLICATED' });
   });
 
+  test('a startup that fails on a duplicate log leaves the checkpoints unchanged', () => {
+    const harness = new LogHarness(TWO_DIRECTORIES).open();
+    for (let i = 0; i < 6; i++) harness.produce(harness.log('t', i), harness.batch(1));
+    harness.close();
+    const checkpoints = () =>
+      ['/a', '/b'].map((path) =>
+        harness.disk.readFile(`${path}/recovery-point-offset-checkpoint`).toString(),
+      );
+    const before = checkpoints();
+    assert.match(before.join(), /^t 5 1$/m);
+    harness.disk.makeDirectory('/b/t-0');
+    assert.throws(() => harness.open(), { code: 'LOG_DUPLICATED' });
+    assert.deepEqual(checkpoints(), before);
+  });
+
   test('an unreadable directory goes offline, and startup fails only if no directory is left', () => {
     expectErrors('log_dir.failed');
     const harness = new LogHarness(TWO_DIRECTORIES).open();

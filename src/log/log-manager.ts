@@ -104,7 +104,8 @@ export class LogManager {
     assert(options.directories.length > 0, 'a log manager must have at least one directory');
     manager.futures.recover(options.directories);
     new LogStartup(manager.#resources, manager.#registry, manager.#directoryDeleter, options).run((error) => {
-      if (error !== null) return manager.close({ clean: false, brokerEpoch: -1 }, () => done(error, null));
+      // The registry holds only one copy of a duplicate log, so new checkpoints would omit the other.
+      if (error !== null) return manager.#closeLogs(() => done(error, null));
       manager.#maintenance.start();
       manager.cleaner?.start();
       return done(null, manager);
@@ -283,6 +284,11 @@ export class LogManager {
    * after disk errors.
    */
   close(options: { readonly clean: boolean; readonly brokerEpoch: number }, done: () => void): void {
+    this.#closeLogs((uncleanDirectories) => this.#finishClose(options, uncleanDirectories, done));
+  }
+
+  /** Closes all logs without writing checkpoints, and reports the directories that will need recovery. */
+  #closeLogs(done: (uncleanDirectories: ReadonlySet<LogDirectory>) => void): void {
     assert(!this.#closing, 'a log manager must be closed only once');
     this.#closing = true;
     this.#maintenance.stop();
@@ -304,7 +310,7 @@ export class LogManager {
           error,
         });
     };
-    const finish = (): void => this.#finishClose(options, uncleanDirectories, done);
+    const finish = (): void => done(uncleanDirectories);
     const closeLogs = (): void =>
       new LogCloser(clock, [...this.#registry.openLogs()], onClosed, finish).start();
     if (this.cleaner === null) closeLogs();

@@ -102,8 +102,12 @@ export class LogStartup {
     for (const path of loaded.deleted)
       this.#directoryDeleter.schedule(path, this.#options.fileDeleteDelayMs ?? 60_000);
     for (const name of loaded.orphans) this.#registry.checkpointsOf(directory).addOrphan(name);
-    for (const log of loaded.logs) this.#duplicateError ??= this.#registry.add(log);
-    for (const log of loaded.lazyLogs) this.#duplicateError ??= this.#registry.addLazy(log);
+    // Registration continues after a duplicate, so that the failed startup closes the remaining logs.
+    const errors = [
+      ...loaded.logs.map((log) => this.#registry.add(log)),
+      ...loaded.lazyLogs.map((log) => this.#registry.addLazy(log)),
+    ];
+    this.#duplicateError ??= errors.find((error) => error !== null) ?? null;
   }
 
   /**
