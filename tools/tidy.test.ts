@@ -50,7 +50,7 @@ test('there is no import cycle', () => {
   assert.deepEqual(importCycles(sources), []);
 });
 
-test('only io/node uses clocks, randomness, timers or system APIs', () => {
+test('only io/node and io/process use clocks, randomness, timers or system APIs', () => {
   assert.deepEqual(determinismViolations(sources), []);
 });
 

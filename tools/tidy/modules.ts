@@ -106,7 +106,7 @@ export const PURE_MODULES: readonly string[] = ['raft', 'controller', 'coordinat
 export const SYSTEM_FOLDERS: readonly string[] = ['src/io/node/', 'src/io/process/'];
 
 /** The entry point modules, which select the port implementations. */
-export const COMPOSITION_ROOTS: ReadonlySet<string> = new Set(['cli', 'embedded']);
+export const PORT_SELECTING_MODULES: ReadonlySet<string> = new Set(['cli', 'embedded']);
 
 /** Node modules that only `SYSTEM_FOLDERS` may import. */
 export const BANNED_NODE_MODULES: ReadonlySet<string> = new Set(

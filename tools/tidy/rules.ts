@@ -8,7 +8,7 @@ import {
   LONG_FUNCTIONS,
   MAX_FILE_LINES,
   MAX_FUNCTION_LINES,
-  COMPOSITION_ROOTS,
+  PORT_SELECTING_MODULES,
   PURE_MODULES,
   MODULES,
   SYSTEM_FOLDERS,
@@ -61,9 +61,13 @@ export function moduleViolations(sources: readonly Source[]): string[] {
           `${source.path} imports ${target}: module ${moduleName} may import only ` +
             `${['base', ...allowed].join(', ')}`,
         );
-      } else if (isSystemPath(target) && !isSystemPath(source.path) && !COMPOSITION_ROOTS.has(moduleName)) {
+      } else if (
+        isSystemPath(target) &&
+        !isSystemPath(source.path) &&
+        !PORT_SELECTING_MODULES.has(moduleName)
+      ) {
         violations.push(
-          `${source.path} imports ${target}: only ${[...COMPOSITION_ROOTS].join(' and ')} may import port ` +
+          `${source.path} imports ${target}: only ${[...PORT_SELECTING_MODULES].join(' and ')} may import port ` +
             'implementations',
         );
       }
