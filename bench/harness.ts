@@ -71,8 +71,9 @@ export function cpuSeconds(pid: number): number {
 
 /** Returns the CPU steal time of this virtual machine since boot. Linux only. */
 export function stealSeconds(): number {
-  const [, , , , , , , , stolen] = readFileSync('/proc/stat', 'utf8').split(/\s+/, 9);
-  return Number(stolen) / 100;
+  // Steal time is the eighth value after the `cpu` label, in ticks of 10 ms.
+  const stealTicks = readFileSync('/proc/stat', 'utf8').split(/\s+/)[8];
+  return Number(stealTicks) / 100;
 }
 
 /** Returns the resident set size of a process. Linux only. */

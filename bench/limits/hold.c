@@ -9,20 +9,21 @@
 #include "frames.h"
 
 #define MAX_CONNECTIONS 20000
+#define MAX_FD (MAX_CONNECTIONS * 4)
 
 static struct frames frames;
-static unsigned char *responded;
+static unsigned char *responded;  // indexed by file descriptor
 static int epoll;
 
 // Waits for a response on `count` connections and stores the first and last arrival times.
 static void await_responses(int count, double *first_us, double *last_us) {
   unsigned char bytes[1 << 16];
-  memset(responded, 0, MAX_CONNECTIONS * 4);
+  memset(responded, 0, MAX_FD);
   for (int responses = 0; responses < count;) {
     struct epoll_event events[256];
     int ready = epoll_wait(epoll, events, 256, -1);
     for (int i = 0; i < ready; i++) {
-      if (events[i].data.fd == 0) exit(0);
+      if (events[i].data.fd == STDIN_FILENO) exit(0);
       ssize_t received = recv(events[i].data.fd, bytes, sizeof bytes, MSG_DONTWAIT);
       if (received <= 0) {
         fprintf(stderr, "the server closed a connection\n");
@@ -40,11 +41,11 @@ int main(int argc, char **argv) {
   int port = atoi(option(argc, argv, "port", NULL)), count = atoi(option(argc, argv, "connections", NULL));
   int await_initial = atoi(option(argc, argv, "responses", NULL));
   double first_us = 0, last_us = 0;
-  if (count < 1 || count > MAX_CONNECTIONS) return fprintf(stderr, "out of range\n"), 2;
+  if (count < 1 || count > MAX_CONNECTIONS) return fprintf(stderr, "connections must be 1 to %d\n", MAX_CONNECTIONS), 2;
   frames = read_frames(option(argc, argv, "frames", NULL));
-  responded = calloc(MAX_CONNECTIONS, 4);
+  responded = calloc(MAX_FD, 1);
   epoll = epoll_create1(0);
-  watch(epoll, 0, EPOLLIN);
+  watch(epoll, STDIN_FILENO, EPOLLIN);
   for (int i = 0; i < count; i++) {
     int fd = connect_to(port);
     size_t frame = (size_t)i % frames.count, length = frames.starts[frame + 1] - frames.starts[frame];
@@ -57,5 +58,5 @@ int main(int argc, char **argv) {
   await_responses(count, &first_us, &last_us);
   printf("{\"firstUs\":%.1f,\"lastUs\":%.1f}\n", first_us, last_us);
   fflush(stdout);
-  for (;;) pause();
+  for (;;) pause();  // keep the connections open until killed
 }

@@ -3,7 +3,7 @@
 // and latencies as one JSON line.
 //
 // Usage: load port= frames=FILE [connections=1] [depth=1] [seconds=3] [responses=N]
-// [rate=PRODUCES_PER_SECOND] [discard=1] [idle=1]
+// [rate=REQUESTS_PER_SECOND] [discard=1] [idle=1]
 //
 // FILE contains size-prefixed frames. Connections start at evenly spaced frames and wrap around.
 //
@@ -21,11 +21,11 @@
 #define MAX_DEPTH 64
 #define MAX_SAMPLES 4000000
 #define BUFFER_BYTES (1 << 18)
-#define DISCARD_BYTES (1 << 12)
+#define TAIL_BYTES (1 << 12)  // the end of a discarded response, which is read normally
 
 struct connection {
   int fd;
-  uint32_t skip;            // bytes remaining in the current response
+  uint32_t remaining;       // bytes remaining in the current response
   unsigned char prefix[4];  // partially received size prefix
   int prefix_bytes;
   double sent_us[MAX_DEPTH];
@@ -41,7 +41,7 @@ static double received_bytes, sent_bytes;
 static uint32_t smallest = UINT32_MAX, largest;
 static int depth;
 static double rate;
-static int discards;
+static int discard_enabled;
 
 static void send_frame(struct connection *conn, double due_us) {
   if (sent_frames == max_responses) return;
@@ -75,13 +75,13 @@ static void consume(struct connection *conn, const unsigned char *bytes, size_t 
   for (size_t at = 0; at < length;) {
     if (conn->prefix_bytes < 4) {
       conn->prefix[conn->prefix_bytes++] = bytes[at++];
-      if (conn->prefix_bytes == 4) conn->skip = read_u32(conn->prefix);
+      if (conn->prefix_bytes == 4) conn->remaining = read_u32(conn->prefix);
     } else {
-      size_t step = conn->skip < length - at ? conn->skip : length - at;
-      conn->skip -= (uint32_t)step;
+      size_t step = conn->remaining < length - at ? conn->remaining : length - at;
+      conn->remaining -= (uint32_t)step;
       at += step;
     }
-    if (conn->prefix_bytes == 4 && conn->skip == 0) {
+    if (conn->prefix_bytes == 4 && conn->remaining == 0) {
       conn->prefix_bytes = 0;
       on_response(conn);
     }
@@ -90,15 +90,15 @@ static void consume(struct connection *conn, const unsigned char *bytes, size_t 
 
 // Discards most of a large response in the kernel, to leave more CPU time to the server on a small machine.
 static int discard_body(struct connection *conn) {
-  if (conn->prefix_bytes < 4 || conn->skip <= DISCARD_BYTES) return 0;
-  ssize_t received = recv(conn->fd, NULL, conn->skip - DISCARD_BYTES, MSG_TRUNC | MSG_DONTWAIT);
-  if (received > 0) conn->skip -= (uint32_t)received;
+  if (conn->prefix_bytes < 4 || conn->remaining <= TAIL_BYTES) return 0;
+  ssize_t received = recv(conn->fd, NULL, conn->remaining - TAIL_BYTES, MSG_TRUNC | MSG_DONTWAIT);
+  if (received > 0) conn->remaining -= (uint32_t)received;
   return received > 0;
 }
 
 // Drains the socket. A short read means that it is empty.
 static void receive(struct connection *conn) {
-  if (discards && discard_body(conn)) return;
+  if (discard_enabled && discard_body(conn)) return;
 
   static unsigned char bytes[BUFFER_BYTES];
   ssize_t received;
@@ -140,14 +140,15 @@ int main(int argc, char **argv) {
   double seconds = atof(option(argc, argv, "seconds", "3"));
   depth = atoi(option(argc, argv, "depth", "1"));
   rate = atof(option(argc, argv, "rate", "0"));
-  discards = atoi(option(argc, argv, "discard", "0"));
+  discard_enabled = atoi(option(argc, argv, "discard", "0"));
   const struct sched_param idle_param = {0};
   int idle = atoi(option(argc, argv, "idle", "0"));
   if (idle && sched_setscheduler(0, SCHED_IDLE, &idle_param) < 0) die("sched_setscheduler");
   const struct sched_param realtime_param = {.sched_priority = 1};
   if (rate > 0 && !idle && sched_setscheduler(0, SCHED_FIFO, &realtime_param) < 0) fprintf(stderr, "real-time priority is unavailable; latencies include client scheduling delay\n");
   max_responses = strtoull(option(argc, argv, "responses", "18446744073709551615"), NULL, 10);
-  if (count < 1 || count > MAX_CONNECTIONS || depth < 1 || depth > MAX_DEPTH) return fprintf(stderr, "out of range\n"), 2;
+  if (count < 1 || count > MAX_CONNECTIONS || depth < 1 || depth > MAX_DEPTH)
+    return fprintf(stderr, "connections must be 1 to %d and depth 1 to %d\n", MAX_CONNECTIONS, MAX_DEPTH), 2;
   frames = read_frames(option(argc, argv, "frames", NULL));
   samples = malloc(MAX_SAMPLES * sizeof *samples);
   int epoll = epoll_create1(0);
@@ -163,6 +164,7 @@ int main(int argc, char **argv) {
   while (now_us() < end && responses < max_responses) {
     double wait_us = 100e3;
     if (rate > 0) wait_us = send_due(count, &due_us);
+    // Wait with ppoll, because the millisecond timeout of epoll_wait is too coarse for the send schedule.
     struct pollfd poll = {.fd = epoll, .events = POLLIN};
     struct timespec timeout = {.tv_sec = (time_t)(wait_us / 1e6), .tv_nsec = (long)wait_us % 1000000 * 1000};
     if (ppoll(&poll, 1, &timeout, NULL) <= 0) continue;

@@ -9,6 +9,7 @@
 #define CHUNK_BYTES (1 << 20)
 #define MAX_PATH_BYTES 4096
 #define LENGTH_OFFSET 8
+#define LOG_OVERHEAD 12  // base offset and length, which the length field excludes
 #define CRC_OFFSET 17
 #define ATTRIBUTES_OFFSET 21
 #define HEADER_BYTES 61
@@ -28,7 +29,7 @@ static void verify_file(const char *path) {
     total += (uint64_t)bytes_read;
     size_t at = 0;
     while (buffered - at >= HEADER_BYTES) {
-      size_t size = (size_t)read_u32(chunk + at + LENGTH_OFFSET) + 12;
+      size_t size = (size_t)read_u32(chunk + at + LENGTH_OFFSET) + LOG_OVERHEAD;
       if (size > buffered - at) break;
       uint32_t sum = ~crc(~UINT32_C(0), chunk + at + ATTRIBUTES_OFFSET, size - ATTRIBUTES_OFFSET);
       if (sum != read_u32(chunk + at + CRC_OFFSET)) die("crc");

@@ -65,7 +65,7 @@ static void serve(int fd) {
 }
 
 int main(int argc, char **argv) {
-  if (argc != 2 || (file = open(argv[1], O_RDONLY)) < 0) return fprintf(stderr, "sendfile FILE\n"), 2;
+  if (argc != 2 || (file = open(argv[1], O_RDONLY)) < 0) return fprintf(stderr, "usage: sendfile FILE\n"), 2;
   int listener = listen_and_print_port(), epoll = epoll_create1(0);
   watch(epoll, listener, EPOLLIN);
   for (;;) {
