@@ -89,6 +89,8 @@ async function main(): Promise<void> {
 
 /** Redirects the output of a command and its subcommands, and makes them throw instead of exiting. */
 function configureOutput(command: Command, out: (line: string) => void, err: (line: string) => void): void {
+  // By default, Commander does not wrap descriptions next to long command or option names.
+  command.configureHelp({ ...command.configureHelp(), minWidthToWrap: 25 });
   command.exitOverride().configureOutput({
     writeOut: (text) => out(text.trimEnd()),
     // Commander prints multi-line help to stderr when a subcommand is missing, so sanitize each line
