@@ -80,7 +80,7 @@ function restoreCleanShutdownMarker(
   environment.disk.replaceFile(path, marker, (error) => {
     if (error !== null)
       environment.logger.warn(
-        'Failed to restore the clean shutdown marker of the metadata log directory; the next startup will assume an unclean shutdown',
+        'Failed to restore the clean shutdown marker of the metadata log directory; the next startup may truncate the metadata log',
         {
           event: 'metadata.shutdown_marker_restore_failed',
           path,
