@@ -47,7 +47,7 @@ async function serve(t: TestContext, status: number, responseBody: string) {
     server.close();
   });
   return {
-    url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/token?key=geheim`,
+    url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/token?key=s3cret`,
     requests,
   };
 }
@@ -71,7 +71,7 @@ const clientFactory = (properties: Readonly<Record<string, string>>, options = '
 async function initialResponseOf(client: SaslClient): Promise<string> {
   const error = await new Promise<Error | null>((resolve) => client.prepare?.(resolve));
   const message = error?.message ?? client.initialResponse().toString();
-  if (error !== null) assert.doesNotMatch(message, /geheim/);
+  if (error !== null) assert.doesNotMatch(message, /s3cret/);
   return message;
 }
 
@@ -81,7 +81,7 @@ test('a client fetches one token with its ID and secret and shares it across con
   const fromProperties = clientFactory({
     [ENDPOINT]: url,
     'sasl.oauthbearer.client.credentials.client.id': 'anna',
-    'sasl.oauthbearer.client.credentials.client.secret': 'geheim',
+    'sasl.oauthbearer.client.credentials.client.secret': 's3cret',
     'sasl.oauthbearer.scope': 'read write',
   });
   const message = `n,,\u0001auth=Bearer ${token}\u0001\u0001`;
@@ -89,11 +89,11 @@ test('a client fetches one token with its ID and secret and shares it across con
     await Promise.all([initialResponseOf(fromProperties()), initialResponseOf(fromProperties())]),
     [message, message],
   );
-  const options = 'clientId="anna" clientSecret="geheim" scope="read write" extension_tenant="a"';
+  const options = 'clientId="anna" clientSecret="s3cret" scope="read write" extension_tenant="a"';
   const fromJaasOptions = clientFactory({ [ENDPOINT]: url }, options);
   assert.match(await initialResponseOf(fromJaasOptions()), /\btenant=a\b/);
   const expected = {
-    authorization: `Basic ${Buffer.from('anna:geheim').toString('base64')}`,
+    authorization: `Basic ${Buffer.from('anna:s3cret').toString('base64')}`,
     form: { grant_type: 'client_credentials', scope: 'read write' },
   };
   assert.deepEqual(requests, [expected, expected]);
@@ -102,15 +102,15 @@ test('a client fetches one token with its ID and secret and shares it across con
 test('a failed token request is reported without leaking secrets', async (t) => {
   const cases: readonly (readonly [number, string, RegExp])[] = [
     [401, '{"error":"invalid_client"}', /responded with status 401 \(invalid_client\)/],
-    [400, '{"error":"the secret geheim is wrong"}', /responded with status 400$/],
+    [400, '{"error":"the secret s3cret is wrong"}', /responded with status 400$/],
     [302, '', /responded with status 302/],
-    [200, 'geheim', /has no access_token/],
-    [200, '{"access_token":"geheim"}', /did not return a JSON Web Token/],
+    [200, 's3cret', /has no access_token/],
+    [200, '{"access_token":"s3cret"}', /did not return a JSON Web Token/],
     [200, JSON.stringify({ access_token: createToken(-1) }), /has expired/],
   ];
   for (const [status, responseBody, reason] of cases) {
     const { url } = await serve(t, status, responseBody);
-    const createClient = clientFactory({ [ENDPOINT]: url }, 'clientId="anna" clientSecret="geheim"');
+    const createClient = clientFactory({ [ENDPOINT]: url }, 'clientId="anna" clientSecret="s3cret"');
     assert.match(await initialResponseOf(createClient()), reason);
   }
 });
@@ -125,7 +125,7 @@ test('rereads a token file for each authentication', async (t) => {
     writeFileSync(path, `${token}\n`);
     assert.ok((await initialResponseOf(createClient())).includes(token));
   }
-  writeFileSync(path, 'geheim');
+  writeFileSync(path, 's3cret');
   assert.match(await initialResponseOf(createClient()), /does not contain a JSON Web Token/);
 });
 
@@ -157,7 +157,7 @@ test('rejects an invalid token endpoint configuration with a clear error', () =>
   const url = { [ENDPOINT]: 'http://127.0.0.1/token' };
   const cases: readonly (readonly [Readonly<Record<string, string>>, RegExp])[] = [
     [url, /^sasl\.oauthbearer\.client\.credentials\.client\.id must be set/],
-    [{ [ENDPOINT]: 'ftp://geheim' }, /^sasl\.oauthbearer\.token\.endpoint\.url must be a file, HTTP/],
+    [{ [ENDPOINT]: 'ftp://s3cret' }, /^sasl\.oauthbearer\.token\.endpoint\.url must be a file, HTTP/],
     [{ 'sasl.login.callback.handler.class': 'com.example.Mine' }, /names an unsupported class/],
     [
       {
@@ -167,15 +167,37 @@ test('rejects an invalid token endpoint configuration with a clear error', () =>
       /^sasl\.oauthbearer\.token\.endpoint\.url must be set/,
     ],
     [
-      { ...url, 'sasl.login.connect.timeout.ms': 'geheim' },
+      { ...url, 'sasl.login.connect.timeout.ms': 's3cret' },
       /^sasl\.login\.connect\.timeout\.ms is not valid/,
     ],
   ];
   for (const [properties, message] of cases)
     assert.throws(
       () => clientFactory(properties),
-      (error: Error) => message.test(error.message) && !error.message.includes('geheim'),
+      (error: Error) => message.test(error.message) && !error.message.includes('s3cret'),
     );
+});
+
+test('the error for an unsupported retriever class lists every supported class', () => {
+  const javaPackage = 'org.apache.kafka.common.security.oauthbearer';
+  const supported = ['DefaultJwtRetriever', 'ClientCredentialsJwtRetriever', 'JwtBearerJwtRetriever'];
+  // Creating the factory only validates the settings; it reads no file and sends no request.
+  const configure = (retrieverClass: string) =>
+    clientFactory(
+      {
+        [ENDPOINT]: 'http://127.0.0.1/token',
+        'sasl.oauthbearer.jwt.retriever.class': retrieverClass,
+        'sasl.oauthbearer.assertion.file': 'assertion.jwt',
+      },
+      'clientId="anna" clientSecret="s3cret"',
+    );
+  for (const name of supported) assert.doesNotThrow(() => configure(`${javaPackage}.${name}`), name);
+  assert.throws(() => configure('com.example.Mine'), {
+    code: 'CONFIG_INVALID',
+    message:
+      'sasl.oauthbearer.jwt.retriever.class names an unsupported class; supported classes are ' +
+      `${supported.join(', ')} in package ${javaPackage}`,
+  });
 });
 
 test('refreshes a valid token in the background and never returns an expired one', async () => {
@@ -187,7 +209,7 @@ test('refreshes a valid token in the background and never returns an expired one
     async () => {
       count++;
       if (isDown) throw new Error('down');
-      return createToken(1000_000, String(count));
+      return createToken(1_000_000, String(count));
     },
     POLICY,
   );
@@ -206,7 +228,7 @@ test('refreshes a valid token in the background and never returns an expired one
   const second = await token.current();
   assert.notEqual(second, first);
   assert.equal(count, 3);
-  nowMs += 2000_000;
+  nowMs += 2_000_000;
   isDown = true;
   await assert.rejects(token.current(), /down/);
 });

@@ -9,9 +9,11 @@ import { clientAssertionGrant } from './client-assertion.ts';
 import { providerRequest, type SettingsReader } from './settings-reader.ts';
 import { ownField, type JsonFields, parseJwt } from './jwt.ts';
 
-const ENDPOINT = 'sasl.oauthbearer.token.endpoint.url';
-const RETRIEVER = 'sasl.oauthbearer.jwt.retriever.class';
-const PACKAGE = 'org.apache.kafka.common.security.oauthbearer.';
+const TOKEN_ENDPOINT_CONFIG = 'sasl.oauthbearer.token.endpoint.url';
+const RETRIEVER_CLASS_CONFIG = 'sasl.oauthbearer.jwt.retriever.class';
+const JAVA_PACKAGE = 'org.apache.kafka.common.security.oauthbearer';
+const JWT_BEARER_RETRIEVER = 'JwtBearerJwtRetriever';
+const SUPPORTED_RETRIEVERS = ['DefaultJwtRetriever', 'ClientCredentialsJwtRetriever', JWT_BEARER_RETRIEVER];
 /** Matches OAuth error codes such as `invalid_client`. */
 const ERROR_CODE = /^\w{1,50}$/;
 
@@ -31,18 +33,19 @@ export function createTokenSource(
   settings: SettingsReader,
   options: ReadonlyMap<string, string>,
 ): TokenSource | null {
-  const request = providerRequest(settings, ENDPOINT, options);
+  const request = providerRequest(settings, TOKEN_ENDPOINT_CONFIG, options);
   if (request === null) return null;
-  const retriever = settings.get(RETRIEVER).replace(PACKAGE, '');
+  const retriever = settings.get(RETRIEVER_CLASS_CONFIG).replace(`${JAVA_PACKAGE}.`, '');
+  // A file URL ignores the retriever class. The file is reread for each authentication.
   if (request.url.startsWith('file:'))
     return async () => requireJwt(await fetchText(ports.resources, request), request.url);
-  const isAssertion = retriever === 'JwtBearerJwtRetriever';
-  if (!isAssertion && !['DefaultJwtRetriever', 'ClientCredentialsJwtRetriever'].includes(retriever))
+  if (!SUPPORTED_RETRIEVERS.includes(retriever))
     throw configError([
-      `${settings.nameOf(RETRIEVER)} names an unsupported class; allowed: ` +
-        `${PACKAGE}DefaultJwtRetriever and ${PACKAGE}JwtBearerJwtRetriever`,
+      `${settings.nameOf(RETRIEVER_CLASS_CONFIG)} names an unsupported class; supported classes are ` +
+        `${SUPPORTED_RETRIEVERS.join(', ')} in package ${JAVA_PACKAGE}`,
     ]);
-  const grant = isAssertion
+  const usesJwtBearerGrant = retriever === JWT_BEARER_RETRIEVER;
+  const grant = usesJwtBearerGrant
     ? clientAssertionGrant(ports, settings)
     : clientCredentialsGrant(settings, options);
   const retrieve = async () =>
@@ -68,20 +71,20 @@ export type Grant = () => Promise<Pick<ResourceRequest, 'form' | 'authorization'
 /** The `client_credentials` grant (RFC 6749, section 4.4). */
 function clientCredentialsGrant(settings: SettingsReader, options: ReadonlyMap<string, string>): Grant {
   const secret = settings.get('sasl.oauthbearer.client.credentials.client.secret')?.reveal();
-  const values = {
+  const configured = {
     clientId: settings.get('sasl.oauthbearer.client.credentials.client.id') ?? options.get('clientId'),
     clientSecret: secret ?? options.get('clientSecret'),
   };
-  const id = values.clientId?.trim() ?? '';
-  const password = values.clientSecret?.trim() ?? '';
-  if (id === '' || password === '')
+  const clientId = configured.clientId?.trim() ?? '';
+  const clientSecret = configured.clientSecret?.trim() ?? '';
+  if (clientId === '' || clientSecret === '')
     throw configError([
-      `sasl.oauthbearer.client.credentials.client.${id === '' ? 'id' : 'secret'} must be set because ` +
-        `${ENDPOINT} requires a client ID and secret`,
+      `sasl.oauthbearer.client.credentials.client.${clientId === '' ? 'id' : 'secret'} must be set because ` +
+        `${TOKEN_ENDPOINT_CONFIG} requires a client ID and secret`,
     ]);
   const scope = (settings.get('sasl.oauthbearer.scope') ?? options.get('scope') ?? '').trim();
   const form = new URLSearchParams({ grant_type: 'client_credentials', ...(scope !== '' && { scope }) });
-  const authorization = `Basic ${Buffer.from(`${id}:${password}`).toString('base64')}`;
+  const authorization = `Basic ${Buffer.from(`${clientId}:${clientSecret}`).toString('base64')}`;
   return async () => ({ form: form.toString(), authorization });
 }
 
