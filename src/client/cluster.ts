@@ -182,8 +182,8 @@ export class Cluster {
           done(response);
           return;
         }
-        if (response.errorCode === 0) this.metadata.apply(response);
-        done(response.errorCode === 0 ? null : responseError('Metadata', response.errorCode));
+        if (response.errorCode === ErrorCode.NONE) this.metadata.apply(response);
+        done(response.errorCode === ErrorCode.NONE ? null : responseError('Metadata', response.errorCode));
       },
     );
   }

@@ -61,14 +61,14 @@ export interface MutationQuota {
   /**
    * Like the other two methods, returns false if the topic must be rejected with THROTTLING_QUOTA_EXCEEDED.
    */
-  mayCreate(topic: {
+  admitCreate(topic: {
     readonly name: string;
     readonly numPartitions: number;
     readonly assignments: readonly unknown[];
   }): boolean;
-  mayDelete(topic: { readonly name: string | null; readonly topicId: string | undefined }): boolean;
+  admitDelete(topic: { readonly name: string | null; readonly topicId: string | undefined }): boolean;
   /** `count` is the topic's new total partition count. */
-  mayAddPartitions(topic: { readonly name: string; readonly count: number }): boolean;
+  admitAddPartitions(topic: { readonly name: string; readonly count: number }): boolean;
   /** The throttle time to report in the response and to mute the connection for. */
   readonly throttleMs: number;
 }

@@ -203,8 +203,8 @@ test('close fails each pending request once and then calls onClosed', () => {
       order.push('request');
     },
   );
-  connection.close(new ClientError('CLOSED', 'enough'));
-  connection.close(new ClientError('CLOSED', 'enough'));
+  connection.close(new ClientError('CLOSED', 'closed by the test'));
+  connection.close(new ClientError('CLOSED', 'closed by the test'));
   assert.deepEqual(order, ['request']);
   assert.equal(closed.length, 1);
   world.clock.runUntilIdle();

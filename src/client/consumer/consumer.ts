@@ -96,6 +96,8 @@ interface PendingPoll {
 
 /** Older Fetch versions cannot report log truncation. */
 const FIRST_VERSION_WITH_DIVERGENCE = 12;
+/** Later Fetch versions identify topics by ID. */
+const LAST_VERSION_WITH_TOPIC_NAMES = 12;
 
 type PartitionResponse = FetchResponse['responses'][number]['partitions'][number];
 
@@ -358,7 +360,7 @@ export class Consumer {
     });
     const useTopicIds = targets.every(({ topicId }) => topicId !== ZERO_UUID);
     const options = {
-      maxVersion: useTopicIds ? Number.POSITIVE_INFINITY : 12,
+      maxVersion: useTopicIds ? Number.POSITIVE_INFINITY : LAST_VERSION_WITH_TOPIC_NAMES,
       timeoutMs: maxWaitMs + this.#cluster.requestTimeoutMs,
     };
     this.#fetching.add(node);

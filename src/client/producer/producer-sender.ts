@@ -61,6 +61,8 @@ const REJECTED_BEFORE_APPEND: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
 ]);
 
+const LAST_VERSION_WITH_TOPIC_NAMES = 12;
+
 type PartitionResponse = ProduceResponse['responses'][number]['partitionResponses'][number];
 
 export class ProducerSender {
@@ -204,7 +206,7 @@ export class ProducerSender {
   #maxProduceVersion(group: readonly QueuedBatch[]): number {
     const hasTopicIds = group.every(({ queue }) => this.#cluster.metadata.hasTopicId(queue.topic));
     return Math.min(
-      hasTopicIds ? Number.POSITIVE_INFINITY : 12,
+      hasTopicIds ? Number.POSITIVE_INFINITY : LAST_VERSION_WITH_TOPIC_NAMES,
       this.transactions?.maxProduceVersion ?? Number.POSITIVE_INFINITY,
     );
   }

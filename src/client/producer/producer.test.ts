@@ -103,7 +103,7 @@ test('an idempotent producer never loses, duplicates or reorders records when re
     fc.property(scenario, ({ script, maxInFlight, batchBytes }) => {
       const world = createClientFixture();
       const producer = newProducer(world, { maxInFlight, batchBytes, lingerMs: 1 });
-      injectFaults(world, 0, [...script]);
+      injectFaults(world, ApiKey.PRODUCE, [...script]);
       const results = produceNumbers(producer, 60);
       assert.ok(world.clock.runUntilTrue(() => producer.outstandingCount === 0, 100_000));
       assert.deepEqual(valuesIn(world), numbers(60));
@@ -141,7 +141,7 @@ test('an idempotent producer never loses, duplicates or reorders records when re
 test('a permanently rejected batch fails alone, and later batches are written without a sequence gap', () => {
   const world = createClientFixture();
   const producer = newProducer(world, { batchBytes: 100 });
-  injectFaults(world, 0, [null, { errorCode: ErrorCode.MESSAGE_TOO_LARGE }]);
+  injectFaults(world, ApiKey.PRODUCE, [null, { errorCode: ErrorCode.MESSAGE_TOO_LARGE }]);
   const results = produceNumbers(producer, 60);
   world.clock.runUntilTrue(() => producer.outstandingCount === 0);
   const failed = results.flatMap(({ error }, i) => (error === null ? [] : [String(i)]));
@@ -197,7 +197,7 @@ test('keeps producing after a timed-out batch was appended by a deposed leader',
 test('UNKNOWN_PRODUCER_ID fails the batch, and the remaining batches use a new producer ID', () => {
   const world = createClientFixture();
   const producer = newProducer(world, { batchBytes: 100 });
-  injectFaults(world, 0, [{ errorCode: ErrorCode.UNKNOWN_PRODUCER_ID }]);
+  injectFaults(world, ApiKey.PRODUCE, [{ errorCode: ErrorCode.UNKNOWN_PRODUCER_ID }]);
   const results = produceNumbers(producer, 30);
   world.clock.runUntilTrue(() => producer.outstandingCount === 0);
   const failed = results.flatMap(({ error }, i) => (error === null ? [] : [i]));
@@ -257,7 +257,7 @@ test('with acks=0 the producer refreshes metadata when the leader disconnects', 
   const lookups = (): number =>
     world.broker.requests.filter(({ apiKey }) => apiKey === ApiKey.METADATA).length;
   const before = lookups();
-  injectFaults(world, 0, ['lose-request']);
+  injectFaults(world, ApiKey.PRODUCE, ['lose-request']);
   produceNumbers(producer, 1);
   world.clock.runFor(1_000);
   assert.equal(lookups(), before + 1);
@@ -269,7 +269,7 @@ test('with acks=0 the producer refreshes metadata when the leader disconnects', 
 test('without idempotence, a single in-flight request preserves order across retries', () => {
   const world = createClientFixture();
   const producer = newProducer(world, { acks: 1, batchBytes: 100 });
-  injectFaults(world, 0, [null, { errorCode: ErrorCode.LEADER_NOT_AVAILABLE }, 'lose-request']);
+  injectFaults(world, ApiKey.PRODUCE, [null, { errorCode: ErrorCode.LEADER_NOT_AVAILABLE }, 'lose-request']);
   produceNumbers(producer, 40);
   world.clock.runUntilTrue(() => producer.outstandingCount === 0);
   assert.deepEqual(valuesIn(world), numbers(40));

@@ -87,6 +87,8 @@ interface PendingRecord {
 
 /** Maximum encoded size of a record excluding its key, value and headers (docs/formats.md §5). */
 const MAX_RECORD_OVERHEAD_BYTES = 21;
+/** A header has two varint lengths of up to five bytes each. */
+const MAX_HEADER_OVERHEAD_BYTES = 10;
 
 export class Producer {
   readonly #cluster: Cluster;
@@ -459,7 +461,7 @@ export class Producer {
       const records = this.#awaitingMetadata.get(name) ?? [];
       this.#awaitingMetadata.delete(name);
       for (const pending of records) this.#assignAndAppend(pending, topic);
-    } else if (topic.errorCode !== 0 && !isRetriable(topic.errorCode)) {
+    } else if (topic.errorCode !== ErrorCode.NONE && !isRetriable(topic.errorCode)) {
       this.#failAwaitingMetadata(name, responseError(`topic ${name}`, topic.errorCode));
     }
   }
@@ -540,7 +542,7 @@ export class Producer {
 }
 
 function isUsable(topic: TopicInfo): boolean {
-  return topic.errorCode === 0 && topic.partitions.length > 0;
+  return topic.errorCode === ErrorCode.NONE && topic.partitions.length > 0;
 }
 
 function toInput(record: ProducerRecord, nowMs: number): RecordInput {
@@ -559,7 +561,7 @@ function toBytes(value: Buffer | string | null): Buffer | null {
 function sizeOf(input: RecordInput): number {
   let size = MAX_RECORD_OVERHEAD_BYTES + (input.key?.length ?? 0) + (input.value?.length ?? 0);
   for (const { key, value } of input.headers ?? []) {
-    size += 10 + Buffer.byteLength(key) + (value?.length ?? 0);
+    size += MAX_HEADER_OVERHEAD_BYTES + Buffer.byteLength(key) + (value?.length ?? 0);
   }
   return size;
 }

@@ -6,11 +6,11 @@ import { applyMutationQuota } from './apply-mutation-quota.ts';
 
 const THROTTLING_QUOTA_EXCEEDED = 89;
 
-/** Rejects the topic named `over`. */
+/** Rejects the topic named `over-quota`. */
 const mutationQuota: MutationQuota = {
-  mayCreate: ({ name }) => name !== 'over',
-  mayDelete: ({ name }) => name !== 'over',
-  mayAddPartitions: ({ name }) => name !== 'over',
+  admitCreate: ({ name }) => name !== 'over-quota',
+  admitDelete: ({ name }) => name !== 'over-quota',
+  admitAddPartitions: ({ name }) => name !== 'over-quota',
   throttleMs: 700,
 };
 const quotas: Quotas = { ...unlimited, mutationQuota: () => mutationQuota };
@@ -53,16 +53,18 @@ test('removes topics that exceed the quota from the request and reports them in 
   ];
   for (const { apiKey, apiVersion, field, resultField, toEntry } of cases) {
     const context = contextOf(apiKey, apiVersion);
-    const limited = applyMutationQuota(quotas, context, { [field]: [toEntry('in'), toEntry('over')] });
+    const limited = applyMutationQuota(quotas, context, {
+      [field]: [toEntry('within-quota'), toEntry('over-quota')],
+    });
     assert.ok(limited !== null);
-    assert.deepEqual(limited.request, { [field]: [toEntry('in')] });
-    const response = limited.complete({ [resultField]: [{ name: 'in', errorCode: 0 }] }) as Record<
+    assert.deepEqual(limited.request, { [field]: [toEntry('within-quota')] });
+    const response = limited.complete({ [resultField]: [{ name: 'within-quota', errorCode: 0 }] }) as Record<
       string,
       unknown
     >;
     assert.deepEqual(response[resultField], [
-      { name: 'in', errorCode: 0 },
-      { name: 'over', errorCode: THROTTLING_QUOTA_EXCEEDED, errorMessage: null },
+      { name: 'within-quota', errorCode: 0 },
+      { name: 'over-quota', errorCode: THROTTLING_QUOTA_EXCEEDED, errorMessage: null },
     ]);
     assert.equal(context.throttleMs, 700);
   }

@@ -63,21 +63,21 @@ interface SplitTopics {
 function splitTopics(quota: MutationQuota, { apiKey, apiVersion }: Context, request: object): SplitTopics {
   if (apiKey === ApiKey.CREATE_TOPICS) {
     const { topics } = request as CreateTopicsRequest;
-    const [accepted, rejected] = partitionBy(topics, (topic) => quota.mayCreate(topic));
+    const [accepted, rejected] = partitionBy(topics, (topic) => quota.admitCreate(topic));
     return { accepted: { topics: accepted }, rejected: rejected.map(({ name }) => ({ name })) };
   }
   if (apiKey === ApiKey.CREATE_PARTITIONS) {
     const { topics } = request as CreatePartitionsRequest;
-    const [accepted, rejected] = partitionBy(topics, (topic) => quota.mayAddPartitions(topic));
+    const [accepted, rejected] = partitionBy(topics, (topic) => quota.admitAddPartitions(topic));
     return { accepted: { topics: accepted }, rejected: rejected.map(({ name }) => ({ name })) };
   }
   const { topics, topicNames } = request as DeleteTopicsRequest;
   if (apiVersion >= DELETE_BY_ID_MIN_VERSION) {
-    const [accepted, rejected] = partitionBy(topics, (topic) => quota.mayDelete(topic));
+    const [accepted, rejected] = partitionBy(topics, (topic) => quota.admitDelete(topic));
     return { accepted: { topics: accepted }, rejected };
   }
   const [accepted, rejected] = partitionBy(topicNames, (name) =>
-    quota.mayDelete({ name, topicId: undefined }),
+    quota.admitDelete({ name, topicId: undefined }),
   );
   return { accepted: { topicNames: accepted }, rejected: rejected.map((name) => ({ name })) };
 }

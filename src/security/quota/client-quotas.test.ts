@@ -172,29 +172,29 @@ test('the mutation quota rejects newer API versions and throttles older ones', (
   assert.equal(fixture.quotas.mutationQuota(request({})), null);
   fixture.set('controller_mutation_rate', [undefined, null], 1);
   const strict = mutationQuota(FIRST_STRICT_CREATE_TOPICS);
-  assert.equal(strict.mayCreate(topic(20)), true, 'a burst may exceed the 11 available tokens');
+  assert.equal(strict.admitCreate(topic(20)), true, 'a burst may exceed the 11 available tokens');
   assert.equal(strict.throttleMs, 0);
-  assert.equal(strict.mayCreate(topic(1)), false);
+  assert.equal(strict.admitCreate(topic(1)), false);
   assert.equal(strict.throttleMs, 9000);
   assert.equal(
-    strict.mayDelete({ name: 'absent', topicId: undefined }),
+    strict.admitDelete({ name: 'absent', topicId: undefined }),
     true,
     'deleting an unknown topic is free',
   );
   const old = mutationQuota(FIRST_STRICT_CREATE_TOPICS - 1);
-  assert.equal(old.mayCreate(topic(-1)), true);
+  assert.equal(old.admitCreate(topic(-1)), true);
   assert.equal(old.throttleMs, 12_000, 'num.partitions is 3');
-  assert.equal(old.mayCreate(topic(-1, [1, 2])), true);
+  assert.equal(old.admitCreate(topic(-1, [1, 2])), true);
   assert.equal(old.throttleMs, 14_000);
   fixture.nowMs += 13_000;
   for (let i = 0; i < 3; i++) mutationQuota(FIRST_STRICT_CREATE_TOPICS, `other-${i}`);
   assert.equal(
-    mutationQuota(FIRST_STRICT_CREATE_TOPICS).mayCreate(topic(1)),
+    mutationQuota(FIRST_STRICT_CREATE_TOPICS).admitCreate(topic(1)),
     false,
     'a bucket in debt is not evicted',
   );
   fixture.nowMs += 1000;
-  assert.equal(mutationQuota(FIRST_STRICT_CREATE_TOPICS).mayCreate(topic(1)), true);
+  assert.equal(mutationQuota(FIRST_STRICT_CREATE_TOPICS).admitCreate(topic(1)), true);
 });
 
 test('a request that exceeds the partition limit is not charged, since it will be rejected', () => {
@@ -206,8 +206,8 @@ test('a request that exceeds the partition limit is not charged, since it will b
     apiVersion: FIRST_STRICT_CREATE_TOPICS,
   });
   const topic = (numPartitions: number) => ({ name: 'new', numPartitions, assignments: [] });
-  assert.equal(fixture.quotas.mutationQuota(alice)?.mayCreate(topic(2 ** 31 - 1)), true);
-  assert.equal(fixture.quotas.mutationQuota(alice)?.mayCreate(topic(1)), true);
+  assert.equal(fixture.quotas.mutationQuota(alice)?.admitCreate(topic(2 ** 31 - 1)), true);
+  assert.equal(fixture.quotas.mutationQuota(alice)?.admitCreate(topic(1)), true);
 });
 
 test('evicts the meters of idle clients', () => {

@@ -45,20 +45,20 @@ export class TokenBucketMutationQuota implements MutationQuota {
     return Math.min(metered.meter.debtMs(metered.limit, monotonicMs()), MAX_THROTTLE_MS);
   }
 
-  mayCreate(topic: Parameters<MutationQuota['mayCreate']>[0]): boolean {
+  admitCreate(topic: Parameters<MutationQuota['admitCreate']>[0]): boolean {
     const { image, defaultPartitions } = this.#options;
     if (image.topics.byName(topic.name) !== undefined) return true;
     const requested = topic.numPartitions > 0 ? topic.numPartitions : defaultPartitions;
     return this.#chargeNewPartitions(topic.assignments.length || requested);
   }
 
-  mayDelete({ name, topicId }: Parameters<MutationQuota['mayDelete']>[0]): boolean {
+  admitDelete({ name, topicId }: Parameters<MutationQuota['admitDelete']>[0]): boolean {
     const { topics } = this.#options.image;
     const topic = name === null ? topics.byId(topicId ?? '') : topics.byName(name);
     return this.#charge(topic?.partitionCount ?? 0);
   }
 
-  mayAddPartitions({ name, count }: Parameters<MutationQuota['mayAddPartitions']>[0]): boolean {
+  admitAddPartitions({ name, count }: Parameters<MutationQuota['admitAddPartitions']>[0]): boolean {
     const currentCount = this.#options.image.topics.byName(name)?.partitionCount ?? count;
     return this.#chargeNewPartitions(Math.max(0, count - currentCount));
   }

@@ -24,7 +24,7 @@ function configErrorOf(action: () => unknown): string {
     action();
   } catch (error) {
     assert.ok(error instanceof BrokerError && error.code === 'CONFIG_INVALID', String(error));
-    assert.doesNotMatch(error.message, /geheim/);
+    assert.doesNotMatch(error.message, /s3cret/);
     return error.message;
   }
   return 'no problem';
@@ -35,7 +35,7 @@ test('a listener has the enabled mechanisms, each with its maximum session lifet
     'sasl.enabled.mechanisms': 'PLAIN,SCRAM-SHA-512',
     'connections.max.reauth.ms': '5000',
     'listener.name.sasl_plaintext.plain.connections.max.reauth.ms': '7000',
-    [USERS]: `${PLAIN} user_anna="geheim";`,
+    [USERS]: `${PLAIN} user_anna="s3cret";`,
   });
   assert.deepEqual(
     [...(sasl?.mechanisms ?? [])].map(([name, { maxSessionMs }]) => [name, maxSessionMs]),
@@ -69,7 +69,7 @@ test('an unusable SASL listener configuration fails startup with a one-line erro
       /^listener\.name\.sasl_plaintext\.plain\.sasl\.jaas\.config must/,
     ],
     [
-      { 'sasl.enabled.mechanisms': 'PLAIN', [USERS]: `${PLAIN} user_anna="geheim"` },
+      { 'sasl.enabled.mechanisms': 'PLAIN', [USERS]: `${PLAIN} user_anna="s3cret"` },
       /^listener\.name\.sasl_plaintext\.plain\.sasl\.jaas\.config .*semicolon/,
     ],
   ];
@@ -82,13 +82,13 @@ test('an unusable SASL listener configuration fails startup with a one-line erro
 
 test("a node authenticates to its peers with the listener's JAAS credentials", () => {
   const plain = { 'sasl.mechanism.inter.broker.protocol': 'PLAIN' };
-  const user = `${PLAIN} username="node" password="geheim" user_anna="x";`;
+  const user = `${PLAIN} username="node" password="s3cret" user_anna="x";`;
   const client = peerSaslClientFactory(
     nodeSecurityPorts,
     saslConfig({ ...plain, [USERS]: user }),
     'SASL_PLAINTEXT',
   )();
-  assert.equal(client.initialResponse().toString(), '\0node\0geheim');
+  assert.equal(client.initialResponse().toString(), '\0node\0s3cret');
   const cases: readonly (readonly [Readonly<Record<string, string>>, RegExp])[] = [
     [{}, /^sasl\.mechanism\.inter\.broker\.protocol .*Kerberos is not supported/],
     [plain, /jaas\.config must be set/],
@@ -102,7 +102,7 @@ test("a node authenticates to its peers with the listener's JAAS credentials", (
 });
 
 test('reads the mechanism and credentials from Kafka client properties', () => {
-  const jaas = `${PLAIN} username="anna" password="geheim";`;
+  const jaas = `${PLAIN} username="anna" password="s3cret";`;
   const client = saslClientFromProperties(
     nodeSecurityPorts,
     new Map(Object.entries({ 'sasl.mechanism': 'PLAIN', 'sasl.jaas.config': jaas })),
@@ -116,7 +116,7 @@ test('reads the mechanism and credentials from Kafka client properties', () => {
     configErrorOf(() => saslClientFromProperties(nodeSecurityPorts, new Map([['sasl.mechanism', 'PLAIN']]))),
     /^sasl\.jaas\.config must be set for PLAIN/,
   );
-  const broken = new Map(Object.entries({ 'sasl.mechanism': 'PLAIN', 'sasl.jaas.config': 'geheim' }));
+  const broken = new Map(Object.entries({ 'sasl.mechanism': 'PLAIN', 'sasl.jaas.config': 's3cret' }));
   assert.match(
     configErrorOf(() => saslClientFromProperties(nodeSecurityPorts, broken)),
     /^sasl\.jaas\.config or sasl\.mechanism is not valid: .*required/,

@@ -8,12 +8,12 @@ import type { TokenValidator } from './token-validator.ts';
 import { createUnsecuredValidator } from './unsecured-validator.ts';
 
 const JWKS_ENDPOINT = 'sasl.oauthbearer.jwks.endpoint.url';
-const HANDLER = 'sasl.server.callback.handler.class';
-const VALIDATOR = 'sasl.oauthbearer.jwt.validator.class';
-const PACKAGE = 'org.apache.kafka.common.security.oauthbearer.';
-const SIGNED_HANDLER = `${PACKAGE}OAuthBearerValidatorCallbackHandler`;
-const UNSECURED_HANDLER = `${PACKAGE}internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler`;
-const VALIDATORS = [`${PACKAGE}DefaultJwtValidator`, `${PACKAGE}BrokerJwtValidator`];
+const HANDLER_CLASS_CONFIG = 'sasl.server.callback.handler.class';
+const VALIDATOR_CLASS_CONFIG = 'sasl.oauthbearer.jwt.validator.class';
+const JAVA_PACKAGE = 'org.apache.kafka.common.security.oauthbearer.';
+const SIGNED_HANDLER = `${JAVA_PACKAGE}OAuthBearerValidatorCallbackHandler`;
+const UNSECURED_HANDLER = `${JAVA_PACKAGE}internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler`;
+const SUPPORTED_VALIDATORS = [`${JAVA_PACKAGE}DefaultJwtValidator`, `${JAVA_PACKAGE}BrokerJwtValidator`];
 /** How often a key set file is reloaded. */
 const FILE_REFRESH_MS = 1000;
 
@@ -28,15 +28,19 @@ export function createListenerValidator(
   settings: MechanismSettings,
   onProblem: (problem: string) => void,
 ): TokenValidator {
-  const handler = settings.get(HANDLER);
+  const handler = settings.get(HANDLER_CLASS_CONFIG);
   const loginModule = settings.serverLoginModule();
   const request = providerRequest(settings, JWKS_ENDPOINT, loginModule?.options ?? new Map());
   if (handler !== null && handler !== SIGNED_HANDLER && handler !== UNSECURED_HANDLER)
-    throw configError([`${settings.nameOf(HANDLER)} names an unsupported class; allowed: ${SIGNED_HANDLER}`]);
+    throw configError([
+      `${settings.nameOf(HANDLER_CLASS_CONFIG)} names an unsupported class; ` +
+        `allowed: ${SIGNED_HANDLER}, ${UNSECURED_HANDLER}`,
+    ]);
   if (request === null) {
     if (handler === SIGNED_HANDLER)
       throw configError([
-        `${JWKS_ENDPOINT} must be set because ${settings.nameOf(HANDLER)} verifies tokens with its keys`,
+        `${JWKS_ENDPOINT} must be set because ${settings.nameOf(HANDLER_CLASS_CONFIG)} ` +
+          `verifies tokens with its keys`,
       ]);
     if (loginModule === null)
       throw configError([
@@ -47,11 +51,13 @@ export function createListenerValidator(
   }
   if (handler === UNSECURED_HANDLER)
     throw configError([
-      `${settings.nameOf(HANDLER)} accepts unsigned tokens, but ${JWKS_ENDPOINT} is set; remove one of them`,
+      `${settings.nameOf(HANDLER_CLASS_CONFIG)} accepts unsigned tokens, ` +
+        `but ${JWKS_ENDPOINT} is set; remove one of them`,
     ]);
-  if (!VALIDATORS.includes(settings.get(VALIDATOR)))
+  if (!SUPPORTED_VALIDATORS.includes(settings.get(VALIDATOR_CLASS_CONFIG)))
     throw configError([
-      `${settings.nameOf(VALIDATOR)} names an unsupported class; allowed: ${VALIDATORS.join(', ')}`,
+      `${settings.nameOf(VALIDATOR_CLASS_CONFIG)} names an unsupported class; ` +
+        `allowed: ${SUPPORTED_VALIDATORS.join(', ')}`,
     ]);
   const isFile = request.url.startsWith('file:');
   const problem = isFile ? ports.resources.fileProblem(request.url) : null;

@@ -8,10 +8,10 @@ import type { SettingsReader } from './settings-reader.ts';
 import { createTokenSource } from './token-source.ts';
 import { unsecuredTokenFactory } from './unsecured-token.ts';
 
-const HANDLER = 'sasl.login.callback.handler.class';
-const PACKAGE = 'org.apache.kafka.common.security.oauthbearer.';
-const PROVIDER_HANDLER = `${PACKAGE}OAuthBearerLoginCallbackHandler`;
-const UNSECURED_HANDLER = `${PACKAGE}internals.unsecured.OAuthBearerUnsecuredLoginCallbackHandler`;
+const HANDLER_CLASS_CONFIG = 'sasl.login.callback.handler.class';
+const JAVA_PACKAGE = 'org.apache.kafka.common.security.oauthbearer.';
+const PROVIDER_HANDLER = `${JAVA_PACKAGE}OAuthBearerLoginCallbackHandler`;
+const UNSECURED_HANDLER = `${JAVA_PACKAGE}internals.unsecured.OAuthBearerUnsecuredLoginCallbackHandler`;
 
 /**
  * Builds an OAUTHBEARER client factory. It uses tokens from an identity provider if a token endpoint is
@@ -24,10 +24,12 @@ export function createOAuthClientFactory(
   settings: SettingsReader,
   options: ReadonlyMap<string, string>,
 ): () => SaslClient {
-  const handler = settings.get(HANDLER);
-  const handlerName = settings.nameOf(HANDLER);
+  const handler = settings.get(HANDLER_CLASS_CONFIG);
+  const handlerName = settings.nameOf(HANDLER_CLASS_CONFIG);
   if (handler !== null && handler !== PROVIDER_HANDLER && handler !== UNSECURED_HANDLER)
-    throw configError([`${handlerName} names an unsupported class; allowed: ${PROVIDER_HANDLER}`]);
+    throw configError([
+      `${handlerName} names an unsupported class; allowed: ${PROVIDER_HANDLER}, ${UNSECURED_HANDLER}`,
+    ]);
   const getToken = handler === UNSECURED_HANDLER ? null : createTokenSource(ports, settings, options);
   if (getToken === null && handler === PROVIDER_HANDLER)
     throw configError([
