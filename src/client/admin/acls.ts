@@ -18,14 +18,16 @@ const PERMISSIONS = { deny: 2, allow: 3 } as const;
 export const AclPattern = { ANY: 1, MATCH: 2, LITERAL: 3, PREFIXED: 4 } as const;
 
 export interface AclBinding {
-  /** Protocol code; see `resourceTypeName`, and `operationName` for `operation`. */
+  /** A protocol code; see `resourceTypeName`. */
   readonly resourceType: number;
   readonly resourceName: string;
+  /** An `AclPattern` value. */
   readonly patternType: number;
   /** For example `User:anna`, or `User:*` for all users. */
   readonly principal: string;
   /** An IP address, or `*` for all hosts. */
   readonly host: string;
+  /** A protocol code; see `operationName`. */
   readonly operation: number;
   readonly permission: keyof typeof PERMISSIONS;
 }

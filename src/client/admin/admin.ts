@@ -101,6 +101,7 @@ export class Admin {
     const request = {
       topics: topics.map((topic) => ({
         name: topic.name,
+        // -1 selects the broker's default, and is required when there is an explicit assignment.
         numPartitions: topic.assignments === undefined ? (topic.numPartitions ?? -1) : -1,
         replicationFactor: topic.assignments === undefined ? (topic.replicationFactor ?? -1) : -1,
         assignments: topic.assignments ?? [],
@@ -124,6 +125,7 @@ export class Admin {
    */
   async deleteTopics(names: readonly string[]): Promise<TopicResult[]> {
     const request = (version: number) => ({
+      // Version 6 replaced the list of names with entries that hold a name or an ID.
       topics: version >= 6 ? names.map((name) => ({ name })) : [],
       topicNames: version >= 6 ? [] : names,
       timeoutMs: this.#timeoutMs,
@@ -183,6 +185,7 @@ export class Admin {
     const cluster = this.#cluster;
     return this.#withRetries((done: Done<Response>) => {
       const send = () => cluster.send(target, call, buildRequest, { timeoutMs: this.#timeoutMs }, done);
+      // An unknown broker's address must be looked up first.
       if (target === 'any' || cluster.metadata.brokers.has(target)) send();
       else cluster.refresh([], false, (error) => (error === null ? send() : done(error)));
     });
@@ -203,6 +206,7 @@ export class Admin {
     return this.#withRetries((done: Done<Response>) => {
       const sendRequest = () => {
         const target = cluster.controllerTarget;
+        // If this attempt fails, the controller may have moved, so a retry refreshes the metadata first.
         mustRefresh = true;
         if (target === null) return done(responseError(call.name, ErrorCode.NOT_CONTROLLER, NO_CONTROLLER));
         return cluster.send(target, call, buildRequest, { timeoutMs: this.#timeoutMs }, (response) =>
@@ -318,6 +322,7 @@ export class Admin {
   }
 
   async #refresh(names: readonly string[] | null): Promise<void> {
+    // A response does not mention deleted topics, so they would otherwise stay in the cache.
     if (names === null)
       for (const { name } of this.#cluster.metadata.topics()) this.#cluster.metadata.evict(name);
     await this.#withRetries((done: Done<true>) =>

@@ -30,6 +30,7 @@ export interface FeatureDescription {
 export async function describeBrokers(admin: Admin): Promise<BrokerDescription[]> {
   const buildRequest = (version: number) => ({
     includeClusterAuthorizedOperations: false,
+    // Older versions cannot list fenced brokers (KIP-1073).
     includeFencedBrokers: version >= 2,
   });
   const response = await admin.request(DESCRIBE_CLUSTER, buildRequest);

@@ -158,9 +158,10 @@ export async function alterConfigsPerResource(
 
 /**
  * Returns the names of the config resources of a type (KIP-1142).
- * @throws ClientError with reason `VERSION_UNSUPPORTED` if the broker is too old.
+ * @throws ClientError with reason `VERSION_UNSUPPORTED` if the broker lacks the API.
  */
 export async function listConfigResources(admin: Admin, type: number): Promise<string[]> {
+  // Version 0 has no type filter and lists only client metrics subscriptions.
   const buildRequest = (version: number) => ({ resourceTypes: version === 0 ? [] : [type] });
   const response = await admin.request(LIST_CONFIG_RESOURCES, buildRequest);
   if (response.errorCode !== ErrorCode.NONE) throw responseError('list config resources', response.errorCode);

@@ -31,6 +31,7 @@ export async function deleteRecords(
   const attempt = (done: Done<true>) =>
     cluster.refresh(topics, false, (error) => {
       if (error !== null) return done(error);
+      // Send the partitions that have no result yet or that failed with a retriable error.
       const remaining = deletions.filter(
         (entry) => results.get(entry)?.error?.retriable ?? !results.has(entry),
       );
@@ -43,6 +44,7 @@ export async function deleteRecords(
   try {
     await withRetries(cluster, timeoutMs, attempt);
   } catch (error) {
+    // Once an attempt has produced results, failures are reported per partition instead.
     if (!(error instanceof ClientError) || results.size === 0) throw error;
   }
   return deletions.map((entry) => results.get(entry) as DeleteRecordsResult);

@@ -29,11 +29,13 @@ interface OffsetAndEpoch {
  */
 export async function* readMetadataBatches(admin: Admin): AsyncGenerator<Buffer> {
   const { leaderEpoch, highWatermark } = await describeQuorum(admin);
+  // A new leader has no high watermark until it commits a record in its own epoch.
   if (highWatermark < 0) throw responseError(OPERATION, ErrorCode.LEADER_NOT_AVAILABLE);
   let position: OffsetAndEpoch = { endOffset: 0, epoch: 0 };
   while (position.endOffset < highWatermark) {
     const fetchOffset = position.endOffset;
     const { snapshotId, records } = await fetchLog(admin, leaderEpoch, position);
+    // The start of the log has been replaced by a snapshot. Read the snapshot, then continue from its end.
     if (fetchOffset === 0 && snapshotId.endOffset > 0) {
       yield* splitBatches(await fetchSnapshot(admin, leaderEpoch, snapshotId));
       position = snapshotId;
@@ -45,6 +47,7 @@ export async function* readMetadataBatches(admin: Admin): AsyncGenerator<Buffer>
       yield batch;
       position = { endOffset, epoch };
     }
+    // No progress below the high watermark means that the leader no longer has these records.
     if (position.endOffset <= fetchOffset) throw responseError(OPERATION, ErrorCode.OFFSET_OUT_OF_RANGE);
   }
 }

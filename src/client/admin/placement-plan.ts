@@ -108,12 +108,14 @@ class PlacementPlan {
   #moveOneReplica(byLoad: readonly (readonly [number, ReadonlySet<Draft>])[]): boolean {
     for (const [from, sourcePartitions] of byLoad)
       for (const [to, targetPartitions] of byLoad.toReversed()) {
+        // A move helps only if the loads differ by two or more. The remaining targets are even more loaded.
         if (sourcePartitions.size <= targetPartitions.size + 1) break;
         const draft = [...sourcePartitions].find((candidate) => this.#canMove(candidate, from, to));
         if (draft === undefined) continue;
         const index = draft.replicas.indexOf(from);
         this.#remove(draft, from);
         this.#add(draft, to);
+        // The new replica takes the old one's position, which preserves the order of preference.
         draft.replicas.splice(index, 0, draft.replicas.pop() as number);
         return true;
       }
@@ -135,6 +137,7 @@ class PlacementPlan {
   /** Chooses the broker for a new replica, preferring an unused rack and then the lowest load. */
   #chooseBrokerToAdd(draft: Draft, replicas: readonly number[]): number {
     const candidates = this.#goal.brokers.filter(({ id }) => !draft.replicas.includes(id));
+    // The rack penalty exceeds any possible load, so rack diversity always takes precedence.
     const cost = (id: number): number =>
       (this.#sharesRack(id, replicas) ? this.#drafts.length + 1 : 0) + this.#partitionsOn(id).size;
     const [first, ...others] = candidates.map(({ id }) => id);

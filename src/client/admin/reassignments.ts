@@ -98,6 +98,7 @@ export async function listOngoingReassignments(admin: Admin): Promise<OngoingRea
     partitions.map(({ partitionIndex: partition, replicas, addingReplicas, removingReplicas }) => ({
       topic,
       partition,
+      // During a reassignment, the replica list still includes the replicas being removed.
       replicas: replicas.filter((id) => !removingReplicas.includes(id)),
       adding: addingReplicas,
       removing: removingReplicas,

@@ -57,6 +57,7 @@ export async function describeEligibleReplicas(
           elr: eligibleLeaderReplicas ?? [],
           lastKnownElr: lastKnownElr ?? [],
         });
+    // Paging would never end if the cursor did not advance, so that is checked below.
     cursor = response.nextCursor;
     if (
       cursor !== null &&
