@@ -232,6 +232,7 @@ export class Cluster {
     const timeoutMs = Math.max(1, search.deadlineMs - this.ports.clock.monotonicMs());
     connection.send(call, buildRequest, { ...options, timeoutMs, ...search.readyTimeout }, (result) => {
       const isUnreachable = result instanceof ClientError && result.reason === 'CONNECT_FAILED';
+      // A connection that is still open was merely not ready in time, so its address gets another try.
       if (isUnreachable && !connection.closed) search.retryLater(address);
       if (isUnreachable && !search.isExhausted && !this.#closed)
         this.#sendToAny(search, call, buildRequest, options, done);
@@ -245,6 +246,7 @@ export class Cluster {
    */
   #candidateAddresses(): Address[] {
     const known = [...this.metadata.brokers.values()].map((broker) => this.#addressOf(broker));
+    // Start at a random broker to spread the load of many clients.
     const startIndex = this.ports.random.below(Math.max(1, known.length));
     const rotated = [...known.slice(startIndex), ...known.slice(0, startIndex), ...this.#bootstrap];
     const isReady = (address: Address) => this.#connections.get(keyOf(address))?.ready === true;

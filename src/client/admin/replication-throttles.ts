@@ -101,6 +101,7 @@ export async function planThrottle(
     const currentValue = current.get(key) ?? null;
     const previous = remaining.get(key);
     remaining.delete(key);
+    // If the current value is one that an earlier call set, keep the original value recorded by that call.
     return previous !== undefined && currentValue !== null && previous.values.includes(currentValue)
       ? { ...previous, values: [...new Set([value, ...previous.values])] }
       : { resource, name, original: currentValue, values: [value] };
@@ -141,7 +142,7 @@ export async function revertThrottle(
   const current = await describeOverrides(admin, reachable);
   const toRevert = configs.filter((config) => {
     const currentValue = current.get(keyOf(config));
-    // A lagging broker may not report the throttle yet.
+    // Also revert if the original value is reported, because a lagging broker may not show the throttle yet.
     return (
       currentValue === config.original ||
       (typeof currentValue === 'string' && config.values.includes(currentValue))

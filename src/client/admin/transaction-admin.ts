@@ -177,6 +177,8 @@ export class TransactionAdmin {
       producerId: producer.producerId,
       producerEpoch: producer.producerEpoch,
       transactionResult: false,
+      // Without an earlier marker the epoch is -1. Like Kafka's tool, use 0, which cannot fence a real
+      // coordinator.
       coordinatorEpoch: Math.max(0, producer.coordinatorEpoch),
     };
     await this.#sendToLeaders([{ topic, partition }], {

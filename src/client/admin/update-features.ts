@@ -6,6 +6,7 @@ import { responseError, type ClientError } from '../client-error.ts';
 
 const UPDATE_FEATURES = defineCall(UpdateFeaturesRequest, UpdateFeaturesResponse);
 const TIMEOUT_MS = 60_000;
+/** UpdateFeatures upgrade types. */
 const UPGRADE = 1;
 const SAFE_DOWNGRADE = 2;
 
@@ -31,6 +32,7 @@ export async function updateFeatures(
     featureUpdates: [...levels].map(([feature, maxVersionLevel]) => ({
       feature,
       maxVersionLevel,
+      // Version 0 has a downgrade flag instead of an upgrade type, and no validate-only mode.
       ...(version === 0 ? { allowDowngrade: downgrade } : { upgradeType }),
     })),
     ...(version === 0 ? {} : { validateOnly }),
@@ -39,6 +41,7 @@ export async function updateFeatures(
 }
 
 function updateError({ errorCode, errorMessage, results }: UpdateFeaturesResponse): ClientError | null {
+  // Before version 2, errors can also be reported per feature.
   const rejected = results.find((result) => result.errorCode !== ErrorCode.NONE);
   const code = errorCode === ErrorCode.NONE ? (rejected?.errorCode ?? ErrorCode.NONE) : errorCode;
   if (code === ErrorCode.NONE) return null;

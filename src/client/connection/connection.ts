@@ -204,11 +204,13 @@ export class Connection {
   #transmitWithVersion(pending: PendingRequest, version: number): void {
     pending.version = version;
     pending.correlationId = this.#nextCorrelationId;
+    // Wraps around to stay a positive int32.
     this.#nextCorrelationId = (this.#nextCorrelationId % 0x7fffffff) + 1;
     const parts = this.#encode(pending);
     if (parts instanceof ClientError) return pending.done(parts);
     if (pending.expectsResponse) {
       this.#inFlight.push(pending);
+      // Allow the network layer to deliver one frame per request in flight.
       this.#options.network.setCredits(this.#id, this.#inFlight.length);
     }
     this.#options.network.send(this.#id, parts);
@@ -316,6 +318,7 @@ export class Connection {
     this.#state = 'ready';
     const queued = this.#queued;
     this.#queued = [];
+    // A callback may close the connection. The remaining requests are then requeued and failed below.
     for (const pending of queued) {
       if (this.#isClosed()) this.#queued.push(pending);
       else this.#transmit(pending);
@@ -359,6 +362,7 @@ export class Connection {
 
   /** @throws ClientError, ProtocolError */
   #decode(pending: PendingRequest, buffer: Buffer, start: number, end: number): unknown {
+    // The response header starts with the int32 correlation ID.
     const correlationId = end - start >= 4 ? buffer.readInt32BE(start) : -1;
     if (correlationId !== pending.correlationId) {
       throw this.#malformedResponseError(
@@ -408,6 +412,7 @@ export class Connection {
       }
       nextMs = Math.min(nextMs, pending.deadlineMs);
     }
+    // A missed ready deadline fails only that request. It was never sent, so the connection stays usable.
     const expired = this.#queued.filter(({ readyDeadlineMs }) => readyDeadlineMs <= nowMs);
     this.#queued = this.#queued.filter(({ readyDeadlineMs }) => readyDeadlineMs > nowMs);
     for (const { readyDeadlineMs } of this.#queued) nextMs = Math.min(nextMs, readyDeadlineMs);

@@ -98,6 +98,7 @@ function sendAuthBytes(exchange: Exchange, authBytes: Buffer, done: Done<SaslSes
       return done(responseError(errorPrefix, response.errorCode as ErrorCode, response.errorMessage));
     const lifetimeMs = Number(response.sessionLifetimeMs);
     return saslClient.evaluateChallenge(Buffer.from(response.authBytes), (next) => {
+      // Null means that the mechanism is complete. A lifetime of 0 means that the session does not expire.
       if (next === null)
         done({
           reauthenticateAfterMs:

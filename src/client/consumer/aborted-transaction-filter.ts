@@ -34,6 +34,7 @@ export class AbortedTransactionFilter {
       this.#abortedProducerIds.add(transaction.producerId);
     }
     if (this.#abortedProducerIds.size === 0) return false;
+    // An abort marker ends the producer's aborted transaction. Markers are never returned to the application.
     if (batch.isControl) {
       if (readTransactionMarker(batch)?.type === 'ABORT') this.#abortedProducerIds.delete(batch.producerId);
       return true;
