@@ -69,6 +69,8 @@ export class FaultSchedule {
     while (performance.now() < endMs && history.violations.length === 0) {
       const random = this.#random.fork();
       const fault = this.#draw();
+      // A fault that also affects a peer always starts a storm, because the availability bounds do not cover
+      // it.
       const isStorm: boolean =
         fault.affectsPeer ?? (mayStorm && !fault.losesData && random.chance(STORM_CHANCE));
       mayStorm = !isStorm;
@@ -84,6 +86,7 @@ export class FaultSchedule {
   async #checkedRound(first: Fault, random: Random): Promise<void> {
     const { testbed, history, probes, timeouts } = this.#context;
     const victims = await this.#chooseVictims(first, random);
+    // Availability is not guaranteed without a majority of the controllers.
     const isChecked = this.#keepsMajority(victims.keys());
     const startedMs = Date.now();
     const isPending = (): boolean =>
@@ -142,6 +145,7 @@ export class FaultSchedule {
     for (let i = 0, count = random.between(STORM_FAULTS.min, STORM_FAULTS.max); i < count; i++) {
       const fault = i === 0 ? first : random.pick(faults);
       const id = random.pick(this.#candidates(fault));
+      // A node has at most one fault at a time.
       await running.get(id);
       if (!this.#hasBrokenStorage(id) && this.#context.testbed.cluster.node(id).process.running)
         running.set(id, this.#inject(fault, id, random.fork(), null));

@@ -101,6 +101,7 @@ export class GroupReaders {
   ): Promise<void> {
     const offsets = assigned
       .map((item) => ({ ...item, offset: reader.position(nameOf(item)) ?? 0 }))
+      // Skip partitions from which nothing has been consumed.
       .filter(({ offset }) => offset > 0);
     const request = this.#recordRequest(
       'commit',

@@ -20,6 +20,7 @@ const MAX_VIOLATIONS = 20;
 /** Checks everything that the clients observed against the simulator's invariants. */
 export class History {
   readonly #checkers: readonly Checker[];
+  /** Whether each producer is idempotent, by producer number. */
   readonly #producers: boolean[] = [];
   /** Keys of records that were acknowledged without an offset, by partition. */
   readonly #ackedWithoutOffset = new Map<PartitionName, Set<string>>();

@@ -64,6 +64,7 @@ async function runInside(options: Options, directory: string): Promise<boolean> 
   const logs = new NodeLogs(testbed, history);
   try {
     // Old commits without replication do not support transactions in a cluster either.
+    // Epoch overflow is tested only when all nodes run the current build.
     const plan = { isFull: from === null || replicationFactor > 1, overflowsEpochs: from === null };
     await workloads.start(plan, random.fork());
     if (from !== null) await rollingUpgrade(testbed, ODRADEK_NODE, history, options.minutes * 60_000);

@@ -131,6 +131,7 @@ export class NodeNetwork {
 
   /** Matches the node's outbound connections that have sent nothing for `idleMs`. */
   idleConnections(id: number, idleMs: number): DropRules {
+    // Outbound connections have an ephemeral source port. `lastsnd` is the time since the last send, in ms.
     const listing = this.#run(id, 'ss', '-tniHO', 'state', 'established', 'sport', 'gt', ':32767');
     const ports = listing.split('\n').flatMap((line) => {
       const port = /:(\d+)\s/.exec(line)?.[1];
@@ -157,6 +158,7 @@ export class NodeNetwork {
 
   #writeHosts(reader: number | null, flag: 'w' | 'r+'): void {
     const nodes = this.#ids.map((id) => {
+      // Comment the entry out instead of removing it, so that the file keeps its length.
       const isHidden = id !== reader && this.#unresolvable.has(id);
       return `${isHidden ? '#' : ' '}${this.addressOf(id)} ${this.hostNameOf(id)}\n`;
     });

@@ -3,6 +3,7 @@ import { decodeRecord } from '../../../src/metadata/metadata-record.ts';
 import { readRecords } from '../../../src/records/reader.ts';
 import { readBatches } from '../replica-logs.ts';
 
+/** The value of `fenced` in a BrokerRegistrationChangeRecord that fences the broker. */
 const FENCED = 1;
 
 /**

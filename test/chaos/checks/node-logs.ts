@@ -25,7 +25,7 @@ export interface FaultContext {
 /** A node without faults in a healthy cluster. */
 export const HEALTHY: FaultContext = { hasBrokenStorage: false, mayHaveLostQuorum: false };
 
-/** Whether a log line is an anomaly. */
+/** Whether a log line shows a bug, or an error that the injected faults do not explain. */
 export function isUnexplained(line: string, { hasBrokenStorage, mayHaveLostQuorum }: FaultContext): boolean {
   if (BUG.test(line)) return true;
   if (!ERROR.test(line) || REPEAT_SUMMARY.test(line) || hasBrokenStorage) return false;
@@ -46,6 +46,7 @@ export class NodeLogs {
 
   /** Reports the first anomaly that each node has logged since the last call. */
   check(contextOf: (id: number) => FaultContext = () => HEALTHY): void {
+    // The patterns match only Odradek's log format.
     if (this.#testbed.plan.target === 'kafka') return;
     for (const id of this.#testbed.ids) {
       const lines = this.#newLines(id).filter((line) => isUnexplained(line, contextOf(id)));
@@ -60,6 +61,7 @@ export class NodeLogs {
     const file = openSync(this.#testbed.logFileOf(id), 'r');
     try {
       const bytes = Buffer.alloc(fstatSync(file).size - position);
+      // Leave an incomplete last line for the next call.
       const end = bytes.subarray(0, readSync(file, bytes, { position })).lastIndexOf('\n') + 1;
       this.#positions.set(id, position + end);
       return bytes.toString('utf8', 0, end).split('\n');

@@ -49,6 +49,7 @@ class ProbeConnection {
 
   send(request: (client: TestClient) => Promise<void>): void {
     if (this.#sentMs !== null && performance.now() - this.#sentMs < REQUEST_TIMEOUT_MS) return;
+    // Discard a connection that has timed out or been closed.
     if (this.#sentMs !== null || this.#client?.closeReason !== null) this.close();
     const client = (this.#client ??= this.#open());
     this.#sentMs = performance.now();
@@ -79,6 +80,7 @@ export class WriteProbes {
   #lastTickMs = performance.now();
 
   private constructor(testbed: Testbed, topics: ReadonlyMap<string, readonly (readonly number[])[]>) {
+    // Returns one new connection per broker.
     const connect = (ids: readonly number[]): Map<number, ProbeConnection> =>
       new Map(ids.map((id) => [id, new ProbeConnection(this.#ports.ports.network, testbed.listenerOf(id))]));
     this.#metadata = connect(testbed.brokerIds);
@@ -101,6 +103,7 @@ export class WriteProbes {
   /** Creates the topics and starts writing. */
   static async start(testbed: Testbed): Promise<WriteProbes> {
     const { brokerIds, plan } = testbed;
+    // One assignment per broker: that broker, followed by the next `size - 1` brokers.
     const ring = (size: number): number[][] =>
       brokerIds.map((_, first) => [...brokerIds, ...brokerIds].slice(first, first + size));
     const topics = new Map([['probes', ring(plan.replicationFactor)]]);
@@ -156,6 +159,7 @@ export class WriteProbes {
         const probed = this.#partitions.find(
           ({ topic, index }) => topic === name && index === partitionIndex,
         );
+        // A broker that is partitioned away may report a stale leader, so keep the highest epoch.
         if (probed === undefined || leaderId < 0 || leaderEpoch < probed.leaderEpoch) continue;
         probed.leader = leaderId;
         probed.leaderEpoch = leaderEpoch;

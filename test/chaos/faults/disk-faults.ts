@@ -82,6 +82,7 @@ export const DISK_FAULTS: readonly Fault[] = [
     needsBroker: true,
     skipReason: requireReplication,
     inject: (testbed, id, random) => {
+      // Remove a random half of the workloads' partitions while the broker is running.
       const names = globSync('{records,flushed,transactions,probes}*-*', {
         cwd: testbed.dataDirectoryOf(id),
       });
