@@ -146,11 +146,13 @@ export class CoordinatorClient {
   #sendFindCoordinator(id: string, done: Done<number>): void {
     const keyType = KEY_TYPES[this.#kind];
     const buildRequest = (version: number) =>
+      // Version 4 replaced the single key with a list of keys (KIP-699).
       version >= 4 ? { keyType, key: '', coordinatorKeys: [id] } : { keyType, key: id, coordinatorKeys: [] };
     const options = { timeoutMs: Math.min(this.timeoutMs, ATTEMPT_TIMEOUT_MS) };
     this.cluster.send('any', FIND_COORDINATOR, buildRequest, options, (response) => {
       const node =
         response instanceof ClientError ? response : coordinatorOf(`${this.#kind} ${id}`, response);
+      // If the coordinator is not in the metadata cache yet, refresh the cache to learn its address.
       if (node instanceof ClientError || this.cluster.metadata.brokers.has(node)) return done(node);
       return this.cluster.refresh([], false, (error) => done(error ?? node));
     });

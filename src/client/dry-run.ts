@@ -13,6 +13,7 @@ export function assertReadOnly<Request>(
     buildRequest(call.maxVersion),
   );
   assert(
+    // A Metadata request is read-only unless it allows topics to be created.
     request.validateOnly === true || request.allowAutoTopicCreation === false,
     `a dry run must not send ${call.name}`,
   );

@@ -110,6 +110,7 @@ function sendToLeader(
       timestamp: timestampMs,
     })),
   }));
+  // A replica ID of -1 identifies a consumer.
   const request = { replicaId: -1, isolationLevel, topics, timeoutMs: cluster.requestTimeoutMs };
   cluster.send(leader, LIST_OFFSETS, () => request, {}, done);
 }

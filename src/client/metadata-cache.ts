@@ -53,6 +53,7 @@ export class MetadataCache {
     for (const topic of response.topics) {
       if (topic.name === null) continue;
       const previous = this.#topics.get(topic.name);
+      // Leader epochs restart when a topic is recreated, so they are comparable only under the same topic ID.
       const isSameTopic = previous?.topicId === topic.topicId && topic.topicId !== ZERO_UUID;
       const cached = isSameTopic ? previous.partitions : [];
       const partitions = topic.partitions.map((partition) =>

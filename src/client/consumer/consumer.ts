@@ -85,7 +85,9 @@ interface PartitionState {
   retryAtMs: number;
   /** Whether an offset lookup, a fetch or decoding is in progress. */
   busy: boolean;
+  /** Prefetched records that are waiting for `poll`. */
   chunk: FetchedRecords | null;
+  /** The value of `position` once `chunk` has been returned. */
   nextOffset: number;
 }
 
@@ -217,6 +219,7 @@ export class Consumer {
     const nowMs = this.#cluster.ports.clock.monotonicMs();
     this.#refreshIfNeeded(nowMs);
     this.#maybeCompletePoll(nowMs);
+    // The poll callback may have closed the consumer.
     if (this.#closed) return;
     this.#resetOffsets(nowMs);
     this.#sendFetches(nowMs);
@@ -333,6 +336,7 @@ export class Consumer {
     if (session === undefined) this.#sessions.set(node, (session = new ClientFetchSession()));
     const activeSession = session;
     const { maxWaitMs, minBytes, maxBytes } = this.#options;
+    // The rack applies to the entire request, so it is omitted while any partition must stay on its leader.
     const rackId = states.every(({ source }) => source.canUsePreferredReplica(nowMs))
       ? this.#options.rack
       : '';
@@ -401,12 +405,14 @@ export class Consumer {
     }
     if (!session.onResponse(response.errorCode, response.sessionId)) {
       const error = responseError('fetch', response.errorCode);
+      // The session has been reset, so the next fetch is a full request and needs no backoff.
       if (error.retriable) return;
       for (const state of states) this.#onError(state, error);
       return;
     }
     const requested = new Set(states);
     for (const topic of response.responses) {
+      // Newer versions identify the topic by ID only.
       const name = topic.topic === '' ? this.#cluster.metadata.topicName(topic.topicId) : topic.topic;
       for (const partition of topic.partitions) {
         const state = this.#partitions.get(`${name}-${partition.partitionIndex}`);
@@ -451,6 +457,7 @@ export class Consumer {
       state.fetchOffset = nextOffset;
       state.nextOffset = nextOffset;
       if (lastEpoch >= 0) state.lastEpoch = lastEpoch;
+      // If every record was skipped, `poll` has nothing to return and the position advances right away.
       if (records.length > 0)
         state.chunk = { topic, partition, records, highWatermark, leaderEpoch: lastEpoch };
       else state.position = nextOffset;
@@ -458,6 +465,7 @@ export class Consumer {
   }
 
   #setPreferredReadReplica(state: PartitionState, replicaId: number): void {
+    // If the suggested broker is unknown, stay on the leader and refresh the metadata instead.
     if (this.#cluster.metadata.brokers.has(replicaId)) {
       state.source.setPreferredReplica(replicaId);
       return;
@@ -491,6 +499,7 @@ export class Consumer {
   /** Retries the partition after a backoff. A non-retriable error also fails the next poll. */
   #onError(state: PartitionState, error: ClientError): void {
     const nowMs = this.#cluster.ports.clock.monotonicMs();
+    // An error from a preferred replica is retried immediately on the leader.
     if (state.source.fallBackToLeader(nowMs)) {
       this.#staleTopics.add(state.topic);
       return;

@@ -85,6 +85,7 @@ class FetchDecoder {
   #validateBatch(): string | null {
     const { bytes, compute } = this.#request;
     if (!isCompleteBatch(bytes, this.#position)) {
+      // Brokers always send the first batch in full, so only a later one may be partial.
       return this.#position === 0 && bytes.length > 0 ? 'the first batch is incomplete' : null;
     }
     const view = this.#view.at(bytes, this.#position);
@@ -102,12 +103,15 @@ class FetchDecoder {
     const view = this.#view.at(bytes, this.#position);
     const start = this.#position;
     this.#position += view.sizeBytes;
+    // The filter must see every batch, including those before the fetch offset.
     const isAborted = this.#filter?.shouldSkip(view) ?? false;
     if (view.endOffset <= fetchOffset) return true;
     this.#nextOffset = view.endOffset;
     this.#lastEpoch = view.partitionLeaderEpoch;
     if (isAborted || view.isControl || view.recordCount === 0) return true;
 
+    // If the callback runs synchronously, the caller's loop continues, which keeps the stack from growing.
+    // Otherwise the callback restarts the loop.
     let isSynchronous = true;
     let completed = false;
     openRecords(bytes, start, compute, (error, records) => {
@@ -132,6 +136,7 @@ class FetchDecoder {
 
   #addRecords(records: readonly RecordView[]): void {
     const { fetchOffset } = this.#request;
+    // Avoid copying when this is the first batch and none of its records are skipped.
     if (this.#records.length === 0 && (records[0]?.offset ?? 0) >= fetchOffset) {
       this.#records = records as RecordView[];
       return;

@@ -68,6 +68,7 @@ export class ClientFetchSession {
       this.#epoch = 0;
       return false;
     }
+    // The broker did not create a session or has closed it, so the next request is a full one.
     if (sessionId === 0) {
       this.#sessionId = 0;
       this.#epoch = 0;

@@ -183,6 +183,7 @@ export class GroupMember {
     const memberId = this.#memberId;
     this.#memberId = '';
     const buildRequest = (version: number) =>
+      // Version 3 replaced the single member ID with a list of members.
       version >= 3
         ? { groupId: this.#groupId, memberId: '', members: [{ memberId }] }
         : { groupId: this.#groupId, memberId, members: [] };
@@ -287,6 +288,7 @@ export class GroupMember {
     if (assigned === null || clock.monotonicMs() < this.#nextMetadataCheckMs) return;
     this.#nextMetadataCheckMs = clock.monotonicMs() + this.#metadataMaxAgeMs;
     const counts = await this.#partitionCounts([...assigned.keys()]);
+    // A rebalance during the lookup has made the comparison obsolete.
     if (assigned !== this.#assignedCounts) return;
     for (const [topic, count] of counts) if (count !== assigned.get(topic)) this.#mustRejoin = true;
   }
@@ -307,6 +309,7 @@ export class GroupMember {
         buildRequest: () => ({ groupId: this.#groupId, generationId, memberId: this.#memberId }),
         errorCodeOf: (response) => response.errorCode,
       });
+      // Ignore the response if the member has rejoined or left in the meantime.
       if (generationId !== this.#generationId || this.#memberId === '') return;
       if (!this.#handleRejoinError(errorCode) && errorCode !== ErrorCode.NONE)
         this.#heartbeatError = responseError(`heartbeat in group ${this.#groupId}`, errorCode);

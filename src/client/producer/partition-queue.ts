@@ -115,6 +115,7 @@ export class PartitionQueue<E> {
     const batch = this.#queued[0];
     if (batch === undefined || this.#draining || this.#inFlight.length >= this.#limits.maxInFlight)
       return null;
+    // See the top of the file for why these two kinds of batch block further sends.
     if (this.#inFlight.some((sent) => sent.outcomeUnknown || sent.baseSequence === 0)) return null;
     return this.readyAtMs(batch, flushing) <= nowMs ? batch : null;
   }
@@ -231,6 +232,7 @@ export class PartitionQueue<E> {
     this.#rejected = null;
     let sequence = rejected.baseSequence;
     for (const batch of this.#queued) {
+      // Sequences are assigned in order, so no later batch has one either.
       if (batch.baseSequence < 0) break;
       if (batch.ordinal > rejected.ordinal) {
         batch.baseSequence = sequence;
