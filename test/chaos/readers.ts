@@ -195,7 +195,7 @@ export class Rereader {
   readonly #done: Promise<void>;
   #isStopped = false;
 
-  /** @param pace rate multiplier; values below 1 lengthen the pauses */
+  /** @param rateMultiplier values below 1 lengthen the pauses */
   constructor(context: ReaderContext, tailingReader: TailingReader, random: Random, pace: number) {
     this.#done = this.#run(context, tailingReader, random, REREAD_PAUSE_MS / pace);
   }

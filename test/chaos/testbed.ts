@@ -47,6 +47,7 @@ export interface TestbedPlan {
   readonly sasl?: boolean;
   /** Isolated nodes address each other by host name instead of by IP address. */
   readonly usesHostNames?: boolean;
+  /** Selects the default program. Chaos runs also adapt their checks and repairs to it. */
   readonly target: 'odradek' | 'kafka';
   /** Program that the nodes initially run. Defaults to that of `target`. */
   readonly program?: NodeProgram;

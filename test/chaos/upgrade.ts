@@ -36,8 +36,8 @@ export async function rollingUpgrade(
 }
 
 /**
- * Restarts each node in turn with `program`, keeping its directory and settings. Calls `work` after each
- * restart, once all replicas are in sync.
+ * Restarts each node in turn with `program`, keeping its directory and settings. Calls `afterEachNode` after
+ * each restart, once all replicas are in sync.
  */
 export async function rollingRestartWith(
   testbed: Testbed,

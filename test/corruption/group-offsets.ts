@@ -38,11 +38,13 @@ export class GroupOffsets implements Dataset {
 
   async write(harness: BrokerHarness, half: number): Promise<void> {
     const { world, client } = harness;
+    // The first FindCoordinator creates `__consumer_offsets`.
     await world.wait(client.call(FIND, 4, { keyType: 0, coordinatorKeys: [...GROUPS] }));
     for (let n = half * COMMITS; n < (half + 1) * COMMITS; n++) {
       for (const [i, group] of GROUPS.entries()) await this.#commit(harness, group, 1000 * (i + 1) + n);
       await world.advance(COMMIT_EVERY_MS);
     }
+    // Join a separate group, so that the log also contains group metadata records.
     const joined = await world.wait(
       client.call(BEAT, 1, {
         groupId: 'members',

@@ -19,6 +19,7 @@ import { JAVA_CLIENT_ID } from './third-party-transactions.ts';
 export const WRITER: ScramCredentials = { mechanism: 'SCRAM-SHA-512', ...PLAIN_USER };
 const UNAUTHORIZED_USER: ScramCredentials = { ...WRITER, username: 'outsider', password: 'o-secret' };
 
+/** ACL resource type codes. */
 const RESOURCE = { topic: 2, group: 3, transactionalId: 5 } as const;
 const PROTECTED_TOPIC = 'records';
 const PAUSE_MS = 500;
@@ -55,6 +56,7 @@ export async function createUsers(
         secrets: nodeSecrets,
       });
   });
+  // Authentication succeeds once the broker has the last credential, which was created after the ACLs.
   for (const address of testbed.saslBootstrap) await untilHolds(() => visibleTopics(ports, address));
 }
 
@@ -87,6 +89,10 @@ export class UnauthorizedClient {
   }
 }
 
+/**
+ * Requests the protected topic's metadata as the unauthorized user, and returns the topics that were not
+ * denied.
+ */
 async function visibleTopics(ports: ClientPorts, address: string): Promise<(string | null)[]> {
   const security = scramSecurity(UNAUTHORIZED_USER);
   const admin = new Admin(ports, { bootstrap: [address], security, timeoutMs: TIMEOUT_MS });

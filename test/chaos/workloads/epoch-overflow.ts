@@ -21,12 +21,14 @@ import { TRANSACTIONS, type TransactionLoad } from '../../migration/transaction-
 import type { Testbed } from '../testbed.ts';
 import { JAVA_CLIENT_ID } from './third-party-transactions.ts';
 
+/** The highest epoch that a producer can use; the coordinator reserves 32,767 for fencing. */
 const LAST_EPOCH = 32_766;
 const ID_COUNT = 300;
 /** Index of the id reserved for the Java producer. */
 const JAVA_INDEX = 3;
 /** Far above the ids that the controller allocates. */
 const FIRST_PRODUCER_ID = 2 ** 40;
+/** Each transaction bumps the epoch, so this many take every seeded id past `LAST_EPOCH`. */
 const TRANSACTIONS_PER_ID = 6;
 const ABANDONED_TIMEOUT_MS = 1_000;
 const POLL_MS = 500;
@@ -132,11 +134,15 @@ function idOf(i: number): string {
   return i === JAVA_INDEX ? JAVA_CLIENT_ID : `overflow-${i}`;
 }
 
+/** Whether the id overflows through a transaction timeout instead of through commits and aborts. */
 function timesOut(i: number): boolean {
   return i % 2 === 0;
 }
 
-/** InitProducerId bumps the epoch once before the first transaction. */
+/**
+ * Returns the `__transaction_state` record of an id in state Empty, up to four epochs below `LAST_EPOCH`. An
+ * id that times out starts one below, because InitProducerId bumps the epoch before the first transaction.
+ */
 function recordOf(i: number): { readonly key: Buffer; readonly value: Buffer | null } {
   const value = {
     producerId: FIRST_PRODUCER_ID + i,

@@ -137,6 +137,7 @@ export class ThirdPartyTransactions {
         return { partition: `${TRANSACTIONS.name}-${index}`, key };
       });
       const commits = !random.chance(ABORT_CHANCE);
+      // The transaction id must be unique across all producers of the history.
       const id = producer * 1_000_000 + this.committedCount;
       if (commits)
         this.#history.emit({ kind: 'commit-request', transaction: { id, records, consumed: null } });
