@@ -159,11 +159,13 @@ test('distinguishes a disconnect, a failed connection attempt and a malformed re
   );
   assert.ok(result instanceof ClientError && result.reason === 'CONNECTION_CLOSED');
 
+  // Responds with the correct correlation ID followed by garbage.
   world.network.setHost(2, ({ frame }) => Buffer.concat([frame.subarray(4, 8), Buffer.alloc(3, 0xff)]));
   const malformed = connect(world, 2);
   world.clock.runUntilIdle();
   assert.equal(malformed.closed[0]?.reason, 'MALFORMED_RESPONSE');
 
+  // Responds with correlation ID 0x0909, which is 2313.
   world.network.setHost(3, () => Buffer.from([0, 0, 9, 9, 0, 0]));
   const mismatched = connect(world, 3);
   world.clock.runUntilIdle();

@@ -54,6 +54,7 @@ export class StickyPartitioner {
   /** Switches the topic to another random partition if the closed batch belongs to the current one. */
   onBatchClosed(topic: string, partition: number, partitionCount: number): void {
     if (this.#current.get(topic) !== partition || partitionCount < 2) return;
+    // A step between 1 and `partitionCount - 1` never lands on the same partition.
     const step = 1 + this.#random.below(partitionCount - 1);
     this.#current.set(topic, (partition + step) % partitionCount);
   }

@@ -49,6 +49,7 @@ export class ProducerIdentity {
   acquire(done: (error: ClientError | null) => void): void {
     if (this.#requestInFlight) return;
     this.#requestInFlight = true;
+    // The broker ignores the timeout when there is no transactional ID.
     const request = { transactionalId: null, transactionTimeoutMs: 0x7fffffff };
     this.#cluster.send(
       'any',

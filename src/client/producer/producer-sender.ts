@@ -108,6 +108,7 @@ export class ProducerSender {
       const batch = queue.peekSendable(nowMs, this.#callbacks.isFlushing());
       if (batch === null || this.#building.has(queue)) continue;
       if (batch.bytes === null) this.#build(queue, batch);
+      // Compression is still running or has failed.
       if (batch.bytes === null) continue;
       const leader = this.#cluster.metadata.leader(queue.topic, queue.partition);
       if (leader < 0) {
@@ -239,6 +240,7 @@ export class ProducerSender {
       if (!entry.queue.isInFlight(entry.batch)) continue;
       if (partitionResponses === null) {
         if (response instanceof ClientError) this.#onFailedRequest(entry, response);
+        // With acks=0 there is no response, and therefore no offset.
         else this.#complete(entry, -1, -1);
         continue;
       }
@@ -264,6 +266,7 @@ export class ProducerSender {
 
   #onFailedRequest(entry: QueuedBatch, error: ClientError): void {
     this.#callbacks.requestMetadataRefresh(entry.queue.topic);
+    // Unless the connection was never established, the broker may have appended the batch.
     if (error.retriable) this.#retry(entry, error.reason !== 'CONNECT_FAILED');
     else this.#fail(entry, error);
   }
@@ -275,6 +278,7 @@ export class ProducerSender {
       this.#complete(entry, response.baseOffset, response.logAppendTimeMs);
       return;
     }
+    // An earlier attempt was appended, but the broker no longer knows at which offset.
     if (errorCode === ErrorCode.DUPLICATE_SEQUENCE_NUMBER) {
       this.#complete(entry, -1, -1);
       return;
@@ -287,6 +291,7 @@ export class ProducerSender {
       return;
     }
     if (invalidatesProducerId(errorCode) && this.#identity.idempotent) {
+      // The broker's producer state no longer matches ours, so the batch's sequence must not be reused.
       batch.outcomeUnknown = true;
       this.#identity.invalidate(errorName(errorCode));
     }

@@ -197,6 +197,7 @@ export class Producer {
     const pending: PendingRecord = { record, input, sizeBytes, createdMs, done };
     const topic = this.#cluster.metadata.topic(record.topic);
     const waiting = this.#awaitingMetadata.get(record.topic);
+    // A record must not overtake earlier records of its topic that are still waiting for metadata.
     if (waiting === undefined && topic !== undefined && isUsable(topic)) {
       this.#assignAndAppend(pending, topic);
     } else if (waiting === undefined) {
@@ -317,6 +318,7 @@ export class Producer {
     if (this.#closed) return new ClientError('CLOSED', 'the producer is closed');
     const rejection = this.#transactions?.rejection ?? null;
     if (rejection !== null) return rejection;
+    // An empty buffer accepts a record of any size, which could otherwise never be sent.
     if (this.#outstanding === 0 || this.#bufferedBytes + sizeBytes <= this.#maxBufferedBytes) return null;
     const message = `the producer buffer is full: ${this.#bufferedBytes} bytes are awaiting acknowledgment`;
     const error = new ClientError('BUFFER_FULL', message);
@@ -470,6 +472,7 @@ export class Producer {
    * Requests a producer ID if there is none, or if it was invalidated and no requests are still in flight.
    */
   #maybeRequestProducerId(nowMs: number): void {
+    // A transactional producer gets its ID from the transaction manager.
     if (this.#transactions !== null) return;
     if (this.#identity.usable || this.#sender.inFlightRequestCount > 0 || nowMs < this.#backoffUntilMs)
       return;

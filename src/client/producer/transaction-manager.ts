@@ -152,7 +152,8 @@ export class TransactionManager {
     try {
       if (this.#needsInitProducerId) await this.#initProducerId();
       const isV2 = this.#supportsV2();
-      // The brokers' producer state belongs to the other protocol version, so switching needs a new epoch.
+      // The brokers' producer state belongs to the other protocol version, so switching needs a new epoch,
+      // unless one was just obtained above.
       if (isV2 !== this.#isV2 && !this.#needsInitProducerId) await this.#initProducerId();
       this.#isV2 = isV2;
       this.#needsInitProducerId = false;
@@ -179,6 +180,7 @@ export class TransactionManager {
    */
   async commit(): Promise<void> {
     if (this.#fatalError !== null) throw this.#fatalError;
+    // A retried commit has already flushed its records and only needs to resend EndTxn.
     if (this.#state !== 'undecided') {
       if (this.#state !== 'open') throw this.#stateError('there is no open transaction to commit');
       this.#state = 'ending';
@@ -277,6 +279,7 @@ export class TransactionManager {
       buildRequest: (version) => ({
         transactionalId,
         transactionTimeoutMs,
+        // Version 3 added the current ID and epoch (KIP-360).
         ...(version >= 3 ? currentIdentity : {}),
       }),
       errorCodeOf: ({ errorCode }) => errorCode,
@@ -360,6 +363,7 @@ export class TransactionManager {
         this.#throwIfError(`add group ${groupId} to`, added.errorCode);
         this.#isStarted = true;
       }
+      // Version 3 added these fields, which let the group coordinator fence a stale member (KIP-447).
       const member = { generationId, memberId, groupInstanceId };
       const response = await this.#groupCoordinators.send(groupId, {
         call: TXN_OFFSET_COMMIT,
@@ -376,6 +380,7 @@ export class TransactionManager {
   }
 
   async #endTransaction(committed: boolean): Promise<void> {
+    // If nothing was sent, the coordinator does not know about the transaction and EndTxn is skipped.
     if (this.#mayBeStarted) {
       const { transactionalId } = this;
       const { producerId, producerEpoch } = this.#identity;
@@ -388,6 +393,7 @@ export class TransactionManager {
         });
         if (committed || !this.#isNothingToAbort(response.errorCode))
           this.#throwIfError(committed ? 'commit' : 'abort', response.errorCode);
+        // In V2, the response carries the bumped epoch for the next transaction.
         if (this.#isV2 && response.producerId >= 0) this.#setIdentity(response);
       } catch (error) {
         const isUndecided = committed && error instanceof ClientError && error.retriable;
@@ -404,7 +410,10 @@ export class TransactionManager {
     this.#partitionsToAdd.clear();
   }
 
-  /** Whether the error in response to an abort means that there is no transaction to abort. */
+  /**
+   * Whether the error in response to an abort means that there is no transaction to abort. If the coordinator
+   * does not know the producer ID, the ID is also cleared so that the next transaction requests a new one.
+   */
   #isNothingToAbort(errorCode: ErrorCode): boolean {
     const isProducerIdUnknown =
       errorCode === ErrorCode.INVALID_PRODUCER_ID_MAPPING || errorCode === ErrorCode.UNKNOWN_PRODUCER_ID;
@@ -412,6 +421,7 @@ export class TransactionManager {
       this.#identity.assign(-1, -1);
       this.#needsInitProducerId = true;
     }
+    // In V1, the request that would have started the transaction may never have reached the coordinator.
     const isUnconfirmed = !this.#isV2 && !this.#isStarted;
     return isProducerIdUnknown || (errorCode === ErrorCode.INVALID_TXN_STATE && isUnconfirmed);
   }
