@@ -29,10 +29,11 @@ const SPECS: readonly TopicSpec[] = [
   { topic: 'zstd', codec: 4, producerId: 7 },
 ];
 
-/** Upper bound on the size of a batch excluding that value. */
+/** Upper bound on the size of a batch, excluding the value that `valueBytes` sizes. */
 const OVERHEAD_BYTES = 160;
 
 interface WrittenBatch {
+  /** The bytes that the CRC covers, as latin1 text. */
   readonly covered: string;
   readonly lastOffset: number;
   readonly timestampMs: number;

@@ -54,6 +54,7 @@ export async function makeSample(
   datasets: readonly Dataset[] = defaultDatasets(),
 ): Promise<Sample> {
   const world = virtualWorld(5 + SHUTDOWN_MODES.indexOf(mode));
+  // For an early crash, delay the background tasks so that no recovery point is checkpointed.
   const settings = { ...WRITE_SETTINGS, 'log.initial.task.delay.ms': mode === 'crash' ? '3600000' : '500' };
   const harness = await BrokerHarness.open(world, settings);
   for (const half of [0, 1]) {
@@ -87,6 +88,7 @@ export async function makeSample(
 function recoveryPoints(image: DirectoryImage): Map<string, number> {
   const lines = image.get(`${DATA}/recovery-point-offset-checkpoint`)?.toString().trim().split('\n') ?? [];
   return new Map(
+    // The first two lines are the version and the entry count.
     lines.slice(2).map((line) => {
       const [topic, partition, offset] = line.split(' ');
       return [`${topic}-${partition}`, Number(offset)];

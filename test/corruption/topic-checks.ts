@@ -74,6 +74,7 @@ export async function readTopic(
       // No client could fetch this offset.
       if (next > Number.MAX_SAFE_INTEGER / 2) return 'detectable';
     }
+    // The response does not contain a complete batch.
     if (position === 0) return 'detectable';
   }
   return assert.fail(`reading ${topic} did not reach the end of the log`);

@@ -77,6 +77,7 @@ export class Transactions implements Dataset {
       this.topic,
       { isolationLevel: READ_COMMITTED },
       (view, bytes, position, aborted) => {
+        // Each response has its own list of aborted transactions.
         if (currentResponse !== bytes) filter = new AbortedTransactionFilter(aborted);
         currentResponse = bytes;
         if (filter.shouldSkip(view) || view.isControl) return;

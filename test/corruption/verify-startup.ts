@@ -46,6 +46,7 @@ export async function verifyStartup(sample: Sample, corruption: Corruption): Pro
   if (outcome === 'incomplete' && !corruption.path.endsWith('/meta.properties'))
     assert.ok(world.lines.some(isWarningOrError), 'data loss must be logged as a warning or error');
   for (const { topic } of affectedDatasets(sample, corruption)) {
+    // Clients cannot write to internal topics.
     if (!topic.startsWith('__')) await assertWritable(harness, topic);
   }
   harness.broker.checkInvariants();
