@@ -24,11 +24,15 @@ export function createPeerSecurity(
   };
 }
 
-/** The listener need not exist on this node, as when a broker connects to a controller. */
+/**
+ * Returns the listener's security protocol. The listener need not exist on this node, as when a broker
+ * connects to a controller.
+ */
 function protocolOf(config: BrokerConfig, listenerName: string): SecurityProtocol {
   const { broker, controller } = config.listeners;
   const localEndpoint = [...broker, ...controller].find((endpoint) => endpoint.listenerName === listenerName);
   if (localEndpoint !== undefined) return localEndpoint.securityProtocol;
   const protocols = parseProtocolMap(config.get('listener.security.protocol.map'));
+  // A string result is a parse error. In that case, or if the listener is not in the map, assume PLAINTEXT.
   return (typeof protocols === 'string' ? undefined : protocols.get(listenerName)) ?? 'PLAINTEXT';
 }

@@ -43,6 +43,7 @@ test('a member whose heartbeats failed can commit again after rejoining', async 
   assert.equal(await commit(1), true);
 
   node.freeze();
+  // Let three seconds pass, so that the heartbeats to the frozen broker time out.
   await clock.driveUntilTrue(() => false, 3_000);
   node.thaw();
   await assert.rejects(commit(2), ClientError);

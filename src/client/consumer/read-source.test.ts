@@ -17,6 +17,7 @@ test('uses a preferred replica until it expires, fails or leaves the cluster', (
   assert.equal(nodeAt(0), -1, 'the topic has no leader');
   source.setPreferredReplica(2);
   assert.equal(nodeAt(99_999), 2, 'the replica does not expire before the first fetch');
+  // Only the first fetch starts the 6 s lifetime, so the replica expires at time 100.
   source.onFetch(-5_900);
   source.onFetch(50);
   assert.deepEqual([nodeAt(99), nodeAt(100)], [2, -1]);

@@ -21,7 +21,7 @@ function newProducer(world: ClientFixture, options: Partial<ProducerOptions> = {
   return new Producer(world.ports, { bootstrap: MOCK_BOOTSTRAP, ...options });
 }
 
-/** Returns the values in a partition of the model broker, checking that their offsets are contiguous. */
+/** Returns the values in a partition of the mock broker, checking that their offsets are contiguous. */
 function valuesIn(world: ClientFixture, topic = 't', partition = 0): string[] {
   const values: string[] = [];
   for (const batch of world.broker.batches(topic, partition)) {

@@ -103,6 +103,7 @@ export class AuditLog {
   /** Evicts expired entries and logs how many duplicates each one suppressed. */
   #evictExpired(entries: Map<string, LoggedEntry>, nowMs: number): void {
     for (const [key, { atMs, fields, heldBack }] of entries) {
+      // Entries are ordered oldest first, so the first one that can stay ends the scan.
       if (nowMs - atMs < REPEAT_INTERVAL_MS && entries.size < MAX_TRACKED_ENTRIES) return;
       entries.delete(key);
       if (heldBack === 0) continue;

@@ -106,7 +106,8 @@ export class StandardAuthorizer implements Authorizer {
   }
 
   permitsAny(requester: Requester, operation: number, resourceType: number): boolean {
-    // Probing with an arbitrary name covers super users, wildcard ACLs and `allow.everyone.if.no.acl.found`.
+    // Probing with an arbitrary name (Kafka uses the same one) covers super users, wildcard ACLs and
+    // `allow.everyone.if.no.acl.found`.
     if (this.permits(requester, operation, resourceType, 'hardcode')) return true;
     const { principal, peerHost } = requester.connection;
     const { index } = this.#view.image.acls;
@@ -119,6 +120,7 @@ export class StandardAuthorizer implements Authorizer {
     const deniedPrefixes = new Set(
       denied.filter((acl) => !isLiteral(acl)).map(({ resourceName }) => resourceName),
     );
+    // Look for an ALLOW that no DENY overrides completely.
     return acls.some((acl) => {
       if (acl.permissionType === DENY) return false;
       if (isWildcardResource(acl)) return true;

@@ -18,7 +18,7 @@ const FIRST_INTER_BROKER_ADD_PARTITIONS_VERSION = 4;
 
 /**
  * Creates the client quota manager, backed by the latest metadata image.
- * @param mayActAsBroker whether a client is authorized to send inter-broker requests.
+ * @param canActAsBroker whether a client is authorized to send inter-broker requests.
  */
 export function createClientQuotas(
   config: BrokerConfig,
@@ -174,6 +174,7 @@ export class ClientQuotas implements Quotas {
     const table = this.#options.view.image.clientQuotas;
     if (table.records.size > 0) return (this.#table = table);
     if (this.#table === null) return null;
+    // The last quota has just been removed, so release the meters.
     this.#table = null;
     for (const meters of [this.#produce, this.#fetch, this.#requestTime, this.#mutations]) meters.clear();
     return null;
