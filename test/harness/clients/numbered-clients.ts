@@ -150,10 +150,12 @@ export async function produceThroughCrashes(
         }),
       );
       if (i > 0 && i % crashInterval === 0 && i / crashInterval <= crashes) {
+        // Wait for older records only, so that the latest ones may still be in flight at the kill.
         await sent[Math.max(0, i - 500)];
         await broker.kill();
         await broker.start();
       }
+      // Bound the number of unacknowledged records.
       if (i % 200 === 0) await sent[Math.max(0, i - 1_600)];
     }
     await Promise.all(sent);

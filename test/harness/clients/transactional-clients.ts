@@ -21,6 +21,7 @@ export interface TransactionalProducer {
   close(): Promise<void>;
 }
 
+/** Enough input to fill kcat's read buffer. */
 const INPUT_BUFFER_BYTES = 1_100_000;
 
 /** Retry options for kafkajs, whose defaults give up within seconds. */

@@ -36,6 +36,7 @@ export class AcknowledgedLoad {
     this.#producer = new Producer(this.#ports.ports, { bootstrap, lingerMs: 0 });
     this.#acknowledged = Array.from({ length: topic.partitions }, () => new Map<number, number>());
     this.#writers = Promise.all(Array.from({ length: IN_FLIGHT }, () => this.#write())).then(() => undefined);
+    // Avoid an unhandled rejection; `waitForMore` and `finish` report the error.
     this.#writers.catch(() => undefined);
   }
 

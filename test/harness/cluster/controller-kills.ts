@@ -84,6 +84,7 @@ async function stableLeader(client: TestClient): Promise<number> {
     const partition = response.topics[0]?.partitions[0];
     if (partition === undefined || partition.errorCode !== ErrorCode.NONE) return null;
     const { leaderId, highWatermark, currentVoters } = partition;
+    // Allow a small lag, because topics are created continuously.
     const isCaughtUp = currentVoters.every(
       ({ logEndOffset, lastFetchTimestamp }) =>
         logEndOffset >= highWatermark - 10 && Date.now() - lastFetchTimestamp < 2 * STABLE_MS,

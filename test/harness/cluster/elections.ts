@@ -69,9 +69,9 @@ export async function elect(cluster: NodeCluster, program: NodeProgram): Promise
 }
 
 /**
- * Kills every controller except the candidates and restarts the other voters with long election timeouts. The
- * leader is killed last, after the candidates have caught up. It is also restarted last, because it would
- * immediately start an election.
+ * Kills every controller except the candidates, which run `program`, and restarts the other voters with long
+ * election timeouts. The leader is killed last, after the candidates have caught up. It is also restarted
+ * last, because it would immediately start an election.
  */
 async function replaceLeader(cluster: NodeCluster, program: NodeProgram): Promise<void> {
   const leader = await leaderOf(cluster);
