@@ -59,7 +59,8 @@ export interface Quotas {
  */
 export interface MutationQuota {
   /**
-   * Like the other two methods, returns false if the topic must be rejected with THROTTLING_QUOTA_EXCEEDED.
+   * Charges the topic's partitions to the quota. Like the other `admit` methods, returns false if the topic
+   * must be rejected with THROTTLING_QUOTA_EXCEEDED.
    */
   admitCreate(topic: {
     readonly name: string;

@@ -28,6 +28,7 @@ export interface MutationQuotaOptions {
  */
 export class TokenBucketMutationQuota implements MutationQuota {
   readonly #options: MutationQuotaOptions;
+  /** Whether topics over the quota are rejected. Otherwise they are accepted and the client is throttled. */
   readonly #isStrict: boolean;
   #wasRejected = false;
   /** The number of new partitions charged for this request so far. */
@@ -40,6 +41,7 @@ export class TokenBucketMutationQuota implements MutationQuota {
   }
 
   get throttleMs(): number {
+    // In strict mode, a client is throttled only once a topic has been rejected.
     if (this.#isStrict && !this.#wasRejected) return 0;
     const { metered, monotonicMs } = this.#options;
     return Math.min(metered.meter.debtMs(metered.limit, monotonicMs()), MAX_THROTTLE_MS);

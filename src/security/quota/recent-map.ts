@@ -63,6 +63,7 @@ export class RecentMap<V> {
 
   #rotate(nowMs: number): void {
     const { idleMs, shouldRetain, maxEntries, maxKeyCharacters = MAX_KEY_CHARACTERS } = this.#options;
+    // After two idle intervals without a rotation, the current generation has expired too.
     const areBothExpired = nowMs - this.#rotatedAtMs >= 2 * idleMs;
     const dropped = areBothExpired ? [this.#previous, this.#current] : [this.#previous];
     this.#previous = areBothExpired ? new Map() : this.#current;

@@ -37,6 +37,7 @@ export class DelegationTokenKeys {
       this.#ids.clear();
       this.#hmacs.clear();
     }
+    // An HMAC cannot be inverted, so index the HMAC of every token that has not been seen yet.
     for (const { value } of records.values()) {
       if (this.#hmacs.has(value.tokenId)) continue;
       const tokenHmac = this.hmacOf(value.tokenId);
@@ -44,6 +45,7 @@ export class DelegationTokenKeys {
       this.#ids.set(tokenHmac.toString('base64'), value.tokenId);
     }
     const id = this.#ids.get(hmac.toString('base64')) ?? '';
+    // The cache may still hold a token that has been deleted.
     return records.get(id) === undefined ? '' : id;
   }
 }

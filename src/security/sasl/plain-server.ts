@@ -33,6 +33,7 @@ export class PlainServer implements ServerMechanism {
 
   #authenticate(parts: readonly string[]): ServerStep {
     const [authorizationId = '', user = '', password = ''] = parts;
+    // Kafka stops splitting at four tokens, so its message never reports more.
     if (parts.length !== 3)
       return rejected(`Invalid SASL/PLAIN response: expected 3 tokens, got ${Math.min(parts.length, 4)}`);
     if (user === '') return rejected('Authentication failed: username not specified');

@@ -78,7 +78,10 @@ function toCachedToken({ clock, secrets }: SecurityPorts, text: string, policy: 
   return { text, expiresAtMs, refreshAtMs: refreshTime(secrets, { nowMs, issuedAtMs, expiresAtMs }, policy) };
 }
 
-/** As in Kafka, `minPeriodMs` and `bufferMs` apply only if the token's remaining lifetime covers both. */
+/**
+ * Returns when to refresh a token, in epoch milliseconds. As in Kafka, `minPeriodMs` and `bufferMs` apply
+ * only if the token's remaining lifetime covers both.
+ */
 export function refreshTime(
   secrets: Secrets,
   {

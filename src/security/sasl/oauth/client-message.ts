@@ -9,6 +9,7 @@ export interface ClientMessage {
 
 const SEPARATOR = '\u0001';
 const AUTH = 'auth';
+/** The GS2 header: no channel binding, then an optional authorization ID. */
 const HEADER = /^n,(?:a=((?:[^,=\0\u0080-\u00ff]|=2C|=3D)+))?,/;
 const FIELD = /^([A-Za-z]+)=([!-~ \t\r\n]+)$/;
 const CREDENTIALS = /^(\w+) +([-_~+/.A-Za-z0-9]+=*)$/;

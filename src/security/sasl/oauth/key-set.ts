@@ -37,10 +37,15 @@ export class KeySet {
     return this.#problem;
   }
 
-  /** Returns the keys. Waits for a fetch only if there are none or they are very stale. */
+  /**
+   * Returns the keys, or null if none could be fetched. Waits for a fetch only if there are no keys or the
+   * last fetch is more than two refresh intervals old; otherwise refreshes in the background.
+   */
   async current(): Promise<JWTVerifyGetKey | null> {
     const { refreshMs, request } = this.#settings;
+    // The absolute value also triggers a refresh if the wall clock has been set back.
     const ageMs = Math.abs(this.#ports.clock.wallMs() - this.#lastFetchMs);
+    // After a failed fetch, try again sooner than the regular refresh interval.
     const isDue = ageMs >= (this.#problem === '' ? refreshMs : Math.min(refreshMs, request.maxRetryMs));
     if (this.#keys === null || ageMs > 2 * refreshMs) await this.#fetch();
     else if (isDue) void this.#fetch();

@@ -7,6 +7,7 @@ export class ProviderOAuthClient extends OAuthClient {
   readonly #tokenHolder: { token: string };
 
   constructor(fetchToken: TokenSource, extensions: ReadonlyMap<string, string>) {
+    // `this` is not available before `super`, so the token is shared through a separate object.
     const tokenHolder = { token: '' };
     super(() => tokenHolder.token, extensions);
     this.#fetchToken = fetchToken;

@@ -86,6 +86,7 @@ function tlsFromOptions(options: ReadonlyMap<string, string>): TlsClient {
       text,
       list: (name) => (text(name) ?? TLS_DEFAULTS[name]).split(',').flatMap((part) => part.trim() || []),
     }),
+    // As in Kafka, only an explicitly empty algorithm disables hostname verification.
     checksHostName: options.get('ssl.endpoint.identification.algorithm')?.trim() !== '',
   };
   return { side: 'client', settings: () => settings, report: () => undefined };

@@ -42,6 +42,7 @@ async function validate(
   if (keys === null) return invalidToken(keySet.problem);
   let result = await verify(clock, token, keys, rules);
   if (result === 'unknown key') {
+    // The provider may have rotated its keys since the last fetch.
     const refreshedKeys = await keySet.refresh();
     if (refreshedKeys !== null) result = await verify(clock, token, refreshedKeys, rules);
   }

@@ -14,7 +14,10 @@ const RETRIEVER_CLASS_CONFIG = 'sasl.oauthbearer.jwt.retriever.class';
 const JAVA_PACKAGE = 'org.apache.kafka.common.security.oauthbearer';
 const JWT_BEARER_RETRIEVER = 'JwtBearerJwtRetriever';
 const SUPPORTED_RETRIEVERS = ['DefaultJwtRetriever', 'ClientCredentialsJwtRetriever', JWT_BEARER_RETRIEVER];
-/** Matches OAuth error codes such as `invalid_client`. */
+/**
+ * Matches OAuth error codes such as `invalid_client`. Other text from the provider may contain secrets and is
+ * never reported.
+ */
 const ERROR_CODE = /^\w{1,50}$/;
 
 /**
@@ -102,6 +105,7 @@ export async function fetchText(resources: Resources, request: ResourceRequest):
 
 function extractToken(text: string): string {
   const fields = parseJsonObject(text);
+  // Like Kafka, fall back to the ID token if there is no access token.
   const token = [ownField(fields, 'access_token'), ownField(fields, 'id_token')].find(
     (value) => typeof value === 'string' && value.trim() !== '',
   );

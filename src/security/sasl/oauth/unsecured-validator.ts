@@ -65,6 +65,7 @@ function validate(token: string, rules: UnsecuredRules, nowMs: number): ValidTok
   if (missing === undefined) return { subject, expiresAtMs: Math.round(expires * 1000) };
   return {
     status: 'insufficient_scope',
+    // Formatted like a Java list, to match Kafka's response.
     scope: `[${rules.requiredScope.join(', ')}]`,
     detail: `the token lacks the scope ${missing}`,
   };
