@@ -71,6 +71,7 @@ export function installErrorGuard(): void {
     // stop brokers.
     file?.after(check);
     file = null;
+    // Subtests share the declarations of their top-level test.
     if (running++ === 0) expectedInTest = [];
   });
   afterEach(() => {

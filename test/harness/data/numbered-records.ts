@@ -97,6 +97,7 @@ function writeNumberedValue(target: Buffer, start: number, number: number): void
   }
   target[start + DIGITS] = 0x20;
   const fillerBytes = NUMBERED_RECORD_BYTES - DIGITS - 1;
+  // An arbitrary stride gives adjacent records different filler.
   const from = (number * 37) % (FILLER.length - fillerBytes);
   FILLER.copy(target, start + DIGITS + 1, from, from + fillerBytes);
 }
@@ -104,6 +105,7 @@ function writeNumberedValue(target: Buffer, start: number, number: number): void
 function makeFiller(lengthBytes: number): Buffer {
   const alphabet = 'abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789+/';
   const out = Buffer.alloc(lengthBytes);
+  // xorshift32 with a fixed seed, so that every process generates the same text.
   let state = 0x2545f491;
   for (let i = 0; i < lengthBytes; i++) {
     state ^= state << 13;

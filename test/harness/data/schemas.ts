@@ -114,6 +114,7 @@ function structArbitrary(struct: StructSpec, version: number, flexible: boolean)
   );
   const fields = fc.record(arbitraries);
   if (!flexible) return fields;
+  // The tags start far above any tag that a schema defines.
   const unknown = fc.uniqueArray(
     fc.record({ tag: fc.integer({ min: 1000, max: 2 ** 32 - 1 }), data: bytesArbitrary }),
     { selector: ({ tag }) => tag, maxLength: 2 },

@@ -38,6 +38,7 @@ const PATTERN = makePattern();
 export function sizedValue(number: number, mix: SizeMix): Buffer {
   const out = Buffer.allocUnsafe(sizeOf(number, mix));
   out.write(`${String(number).padStart(DIGITS, '0')} `, 0, 'latin1');
+  // An arbitrary stride gives adjacent records different text.
   const from = (number * 37) % PATTERN_BYTES;
   let position = PREFIX_BYTES + PATTERN.copy(out, PREFIX_BYTES, from);
   while (position < out.length) position += PATTERN.copy(out, position);

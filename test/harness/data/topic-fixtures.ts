@@ -105,6 +105,7 @@ async function withProducers(
   transactionalIds: readonly (string | null)[],
   action: (producers: readonly Producer[], write: Write) => Promise<void>,
 ): Promise<WrittenRecord[]> {
+  // kafkajs includes only gzip, so register the other codecs.
   if (codec > 1) {
     kafkajs.CompressionCodecs[codec as Exclude<CompressionTypes, CompressionTypes.None>] = () => ({
       compress: (encoder: { buffer: Buffer }) => Promise.resolve(compressSync(codec, encoder.buffer, null)),
@@ -153,6 +154,7 @@ function makeRecords(topic: string, from: number, committed: boolean): WrittenRe
     const noise = createHash('sha512').update(`${topic} ${number}`).digest('hex');
     return {
       key: number % 5 === 0 ? null : `key-${number % 50}`,
+      // Some records are tombstones, which must have a key.
       value: number % 7 === 3 && number % 5 !== 0 ? null : `${number} ${noise.repeat(7)}`,
       header: `h${number % 3}`,
       timestampMs: FIRST_TIMESTAMP_MS + number * 10,

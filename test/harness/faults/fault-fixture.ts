@@ -195,7 +195,6 @@ export class FaultFixture {
     return this.broker.lines.filter(isEvent(event));
   }
 
-  /** Kills and restarts the broker. */
   async restart(): Promise<void> {
     await this.broker.kill();
     this.#client = null;

@@ -271,6 +271,7 @@ export class MockBroker {
   #fetch(request: FetchRequest, errorCode: number): unknown {
     const session = this.#session;
     const { sessionId, sessionEpoch } = request;
+    // A positive epoch continues the session; any other epoch starts a new one.
     if (sessionEpoch > 0) {
       if (sessionId !== session.id) return { errorCode: ErrorCode.FETCH_SESSION_ID_NOT_FOUND, responses: [] };
       if (sessionEpoch !== session.epoch)
@@ -319,6 +320,7 @@ export class MockBroker {
     const view = new BatchView();
     const found = batches.filter((batch) => view.at(batch, 0).endOffset > fetchOffset).slice(0, 3);
     const code = fetchOffset > endOffset ? ErrorCode.OFFSET_OUT_OF_RANGE : errorCode;
+    // An incremental response omits partitions that have nothing to report.
     if (incremental && code === 0 && found.length === 0) return null;
     // Truncate the last batch, as a size-limited response may.
     const truncatedBytes = found.length > 1 ? 10 : 0;
@@ -358,6 +360,7 @@ interface FetchPartition {
   readonly lastFetchedEpoch: number;
 }
 
+/** Joins an encoded response and strips its size prefix. */
 function frameOf(parts: readonly unknown[]): Buffer {
   return Buffer.concat(parts as Buffer[]).subarray(4);
 }

@@ -152,6 +152,7 @@ export class ScriptedNetwork implements Network {
     if (count === 0) return;
     end.credits -= count;
     const frames = end.responses.splice(0, count);
+    // Pad each frame, so that a handler that ignores `start` reads garbage.
     const copies = frames.map((frame) => Buffer.concat([Buffer.alloc(3, 0xee), frame]));
     const starts = copies.map(() => 3);
     end.delivering = true;
