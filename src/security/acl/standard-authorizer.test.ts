@@ -33,7 +33,7 @@ function acl(overrides: Partial<Acl>): Acl {
   };
 }
 
-/** A mutable metadata view, so that ACLs can change under a running authorizer. */
+/** A stand-in for the metadata cache, so that ACLs can change under a running authorizer. */
 class AclView {
   image = MetadataImage.EMPTY;
   #offset = 0;

@@ -10,6 +10,7 @@ export interface ScramUser {
 }
 
 const GS2_HEADER = 'n,,';
+/** The server-first message: `r=nonce,s=salt,i=iterations`, optionally followed by extensions. */
 const SERVER_FIRST = /^r=([!-+\--~]+),s=([A-Za-z0-9+/]+={0,2}),i=(\d{1,7})(?:,|$)/;
 const NONCE_BYTES = 18;
 
@@ -65,6 +66,7 @@ export class ScramClient implements SaslClient {
       const { storedKey, serverKey } = deriveScramKeys(secrets, hash, salted);
       const clientKey = secrets.hmac(hash, salted, Buffer.from('Client Key'));
       const signature = secrets.hmac(hash, storedKey, message);
+      // ClientProof = ClientKey XOR ClientSignature (RFC 5802 §3).
       const proof = Buffer.from(clientKey.map((byte, i) => byte ^ (signature[i] as number)));
       this.#serverSignature = secrets.hmac(hash, serverKey, message);
       done(Buffer.from(`${withoutProof},p=${proof.toString('base64')}`));

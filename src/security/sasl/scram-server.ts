@@ -123,12 +123,14 @@ export class ScramServer implements ServerMechanism {
     const message = Buffer.from(`${firstBare},${serverFirst},${withoutProof}`);
     const signature = secrets.hmac(hash, credential.storedKey, message);
     const proof = Buffer.from(proofText, 'base64');
+    // Recover the client key from the proof. Its hash must equal the stored key (RFC 5802 §3).
     const clientKey = Buffer.from(signature.map((byte, i) => byte ^ (proof[i] ?? 0)));
     const isProofValid = secrets.areEqual(secrets.hash(hash, clientKey), credential.storedKey);
     const isWellFormed =
       proof.length === signature.length &&
       nonce === challenge.nonce &&
       Buffer.from(binding, 'base64').toString() === header;
+    // This is invalid like any other wrong nonce, but it is a known client bug, so the log names the cause.
     if (nonce.endsWith(challenge.nonce) && nonce !== challenge.nonce)
       return { kind: 'rejected', message: null, detail: DUPLICATED_NONCE_DETAIL };
     if (!isProofValid || !isWellFormed || account === null) return rejected();
@@ -147,6 +149,7 @@ function fakeCredential(
   const fakeSaltKey = fakeSaltKeys.get(secrets) ?? secrets.random(32);
   fakeSaltKeys.set(secrets, fakeSaltKey);
   const key = secrets.hmac(hash, fakeSaltKey, Buffer.from(user));
+  // The choice depends on the key, so the same user keeps getting the same salt length and iteration count.
   const sample = samples[key.readUInt8(key.length - 1) % samples.length];
   const saltBytes = key.subarray(0, sample?.salt.length ?? SALT_BYTES);
   const isText = sample !== undefined && TEXT_SALT.test(sample.salt.toString('latin1'));
