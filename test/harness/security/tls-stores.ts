@@ -1,5 +1,4 @@
-/** Base64-encoded keystores and certificates for tests. */
-/** File contents by file name. */
+/** Base64-encoded keystores and truststores for tests, by file name. */
 export const STORES = {
   // Created by Java 17's keytool with password secret1. An EC key for CN=anna,OU=a\+b\, c,O=x,C=DE.
   'ec.p12':

@@ -13,6 +13,7 @@ export async function copyCheckout(target: string): Promise<void> {
   });
   for (const name of stdout.split('\0')) {
     const source = join(ROOT_DIRECTORY, name);
+    // git also lists tracked files that have been deleted from the working tree.
     if (name === '' || !existsSync(source)) continue;
     mkdirSync(dirname(join(target, name)), { recursive: true });
     cpSync(source, join(target, name));

@@ -167,6 +167,7 @@ export function dryRun([call, version, body]: Step): Step {
 export function throttledReplicas(length: number): string {
   let text = '0:1';
   for (let partition = 1; text.length + 20 < length; partition++) text += `,${partition}:1`;
+  // Pad the last broker ID with leading zeros to reach the exact length.
   return `${text},7:${'0'.repeat(length - text.length - 4)}1`;
 }
 

@@ -22,6 +22,7 @@ export interface AdminCaseContext {
 /** Whether the request changes broker state when it succeeds. */
 function isMutating([, , body]: Step): boolean {
   if ('validateOnly' in body) return body['validateOnly'] !== true;
+  // These fields identify OffsetCommit and OffsetDelete, AlterReplicaLogDirs, and DeleteTopics.
   return 'groupId' in body || 'dirs' in body || 'topicNames' in body;
 }
 
@@ -34,6 +35,7 @@ export async function runAdminCase(context: AdminCaseContext, adminCase: AdminCa
   for (const [i, step] of steps.entries()) {
     const response = await normalizedResponse(context, step);
     responses.push(response);
+    // The next step must see a successful change, which Kafka applies asynchronously.
     if (i + 1 < steps.length && isMutating(step) && response.includes('"NONE"'))
       await untilApplied(context.port);
   }
