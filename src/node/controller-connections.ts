@@ -16,7 +16,7 @@ export interface ControllerConnectionsOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly leader: () => ControllerLocation;
-  readonly links: (purpose: string, requestTimeoutMs: number) => PeerConnections;
+  readonly createPeerConnections: (purpose: string, requestTimeoutMs: number) => PeerConnections;
 }
 
 /**
@@ -30,7 +30,7 @@ export class ControllerConnections implements ControllerChannels {
   /** Rate-limited, because clients can trigger request failures at will. */
   readonly logger: Logger;
 
-  constructor({ config, clock, logger, leader, links }: ControllerConnectionsOptions) {
+  constructor({ config, clock, logger, leader, createPeerConnections }: ControllerConnectionsOptions) {
     const limited = limitRepeats(logger, {
       ...WARNING_LIMITS,
       monotonicMs: () => clock.monotonicMs(),
@@ -41,7 +41,7 @@ export class ControllerConnections implements ControllerChannels {
         leader,
         clock,
         logger: limited,
-        links: links(purpose, attemptMs),
+        links: createPeerConnections(purpose, attemptMs),
         timeoutMs,
       });
     const sessionMs = config.get('broker.session.timeout.ms');

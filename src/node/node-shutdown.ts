@@ -58,7 +58,7 @@ export class NodeShutdown {
     await this.#drain(isComplete ? DRAIN_TIMEOUT_MS : LEADER_DRAIN_TIMEOUT_MS);
   }
 
-  /** Resolves to whether this broker is known to lead no partitions that another broker could take over. */
+  /** Resolves to true if the controller approved the shutdown, or if this node has no broker lifecycle. */
   #controlledShutdown(): Promise<boolean> {
     const { lifecycle } = this.#parts;
     if (lifecycle === null) return Promise.resolve(true);

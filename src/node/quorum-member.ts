@@ -72,16 +72,18 @@ export class QuorumMember {
     const { config, ports } = options;
     const { clock, network } = ports;
     this.#options = options;
-    this.#raftLinks = this.#links('raft', config.get('controller.quorum.request.timeout.ms'));
+    this.#raftLinks = this.#createPeerConnections('raft', config.get('controller.quorum.request.timeout.ms'));
     this.#connections = new ControllerConnections({
       config,
       clock,
       logger: options.logger,
       leader: () => this.#leader(),
-      links: (purpose, requestTimeoutMs) => this.#links(purpose, requestTimeoutMs),
+      createPeerConnections: (purpose, requestTimeoutMs) =>
+        this.#createPeerConnections(purpose, requestTimeoutMs),
     });
     this.#peers = new PeerMonitor(options.logger, () => clock.monotonicMs());
     const hasListener = config.listeners.controller.length > 0;
+    // Only a controller without a listener, which is a single-node quorum, needs no transport.
     this.#transport =
       hasListener || !config.isController
         ? new NetworkTransport(
@@ -327,7 +329,7 @@ export class QuorumMember {
     return quorum.leaderId === this.#options.config.nodeId ? 'local' : quorum.leaderAddress;
   }
 
-  #links(purpose: string, requestTimeoutMs: number): PeerConnections {
+  #createPeerConnections(purpose: string, requestTimeoutMs: number): PeerConnections {
     const { config, ports } = this.#options;
     const { clock, network } = ports;
     const clientId = `${purpose}-${config.nodeId}`;

@@ -164,7 +164,6 @@ async function planNodes(flags: StartFlags, count: string): Promise<ClusterPlan>
   const baseSettings = developmentClusterSettings(readNodeSettings(undefined, flags), nodeCount);
   const secureMode = await loadSecureMode(flags, baseSettings, 'certificates');
   const settings = secureMode?.settings ?? baseSettings;
-  // Resolving the shared config first reports invalid settings once rather than per node.
   const shared = await resolveConfig(settings);
   if (flags.check === true && shared.pluginProblems.length > 0) throw configError(shared.pluginProblems);
   const ports = await freePorts(freePortCount(shared, nodeCount));

@@ -39,7 +39,7 @@ export interface SupervisorSystem {
 interface SupervisedNode {
   readonly node: NodeSpec;
   readonly nodeProcess: NodeProcess;
-  state: 'starting' | 'ready' | 'ended';
+  state: 'starting' | 'ready' | 'exited';
   /** Called when the node has left the cluster or its process has exited. */
   onLeft: () => void;
 }
@@ -92,9 +92,9 @@ export class NodeSupervisor {
   }
 
   #handleExit(child: SupervisedNode, { code, signal }: ExitStatus): void {
-    child.state = 'ended';
+    child.state = 'exited';
     child.onLeft();
-    const running = this.#children.filter(({ state }) => state !== 'ended');
+    const running = this.#children.filter(({ state }) => state !== 'exited');
     if (this.#exitCode !== null) {
       if (code !== 0) this.#exitCode = EXIT_FAILURE;
       if (running.length === 0) this.#finish(this.#exitCode);
@@ -155,7 +155,8 @@ export class NodeSupervisor {
       else child.nodeProcess.send(IpcMessage.CLOSE);
     }
     await Promise.all(leaving);
-    for (const child of this.#children) if (child.state !== 'ended') child.nodeProcess.send(IpcMessage.CLOSE);
+    for (const child of this.#children)
+      if (child.state !== 'exited') child.nodeProcess.send(IpcMessage.CLOSE);
   }
 
   #finish(exitCode: number): void {

@@ -9,6 +9,7 @@ import { type InputError, recordTooLargeMessage } from './input.ts';
 
 /** Maximum number of failed records that are reported individually. */
 const MAX_REPORTED_FAILURES = 5;
+const MAX_TOPIC_NAME_LENGTH = 249;
 
 /** Counts delivery results and prints the summary. */
 export class DeliveryTracker {
@@ -66,7 +67,10 @@ export class DeliveryTracker {
       session.note(
         `odradek: failed to write ${this.#failed} of ${pluralize(this.#failed + this.written, 'record')}`,
       );
-    else session.note(`Wrote ${pluralize(this.written, 'record')} to ${printable(this.#topic, 249)}.`);
+    else
+      session.note(
+        `Wrote ${pluralize(this.written, 'record')} to ${printable(this.#topic, MAX_TOPIC_NAME_LENGTH)}.`,
+      );
   }
 
   /**
@@ -78,7 +82,7 @@ export class DeliveryTracker {
     this.#warnInvalidUtf8();
     if (session.json) this.#printJsonSummary({ interrupted: true });
     const status = this.#committed === null ? 'acknowledged' : 'committed';
-    const written = `${pluralize(this.written, 'record')} written to ${printable(this.#topic, 249)} and ${status}`;
+    const written = `${pluralize(this.written, 'record')} written to ${printable(this.#topic, MAX_TOPIC_NAME_LENGTH)} and ${status}`;
     const failed = this.#failed === 0 ? '' : `, ${this.#failed} failed`;
     const pending = inFlight === 0 ? '' : `, ${inFlight} still in flight`;
     session.note(`odradek: interrupted; ${written}${failed}${pending}`);

@@ -80,6 +80,7 @@ export class ProfileStore {
    * BrokerError
    */
   delete(name: string): void {
+    // Throws if the profile does not exist.
     this.read(name);
     this.#wrapWriteError(() => deleteUserFile(this.path(name)));
     if (this.current() === name) this.use(null);
