@@ -65,7 +65,7 @@ test('named groups and POSIX classes yield the same principal as in Java', () =>
   assert.equal(mapWith('RULE:^CN=([a-z&&[^n]]+).*$/$1/'), 'User:a');
 });
 
-test('rejects a rule at startup if it cannot behave as in Java', () => {
+test('rejects a rule at startup if it names an unknown group or uses an unsupported Java regex feature', () => {
   assert.throws(() => mapperFor('RULE:^CN=(?<user>.*)$/${name}/'), /has no group named name/);
   assert.throws(() => mapperFor('RULE:^CN=(\\p{InGreek}+)$/$1/'), /\\p\{InGreek\} is not supported/);
 });
