@@ -84,6 +84,7 @@ class ClassicTableGroup extends TableGroup<TableMember> {
   async #join(member: TableMember): Promise<void> {
     const { name, memberId, instanceId } = member;
     const body = this.joinBody({ memberId, groupInstanceId: instanceId });
+    // Version 3 joins without a MEMBER_ID_REQUIRED round trip. Static members need version 5.
     const response = await member.request(JOIN_GROUP, instanceId === null ? 3 : 5, body);
     if (response?.['errorCode'] !== 0) throw new Error(`${name} cannot join: ${JSON.stringify(response)}`);
     member.memberId = response['memberId'] as string;
@@ -138,6 +139,7 @@ class ClassicTableGroup extends TableGroup<TableMember> {
     }
     if (state === 'Stable') return;
     const newcomer = await this.member(state === 'pending' ? 'P' : 'N');
+    // Version 9 only returns a member ID, whereas version 3 joins immediately and starts a rebalance.
     const response = newcomer.request(JOIN_GROUP, state === 'pending' ? 9 : 3, this.joinBody({}));
     if (state === 'pending') newcomer.memberId = (await response)?.['memberId'] as string;
     else {
@@ -186,6 +188,7 @@ class ClassicTableGroup extends TableGroup<TableMember> {
 
 type DescribedGroup = DescribeGroupsResponse['groups'][number];
 
+/** Builds JoinGroup protocols from `name` or `name:userData` strings. */
 function protocols(...names: readonly string[]): { readonly name: string; readonly metadata: Buffer }[] {
   return names.map((text) => {
     const [name = '', userData = ''] = text.split(':');
@@ -196,6 +199,7 @@ function protocols(...names: readonly string[]): { readonly name: string; readon
       generationId: -1,
       rackId: null,
     };
+    // Reserve two bytes for the version prefix.
     const metadata = codecOf(ConsumerProtocolSubscription, 0).encode(subscription, 2);
     metadata.writeInt16BE(0, 0);
     return { name, metadata };

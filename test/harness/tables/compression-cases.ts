@@ -101,6 +101,7 @@ function lz4Streams(body: Buffer): Record<string, Buffer> {
   return {
     ...withTrailingBytes('lz4', complete),
     'lz4: two frames': Buffer.concat([first, second]),
+    // Drop the first frame's 4-byte end mark and the second frame's 7-byte header.
     'lz4: two blocks': Buffer.concat([first.subarray(0, -4), second.subarray(7)]),
     'lz4: an extra frame with records': Buffer.concat([complete, complete]),
     'lz4: a skippable frame after': Buffer.concat([complete, skippableFrame()]),

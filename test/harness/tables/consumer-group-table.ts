@@ -193,6 +193,7 @@ class ConsumerTableGroup extends TableGroup<ConsumerMember> {
   classicBody(fields: Fields = {}, owned: readonly number[] = []): Fields {
     const ownedPartitions = owned.length === 0 ? [] : [{ topic: 'subscribed', partitions: owned }];
     const subscription = { topics: ['subscribed'], userData: null, ownedPartitions };
+    // Reserve two bytes for the version prefix.
     const metadata = codecOf(ConsumerProtocolSubscription, 1).encode(subscription, 2);
     metadata.writeInt16BE(1, 0);
     return {

@@ -139,8 +139,9 @@ function headerCases(factory: BatchFactory): ProduceCase[] {
 }
 
 /**
- * The first record starts at byte 61. Its fields are length, attributes, timestamp delta, offset delta, key
- * length, value length, value and header count.
+ * The first record follows the batch header. Its fields are length, attributes, timestamp delta, offset
+ * delta, key length, value length, value and header count. Varints are zigzag-encoded, so 8 means 4 and 1
+ * means -1.
  */
 function records(factory: BatchFactory): ProduceCase[] {
   const record = (name: string, position: number, value: number) => ({

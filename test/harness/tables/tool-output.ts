@@ -78,6 +78,7 @@ export async function toolOutput(
   const args = ['--bootstrap-server', bootstrap, ...step.split(' ')];
   const options = { timeoutMs: TOOL_TIMEOUT_MS, expectCodes: 'any' } as const;
   const { code, stdout, stderr } = await tools.run(mainClass, args, options, archive);
+  // The branches are identical, but each selects a different overload of `replace`.
   const text = NORMALIZATION_RULES.reduce(
     (output, { pattern, replacement }) =>
       typeof replacement === 'string'
