@@ -49,6 +49,8 @@ function readLatestByKey(path: string): LatestByKey {
   /** Records of open transactions, by producer ID. */
   const open = new Map<number, (readonly [key: string, offset: number, value: Buffer | null])[]>();
   const apply = (key: string, offset: number, value: Buffer | null): void => {
+    // Transactional records are applied at their commit marker, possibly after a newer record of the same
+    // key.
     if ((latest.get(key)?.offset ?? -1) < offset) latest.set(key, { offset, value });
   };
   for (const { view } of readBatches(path)) {

@@ -34,7 +34,7 @@ export interface MigrationPlan {
   readonly program: NodeProgram;
   /** Additional third-party producers. */
   readonly clients?: readonly ThirdPartyClient[];
-  /** Passed to `Load.start`. */
+  /** Rate multiplier for the built-in producers and the rereader. Defaults to 1. */
   readonly pace?: number;
   /** The program of three spare nodes (4 to 6), which are not started initially. Implies a dynamic quorum. */
   readonly successor?: NodeProgram;
@@ -81,6 +81,7 @@ export class Migration {
     const directory = temporaryDirectory('migration');
     const arena = await Testbed.start({
       nodes: NODES,
+      // Has no effect here, because `program` determines what the nodes run.
       target: 'kafka',
       program,
       replicationFactor: NODES,
@@ -158,6 +159,7 @@ export class Migration {
     await eventually(
       'all clients make progress',
       () =>
+        // Stop waiting after a violation, so that the test reports it instead of a timeout.
         this.#violations.length > 0 ||
         (this.#history.acknowledgedCount >= records &&
           this.#transactions.committedCount >= transactions &&

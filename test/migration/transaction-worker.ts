@@ -112,6 +112,7 @@ export class TransactionWorker {
       return;
     }
     const transaction: TransactionSummary = {
+      // Unique across all producers of the history.
       id: this.#producerNumber * 1_000_000 + this.committedCount,
       records: written.map(({ partition, record }) => ({ partition, key: recordKey(record) })),
       consumed: { group: this.group, from, to: from + 1 },

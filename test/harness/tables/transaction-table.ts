@@ -147,7 +147,9 @@ class TableProducer {
       const isCommitted = step.startsWith('commit');
       const version = step.endsWith('v5') ? 5 : PROTOCOL_V1.endTxn;
       await this.#retryUntilSuccess(END_TXN, version, () => this.identity({ committed: isCommitted }));
+      // The epoch bump resets the sequence numbers.
       if (version === 5) this.#written.clear();
+      // Wait for the markers to be written.
       await this.describe();
     }
   }
@@ -319,6 +321,7 @@ const TRANSIENT_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
 ]);
 
+/** Returns all `errorCode` and `partitionErrorCode` values in a response, at any depth. */
 function errorCodesOf(response: Fields): readonly number[] {
   return [...JSON.stringify(response).matchAll(/rrorCode":(-?\d+)/g)].map(([, code]) => Number(code));
 }
