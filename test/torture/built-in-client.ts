@@ -59,11 +59,13 @@ export async function killUnderBuiltInClient(
   const total = (): number => writers.reduce((sum, { acknowledgedCount }) => sum + acknowledgedCount, 0);
   for (const writer of writers) writer.start();
   for (let kill = 1; kill <= kills; kill++) {
+    // Vary the upper bound, so that short uptimes are more frequent than long ones.
     await broker.killAfter(random.between(20, random.pick([100, 400, 1500])));
     await verifyAll();
     if (kill % 20 === 0) console.log(`${kill} kills, ${total()} acknowledged records verified`);
   }
   await Promise.all(writers.map((writer) => writer.stop()));
+  // Verify every log once more from the beginning.
   verified.clear();
   await verifyAll();
   const records = [...verified.values()].reduce((sum, end) => sum + end, 0);

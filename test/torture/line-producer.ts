@@ -33,6 +33,7 @@ export class LineProducer {
     mix: SizeMix,
     options: { readonly firstNumber?: number; readonly keyOf?: (number: number) => string } = {},
   ) {
+    // For error messages. The last arguments suffice; a JVM's command line is very long.
     this.#command = [command, ...args.slice(-6)].join(' ');
     this.#mix = mix;
     this.#nextNumber = options.firstNumber ?? 0;

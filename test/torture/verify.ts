@@ -49,6 +49,7 @@ export async function verify(
           next++;
         }
       }
+      // Stop at the first known high watermark, because the producers may still be writing.
       if (end < 0) end = consumer.highWatermark(topic, partition);
     }
   } finally {

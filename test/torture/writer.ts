@@ -97,6 +97,7 @@ export class Writer {
       return number;
     };
     const end = await verify({ topic, partition, mix: MIXED, expectedNumber }, bootstrap, verifiedEnd);
+    // Any remaining record lies beyond the end of the log. Report the first.
     for (const [offset, number] of unverified)
       throw new Error(
         `${topic}-${partition}: record ${number}, acknowledged at offset ${offset}, was lost (end ` +
