@@ -81,7 +81,7 @@ async function main(): Promise<void> {
   try {
     await program.parseAsync(args, { from: 'user' });
   } catch (error) {
-    // Commander has already printed its message. It also throws, with code 0, after `--help` and `--version`.
+    // Commander has already printed its message. It also throws, with code 0, for --help and --version.
     if (error instanceof CommanderError) exit(error.exitCode === 0 ? 0 : EXIT_USAGE);
     for (const line of formatError(error)) err(line);
     exit(error instanceof BrokerError && USAGE_ERROR_CODES.has(error.code) ? EXIT_USAGE : EXIT_FAILURE);

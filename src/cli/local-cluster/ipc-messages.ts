@@ -2,7 +2,7 @@
 export const IpcMessage = {
   /** Child to parent: the node is ready to serve clients. */
   READY: 'ready',
-  /** Parent to a ready child: all nodes are about to stop, so leave the cluster (`Broker.prepareShutdown`). */
+  /** Parent to a ready child: leave the cluster before all nodes stop (`Broker.prepareShutdown`). */
   LEAVE: 'leave',
   /** Child to parent: acknowledges `LEAVE`. */
   LEFT: 'left',
