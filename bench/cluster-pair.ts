@@ -20,7 +20,7 @@ const SETTINGS = {
 };
 const WAIT_OPTIONS = { timeoutMs: 60_000, intervalMs: 100 };
 
-/** A three-node Odradek or Kafka cluster, with the client ports needed to connect to it. */
+/** A three-node Odradek or Kafka cluster, with the I/O ports (network, clock) that its clients use. */
 export class BenchCluster {
   readonly name: string;
   readonly nodes: readonly ClusterNode[];

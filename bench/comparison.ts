@@ -1,6 +1,6 @@
 /**
- * Compares the broker with a bare program or a baseline commit under the same load. The two run in
- * alternating rounds so that background noise affects both equally.
+ * Compares the broker with a baseline commit or a bare program (a minimal C server in `limits/`) under the
+ * same load. The two run in alternating rounds so that background noise affects both equally.
  */
 import { type LoadOptions, type LoadReport, measureLoad, median, type Server } from './harness.ts';
 
@@ -28,7 +28,7 @@ export interface Contender {
   readonly units: (report: LoadReport) => number;
 }
 
-/** Rounds per side. Override with `npm run bench -- --turns=15`. */
+/** Rounds per side. Override with `npm run bench -- --rounds=15`. */
 const ROUNDS = Number(process.env.ODRADEK_BENCH_TURNS ?? 5);
 const WARM_UP_SECONDS = 1;
 

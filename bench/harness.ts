@@ -51,7 +51,7 @@ export interface Server {
   readonly port: number;
   /** Time from process start to the first response; 0 if not measured. */
   readonly firstResponseMs: number;
-  /** Returns event loop statistics since the previous call. Requires `watchLoop`. */
+  /** Returns event loop statistics since the previous call and resets them. Requires `watchLoop`. */
   loop(): Promise<LoopReport>;
   stop(): Promise<void>;
 }
@@ -245,6 +245,7 @@ export async function runLoad(port: number, options: LoadOptions): Promise<LoadR
     const numbers = Object.entries({ port, seconds, ...rest }).map(([name, value]) => `${name}=${value}`);
     const child = spawn(bareProgram('load'), [`frames=${path}`, ...numbers], {
       stdio: ['ignore', 'pipe', 'pipe'],
+      // A safety net: the load generator normally stops by itself after `seconds`.
       timeout: (seconds + 20) * 1000,
     });
     let output = '';
@@ -379,6 +380,7 @@ export function output(program: string, args: readonly string[]): string {
   return result.stdout;
 }
 
+/** Wraps a child process. `stop` sends SIGTERM, then SIGKILL if the process has not exited after 20 s. */
 function server(child: ChildProcess, port: number, firstResponseMs: number): Server {
   const exited = new Promise<void>((done) => child.once('exit', () => done()));
   return {

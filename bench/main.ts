@@ -20,11 +20,13 @@ const ROUNDS_FLAG = /^--(?:rounds|turns)=([1-9]\d*)$/;
 const rounds = flags.map((flag) => ROUNDS_FLAG.exec(flag)?.[1]).find((text) => text !== undefined);
 if (rounds !== undefined) process.env.ODRADEK_BENCH_TURNS = rounds;
 
+// Imported dynamically because these modules read the environment variables above when they load.
 const { BENCHES } = await import('./benchmarks.ts');
 const { withCpusAwake } = await import('./harness.ts');
 const { environmentLine, formatTable, writeTables } = await import('./report.ts');
 
 const available = BENCHES.filter((bench) => baselineCommit === null || bench.comparesCommits === true);
+// Reject unavailable benchmarks, unknown flags, conflicting round counts, and `--write` with a baseline.
 const unknown = [
   ...names.filter((name) => !available.some((bench) => bench.name === name)),
   ...flags.filter(

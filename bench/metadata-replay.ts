@@ -118,6 +118,7 @@ async function measureCost(work: () => Promise<void>): Promise<WorkCost> {
   const started = performance.now();
   await work();
   const ms = performance.now() - started;
+  // GC entries reach the observer asynchronously.
   await new Promise(setImmediate);
   delays.disable();
   pauses.disconnect();
@@ -158,6 +159,7 @@ function* load(controller: Controller): Steps<void> {
 }
 
 write(records(new Random(1)));
+// Held in an array so that the controller can be released before the node's heap usage is measured.
 const controllers = [
   new Controller({
     clusterId: 'bench',
@@ -187,6 +189,7 @@ const identity = {
   directoryId: randomUuid(new Random(4)),
 };
 writeFileSync(`${path}-node/meta.properties`, formatMetaProperties(identity));
+// Keeps the node reachable while its heap usage is measured.
 const nodes: Broker[] = [];
 const started = await measureCost(async () => {
   nodes.push(await Broker.start({ config, ports, logger: nullLogger }));

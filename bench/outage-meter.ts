@@ -64,6 +64,7 @@ export class OutageMeter {
   #onLine(line: string): void {
     const [partition = Number.NaN, ms = 0] = line.split(' ').map(Number);
     const previousMs = this.#acknowledgedMs[partition];
+    // Any line other than "PARTITION TIMESTAMP" is an error report from the producer.
     if (previousMs === undefined) {
       this.#failure ??= line;
       return;

@@ -7,7 +7,7 @@ const RECORD_BYTES = 1024;
 
 const WRITE = ['-P', '-p', '0', '-s', String(RECORD_BYTES), '-t'] as const;
 const READ = ['-C', '-p', '0', '-o', 'beginning', '-t'] as const;
-/** Client arguments for each workload. */
+/** Client arguments for each workload. The value after `-t` is the topic name. */
 const LOADS = {
   produce: [...WRITE, 'written'],
   consume: [...READ, 'read'],

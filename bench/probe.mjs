@@ -7,6 +7,7 @@ const RESOLUTION_MS = 5;
 const delays = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
 delays.enable();
 process.on('message', () => {
+  // The histogram records the whole timer interval, so subtract the expected part.
   const late = (nanoseconds) => Math.max(0, nanoseconds / 1e6 - RESOLUTION_MS);
   process.send?.({ longestStallMs: late(delays.max), p99StallMs: late(delays.percentile(99)) });
   delays.reset();
