@@ -18,6 +18,7 @@ const RECORD_OVERHEAD_BYTES = 11;
 
 /** Returns an ApiVersions v0 request without its size prefix. */
 export function apiVersionsFrame(): Buffer {
+  // API key 18, version 0, correlation id 1, client id "bench".
   return Buffer.from('0012000000000001000562656e6368', 'hex');
 }
 
@@ -44,6 +45,8 @@ export function batchOfSize(sizeBytes: number, recordBytes: number): { batch: Bu
     }));
     return buildBatch({ records }, compute);
   };
+  // Pad the last value to reach the exact size. Its varint length fields grow with it, so try several
+  // lengths.
   const minBytes = build(0).length;
   for (
     let valueBytes = Math.max(0, sizeBytes - minBytes - 8);

@@ -91,6 +91,7 @@ export async function coldRows(): Promise<Row[]> {
   });
 }
 
+/** The servers under test. The broker is both `writer` and `reader`; the baseline uses two bare programs. */
 interface Side {
   readonly file: string;
   readonly writer: Server;
@@ -132,6 +133,7 @@ async function roundWithRetries(retries: { remaining: number }, side: Side): Pro
   }
 }
 
+/** Runs the producer alone, then with the fixed-rate reader, then with the full-speed reader. */
 async function round(side: Side): Promise<Round> {
   const steal = stealSeconds();
   await stallMs(side);
@@ -142,7 +144,9 @@ async function round(side: Side): Promise<Round> {
   return { ...partial, full: await runWithReader(side, { depth: 2 }) };
 }
 
-/** Returns the longest event loop stall since the previous call. */
+/**
+ * Returns the longest event loop stall since the previous call and resets it. Always 0 for the bare programs.
+ */
 async function stallMs({ writer, reader }: Side): Promise<number> {
   return writer === reader ? (await writer.loop()).longestStallMs : 0;
 }

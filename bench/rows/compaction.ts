@@ -144,6 +144,7 @@ function logBytesOf(directory: string): number {
 async function waitUntilCleaned(directory: string): Promise<void> {
   const path = join(directory, 'cleaner-offset-checkpoint');
   for (const deadline = performance.now() + DEADLINE_MS; performance.now() < deadline; await sleep(20)) {
+    // A segment's file name is its 20-digit base offset followed by `.log`.
     const lastBase = Math.max(...logsOf(directory).map((log) => Number.parseInt(log.slice(-24), 10)));
     const entries = existsSync(path) ? parseOffsetCheckpoint(readFileSync(path, 'utf8')) : [];
     if (entries.some(({ offset }) => offset >= lastBase && lastBase > 0)) return;

@@ -98,6 +98,7 @@ async function row(broker: Side, other: Side, shape: Shape): Promise<Row> {
   const maxBytes = kilobytes * 1024;
   // Every fetch starts and ends on a batch boundary.
   const batches = Array.from({ length: DATA_BYTES / maxBytes }, (_, i) => (i * maxBytes) / BATCH_BYTES);
+  // Count gigabytes, and fail on a short response, which would understate the cost.
   const units = ({ responses, smallest }: LoadReport): number => {
     if (smallest < maxBytes)
       throw new Error(`received a ${smallest}-byte response, expected at least ${maxBytes} bytes`);

@@ -75,6 +75,7 @@ class LargeGroup {
   leave(): void {
     const member = this.members.pop();
     if (member === undefined) return;
+    // A heartbeat with member epoch -1 leaves the group.
     member.epoch = -1;
     this.heartbeat(member);
   }

@@ -82,6 +82,7 @@ async function row(directory: string, shape: (typeof SHAPES)[number], baseline?:
     let bytes = 0;
     for (let partition = 0; partition < connections; partition++)
       bytes += logBytes(directory, `taken-${partition}`);
+    // `acknowledged` counts the batches of both sides, so the broker must have stored half of them.
     if (bytes < (acknowledged / 2) * batchBytes)
       throw new Error(
         `the logs contain ${bytes} bytes, expected at least ${(acknowledged / 2) * batchBytes}`,

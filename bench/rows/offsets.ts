@@ -84,6 +84,7 @@ async function timeStartup(directory: string, groupCount: number): Promise<Start
 
 async function waitUntilLoaded(server: Server, groupCount: number): Promise<void> {
   await withClient(server.port, async (client) => {
+    // The first FindCoordinator request creates `__consumer_offsets`.
     await client.call(FIND, 4, { keyType: 0, coordinatorKeys: ['any'] });
     for (const deadline = performance.now() + DEADLINE_MS; performance.now() < deadline; await sleep(20)) {
       const { errorCode, groups } = await client.call(LIST, 5, {});

@@ -96,6 +96,7 @@ async function measureAll(
     for (const disk of disks.values()) disk.unmount();
     directory.remove();
   };
+  // Unmount the disks even if the benchmark exits early.
   process.prependOnceListener('exit', removeDisks);
   if (scenarios.some(({ needsRoot }) => needsRoot))
     for (const id of NODE_IDS) disks.set(id, NodeDisk.create(join(directory.path, String(id), 'disk')));

@@ -144,7 +144,7 @@ async function timed(action: () => Promise<unknown>): Promise<number> {
   return performance.now() - started;
 }
 
-/** Waits until the broker is idle. */
+/** Waits until background work has finished, judging by the broker's CPU usage. */
 async function waitUntilIdle(broker: Server): Promise<void> {
   for (let before = cpuSeconds(broker.pid); ; ) {
     await sleep(SETTLE_MS);
