@@ -23,7 +23,7 @@ export async function quorumRows(): Promise<Row[]> {
   return [...(await singleVoterRows()), ...simulatedRows()];
 }
 
-/** Builds a request that commits one record. */
+/** Builds a request that commits one record, by setting a cluster-wide broker config to a new value. */
 function alterConfigRequest(
   sequence: number,
 ): ControllerApis[typeof ApiKey.INCREMENTAL_ALTER_CONFIGS]['request'] {

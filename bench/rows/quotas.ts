@@ -44,10 +44,12 @@ export async function quotasRows(): Promise<Row[]> {
       await createTopic(broker, 'small', 1);
       await createTopic(broker, GREEDY, GREEDY_CONNECTIONS);
       await limitGreedy(broker);
+      // Warm-up.
       await runSmallProducers(broker, 1);
       const rounds: { alone: LoadReport; withGreedy: LoadReport; greedyBytes: number }[] = [];
       for (let round = 0; round < ROUNDS; round++) {
         const alone = await runSmallProducers(broker, SECONDS);
+        // The greedy client starts one second before the measurement and ends one second after it.
         const greedy = runGreedyProducer(broker, SECONDS + 2);
         await sleep(1000);
         const withGreedy = await runSmallProducers(broker, SECONDS);

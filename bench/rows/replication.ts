@@ -133,6 +133,7 @@ async function latencyRow(clusters: readonly [BenchCluster, BenchCluster]): Prom
   const samples: number[][] = [[], []];
   for (const cluster of clusters) {
     await cluster.createTopic({ name: 'paced', numPartitions: 1 });
+    // Warm-up.
     await measureP99Ms(cluster);
   }
   for (let round = 0; round < ROUNDS; round++)
@@ -154,6 +155,7 @@ async function measureP99Ms({ ports, bootstrap }: BenchCluster): Promise<number>
   try {
     consumer.assign([{ topic: 'paced', partition: 0, offset: 'latest' }]);
     const total = RECORDS_PER_MS * PACED_MS;
+    // This record only establishes the connection. Its send time of 0 excludes it from the samples.
     const first = producer.send({ topic: 'paced', value: Buffer.from('0'.padEnd(1024)) });
     const reading = (async () => {
       while (latenciesMs.length < total)
@@ -211,6 +213,7 @@ async function followerRow(cluster: BenchCluster): Promise<Row> {
         const odradek = cpuSeconds(follower.process.pid) - before;
         prefaultMemory(PREFAULT_FACTOR * FOLLOWER_ROUND_BYTES);
         const reference = (await measureLoad(bare, load)).cpuSeconds;
+        // The first round is a warm-up.
         if (round === 0) continue;
         costs[0].push(odradek / gigabytes);
         costs[1].push(reference / gigabytes);

@@ -171,6 +171,7 @@ async function handshakeRow(
     const seconds = (performance.now() - startedMs) / 1000;
     return { rate: count / seconds, costMs: ((cpuSeconds(process.pid) - before) * 1000) / count };
   };
+  // Warm-up.
   for (const broker of [odradek, kafka]) await measure(broker);
   const rounds: Readonly<Record<'odradek' | 'kafka', { rate: number; costMs: number }>>[] = [];
   for (let round = 0; round < HANDSHAKE_ROUNDS; round++)
@@ -219,6 +220,7 @@ async function aclAndQuotaRows(directory: string): Promise<Row[]> {
     const { batch } = batchOfSize(200, 200);
     const load = { ...SHAPE, frames: [produceFrame('small', 0, batch)], seconds: 1 };
     const costs = new Map<Server, number[]>(nodes.map((node) => [node, []]));
+    // Negative rounds are warm-up and are not recorded.
     for (let round = -WARM_UP_ROUNDS; round < OVERHEAD_ROUNDS; round++)
       for (const node of round % 2 === 0 ? nodes : nodes.toReversed()) {
         const { cpuSeconds: seconds, responses } = await measureLoad(node, load);
@@ -242,8 +244,9 @@ async function aclAndQuotaRows(directory: string): Promise<Row[]> {
 }
 
 /**
- * Adds ACLs and quotas. If `areKept` is false, the ACLs are rejected and the quotas removed again: V8
- * optimizes both nodes alike only if they have handled the same request types.
+ * Adds ACLs and quotas. A node without an authorizer (`isSecured` is false) rejects the ACLs, and its quotas
+ * are removed again. It still gets the requests because V8 optimizes two nodes alike only if they have
+ * handled the same request types.
  */
 async function addAclsAndQuotas(broker: Server, areKept: boolean): Promise<void> {
   const ports = createPorts();

@@ -21,6 +21,7 @@ export async function startRows(): Promise<Row[]> {
     await withDirectory(async (directory) => {
       const first = await startBroker(directory);
       fresh.push(first.firstResponseMs);
+      // Sample idle memory only once, because it takes seconds to settle.
       if (run === 0) await sleep(3000);
       if (run === 0) idle.push(residentBytes(first.pid));
       await first.stop();

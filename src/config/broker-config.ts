@@ -116,6 +116,7 @@ export class BrokerConfig implements ConfigReader {
    */
   withOverrides(overrides: Settings): BrokerConfig {
     if (overrides.size === 0) return this;
+    // Dynamic values may contain config provider variables too.
     const { providers } = this.#hostInfo;
     const resolved =
       providers === undefined ? overrides : resolveDynamicVariables(overrides, this.#settings, providers);
@@ -303,6 +304,7 @@ function missingConfigProblems(
     if (definition.defaultText !== undefined || values.has(name)) continue;
     if (problems.some((problem) => problem.startsWith(`${name} = `))) continue;
     messages.push(`${name} must be set: ${definition.doc}`);
+    // Include warnings about misspellings of this name, since they are the likely cause.
     messages.push(...warnings.filter((warning) => suggestsSetting(warning, name)));
   }
   if (messages.length > 0 && settings.has('zookeeper.connect'))

@@ -64,6 +64,7 @@ type OrNull<T extends ConfigValue, R> = R extends { readonly default: null } ? T
 /** The maximum LONG, as a string because a number cannot represent it exactly. */
 export const LONG_MAX = '9223372036854775807';
 
+/** Defines a BOOLEAN config. */
 export function boolean(spec: ConfigSpec<boolean>): ConfigDefinition<boolean> {
   return define<boolean>('BOOLEAN', spec, spec.default === undefined ? undefined : String(spec.default));
 }

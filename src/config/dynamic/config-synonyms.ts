@@ -120,6 +120,7 @@ export class BrokerSynonyms {
         if (text !== null) synonyms.push({ name: synonym, value: isSensitive ? null : text, source });
       }
     }
+    // As in Kafka, the list starts at the first value that is set under the requested name.
     const first = synonyms.findIndex((synonym) => synonym.name === name);
     return first < 0 ? [] : synonyms.slice(first);
   }
