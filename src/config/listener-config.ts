@@ -99,6 +99,7 @@ function withProtocols(
 ): ListenerEndpoint[] {
   const name = 'listener.security.protocol.map';
   const map = parseProtocolMap(settings.protocolMap);
+  // A string is a parse error.
   if (typeof map === 'string') report(name, map);
   const protocols = typeof map === 'string' ? new Map<string, SecurityProtocol>() : map;
   if (!settings.protocolMapIsSet) {
@@ -192,7 +193,7 @@ function unroutableMessage(endpoint: Endpoint): string {
   );
 }
 
-/** If only one listener is advertised, it is the inter-broker listener by default. */
+/** Returns the name of the inter-broker listener. If only one listener is advertised, it is the default. */
 function interBrokerName(
   settings: ListenerSettings,
   advertised: readonly ListenerEndpoint[],

@@ -52,6 +52,7 @@ const MIN_SECRET_LENGTH = 4;
 
 /** Masks every value that a config provider resolved, ignoring case. */
 export function redactSecrets(settings: Settings, message: string): string {
+  // Longest first, so that a secret that contains another one is masked completely.
   const secrets = [...settings.values()]
     .flatMap((setting) => setting.secrets ?? [])
     .filter((secret) => secret.length >= MIN_SECRET_LENGTH)
@@ -68,10 +69,14 @@ export function displayValue(setting: Setting): string {
   return printable(setting.unresolvedText ?? setting.text, MAX_SHOWN_LENGTH);
 }
 
-/** Adds a setting from a single source. A duplicate replaces the earlier value and records its origin. */
+/**
+ * Adds a setting from a single source. A duplicate replaces the earlier setting and, if their values differ,
+ * records the earlier origin.
+ */
 export function addSetting(settings: Map<string, Setting>, name: string, setting: Setting): void {
   const earlier = settings.get(name);
   const differs = earlier !== undefined && earlier.text !== setting.text;
+  // Delete first so that the entry moves to the end of the iteration order.
   settings.delete(name);
   settings.set(name, differs ? { ...setting, earlierOrigin: earlier.origin } : setting);
 }

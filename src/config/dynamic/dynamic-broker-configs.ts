@@ -192,6 +192,7 @@ function restartRequiredMessage(name: string): string {
 }
 
 function valueProblem(name: string, definition: ConfigDefinition, text: string): string | null {
+  // Only a listener-prefixed name gets here with a read-only config. `toOverrides` drops its value.
   if (definition.updateMode === 'read-only') return null;
   const { problem } = parseConfigValue(definition, text);
   if (problem === null) return null;
@@ -235,6 +236,7 @@ function transitionProblem(current: BrokerConfig, next: BrokerConfig): string | 
     const problem = listenerProblem(listenerName, current, next);
     if (problem !== null) return problem;
   }
+  // A retention conflict that already exists must not block unrelated updates.
   const retention = localRetentionProblem(next);
   return retention !== null && localRetentionProblem(current) === null ? retention : null;
 }
@@ -304,6 +306,7 @@ function localRetentionProblem(config: BrokerConfig): string | null {
     ],
   ] as const;
   for (const [localName, local, name, total] of limits) {
+    // A negative total and a local -1 mean unlimited; a local -2 means the same as the total.
     if (total < 0 || local === -2) continue;
     if (local === -1) return `Invalid value -1 for ${localName}: ${name} is ${total}`;
     if (local > total)

@@ -26,6 +26,7 @@ export function jaasFileOf({ environment, readFile }: ProviderSources): JaasFile
   // The value may be a URL. A second equals sign tells Java to read no other file.
   const path = properties.get(PROPERTY)?.replace(/^=?(file:(\/\/)?)?/, '');
   if (!path) return null;
+  // As in Java, `${name}` in an option value refers to a system property.
   const expand = (value: string): string =>
     value.replace(/\$\{([^}]+)\}/g, (placeholder, name: string) => properties.get(name) ?? placeholder);
   const read = (): Map<string, JaasEntry[]> => {
@@ -50,6 +51,7 @@ export function jaasFileOf({ environment, readFile }: ProviderSources): JaasFile
 
 /** Returns the entry whose login module implements the mechanism, or null if the section has none. */
 export function entryForMechanism(section: readonly JaasEntry[], mechanism: string): JaasEntry | null {
+  // For example, SCRAM-SHA-256 is implemented by `ScramLoginModule`.
   const suffix = `.${mechanism.replace(/-.*/, '')}LoginModule`.toLowerCase();
   return section.find(({ module }) => module.toLowerCase().endsWith(suffix)) ?? null;
 }

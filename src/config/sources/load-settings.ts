@@ -50,6 +50,7 @@ export function loadSettings(sources: ConfigSources): Settings {
   );
   const settings = providers === undefined ? userSettings : resolveVariables(userSettings, providers);
   const profile = file === null ? developmentSettings(settings) : new Map();
+  // The only layer that overrides the user's settings; see `existingVolumeSettings`.
   const volume = providers === undefined ? new Map() : existingVolumeSettings(providers, settings);
   const merged = overlay(profile, containerSettings(environment, settings), settings, volume);
   return flags.port === undefined ? merged : withPort(merged, flags.port);

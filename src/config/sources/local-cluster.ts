@@ -165,6 +165,7 @@ export function localNodeSettings(options: LocalClusterOptions): Settings[] {
         .map(formatEndpoint)
         .join(),
       'controller.quorum.voters': voters.join(),
+      // The directories are formatted before the nodes start, so that all get the same cluster id.
       'odradek.auto.format': 'false',
     };
     return withValues(settings, values, origin);

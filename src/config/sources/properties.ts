@@ -75,6 +75,7 @@ function logicalLines(text: string): LogicalLine[] {
   const lines: LogicalLine[] = [];
   let content = '';
   let line = 0;
+  // The extra newline ends an entry whose last line has a continuation.
   for (const [i, physicalLine] of `${text}\n`.split(/\r\n|\n|\r/).entries()) {
     const part = trimStart(physicalLine);
     if (content === '') {
