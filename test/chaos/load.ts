@@ -8,6 +8,7 @@ import { GroupReaders } from './group-readers.ts';
 import type { History } from './history.ts';
 import { BuiltInProducer, type ProducerPlan, AckTimer } from './producers.ts';
 import { audit, TailingReader, type LoadedPartition, type ReaderContext, Rereader } from './readers.ts';
+import { Codec } from '../harness/data/codecs.ts';
 
 /** Topics written by the built-in client, with configs that exercise different log behavior. */
 const TOPICS: readonly {
@@ -19,7 +20,7 @@ const TOPICS: readonly {
   { name: 'flushed', partitions: 1, configs: { 'flush.messages': '1' } },
 ];
 
-const IDEMPOTENT = { isIdempotent: true, compression: 0 } as const;
+const IDEMPOTENT = { isIdempotent: true, compression: Codec.NONE } as const;
 /** Batch sizes range from one record to almost 1 MB. Two producers share partition 0. */
 const PRODUCERS: readonly ProducerPlan[] = [
   { topic: 'records', partition: 0, ...IDEMPOTENT, burst: 2, everyMs: 50, batchBytes: 1 },
@@ -28,7 +29,7 @@ const PRODUCERS: readonly ProducerPlan[] = [
     topic: 'records',
     partition: 1,
     isIdempotent: false,
-    compression: 1,
+    compression: Codec.GZIP,
     burst: 40,
     everyMs: 400,
     batchBytes: 131_072,
@@ -38,7 +39,7 @@ const PRODUCERS: readonly ProducerPlan[] = [
     topic: 'flushed',
     partition: 0,
     ...IDEMPOTENT,
-    compression: 4,
+    compression: Codec.ZSTD,
     burst: 20,
     everyMs: 300,
     batchBytes: 65_536,

@@ -155,8 +155,8 @@ export class ThirdPartyProducer {
 
   async #runProcess(): Promise<void> {
     const { command, args, mix, sendsImmediately } = this.#client;
-    const number = this.#history.addProducer(true);
-    const keyOf = (record: number) => `${recordKey({ producer: number, number: record })}${SEPARATOR}`;
+    const producer = this.#history.addProducer(true);
+    const keyOf = (record: number) => `${recordKey({ producer, number: record })}${SEPARATOR}`;
     const lines = new LineProducer(command, args(this.#bootstrap, this.#topic), mix, { keyOf });
     this.#current = lines;
     let failure: unknown = null;
@@ -164,7 +164,7 @@ export class ThirdPartyProducer {
       // Wait for the first record. Without producer state, the broker could accept the second batch and then
       // reject the first.
       await lines.feed(1);
-      while (sendsImmediately && !this.#history.hasSeen(number) && !lines.hasFailed)
+      while (sendsImmediately && !this.#history.hasSeen(producer) && !lines.hasFailed)
         await sleep(POLL_INTERVAL_MS);
       for (let i = 0; i < FEED.times && !this.#isDraining; i++) {
         await lines.feed(FEED.records);
@@ -178,7 +178,7 @@ export class ThirdPartyProducer {
     if (this.#isClosed) return;
     const partition = `${this.#topic}-0`;
     for (let i = 0; i < lines.count; i++) {
-      const record = { producer: number, number: i };
+      const record = { producer, number: i };
       if (failure === null) this.#history.acknowledgedWithoutOffset(partition, record);
       else this.#history.emit({ kind: 'abandoned', partition, record });
     }

@@ -97,7 +97,7 @@ if (values.help) {
   console.log(HELP);
   process.exit(0);
 }
-const modes = SHUTDOWN_MODES.filter((end) => values.end === undefined || values.end === end);
+const modes = SHUTDOWN_MODES.filter((mode) => values.end === undefined || values.end === mode);
 if (modes.length === 0) {
   console.error(`invalid --end "${values.end}"\n\n${HELP}`);
   process.exit(2);
@@ -107,6 +107,6 @@ let failed = 0;
 if (jobs > 1) failed = await runInParallel(jobs);
 else {
   const deadlineMs = performance.now() + Number(values.minutes) * 60_000;
-  for (const end of modes) failed += await run(end, deadlineMs);
+  for (const mode of modes) failed += await run(mode, deadlineMs);
 }
 process.exit(failed === 0 ? 0 : 1);

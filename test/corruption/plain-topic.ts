@@ -7,6 +7,7 @@ import { ListOffsets } from '../broker/helpers/apis.ts';
 import { batchOf, type BrokerHarness, compute } from '../broker/helpers/broker-harness.ts';
 import { readTopic } from './topic-checks.ts';
 import { type Dataset, type Outcome, START_MS } from './dataset.ts';
+import { Codec } from '../harness/data/codecs.ts';
 
 /** Position in a batch of the first byte covered by the CRC. */
 const CRC_COVERAGE_START = 21;
@@ -24,9 +25,9 @@ interface TopicSpec {
 }
 
 const SPECS: readonly TopicSpec[] = [
-  { topic: 'plain', codec: 0, producerId: -1 },
-  { topic: 'gzip', codec: 1, producerId: -1 },
-  { topic: 'zstd', codec: 4, producerId: 7 },
+  { topic: 'plain', codec: Codec.NONE, producerId: -1 },
+  { topic: 'gzip', codec: Codec.GZIP, producerId: -1 },
+  { topic: 'zstd', codec: Codec.ZSTD, producerId: 7 },
 ];
 
 /** Upper bound on the size of a batch, excluding the value that `valueBytes` sizes. */
@@ -62,7 +63,7 @@ export class PlainTopic implements Dataset {
   /** Returns a topic with batches near the broker's buffer sizes, up to the maximum batch size. */
   static large(): PlainTopic {
     const valueBytes = BATCH_SIZE_THRESHOLDS.map((limit) => limit - OVERHEAD_BYTES);
-    return new PlainTopic({ topic: 'large', codec: 0, producerId: 7, valueBytes });
+    return new PlainTopic({ topic: 'large', codec: Codec.NONE, producerId: 7, valueBytes });
   }
 
   async write(harness: BrokerHarness, half: number): Promise<void> {
@@ -86,7 +87,7 @@ export class PlainTopic implements Dataset {
     const lastBytes = valueBytes?.[n % valueBytes.length] ?? 0;
     values[RECORDS - 1] = (values[RECORDS - 1] as string).padEnd(lastBytes, 'x');
     const producer = producerId < 0 ? {} : { producerId, producerEpoch: 0, baseSequence: n * RECORDS };
-    if (codec === 0) return Promise.resolve(batchOf(values, producer, timestampMs));
+    if (codec === Codec.NONE) return Promise.resolve(batchOf(values, producer, timestampMs));
     const records = values.map((value) => ({ key: null, value: Buffer.from(value), timestampMs }));
     return new Promise((resolve, reject) => {
       buildCompressedBatch({ records, ...producer }, { codec, level: null }, compute, (error, batch) =>

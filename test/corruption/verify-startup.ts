@@ -1,7 +1,7 @@
 /** Checks how a broker starts on a data directory that has one corrupt file. */
 import assert from 'node:assert/strict';
 import { BrokerError } from '../../src/base/broker-error.ts';
-import { BATCH_HEADER_BYTES } from '../../src/records/batch.ts';
+import { BATCH_HEADER_BYTES, BATCH_OVERHEAD_BYTES, BatchField } from '../../src/records/batch.ts';
 import { BrokerHarness } from '../broker/helpers/broker-harness.ts';
 import { type LoggedLine, type VirtualTestWorld, virtualWorld } from '../broker/helpers/worlds.ts';
 import { isEvent } from '../harness/logged-events.ts';
@@ -106,10 +106,12 @@ function affectedDatasets({ datasets }: Sample, { path }: Corruption): readonly 
 function isOutsideCrc(sample: Sample, { path, kind, position }: Corruption): boolean {
   const content = sample.image.get(path) as Buffer;
   if (kind === 'cut' || !path.endsWith('.log')) return false;
-  let at = 0;
-  while (at + BATCH_HEADER_BYTES <= content.length && at + content.readInt32BE(at + 8) + 12 <= position)
-    at += content.readInt32BE(at + 8) + 12;
-  return position - at < UNCOVERED_BYTES;
+  const batchEnd = (start: number): number =>
+    start + BATCH_OVERHEAD_BYTES + content.readInt32BE(start + BatchField.batchLength);
+  let batchStart = 0;
+  while (batchStart + BATCH_HEADER_BYTES <= content.length && batchEnd(batchStart) <= position)
+    batchStart = batchEnd(batchStart);
+  return position - batchStart < UNCOVERED_BYTES;
 }
 
 /** Writes the image to the virtual disk, as if left behind by a broker process that has exited. */

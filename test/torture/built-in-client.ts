@@ -2,6 +2,7 @@ import type { Random } from '../../src/base/random.ts';
 import { createTopics, withClient } from '../harness/brokers/metadata-fixtures.ts';
 import type { CrashingBroker } from './crashing-broker.ts';
 import { Writer, type WriterPlan } from './writer.ts';
+import { Codec } from '../harness/data/codecs.ts';
 
 /** Topic configs by topic name. */
 const TOPICS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
@@ -12,24 +13,38 @@ const TOPICS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
 
 const IDEMPOTENT = { acks: -1, idempotent: true } as const;
 const PLANS: readonly WriterPlan[] = [
-  { topic: 'plain', partition: 0, ...IDEMPOTENT, compression: 0, window: 400, batchBytes: 16_384 },
+  { topic: 'plain', partition: 0, ...IDEMPOTENT, compression: Codec.NONE, window: 400, batchBytes: 16_384 },
   {
     topic: 'plain',
     partition: 1,
     acks: 1,
     idempotent: false,
-    compression: 0,
+    compression: Codec.NONE,
     window: 400,
     batchBytes: 300_000,
   },
-  { topic: 'plain', partition: 2, ...IDEMPOTENT, compression: 4, window: 400, batchBytes: 1_000_000 },
-  { topic: 'flushed', partition: 0, ...IDEMPOTENT, compression: 0, window: 500, batchBytes: 1_000_000 },
+  {
+    topic: 'plain',
+    partition: 2,
+    ...IDEMPOTENT,
+    compression: Codec.ZSTD,
+    window: 400,
+    batchBytes: 1_000_000,
+  },
+  {
+    topic: 'flushed',
+    partition: 0,
+    ...IDEMPOTENT,
+    compression: Codec.NONE,
+    window: 500,
+    batchBytes: 1_000_000,
+  },
   {
     topic: 'recompressed',
     partition: 0,
     acks: -1,
     idempotent: false,
-    compression: 1,
+    compression: Codec.GZIP,
     window: 100,
     batchBytes: 16_384,
   },

@@ -53,9 +53,9 @@ export class LineProducer {
       child.once('close', (code) => resolve(code));
     });
     // Do not leave the child running if this process crashes.
-    const end = (): void => void child.kill('SIGKILL');
-    process.once('exit', end);
-    child.once('close', () => process.off('exit', end));
+    const killChild = (): void => void child.kill('SIGKILL');
+    process.once('exit', killChild);
+    child.once('close', () => process.off('exit', killChild));
   }
 
   /** The number of the next record, which includes the `firstNumber` offset. */

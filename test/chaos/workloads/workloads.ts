@@ -92,8 +92,11 @@ export class Workloads {
       replicationFactor: testbed.plan.replicationFactor,
       dataDirectoryOf: (id: number) => testbed.dataDirectoryOf(id),
     };
-    const length = this.#transactions === null ? 0 : TRANSACTIONS.partitions;
-    const transactional = Array.from({ length }, (_, partition) => ({ topic: TRANSACTIONS.name, partition }));
+    const partitionCount = this.#transactions === null ? 0 : TRANSACTIONS.partitions;
+    const transactional = Array.from({ length: partitionCount }, (_, partition) => ({
+      topic: TRANSACTIONS.name,
+      partition,
+    }));
     const partitions = [...(this.#records?.partitions ?? []), ...transactional];
     const batches = compareReplicas(locations, partitions, this.#history);
     const ids = testbed.brokerIds.filter((id) => testbed.hasReplica(id, `${ACCOUNTS.name}-0`));

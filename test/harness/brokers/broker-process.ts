@@ -81,7 +81,8 @@ export class BrokerProcess {
       await eventually(
         `${this.#command.name} responds on ${this.bootstrap}`,
         async () => {
-          if (this.#exitStatus !== null) return 'ended';
+          // Stop waiting; the exit is reported below.
+          if (this.#exitStatus !== null) return true;
           return await isResponsive(this.port, PROBE_TIMEOUT_MS, this.#command.host);
         },
         { timeoutMs: this.#command.startTimeoutMs, intervalMs: 25 },

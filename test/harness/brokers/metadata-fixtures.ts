@@ -59,7 +59,15 @@ import { eventually } from '../wait.ts';
 /** The user of the SASL listener. */
 export const SASL_USER = { name: 'admin', password: 'spool-of-thread' };
 
-const [TOPIC, BROKER, GROUP, CLIENT_METRICS] = [2, 4, 32, 16] as const;
+// Config resource types. ACLs use the same code for topics.
+const TOPIC = 2;
+const BROKER = 4;
+const CLIENT_METRICS = 16;
+const GROUP = 32;
+const CONFIG_OPERATION = { SET: 0, DELETE: 1 } as const;
+const SCRAM_SHA_256 = 1;
+/** Protocol codes of ACL fields. `ANY` matches every value in a filter. */
+const ACL = { ANY: 1, PREFIXED: 4, READ: 3, ALLOW: 3 } as const;
 
 /** Selects the broker's default replication factor. */
 const DEFAULT_REPLICATION_FACTOR = -1;
@@ -145,7 +153,9 @@ export async function setConfig(
       {
         resourceType: resource[0],
         resourceName: resource[1],
-        configs: [{ name, configOperation: value === null ? 1 : 0, value }],
+        configs: [
+          { name, configOperation: value === null ? CONFIG_OPERATION.DELETE : CONFIG_OPERATION.SET, value },
+        ],
       },
     ],
     validateOnly: false,
@@ -193,7 +203,7 @@ async function alterQuotas(client: TestClient): Promise<void> {
 async function alterCredentials(client: TestClient): Promise<void> {
   const credential = (name: string) => ({
     name,
-    mechanism: 1,
+    mechanism: SCRAM_SHA_256,
     iterations: 4096,
     salt: Buffer.from('salt'),
     saltedPassword: Buffer.alloc(32, 7),
@@ -201,7 +211,7 @@ async function alterCredentials(client: TestClient): Promise<void> {
   const alter = (body: InputOf<typeof AlterUserScramCredentialsRequest>) =>
     callLatest(client, AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse, body);
   const set = await alter({ deletions: [], upsertions: [credential('kept'), credential('gone')] });
-  const removed = await alter({ deletions: [{ name: 'gone', mechanism: 1 }], upsertions: [] });
+  const removed = await alter({ deletions: [{ name: 'gone', mechanism: SCRAM_SHA_256 }], upsertions: [] });
   assert.ok([...set.results, ...removed.results].every(({ errorCode }) => errorCode === 0));
 }
 
@@ -209,11 +219,11 @@ async function alterAcls(client: TestClient): Promise<void> {
   const entry = (principal: string) => ({
     resourceType: TOPIC,
     resourceName: 'spool',
-    resourcePatternType: 4,
+    resourcePatternType: ACL.PREFIXED,
     principal,
     host: '*',
-    operation: 3,
-    permissionType: 3,
+    operation: ACL.READ,
+    permissionType: ACL.ALLOW,
   });
   const created = await callLatest(client, CreateAclsRequest, CreateAclsResponse, {
     creations: [entry('User:kept'), entry('User:gone')],
@@ -224,11 +234,11 @@ async function alterAcls(client: TestClient): Promise<void> {
       {
         resourceTypeFilter: TOPIC,
         resourceNameFilter: 'spool',
-        patternTypeFilter: 4,
+        patternTypeFilter: ACL.PREFIXED,
         principalFilter: 'User:gone',
         hostFilter: null,
-        operation: 1,
-        permissionType: 1,
+        operation: ACL.ANY,
+        permissionType: ACL.ANY,
       },
     ],
   });
@@ -319,13 +329,13 @@ export async function describeSecurity(client: TestClient): Promise<unknown> {
     },
   );
   const acls = await callLatest(client, DescribeAclsRequest, DescribeAclsResponse, {
-    resourceTypeFilter: 1,
+    resourceTypeFilter: ACL.ANY,
     resourceNameFilter: null,
-    patternTypeFilter: 1,
+    patternTypeFilter: ACL.ANY,
     principalFilter: null,
     hostFilter: null,
-    operation: 1,
-    permissionType: 1,
+    operation: ACL.ANY,
+    permissionType: ACL.ANY,
   });
   const tokens = await callLatest(client, DescribeDelegationTokenRequest, DescribeDelegationTokenResponse, {
     owners: null,

@@ -40,7 +40,7 @@ export async function produceNumbers(
 
 /** Returns the sum of the offsets that group `g` has committed for topic `t`. */
 export async function committedOffsetSum(bootstrap: string): Promise<number> {
-  const admin = kafkajsClient(bootstrap, 'asker').admin();
+  const admin = kafkajsClient(bootstrap, 'offset-reader').admin();
   await admin.connect();
   // kafkajs does not retry COORDINATOR_LOAD_IN_PROGRESS.
   const offsets = await untilHolds(() => admin.fetchOffsets({ groupId: 'g', topics: ['t'] }));

@@ -124,6 +124,7 @@ export function apiVersionsRequest(correlationId: number): Buffer {
 
 /** Generous enough for a busy broker. */
 const RESPONSE_TIMEOUT_MS = 20_000;
+const PROBE_CORRELATION_ID = 7;
 
 /** Whether the broker responds successfully to an ApiVersions request. */
 export async function isResponsive(
@@ -134,9 +135,10 @@ export async function isResponsive(
   let connection: RawConnection | null = null;
   try {
     connection = await RawConnection.open(port, host);
-    connection.writeFrame(apiVersionsRequest(7));
+    connection.writeFrame(apiVersionsRequest(PROBE_CORRELATION_ID));
     const content = await connection.readFrame(timeoutMs);
-    return content.readInt32BE(0) === 7 && content.readInt16BE(4) === 0;
+    // The response starts with the correlation ID and the error code.
+    return content.readInt32BE(0) === PROBE_CORRELATION_ID && content.readInt16BE(4) === 0;
   } catch {
     return false;
   } finally {

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { decodeRecord } from '../../../src/metadata/metadata-record.ts';
 import { MetadataLoader } from '../../../src/metadata/metadata-loader.ts';
 import type { MetadataImage } from '../../../src/metadata/metadata-image.ts';
-import { BATCH_HEADER_BYTES, BatchView } from '../../../src/records/batch.ts';
+import { BATCH_HEADER_BYTES, BatchView, CURRENT_MAGIC } from '../../../src/records/batch.ts';
 import { readRecords } from '../../../src/records/reader.ts';
 
 /**
@@ -23,7 +23,7 @@ export function metadataOnDisk(directory: string): MetadataImage {
     for (let position = 0; position + BATCH_HEADER_BYTES <= bytes.length; position += view.sizeBytes) {
       view.at(bytes, position);
       // The remainder is a partial write or preallocated space.
-      if (view.magic !== 2 || position + view.sizeBytes > bytes.length) break;
+      if (view.magic !== CURRENT_MAGIC || position + view.sizeBytes > bytes.length) break;
       if (!view.isControl)
         for (const record of readRecords(bytes, position))
           loader.replay(decodeRecord(record.value as Buffer, record.offset), record.offset);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { closeSync, openSync, readdirSync, readFileSync, readSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
+import { BATCH_HEADER_BYTES, BATCH_OVERHEAD_BYTES, BatchField } from '../../../src/records/batch.ts';
 import type { NodeCluster } from './node-cluster.ts';
 
 /** Returns the segment paths of partition 0 on a node, oldest first. */
@@ -27,13 +28,14 @@ export function corruptBatch(
 ): void {
   for (const path of segmentsOf(cluster, id, topic)) {
     const bytes = readFileSync(path);
-    for (let batchStart = 0; batchStart + 61 <= bytes.length; ) {
-      const sizeBytes = bytes.readInt32BE(batchStart + 8) + 12;
+    for (let batchStart = 0; batchStart + BATCH_HEADER_BYTES <= bytes.length; ) {
+      const sizeBytes = bytes.readInt32BE(batchStart + BatchField.batchLength) + BATCH_OVERHEAD_BYTES;
       const baseOffset = Number(bytes.readBigInt64BE(batchStart));
-      if (baseOffset <= offset && offset <= baseOffset + bytes.readInt32BE(batchStart + 23)) {
+      const lastOffset = baseOffset + bytes.readInt32BE(batchStart + BatchField.lastOffsetDelta);
+      if (baseOffset <= offset && offset <= lastOffset) {
         const file = openSync(path, 'r+');
         const byte = Buffer.alloc(1);
-        const position = batchStart + 61 + Math.floor((sizeBytes - 61) / 2);
+        const position = batchStart + BATCH_HEADER_BYTES + Math.floor((sizeBytes - BATCH_HEADER_BYTES) / 2);
         readSync(file, byte, 0, 1, position);
         writeSync(file, Buffer.from([(byte[0] as number) ^ 0xff]), 0, 1, position);
         closeSync(file);

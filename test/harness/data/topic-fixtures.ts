@@ -15,6 +15,7 @@ import { realPorts } from '../clients/real-ports.ts';
 import { run } from '../run.ts';
 import { KAFKAJS_RETRY } from '../clients/transactional-clients.ts';
 import { TIMEOUT_FACTOR } from '../wait.ts';
+import { Codec } from './codecs.ts';
 
 /** A produced record and whether its transaction was committed. */
 export interface WrittenRecord {
@@ -34,11 +35,11 @@ const RECORDS_PER_BATCH = 25;
 
 /** Compression codecs by their config names. */
 export const CODECS: readonly (readonly [name: string, id: CompressionCodec])[] = [
-  ['none', 0],
-  ['gzip', 1],
-  ['snappy', 2],
-  ['lz4', 3],
-  ['zstd', 4],
+  ['none', Codec.NONE],
+  ['gzip', Codec.GZIP],
+  ['snappy', Codec.SNAPPY],
+  ['lz4', Codec.LZ4],
+  ['zstd', Codec.ZSTD],
 ];
 
 export interface WriteTarget {
@@ -106,7 +107,7 @@ async function withProducers(
   action: (producers: readonly Producer[], write: Write) => Promise<void>,
 ): Promise<WrittenRecord[]> {
   // kafkajs includes only gzip, so register the other codecs.
-  if (codec > 1) {
+  if (codec > Codec.GZIP) {
     kafkajs.CompressionCodecs[codec as Exclude<CompressionTypes, CompressionTypes.None>] = () => ({
       compress: (encoder: { buffer: Buffer }) => Promise.resolve(compressSync(codec, encoder.buffer, null)),
       decompress: () => Promise.reject(new Error('decompression is not supported')),

@@ -40,6 +40,9 @@ function isError(fault: InjectedFault): fault is Exclude<InjectedFault, string |
 }
 
 const INITIAL_LEADER_EPOCH = 3;
+const EARLIEST_TIMESTAMP = -2n;
+const MAX_FETCH_BATCHES = 3;
+const MAX_RECENT_BATCHES = 5;
 
 interface MockPartition {
   readonly batches: Buffer[];
@@ -212,7 +215,7 @@ export class MockBroker {
         partitions: partitions.map(({ partitionIndex, timestamp }) => ({
           partitionIndex,
           errorCode: 0,
-          offset: timestamp === -2n ? 0 : this.#partition(name, partitionIndex).endOffset,
+          offset: timestamp === EARLIEST_TIMESTAMP ? 0 : this.#partition(name, partitionIndex).endOffset,
         })),
       })),
     };
@@ -264,7 +267,7 @@ export class MockBroker {
     }
     const next = addToSequence(view.baseSequence, view.lastOffsetDelta + 1);
     producer.recentBatches.push({ first: view.baseSequence, next, offset: partition.endOffset });
-    if (producer.recentBatches.length > 5) producer.recentBatches.shift();
+    if (producer.recentBatches.length > MAX_RECENT_BATCHES) producer.recentBatches.shift();
     return null;
   }
 
@@ -318,7 +321,9 @@ export class MockBroker {
       return { ...topic, partitions: [{ ...diverging, records: Buffer.alloc(0) }] };
     }
     const view = new BatchView();
-    const found = batches.filter((batch) => view.at(batch, 0).endOffset > fetchOffset).slice(0, 3);
+    const found = batches
+      .filter((batch) => view.at(batch, 0).endOffset > fetchOffset)
+      .slice(0, MAX_FETCH_BATCHES);
     const code = fetchOffset > endOffset ? ErrorCode.OFFSET_OUT_OF_RANGE : errorCode;
     // An incremental response omits partitions that have nothing to report.
     if (incremental && code === 0 && found.length === 0) return null;

@@ -117,7 +117,7 @@ export class ScriptedNetwork implements Network {
   }
 
   resolveHost(): never {
-    throw new Error('ScriptedNetwork does not support addressOf');
+    throw new Error('ScriptedNetwork does not support resolveHost');
   }
 
   idleMs(): number {
@@ -146,17 +146,17 @@ export class ScriptedNetwork implements Network {
   }
 
   #deliver(connection: ConnectionId): void {
-    const end = this.#endpoints.get(connection);
-    if (end === undefined || end.delivering) return;
-    const count = Math.min(end.credits, end.responses.length);
+    const endpoint = this.#endpoints.get(connection);
+    if (endpoint === undefined || endpoint.delivering) return;
+    const count = Math.min(endpoint.credits, endpoint.responses.length);
     if (count === 0) return;
-    end.credits -= count;
-    const frames = end.responses.splice(0, count);
+    endpoint.credits -= count;
+    const frames = endpoint.responses.splice(0, count);
     // Pad each frame, so that a handler that ignores `start` reads garbage.
     const copies = frames.map((frame) => Buffer.concat([Buffer.alloc(3, 0xee), frame]));
     const starts = copies.map(() => 3);
-    end.delivering = true;
-    end.handler.onFrames({
+    endpoint.delivering = true;
+    endpoint.handler.onFrames({
       count,
       connection: () => connection,
       buffer: (i) => copies[i] as Buffer,
@@ -168,7 +168,7 @@ export class ScriptedNetwork implements Network {
         return copies[i];
       },
     });
-    end.delivering = false;
+    endpoint.delivering = false;
     // Poison the buffers to expose views that were kept without `retain`.
     for (const [i, start] of starts.entries()) if (start > 0) copies[i]?.fill(0xdd);
     this.#deliver(connection);

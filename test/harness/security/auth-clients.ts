@@ -236,7 +236,10 @@ export const KAFKAJS: AuthClient = {
       await consumer.connect();
       await consumer.subscribe({ topic, fromBeginning: true });
       await consumer.run({ eachMessage: async ({ message }) => void read.push(String(message.value)) });
-      await eventually('kafkajs', () => read.length >= lines.length, { ...RUN_OPTIONS, intervalMs: 10 });
+      await eventually('kafkajs consumes all lines', () => read.length >= lines.length, {
+        ...RUN_OPTIONS,
+        intervalMs: 10,
+      });
     } finally {
       await consumer.disconnect();
     }

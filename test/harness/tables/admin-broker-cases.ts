@@ -14,6 +14,9 @@ import {
   dryRun,
 } from './admin-requests.ts';
 
+/** The `upgradeType` of a plain upgrade in UpdateFeatures. */
+const UPGRADE = 1;
+
 /** Broker configs, each altered in a separate request. */
 const BROKER_SETTINGS: readonly Operation[] = [
   ['log.retention.ms', '1000000'],
@@ -269,8 +272,8 @@ export const CLUSTER_CASES: Readonly<Record<string, AdminCase>> = {
         timeoutMs: 1_000,
         validateOnly: true,
         featureUpdates: [
-          { feature: 'group.version', maxVersionLevel: 1, upgradeType: 1 },
-          { feature: 'group.version', maxVersionLevel: 1, upgradeType: 1 },
+          { feature: 'group.version', maxVersionLevel: 1, upgradeType: UPGRADE },
+          { feature: 'group.version', maxVersionLevel: 1, upgradeType: UPGRADE },
         ],
       },
     ],

@@ -24,6 +24,10 @@ import {
   commitPartition,
 } from './admin-requests.ts';
 
+// Election types.
+const PREFERRED = 0;
+const UNCLEAN = 1;
+
 /** Independent cases, which may run concurrently. */
 export const TOPIC_CASES: Readonly<Record<string, AdminCase>> = {
   'CreateTopics: duplicate name': ({ a }) => [
@@ -324,20 +328,20 @@ export const TOPIC_CASES: Readonly<Record<string, AdminCase>> = {
     ]),
   ],
   'ElectLeaders: preferred election that is not needed, unknown partitions': ({ a }) => [
-    elect(0, { [a]: [0, 1, 7], [`${a}x`]: [0] }),
-    elect(0, { [a]: [0, 0] }),
-    elect(0, { [a]: [] }),
-    elect(0, {}),
+    elect(PREFERRED, { [a]: [0, 1, 7], [`${a}x`]: [0] }),
+    elect(PREFERRED, { [a]: [0, 0] }),
+    elect(PREFERRED, { [a]: [] }),
+    elect(PREFERRED, {}),
   ],
   'ElectLeaders: unclean election that is not needed, unknown partitions': ({ a }) => [
-    elect(1, { [a]: [0, 1, 7], [`${a}x`]: [0] }),
-    elect(1, { [a]: [0, 0] }),
+    elect(UNCLEAN, { [a]: [0, 1, 7], [`${a}x`]: [0] }),
+    elect(UNCLEAN, { [a]: [0, 0] }),
   ],
   'ElectLeaders: an unknown type': ({ a }) => [elect(2, { [a]: [0] }), elect(-1, { [a]: [0] })],
   'ElectLeaders: older versions': ({ a }) => [
-    elect(0, { [a]: [0, 7] }, 0),
-    elect(0, { [a]: [0, 7] }, 1),
-    elect(1, { [a]: [0, 7] }, 1),
+    elect(PREFERRED, { [a]: [0, 7] }, 0),
+    elect(PREFERRED, { [a]: [0, 7] }, 1),
+    elect(UNCLEAN, { [a]: [0, 7] }, 1),
     elect(5, { [a]: [0, 7] }, 1),
   ],
   'Metadata: duplicate topic': ({ a }) => [

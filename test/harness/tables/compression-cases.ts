@@ -1,8 +1,14 @@
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import type { CompressionCodec, Compute } from '../../../src/io/compute.ts';
 import { compressSync } from '../../../src/io/node/compression.ts';
-import { BATCH_HEADER_BYTES, BatchField, computeBatchCrc } from '../../../src/records/batch.ts';
+import {
+  BATCH_HEADER_BYTES,
+  BATCH_OVERHEAD_BYTES,
+  BatchField,
+  computeBatchCrc,
+} from '../../../src/records/batch.ts';
 import { buildBatch } from '../../../src/records/builder.ts';
+import { Codec } from '../data/codecs.ts';
 
 const RECORDS = 40;
 const JUNK = Buffer.from('junk that is longer than the smallest member of a gzip stream');
@@ -22,16 +28,16 @@ export function compressedCases(
   const body = plain.subarray(BATCH_HEADER_BYTES);
   const toBatch = (codec: CompressionCodec, compressed: Buffer): Buffer => {
     const batch = Buffer.concat([plain.subarray(0, BATCH_HEADER_BYTES), compressed]);
-    batch.writeInt32BE(batch.length - 12, BatchField.batchLength);
+    batch.writeInt32BE(batch.length - BATCH_OVERHEAD_BYTES, BatchField.batchLength);
     batch.writeInt16BE(codec, BatchField.attributes);
     batch.writeUInt32BE(computeBatchCrc(compute, batch, 0, batch.length), BatchField.crc);
     return batch;
   };
   const streams: readonly [CompressionCodec, Readonly<Record<string, Buffer>>][] = [
-    [1, gzipStreams(body)],
-    [2, snappyStreams(body)],
-    [3, lz4Streams(body)],
-    [4, zstdStreams(body)],
+    [Codec.GZIP, gzipStreams(body)],
+    [Codec.SNAPPY, snappyStreams(body)],
+    [Codec.LZ4, lz4Streams(body)],
+    [Codec.ZSTD, zstdStreams(body)],
   ];
   return streams.flatMap(([codec, bodies]) =>
     Object.entries(bodies).map(([name, compressed]) => ({ name, bytes: toBatch(codec, compressed) })),
@@ -80,8 +86,11 @@ function gzipStreams(body: Buffer): Record<string, Buffer> {
 }
 
 function snappyStreams(body: Buffer): Record<string, Buffer> {
-  const complete = compressSync(2, body, null);
-  const [first, second] = halves(body).map((half) => compressSync(2, half, null)) as [Buffer, Buffer];
+  const complete = compressSync(Codec.SNAPPY, body, null);
+  const [first, second] = halves(body).map((half) => compressSync(Codec.SNAPPY, half, null)) as [
+    Buffer,
+    Buffer,
+  ];
   const raw = complete.subarray(SNAPPY_HEADER_BYTES + 4);
   return {
     ...withTrailingBytes('snappy', complete),
@@ -96,8 +105,8 @@ function snappyStreams(body: Buffer): Record<string, Buffer> {
 }
 
 function lz4Streams(body: Buffer): Record<string, Buffer> {
-  const complete = compressSync(3, body, null);
-  const [first, second] = halves(body).map((half) => compressSync(3, half, null)) as [Buffer, Buffer];
+  const complete = compressSync(Codec.LZ4, body, null);
+  const [first, second] = halves(body).map((half) => compressSync(Codec.LZ4, half, null)) as [Buffer, Buffer];
   return {
     ...withTrailingBytes('lz4', complete),
     'lz4: two frames': Buffer.concat([first, second]),

@@ -37,6 +37,10 @@ const GENERATED_MEMBER_ID = /"[\w-]{22}"/g;
 const UNKNOWN_TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAABg';
 const TIMEOUT_MS = 600_000;
 const MAX_ROUNDS = 20;
+/** The member epoch with which a member leaves the group. */
+const LEAVE_EPOCH = -1;
+/** The member epoch with which a static member leaves temporarily and keeps its assignment. */
+const STATIC_LEAVE_EPOCH = -2;
 
 /**
  * The group's state when the request arrives. The members are A, B and S (static).
@@ -161,7 +165,7 @@ class ConsumerTableGroup extends TableGroup<ConsumerMember> {
       await (await this.member('A')).request(
         CONSUMER_GROUP_HEARTBEAT,
         1,
-        this.heartbeatBody('A', { memberEpoch: -1 }),
+        this.heartbeatBody('A', { memberEpoch: LEAVE_EPOCH }),
       );
       return;
     }
@@ -173,7 +177,7 @@ class ConsumerTableGroup extends TableGroup<ConsumerMember> {
       await (await this.member('S')).request(
         CONSUMER_GROUP_HEARTBEAT,
         1,
-        this.heartbeatBody('S', { memberEpoch: -2 }),
+        this.heartbeatBody('S', { memberEpoch: STATIC_LEAVE_EPOCH }),
       );
     }
   }
@@ -329,12 +333,12 @@ export const CONSUMER_TABLE_PROBES: Readonly<Record<string, Probe>> = {
   })),
   'heartbeat: future epoch': heartbeat('A', (group) => ({ memberEpoch: group.epochOf('A') + 1 })),
   'heartbeat: unknown member ID': heartbeat('X'),
-  'leave: member': heartbeat('A', () => ({ memberEpoch: -1 })),
-  'leave: static member': heartbeat('S', () => ({ memberEpoch: -1 })),
-  'leave: static member, temporarily': heartbeat('S', () => ({ memberEpoch: -2 })),
-  'leave: dynamic member, temporarily': heartbeat('A', () => ({ memberEpoch: -2 })),
-  'leave: wrong instance ID': heartbeat('A', () => ({ memberEpoch: -1, instanceId: 's' })),
-  'leave: unknown member ID': heartbeat('X', () => ({ memberEpoch: -1 })),
+  'leave: member': heartbeat('A', () => ({ memberEpoch: LEAVE_EPOCH })),
+  'leave: static member': heartbeat('S', () => ({ memberEpoch: LEAVE_EPOCH })),
+  'leave: static member, temporarily': heartbeat('S', () => ({ memberEpoch: STATIC_LEAVE_EPOCH })),
+  'leave: dynamic member, temporarily': heartbeat('A', () => ({ memberEpoch: STATIC_LEAVE_EPOCH })),
+  'leave: wrong instance ID': heartbeat('A', () => ({ memberEpoch: LEAVE_EPOCH, instanceId: 's' })),
+  'leave: unknown member ID': heartbeat('X', () => ({ memberEpoch: LEAVE_EPOCH })),
   'commit: member': request(OFFSET_COMMIT, 9, (group) =>
     group.commitBody(group.epochOf('A'), group.idOf('A')),
   ),

@@ -1,5 +1,5 @@
 import type { Compute } from '../../../src/io/compute.ts';
-import { BatchField, computeBatchCrc } from '../../../src/records/batch.ts';
+import { BATCH_HEADER_BYTES, BatchField, computeBatchCrc } from '../../../src/records/batch.ts';
 import { type BatchInput, buildBatch } from '../../../src/records/builder.ts';
 import { compressedCases } from './compression-cases.ts';
 
@@ -18,7 +18,7 @@ export function produceCases(compute: Compute, nowMs: number): ProduceCase[] {
   return [
     ...framingCases(factory),
     ...headerCases(factory),
-    ...records(factory),
+    ...recordCases(factory),
     ...timestampCases(factory),
     ...compressedCases(compute, nowMs),
     ...producerCases(factory),
@@ -143,10 +143,10 @@ function headerCases(factory: BatchFactory): ProduceCase[] {
  * delta, key length, value length, value and header count. Varints are zigzag-encoded, so 8 means 4 and 1
  * means -1.
  */
-function records(factory: BatchFactory): ProduceCase[] {
+function recordCases(factory: BatchFactory): ProduceCase[] {
   const record = (name: string, position: number, value: number) => ({
     name: `first record: ${name}`,
-    bytes: factory.modifiedWithCrc((batch) => batch.writeUInt8(value, 61 + position)),
+    bytes: factory.modifiedWithCrc((batch) => batch.writeUInt8(value, BATCH_HEADER_BYTES + position)),
   });
   return [
     record('length past the end', 0, 126),

@@ -119,10 +119,10 @@ export abstract class TableGroup<M extends TableMember> {
    * requests in order, so all earlier writes are in the log when this commit completes.
    */
   async #barrier(): Promise<void> {
-    this.#barrierMember ??= new TableMember('passer', null, await RawConnection.open(this.#port));
+    this.#barrierMember ??= new TableMember('barrier', null, await RawConnection.open(this.#port));
     const partitions = [{ partitionIndex: 0, committedOffset: 1, committedMetadata: '' }];
     const topics = [{ name: 'other', partitions }];
-    const body = { groupId: 'passed', generationIdOrMemberEpoch: -1, memberId: '', topics };
+    const body = { groupId: 'barrier', generationIdOrMemberEpoch: -1, memberId: '', topics };
     await this.#barrierMember.request(OFFSET_COMMIT, 9, body);
   }
 

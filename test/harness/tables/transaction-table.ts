@@ -377,12 +377,12 @@ export async function untilCoordinatorsReady(port: number): Promise<void> {
   const isFound = async (): Promise<boolean> => {
     const responses = await Promise.all(
       [0, 1].map(async (keyType) => {
-        const connection = new TableMember('finder', null, await RawConnection.open(port));
-        const response = await connection.request(FIND_COORDINATOR, 4, {
+        const client = new TableMember('finder', null, await RawConnection.open(port));
+        const response = await client.request(FIND_COORDINATOR, 4, {
           keyType,
           coordinatorKeys: ['first'],
         });
-        connection.close();
+        client.close();
         return response as FindCoordinatorResponse;
       }),
     );
