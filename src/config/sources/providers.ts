@@ -148,6 +148,7 @@ function resolve(setting: Setting, providers: ReadonlyMap<string, Provider>): Se
     (variable: string, provider: string, path: string | undefined, key: string) => {
       const value = providers.get(provider)?.(path ?? '', key) ?? null;
       if (value === null) return variable;
+      // Values are trimmed when they are parsed, so a message may contain either form.
       if (value !== '') secrets.push(value, value.trim());
       return value;
     },
@@ -196,6 +197,7 @@ function fileProvider(...[parameters, sources, fail]: Parameters<ProviderFactory
 function directoryProvider(...[parameters, sources, fail]: Parameters<ProviderFactory>): Provider {
   const isAllowed = allowedPaths(parameters, sources, fail);
   return (path, key) => {
+    // A key with a slash is rejected because it could escape the directory.
     const file = posix.join(path, key);
     if (path === '' || key.includes('/') || !isAllowed(path) || sources.kindOf(file) !== 'file') return null;
     return readOrFail(file, sources, fail).toString();

@@ -37,6 +37,7 @@ export function secureSettings(settings: Settings, tls: Readonly<Record<string, 
   const values = { ...PROFILE, ...secureListeners(settings), ...tls };
   for (const [name, text] of Object.entries(values)) {
     const existing = settings.get(name);
+    // `listeners` is derived from the current value, so it also replaces one that `--port` has changed.
     if (existing === undefined || existing.origin === DEVELOPMENT_ORIGIN || name === 'listeners')
       secured.set(name, { text, origin: ORIGIN });
   }
@@ -51,6 +52,7 @@ function secureListeners(settings: Settings): Record<string, string> {
   const endpoint = parseEndpoint(settings.get('listeners')?.text ?? '');
   if (endpoint?.listenerName !== 'PLAINTEXT' || endpoint.host !== '127.0.0.1') return {};
   const { host, port } = endpoint;
+  // Near the top of the port range, go down instead, leaving room for the ports of further local nodes.
   const offset = port > MAX_PORT - 2 * SASL_PORT_OFFSET ? -SASL_PORT_OFFSET : SASL_PORT_OFFSET;
   const listeners = [
     { listenerName: CERTIFICATE_LISTENER, host, port },

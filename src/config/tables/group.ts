@@ -5,7 +5,7 @@ import type { ConfigValue } from '../values.ts';
 
 export interface GroupConfigDefinition<V extends ConfigValue | null = ConfigValue | null>
   extends ConfigDefinition<V> {
-  /** The broker configs that supply the default and the bounds, or null if there is none. */
+  /** The broker configs that supply the default and the bounds. Each is null if there is no such config. */
   readonly serverDefault: BrokerConfigName | null;
   readonly serverMin: BrokerConfigName | null;
   readonly serverMax: BrokerConfigName | null;
