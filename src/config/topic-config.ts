@@ -172,7 +172,8 @@ function compressionLevel(
 }
 
 /**
- * Configs with synonyms in several units are resolved through `BrokerConfig`, which knows their precedence.
+ * Returns the broker's default for a topic config. Time configs with several synonyms are resolved in order
+ * of precedence. A value in milliseconds is used directly, which keeps its exact digits above 2^53.
  */
 function brokerDefault(
   broker: BrokerConfig,

@@ -61,6 +61,7 @@ function isValidInterval(ms: number): boolean {
 /** Whether the text has the form `attribute=regex`. */
 function isValidMatchPattern(text: string): boolean {
   const [attribute = '', regex = '', ...rest] = text.split('=');
+  // Trailing equals signs are accepted, because Java's `String.split` drops trailing empty strings.
   if (regex === '' || rest.some((part) => part !== '')) return false;
   return MATCH_ATTRIBUTES.has(attribute.trim()) && isRegularExpression(regex.trim());
 }

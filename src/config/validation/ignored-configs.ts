@@ -142,6 +142,7 @@ const IGNORED_CONFIGS = {
   topic: IGNORED_TOPIC_CONFIGS,
   group: IGNORED_GROUP_CONFIGS,
   quota: [],
+  // The empty prefix matches every name.
   clientMetrics: [{ reason: NO_CLIENT_METRICS, names: [], prefixes: [''] }],
 } as const satisfies Readonly<Record<string, readonly IgnoredConfigs<string>[]>>;
 

@@ -11,8 +11,10 @@ export function nearestName(
   maxRatio: number = MAX_DISTANCE_RATIO,
 ): string | null {
   let best: string | null = null;
+  // Starts just above the limit, so that only a candidate within the limit can improve on it.
   let bestDistance = Math.ceil(name.length * maxRatio) + 1;
   for (const candidate of known) {
+    // The length difference is a lower bound on the distance.
     if (Math.abs(candidate.length - name.length) >= bestDistance) continue;
     const distance = editDistance(name, candidate);
     if (distance < bestDistance) {
