@@ -67,6 +67,7 @@ export function parseSettings(settings: Settings): ParsedSettings {
     }
     values.set(name, typed);
     if (setting.warning !== undefined) warnings.push(setting.warning);
+    // The value is valid, but it may not be what the user intended.
     const suspicious = suspiciousValueWarning(name, definition, setting);
     if (suspicious !== null) warnings.push(suspicious);
     for (const variable of unresolvedVariables(settings, setting))

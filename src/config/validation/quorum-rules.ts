@@ -120,12 +120,15 @@ async function otherControllers(
   const voters = config.quorumVoters.filter(({ nodeId }) => nodeId !== config.nodeId);
   if (voters.length > 0) return [VOTERS, 'it names other controllers'];
   if (!config.isController) return ['process.roles', 'the controllers run on other nodes'];
+  // This node is the only static voter.
   if (config.quorumVoters.length > 0) return null;
   const others: string[] = [];
   for (const server of config.quorumServers) {
     if (!matchesControllerPort(config, server)) others.push(formatAddress(server));
     else if (!isKnownLocalHost(config, server)) {
       const isLocal = await hostInfo.isLocalHost(server.host);
+      // An unresolvable host may be another controller. Assume that it is one only if the node is still
+      // unformatted, where a wrong guess would create a second cluster.
       if (isLocal === false || (isLocal === null && !hostInfo.isFormatted(config.metadataLogDir)))
         others.push(formatAddress(server));
     }

@@ -15,6 +15,7 @@ export function unsignedTokenWarnings(settings: Settings): string[] {
     .split(',')
     .flatMap((text) => parseEndpoint(text.trim())?.listenerName ?? [])
     .filter((name) => {
+      // A parse error (a string) is reported elsewhere. An unmapped listener is named after its protocol.
       const protocol = (typeof protocols === 'string' ? undefined : protocols.get(name)) ?? name;
       const prefix = `listener.name.${name.toLowerCase()}.`;
       const mechanisms = firstValue(`${prefix}sasl.enabled.mechanisms`, 'sasl.enabled.mechanisms').split(',');
