@@ -87,6 +87,7 @@ export async function buildAddon({ root, arch = process.arch, log = () => {} }) 
     });
     if (problem !== null) {
       rmSync(temporaryPath, { force: true });
+      // Remove the outdated binary so that it is not loaded with the new sources.
       rmSync(stamp, { force: true });
       rmSync(path, { force: true });
       log(`cannot build the addon for ${arch}; the portable implementation will be used: ${problem}`);

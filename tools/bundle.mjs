@@ -31,6 +31,7 @@ const lazyModules = {
   setup({ onResolve, onLoad }) {
     const filter = new RegExp(`^(${Object.keys(lazyImports).join('|')})$`);
     onResolve({ filter }, ({ path, namespace, resolveDir }) =>
+      // The proxy's own `require` must resolve to the real module.
       namespace === 'lazy' ? undefined : { path, namespace: 'lazy', pluginData: resolveDir },
     );
     onLoad({ filter, namespace: 'lazy' }, ({ path, pluginData: resolveDir }) => {
@@ -95,6 +96,7 @@ function nodeVersionGuard(minVersion) {
 export async function bundle({ root, release = false, addons = [], log = () => {} }) {
   const dist = join(root, 'dist');
   const stamp = join(root, '.build/dist.sha256');
+  // A development build depends only on this machine's addon; a release build depends on all of them.
   const hash = sourceHash(root, addons.slice(0, 1));
   const released = `release ${sourceHash(root, addons)}`;
   const stamps = existsSync(dist) && existsSync(stamp) ? readFileSync(stamp, 'utf8').split('\n') : [];

@@ -62,10 +62,12 @@ async function ownSchemas(): Promise<Map<string, MessageSpec>> {
   return schemas;
 }
 
+/** Records all differences and returns the number of fields compared. */
 function compareMessages(kafka: readonly KafkaMessage[], own: Map<string, MessageSpec>): number {
   let fields = 0;
   const names = new Set<string>();
   for (const message of kafka) {
+    // Kafka has removed this message.
     if (message.validVersions === 'none') continue;
     names.add(message.name);
     const schema = own.get(message.name);

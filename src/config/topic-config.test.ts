@@ -127,6 +127,7 @@ test('every referenced broker config exists, and every default satisfies its rul
       assert.ok(name === null || Object.hasOwn(brokerConfigs, name), String(name));
     }
   }
+  // These lists default to empty but must not be set to an empty value.
   const exceptions = ['controller.quorum.bootstrap.servers', 'controller.quorum.voters'];
   for (const [name, { defaultValue, rule, doc }] of Object.entries({ ...brokerConfigs, ...topicConfigs })) {
     assert.match(doc, /^[A-Z].*\.$/, name);
