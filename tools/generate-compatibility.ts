@@ -136,4 +136,5 @@ function wrap(text: string): string {
 }
 
 writeGeneratedSection('docs/compatibility.md', await apiList());
+// The broker is never shut down, so exit explicitly.
 process.exit();

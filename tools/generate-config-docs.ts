@@ -120,6 +120,7 @@ With \`--config\`, the profile does not apply. \`process.roles\`, \`node.id\` an
 data directory is formatted only with \`--format\` or \`odradek.auto.format=true\`.`;
 
 const SILENTLY_IGNORED = [
+  // `KAFKA_OPTS` is partly read, so the page documents it separately.
   ...[...IGNORED_VARIABLES].filter((name) => name !== 'KAFKA_OPTS'),
   ...IGNORED_VARIABLE_PREFIXES.map((prefix) => `${prefix}…`),
   'KAFKA_…_SERVICE_…',

@@ -50,6 +50,7 @@ function readMutant(path: string): Mutant {
 
 /** Copies the sources to a temporary directory, applies the patch, and returns the directory. */
 function applyMutant(mutant: Mutant): string {
+  // `GIT_CEILING_DIRECTORIES` below keeps git from treating the copy as part of an enclosing repository.
   const copy = mkdtempSync(join(tmpdir(), 'odradek-mutant-'));
   for (const part of ['src', 'sim', 'package.json'])
     cpSync(join(ROOT, part), join(copy, part), { recursive: true });

@@ -54,6 +54,7 @@ export const SUITES = {
   'third-party': { patterns: ['test/third-party/*.third-party.ts'], concurrency: 2 },
   sanitized: {
     patterns: [
+      // The tests that exercise the addon, run against a build with sanitizers.
       'src/io/node/addon/*.test.ts',
       'test/conformance/addon-*.test.ts',
       'test/broker/{fetch,produce,cold-reads}.test.ts',

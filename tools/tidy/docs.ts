@@ -54,6 +54,7 @@ export function commentViolations(code: readonly Page[]): string[] {
   const violations: string[] = [];
   for (const { path, text } of code) {
     for (const [i, line] of text.split('\n').entries()) {
+      // The pattern matches a comment marker that is not followed by one of the exemptions.
       if (line.length <= MAX_DOC_COLUMNS || !/^\s*(\/\/|\/\*|\*) ?(?!\s{3}|\s*\||\s*\S+$)/.test(line))
         continue;
       violations.push(`${path}:${i + 1}: a comment is longer than ${MAX_DOC_COLUMNS} columns`);

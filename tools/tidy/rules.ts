@@ -38,7 +38,7 @@ function isDeterministic(source: Source): boolean {
 
 /**
  * Checks that a module imports only what `MODULES` allows, that nothing in `src/` imports from outside it,
- * and that only the composition roots import `SYSTEM_FOLDERS`.
+ * and that only `PORT_SELECTING_MODULES` import `SYSTEM_FOLDERS`.
  */
 export function moduleViolations(sources: readonly Source[]): string[] {
   const violations: string[] = [];
@@ -97,6 +97,7 @@ export function importPathViolations(sources: readonly Source[]): string[] {
   for (const source of sources) {
     for (const specifier of source.imports.filter((name) => name.startsWith('.'))) {
       const target = resolveImport(source.path, specifier);
+      // Build outputs may not exist yet.
       if (target.startsWith('dist/') || target.startsWith('.build/')) continue;
       if (!/\.(ts|mjs|json)$/.test(specifier) || !existsSync(join(ROOT, target)))
         violations.push(`${source.path} imports ${specifier}: no such file`);
@@ -115,6 +116,7 @@ export function importCycles(sources: readonly Source[]): string[] {
     );
   }
   const violations: string[] = [];
+  // Depth-first search. A file is 'open' while it is on the stack, so an edge to it closes a cycle.
   const state = new Map<string, 'open' | 'done'>();
   const stack: string[] = [];
   const visit = (path: string): void => {
@@ -168,6 +170,7 @@ function globalName(node: Node, parent: Node | null): string | null {
     return object !== null && property !== null ? `${object}.${property}` : null;
   }
   if (node.type !== 'Identifier' || parent === null) return null;
+  // Property names, member names, types and declared names are not references to a global.
   if (parent.type === 'MemberExpression' && parent['property'] === node && parent['computed'] === false)
     return null;
   const isName =

@@ -63,6 +63,7 @@ export function readSource(path: string, text: string = readFileSync(join(ROOT, 
     isTest: isTestPath(path),
     imports: collectImports(program),
     lineOf: (position) => {
+      // Binary search for the last line that starts at or before `position`.
       let low = 0;
       let high = lineStarts.length;
       while (high - low > 1) {
