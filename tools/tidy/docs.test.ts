@@ -61,6 +61,7 @@ test('the documentation rules detect violations', () => {
   assert.equal(folderTableViolations([]).length, Object.keys(MODULES).length);
   const formats = [{ path: 'docs/formats.md', text: '## 9. Nine\n\n## 29. Twenty-nine\n' }];
   const comment = (text: string) => [{ path: 'src/log/x.ts', text: `/** ${text} */` }];
+  // The section numbers are interpolated so that the rule does not flag this file itself.
   assert.equal(formatsViolations(comment(`See formats.md ${'§9, §29'}.`), formats).length, 0);
   assert.equal(
     formatsViolations(comment(`See formats ${'§9 and §33'}, formats ${'§2'}.`), formats).length,
