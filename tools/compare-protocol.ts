@@ -92,7 +92,7 @@ function compareMessage(kafka: KafkaMessage, own: MessageSpec): number {
     if (!known.includes(key)) differences.push(`${name}: property ${key} is not compared`);
   }
   const comparison = new FieldComparison(kafka);
-  comparison.struct(name, kafka.fields ?? [], own.fields());
+  comparison.compareStruct(name, kafka.fields ?? [], own.fields());
   comparison.finish();
   return comparison.fields;
 }
@@ -113,7 +113,11 @@ class FieldComparison {
     this.#message = message;
   }
 
-  struct(location: string, kafka: readonly KafkaField[], own: Readonly<Record<string, FieldSpec>>): void {
+  compareStruct(
+    location: string,
+    kafka: readonly KafkaField[],
+    own: Readonly<Record<string, FieldSpec>>,
+  ): void {
     const theirs = kafka.map((field) => field.name.charAt(0).toLowerCase() + field.name.slice(1));
     expectEqual(location, 'field order', Object.keys(own), theirs);
     for (const [index, field] of kafka.entries()) {
@@ -153,7 +157,7 @@ class FieldComparison {
   #element(location: string, kafka: KafkaField, own: StructSpec): void {
     if (kafka.fields !== undefined) {
       expectEqual(location, 'struct versions', own.versions, null);
-      this.struct(location, kafka.fields, own.fields);
+      this.compareStruct(location, kafka.fields, own.fields);
       return;
     }
     const common = this.#message.commonStructs?.find((struct) => struct.name === own.name);
@@ -164,7 +168,7 @@ class FieldComparison {
     expectEqual(location, 'struct versions', own.versions, common.versions);
     if (this.#used.has(own.name)) return;
     this.#used.add(own.name);
-    this.struct(`${this.#message.name}.${own.name}`, common.fields, own.fields);
+    this.compareStruct(`${this.#message.name}.${own.name}`, common.fields, own.fields);
   }
 }
 

@@ -25,18 +25,18 @@ if (release === undefined) {
   process.exit(2);
 }
 console.log(`building ${release.commit}`);
-const directory = process.env['ODRADEK_CHECKOUT'] ?? buildCommit(release.commit).directory;
-writeFixture(release.format, 'surface.json', await readSurface(directory));
-await saveCommands(release.format, directory);
+const checkout = process.env['ODRADEK_CHECKOUT'] ?? buildCommit(release.commit).directory;
+writeFixture(release.format, 'surface.json', await readSurface(checkout));
+await saveCommands(release.format, checkout);
 for (const ending of ENDINGS) {
   console.log(`writing the data directories of a ${ending} broker`);
   const { path, remove } = temporaryDirectory('released');
-  archiveDirectories(release.format, ending, path, await writeDirectories(directory, path, ending));
+  archiveDirectories(release.format, ending, path, await writeDirectories(checkout, path, ending));
   remove();
 }
 console.log('writing the data directories of a cluster');
 const root = temporaryDirectory('released');
-archiveDirectories(release.format, 'cluster', root.path, await writeCluster(directory, root.path));
+archiveDirectories(release.format, 'cluster', root.path, await writeCluster(checkout, root.path));
 root.remove();
 process.exit(0);
 

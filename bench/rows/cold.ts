@@ -196,8 +196,8 @@ function rowsOf({ broker, bare }: Results): Row[] {
     bareRow(bare, 'paced'),
     {
       label: 'cold reader throughput at full speed',
-      measured: `${rate(broker).toFixed(0)} MB/s`,
-      reference: `bare sendfile ${rate(bare).toFixed(0)} MB/s`,
+      measured: `${medianReaderRate(broker).toFixed(0)} MB/s`,
+      reference: `bare sendfile ${medianReaderRate(bare).toFixed(0)} MB/s`,
       ratio: '',
     },
     {
@@ -244,7 +244,7 @@ function latencyText(reports: readonly LoadReport[]): string {
   return `${p99.toFixed(0)} µs (p50 ${p50.toFixed(0)} µs)`;
 }
 
-function rate(rounds: readonly Round[]): number {
+function medianReaderRate(rounds: readonly Round[]): number {
   return median(rounds.map(({ full: { reader } }) => reader.receivedBytes / 1e6 / reader.seconds));
 }
 

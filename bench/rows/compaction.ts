@@ -19,6 +19,7 @@ import { createTopic } from '../topics.ts';
 const TOPIC = 'committed';
 const GROUP = 'bench';
 const KEYS = 1_000;
+const COMMITTED_OFFSET = 42;
 const COMMITS = 1_000_000;
 const RESTART_MS = 1_000;
 const DEADLINE_MS = 60_000;
@@ -93,7 +94,7 @@ function restartRow(label: string, ms: number): Row {
 function commitFrame(): Buffer {
   const partitions = Array.from({ length: KEYS }, (_, partitionIndex) => ({
     partitionIndex,
-    committedOffset: 42,
+    committedOffset: COMMITTED_OFFSET,
     committedMetadata: '',
   }));
   const parts = encodeRequest({ request: OffsetCommitRequest }, COMMIT_VERSION, 1, 'bench', {
@@ -107,7 +108,7 @@ async function restart(directory: string): Promise<{ readonly server: Server; re
   const started = performance.now();
   const server = await startBroker(directory, SETTINGS);
   const offset = await waitForOffsets(server);
-  if (offset !== 42) throw new Error(`unexpected committed offset ${offset} after the restart`);
+  if (offset !== COMMITTED_OFFSET) throw new Error(`unexpected committed offset ${offset} after the restart`);
   return { server, ms: performance.now() - started };
 }
 

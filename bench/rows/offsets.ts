@@ -28,6 +28,11 @@ const SMALL_GROUPS = 9_000;
 const PARTITIONS = 1_000;
 const DEADLINE_MS = 120_000;
 const COMMIT_VERSION = 8;
+const FIND_VERSION = 4;
+const LIST_VERSION = 5;
+const DESCRIBE_VERSION = 6;
+const DELETE_VERSION = 2;
+const FETCH_VERSION = 8;
 const FIND = { request: FindCoordinatorRequest, response: FindCoordinatorResponse };
 const LIST = { request: ListGroupsRequest, response: ListGroupsResponse };
 const DESCRIBE = { request: DescribeGroupsRequest, response: DescribeGroupsResponse };
@@ -85,9 +90,9 @@ async function timeStartup(directory: string, groupCount: number): Promise<Start
 async function waitUntilLoaded(server: Server, groupCount: number): Promise<void> {
   await withClient(server.port, async (client) => {
     // The first FindCoordinator request creates `__consumer_offsets`.
-    await client.call(FIND, 4, { keyType: 0, coordinatorKeys: ['any'] });
+    await client.call(FIND, FIND_VERSION, { keyType: 0, coordinatorKeys: ['any'] });
     for (const deadline = performance.now() + DEADLINE_MS; performance.now() < deadline; await sleep(20)) {
-      const { errorCode, groups } = await client.call(LIST, 5, {});
+      const { errorCode, groups } = await client.call(LIST, LIST_VERSION, {});
       if (errorCode === 0 && groups.length >= groupCount && (await isCoordinatorReady(client))) return;
     }
     throw new Error('timed out waiting for the groups to load');
@@ -96,7 +101,7 @@ async function waitUntilLoaded(server: Server, groupCount: number): Promise<void
 
 async function isCoordinatorReady(client: TestClient): Promise<boolean> {
   const request = { groups: [{ groupId: 'any', topics: null }], requireStable: false };
-  return (await client.call(FETCH, 8, request)).groups[0]?.errorCode === 0;
+  return (await client.call(FETCH, FETCH_VERSION, request)).groups[0]?.errorCode === 0;
 }
 
 function groupIds(name: string, count: number): string[] {
@@ -131,17 +136,23 @@ async function requestRows(server: Server, groups: readonly string[]): Promise<R
   const large = groups.slice(0, 50);
   const all = `${groups.length.toLocaleString('en')} groups`;
   const requests: readonly (readonly [string, (client: TestClient) => Promise<unknown>])[] = [
-    [`ListGroups of ${all}`, (client) => client.call(LIST, 5, {})],
-    [`DescribeGroups of ${all}`, (client) => client.call(DESCRIBE, 6, { groups: [...groups] })],
+    [`ListGroups of ${all}`, (client) => client.call(LIST, LIST_VERSION, {})],
+    [
+      `DescribeGroups of ${all}`,
+      (client) => client.call(DESCRIBE, DESCRIBE_VERSION, { groups: [...groups] }),
+    ],
     [
       `OffsetFetch of ${(large.length * PARTITIONS).toLocaleString('en')} offsets`,
       (client) =>
-        client.call(FETCH, 8, {
+        client.call(FETCH, FETCH_VERSION, {
           groups: large.map((groupId) => ({ groupId, topics: null })),
           requireStable: false,
         }),
     ],
-    [`DeleteGroups of ${all}, all offsets`, (client) => client.call(DELETE, 2, { groupsNames: [...groups] })],
+    [
+      `DeleteGroups of ${all}, all offsets`,
+      (client) => client.call(DELETE, DELETE_VERSION, { groupsNames: [...groups] }),
+    ],
   ];
   const rows: Row[] = [];
   for (const [label, send] of requests) {

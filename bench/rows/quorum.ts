@@ -17,6 +17,9 @@ const SEQUENTIAL_REQUESTS = 300;
 const CONCURRENT_REQUESTS = 5_000;
 /** Maximum requests in flight. */
 const MAX_IN_FLIGHT = 64;
+/** Wire values of IncrementalAlterConfigs. */
+const OPERATION_SET = 0;
+const BROKER_RESOURCE = 4;
 
 /** Reports the latency of sequential requests and the throughput of concurrent ones. */
 export async function quorumRows(): Promise<Row[]> {
@@ -27,8 +30,10 @@ export async function quorumRows(): Promise<Row[]> {
 function alterConfigRequest(
   sequence: number,
 ): ControllerApis[typeof ApiKey.INCREMENTAL_ALTER_CONFIGS]['request'] {
-  const configs = [{ name: 'log.retention.ms', configOperation: 0, value: String(1_000_000 + sequence) }];
-  return { resources: [{ resourceType: 4, resourceName: '', configs }], validateOnly: false };
+  const configs = [
+    { name: 'log.retention.ms', configOperation: OPERATION_SET, value: String(1_000_000 + sequence) },
+  ];
+  return { resources: [{ resourceType: BROKER_RESOURCE, resourceName: '', configs }], validateOnly: false };
 }
 
 async function singleVoterRows(): Promise<Row[]> {

@@ -37,7 +37,7 @@ test('values of every type and rule are accepted, formatted and rejected as in K
   }
 });
 
-test('Returns the change that would make the listener require authentication, or null if none is needed.', () => {
+test('a default that is not in canonical form fails an assertion', () => {
   assert.throws(() => int({ default: 0.5, importance: 'LOW', doc: 'No.' }), /default 0.5/);
   assert.equal(double({ default: 1, importance: 'LOW', doc: 'Yes.' }).defaultText, '1.0');
 });

@@ -121,9 +121,9 @@ export class DynamicBrokerConfigs {
     const { clusterConfigs, perBrokerConfigs } = stored;
     const previous = scope === 'all-brokers' ? clusterConfigs : perBrokerConfigs;
     for (const [name, text] of proposed) {
-      const validateUpdate = dynamicConfigProblem(scope, name, text);
+      const problem = dynamicConfigProblem(scope, name, text);
       // A stored value that is no longer allowed must not block unrelated updates.
-      if (validateUpdate !== null && previous.get(name) !== text) return validateUpdate;
+      if (problem !== null && previous.get(name) !== text) return problem;
     }
     const settings =
       scope === 'all-brokers'

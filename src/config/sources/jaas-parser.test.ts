@@ -30,16 +30,16 @@ test('syntax errors do not reveal option values', () => {
     ['', /names no login module/],
     [`${PLAIN} username="u";`, /not followed by one of required/],
     [`${PLAIN} required username="u"`, /does not end with a semicolon/],
-    [`${PLAIN} required username="u" password=geh#eim;`, /does not|expected name="value" after/],
-    [`${PLAIN} required username="u" password "geheim";`, /expected name="value" after option username/],
-    [`${PLAIN} required username "geheim";`, /first option/],
-    [`${PLAIN} required password="geheim;`, /quote is not closed/],
+    [`${PLAIN} required username="u" password=hun#ter2;`, /does not|expected name="value" after/],
+    [`${PLAIN} required username="u" password "hunter2";`, /expected name="value" after option username/],
+    [`${PLAIN} required username "hunter2";`, /first option/],
+    [`${PLAIN} required password="hunter2;`, /quote is not closed/],
     [`${PLAIN} required a=b; ${PLAIN} required c=d;`, /more than one login module/],
   ];
   for (const [text, message] of cases)
     assert.throws(
       () => parseJaasEntry(text),
-      (error) => error instanceof JaasError && message.test(error.message) && !/geh/.test(error.message),
+      (error) => error instanceof JaasError && message.test(error.message) && !/hun/.test(error.message),
       text,
     );
 });

@@ -16,7 +16,7 @@ controller.listener.names=CONTROLLER
 type DiskState = 'blank' | 'formatted' | 'sole-voter';
 
 /**
- * Runs `checkMembership` on the host `kafka-1`. The name `alias` resolves to it, and `gone` does not resolve.
+ * Runs `checkMembership` on the host `kafka-1`. The name `alias` resolves to it, and `unresolvable` does not.
  */
 async function check(file: string, diskState: DiskState = 'blank'): Promise<string[]> {
   const config = new BrokerConfig(fileSettings('f', Buffer.from(file)), {
@@ -26,7 +26,7 @@ async function check(file: string, diskState: DiskState = 'blank'): Promise<stri
   return checkMembership(config, {
     isFormatted: (directory) => diskState !== 'blank' && directory !== '/new-disk',
     hasSoleVoter: () => diskState === 'sole-voter',
-    isLocalHost: (host) => Promise.resolve(host === 'gone' ? null : host === 'alias'),
+    isLocalHost: (host) => Promise.resolve(host === 'unresolvable' ? null : host === 'alias'),
   });
 }
 
@@ -73,7 +73,7 @@ test('without a cluster id, startup does not format a cluster member and suggest
     ],
     [servers('kafka-2:9093'), 'controller.quorum.bootstrap.servers', initialControllersHint],
     [servers('localhost:9094'), 'controller.quorum.bootstrap.servers', initialControllersHint],
-    [servers('gone:9093'), 'controller.quorum.bootstrap.servers', initialControllersHint],
+    [servers('unresolvable:9093'), 'controller.quorum.bootstrap.servers', initialControllersHint],
     [`${COMBINED}controller.quorum.voters=1@a:9093,2@b:9093\n`, 'controller.quorum.voters', clusterIdHint],
     [`${OBSERVER}controller.quorum.bootstrap.servers=a:9093\n`, 'process.roles', clusterIdHint],
     [`${OBSERVER}controller.quorum.voters=2@b:9093\n`, 'controller.quorum.voters', clusterIdHint],
@@ -129,7 +129,7 @@ test('a node with a single-node cluster starts with a warning when its settings 
   for (const formatSettings of ['', AUTO_FORMAT]) {
     const [warning = ''] = await check(servers('localhost:9093,kafka-2:9093') + formatSettings, 'sole-voter');
     assert.match(warning, /^controller\.quorum\.bootstrap\.servers: kafka-2:9093 .* will not join another$/);
-    assert.deepEqual(await check(servers('gone:9093') + formatSettings, 'sole-voter'), []);
+    assert.deepEqual(await check(servers('unresolvable:9093') + formatSettings, 'sole-voter'), []);
   }
   // No warning once the node is reconfigured as a broker only or as one of several static voters.
   assert.deepEqual(await check(`${OBSERVER}controller.quorum.bootstrap.servers=a:9093\n`, 'sole-voter'), []);

@@ -31,7 +31,7 @@ export function isAddress(host: string): boolean {
   return isWildcard(host) || host.includes(':') || /^[\d.]+$/.test(host);
 }
 
-/** Returns null if the listener already requires authentication. */
+/** Returns the change that would make the listener require authentication, or null if none is needed. */
 function remedyFor(config: BrokerConfig, listener: ListenerEndpoint): string | null {
   const { listenerName, securityProtocol } = listener;
   if (securityProtocol === 'PLAINTEXT')
