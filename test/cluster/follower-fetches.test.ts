@@ -15,6 +15,7 @@ import { waitForIsr, cliOf, partitionsOf, CLUSTER_WAIT, startInRacks } from './o
 const TOPIC = 'orders';
 /** Longer than the tests wait, so a response that is not immediate fails the test. */
 const LONG_WAIT_MS = 20_000;
+/** Indexed by node ID, which starts at 1. */
 const RACKS = ['', 'a', 'b', 'c'];
 
 type PartitionResponse = FetchResponse['responses'][number]['partitions'][number];
@@ -113,7 +114,7 @@ class RackCluster {
     );
   }
 
-  async latestOffset(nodeId: number): Promise<string> {
+  async listOffsetsError(nodeId: number): Promise<string> {
     const response = await this.#client(nodeId).call(ListOffsets, 7, {
       replicaId: -1,
       isolationLevel: 0,
@@ -135,7 +136,7 @@ async function checkRedirect(racks: RackCluster): Promise<void> {
   const { leader, followers } = racks;
   const sizes = [1, 3_000, 70_000, 900_000];
   for (const size of sizes) await racks.write([`${size} ${'x'.repeat(size)}`]);
-  await racks.write(['never'], 'abort');
+  await racks.write(['aborted'], 'abort');
   await racks.write(Array.from({ length: 300 }, (_, i) => `${i} ${'y'.repeat(i * 10)}`));
   const end = await racks.waitForStableOffset();
 
@@ -166,6 +167,7 @@ async function checkRejections(racks: RackCluster): Promise<void> {
   const errorOf = async (id: number, offset: number, options: FetchOptions = {}) =>
     errorName((await racks.fetch(id, offset, options)).errorCode);
 
+  // Fetch version 11 is the first that may be served by a follower.
   assert.equal(await errorOf(follower, end, { version: 11 }), 'NONE');
   assert.equal(await errorOf(follower, end, { version: 10 }), 'NOT_LEADER_OR_FOLLOWER');
   assert.equal(await errorOf(leader, end, { version: 10 }), 'NONE');
@@ -174,11 +176,15 @@ async function checkRejections(racks: RackCluster): Promise<void> {
   // No follower has this offset either, so the leader returns the error instead of redirecting.
   assert.equal(await errorOf(leader, end + 1, { rack: RACKS[follower] ?? '' }), 'OFFSET_OUT_OF_RANGE');
   assert.equal(await errorOf(follower, end, { leaderEpoch: 99 }), 'UNKNOWN_LEADER_EPOCH');
-  assert.equal(await racks.latestOffset(follower), 'NOT_LEADER_OR_FOLLOWER');
+  assert.equal(await racks.listOffsetsError(follower), 'NOT_LEADER_OR_FOLLOWER');
 
-  await cliOf(racks.cluster, leader)
-    .text(['topics', 'delete-records', `${TOPIC}:0=1`])
-    .catch(() => undefined);
+  // DeleteRecords completes only after every live follower has advanced its log start offset.
+  await cliOf(racks.cluster, leader).text(['topics', 'trim', `${TOPIC}:0`, '--offset', '1', '--yes']);
+  for (const id of [leader, ...followers]) {
+    assert.equal(await errorOf(id, 0), 'OFFSET_OUT_OF_RANGE', `node ${id}`);
+    const { errorCode, logStartOffset } = await racks.fetch(id, 1);
+    assert.deepEqual([errorName(errorCode), logStartOffset], ['NONE', 1], `node ${id}`);
+  }
 }
 
 async function checkDelayedFetch(racks: RackCluster): Promise<void> {
@@ -207,7 +213,8 @@ test('consumers fetch from followers', async (t) => {
   await t.test('a delayed fetch on a follower completes as soon as records are committed', () =>
     checkDelayedFetch(racks),
   );
-  await t.test('a follower rejects unknown offsets and epochs, old Fetch versions and ListOffsets', () =>
-    checkRejections(racks),
+  await t.test(
+    'a follower rejects unknown or deleted offsets, unknown epochs, old Fetch versions and ListOffsets',
+    () => checkRejections(racks),
   );
 });
