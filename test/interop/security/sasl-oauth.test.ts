@@ -353,7 +353,7 @@ async function prepareNodes(t: TestContext, { url }: Provider): Promise<BrokerPr
       roles: 'broker,controller',
       extraListener: `,CONTROLLER://127.0.0.1:${controllerPort}`,
     },
-    { port: secondPort, roles: 'broker', more: '' },
+    { port: secondPort, roles: 'broker', extraListener: '' },
   ];
   return await Promise.all(
     nodes.map(async ({ port, roles, extraListener }, i) => {
