@@ -233,6 +233,7 @@ export const recordsCases: readonly CliCase[] = [
         const file = join(directory.path, 'lines');
         writeFileSync(file, content);
         const descriptor = openSync(file, 'r');
+        // Consume the first line, which is not JSON, so that the command inherits a nonzero file position.
         readSync(descriptor, Buffer.alloc(6));
         const args = cli.arguments(['produce', 'redirected', '--json']);
         const child = spawn(process.execPath, args, { stdio: [descriptor, 'ignore', 'ignore'] });

@@ -48,6 +48,7 @@ export const trimCases: readonly CliCase[] = [
   {
     title: 'trims every partition of a topic that has more partitions than fit in one request',
     async run(cli) {
+      // Large enough that the command has to split the partitions over several requests.
       const count = 201;
       await cli.text(['topics', 'create', 'wide', '-p', String(count)]);
       const lines = Array.from({ length: count }, (_, partition) =>

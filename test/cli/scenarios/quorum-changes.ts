@@ -63,6 +63,7 @@ async function addVoters(t: TestContext, cli: Cli, controllers: Cli): Promise<vo
     '1 controller active leader',
     '2 controller active follower',
     '3 controller active follower',
+    // A controller does not report a broker's process roles, so that column is empty.
     '4  active observer',
   ]);
 }
