@@ -25,7 +25,10 @@ process.once('exit', directory.remove);
 process.env['NODE_COMPILE_CACHE'] = join(directory.path, 'cache');
 beforeEach(() => rmSync(join(directory.path, 'cache'), { recursive: true, force: true }));
 
-/** Returns the paths of the code cache files, with the broker's file first. */
+/**
+ * Returns the paths of the code cache files, with the broker's file first. A command's file ends in
+ * `-called`.
+ */
 function cacheFiles(): string[] {
   return readdirSync(join(directory.path, 'cache'), { recursive: true, encoding: 'utf8' })
     .filter((name) => name.includes('odradek-'))
@@ -110,6 +113,7 @@ test('cache files of older builds are evicted', async () => {
   utimesSync(unrelatedFile, 1, 1);
   await runBroker();
   const names = cacheFiles();
+  // The launcher keeps at most eight cache files (MAX_CACHE_FILES).
   assert.equal(names.length, 8);
   assert.ok(
     names.includes(currentCache) && names.includes(currentCache.replace('-called', '')),

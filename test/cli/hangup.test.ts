@@ -14,7 +14,10 @@ import { eventually, sleep } from '../harness/wait.ts';
 
 const WAIT = { timeoutMs: 20_000, intervalMs: 25 };
 
-/** Starts a broker on a new pseudo-terminal, then closes the terminal. */
+/**
+ * Starts a broker on a new pseudo-terminal, then closes the terminal. Returns null if `script` is not
+ * installed.
+ */
 async function closeTerminal(t: TestContext, prefix: string) {
   const script = toolOrSkip(t, 'script');
   if (script === null) return null;

@@ -32,6 +32,7 @@ test('the broker survives losing one of two log directories, but not the metadat
   t.after(() => broker.process.dispose());
   await broker.process.start();
   rmSync(first as string, { recursive: true });
+  // The broker must keep running. waitForExit kills it on timeout, so it is started again afterward.
   await assert.rejects(broker.process.waitForExit(1500), /did not exit within/);
   await broker.process.start();
   rmSync(metadata as string, { recursive: true });

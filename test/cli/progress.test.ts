@@ -44,12 +44,13 @@ test('progress rewrites a single terminal line and clears it at the end', async 
   ] as const) {
     const { stdout: output, elapsedMs } = await onTerminal(options, redirection);
     const lines = output.split('\r\x1b[K');
-    // At most five updates per second.
+    // At most one update per 200 ms.
     assert.ok(lines.length <= 3 + elapsedMs / 200, `written ${lines.length} times in ${elapsedMs} ms`);
     assert.equal(lines[0], '');
     assert.ok(lines.length > 2);
     for (const line of lines.slice(1, -1)) {
       assert.match(line, /^\d+ records written\.+$/);
+      // Truncated to one column less than the terminal width.
       assert.equal(line.length, 59);
     }
     assert.equal(lines.at(-1), 'Done.\r\n');

@@ -18,6 +18,7 @@ async function start(t: TestContext): Promise<{ cluster: Cluster; cli: Cli }> {
   return { cluster, cli };
 }
 
+/** Returns the resource's replication throttle configs in the form `follower VALUE,leader VALUE`. */
 async function throttleOf(cli: Cli, kind: string, name: string): Promise<string> {
   const lines = (await cli.text(['configs', 'describe', kind, name])).split('\n');
   return lines

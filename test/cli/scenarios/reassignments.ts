@@ -46,6 +46,7 @@ export async function reassignByCommand(t: TestContext, program: NodeProgram): P
   assert.match(table, /^TOPIC +PARTITION +REPLICAS\norders +\d +\d,\d,\d$/m);
   assert.ok(planned.length > 0 && planned.length <= PARTITIONS);
   await waitForReplicas(cli, [3, 4, 5]);
+  // The replicas are deleted asynchronously after the reassignment completes.
   const remainingReplicas = (): readonly string[] =>
     readdirSync(cluster.node(2).dataDirectory).filter((name) => /^orders-\d+$/.test(name));
   await eventually(
@@ -59,6 +60,7 @@ export async function reassignByCommand(t: TestContext, program: NodeProgram): P
   await cli.text(['topics', 'reassign', 'orders:0,1', '--brokers', '2,3', '-r', '2']);
   await waitForReplicas(cli, [2, 3], 2);
 
+  // A reassignment to a dead broker cannot complete, so it can be listed and canceled.
   await cluster.node(5).process.kill();
   await cli.text(['topics', 'reassign', 'orders:0', '--brokers', '2,5', '--no-wait']);
   const status = await cli.text(['topics', 'reassign', '--status']);

@@ -35,6 +35,7 @@ export async function unregisterThroughControllers(t: TestContext, program: Node
   await cluster.node(3).process.stop();
   await assertRejectedAsOnlyReplica('3', 'orders:0');
 
+  // Write enough metadata to trigger a snapshot.
   await cli.text(['topics', 'create', 'filler', '-p', '120', '-r', '1']);
   await untilHolds(async () => assert.ok(hasSnapshot()));
   await assertRejectedAsOnlyReplica('3', 'orders:0');
