@@ -38,6 +38,7 @@ test('changing num.replica.fetchers redistributes partitions over the new number
     await cluster.runFor(2000);
     const before = counters.fetchesDelayed;
     await cluster.runFor(10_000);
+    // In 10 s, each idle fetcher sends 20 fetches.
     return Math.round((counters.fetchesDelayed - before) / 20);
   };
   for (const fetchers of [2, 4, 2, 1]) assert.equal(await fetchersWith(fetchers), fetchers);

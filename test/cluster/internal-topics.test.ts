@@ -35,6 +35,7 @@ test('an internal topic with too few replicas is reported by the CLI, logged onc
   >;
   const setting = 'offsets.topic.replication.factor';
   assert.deepEqual(undersizedInternalTopics, [{ topic: OFFSETS_TOPIC, replicas: 1, configured: 3, setting }]);
+  // The key used by earlier releases is kept as an alias.
   assert.deepEqual(lackingTopics, undersizedInternalTopics);
   const warnings = (): readonly string[] =>
     cluster.node(2).process.lines.filter(isEvent('topic.internal_under_replicated'));

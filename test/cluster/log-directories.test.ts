@@ -94,6 +94,7 @@ test('the controller learns directory assignments once metadata.version supports
   for (const { propertiesFile } of nodes)
     await run(
       process.execPath,
+      // Directory assignments require metadata.version 3.7-IV2.
       [ODRADEK_PROGRAM, 'format', '-t', clusterId, '-c', propertiesFile, '--release-version', '3.6'],
       { timeoutMs: CLUSTER_WAIT.timeoutMs },
     );

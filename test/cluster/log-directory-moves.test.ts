@@ -101,8 +101,10 @@ test('a broker killed at any step of a move ends up with the complete replica in
         );
       await eventually('the previous move is cleaned up', () => !isAtStep(), CLUSTER_WAIT);
       const { process } = cluster.nodes.node(id);
+      // The request fails if the broker is killed before it responds.
       const moving = move(cluster, id, [0], to).catch(() => undefined);
       const deadlineMs = performance.now() + CLUSTER_WAIT.timeoutMs;
+      // Poll on every event loop iteration, because the step may last only milliseconds.
       while (!isAtStep()) {
         assert.ok(performance.now() < deadlineMs, step);
         await nextIteration();

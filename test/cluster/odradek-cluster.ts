@@ -74,6 +74,7 @@ export async function rollingKill(cluster: NodeCluster, topic: string): Promise<
   for (const id of [1, 2, 3]) {
     const other = (id % 3) + 1;
     await cluster.node(id).process.kill();
+    // Fails unless every partition has a leader while the node is down.
     await cliOf(cluster, other).text(['topics', 'offsets', topic]);
     await cluster.start([id]);
     await waitForIsr(cluster, other, topic);

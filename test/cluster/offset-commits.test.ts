@@ -102,6 +102,7 @@ class Committer {
       : null;
   }
 
+  /** Records the error, if any, and returns whether the request succeeded. */
   #recordResult(errorCode: number): boolean {
     if (errorCode !== ErrorCode.NONE) this.#errors.add(errorName(errorCode));
     return errorCode === ErrorCode.NONE;
