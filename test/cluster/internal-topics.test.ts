@@ -9,7 +9,7 @@ import { cliOf, partitionsOf, prepareCluster, REPLICATED, CLUSTER_WAIT } from '.
 const OFFSETS_TOPIC = '__consumer_offsets';
 const EXPECTED_WARNING = `${OFFSETS_TOPIC} has 1 replica, but offsets.topic.replication.factor is 3.`;
 
-test('an internal topic with too few replicas is reported by the CLI, logged once, and fixed by --internal', async (t) => {
+test('an internal topic with too few replicas is reported, logged once, and fixed by `topics reassign --internal`', async (t) => {
   const cluster = await prepareCluster(
     t,
     ['broker,controller', 'broker,controller', 'broker,controller'],
