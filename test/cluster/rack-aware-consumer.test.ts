@@ -28,7 +28,8 @@ test('a consumer fetches from its rack, fails over when that node is killed, and
   const { ports, close } = realPorts();
   const bootstrap = cluster.nodes.map(({ process }) => process.bootstrap);
   const producer = new Producer(ports, { bootstrap });
-  // Keep this short so that the consumer returns to the leader often for a new preferred replica.
+  // Keep the metadata max age short so that the consumer often returns to the leader for a new preferred
+  // replica.
   const consumer = new Consumer(ports, { bootstrap, rack: 'b', metadataMaxAgeMs: 300 });
   t.after(async () => {
     producer.close();
@@ -43,6 +44,7 @@ test('a consumer fetches from its rack, fails over when that node is killed, and
     written += RECORDS;
     await Promise.all(sent);
   };
+  // The record number expected next in each partition. Records are distributed round-robin.
   const next = Array.from({ length: PARTITIONS }, (_, partition) => partition);
   const read = async (): Promise<void> => {
     while (next.some((number) => number < written))

@@ -34,6 +34,7 @@ test('a returning broker handles topics that were deleted or recreated on other 
     await cli.text(['topics', 'create', topic, '--partitions', '6']);
     await cli.text(['produce', topic], { input: `${oldValues.join('\n')}\n` });
   }
+  // Three topics with six partitions each, spread over two brokers.
   await eventually('node 3 has created its logs', () => logsOf(cluster, 3).length === 9, {
     timeoutMs: 15_000,
   });

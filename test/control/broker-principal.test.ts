@@ -24,6 +24,7 @@ async function startWithClusterAction(): Promise<VirtualCluster> {
   };
   await cluster.call(await cluster.connect(CONTROLLER_NODE, 'admin'), 'CreateAcls', 3, { creations: [acl] });
   await cluster.stop();
+  // The cluster rereads this object when a node starts. From here on, ANONYMOUS is no longer a super user.
   settings['super.users'] = 'User:admin';
   for (const nodeId of NODES) await cluster.startNode(nodeId);
   return cluster;

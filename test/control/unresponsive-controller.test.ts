@@ -60,6 +60,7 @@ test('heartbeats are not blocked by forwarded requests', async () => {
     client.call(CreateTopics, 7, createTopicsRequest(`t${i}`, [1])),
   );
   assert.ok(
+    // Otherwise the test would pass even if heartbeats waited behind the forwarded requests.
     (await cluster.timed(Promise.all(creations))) > 450,
     'the queue takes longer than a session timeout to drain',
   );

@@ -31,6 +31,7 @@ export async function sendRequestFrom(
     socket.on('connect', () => socket.write(Buffer.concat(parts)));
     socket.on('data', (chunk) => {
       received = Buffer.concat([received, chunk]);
+      // A frame starts with its size as an int32.
       if (received.length >= 4 && received.length >= 4 + received.readInt32BE(0))
         finish(received.subarray(4));
     });
