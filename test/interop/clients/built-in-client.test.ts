@@ -116,6 +116,7 @@ async function checkCodec(fixture: Fixture, compression: CompressionCodec, name:
   for (const [i, { offset }] of (await Promise.all(sent)).entries()) assert.equal(offset, i);
   producer.close();
 
+  // Start in the middle of a batch, so that the consumer has to skip its first records.
   const from = 7;
   const records = await readRecords(fixture, topic, from, COUNT - from);
   for (const [i, { offset, timestampMs, key, value, headers }] of records.entries()) {

@@ -176,6 +176,7 @@ test("Apache Kafka's tools create, describe, produce to and delete records from 
 
   await t.test('DeleteRecordsCommand', async () => {
     const file = join(target.workDirectory, 'delete.json');
+    // An offset of -1 stands for the high watermark.
     const partitions = [0, 1].map((partition) => ({ topic: 'spools', partition, offset: -1 }));
     writeFileSync(file, JSON.stringify({ partitions, version: 1 }));
     const { stdout } = await tools.run(
@@ -262,6 +263,7 @@ test('kcat lists brokers, auto-creates topics and looks up offsets by timestamp'
   const timestamps = await call(['-C', '-t', 'fresh', '-p', '0', '-e', '-q', '-f', '%T\n']);
   const last = Number(timestamps.trim().split('\n').at(-1));
   assert.ok(Math.abs(Date.now() - last) < 60_000);
+  // The timestamps -1 and -2 select the latest and the earliest offset.
   assert.match(await call(['-Q', '-t', 'fresh:0:-1']), /fresh \[0\] offset 4/);
   assert.match(await call(['-Q', '-t', 'fresh:0:-2']), /fresh \[0\] offset 0/);
   assert.match(await call(['-Q', '-t', `fresh:0:${last}`]), /fresh \[0\] offset 3/);

@@ -90,6 +90,7 @@ test("batches from third-party clients in every codec are stored in the topic's 
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   await t.test('the console producer produces with every codec', async (step) => {
+    // Each JVM launch is slow, so pair each producer codec with only one different topic codec.
     const topicCodecs = ['zstd', 'lz4', 'uncompressed', 'snappy', 'gzip'];
     const topics = CODECS.flatMap((sent, i) => [
       codecTopic('java', sent, 'producer'),
