@@ -53,6 +53,8 @@ test('a rolling migration survives node crashes and a feature upgrade', CLUSTER_
   const { cluster } = migration.arena;
   const killBoth = async (): Promise<void> => {
     const [first, second, last] = cluster.nodes.map(({ program }) => program);
+    // Act only when exactly two of the three nodes have been replaced, then kill one node of each
+    // implementation.
     if (first === last || first !== second) return;
     await migration.kill(1);
     await migration.kill(3);

@@ -28,6 +28,7 @@ test("Apache Kafka's controller moves leadership off a corrupt replica, which re
   const cli = new Cli(cluster.node(1).process.bootstrap);
   await cli.text(['topics', 'create', TOPIC, '--partitions', '1', '--replication-factor', '3']);
   const lines = Array.from({ length: 20 }, (_, i) => `${i} ${'x'.repeat(i * 1_000)}`);
+  // Produce the first lines separately so that offset 2 is a batch of its own.
   for (const line of lines.slice(0, 5)) await cli.text(['produce', TOPIC], { input: `${line}\n` });
   await cli.text(['produce', TOPIC], { input: `${lines.slice(5).join('\n')}\n` });
   const partition = async () => {
@@ -41,6 +42,7 @@ test("Apache Kafka's controller moves leadership off a corrupt replica, which re
   await eventually(
     'leadership has moved and the ISR is complete',
     async () => {
+      // The leader detects the corruption only when it reads the batch.
       await cli.call(['consume', TOPIC]);
       const current = await partition();
       return current?.leader !== leader && current?.isr.length === 3;
