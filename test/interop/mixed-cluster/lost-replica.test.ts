@@ -1,5 +1,5 @@
-// Regression test: Apache Kafka's controller clears a partition's ELR when a broker reports a replica's
-// directory.
+// Apache Kafka's controller clears a partition's ELR whenever a broker reports a replica's directory, so a
+// lost replica must delay its report until an eligible replica has become the leader.
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';

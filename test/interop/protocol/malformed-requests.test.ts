@@ -82,6 +82,7 @@ test('a malformed frame closes only the connection that sent it', async (t) => {
   );
   await t.test('trailing bytes after a request are ignored and counted', async () => {
     await checkTrailingBytes(target);
+    // Three requests with ten trailing bytes each.
     if (!TARGET_IS_KAFKA) assert.equal(await metric(adminPort, 'trailing_bytes_total'), 30);
   });
   await t.test('a frame that arrives one byte at a time is handled normally', async () => {
@@ -102,6 +103,7 @@ async function checkUnsupportedApiVersions(target: Target): Promise<void> {
   const connection = await RawConnection.open(target.process.port);
   connection.writeFrame(request(ApiKey.API_VERSIONS, 99, 5, Buffer.from([0])));
   const response = await connection.readFrame(RESPONSE_TIMEOUT_MS);
+  // Correlation ID 5, UNSUPPORTED_VERSION, and one entry: ApiVersions with versions 0 to 4.
   assert.equal(response.toString('hex'), '00000005' + '0023' + '00000001' + '0012' + '0000' + '0004');
   connection.writeFrame(apiVersionsRequest(6));
   assert.equal((await connection.readFrame(RESPONSE_TIMEOUT_MS)).readInt32BE(0), 6);

@@ -36,5 +36,6 @@ test("the harness starts the Apache Kafka reference broker, and Kafka's tools re
     { timeoutMs: 30_000 },
   );
   assert.match(dump.stdout, /offset: 2 .*payload: three/);
+  // The JVM exits with 143 (128 + SIGTERM) after a clean shutdown.
   assert.equal((await kafka.process.stop()).code, 143);
 });

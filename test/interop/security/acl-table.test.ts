@@ -95,6 +95,7 @@ async function collectResponses(
     const responses = new Map<string, string>();
     for (const [i, name] of names.entries()) {
       const makeRequest = ACL_CASES[name] as (typeof ACL_CASES)[string];
+      // The allowed client goes last because its requests may delete the resources.
       for (const client of ['denied', 'describing', 'allowed'] as const)
         for (const existence of ['missing', 'existing'] as const) {
           const resourceNames = (resources[i] as (typeof resources)[number])[existence];
@@ -149,6 +150,7 @@ async function createResources(
     topics: { name: string; topicId: string }[];
   };
   const ids = new Map(created.topics.map(({ name, topicId }) => [name, topicId]));
+  // Key type 0 is the group coordinator and 1 is the transaction coordinator.
   for (const keyType of [0, 1])
     await eventually(
       'the coordinator is available',
@@ -193,6 +195,7 @@ async function createResources(
     },
     missing: {
       topic: `missing-${number}`,
+      // A well-formed topic ID that no topic has.
       topicId: `AAAAAAAAAAAAAAAAAAA${number}A`.slice(0, 21) + 'A',
       group: `nobody-${number}`,
       transaction: `nothing-${number}`,
