@@ -246,7 +246,10 @@ async function cleanAndRead(kcat: string, node: Node, expected: Map<string, stri
   return lines;
 }
 
-/** Asserts that keys are unique below `cleanedOffset` and that each key ends with its expected value. */
+/**
+ * Asserts that keys are unique below `cleanedOffset` and that each key ends with its expected value. A
+ * deleted key may be absent.
+ */
 function assertCompacted(
   lines: readonly Line[],
   expected: ReadonlyMap<string, string | null>,
@@ -271,6 +274,7 @@ function readCleanerCheckpoint(node: Node) {
   return entries.filter(({ topic }) => !topic.startsWith('__'));
 }
 
+/** Replaces the partition directory in `to` with the one in `from`, keeping the topic ID of `to`. */
 function copyPartition(from: Node, to: Node): void {
   const target = join(to.dataDirectory, `${TOPIC}-0`);
   const partitionMetadata = readFileSync(join(target, 'partition.metadata'));

@@ -18,6 +18,7 @@ const WRITE_SYSCALLS = 'write,writev,pwrite64,pwritev,pwritev2';
 const { KAFKA_STORAGE_ERROR, NONE } = ErrorCode;
 const MEGABYTE = 1 << 20;
 
+/** Injects the fault with strace until the test ends. Returns null if strace is not installed. */
 function injectFault(
   t: TestContext,
   fixture: FaultFixture,
@@ -106,6 +107,7 @@ test('a file system that becomes read-only rejects writes and keeps all acknowle
     disk = mountFaultyDisk(t, join(parent, 'a'), 32);
     return () => disk?.unmount();
   });
+  // The cast undoes TypeScript's narrowing to null, which ignores the assignment in the callback.
   const fragile = disk as FaultyDisk | null;
   if (fragile === null) return;
   // Flush every record, because this fault discards unflushed data like a power failure.
@@ -241,6 +243,7 @@ test('a slow disk delays only the partitions stored on it', async (t) => {
   await fixture.mustProduce(slowPartition, 'before');
   const injection = await injectFault(t, fixture, {
     calls: 'fdatasync',
+    // Ten seconds, in microseconds.
     action: 'delay_exit=10000000',
     paths: [fixture.logFile(slow)],
   });

@@ -56,6 +56,7 @@ test('fetched data is sent with sendfile and is not copied through user space', 
   );
   assert.ok(bytesOf('sendfile') <= logBytes * 1.1, 'data must not be sent twice');
   const copied = bytesOf('write', 'writev', 'sendto', 'sendmsg');
+  // The allowances below cover requests, response headers and index lookups.
   assert.ok(copied < logBytes * 0.01 + 65_536, `${copied} bytes were written from user space`);
   const read = bytesOf('read', 'pread64', 'preadv', 'preadv2');
   assert.ok(read < logBytes * 0.03 + 262_144, `${read} bytes were read into user space`);
