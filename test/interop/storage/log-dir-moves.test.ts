@@ -6,7 +6,7 @@ import { ErrorCode } from '../../../src/base/errors.ts';
 import { FaultFixture, TOPIC } from '../../harness/faults/fault-fixture.ts';
 import { eventually } from '../../harness/wait.ts';
 
-test('a replica move between log directories completes under load and across broker crashes', async (t) => {
+test('a replica move between log directories completes with concurrent writes and across broker crashes', async (t) => {
   const fixture = await FaultFixture.start(t);
   await fixture.createTopic({ 'segment.bytes': '1048576' });
   const [from, to] = fixture.directories;
