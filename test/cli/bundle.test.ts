@@ -3,10 +3,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { createPorts } from '../../src/io/node/ports.ts';
-import { ConsumerGroupHeartbeat as BEAT, FindCoordinator as FIND } from '../broker/helpers/apis.ts';
+import { ConsumerGroupHeartbeat, FindCoordinator } from '../broker/helpers/apis.ts';
 import { TestClient } from '../broker/helpers/test-client.ts';
 import { prepareOdradek } from '../harness/brokers/odradek-broker.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
+
+const KEY_TYPE_GROUP = 0;
 
 test('the regex engine is loaded on demand when a member subscribes to a pattern', async (t) => {
   const directory = temporaryDirectory('bundle');
@@ -22,8 +24,8 @@ test('the regex engine is loaded on demand when a member subscribes to a pattern
   const join = async (subscribedTopicRegex: string): Promise<number> => {
     const request = { groupId: 'g', memberId: 'a', memberEpoch: 0, rebalanceTimeoutMs: 60_000 };
     for (;;) {
-      await client.call(FIND, 4, { keyType: 0, coordinatorKeys: ['g'] });
-      const { errorCode } = await client.call(BEAT, 1, {
+      await client.call(FindCoordinator, 4, { keyType: KEY_TYPE_GROUP, coordinatorKeys: ['g'] });
+      const { errorCode } = await client.call(ConsumerGroupHeartbeat, 1, {
         ...request,
         subscribedTopicRegex,
         topicPartitions: [],

@@ -1,7 +1,7 @@
 // Tests dynamic configs in a running cluster, in virtual time.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { alterConfigs } from '../../src/client/admin/configs.ts';
+import { alterConfigs, ConfigOperation } from '../../src/client/admin/configs.ts';
 import { ConfigResourceType } from '../../src/metadata/configs/configurations-image.ts';
 import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 
@@ -32,7 +32,9 @@ test('changing num.replica.fetchers redistributes partitions over the new number
    * which waits 500 ms.
    */
   const fetchersWith = async (fetchers: number): Promise<number> => {
-    const changes = [{ name: 'num.replica.fetchers', operation: 0, value: String(fetchers) }];
+    const changes = [
+      { name: 'num.replica.fetchers', operation: ConfigOperation.SET, value: String(fetchers) },
+    ];
     const altered = alterConfigs(cluster.admin, [{ type: ConfigResourceType.BROKER, name: '2' }], changes);
     await cluster.wait(Promise.all([write(), altered]), 5000);
     await cluster.runFor(2000);

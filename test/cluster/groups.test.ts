@@ -27,10 +27,10 @@ interface TestGroup {
 
 /** Starts a group of two `odradek consume` processes. */
 function startCliGroup(t: TestContext, cluster: NodeCluster): TestGroup {
-  const args = ['consume', 'numbers', '--group', 'own', '--follow', '--session-timeout', '10s'];
+  const args = ['consume', 'numbers', '--group', 'cli', '--follow', '--session-timeout', '10s'];
   const members = [1, 2].map(() => MemberProcess.odradek(t, bootstrapOf(cluster), args));
   return {
-    groupId: 'own',
+    groupId: 'cli',
     numbers: () => members.flatMap((member) => member.numbers()),
     close: async () => {
       await Promise.all(members.map((member) => member.terminate('SIGINT')));

@@ -21,7 +21,9 @@ function metadataLogStartOffset(cluster: NodeCluster, id: number): number {
 }
 
 function logsOf(cluster: NodeCluster, id: number): string[] {
-  return readdirSync(cluster.node(id).dataDirectory).filter((name) => /^(gone|again|kept)-\d+$/.test(name));
+  return readdirSync(cluster.node(id).dataDirectory).filter((name) =>
+    /^(deleted|recreated|kept)-\d+$/.test(name),
+  );
 }
 
 test('a returning broker handles topics that were deleted or recreated on other brokers while it was offline', async (t) => {
@@ -30,7 +32,7 @@ test('a returning broker handles topics that were deleted or recreated on other 
   await cluster.start();
   const cli = cliOf(cluster, 2);
   const oldValues = Array.from({ length: 300 }, (_, i) => `old ${i} ${'x'.repeat(i * 3)}`);
-  for (const topic of ['gone', 'again', 'kept']) {
+  for (const topic of ['deleted', 'recreated', 'kept']) {
     await cli.text(['topics', 'create', topic, '--partitions', '6']);
     await cli.text(['produce', topic], { input: `${oldValues.join('\n')}\n` });
   }
@@ -42,30 +44,30 @@ test('a returning broker handles topics that were deleted or recreated on other 
   const startOffsetBefore = metadataLogStartOffset(cluster, 1);
 
   await withClient(cluster.node(2).process.port, async (client) => {
-    await deleteTopic(client, 'gone');
-    await deleteTopic(client, 'again');
+    await deleteTopic(client, 'deleted');
+    await deleteTopic(client, 'recreated');
     await eventually(
       'the dead broker is fenced',
       async () => (await cli.text(['cluster'])).includes('fenced'),
       { timeoutMs: 15_000, intervalMs: 200 },
     );
-    await createTopics(client, ['again']);
+    await createTopics(client, ['recreated']);
     for (let i = 0; metadataLogStartOffset(cluster, 1) <= startOffsetBefore + 100; i++) {
       assert.ok(i < 100, 'the metadata log start offset advances');
       await createTopics(client, [`filler-${i}`], { 'retention.ms': '3600000', 'segment.ms': '3600000' });
       await deleteTopic(client, `filler-${i}`);
     }
   });
-  await cli.text(['produce', 'again'], { input: 'new\n' });
+  await cli.text(['produce', 'recreated'], { input: 'new\n' });
 
   await cluster.start([3]);
   const restarted = cliOf(cluster, 3);
-  assert.equal(await restarted.text(['consume', 'again']), 'new\n');
+  assert.equal(await restarted.text(['consume', 'recreated']), 'new\n');
   assert.deepEqual(
     (await restarted.text(['consume', 'kept'])).trimEnd().split('\n').sort(),
     [...oldValues].sort(),
   );
-  assert.match((await restarted.failure(['consume', 'gone'])).stderr, /gone/);
+  assert.match((await restarted.failure(['consume', 'deleted'])).stderr, /deleted/);
   await eventually('the logs of deleted topics are removed', () => logsOf(cluster, 3).length === 3, {
     timeoutMs: 10_000,
   });

@@ -9,6 +9,7 @@ import { DESCRIBE_QUORUM_REQUEST, createTopicsRequest } from './virtual-nodes.ts
 
 const LITERAL = 3;
 const ALLOW = 3;
+const KEY_TYPE_GROUP = 0;
 
 async function startWithClusterAction(): Promise<VirtualCluster> {
   const settings: Record<string, string> = {};
@@ -43,7 +44,7 @@ test("DescribeQuorum is authorized against the client's principal, not the forwa
 test('ClusterAction allows a broker to create only internal topics', async () => {
   const cluster = await startWithClusterAction();
   const client = await cluster.connect(BROKER_NODE, 'admin');
-  await cluster.wait(client.call(FindCoordinator, 3, { key: 'g', keyType: 0 }));
+  await cluster.wait(client.call(FindCoordinator, 3, { key: 'g', keyType: KEY_TYPE_GROUP }));
   await cluster.advance(500);
   assert.ok(cluster.image().topics.byName('__consumer_offsets'));
   const asBroker = await cluster.connect(CONTROLLER_NODE, null, 'CONTROLLER');

@@ -62,16 +62,20 @@ export const groupsCases: readonly CliCase[] = [
   {
     title: 'lists and describes a group with its active members',
     async run(cli) {
-      await createAndConsume(cli, 'seen');
-      const member = await startCommand(cli, ['consume', 'seen', '-g', 'seen', '--follow']);
-      await eventually('the group is stable', async () => (await describe(cli, 'seen')).state === 'Stable', {
-        timeoutMs: 30_000,
-      });
-      const group = await describe(cli, 'seen');
+      await createAndConsume(cli, 'active');
+      const member = await startCommand(cli, ['consume', 'active', '-g', 'active', '--follow']);
+      await eventually(
+        'the group is stable',
+        async () => (await describe(cli, 'active')).state === 'Stable',
+        {
+          timeoutMs: 30_000,
+        },
+      );
+      const group = await describe(cli, 'active');
       assert.deepEqual([group.type, group.assignor], ['classic', 'range']);
       assert.deepEqual(
         group.members.map(({ clientId, host, assignment }) => [clientId, host, assignment]),
-        [['odradek-cli', '127.0.0.1', [0, 1].map((partition) => ({ topic: 'seen', partition }))]],
+        [['odradek-cli', '127.0.0.1', [0, 1].map((partition) => ({ topic: 'active', partition }))]],
       );
       assert.deepEqual(
         group.offsets.map(({ committedOffset, logEndOffset, lag, memberId }) => [
@@ -85,22 +89,22 @@ export const groupsCases: readonly CliCase[] = [
           [5, 5, 0, true],
         ],
       );
-      const text = await cli.text(['groups', 'describe', 'seen']);
-      assert.match(text, /^seen {2}classic group, Stable, assignor range, 1 member, lag 0\n/);
+      const text = await cli.text(['groups', 'describe', 'active']);
+      assert.match(text, /^active {2}classic group, Stable, assignor range, 1 member, lag 0\n/);
       assert.match(
         text,
-        /^ +TOPIC +PARTITION +COMMITTED +END +LAG +MEMBER\n +seen +0 +5 +5 +0 +odradek-cli-/m,
+        /^ +TOPIC +PARTITION +COMMITTED +END +LAG +MEMBER\n +active +0 +5 +5 +0 +odradek-cli-/m,
       );
-      assert.match(text, /odradek-cli +127\.0\.0\.1 +seen\(0,1\)$/m);
-      assert.match(await cli.text(['groups', 'list']), /^seen +classic +Stable +consumer +1$/m);
+      assert.match(text, /odradek-cli +127\.0\.0\.1 +active\(0,1\)$/m);
+      assert.match(await cli.text(['groups', 'list']), /^active +classic +Stable +consumer +1$/m);
       assert.match(
         await cli.text(['groups', 'list', '--state', 'stable,empty', '--type', 'classic']),
-        /^seen /m,
+        /^active /m,
       );
-      assert.doesNotMatch(await cli.text(['groups', 'list', '--state', 'Empty']), /^seen /m);
+      assert.doesNotMatch(await cli.text(['groups', 'list', '--state', 'Empty']), /^active /m);
       await assertRejectedWhileActive(cli);
       assert.equal(await member.end('SIGINT'), 0);
-      assert.equal((await describe(cli, 'seen')).state, 'Empty');
+      assert.equal((await describe(cli, 'active')).state, 'Empty');
     },
   },
   {
@@ -164,13 +168,13 @@ export const groupsCases: readonly CliCase[] = [
   {
     title: 'deletes offsets by topic or partition, and deletes groups with their offsets',
     async run(cli) {
-      await createAndConsume(cli, 'forgot');
-      const deleteOffsets = ['groups', 'delete-offsets', 'forgot', '--yes', '--topic'];
-      assert.match(await cli.text([...deleteOffsets, 'forgot:1']), /^forgot +1 +deleted$/m);
-      assert.deepEqual(await committedOffsets(cli, 'forgot'), [5]);
-      assert.deepEqual(await cli.json([...deleteOffsets, 'forgot']), [
-        { topic: 'forgot', partition: 0, deleted: true, error: null },
-        { topic: 'forgot', partition: 1, deleted: true, error: null },
+      await createAndConsume(cli, 'cleared');
+      const deleteOffsets = ['groups', 'delete-offsets', 'cleared', '--yes', '--topic'];
+      assert.match(await cli.text([...deleteOffsets, 'cleared:1']), /^cleared +1 +deleted$/m);
+      assert.deepEqual(await committedOffsets(cli, 'cleared'), [5]);
+      assert.deepEqual(await cli.json([...deleteOffsets, 'cleared']), [
+        { topic: 'cleared', partition: 0, deleted: true, error: null },
+        { topic: 'cleared', partition: 1, deleted: true, error: null },
       ]);
       await createAndConsume(cli, 'deleted');
       const unconfirmed = await cli.failure(['groups', 'delete', 'deleted']);
@@ -221,20 +225,23 @@ async function assertRejectedWhileActive(cli: Cli): Promise<void> {
   const reset = await cli.failure([
     'groups',
     'reset-offsets',
-    'seen',
+    'active',
     '--all-topics',
     '--to-earliest',
     '--execute',
   ]);
   assert.deepEqual(reset, {
     code: 1,
-    stderr: 'odradek: cannot reset offsets: group seen is Stable with 1 member; stop its consumers first\n',
+    stderr: 'odradek: cannot reset offsets: group active is Stable with 1 member; stop its consumers first\n',
   });
-  const deleted = await cli.failure(['groups', 'delete', 'seen', '--yes']);
+  const deleted = await cli.failure(['groups', 'delete', 'active', '--yes']);
   assert.equal(deleted.code, 1);
-  assert.match(deleted.stderr, /^odradek: delete group seen: NON_EMPTY_GROUP.*; stop the group's consumers/);
-  const offsetsDeleted = await cli.failure(['groups', 'delete-offsets', 'seen', '-t', 'seen:0', '--yes']);
+  assert.match(
+    deleted.stderr,
+    /^odradek: delete group active: NON_EMPTY_GROUP.*; stop the group's consumers/,
+  );
+  const offsetsDeleted = await cli.failure(['groups', 'delete-offsets', 'active', '-t', 'active:0', '--yes']);
   assert.equal(offsetsDeleted.code, 1);
-  assert.match(offsetsDeleted.stderr, /delete offset of seen-0 in group seen: GROUP_SUBSCRIBED_TO_TOPIC/);
-  assert.deepEqual(await committedOffsets(cli, 'seen'), [5, 5]);
+  assert.match(offsetsDeleted.stderr, /delete offset of active-0 in group active: GROUP_SUBSCRIBED_TO_TOPIC/);
+  assert.deepEqual(await committedOffsets(cli, 'active'), [5, 5]);
 }

@@ -42,27 +42,27 @@ export const recordsCases: readonly CliCase[] = [
   {
     title: 'produces lines as records with keys and headers, and consumes them in a custom format or as JSON',
     async run(cli) {
-      await cli.text(['topics', 'create', 'shapes', '-p', '2']);
-      const produce = ['produce', 'shapes', '-p', '1', '-K', ':', '-H', 'color=red', '-Z'];
+      await cli.text(['topics', 'create', 'formats', '-p', '2']);
+      const produce = ['produce', 'formats', '-p', '1', '-K', ':', '-H', 'color=red', '-Z'];
       const { stderr, stdout } = await cli.call(produce, {
         input: 'a:one\nb:\nplain\nc:th:ree',
         expectCodes: [0],
       });
-      assert.deepEqual([stderr, stdout], ['Wrote 4 records to shapes.\n', '']);
+      assert.deepEqual([stderr, stdout], ['Wrote 4 records to formats.\n', '']);
       assert.equal(
-        await cli.text(['consume', 'shapes', '-f', '%t/%p/%o %k(%K)=%s(%S) %h\\n']),
+        await cli.text(['consume', 'formats', '-f', '%t/%p/%o %k(%K)=%s(%S) %h\\n']),
         lines([
-          'shapes/1/0 a(1)=one(3) color=red',
-          'shapes/1/1 b(1)=(-1) color=red',
-          'shapes/1/2 (-1)=plain(5) color=red',
-          'shapes/1/3 c(1)=th:ree(6) color=red',
+          'formats/1/0 a(1)=one(3) color=red',
+          'formats/1/1 b(1)=(-1) color=red',
+          'formats/1/2 (-1)=plain(5) color=red',
+          'formats/1/3 c(1)=th:ree(6) color=red',
         ]),
       );
-      const [first = ''] = (await cli.text(['consume', 'shapes', '--json'])).split('\n');
+      const [first = ''] = (await cli.text(['consume', 'formats', '--json'])).split('\n');
       const { timestampMs, ...record } = JSON.parse(first) as { timestampMs: number };
       assert.ok(timestampMs > 0);
       assert.deepEqual(record, {
-        topic: 'shapes',
+        topic: 'formats',
         partition: 1,
         offset: 0,
         key: 'a',
@@ -75,9 +75,9 @@ export const recordsCases: readonly CliCase[] = [
     title:
       'consume starts at an offset, N records before the end, or a timestamp, and stops after -n records',
     async run(cli) {
-      await cli.text(['topics', 'create', 'places', '-p', '1']);
-      await cli.text(['produce', 'places'], { input: lines(numbers(0, 10)) });
-      const read = async (...args: string[]) => sorted(await cli.text(['consume', 'places', ...args]));
+      await cli.text(['topics', 'create', 'positions', '-p', '1']);
+      await cli.text(['produce', 'positions'], { input: lines(numbers(0, 10)) });
+      const read = async (...args: string[]) => sorted(await cli.text(['consume', 'positions', ...args]));
       assert.deepEqual(await read(), numbers(0, 10));
       assert.deepEqual(await read('-o', '7'), [7, 8, 9]);
       assert.deepEqual(await read('-o', 'latest'), []);
@@ -86,12 +86,12 @@ export const recordsCases: readonly CliCase[] = [
       assert.deepEqual(await read('-n', '3'), [0, 1, 2]);
       assert.deepEqual(await read('--since', '1h'), numbers(0, 10));
       assert.deepEqual(await read('--since', '2999-01-01T00:00:00'), []);
-      const timestamps = (await cli.text(['consume', 'places', '-f', '%T\\n'])).split('\n');
+      const timestamps = (await cli.text(['consume', 'positions', '-f', '%T\\n'])).split('\n');
       assert.deepEqual(await read('--since', timestamps[0] ?? ''), numbers(0, 10));
-      const outOfRange = await cli.failure(['consume', 'places', '-o', '5', '-p', '1']);
+      const outOfRange = await cli.failure(['consume', 'positions', '-o', '5', '-p', '1']);
       assert.deepEqual(outOfRange, {
         code: 2,
-        stderr: 'odradek: invalid --partition 1: topic places has partitions 0 to 0\n',
+        stderr: 'odradek: invalid --partition 1: topic positions has partitions 0 to 0\n',
       });
     },
   },
@@ -136,7 +136,7 @@ export const recordsCases: readonly CliCase[] = [
     title: 'edge-case keys, values and headers survive a round trip through produce and consume',
     async run(cli) {
       // The timestamps are from 1970, so the next retention check would delete the records.
-      const create = ['topics', 'create', 'odd', 'copied', 'repartitioned', '-p', '3'];
+      const create = ['topics', 'create', 'edge-cases', 'copied', 'repartitioned', '-p', '3'];
       await cli.text([...create, '-c', 'retention.ms=-1']);
       const megabyte = Buffer.alloc(1_000_000, 0x81).toString('base64');
       const edgeCases = [
@@ -161,17 +161,20 @@ export const recordsCases: readonly CliCase[] = [
           ],
         },
       ];
-      await cli.text(['produce', 'odd', '--json'], {
+      await cli.text(['produce', 'edge-cases', '--json'], {
         input: edgeCases.map((line) => JSON.stringify(line)).join('\n'),
       });
-      const json = await cli.text(['consume', 'odd', '--json']);
+      const json = await cli.text(['consume', 'edge-cases', '--json']);
       const records = json.trimEnd().split('\n');
       assert.deepEqual(
         records.map((line): unknown => JSON.parse(line)),
-        edgeCases.map((record, offset) => ({ topic: 'odd', offset, ...record })),
+        edgeCases.map((record, offset) => ({ topic: 'edge-cases', offset, ...record })),
       );
       await cli.text(['produce', 'copied', '--json'], { input: json });
-      assert.equal(await cli.text(['consume', 'copied', '--json']), json.replaceAll('"odd"', '"copied"'));
+      assert.equal(
+        await cli.text(['consume', 'copied', '--json']),
+        json.replaceAll('"edge-cases"', '"copied"'),
+      );
       await cli.text(['produce', 'repartitioned', '--json', '--repartition', '-p', '0'], { input: json });
       assert.equal(await cli.text(['consume', 'repartitioned', '-p', '0', '-f', '%T ']), '-1 0 1 2 ');
     },
@@ -241,8 +244,8 @@ export const recordsCases: readonly CliCase[] = [
         closeSync(descriptor);
         return [code, await cli.text(['consume', 'redirected'])];
       };
-      assert.deepEqual(await produceFile('taken\n{"value":"1"}\n{}\n'), [2, '']);
-      assert.deepEqual(await produceFile('taken\n{"value":"1"}\n{"value":"2"}'), [0, '1\n2\n']);
+      assert.deepEqual(await produceFile('title\n{"value":"1"}\n{}\n'), [2, '']);
+      assert.deepEqual(await produceFile('title\n{"value":"1"}\n{"value":"2"}'), [0, '1\n2\n']);
     },
   },
   {
@@ -281,8 +284,8 @@ export const recordsCases: readonly CliCase[] = [
   {
     title: 'produce reports the number of acknowledged records on Ctrl-C',
     async run(cli) {
-      await cli.text(['topics', 'create', 'cut', '-p', '1']);
-      const child = spawn(process.execPath, cli.arguments(['produce', 'cut']), { stdio: 'pipe' });
+      await cli.text(['topics', 'create', 'partial', '-p', '1']);
+      const child = spawn(process.execPath, cli.arguments(['produce', 'partial']), { stdio: 'pipe' });
       let report = '';
       child.stderr.on('data', (chunk: Buffer) => {
         report += chunk.toString();
@@ -290,7 +293,7 @@ export const recordsCases: readonly CliCase[] = [
       child.stdin.write('1\n2\nhalf a line');
       await eventually(
         'both lines are written',
-        async () => (await cli.text(['consume', 'cut'])) === '1\n2\n',
+        async () => (await cli.text(['consume', 'partial'])) === '1\n2\n',
         {
           timeoutMs: 20_000,
         },
@@ -298,19 +301,19 @@ export const recordsCases: readonly CliCase[] = [
       const closed = once(child, 'close');
       child.kill('SIGINT');
       assert.deepEqual(await closed, [130, null]);
-      assert.equal(report, 'odradek: interrupted; 2 records written to cut and acknowledged\n');
+      assert.equal(report, 'odradek: interrupted; 2 records written to partial and acknowledged\n');
     },
   },
   {
     title: 'consume --follow prints new records until Ctrl-C',
     async run(cli) {
-      await cli.text(['topics', 'create', 'river']);
-      await cli.text(['produce', 'river'], { input: '1\n' });
-      const consumer = await startCommand(cli, ['consume', 'river', '--follow']);
+      await cli.text(['topics', 'create', 'followed']);
+      await cli.text(['produce', 'followed'], { input: '1\n' });
+      const consumer = await startCommand(cli, ['consume', 'followed', '--follow']);
       await eventually('the first record is printed', () => consumer.output() === '1\n', {
         timeoutMs: 20_000,
       });
-      await cli.text(['produce', 'river'], { input: '2\n' });
+      await cli.text(['produce', 'followed'], { input: '2\n' });
       await eventually('the second record is printed', () => consumer.output() === '1\n2\n', {
         timeoutMs: 20_000,
       });
@@ -328,7 +331,7 @@ export const recordsCases: readonly CliCase[] = [
         }
       };
       await fill(0, 100);
-      const args = ['consume', 'shared', '--group', 'sharers'];
+      const args = ['consume', 'shared', '--group', 'shared-group'];
       assert.deepEqual(sorted(await cli.text(args)), numbers(0, 100));
       assert.equal(await cli.text(args), '', 'the group has consumed all records');
       const first = await startCommand(cli, [...args, '--follow']);
@@ -336,7 +339,7 @@ export const recordsCases: readonly CliCase[] = [
       await eventually(
         'both consumers have joined',
         async () => {
-          const [group] = (await cli.json(['groups', 'describe', 'sharers'])) as Group[];
+          const [group] = (await cli.json(['groups', 'describe', 'shared-group'])) as Group[];
           return (
             group?.state === 'Stable' &&
             group.members.map(({ assignment }) => assignment.length).join() === '2,2'
@@ -358,8 +361,8 @@ export const recordsCases: readonly CliCase[] = [
       assert.deepEqual(all(), numbers(100, 300));
       assert.equal(await second.end('SIGTERM'), 0);
       assert.match(
-        await cli.text(['groups', 'describe', 'sharers']),
-        /^sharers {2}classic group, Empty, 0 members, lag 0\n/,
+        await cli.text(['groups', 'describe', 'shared-group']),
+        /^shared-group {2}classic group, Empty, 0 members, lag 0\n/,
       );
     },
   },
@@ -384,9 +387,10 @@ export const recordsCases: readonly CliCase[] = [
   {
     title: 'a group member that stops after -n records commits only those records',
     async run(cli) {
-      await cli.text(['topics', 'create', 'sips']);
-      await cli.text(['produce', 'sips'], { input: lines(numbers(0, 10)) });
-      const consumeFour = async () => sorted(await cli.text(['consume', 'sips', '-g', 'sippers', '-n', '4']));
+      await cli.text(['topics', 'create', 'limited']);
+      await cli.text(['produce', 'limited'], { input: lines(numbers(0, 10)) });
+      const consumeFour = async () =>
+        sorted(await cli.text(['consume', 'limited', '-g', 'limited-group', '-n', '4']));
       assert.deepEqual(await consumeFour(), [0, 1, 2, 3]);
       assert.deepEqual(await consumeFour(), [4, 5, 6, 7]);
       assert.deepEqual(await consumeFour(), [8, 9]);

@@ -17,16 +17,16 @@ export const topicsCases: readonly CliCase[] = [
   {
     title: 'creates a topic with partitions and configs, then lists, describes and deletes it',
     async run(cli) {
-      const create = ['topics', 'create', 'life', '-p', '3', '-c', 'retention.ms=5000'];
-      assert.equal(await cli.text(create), 'Created topic life.\n');
-      assert.match(await cli.text(['topics', 'list']), /^life +3 +1$/m);
-      const described = await cli.text(['topics', 'describe', 'life']);
+      const create = ['topics', 'create', 'lifecycle', '-p', '3', '-c', 'retention.ms=5000'];
+      assert.equal(await cli.text(create), 'Created topic lifecycle.\n');
+      assert.match(await cli.text(['topics', 'list']), /^lifecycle +3 +1$/m);
+      const described = await cli.text(['topics', 'describe', 'lifecycle']);
       assert.match(
         described,
-        /^life {2}3 partitions, replication factor 1, id \S{22}\n {2}retention.ms=5000\n/,
+        /^lifecycle {2}3 partitions, replication factor 1, id \S{22}\n {2}retention.ms=5000\n/,
       );
       assert.match(described, /^ +2 +1 {2}1 +1 +0 +0$/m);
-      const [topic] = (await cli.json(['topics', 'describe', 'life'])) as TopicDescription[];
+      const [topic] = (await cli.json(['topics', 'describe', 'lifecycle'])) as TopicDescription[];
       assert.deepEqual(topic?.configs, { 'retention.ms': '5000' });
       assert.deepEqual(
         topic.partitions.map(({ partition, leader, earliest, latest }) => [
@@ -37,10 +37,15 @@ export const topicsCases: readonly CliCase[] = [
         ]),
         [0, 1, 2].map((partition) => [partition, 1, 0, 0]),
       );
-      const [all] = (await cli.json(['topics', 'describe', 'life', '--all-configs'])) as TopicDescription[];
+      const [all] = (await cli.json([
+        'topics',
+        'describe',
+        'lifecycle',
+        '--all-configs',
+      ])) as TopicDescription[];
       assert.equal(all?.configs['cleanup.policy'], 'delete');
-      assert.equal(await cli.text(['topics', 'delete', 'life', '--yes']), 'Deleted topic life.\n');
-      assert.doesNotMatch(await cli.text(['topics', 'list']), /^life/m);
+      assert.equal(await cli.text(['topics', 'delete', 'lifecycle', '--yes']), 'Deleted topic lifecycle.\n');
+      assert.doesNotMatch(await cli.text(['topics', 'list']), /^lifecycle/m);
     },
   },
   {

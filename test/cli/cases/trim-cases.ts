@@ -85,11 +85,11 @@ export const trimCases: readonly CliCase[] = [
       const directory = temporaryDirectory('trim');
       t.after(() => directory.remove());
       const path = join(directory.path, 'offsets');
-      await cli.text(['topics', 'create', 'filed-away', '-p', '2']);
+      await cli.text(['topics', 'create', 'from-file', '-p', '2']);
       for (const partition of [0, 1])
         await write(
           cli,
-          'filed-away',
+          'from-file',
           partition,
           [1, 2, 3, 4].map(() => Date.now()),
         );
@@ -97,12 +97,12 @@ export const trimCases: readonly CliCase[] = [
         writeFileSync(path, content);
         return await cli.text(['topics', 'trim', '--from-file', path, '--yes']);
       };
-      await trim('filed-away,1,1\n');
-      assert.deepEqual(await earliest(cli, 'filed-away'), [0, 1]);
+      await trim('from-file,1,1\n');
+      assert.deepEqual(await earliest(cli, 'from-file'), [0, 1]);
       await trim(
-        JSON.stringify({ partitions: [{ topic: 'filed-away', partition: 0, offset: 3 }], version: 1 }),
+        JSON.stringify({ partitions: [{ topic: 'from-file', partition: 0, offset: 3 }], version: 1 }),
       );
-      assert.deepEqual(await earliest(cli, 'filed-away'), [3, 1]);
+      assert.deepEqual(await earliest(cli, 'from-file'), [3, 1]);
     },
   },
   {

@@ -43,7 +43,7 @@ interface Fixture {
 test('the built-in client manages topics, produces and consumes on Apache Kafka', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
-  const directory = temporaryDirectory('oracle');
+  const directory = temporaryDirectory('kafka');
   t.after(directory.remove);
   const kafka = await prepareKafka(tools, directory.path);
   t.after(() => kafka.process.dispose());
@@ -77,24 +77,24 @@ test('the built-in client manages topics, produces and consumes on Apache Kafka'
 
 async function checkTopics({ admin, port }: Fixture): Promise<void> {
   const [created, rejected] = await admin.createTopics([
-    { name: 'made', numPartitions: 3, configs: { 'retention.ms': '600000' } },
+    { name: 'created', numPartitions: 3, configs: { 'retention.ms': '600000' } },
     { name: 'not a name', numPartitions: 1 },
   ]);
   assert.equal(created?.error, null);
   assert.equal(rejected?.error?.errorCode, ErrorCode.INVALID_TOPIC_EXCEPTION);
   await untilApplied(port);
-  const [duplicate] = await admin.createTopics([{ name: 'made' }]);
+  const [duplicate] = await admin.createTopics([{ name: 'created' }]);
   assert.equal(duplicate?.error?.errorCode, ErrorCode.TOPIC_ALREADY_EXISTS);
-  const [topic, absent] = await admin.describeTopics(['made', 'absent']);
+  const [topic, absent] = await admin.describeTopics(['created', 'absent']);
   assert.equal(topic?.topicId, created?.topicId);
   assert.deepEqual(
     topic?.partitions.map(({ leader }) => leader),
     [1, 1, 1],
   );
   assert.equal(absent?.errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
-  assert.ok((await admin.describeTopics(null)).some(({ name }) => name === 'made'));
+  assert.ok((await admin.describeTopics(null)).some(({ name }) => name === 'created'));
   assert.equal((await admin.describeCluster()).brokers.length, 1);
-  const [deleted] = await admin.deleteTopics(['made']);
+  const [deleted] = await admin.deleteTopics(['created']);
   assert.equal(deleted?.error, null);
 }
 

@@ -51,25 +51,25 @@ test('kafkajs creates and describes topics and fetches their offsets', async (t)
   await admin.connect();
   t.after(() => admin.disconnect());
   const topic = {
-    topic: 'spools',
+    topic: 'orders',
     numPartitions: 3,
     configEntries: [{ name: 'retention.ms', value: '5000000' }],
   };
   assert.equal(await admin.createTopics({ topics: [topic] }), true);
   assert.equal(await admin.createTopics({ topics: [topic] }), false, 'the topic already exists');
-  assert.deepEqual(await admin.listTopics(), ['spools']);
-  const { topics } = await admin.fetchTopicMetadata({ topics: ['spools'] });
+  assert.deepEqual(await admin.listTopics(), ['orders']);
+  const { topics } = await admin.fetchTopicMetadata({ topics: ['orders'] });
   const ids = topics[0]?.partitions.map(({ partitionId }) => partitionId).sort((a, b) => a - b);
   assert.deepEqual(ids, [0, 1, 2]);
   const producer = kafka.producer();
   await producer.connect();
   t.after(() => producer.disconnect());
   const [sent] = await producer.send({
-    topic: 'spools',
+    topic: 'orders',
     messages: [0, 1, 2].map((i) => ({ partition: 1, key: 'k', value: `v${i}`, headers: { h: 'x' } })),
   });
   assert.deepEqual([sent?.partition, sent?.errorCode, sent?.baseOffset], [1, 0, '0']);
-  const offsets: Offsets[] = await admin.fetchTopicOffsets('spools');
+  const offsets: Offsets[] = await admin.fetchTopicOffsets('orders');
   assert.deepEqual(
     offsets.sort((a, b) => a.partition - b.partition).map(({ partition, high }) => [partition, high]),
     [
@@ -80,8 +80,8 @@ test('kafkajs creates and describes topics and fetches their offsets', async (t)
   );
   const cluster = await admin.describeCluster();
   assert.equal(cluster.brokers.length, TARGET_NODES);
-  await admin.deleteTopicRecords({ topic: 'spools', partitions: [{ partition: 1, offset: '2' }] });
-  const after: (Offsets & { low: string })[] = await admin.fetchTopicOffsets('spools');
+  await admin.deleteTopicRecords({ topic: 'orders', partitions: [{ partition: 1, offset: '2' }] });
+  const after: (Offsets & { low: string })[] = await admin.fetchTopicOffsets('orders');
   assert.equal(after.find(({ partition }) => partition === 1)?.low, '2');
 });
 
@@ -92,15 +92,15 @@ test('@platformatic/kafka creates and lists topics and fetches their offsets', a
     bootstrapBrokers: [target.process.bootstrap],
   });
   t.after(() => admin.close());
-  const created = await admin.createTopics({ topics: ['spools'], partitions: 2, replicas: 1 });
+  const created = await admin.createTopics({ topics: ['orders'], partitions: 2, replicas: 1 });
   assert.deepEqual(
     created.map(({ name, partitions }) => [name, partitions]),
-    [['spools', 2]],
+    [['orders', 2]],
   );
-  await assert.rejects(admin.createTopics({ topics: ['spools'], partitions: 2, replicas: 1 }));
-  assert.deepEqual(await admin.listTopics(), ['spools']);
+  await assert.rejects(admin.createTopics({ topics: ['orders'], partitions: 2, replicas: 1 }));
+  assert.deepEqual(await admin.listTopics(), ['orders']);
   const listed = await admin.listOffsets({
-    topics: [{ name: 'spools', partitions: [{ partitionIndex: 1, timestamp: -1n }] }],
+    topics: [{ name: 'orders', partitions: [{ partitionIndex: 1, timestamp: -1n }] }],
   });
   assert.equal(listed[0]?.partitions[0]?.offset, 0n);
 });
@@ -120,19 +120,19 @@ test("Apache Kafka's tools create, describe, produce to and delete records from 
     const created = await topics([
       '--create',
       '--topic',
-      'spools',
+      'orders',
       '--partitions',
       '2',
       '--config',
       'retention.ms=5000000',
     ]);
-    assert.match(created.stdout, /Created topic spools/);
-    const duplicate = await topics(['--create', '--topic', 'spools'], [1]);
+    assert.match(created.stdout, /Created topic orders/);
+    const duplicate = await topics(['--create', '--topic', 'orders'], [1]);
     assert.match(duplicate.stdout + duplicate.stderr, /already exists/);
     const bad = await topics(['--create', '--topic', 'x', '--config', 'retention.ms=soon'], [1]);
     assert.match(bad.stdout + bad.stderr, /retention\.ms/);
-    assert.equal((await topics(['--list'])).stdout.trim(), 'spools');
-    const described = (await topics(['--describe', '--topic', 'spools'])).stdout;
+    assert.equal((await topics(['--list'])).stdout.trim(), 'orders');
+    const described = (await topics(['--describe', '--topic', 'orders'])).stdout;
     assert.match(described, /PartitionCount: 2\s+ReplicationFactor: \d\s+Configs: .*retention\.ms=5000000/);
     assert.match(described, new RegExp(`ReplicationFactor: ${TARGET_NODES}\\s`));
     assert.match(described, /Partition: 1\s+Leader: \d+\s+Replicas: [\d,]+\s+Isr: [\d,]+/);
@@ -143,7 +143,7 @@ test("Apache Kafka's tools create, describe, produce to and delete records from 
       'org.apache.kafka.tools.ProducerPerformance',
       [
         '--topic',
-        'spools',
+        'orders',
         '--num-records',
         String(RECORD_COUNT),
         '--record-size',
@@ -163,28 +163,28 @@ test("Apache Kafka's tools create, describe, produce to and delete records from 
   await t.test('LogDirsCommand', async () => {
     const { stdout } = await tools.run(
       'org.apache.kafka.tools.LogDirsCommand',
-      [...server, '--describe', '--topic-list', 'spools'],
+      [...server, '--describe', '--topic-list', 'orders'],
       { timeoutMs: TOOL_TIMEOUT_MS },
     );
     const described = JSON.parse(stdout.slice(stdout.indexOf('{'))) as LogDirectories;
     const [directory] = described.brokers[0]?.logDirs ?? [];
     assert.equal(directory?.error, null);
     assert.equal(directory.logDir, target.dataDirectory);
-    assert.deepEqual(directory.partitions.map(({ partition }) => partition).sort(), ['spools-0', 'spools-1']);
+    assert.deepEqual(directory.partitions.map(({ partition }) => partition).sort(), ['orders-0', 'orders-1']);
     assert.ok(directory.partitions.reduce((sum, { size }) => sum + size, 0) > RECORD_COUNT * 1024);
   });
 
   await t.test('DeleteRecordsCommand', async () => {
     const file = join(target.workDirectory, 'delete.json');
     // An offset of -1 stands for the high watermark.
-    const partitions = [0, 1].map((partition) => ({ topic: 'spools', partition, offset: -1 }));
+    const partitions = [0, 1].map((partition) => ({ topic: 'orders', partition, offset: -1 }));
     writeFileSync(file, JSON.stringify({ partitions, version: 1 }));
     const { stdout } = await tools.run(
       'org.apache.kafka.tools.DeleteRecordsCommand',
       [...server, '--offset-json-file', file],
       { timeoutMs: TOOL_TIMEOUT_MS },
     );
-    assert.match(stdout, /partition: spools-0\s+low_watermark: \d+/);
+    assert.match(stdout, /partition: orders-0\s+low_watermark: \d+/);
     assert.equal(await sumOffsets(tools, server, 'earliest'), RECORD_COUNT);
     assert.equal(await sumOffsets(tools, server, 'latest'), RECORD_COUNT);
   });
@@ -192,7 +192,7 @@ test("Apache Kafka's tools create, describe, produce to and delete records from 
 
 /** Sums the offsets from GetOffsetShell, which prints one `topic:partition:offset` line per partition. */
 async function sumOffsets(tools: KafkaTools, server: readonly string[], time: string): Promise<number> {
-  const args = [...server, '--topic', 'spools', '--time', time];
+  const args = [...server, '--topic', 'orders', '--time', time];
   const { stdout } = await tools.run('org.apache.kafka.tools.GetOffsetShell', args, {
     timeoutMs: TOOL_TIMEOUT_MS,
   });
@@ -218,7 +218,7 @@ test('records produced with every codec by kcat and the built-in client can be c
     [4, 'zstd'],
   ] as const) {
     await t.test(`the built-in client produces with ${name}`, async (step) => {
-      const topic = numbered(`own-${name}`);
+      const topic = numbered(`built-in-${name}`);
       await produceWithBuiltInClient(topic, { compression: codec });
       assert.equal(await readWithBuiltInClient(topic), null);
       const kcat = toolOrSkip(step, 'kcat');
@@ -249,14 +249,14 @@ test('kcat lists brokers, auto-creates topics and looks up offsets by timestamp'
   assert.ok(listing !== null && typeof listing === 'object' && 'brokers' in listing);
   assert.ok(Array.isArray(listing.brokers) && listing.brokers.length === TARGET_NODES);
 
-  await call(['-P', '-t', 'fresh', '-K', ':', '-H', 'colour=red'], 'a:one\nb:two\nc:three\n');
+  await call(['-P', '-t', 'fresh', '-K', ':', '-H', 'color=red'], 'a:one\nb:two\nc:three\n');
   await call(['-P', '-t', 'fresh', '-K', ':', '-Z'], 'a:\n');
   const format = '%k|%s|%S|%o|%h\n';
   const read = await call(['-C', '-t', 'fresh', '-p', '0', '-o', 'beginning', '-e', '-q', '-f', format]);
   assert.deepEqual(read.trim().split('\n'), [
-    'a|one|3|0|colour=red',
-    'b|two|3|1|colour=red',
-    'c|three|5|2|colour=red',
+    'a|one|3|0|color=red',
+    'b|two|3|1|color=red',
+    'c|three|5|2|color=red',
     'a||-1|3|',
   ]);
 

@@ -43,8 +43,11 @@ const WRITERS: readonly Writer[] = [
   { topic: 'kafkajs', produce: alwaysAvailable((topic) => produceWithKafkajs(topic, false)) },
   { topic: 'kafkajs-idempotent', produce: alwaysAvailable((topic) => produceWithKafkajs(topic, true)) },
   { topic: 'platformatic', produce: alwaysAvailable(produceWithPlatformatic) },
-  { topic: 'own', produce: alwaysAvailable((topic) => produceWithBuiltInClient(topic)) },
-  { topic: 'own-large', produce: alwaysAvailable((topic) => produceWithBuiltInClient(topic, LARGE_BATCHES)) },
+  { topic: 'built-in', produce: alwaysAvailable((topic) => produceWithBuiltInClient(topic)) },
+  {
+    topic: 'built-in-large',
+    produce: alwaysAvailable((topic) => produceWithBuiltInClient(topic, LARGE_BATCHES)),
+  },
   { topic: 'kcat', produce: withKcat([]) },
   { topic: 'kcat-large', produce: withKcat(['-X', 'batch.size=1000000', '-X', 'linger.ms=100']) },
   { topic: 'kcat-idempotent', produce: withKcat(['-X', 'enable.idempotence=true']) },

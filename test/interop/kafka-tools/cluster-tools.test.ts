@@ -38,7 +38,7 @@ const TOOLS = {
   topics: 'org.apache.kafka.tools.TopicCommand',
   leaders: 'org.apache.kafka.tools.LeaderElectionCommand',
   groups: 'org.apache.kafka.tools.consumer.group.ConsumerGroupCommand',
-  moves: 'org.apache.kafka.tools.reassign.ReassignPartitionsCommand',
+  reassign: 'org.apache.kafka.tools.reassign.ReassignPartitionsCommand',
 } as const;
 
 /** Builds a reassignment plan for the topic `moved`. */
@@ -70,16 +70,16 @@ const CREATE_STEPS: readonly Step[] = [
 ];
 
 const START_REASSIGNMENT_STEPS: readonly Step[] = [
-  ['moves', '--list'],
-  ['moves', '--cancel --reassignment-json-file MOVED'],
-  ['moves', '--execute --reassignment-json-file INVALID'],
-  ['moves', '--execute --reassignment-json-file MOVED --disallow-replication-factor-change'],
-  ['moves', '--execute --reassignment-json-file MOVED --throttle 100000000'],
+  ['reassign', '--list'],
+  ['reassign', '--cancel --reassignment-json-file MOVED'],
+  ['reassign', '--execute --reassignment-json-file INVALID'],
+  ['reassign', '--execute --reassignment-json-file MOVED --disallow-replication-factor-change'],
+  ['reassign', '--execute --reassignment-json-file MOVED --throttle 100000000'],
 ];
 
 const VERIFY_REASSIGNMENT_STEPS: readonly Step[] = [
-  ['moves', '--verify --reassignment-json-file MOVED'],
-  ['moves', '--verify --reassignment-json-file STUCK'],
+  ['reassign', '--verify --reassignment-json-file MOVED'],
+  ['reassign', '--verify --reassignment-json-file STUCK'],
   ['topics', '--describe --topic moved'],
 ];
 
@@ -109,8 +109,8 @@ const ONE_NODE_DOWN_STEPS: readonly Step[] = [
   ['leaders', '--election-type unclean --topic placed --partition 2'],
   ['groups', '--describe --all-groups'],
   ['groups', '--reset-offsets --group read --topic placed --to-earliest --execute'],
-  ['moves', '--execute --reassignment-json-file STUCK'],
-  ['moves', '--list'],
+  ['reassign', '--execute --reassignment-json-file STUCK'],
+  ['reassign', '--list'],
 ];
 
 const AFTER_RESTART_STEPS: readonly Step[] = [

@@ -30,7 +30,7 @@ const SETTINGS = {
 const TOOLS = {
   topics: 'org.apache.kafka.tools.TopicCommand',
   dirs: 'org.apache.kafka.tools.LogDirsCommand',
-  moves: 'org.apache.kafka.tools.reassign.ReassignPartitionsCommand',
+  reassign: 'org.apache.kafka.tools.reassign.ReassignPartitionsCommand',
 } as const;
 /** A tool and its arguments. Keys of `PLANS` in the arguments are replaced with file paths. */
 type Step = readonly [tool: keyof typeof TOOLS, options: string];
@@ -50,36 +50,36 @@ const PLANS = {
 const INITIAL_STEPS: readonly Step[] = [
   ['dirs', '--describe'],
   ['topics', '--create --topic placed --replica-assignment 1:2,2:3,3:1'],
-  ['moves', '--execute --reassignment-json-file FIRST'],
+  ['reassign', '--execute --reassignment-json-file FIRST'],
 ];
 
 const AFTER_FIRST_PLAN_STEPS: readonly Step[] = [
-  ['moves', '--verify --reassignment-json-file FIRST'],
+  ['reassign', '--verify --reassignment-json-file FIRST'],
   ['dirs', '--describe'],
   ['dirs', '--describe --topic-list placed --broker-list 1,3'],
   ['dirs', '--describe --topic-list missing'],
   ['dirs', '--describe --broker-list 1,7'],
   ['dirs', '--broker-list 1'],
-  ['moves', '--execute --reassignment-json-file INVALID'],
-  ['moves', '--execute --reassignment-json-file SECOND --replica-alter-log-dirs-throttle 100000000'],
+  ['reassign', '--execute --reassignment-json-file INVALID'],
+  ['reassign', '--execute --reassignment-json-file SECOND --replica-alter-log-dirs-throttle 100000000'],
 ];
 
 const AFTER_SECOND_PLAN_STEPS: readonly Step[] = [
-  ['moves', '--verify --reassignment-json-file SECOND'],
+  ['reassign', '--verify --reassignment-json-file SECOND'],
   ['dirs', '--describe --topic-list placed'],
-  ['moves', '--execute --reassignment-json-file REMOTE'],
+  ['reassign', '--execute --reassignment-json-file REMOTE'],
 ];
 
 const AFTER_REMOTE_PLAN_STEPS: readonly Step[] = [
-  ['moves', '--verify --reassignment-json-file REMOTE'],
+  ['reassign', '--verify --reassignment-json-file REMOTE'],
   ['dirs', '--describe --topic-list placed'],
   ['topics', '--describe --topic placed'],
 ];
 
 const AFTER_FAILURE_STEPS: readonly Step[] = [
   ['dirs', '--describe --topic-list placed'],
-  ['moves', '--verify --reassignment-json-file REMOTE'],
-  ['moves', '--execute --reassignment-json-file SECOND'],
+  ['reassign', '--verify --reassignment-json-file REMOTE'],
+  ['reassign', '--execute --reassignment-json-file SECOND'],
   ['topics', '--describe --topic placed'],
 ];
 

@@ -17,7 +17,7 @@ import { eventually } from '../../harness/wait.ts';
 
 const WAIT = { timeoutMs: 90_000, intervalMs: 250 };
 const TOOLS = {
-  moves: 'org.apache.kafka.tools.reassign.ReassignPartitionsCommand',
+  reassign: 'org.apache.kafka.tools.reassign.ReassignPartitionsCommand',
   configs: 'kafka.admin.ConfigCommand',
 } as const;
 const MOVE = { version: 1, partitions: [{ topic: 'heavy', partition: 0, replicas: [2, 1] }] };
@@ -27,16 +27,16 @@ type Step = readonly [tool: keyof typeof TOOLS, options: string];
 
 /** At the initial throttle rate, the reassignment stays in progress for minutes. */
 const THROTTLED_STEPS: readonly Step[] = [
-  ['moves', '--execute --reassignment-json-file MOVE --throttle 1000'],
-  ['moves', '--verify --reassignment-json-file MOVE'],
+  ['reassign', '--execute --reassignment-json-file MOVE --throttle 1000'],
+  ['reassign', '--verify --reassignment-json-file MOVE'],
   ['configs', '--describe --entity-type topics --entity-name heavy'],
   ['configs', '--describe --entity-type brokers --entity-name 2'],
-  ['moves', '--execute --reassignment-json-file MOVE --throttle 500000000'],
-  ['moves', '--execute --additional --reassignment-json-file MOVE --throttle 500000000'],
+  ['reassign', '--execute --reassignment-json-file MOVE --throttle 500000000'],
+  ['reassign', '--execute --additional --reassignment-json-file MOVE --throttle 500000000'],
 ];
 
 const COMPLETED_STEPS: readonly Step[] = [
-  ['moves', '--verify --reassignment-json-file MOVE'],
+  ['reassign', '--verify --reassignment-json-file MOVE'],
   ['configs', '--describe --entity-type topics --entity-name heavy'],
   ['configs', '--describe --entity-type brokers --entity-name 2'],
 ];
@@ -52,7 +52,7 @@ test('ReassignPartitionsCommand throttles reassignments the same way on Odradek 
     [kafkaProgram(tools), ODRADEK_NODE].map((program) => startCluster(t, program)),
   );
   const archive = join(directory.path, 'classes.jsa');
-  await tools.archiveClasses(archive, TOOLS.moves, [
+  await tools.archiveClasses(archive, TOOLS.reassign, [
     '--bootstrap-server',
     clusters[0]?.bootstrap ?? '',
     '--list',

@@ -21,11 +21,11 @@ test('the controller quorum of a running cluster migrates from Apache Kafka to O
     ],
   });
   const cli = new Cli(cluster.bootstrap);
-  await cli.text(['topics', 'create', 'of-kafka', '-p', '3', '-c', 'retention.ms=123456']);
+  await cli.text(['topics', 'create', 'on-kafka', '-p', '3', '-c', 'retention.ms=123456']);
   await untilRegistered(cli, [1, 2, 3, 4]);
   await migrateToOdradek(t, cluster, cli);
   await migrateToKafka(t, cluster, cli);
-  const topics = ['of-kafka 3 123456', 'of-kafka-again 1 ', 'of-odradek 2 '];
+  const topics = ['on-kafka 3 123456', 'on-kafka-again 1 ', 'on-odradek 2 '];
   await untilHolds(async () => assert.deepEqual(await topicsOf(cli), topics));
 });
 
@@ -35,7 +35,7 @@ async function migrateToOdradek(t: TestContext, cluster: NodeCluster, cli: Cli):
   assert.deepEqual(await votersAfter(cli, 'remove-controller', '1'), [2, 3]);
   await cluster.node(1).process.stop();
   await untilHolds(async () => assert.equal((await leaderOf(cluster)).program, ODRADEK_NODE));
-  await cli.text(['topics', 'create', 'of-odradek', '-p', '2']);
+  await cli.text(['topics', 'create', 'on-odradek', '-p', '2']);
 }
 
 async function migrateToKafka(t: TestContext, cluster: NodeCluster, cli: Cli): Promise<void> {
@@ -55,7 +55,7 @@ async function migrateToKafka(t: TestContext, cluster: NodeCluster, cli: Cli): P
   );
   assert.deepEqual(await votersAfter(cli, 'remove-controller', '2', '3'), [1]);
   await untilHolds(async () => assert.equal((await leaderOf(cluster)).id, node.id));
-  await cli.text(['topics', 'create', 'of-kafka-again']);
+  await cli.text(['topics', 'create', 'on-kafka-again']);
 }
 
 async function votersAfter(cli: Cli, ...args: readonly string[]): Promise<readonly number[]> {

@@ -5,6 +5,8 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { test, type TestContext } from 'node:test';
+import { ErrorCode } from '../../../src/base/errors.ts';
+import { ConfigResourceType } from '../../../src/metadata/configs/configurations-image.ts';
 import {
   InitProducerIdRequest,
   InitProducerIdResponse,
@@ -50,7 +52,7 @@ const SECURITY = {
   'super.users': `User:ANONYMOUS;User:${SASL_USER.name}`,
   'sasl.enabled.mechanisms': 'PLAIN',
   'listener.name.sasl_plaintext.plain.sasl.jaas.config': `org.apache.kafka.common.security.plain.PlainLoginModule required user_${SASL_USER.name}="${SASL_USER.password}";`,
-  'delegation.token.secret.key': 'a thread of many colours',
+  'delegation.token.secret.key': 'token-key',
 };
 
 for (const voters of ['configured', 'in-log'] as const) {
@@ -139,11 +141,11 @@ async function switchBackAndForth(t: TestContext, nodes: Nodes): Promise<void> {
   await untilHolds(async () => assert.deepEqual(await withClient(port, describeTopics), fromKafka));
   assert.equal(await readWithBuiltInClient(numberedTopic(odradek, 'spool')), null);
   await withClient(port, async (client) => {
-    for (let i = 0; i < 30; i++) await createTopics(client, [`woven-${i}`], { 'segment.bytes': '1048576' });
-    for (let i = 0; i < 10; i++) await deleteTopic(client, `woven-${i}`);
-    await setConfig(client, [2, 'spool'], 'max.message.bytes', '345678');
+    for (let i = 0; i < 30; i++) await createTopics(client, [`added-${i}`], { 'segment.bytes': '1048576' });
+    for (let i = 0; i < 10; i++) await deleteTopic(client, `added-${i}`);
+    await setConfig(client, [ConfigResourceType.TOPIC, 'spool'], 'max.message.bytes', '345678');
   });
-  await produceWithBuiltInClient(numberedTopic(odradek, 'woven-10'));
+  await produceWithBuiltInClient(numberedTopic(odradek, 'added-10'));
   const fromOdradek = await withClient(port, describeTopics);
   await stopCleanly(odradek);
 
@@ -156,7 +158,7 @@ async function switchBackAndForth(t: TestContext, nodes: Nodes): Promise<void> {
   await untilHolds(async () =>
     assert.deepEqual(await withClient(saslPort, describeSecurity, true), security),
   );
-  for (const topic of ['spool', 'woven-10']) {
+  for (const topic of ['spool', 'added-10']) {
     assert.equal(await readWithBuiltInClient(numberedTopic(kafka.process, topic)), null, topic);
   }
   await withClient(port, (client) => createTopics(client, ['late']));
@@ -183,7 +185,7 @@ async function allocateProducerId(client: TestClient): Promise<void> {
     });
   await eventually(
     'the broker can allocate producer IDs',
-    async () => (await initProducerId()).errorCode === 0,
+    async () => (await initProducerId()).errorCode === ErrorCode.NONE,
     {
       timeoutMs: 10_000,
     },
@@ -240,7 +242,7 @@ async function dumpMetadata(tools: KafkaTools, dataDirectory: string): Promise<s
 async function verifyWithKafkaTools(tools: KafkaTools, dataDirectory: string): Promise<void> {
   const directory = join(dataDirectory, METADATA_LOG);
   const dump = await dumpMetadata(tools, dataDirectory);
-  assert.match(dump, /"name":"woven-10"/);
+  assert.match(dump, /"name":"added-10"/);
   assert.match(dump, /SnapshotHeader/);
   assert.doesNotMatch(dump, /isvalid: false|Could not|Exception/i);
   const newest = join(directory, snapshotsIn(dataDirectory).at(-1) as string);
@@ -254,7 +256,7 @@ async function verifyWithKafkaTools(tools: KafkaTools, dataDirectory: string): P
         timeoutMs: TOOL_TIMEOUT_MS,
       });
       listed = stdout;
-      return stdout.includes('woven');
+      return stdout.includes('added');
     },
     { timeoutMs: TOOL_TIMEOUT_MS },
   );

@@ -84,8 +84,8 @@ async function leaveTransactionsOpen(
   await committed.commit();
   expected.values.push(`committed ${round}`, `committed ${round}`);
   for (const [name, timeoutMs] of [
-    ['left', LONG_TIMEOUT_MS],
-    ['timed', SHORT_TIMEOUT_MS],
+    ['fenced', LONG_TIMEOUT_MS],
+    ['expiring', SHORT_TIMEOUT_MS],
   ] as const)
     await write(
       await beginTransaction(t, bootstrap, `${name}-${round}`, timeoutMs),
@@ -104,11 +104,11 @@ async function verifyRecovery(
   const states = async (): Promise<string> => await cli.text(['transactions', 'list']);
   await eventually(
     'the transaction state is loaded',
-    async () => (await states()).includes(`left-${round}`),
+    async () => (await states()).includes(`fenced-${round}`),
     WAIT,
   );
-  assert.match(await states(), new RegExp(`left-${round} .* Ongoing`));
-  const successor = await beginTransaction(t, bootstrap, `left-${round}`, LONG_TIMEOUT_MS);
+  assert.match(await states(), new RegExp(`fenced-${round} .* Ongoing`));
+  const successor = await beginTransaction(t, bootstrap, `fenced-${round}`, LONG_TIMEOUT_MS);
   await write(successor, `successor ${round}`, ++expected.offset);
   await successor.commit();
   expected.values.push(`successor ${round}`, `successor ${round}`);

@@ -53,7 +53,7 @@ test('the Dockerfile builds an image that serves clients', async (t) => {
   await broker.start();
   t.after(() => broker.kill());
   const records = Array.from({ length: 1000 }, (_, i) => `${i}:${'x'.repeat(i)}\n`).join('');
-  const client = ['-b', broker.bootstrap, '-t', 'spool'];
+  const client = ['-b', broker.bootstrap, '-t', 'orders'];
   await run('kcat', ['-P', ...client], { timeoutMs: TIMEOUT_MS, input: records });
   const { stdout } = await run('kcat', ['-C', '-e', '-q', ...client], { timeoutMs: TIMEOUT_MS });
   assert.deepEqual(stdout.split('\n').sort(), records.split('\n').sort());

@@ -96,8 +96,8 @@ async function checkCommand(
   await broker.start();
   try {
     const server = ['--bootstrap-server', broker.bootstrap];
-    const created = await runIn(directory, 'node', [...odradek, 'topics', 'create', 'spool', ...server]);
-    assert.match(created.stdout, /Created topic spool/);
+    const created = await runIn(directory, 'node', [...odradek, 'topics', 'create', 'orders', ...server]);
+    assert.match(created.stdout, /Created topic orders/);
     const usedFallback = broker.lines.some(isEvent('node.native_addon_unavailable'));
     assert.equal(usedFallback, implementation === 'portable', broker.lines.join('\n'));
   } finally {

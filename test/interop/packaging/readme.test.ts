@@ -68,7 +68,7 @@ class ReadmeRunner {
   }
 
   async #run(command: string): Promise<string> {
-    const cwdFile = join(this.#directory, '.place');
+    const cwdFile = join(this.#directory, '.cwd');
     const { stdout } = await run('bash', ['-e', '-c', `exec 2>&1; ${command}\npwd > '${cwdFile}'`], {
       timeoutMs: TIMEOUT_MS,
       cwd: this.#directory,

@@ -14,24 +14,24 @@ test("the harness starts the Apache Kafka reference broker, and Kafka's tools re
   t.after(() => kafka.process.dispose());
   await kafka.process.start();
   const server = ['--bootstrap-server', kafka.process.bootstrap];
-  await tools.run('org.apache.kafka.tools.TopicCommand', [...server, '--create', '--topic', 'spool'], {
+  await tools.run('org.apache.kafka.tools.TopicCommand', [...server, '--create', '--topic', 'orders'], {
     timeoutMs: 30_000,
   });
-  await tools.run('org.apache.kafka.tools.ConsoleProducer', [...server, '--topic', 'spool'], {
+  await tools.run('org.apache.kafka.tools.ConsoleProducer', [...server, '--topic', 'orders'], {
     timeoutMs: 30_000,
     input: 'one\ntwo\nthree\n',
   });
-  const offsets = await tools.run('org.apache.kafka.tools.GetOffsetShell', [...server, '--topic', 'spool'], {
+  const offsets = await tools.run('org.apache.kafka.tools.GetOffsetShell', [...server, '--topic', 'orders'], {
     timeoutMs: 30_000,
   });
-  assert.equal(offsets.stdout.trim(), 'spool:0:3');
+  assert.equal(offsets.stdout.trim(), 'orders:0:3');
   const dump = await tools.run(
     'kafka.tools.DumpLogSegments',
     [
       '--deep-iteration',
       '--print-data-log',
       '--files',
-      join(kafka.dataDirectory, 'spool-0', '00000000000000000000.log'),
+      join(kafka.dataDirectory, 'orders-0', '00000000000000000000.log'),
     ],
     { timeoutMs: 30_000 },
   );

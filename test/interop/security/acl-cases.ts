@@ -6,6 +6,9 @@ import { AclOperation, ResourceType } from '../../../src/security/authorizer.ts'
 import { PortableCompute } from '../../../src/io/node/portable/compute.ts';
 import { buildBatch } from '../../../src/records/builder.ts';
 import { ApiKey } from '../../../src/protocol/api-keys.ts';
+import { ConfigOperation } from '../../../src/client/admin/configs.ts';
+import { PatternType } from '../../../src/metadata/acls/acl-index.ts';
+import { ConfigResourceType } from '../../../src/metadata/configs/configurations-image.ts';
 
 /** The fields of a request or response. */
 type Fields = Readonly<Record<string, unknown>>;
@@ -24,7 +27,15 @@ const COMPUTE = new PortableCompute();
 const NO_ID = 'AAAAAAAAAAAAAAAAAAAAAA';
 const TIMEOUT_MS = 10_000;
 const PRODUCER = { producerId: 4711, producerEpoch: 0 };
+const UNUSED_NODE_ID = 99;
+/** The wildcard value of every enum field in an ACL filter. */
 const ANY = 1;
+const ALLOW = 3;
+const KEY_TYPE_GROUP = 0;
+const KEY_TYPE_TRANSACTION = 1;
+const ENDPOINT_TYPE_BROKER = 1;
+const UPGRADE = 1;
+const PREFERRED_ELECTION = 0;
 
 function batch(transactional: boolean): Buffer {
   const records = [{ key: null, value: Buffer.from('v'), headers: [], timestampMs: 1_750_000_000_000 }];
@@ -51,7 +62,7 @@ function fetch(version: number, names: ResourceNames, replicaId: number): AclReq
 }
 
 function alterConfigs(resourceType: number, resourceName: string, name: string, value: string): AclRequest {
-  const configs = [{ name, configOperation: 0, value }];
+  const configs = [{ name, configOperation: ConfigOperation.SET, value }];
   return [
     ApiKey.INCREMENTAL_ALTER_CONFIGS,
     1,
@@ -100,11 +111,15 @@ const RECORDS = {
 
 /** Group coordinator requests. */
 const GROUPS = {
-  FindCoordinator: ({ group }) => [ApiKey.FIND_COORDINATOR, 4, { keyType: 0, coordinatorKeys: [group] }],
+  FindCoordinator: ({ group }) => [
+    ApiKey.FIND_COORDINATOR,
+    4,
+    { keyType: KEY_TYPE_GROUP, coordinatorKeys: [group] },
+  ],
   'FindCoordinator of a transaction': ({ transaction }) => [
     ApiKey.FIND_COORDINATOR,
     4,
-    { keyType: 1, coordinatorKeys: [transaction] },
+    { keyType: KEY_TYPE_TRANSACTION, coordinatorKeys: [transaction] },
   ],
   OffsetCommit: ({ group: groupId, topic: name }) => [
     ApiKey.OFFSET_COMMIT,
@@ -181,7 +196,7 @@ const TRANSACTIONS = {
     { transactionalId, transactionTimeoutMs: 0 },
   ],
   AddPartitionsToTxn: ({ transaction, topic: name }) => {
-    const producer = { v3AndBelowProducerId: 4711, v3AndBelowProducerEpoch: 0 };
+    const producer = { v3AndBelowProducerId: PRODUCER.producerId, v3AndBelowProducerEpoch: 0 };
     const v3AndBelowTopics = [{ name, partitions: [0] }];
     return [
       ApiKey.ADD_PARTITIONS_TO_TXN,
@@ -272,19 +287,28 @@ const TOPICS = {
     6,
     { topics: [{ name: null, topicId }], timeoutMs: TIMEOUT_MS },
   ],
-  'DescribeConfigs of a topic': ({ topic }) => describeConfigs(2, topic),
-  'DescribeConfigs of a broker': () => describeConfigs(4, '1'),
-  'DescribeConfigs of a group': ({ group }) => describeConfigs(32, group),
-  'IncrementalAlterConfigs of a topic': ({ topic }) => alterConfigs(2, topic, 'retention.ms', '1000'),
-  'IncrementalAlterConfigs of all brokers': () => alterConfigs(4, '', 'message.max.bytes', '1000'),
+  'DescribeConfigs of a topic': ({ topic }) => describeConfigs(ConfigResourceType.TOPIC, topic),
+  'DescribeConfigs of a broker': () => describeConfigs(ConfigResourceType.BROKER, '1'),
+  'DescribeConfigs of a group': ({ group }) => describeConfigs(ConfigResourceType.GROUP, group),
+  'IncrementalAlterConfigs of a topic': ({ topic }) =>
+    alterConfigs(ConfigResourceType.TOPIC, topic, 'retention.ms', '1000'),
+  'IncrementalAlterConfigs of all brokers': () =>
+    alterConfigs(ConfigResourceType.BROKER, '', 'message.max.bytes', '1000'),
   'IncrementalAlterConfigs of a group': ({ group }) =>
-    alterConfigs(32, group, 'consumer.session.timeout.ms', '50000'),
+    alterConfigs(ConfigResourceType.GROUP, group, 'consumer.session.timeout.ms', '50000'),
   AlterConfigs: ({ topic: resourceName }) => [
     ApiKey.ALTER_CONFIGS,
     2,
-    { resources: [{ resourceType: 2, resourceName, configs: [] }], validateOnly: true },
+    {
+      resources: [{ resourceType: ConfigResourceType.TOPIC, resourceName, configs: [] }],
+      validateOnly: true,
+    },
   ],
-  ListConfigResources: () => [ApiKey.LIST_CONFIG_RESOURCES, 1, { resourceTypes: [16] }],
+  ListConfigResources: () => [
+    ApiKey.LIST_CONFIG_RESOURCES,
+    1,
+    { resourceTypes: [ConfigResourceType.CLIENT_METRICS] },
+  ],
 } satisfies Cases;
 
 /** Cluster-level requests. */
@@ -292,17 +316,17 @@ const CLUSTER = {
   DescribeCluster: () => [
     ApiKey.DESCRIBE_CLUSTER,
     1,
-    { includeClusterAuthorizedOperations: true, endpointType: 1 },
+    { includeClusterAuthorizedOperations: true, endpointType: ENDPOINT_TYPE_BROKER },
   ],
   DescribeQuorum: () => [ApiKey.DESCRIBE_QUORUM, 1, { topics: [] }],
   UpdateFeatures: () => {
-    const featureUpdates = [{ feature: 'metadata.version', maxVersionLevel: 1, upgradeType: 1 }];
+    const featureUpdates = [{ feature: 'metadata.version', maxVersionLevel: 1, upgradeType: UPGRADE }];
     return [ApiKey.UPDATE_FEATURES, 1, { featureUpdates, validateOnly: true }];
   },
   ElectLeaders: ({ topic }) => [
     ApiKey.ELECT_LEADERS,
     2,
-    { electionType: 0, topicPartitions: [{ topic, partitions: [0] }] },
+    { electionType: PREFERRED_ELECTION, topicPartitions: [{ topic, partitions: [0] }] },
   ],
   AlterPartitionReassignments: ({ topic: name }) => {
     const topics = [{ name, partitions: [{ partitionIndex: 0, replicas: null }] }];
@@ -318,15 +342,15 @@ const CLUSTER = {
     return [ApiKey.ALTER_REPLICA_LOG_DIRS, 2, { dirs }];
   },
   DescribeLogDirs: ({ topic }) => [ApiKey.DESCRIBE_LOG_DIRS, 4, { topics: [{ topic, partitions: [0] }] }],
-  UnregisterBroker: () => [ApiKey.UNREGISTER_BROKER, 0, { brokerId: 99 }],
+  UnregisterBroker: () => [ApiKey.UNREGISTER_BROKER, 0, { brokerId: UNUSED_NODE_ID }],
   RemoveRaftVoter: () => [
     ApiKey.REMOVE_RAFT_VOTER,
     0,
-    { clusterId: 'other', voterId: 99, voterDirectoryId: NO_ID },
+    { clusterId: 'other', voterId: UNUSED_NODE_ID, voterDirectoryId: NO_ID },
   ],
   AddRaftVoter: () => {
     const listeners = [{ name: 'CONTROLLER', host: '127.0.0.1', port: 1 }];
-    const voter = { voterId: 99, voterDirectoryId: NO_ID, listeners };
+    const voter = { voterId: UNUSED_NODE_ID, voterDirectoryId: NO_ID, listeners };
     return [ApiKey.ADD_RAFT_VOTER, 0, { clusterId: 'other', timeoutMs: 1_000, ...voter }];
   },
   DescribeClientQuotas: () => [ApiKey.DESCRIBE_CLIENT_QUOTAS, 1, { components: [], strict: false }],
@@ -356,14 +380,14 @@ const CLUSTER = {
     { hmac: Buffer.alloc(64), expiryTimePeriodMs: -1 },
   ],
   DescribeDelegationToken: () => [ApiKey.DESCRIBE_DELEGATION_TOKEN, 2, { owners: [] }],
-  DescribeAcls: () => [ApiKey.DESCRIBE_ACLS, 3, { ...ANY_ACL, resourceNameFilter: 'none' }],
+  DescribeAcls: () => [ApiKey.DESCRIBE_ACLS, 3, { ...ANY_ACL_FILTER, resourceNameFilter: 'none' }],
   CreateAcls: () => [ApiKey.CREATE_ACLS, 3, { creations: [] }],
-  DeleteAcls: () => [ApiKey.DELETE_ACLS, 3, { filters: [{ ...ANY_ACL, resourceNameFilter: 'none' }] }],
+  DeleteAcls: () => [ApiKey.DELETE_ACLS, 3, { filters: [{ ...ANY_ACL_FILTER, resourceNameFilter: 'none' }] }],
 } satisfies Cases;
 
 type Cases = Readonly<Record<string, (names: ResourceNames) => AclRequest>>;
 
-const ANY_ACL = {
+export const ANY_ACL_FILTER = {
   resourceTypeFilter: ANY,
   resourceNameFilter: null,
   patternTypeFilter: ANY,
@@ -391,11 +415,11 @@ export function createAclsRequest(allowedHost: string, describingHost: string): 
       ([host, operation]) => ({
         resourceType,
         resourceName: resourceType === TYPE_CLUSTER ? 'kafka-cluster' : '*',
-        resourcePatternType: 3,
+        resourcePatternType: PatternType.LITERAL,
         principal: 'User:ANONYMOUS',
         host,
         operation,
-        permissionType: 3,
+        permissionType: ALLOW,
       }),
     ),
   );
@@ -427,7 +451,7 @@ export function normalizeResponse(
 
 function normalizeValue(key: string, value: unknown): unknown {
   if (/errorCode$/i.test(key)) return errorName(value as number);
-  if (key === 'configs') return Array.isArray(value) && value.length > 0 ? 'some' : 'none';
+  if (key === 'configs') return Array.isArray(value) && value.length > 0 ? 'non-empty' : 'empty';
   if (Array.isArray(value)) {
     const items = value.map((item) => normalizeValue('', item));
     return items.sort((x, y) => (JSON.stringify(x) < JSON.stringify(y) ? -1 : 1));

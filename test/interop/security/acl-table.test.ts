@@ -14,6 +14,7 @@ import { temporaryDirectory } from '../../harness/temporary.ts';
 import { eventually } from '../../harness/wait.ts';
 import {
   ACL_CASES,
+  ANY_ACL_FILTER,
   type AclRequest,
   createAclsRequest,
   type ResourceNames,
@@ -111,16 +112,6 @@ async function collectResponses(
     await broker.dispose();
   }
 }
-
-const ANY_ACL_FILTER = {
-  resourceTypeFilter: 1,
-  resourceNameFilter: null,
-  patternTypeFilter: 1,
-  principalFilter: null,
-  hostFilter: null,
-  operation: 1,
-  permissionType: 1,
-};
 
 /** Returns the names of the cases whose API the broker supports. */
 async function supportedCases(send: SendRequest): Promise<string[]> {

@@ -4,6 +4,9 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { STANDARD_AUTHORIZER } from '../../../src/config/authorizer-config.ts';
 import { ApiKey } from '../../../src/protocol/api-keys.ts';
+import { ErrorCode } from '../../../src/base/errors.ts';
+import { PatternType } from '../../../src/metadata/acls/acl-index.ts';
+import { AclOperation, ResourceType } from '../../../src/security/authorizer.ts';
 import type { BrokerProcess } from '../../harness/brokers/broker-process.ts';
 import { Cli } from '../../harness/clients/cli.ts';
 import { NodeCluster } from '../../harness/cluster/node-cluster.ts';
@@ -19,6 +22,15 @@ import { sendRequestFrom } from './acl-client.ts';
 
 const ACL_COMMAND = 'org.apache.kafka.tools.AclCommand';
 const TIMEOUT_MS = 60_000;
+const ALLOW = 3;
+const KEY_TYPE_GROUP = 0;
+const ENDPOINT_TYPE_CONTROLLER = 2;
+
+/** Matches an error code in a response that is serialized as JSON. */
+const errorPattern = (code: ErrorCode) => new RegExp(`"errorCode":${code}\\b`);
+const SUCCEEDED = errorPattern(ErrorCode.NONE);
+const TOPIC_DENIED = errorPattern(ErrorCode.TOPIC_AUTHORIZATION_FAILED);
+const CLUSTER_DENIED = errorPattern(ErrorCode.CLUSTER_AUTHORIZATION_FAILED);
 
 /** All clients are ANONYMOUS and may access any resource that has no ACL. */
 const SETTINGS = {
@@ -99,13 +111,23 @@ test('the controller authorizes a forwarded request as the original client', asy
   const send = async (sourceHost: string, request: AclRequest, targetPort = port): Promise<string> =>
     JSON.stringify(await sendRequestFrom(targetPort, sourceHost, request));
   const [, , nodeAcls] = createAclsRequest(nodeHost, nodeHost);
-  const topicAcl = { resourceType: 2, resourceName: 'own-', resourcePatternType: 4, operation: 5 };
-  const groupAcl = { resourceType: 3, resourceName: 'g', resourcePatternType: 3, operation: 3 };
+  const topicAcl = {
+    resourceType: ResourceType.TOPIC,
+    resourceName: 'own-',
+    resourcePatternType: PatternType.PREFIXED,
+    operation: AclOperation.CREATE,
+  };
+  const groupAcl = {
+    resourceType: ResourceType.GROUP,
+    resourceName: 'g',
+    resourcePatternType: PatternType.LITERAL,
+    operation: AclOperation.READ,
+  };
   const all = [topicAcl, groupAcl].map((acl) => ({
     ...acl,
     principal: 'User:ANONYMOUS',
     host: clientHost,
-    permissionType: 3,
+    permissionType: ALLOW,
   }));
   const creations = [...(nodeAcls['creations'] as unknown[]), ...all];
   await send(nodeHost, [ApiKey.CREATE_ACLS, 3, { creations }]);
@@ -116,20 +138,24 @@ test('the controller authorizes a forwarded request as the original client', asy
     7,
     { topics: [{ name, ...topicSpec }], timeoutMs: 10_000 },
   ];
-  assert.match(await send(clientHost, create('own-a')), /"errorCode":0,/);
-  assert.match(await send(clientHost, create('other')), /"errorCode":29,/);
-  assert.match(await send(clientHost, [ApiKey.CREATE_ACLS, 3, { creations }]), /"errorCode":31,/);
+  assert.match(await send(clientHost, create('own-a')), SUCCEEDED);
+  assert.match(await send(clientHost, create('other')), TOPIC_DENIED);
+  assert.match(await send(clientHost, [ApiKey.CREATE_ACLS, 3, { creations }]), CLUSTER_DENIED);
   // The broker creates the offsets topic as its own principal; the client is not allowed to create it.
   await eventually(
     'the coordinator is available',
     async () =>
-      /"errorCode":0,/.test(
-        await send(clientHost, [ApiKey.FIND_COORDINATOR, 4, { keyType: 0, coordinatorKeys: ['g'] }]),
+      SUCCEEDED.test(
+        await send(clientHost, [
+          ApiKey.FIND_COORDINATOR,
+          4,
+          { keyType: KEY_TYPE_GROUP, coordinatorKeys: ['g'] },
+        ]),
       ),
     { timeoutMs: 30_000 },
   );
   for (const request of CONTROLLER_REQUESTS)
-    assert.match(await send(clientHost, request, controllerPort), /"errorCode":31\b/, `API ${request[0]}`);
+    assert.match(await send(clientHost, request, controllerPort), CLUSTER_DENIED, `API ${request[0]}`);
 });
 
 /** Controller requests that only cluster nodes are authorized to send. */
@@ -144,7 +170,7 @@ const CONTROLLER_REQUESTS: readonly AclRequest[] = [
     0,
     { requestData: Buffer.alloc(8), requestPrincipal: null, clientHostAddress: Buffer.alloc(4) },
   ],
-  [ApiKey.DESCRIBE_CLUSTER, 1, { endpointType: 2 }],
+  [ApiKey.DESCRIBE_CLUSTER, 1, { endpointType: ENDPOINT_TYPE_CONTROLLER }],
   [
     ApiKey.BROKER_HEARTBEAT,
     1,

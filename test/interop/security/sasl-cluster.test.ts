@@ -121,8 +121,8 @@ test('nodes authenticate to controllers with PLAIN and to brokers with SCRAM', a
     async () => / 3 brokers:/.test((await kcat(['-L', '-m', '5'])).stdout),
     { timeoutMs: TIMEOUT_MS, intervalMs: 100 },
   );
-  await kcat(['-P', '-t', 'spools', '-X', 'acks=all'], LINES);
-  const read = await kcat(['-C', '-t', 'spools', '-e', '-q']);
+  await kcat(['-P', '-t', 'orders', '-X', 'acks=all'], LINES);
+  const read = await kcat(['-C', '-t', 'orders', '-e', '-q']);
   assert.equal(read.stdout, LINES, read.stderr);
 
   const anna = `${PLAIN} username="anna" password="anna-secret";`;

@@ -135,7 +135,7 @@ async function outcomesOf(port: number, steps: readonly Step[]): Promise<unknown
   }
   const isClosed = outcomes.at(-1) === 'closed' || (await connection.waitClosed(500));
   connection.close();
-  return [...outcomes, isClosed ? 'over' : 'open'];
+  return [...outcomes, isClosed ? 'finally closed' : 'still open'];
 }
 
 /** Starts Apache Kafka, or Odradek with the same configuration, and returns the SASL port. */

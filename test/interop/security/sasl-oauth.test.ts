@@ -139,8 +139,8 @@ test('clients authenticate with unsigned tokens when no JWKS endpoint is configu
       'enable.sasl.oauthbearer.unsecure.jwt': 'true',
       'sasl.oauthbearer.config': 'principal=ben',
     };
-    await kcat(broker, auth, ['-P', '-t', 'spools'], LINES);
-    const read = await kcat(broker, auth, ['-C', '-t', 'spools', '-e', '-q']);
+    await kcat(broker, auth, ['-P', '-t', 'orders'], LINES);
+    const read = await kcat(broker, auth, ['-C', '-t', 'orders', '-e', '-q']);
     assert.equal(read.stdout, LINES, read.stderr);
   });
 
@@ -148,15 +148,15 @@ test('clients authenticate with unsigned tokens when no JWKS endpoint is configu
     const args = ['--bootstrap-server', broker.bootstrap, '--command-config', anna, '--list'];
     const options = { timeoutMs: TIMEOUT_MS };
     const listed = await tools.run('org.apache.kafka.tools.TopicCommand', args, options);
-    assert.equal(listed.stdout.trim(), 'spools');
+    assert.equal(listed.stdout.trim(), 'orders');
     const cliArgs = [ODRADEK_PROGRAM, 'topics', 'list', '-b', broker.bootstrap, '--command-config', anna];
-    assert.match((await run(process.execPath, cliArgs, options)).stdout, /spools/);
+    assert.match((await run(process.execPath, cliArgs, options)).stdout, /orders/);
   });
 
   await t.test('kafkajs authenticates with a valid token but not with an expired one', async () => {
     const now = Date.now() / 1000;
     const tokenOf = (exp: number) => `${encoded({ alg: 'none' })}.${encoded({ sub: 'carla', exp })}.`;
-    assert.deepEqual(await listTopics(broker, tokenOf(now + 600)), ['spools']);
+    assert.deepEqual(await listTopics(broker, tokenOf(now + 600)), ['orders']);
     await assert.rejects(listTopics(broker, tokenOf(now - 600)));
   });
 });
@@ -286,8 +286,8 @@ ${prefix}.sasl.oauthbearer.expected.audience=kafka`,
       const allArgs = tools.javaArguments('org.apache.kafka.tools.TopicCommand', args, ['-Xmx256m', allowed]);
       return run(tools.java, allArgs, { timeoutMs: TIMEOUT_MS, expectCodes: 'any' });
     };
-    const created = await create('spools', 'anna-secret');
-    assert.match(created.stdout, /Created topic spools/, created.stderr);
+    const created = await create('orders', 'anna-secret');
+    assert.match(created.stdout, /Created topic orders/, created.stderr);
     assert.equal((await create('others', 'guess')).code, 1);
   });
 
@@ -298,10 +298,10 @@ ${prefix}.sasl.oauthbearer.expected.audience=kafka`,
       'sasl.oauthbearer.client.secret': 'anna-secret',
       'sasl.oauthbearer.token.endpoint.url': `${provider.url}/token`,
     };
-    const written = await kcat(broker, auth, ['-P', '-t', 'spools'], LINES);
+    const written = await kcat(broker, auth, ['-P', '-t', 'orders'], LINES);
     if (written.stderr.includes('not supported in this build'))
       return t.skip('this librdkafka build does not support OIDC');
-    const read = await kcat(broker, auth, ['-C', '-t', 'spools', '-e', '-q']);
+    const read = await kcat(broker, auth, ['-C', '-t', 'orders', '-e', '-q']);
     return assert.equal(read.stdout, LINES, read.stderr);
   });
 
@@ -312,7 +312,7 @@ ${prefix}.sasl.oauthbearer.expected.audience=kafka`,
       return run(process.execPath, args, { timeoutMs: TIMEOUT_MS, expectCodes: 'any' });
     };
     const listed = await list('own', 'anna-secret');
-    assert.match(listed.stdout, /spools/, listed.stderr);
+    assert.match(listed.stdout, /orders/, listed.stderr);
     assert.match(
       (await list('wrong', 'guess')).stderr,
       /token request failed: the identity provider responded with status 401 \(invalid_client\)/,
@@ -423,9 +423,9 @@ test('nodes authenticate to each other with tokens from the identity provider', 
         intervalMs: 100,
       },
     );
-    await admin.createTopics({ topics: [{ topic: 'spools', numPartitions: 4 }] });
+    await admin.createTopics({ topics: [{ topic: 'orders', numPartitions: 4 }] });
     const messages = Array.from({ length: 100 }, (_, i) => ({ key: String(i), value: 'x' }));
-    const written = await producer.send({ topic: 'spools', acks: -1, messages });
+    const written = await producer.send({ topic: 'orders', acks: -1, messages });
     assert.deepEqual(new Set(written.map(({ errorCode }) => errorCode)), new Set([0]));
     assert.deepEqual(new Set(provider.issuedTo), new Set(['node']));
   } finally {

@@ -117,8 +117,8 @@ test('clients authenticate with PLAIN, SCRAM and delegation tokens', async (t) =
 
   await t.test('kcat produces and consumes with PLAIN', async () => {
     const anna = ['PLAIN', 'anna', 'anna-secret'] as const;
-    await kcat(broker, anna, ['-P', '-t', 'spools'], LINES);
-    const read = await kcat(broker, anna, ['-C', '-t', 'spools', '-e', '-q']);
+    await kcat(broker, anna, ['-P', '-t', 'orders'], LINES);
+    const read = await kcat(broker, anna, ['-C', '-t', 'orders', '-e', '-q']);
     assert.equal(read.stdout, LINES, read.stderr);
     const wrong = await kcat(broker, ['PLAIN', 'anna', 'guess'], ['-L', '-m', '2']);
     assert.match(wrong.stderr, /Invalid username or password/);
@@ -126,7 +126,7 @@ test('clients authenticate with PLAIN, SCRAM and delegation tokens', async (t) =
 
   await t.test('kafkajs authenticates as the SCRAM user added by odradek format', async () => {
     const ben = { mechanism: 'scram-sha-256', username: 'ben' } as const;
-    assert.deepEqual(await listTopics(broker, { ...ben, password: 'ben-secret' }), ['spools']);
+    assert.deepEqual(await listTopics(broker, { ...ben, password: 'ben-secret' }), ['orders']);
     const failures = [
       ['scram-sha-256', 'guess', /invalid credentials with SASL mechanism SCRAM-SHA-256/],
       ['scram-sha-512', 'ben-secret', /invalid credentials with SASL mechanism SCRAM-SHA-512/],
@@ -157,7 +157,7 @@ test('clients authenticate with PLAIN, SCRAM and delegation tokens', async (t) =
       );
     await users('--entity-name', 'carla', '--alter', '--add-config', 'SCRAM-SHA-512=[password=carla-secret]');
     const carla = { mechanism: 'scram-sha-512', username: 'carla', password: 'carla-secret' } as const;
-    assert.deepEqual(await listTopics(broker, carla), ['spools']);
+    assert.deepEqual(await listTopics(broker, carla), ['orders']);
     const jaas = `${SCRAM} username="carla" password="carla-secret";`;
     const { stdout } = await tools.run(
       'org.apache.kafka.tools.TopicCommand',
@@ -170,7 +170,7 @@ test('clients authenticate with PLAIN, SCRAM and delegation tokens', async (t) =
       ],
       { timeoutMs: TIMEOUT_MS },
     );
-    assert.equal(stdout.trim(), 'spools');
+    assert.equal(stdout.trim(), 'orders');
   });
 
   await t.test('a Java client authenticates with a token from DelegationTokenCommand', async () => {
@@ -186,7 +186,7 @@ test('clients authenticate with PLAIN, SCRAM and delegation tokens', async (t) =
     const jaas = `${SCRAM} username="${id}" password="${hmac}" tokenauth="true";`;
     const config256 = clientProperties(broker, 'SCRAM-SHA-256', jaas);
     const topics = await tool('org.apache.kafka.tools.TopicCommand', config256, '--list');
-    assert.equal(topics.stdout.trim(), 'spools');
+    assert.equal(topics.stdout.trim(), 'orders');
   });
 
   await t.test('odradek users lists, adds and removes users', async () => {
@@ -199,7 +199,7 @@ test('clients authenticate with PLAIN, SCRAM and delegation tokens', async (t) =
     };
     const { password } = await users('add', 'dora');
     assert.deepEqual(await listTopics(broker, { mechanism: 'scram-sha-512', username: 'dora', password }), [
-      'spools',
+      'orders',
     ]);
     assert.deepEqual(await users('list', 'dora'), [
       { user: 'dora', credentials: [{ mechanism: 'SCRAM-SHA-512', iterations: 4096 }] },

@@ -170,7 +170,7 @@ for (const voters of ['configured', 'in-log'] as const)
       });
       t.after(() => odradek.dispose());
       const [first, second] = formatter === 'kafka' ? [odradek, kafka.process] : [kafka.process, odradek];
-      const records = { topic: 'spool', count: 2_000, file: '', workDirectory: '' };
+      const records = { topic: 'orders', count: 2_000, file: '', workDirectory: '' };
       await first.start();
       await produceWithBuiltInClient({ ...records, bootstrap: first.bootstrap });
       await first.stop();

@@ -28,13 +28,13 @@ test('fetched data is sent with sendfile and is not copied through user space', 
   const target = await startTarget(t);
   const topic = {
     bootstrap: target.process.bootstrap,
-    topic: 'spool',
+    topic: 'orders',
     count: RECORD_COUNT,
     file: '',
     workDirectory: target.workDirectory,
   };
   await produceWithBuiltInClient(topic);
-  const directory = join(target.dataDirectory, 'spool-0');
+  const directory = join(target.dataDirectory, 'orders-0');
   const logBytes = readdirSync(directory)
     .filter((name) => name.endsWith('.log'))
     .reduce((sum, name) => sum + statSync(join(directory, name)).size, 0);
