@@ -9,7 +9,7 @@ interface TopicDescription {
 }
 
 /** Returns the earliest offset of each partition of the topic. */
-async function earliest(cli: Cli, topic: string): Promise<number[]> {
+async function earliestOffsets(cli: Cli, topic: string): Promise<number[]> {
   const [description] = (await cli.json(['topics', 'describe', topic])) as TopicDescription[];
   return description?.partitions.map((partition) => partition.earliest) ?? [];
 }
@@ -32,23 +32,23 @@ export const trimCases: readonly CliCase[] = [
       const trim = async (...args: string[]) => await cli.text(['topics', 'trim', ...args, '--yes']);
       const plan = await cli.text(['topics', 'trim', 'trimmed', '--offset', '3', '--dry-run']);
       assert.match(plan, /^trimmed +0 +0 +3 +5 +3\ntrimmed +1 +0 +2 +2 +2\ntrimmed +2 +0 +0 +0 +0$/m);
-      assert.deepEqual(await earliest(cli, 'trimmed'), [0, 0, 0]);
+      assert.deepEqual(await earliestOffsets(cli, 'trimmed'), [0, 0, 0]);
       assert.equal(
         await trim('trimmed:0', '--offset', '2'),
         'Deleted up to 2 records from 1 partition of trimmed.\n',
       );
-      assert.deepEqual(await earliest(cli, 'trimmed'), [2, 0, 0]);
+      assert.deepEqual(await earliestOffsets(cli, 'trimmed'), [2, 0, 0]);
       assert.match(await trim('trimmed', '--offset', '3'), /^Deleted up to 3 records from 2 partitions/);
-      assert.deepEqual(await earliest(cli, 'trimmed'), [3, 2, 0]);
+      assert.deepEqual(await earliestOffsets(cli, 'trimmed'), [3, 2, 0]);
       assert.match(await trim('trimmed', '--all'), /^Deleted up to 2 records from 1 partition /);
-      assert.deepEqual(await earliest(cli, 'trimmed'), [5, 2, 0]);
+      assert.deepEqual(await earliestOffsets(cli, 'trimmed'), [5, 2, 0]);
       assert.equal(await trim('trimmed', '--all'), 'No records to delete.\n');
     },
   },
   {
     title: 'trims every partition of a topic that has more partitions than fit in one request',
     async run(cli) {
-      // Large enough that the command has to split the partitions over several requests.
+      // The command sends at most 100 partitions per request.
       const count = 201;
       await cli.text(['topics', 'create', 'wide', '-p', String(count)]);
       const lines = Array.from({ length: count }, (_, partition) =>
@@ -59,7 +59,7 @@ export const trimCases: readonly CliCase[] = [
         await cli.text(['topics', 'trim', 'wide', '--all', '--yes']),
         `Deleted up to ${count} records from ${count} partitions of wide.\n`,
       );
-      assert.deepEqual(await earliest(cli, 'wide'), Array<number>(count).fill(1));
+      assert.deepEqual(await earliestOffsets(cli, 'wide'), Array<number>(count).fill(1));
       await cli.text(['topics', 'delete', 'wide', '--yes']);
     },
   },
@@ -73,9 +73,9 @@ export const trimCases: readonly CliCase[] = [
       await write(cli, 'aged', 1, [hoursAgo(9), hoursAgo(8)]);
       const trim = async (time: string) => await cli.text(['topics', 'trim', 'aged', '--before', time, '-y']);
       await trim(String(hoursAgo(8)));
-      assert.deepEqual(await earliest(cli, 'aged'), [1, 1]);
+      assert.deepEqual(await earliestOffsets(cli, 'aged'), [1, 1]);
       await trim('2h');
-      assert.deepEqual(await earliest(cli, 'aged'), [2, 2]);
+      assert.deepEqual(await earliestOffsets(cli, 'aged'), [2, 2]);
       assert.equal(await trim(new Date(hoursAgo(3)).toISOString()), 'No records to delete.\n');
     },
   },
@@ -98,11 +98,11 @@ export const trimCases: readonly CliCase[] = [
         return await cli.text(['topics', 'trim', '--from-file', path, '--yes']);
       };
       await trim('from-file,1,1\n');
-      assert.deepEqual(await earliest(cli, 'from-file'), [0, 1]);
+      assert.deepEqual(await earliestOffsets(cli, 'from-file'), [0, 1]);
       await trim(
         JSON.stringify({ partitions: [{ topic: 'from-file', partition: 0, offset: 3 }], version: 1 }),
       );
-      assert.deepEqual(await earliest(cli, 'from-file'), [3, 1]);
+      assert.deepEqual(await earliestOffsets(cli, 'from-file'), [3, 1]);
     },
   },
   {
@@ -119,7 +119,7 @@ export const trimCases: readonly CliCase[] = [
         /^1 odradek: delete records from compacted-0: POLICY_VIOLATION: .*cleanup\.policy/,
       );
       assert.match(await failure('compacted', '--all'), /^2 odradek: Delete up to 1 record .*--yes/);
-      assert.deepEqual(await earliest(cli, 'compacted'), [0]);
+      assert.deepEqual(await earliestOffsets(cli, 'compacted'), [0]);
       assert.match(
         await failure('compactd', '--all'),
         /UNKNOWN_TOPIC_OR_PARTITION \(did you mean compacted\?\)/,

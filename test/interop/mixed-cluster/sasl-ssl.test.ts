@@ -53,7 +53,7 @@ test('Odradek and Kafka nodes form a cluster over SASL_SSL', async (t) => {
     },
   });
   await cluster.format();
-  // Launch without waiting, because the harness's readiness probe cannot authenticate.
+  // Launch without waiting, because the harness's readiness probe does not use TLS.
   for (const { process: node } of cluster.nodes) node.launch();
 
   const properties = {
