@@ -172,6 +172,7 @@ test('a restart reuses existing certificates and renews any that expire soon', a
   await node.start();
   assert.equal(node.certificate.fingerprint256, first.fingerprint256);
   await node.process.stop();
+  // Replace the certificates with ones that expire in 20 days, which the next startup must renew.
   await node.odradek(`certificates admin node --force --days 20 -d ${join(node.directory, 'data')}`);
   assert.ok(Date.parse(node.certificate.validTo) < Date.now() + 21 * 86_400_000);
   await node.start();
