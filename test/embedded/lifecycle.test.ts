@@ -71,14 +71,18 @@ test('a broker on an explicit port keeps the process alive', async (t) => {
   const directory = temporaryDirectory('server');
   t.after(directory.remove);
   const port = await freePort();
-  const ended = runModule(
+  // Neither a signal handler nor an unref'd timer keeps a process alive, so the signal is sent and handled
+  // only if the broker does.
+  const { stdout } = await runModule(
     `const broker = await Broker.start({ port: ${port} });
-    process.once('SIGTERM', () => broker.close());
+    process.once('SIGTERM', () => {
+      console.log('received SIGTERM');
+      broker.close();
+    });
     setTimeout(() => process.kill(process.pid, 'SIGTERM'), 1500).unref();`,
     directory.path,
   );
-  // The timer is unref'd, so it fires and sends SIGTERM only if the broker keeps the process alive.
-  await ended;
+  assert.equal(stdout, 'received SIGTERM\n');
   assert.deepEqual(readdirSync(directory.path), []);
 });
 
