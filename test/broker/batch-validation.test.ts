@@ -14,6 +14,7 @@ import {
   patchBatch,
 } from './helpers/malformed-batches.ts';
 import { BrokerHarness, batchOf } from './helpers/broker-harness.ts';
+import { Codec } from './helpers/protocol-constants.ts';
 import { testInWorlds } from './helpers/worlds.ts';
 
 interface TestCase {
@@ -31,7 +32,7 @@ interface TestCase {
 const { INVALID_RECORD, CORRUPT_MESSAGE, NONE } = ErrorCode;
 const MAX_MESSAGE_BYTES = 2_000;
 const HOUR_MS = 3_600_000;
-const CODECS = [1, 2, 3, 4] as const;
+const CODECS = [Codec.GZIP, Codec.SNAPPY, Codec.LZ4, Codec.ZSTD] as const;
 const CODEC_NAMES = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const;
 
 const TOPICS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
@@ -169,7 +170,7 @@ const BAD_RECORDS: readonly (readonly [string, Buffer])[] = [
 
 function recordCases(nowMs: number): TestCase[] {
   const cases: TestCase[] = [];
-  for (const codec of [0, ...CODECS] as const) {
+  for (const codec of [Codec.NONE, ...CODECS] as const) {
     const addCase = (name: string, code: ErrorCode, block: Buffer, raw = false): void => {
       cases.push({
         name: `${CODEC_NAMES[codec]}: ${name}`,
@@ -178,10 +179,10 @@ function recordCases(nowMs: number): TestCase[] {
       });
     };
     for (const [name, block] of BAD_RECORDS) addCase(name, INVALID_RECORD, block);
-    if (codec === 0) continue;
+    if (codec === Codec.NONE) continue;
     const inner = batchOf(['x'], {}, nowMs);
     addCase('a nested batch', INVALID_RECORD, inner);
-    const nested = forgeBatch(recordsBlockOf(inner), { codec: 1, timestampMs: nowMs });
+    const nested = forgeBatch(recordsBlockOf(inner), { codec: Codec.GZIP, timestampMs: nowMs });
     addCase('a nested compressed batch', INVALID_RECORD, nested);
     addCase(
       'records that are compressed twice',
@@ -200,7 +201,7 @@ function decompressionCases(nowMs: number): TestCase[] {
   const singleRecord = (codec: CompressionCodec, valueBytes: number): Buffer =>
     forgeBatch(rawRecord(0, 0, -1, valueBytes, Buffer.alloc(valueBytes), 0), { codec, timestampMs: nowMs });
   return [
-    ...([1, 4] as const).map((codec) => ({
+    ...([Codec.GZIP, Codec.ZSTD] as const).map((codec) => ({
       name: `${CODEC_NAMES[codec]}: an 800 kB record that compresses below the limit`,
       code: NONE,
       bytes: singleRecord(codec, 800_000),
@@ -224,7 +225,7 @@ function decompressionCases(nowMs: number): TestCase[] {
       name: 'zstd: a few kilobytes that expand to more than 128 MiB',
       code: ErrorCode.MESSAGE_TOO_LARGE,
       topic: 'appendTime',
-      bytes: singleRecord(4, 135_000_000),
+      bytes: singleRecord(Codec.ZSTD, 135_000_000),
     },
   ];
 }
@@ -280,7 +281,7 @@ function policyCases(validBatch: BatchFactory, nowMs: number): TestCase[] {
       name: 'zstd before version 7',
       code: ErrorCode.UNSUPPORTED_COMPRESSION_TYPE,
       version: 6,
-      bytes: forgeBatch(recordsBlockOf(validBatch(['x'])), { codec: 4, timestampMs: nowMs }),
+      bytes: forgeBatch(recordsBlockOf(validBatch(['x'])), { codec: Codec.ZSTD, timestampMs: nowMs }),
     },
     { name: 'acks 2', code: ErrorCode.INVALID_REQUIRED_ACKS, acks: 2, bytes: validBatch() },
     { name: 'acks -2', code: ErrorCode.INVALID_REQUIRED_ACKS, acks: -2, bytes: validBatch() },
@@ -297,7 +298,7 @@ function policyCases(validBatch: BatchFactory, nowMs: number): TestCase[] {
       topic: 'segments',
       bytes: sized(501),
     },
-    ...([0, 1, 4] as const).map((codec) => ({
+    ...([Codec.NONE, Codec.GZIP, Codec.ZSTD] as const).map((codec) => ({
       name: `${CODEC_NAMES[codec]}: records without a key on a compacted topic`,
       code: INVALID_RECORD,
       topic: 'compacted',
@@ -309,10 +310,10 @@ function policyCases(validBatch: BatchFactory, nowMs: number): TestCase[] {
       code: INVALID_RECORD,
       topic: 'compacted',
       version: 7,
-      bytes: keyed(0, false),
+      bytes: keyed(Codec.NONE, false),
       recordErrors: [],
     },
-    { name: 'only records with keys', code: NONE, topic: 'compacted', bytes: keyed(0, true, true) },
+    { name: 'only records with keys', code: NONE, topic: 'compacted', bytes: keyed(Codec.NONE, true, true) },
     {
       name: 'an internal topic',
       code: ErrorCode.INVALID_TOPIC_EXCEPTION,

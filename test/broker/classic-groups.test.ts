@@ -17,6 +17,7 @@ import { ListGroupsRequest, ListGroupsResponse } from '../../src/protocol/messag
 import { OffsetDeleteRequest, OffsetDeleteResponse } from '../../src/protocol/messages/offset-delete.ts';
 import { SyncGroupRequest, SyncGroupResponse } from '../../src/protocol/messages/sync-group.ts';
 import { FindCoordinator as FIND, OffsetCommit as COMMIT, OffsetFetch as FETCH } from './helpers/apis.ts';
+import { KeyType } from './helpers/protocol-constants.ts';
 import type { TestClient } from './helpers/test-client.ts';
 import { type TestWorld, testInWorlds, virtualWorld } from './helpers/worlds.ts';
 import { test } from 'node:test';
@@ -32,6 +33,9 @@ const LIST = { request: ListGroupsRequest, response: ListGroupsResponse };
 const DESCRIBE = { request: DescribeGroupsRequest, response: DescribeGroupsResponse };
 const DELETE = { request: DeleteGroupsRequest, response: DeleteGroupsResponse };
 
+/** A version 1 ConsumerProtocolSubscription to topic `t`, without user data or owned partitions. */
+const SUBSCRIPTION = Buffer.from('0001000000010001740000000000000000', 'hex');
+
 const SETTINGS = { 'group.initial.rebalance.delay.ms': '0', 'offsets.topic.num.partitions': '4' };
 
 /** Starts a broker and creates the offsets topic and topic `t` with four partitions. */
@@ -42,7 +46,7 @@ async function start(world: TestWorld, settings: Readonly<Record<string, string>
   const created = await world.wait(
     client.call(CREATE_TOPICS, 7, { topics, timeoutMs: 10_000, validateOnly: false }),
   );
-  await world.wait(client.call(FIND, 4, { keyType: 0, coordinatorKeys: ['g'] }));
+  await world.wait(client.call(FIND, 4, { keyType: KeyType.GROUP, coordinatorKeys: ['g'] }));
   return { broker, client, topicId: created.topics[0]?.topicId ?? '' };
 }
 
@@ -89,7 +93,7 @@ function join(client: TestClient, memberId: string, fields: Partial<JoinGroupReq
     rebalanceTimeoutMs: 20_000,
     memberId,
     protocolType: 'consumer',
-    protocols: [{ name: 'range', metadata: Buffer.from('0001000000010001740000000000000000', 'hex') }],
+    protocols: [{ name: 'range', metadata: SUBSCRIPTION }],
     ...fields,
   });
 }
@@ -126,7 +130,10 @@ testInWorlds(
     const broker = await world.start(SETTINGS);
     const client = await world.connect(broker);
     for (let version = 0; version <= 6; version++) {
-      const request = version >= 4 ? { keyType: 0, coordinatorKeys: ['a', 'b'] } : { key: 'a', keyType: 0 };
+      const request =
+        version >= 4
+          ? { keyType: KeyType.GROUP, coordinatorKeys: ['a', 'b'] }
+          : { key: 'a', keyType: KeyType.GROUP };
       const response = await world.wait(client.call(FIND, version, request));
       const found = version >= 4 ? response.coordinators : [response];
       assert.deepEqual(
@@ -141,10 +148,11 @@ testInWorlds("FindCoordinator returns the leader of the transactional ID's parti
   const broker = await world.start(SETTINGS);
   const port = broker.addresses[0]?.port;
   const client = await world.connect(broker);
-  const [found] = (await world.wait(client.call(FIND, 4, { keyType: 1, coordinatorKeys: ['x'] })))
-    .coordinators;
+  const [found] = (
+    await world.wait(client.call(FIND, 4, { keyType: KeyType.TRANSACTION, coordinatorKeys: ['x'] }))
+  ).coordinators;
   assert.deepEqual([found?.errorCode, found?.port], [ErrorCode.NONE, port]);
-  const legacy = await world.wait(client.call(FIND, 2, { keyType: 1, key: 'x' }));
+  const legacy = await world.wait(client.call(FIND, 2, { keyType: KeyType.TRANSACTION, key: 'x' }));
   assert.deepEqual([legacy.errorCode, legacy.port], [ErrorCode.NONE, port]);
 });
 
@@ -386,8 +394,7 @@ testInWorlds('the size limit on member metadata applies to each protocol separat
 
 testInWorlds('a member that lists a protocol twice can join and rebalance', async (world) => {
   const { broker, client } = await start(world);
-  const metadata = Buffer.from('0001000000010001740000000000000000', 'hex');
-  const protocols = ['range', 'range', 'other'].map((name) => ({ name, metadata }));
+  const protocols = ['range', 'range', 'other'].map((name) => ({ name, metadata: SUBSCRIPTION }));
   const first = await world.wait(join(client, '', { protocols }, 3));
   assert.equal(first.errorCode, ErrorCode.NONE);
   assert.equal(first.protocolName, 'range');

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { ErrorCode } from '../../src/base/errors.ts';
+import { ConfigSource } from '../../src/config/dynamic/config-synonyms.ts';
+import { ConfigOperationType } from '../../src/metadata/configs/config-alterations.ts';
 import { isEvent } from '../harness/logged-events.ts';
 import { DescribeConfigs, IncrementalAlterConfigs } from './helpers/apis.ts';
 import { BrokerHarness } from './helpers/broker-harness.ts';
@@ -15,7 +17,9 @@ async function alter(harness: BrokerHarness, ...changes: readonly Change[]): Pro
   const resources = changes.map(([resourceType, resourceName, name, value]) => ({
     resourceType,
     resourceName,
-    configs: [{ name, configOperation: value === null ? 1 : 0, value }],
+    configs: [
+      { name, configOperation: value === null ? ConfigOperationType.DELETE : ConfigOperationType.SET, value },
+    ],
   }));
   const call = harness.client.call(IncrementalAlterConfigs, 1, { resources, validateOnly: false });
   return (await harness.world.wait(call)).responses.map(({ errorCode }) => errorCode);
@@ -53,7 +57,7 @@ testInWorlds('DescribeConfigs hides the values of sensitive and unknown configs'
   }
   const [listenerPassword] = await describe(harness, BROKER, '1', names[0]);
   assert.equal(listenerPassword?.isSensitive, true);
-  assert.equal(listenerPassword.configSource, 2);
+  assert.equal(listenerPassword.configSource, ConfigSource.DYNAMIC_BROKER);
 });
 
 testInWorlds('broker.id is described with the value of node.id', async (world) => {

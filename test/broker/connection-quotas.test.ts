@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { ConfigOperationType } from '../../src/metadata/configs/config-alterations.ts';
+import { ConfigResourceType } from '../../src/metadata/configs/configurations-image.ts';
 import type { Broker } from '../../src/node/broker.ts';
 import { ApiVersions, IncrementalAlterConfigs } from './helpers/apis.ts';
 import type { TestClient } from './helpers/test-client.ts';
@@ -27,7 +29,11 @@ async function setClusterDefault(
   name: string,
   value: string,
 ): Promise<void> {
-  const resource = { resourceType: 4, resourceName: '', configs: [{ name, configOperation: 0, value }] };
+  const resource = {
+    resourceType: ConfigResourceType.BROKER,
+    resourceName: '',
+    configs: [{ name, configOperation: ConfigOperationType.SET, value }],
+  };
   const response = await world.wait(
     client.call(IncrementalAlterConfigs, 1, { resources: [resource], validateOnly: false }),
   );

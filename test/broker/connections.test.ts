@@ -63,7 +63,7 @@ function createFixture(maxRetainedBytes = 1 << 20) {
       handle(context, request) {
         if (request.groupId === 'throws') throw new Error('simulated handler bug');
         serial.push(context);
-        if (request.groupId === 'at-once') context.respond({ errorCode: 0 });
+        if (request.groupId === 'immediate') context.respond({ errorCode: 0 });
       },
     }),
     api({
@@ -143,7 +143,7 @@ const produceResponse = { responses: [] };
 test('a serial request mutes the connection and blocks the next request until it completes', () => {
   const { network, serial, open } = createFixture();
   const id = open();
-  network.wakeUp([heartbeat(id, 1, 'slow'), heartbeat(id, 2, 'at-once'), heartbeat(id, 3, 'at-once')]);
+  network.wakeUp([heartbeat(id, 1, 'slow'), heartbeat(id, 2, 'immediate'), heartbeat(id, 3, 'immediate')]);
   assert.equal(serial.length, 1);
   assert.equal(network.stateOf(id).credits, 0);
   serial[0]?.respond({ errorCode: 0 });
@@ -168,7 +168,7 @@ test('a serial request waits for all earlier overlapping requests', () => {
   const id = open();
   network.wakeUp([
     produce(id, 1, Buffer.from('x')),
-    heartbeat(id, 2, 'at-once'),
+    heartbeat(id, 2, 'immediate'),
     produce(id, 3, Buffer.from('y')),
   ]);
   assert.equal(overlapping.length, 1);
@@ -194,7 +194,7 @@ test('a slow request does not block other connections', () => {
   const { network, open } = createFixture();
   const slow = open();
   const quick = open();
-  network.wakeUp([heartbeat(slow, 1, 'slow'), heartbeat(quick, 7, 'at-once')]);
+  network.wakeUp([heartbeat(slow, 1, 'slow'), heartbeat(quick, 7, 'immediate')]);
   assert.deepEqual(correlationIdsOf(network.stateOf(slow).sent), []);
   assert.deepEqual(correlationIdsOf(network.stateOf(quick).sent), [7]);
 });
@@ -205,10 +205,10 @@ test('a handler that throws closes only its own connection and logs one error', 
   const bad = open();
   const good = open();
   network.wakeUp([
-    heartbeat(bad, 0, 'at-once'),
+    heartbeat(bad, 0, 'immediate'),
     heartbeat(bad, 1, 'throws'),
-    heartbeat(bad, 2, 'at-once'),
-    heartbeat(good, 3, 'at-once'),
+    heartbeat(bad, 2, 'immediate'),
+    heartbeat(good, 3, 'immediate'),
   ]);
   assert.equal(network.stateOf(bad).closed, 'drain');
   assert.deepEqual(correlationIdsOf(network.stateOf(bad).sent), [0]);
@@ -225,7 +225,7 @@ test('a malformed request closes the connection and logs one line', () => {
     bytes.writeInt16BE(-1, 8);
     return bytes;
   };
-  const validFrame = heartbeat(0, 1, 'at-once').bytes;
+  const validFrame = heartbeat(0, 1, 'immediate').bytes;
   const cases: [string, Buffer][] = [
     ['an empty frame', Buffer.alloc(0)],
     ['a partial header', Buffer.alloc(9)],
@@ -241,7 +241,7 @@ test('a malformed request closes the connection and logs one line', () => {
     const { network, counters, lines, serial, open } = createFixture();
     const id = open();
     const other = open();
-    network.wakeUp([{ connection: id, bytes }, heartbeat(other, 9, 'at-once')]);
+    network.wakeUp([{ connection: id, bytes }, heartbeat(other, 9, 'immediate')]);
     assert.equal(network.stateOf(id).closed, 'drain', description);
     assert.equal(counters.malformedFrames, 1, description);
     assert.equal(lines.length, 1, description);
@@ -265,7 +265,7 @@ test('a request truncated at any length closes the connection', () => {
 test('trailing bytes are ignored and counted', () => {
   const { network, counters, open } = createFixture();
   const id = open();
-  const { bytes } = heartbeat(id, 5, 'at-once');
+  const { bytes } = heartbeat(id, 5, 'immediate');
   network.wakeUp([{ connection: id, bytes: Buffer.concat([bytes, Buffer.from('tail')]) }]);
   assert.deepEqual(correlationIdsOf(network.stateOf(id).sent), [5]);
   assert.equal(counters.trailingBytes, 4);
@@ -275,7 +275,7 @@ test('trailing bytes are ignored and counted', () => {
 test('a throttled response is sent immediately, then the connection is muted for the throttle time', () => {
   const { clock, network, serial, open } = createFixture();
   const id = open();
-  network.wakeUp([heartbeat(id, 1, 'slow'), heartbeat(id, 2, 'at-once')]);
+  network.wakeUp([heartbeat(id, 1, 'slow'), heartbeat(id, 2, 'immediate')]);
   const context = serial[0] as RequestContext<{ errorCode: number }>;
   context.throttleMs = 500;
   context.respond({ errorCode: 0 });
@@ -292,7 +292,7 @@ test('a connection with too many unsent bytes is muted until they drain', () => 
   const { network, open } = createFixture();
   const id = open();
   network.stateOf(id).unsentBytes = 2 << 20;
-  network.wakeUp([heartbeat(id, 1, 'at-once')]);
+  network.wakeUp([heartbeat(id, 1, 'immediate')]);
   assert.equal(network.stateOf(id).credits, 0);
   network.drained(id);
   assert.ok(network.stateOf(id).credits > 0);
@@ -309,7 +309,7 @@ test('retained bytes are bounded across all connections', () => {
   assert.equal(network.stateOf(first).credits, 0);
   assert.equal(network.stateOf(second).credits, 0);
   const small = open();
-  network.wakeUp([heartbeat(small, 4, 'at-once'), produce(small, 5, Buffer.alloc(60_000))]);
+  network.wakeUp([heartbeat(small, 4, 'immediate'), produce(small, 5, Buffer.alloc(60_000))]);
   assert.deepEqual(
     correlationIdsOf(network.stateOf(small).sent),
     [4],
@@ -388,7 +388,7 @@ test('draining closes idle connections immediately and busy ones after their res
   const { network, serial, connections, open } = createFixture();
   const idle = open();
   const busy = open();
-  network.wakeUp([heartbeat(busy, 1, 'slow'), heartbeat(busy, 2, 'at-once')]);
+  network.wakeUp([heartbeat(busy, 1, 'slow'), heartbeat(busy, 2, 'immediate')]);
   let drained = false;
   connections.drain(() => {
     drained = true;

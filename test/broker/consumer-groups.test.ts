@@ -1,6 +1,7 @@
 // Wire-level tests of KIP-848 consumer groups: their two APIs, and how the other group APIs treat them.
 import assert from 'node:assert/strict';
 import { ErrorCode } from '../../src/base/errors.ts';
+import { ConfigOperationType } from '../../src/metadata/configs/config-alterations.ts';
 import {
   ConsumerGroupDescribeRequest,
   ConsumerGroupDescribeResponse,
@@ -24,6 +25,7 @@ import {
   OffsetCommit as COMMIT,
   OffsetFetch as FETCH,
 } from './helpers/apis.ts';
+import { KeyType } from './helpers/protocol-constants.ts';
 import type { TestClient } from './helpers/test-client.ts';
 import { type TestWorld, testInWorlds } from './helpers/worlds.ts';
 
@@ -51,7 +53,7 @@ async function start(world: TestWorld) {
   const broker = await world.start(SETTINGS);
   const client = await world.connect(broker);
   const topicId = await createTopic(world, client, 't');
-  await world.wait(client.call(FIND, 4, { keyType: 0, coordinatorKeys: ['g'] }));
+  await world.wait(client.call(FIND, 4, { keyType: KeyType.GROUP, coordinatorKeys: ['g'] }));
   return { broker, client, topicId };
 }
 
@@ -208,8 +210,8 @@ testInWorlds('group configs override the heartbeat interval and session timeout'
   const joined = await world.wait(join(client, 'a'));
   assert.equal(joined.heartbeatIntervalMs, 5_000);
   const configs = [
-    { name: 'consumer.heartbeat.interval.ms', configOperation: 0, value: '7000' },
-    { name: 'consumer.session.timeout.ms', configOperation: 0, value: '50000' },
+    { name: 'consumer.heartbeat.interval.ms', configOperation: ConfigOperationType.SET, value: '7000' },
+    { name: 'consumer.session.timeout.ms', configOperation: ConfigOperationType.SET, value: '50000' },
   ];
   const altered = await world.wait(
     client.call(ALTER, 1, {

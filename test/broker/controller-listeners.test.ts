@@ -4,6 +4,7 @@ import { defineCall } from '../../src/client/apis.ts';
 import { ApiKey } from '../../src/protocol/api-keys.ts';
 import { FetchSnapshotRequest, FetchSnapshotResponse } from '../../src/protocol/messages/fetch-snapshot.ts';
 import { encodeAddress, encodePrincipal } from '../../src/protocol/principal-bytes.ts';
+import { EndpointType } from '../../src/server/api/describe-cluster.ts';
 import {
   ApiVersions,
   CreateTopics,
@@ -12,6 +13,7 @@ import {
   Metadata,
   UpdateFeatures,
 } from './helpers/apis.ts';
+import { UpgradeType } from './helpers/protocol-constants.ts';
 import { testInWorlds } from './helpers/worlds.ts';
 
 const SOFTWARE = { clientSoftwareName: 'test', clientSoftwareVersion: '1.0' };
@@ -60,15 +62,19 @@ testInWorlds(
     const [address] = broker.controllerAddresses;
     await world.advance(50);
     const request = { includeClusterAuthorizedOperations: false, includeFencedBrokers: false };
-    const cluster = await world.wait(client.call(DescribeCluster, 2, { ...request, endpointType: 2 }));
+    const cluster = await world.wait(
+      client.call(DescribeCluster, 2, { ...request, endpointType: EndpointType.CONTROLLER }),
+    );
     assert.equal(cluster.errorCode, ErrorCode.NONE);
-    assert.equal(cluster.endpointType, 2);
+    assert.equal(cluster.endpointType, EndpointType.CONTROLLER);
     assert.equal(cluster.controllerId, broker.nodeId);
     assert.deepEqual(
       cluster.brokers.map(({ brokerId, host, port }) => [brokerId, host, port]),
       [[broker.nodeId, '127.0.0.1', address?.port]],
     );
-    const mismatched = await world.wait(client.call(DescribeCluster, 2, { ...request, endpointType: 1 }));
+    const mismatched = await world.wait(
+      client.call(DescribeCluster, 2, { ...request, endpointType: EndpointType.BROKER }),
+    );
     assert.equal(mismatched.errorCode, ErrorCode.MISMATCHED_ENDPOINT_TYPE);
   },
 );
@@ -102,7 +108,7 @@ testInWorlds('a controller registers its supported features on every startup', a
     const broker = await world.start(LISTENERS);
     const client = await world.connect(broker, 'CONTROLLER');
     await world.advance(50);
-    const upgrade = { feature: 'group.version', maxVersionLevel: 99, upgradeType: 1 };
+    const upgrade = { feature: 'group.version', maxVersionLevel: 99, upgradeType: UpgradeType.UPGRADE };
     const rejected = await world.wait(
       client.call(UpdateFeatures, 2, { timeoutMs: 1_000, featureUpdates: [upgrade], validateOnly: false }),
     );

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { ErrorCode } from '../../src/base/errors.ts';
+import { ConfigOperationType } from '../../src/metadata/configs/config-alterations.ts';
 import { isEvent } from '../harness/logged-events.ts';
 import { DescribeProducers, IncrementalAlterConfigs } from './helpers/apis.ts';
 import { batchOf, BrokerHarness, compute, recordsIn, valuesOf } from './helpers/broker-harness.ts';
@@ -10,7 +11,7 @@ const BROKER_RESOURCE = 4;
 
 /** Sets a dynamic cluster-wide default config. */
 async function setClusterDefault(harness: BrokerHarness, name: string, value: string): Promise<ErrorCode> {
-  const configs = [{ name, configOperation: 0, value }];
+  const configs = [{ name, configOperation: ConfigOperationType.SET, value }];
   const resources = [{ resourceType: BROKER_RESOURCE, resourceName: '', configs }];
   const response = await harness.world.wait(
     harness.client.call(IncrementalAlterConfigs, 1, { resources, validateOnly: false }),

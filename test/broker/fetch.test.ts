@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
+import { IsolationLevel } from '../../src/client/list-offsets.ts';
 import { isEvent } from '../harness/logged-events.ts';
 import { DeleteTopics, Fetch } from './helpers/apis.ts';
 import { batchOf, BrokerHarness, recordsIn, valuesOf } from './helpers/broker-harness.ts';
@@ -464,7 +465,7 @@ testInWorlds('a read_committed fetch returns an empty list of aborted transactio
   const harness = await BrokerHarness.open(world);
   await harness.createTopic('t');
   await harness.produce('t', batchOf(['x']));
-  const committed = await harness.fetch('t', 0, { isolationLevel: 1 });
+  const committed = await harness.fetch('t', 0, { isolationLevel: IsolationLevel.READ_COMMITTED });
   assert.deepEqual(committed.abortedTransactions, []);
   assert.equal(committed.lastStableOffset, 1);
   assert.equal((await harness.fetch('t', 0)).abortedTransactions, null);

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { ErrorCode } from '../../src/base/errors.ts';
+import { IsolationLevel } from '../../src/client/list-offsets.ts';
 import { ListOffsets, OffsetForLeaderEpoch } from './helpers/apis.ts';
 import { batchOf, BrokerHarness } from './helpers/broker-harness.ts';
 import { testInWorlds } from './helpers/worlds.ts';
@@ -7,6 +8,9 @@ import { testInWorlds } from './helpers/worlds.ts';
 const LATEST = -1;
 const EARLIEST = -2;
 const MAX_TIMESTAMP = -3;
+const EARLIEST_LOCAL = -4;
+const LATEST_TIERED = -5;
+const EARLIEST_PENDING_UPLOAD = -6;
 
 /** Sends ListOffsets for one partition and returns the partition response. */
 async function listOffset(
@@ -54,7 +58,7 @@ testInWorlds('ListOffsets finds the latest and earliest offsets and offsets by t
     assert.equal((await listOffset(harness, EARLIEST, { version })).offset, 0);
     if (version >= 4) assert.equal(latest.leaderEpoch, 0);
   }
-  assert.equal((await listOffset(harness, LATEST, { isolation: 1 })).offset, 8);
+  assert.equal((await listOffset(harness, LATEST, { isolation: IsolationLevel.READ_COMMITTED })).offset, 8);
   const lookUp = async (timestampMs: number) => {
     const { offset, timestamp } = await listOffset(harness, timestampMs);
     return [offset, timestamp];
@@ -71,11 +75,11 @@ testInWorlds('each special timestamp requires the version that introduced it', a
   const harness = await BrokerHarness.open(world);
   await harness.createTopic('t');
   await harness.produce('t', batchOf(['a']));
-  const cases: [number, number, number][] = [
+  const cases: [timestamp: number, minVersion: number, offset: number][] = [
     [MAX_TIMESTAMP, 7, 0],
-    [-4, 8, 0],
-    [-5, 9, -1],
-    [-6, 11, -1],
+    [EARLIEST_LOCAL, 8, 0],
+    [LATEST_TIERED, 9, -1],
+    [EARLIEST_PENDING_UPLOAD, 11, -1],
   ];
   for (const [timestamp, minVersion, offset] of cases) {
     const before = await listOffset(harness, timestamp, { version: minVersion - 1 });

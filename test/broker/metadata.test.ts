@@ -1,11 +1,14 @@
 import assert from 'node:assert/strict';
 import { ErrorCode } from '../../src/base/errors.ts';
 import type { DescribeTopicPartitionsResponse } from '../../src/protocol/messages/describe-topic-partitions.ts';
+import { AclOperation } from '../../src/security/authorizer.ts';
 import { CreateTopics, DeleteTopics, DescribeTopicPartitions, Metadata } from './helpers/apis.ts';
 import { batchOf, BrokerHarness } from './helpers/broker-harness.ts';
 import { testInWorlds } from './helpers/worlds.ts';
 
 const UNKNOWN_ID = 'AAAAAAAAAAAAAAAAAAAAAg';
+/** The value of an authorized operations field that was not requested. */
+const OPERATIONS_OMITTED = -(2 ** 31);
 
 testInWorlds(
   'an unknown topic is auto-created if both client and broker allow it, and is usable immediately',
@@ -222,11 +225,11 @@ testInWorlds('authorized operations are returned only when requested', async (wo
       }),
     );
   const omitted = await requestMetadata(false);
-  assert.equal(omitted.clusterAuthorizedOperations, -2147483648);
-  assert.equal(omitted.topics[0]?.topicAuthorizedOperations, -2147483648);
+  assert.equal(omitted.clusterAuthorizedOperations, OPERATIONS_OMITTED);
+  assert.equal(omitted.topics[0]?.topicAuthorizedOperations, OPERATIONS_OMITTED);
   const included = await requestMetadata(true);
-  assert.ok((included.topics[0]?.topicAuthorizedOperations ?? 0) & (1 << 4), 'write');
-  assert.ok(included.clusterAuthorizedOperations & (1 << 5), 'create');
+  assert.ok((included.topics[0]?.topicAuthorizedOperations ?? 0) & (1 << AclOperation.WRITE), 'write');
+  assert.ok(included.clusterAuthorizedOperations & (1 << AclOperation.CREATE), 'create');
 });
 
 testInWorlds(

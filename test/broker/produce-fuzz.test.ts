@@ -10,6 +10,7 @@ import { ErrorCode } from '../../src/base/errors.ts';
 import type { CompressionCodec } from '../../src/io/compute.ts';
 import {
   BATCH_HEADER_BYTES,
+  BATCH_OVERHEAD_BYTES,
   BatchField,
   BatchView,
   computeBatchCrc,
@@ -19,6 +20,7 @@ import { BLOCK_BUDGET_BYTES } from '../../src/records/block-budget.ts';
 import { buildCompressedBatch } from '../../src/records/builder.ts';
 import { openRecords, type RecordView } from '../../src/records/reader.ts';
 import { BrokerHarness, compute } from './helpers/broker-harness.ts';
+import { Codec } from './helpers/protocol-constants.ts';
 import { testInWorlds } from './helpers/worlds.ts';
 
 const SEED = Number(process.env['ODRADEK_SEED'] ?? 20_261_125);
@@ -104,7 +106,7 @@ async function validateLog(bytes: Buffer): Promise<number[]> {
     assert.equal(baseOffset, nextOffset, 'offsets are contiguous');
     const records = await recordsAt(bytes, position);
     assert.equal(records.length, recordCount);
-    if (view.codec !== 0)
+    if (view.codec !== Codec.NONE)
       for (const [i, { offset }] of records.entries()) assert.equal(offset, baseOffset + i);
     baseOffsets.push(baseOffset);
     nextOffset = view.at(bytes, position).endOffset;
@@ -152,9 +154,9 @@ function corrupt(random: Random, batch: Buffer): Buffer {
   for (let i = random.between(1, 3); i > 0; i--) bytes = mutateOnce(random, bytes);
   if (bytes.length < BATCH_HEADER_BYTES || random.chance(0.15)) return bytes;
   if (random.chance(0.8)) {
-    bytes.writeInt32BE(bytes.length - 12, BatchField.batchLength);
+    bytes.writeInt32BE(bytes.length - BATCH_OVERHEAD_BYTES, BatchField.batchLength);
     bytes.writeInt8(2, BatchField.magic);
-    bytes.fill(0, 0, 8);
+    bytes.writeBigInt64BE(0n, BatchField.baseOffset);
   }
   bytes.writeUInt32BE(computeBatchCrc(compute, bytes, 0, bytes.length), BatchField.crc);
   return bytes;

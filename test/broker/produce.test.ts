@@ -1,50 +1,50 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
-import { BATCH_HEADER_BYTES } from '../../src/records/batch.ts';
+import { BATCH_HEADER_BYTES, BatchField } from '../../src/records/batch.ts';
 import { buildBatch } from '../../src/records/builder.ts';
 import { EndTxn, FindCoordinator, InitProducerId, ListOffsets, Metadata, Produce } from './helpers/apis.ts';
 import { batchOf, BrokerHarness, compute, valuesOf, recordsIn } from './helpers/broker-harness.ts';
+import { patchBatch } from './helpers/malformed-batches.ts';
+import { KeyType } from './helpers/protocol-constants.ts';
 import { testInWorlds, virtualWorld } from './helpers/worlds.ts';
 
 const NOW = 1_767_225_600_000;
-
-/** Applies `change` to the batch in place and recomputes its CRC. */
-function patchBatch(batch: Buffer, change: (batch: Buffer) => void): Buffer {
-  change(batch);
-  batch.writeUInt32BE(compute.crc32c(batch, 21, batch.length), 17);
-  return batch;
-}
 
 testInWorlds(
   'an invalid batch is rejected without appending anything or closing the connection',
   async (world) => {
     const harness = await BrokerHarness.open(world);
     await harness.createTopic('t', 1, { 'max.message.bytes': '2000' });
-    await harness
-      .createTopic('small', 1, { 'internal.segment.bytes': '1000', 'max.message.bytes': '5000' })
-      .catch(() => {});
     const cases: [string, Buffer | null, number][] = [
       ['no records', null, ErrorCode.INVALID_RECORD],
       ['empty records', Buffer.alloc(0), ErrorCode.INVALID_RECORD],
       ['two batches', Buffer.concat([batchOf(['a']), batchOf(['b'])]), ErrorCode.INVALID_RECORD],
       ['a wrong checksum', flipByte(batchOf(['a']), BATCH_HEADER_BYTES + 3), ErrorCode.CORRUPT_MESSAGE],
-      ['magic 1', patchBatch(batchOf(['a']), (b) => b.writeInt8(1, 16)), ErrorCode.INVALID_RECORD],
-      ['magic 3', patchBatch(batchOf(['a']), (b) => b.writeInt8(3, 16)), ErrorCode.CORRUPT_MESSAGE],
+      [
+        'magic 1',
+        patchBatch(batchOf(['a']), (b) => b.writeInt8(1, BatchField.magic)),
+        ErrorCode.INVALID_RECORD,
+      ],
+      [
+        'magic 3',
+        patchBatch(batchOf(['a']), (b) => b.writeInt8(3, BatchField.magic)),
+        ErrorCode.CORRUPT_MESSAGE,
+      ],
       ['a nonzero base offset', batchOf(['a'], { baseOffset: 5 }), ErrorCode.INVALID_RECORD],
       [
         'a record count of 0',
-        patchBatch(batchOf(['a']), (b) => b.writeInt32BE(0, 57)),
+        patchBatch(batchOf(['a']), (b) => b.writeInt32BE(0, BatchField.recordCount)),
         ErrorCode.INVALID_RECORD,
       ],
       [
         'a record count that is too high',
-        patchBatch(batchOf(['a']), (b) => b.writeInt32BE(2, 57)),
+        patchBatch(batchOf(['a']), (b) => b.writeInt32BE(2, BatchField.recordCount)),
         ErrorCode.INVALID_RECORD,
       ],
       [
         'an inconsistent last offset delta',
-        patchBatch(batchOf(['a']), (b) => b.writeInt32BE(7, 23)),
+        patchBatch(batchOf(['a']), (b) => b.writeInt32BE(7, BatchField.lastOffsetDelta)),
         ErrorCode.INVALID_RECORD,
       ],
       ['a control batch', batchOf(['a'], { control: true }), ErrorCode.INVALID_RECORD],
@@ -229,7 +229,9 @@ testInWorlds('a transactional write is accepted only after the coordinator verif
     world.wait(client.call(InitProducerId, 4, { transactionalId, transactionTimeoutMs }));
   assert.equal((await init('')).errorCode, ErrorCode.INVALID_REQUEST);
   assert.equal((await init('tx')).errorCode, ErrorCode.NOT_COORDINATOR);
-  await world.wait(client.call(FindCoordinator, 4, { keyType: 1, coordinatorKeys: ['tx'] }));
+  await world.wait(
+    client.call(FindCoordinator, 4, { keyType: KeyType.TRANSACTION, coordinatorKeys: ['tx'] }),
+  );
   assert.equal((await init('tx', 900_001)).errorCode, ErrorCode.INVALID_TRANSACTION_TIMEOUT);
   const { errorCode, producerId, producerEpoch } = await init('tx');
   assert.deepEqual([errorCode, producerEpoch], [ErrorCode.NONE, 0]);

@@ -8,7 +8,7 @@ import { updateFeatures } from '../../src/client/admin/update-features.ts';
 import { GroupAdmin } from '../../src/client/admin/group-admin.ts';
 import { GroupMember } from '../../src/client/consumer/group-member.ts';
 import { Producer, type ProducerOptions } from '../../src/client/producer/producer.ts';
-import { BatchView } from '../../src/records/batch.ts';
+import { BATCH_HEADER_BYTES, BatchView } from '../../src/records/batch.ts';
 import type { Broker } from '../../src/node/broker.ts';
 import { type TestWorld, testInWorlds, virtualWorld } from './helpers/worlds.ts';
 
@@ -114,7 +114,7 @@ function testInProtocols(title: string, run: (fixture: TransactionFixture) => Pr
 function epochsIn(bytes: Buffer): Set<number> {
   const view = new BatchView();
   const epochs = new Set<number>();
-  for (let position = 0; position + 61 <= bytes.length; position += view.sizeBytes) {
+  for (let position = 0; position + BATCH_HEADER_BYTES <= bytes.length; position += view.sizeBytes) {
     view.at(bytes, position);
     if (view.baseOffset === 0 && position > 0) break;
     if (!view.isControl) epochs.add(view.producerEpoch);

@@ -9,6 +9,7 @@ import {
   UpdateFeatures,
 } from './helpers/apis.ts';
 import { BrokerHarness } from './helpers/broker-harness.ts';
+import { UpgradeType } from './helpers/protocol-constants.ts';
 import { testInWorlds } from './helpers/worlds.ts';
 
 const OTHER_DIRECTORY = 'AAAAAAAAAAAAAAAAAAAAZw';
@@ -26,7 +27,7 @@ function updateFeature(
   harness: BrokerHarness,
   feature: string,
   maxVersionLevel: number,
-  upgradeType = 1,
+  upgradeType: number = UpgradeType.UPGRADE,
   validateOnly = false,
 ) {
   const featureUpdates = [{ feature, maxVersionLevel, allowDowngrade: false, upgradeType }];
@@ -88,7 +89,7 @@ testInWorlds('upgrading kraft.version online enables voter changes and survives 
   const remove = (voterId: number, voterDirectoryId: string) =>
     world.wait(harness.client.call(RemoveRaftVoter, 0, { clusterId, voterId, voterDirectoryId }));
   assert.equal((await remove(7, OTHER_DIRECTORY)).errorCode, ErrorCode.UNSUPPORTED_VERSION);
-  assert.equal((await updateFeature(harness, 'kraft.version', 1, 1, true)).errorCode, 0);
+  assert.equal((await updateFeature(harness, 'kraft.version', 1, UpgradeType.UPGRADE, true)).errorCode, 0);
   assert.equal(await finalizedLevel(harness, 'kraft.version'), 0);
   assert.equal(
     (await updateFeature(harness, 'kraft.version', 2)).errorCode,
@@ -98,7 +99,7 @@ testInWorlds('upgrading kraft.version online enables voter changes and survives 
   assert.equal(await finalizedLevel(harness, 'kraft.version'), 1);
   assert.equal((await updateFeature(harness, 'kraft.version', 1)).errorCode, 0);
   assert.equal(
-    (await updateFeature(harness, 'kraft.version', 0, 2)).errorCode,
+    (await updateFeature(harness, 'kraft.version', 0, UpgradeType.SAFE_DOWNGRADE)).errorCode,
     ErrorCode.INVALID_UPDATE_VERSION,
   );
   await harness.createTopic('after');
@@ -147,12 +148,15 @@ testInWorlds(
 testInWorlds('features can be downgraded and upgraded online', async (world) => {
   const harness = await BrokerHarness.open(world);
   assert.equal(await finalizedLevel(harness, 'metadata.version'), 29);
-  assert.equal((await updateFeature(harness, 'metadata.version', 28, 2)).errorCode, 0);
+  assert.equal(
+    (await updateFeature(harness, 'metadata.version', 28, UpgradeType.SAFE_DOWNGRADE)).errorCode,
+    0,
+  );
   assert.equal(await finalizedLevel(harness, 'metadata.version'), 28);
-  const rejected = await updateFeature(harness, 'metadata.version', 20, 2);
+  const rejected = await updateFeature(harness, 'metadata.version', 20, UpgradeType.SAFE_DOWNGRADE);
   assert.equal(rejected.errorCode, ErrorCode.INVALID_UPDATE_VERSION);
   assert.match(rejected.errorMessage ?? '', /Refusing to perform the requested downgrade/);
   assert.equal((await updateFeature(harness, 'metadata.version', 29)).errorCode, 0);
-  assert.equal((await updateFeature(harness, 'share.version', 0, 2)).errorCode, 0);
+  assert.equal((await updateFeature(harness, 'share.version', 0, UpgradeType.SAFE_DOWNGRADE)).errorCode, 0);
   assert.equal(await finalizedLevel(harness, 'share.version'), 0);
 });

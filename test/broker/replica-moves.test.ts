@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
+import { ConfigOperationType } from '../../src/metadata/configs/config-alterations.ts';
+import { ConfigResourceType } from '../../src/metadata/configs/configurations-image.ts';
 import { isEvent } from '../harness/logged-events.ts';
 import {
   AlterReplicaLogDirs,
@@ -103,8 +105,8 @@ testWithDisk('a move is throttled by its quota and can be canceled while throttl
   const values = await produceValues(harness, 2000);
   const name = 'replica.alter.log.dirs.io.max.bytes.per.second';
   const setQuota = async (rate: string): Promise<void> => {
-    const configs = [{ name, configOperation: 0, value: rate }];
-    const resources = [{ resourceType: 4, resourceName: '', configs }];
+    const configs = [{ name, configOperation: ConfigOperationType.SET, value: rate }];
+    const resources = [{ resourceType: ConfigResourceType.BROKER, resourceName: '', configs }];
     await world.wait(harness.client.call(IncrementalAlterConfigs, 1, { resources, validateOnly: false }));
   };
   // 4 MB at 400 KB/s.

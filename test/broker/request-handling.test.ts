@@ -2,9 +2,13 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ErrorCode } from '../../src/base/errors.ts';
+import { ConfigSource } from '../../src/config/dynamic/config-synonyms.ts';
+import { ConfigOperationType } from '../../src/metadata/configs/config-alterations.ts';
+import { ConfigResourceType } from '../../src/metadata/configs/configurations-image.ts';
 import { ApiKey } from '../../src/protocol/api-keys.ts';
 import { codecOf } from '../../src/protocol/codec.ts';
 import { readCorrelationId } from '../../src/protocol/headers.ts';
+import { EndpointType } from '../../src/server/api/describe-cluster.ts';
 import {
   ApiVersions,
   DescribeCluster,
@@ -183,13 +187,16 @@ testInWorlds("DescribeCluster returns the brokers on the client's listener", asy
     assert.ok(response.clusterAuthorizedOperations > 0);
   }
   const controllers = await world.wait(
-    harness.client.call(DescribeCluster, 1, { includeClusterAuthorizedOperations: false, endpointType: 2 }),
+    harness.client.call(DescribeCluster, 1, {
+      includeClusterAuthorizedOperations: false,
+      endpointType: EndpointType.CONTROLLER,
+    }),
   );
   assert.equal(controllers.errorCode, ErrorCode.MISMATCHED_ENDPOINT_TYPE);
   assert.match(controllers.errorMessage ?? '', /endpoint type CONTROLLER, .* of type BROKER/);
   assert.equal(
     controllers.endpointType,
-    1,
+    EndpointType.BROKER,
     'the response has the actual endpoint type, not the requested one',
   );
 });
@@ -211,32 +218,39 @@ testInWorlds(
       assert.ok(result);
       return result;
     };
-    const topic = await describe(2, 't', ['segment.bytes', 'retention.ms', 'max.message.bytes']);
+    const topic = await describe(ConfigResourceType.TOPIC, 't', [
+      'segment.bytes',
+      'retention.ms',
+      'max.message.bytes',
+    ]);
     const values = topic.configs
       .map(({ name, value, configSource }) => `${name} ${value} ${configSource}`)
       .sort();
     // As in Kafka, a static log.retention.hours is not reported as the source of retention.ms.
     assert.deepEqual(values, [
-      'max.message.bytes 1048588 5',
-      'retention.ms 18000000 5',
-      'segment.bytes 2000000 1',
+      `max.message.bytes 1048588 ${ConfigSource.DEFAULT}`,
+      `retention.ms 18000000 ${ConfigSource.DEFAULT}`,
+      `segment.bytes 2000000 ${ConfigSource.TOPIC}`,
     ]);
     assert.ok(topic.configs.every(({ documentation }) => (documentation?.length ?? 0) > 10));
-    assert.ok((await describe(2, 't', null)).configs.length > 20);
-    const broker = await describe(4, '1', ['log.retention.hours', 'num.partitions']);
+    assert.ok((await describe(ConfigResourceType.TOPIC, 't', null)).configs.length > 20);
+    const broker = await describe(ConfigResourceType.BROKER, '1', ['log.retention.hours', 'num.partitions']);
     assert.deepEqual(
       broker.configs.map(({ name, value, configSource }) => `${name} ${value} ${configSource}`).sort(),
-      ['log.retention.hours 5 4', 'num.partitions 1 5'],
+      [`log.retention.hours 5 ${ConfigSource.STATIC_BROKER}`, `num.partitions 1 ${ConfigSource.DEFAULT}`],
     );
-    assert.equal((await describe(2, 'unknown', null)).errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
-    assert.equal((await describe(4, '7', null)).errorCode, ErrorCode.INVALID_REQUEST);
+    assert.equal(
+      (await describe(ConfigResourceType.TOPIC, 'unknown', null)).errorCode,
+      ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+    );
+    assert.equal((await describe(ConfigResourceType.BROKER, '7', null)).errorCode, ErrorCode.INVALID_REQUEST);
     const altered = await world.wait(
       harness.client.call(IncrementalAlterConfigs, 1, {
         resources: [
           {
-            resourceType: 2,
+            resourceType: ConfigResourceType.TOPIC,
             resourceName: 't',
-            configs: [{ name: 'max.message.bytes', configOperation: 0, value: '500' }],
+            configs: [{ name: 'max.message.bytes', configOperation: ConfigOperationType.SET, value: '500' }],
           },
         ],
         validateOnly: false,
@@ -262,9 +276,9 @@ testInWorlds('a dynamic broker config applies to topics that do not override it'
       harness.client.call(IncrementalAlterConfigs, 1, {
         resources: [
           {
-            resourceType: 4,
+            resourceType: ConfigResourceType.BROKER,
             resourceName,
-            configs: [{ name: 'message.max.bytes', configOperation: 0, value }],
+            configs: [{ name: 'message.max.bytes', configOperation: ConfigOperationType.SET, value }],
           },
         ],
         validateOnly: false,
@@ -277,7 +291,7 @@ testInWorlds('a dynamic broker config applies to topics that do not override it'
   const described = await world.wait(
     harness.client.call(DescribeConfigs, 4, {
       resources: ['plain', 'own'].map((resourceName) => ({
-        resourceType: 2,
+        resourceType: ConfigResourceType.TOPIC,
         resourceName,
         configurationKeys: ['max.message.bytes'],
       })),
@@ -288,7 +302,7 @@ testInWorlds('a dynamic broker config applies to topics that do not override it'
     described.results.map(({ configs }) =>
       configs.map(({ value, configSource, synonyms }) => [value, configSource, synonyms.length]),
     ),
-    [[['500', 3, 2]], [['1000', 1, 3]]],
+    [[['500', ConfigSource.DYNAMIC_DEFAULT_BROKER, 2]], [['1000', ConfigSource.TOPIC, 3]]],
   );
   assert.equal((await alter('1', '2000')).responses[0]?.errorCode, ErrorCode.NONE);
   assert.deepEqual([await accepts('plain', 600), await accepts('own', 1100)], [true, false]);

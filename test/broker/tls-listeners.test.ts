@@ -9,6 +9,8 @@ import { type TestContext, test } from 'node:test';
 import tls from 'node:tls';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { type KeyPair, createCa, issueCertificate } from '../../src/io/node/tls/certificate-generator.ts';
+import { ConfigOperationType } from '../../src/metadata/configs/config-alterations.ts';
+import { ConfigResourceType } from '../../src/metadata/configs/configurations-image.ts';
 import type { Broker } from '../../src/node/broker.ts';
 import { isEvent } from '../harness/logged-events.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
@@ -43,10 +45,10 @@ async function open(t: TestContext, overrides: Readonly<Record<string, string>> 
   const alter = async (changes: Readonly<Record<string, string>>) => {
     const configs = Object.entries(changes).map(([name, value]) => ({
       name: `listener.name.ssl.${name}`,
-      configOperation: 0,
+      configOperation: ConfigOperationType.SET,
       value,
     }));
-    const resources = [{ resourceType: 4, resourceName: '1', configs }];
+    const resources = [{ resourceType: ConfigResourceType.BROKER, resourceName: '1', configs }];
     const { responses } = await client.call(IncrementalAlterConfigs, 1, { resources, validateOnly: false });
     return responses[0] ?? assert.fail();
   };

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode, errorName } from '../../src/base/errors.ts';
 import { Random } from '../../src/base/random.ts';
+import { IsolationLevel } from '../../src/client/list-offsets.ts';
 import { DescribeProducers, DescribeTransactions, ListOffsets, ListTransactions } from './helpers/apis.ts';
 import { BrokerHarness } from './helpers/broker-harness.ts';
 import { TRANSACTION_V1, TRANSACTION_V2, TransactionalProducer } from './helpers/transactional-producer.ts';
@@ -34,7 +35,7 @@ async function list(
 async function lastStableOffset({ world, client }: BrokerHarness, topic: string): Promise<number> {
   const topics = [{ name: topic, partitions: [{ partitionIndex: 0, timestamp: -1n }] }];
   const response = await world.wait(
-    client.call(ListOffsets, 7, { replicaId: -1, isolationLevel: 1, topics }),
+    client.call(ListOffsets, 7, { replicaId: -1, isolationLevel: IsolationLevel.READ_COMMITTED, topics }),
   );
   return response.topics[0]?.partitions[0]?.offset ?? -2;
 }

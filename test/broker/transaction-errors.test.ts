@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { errorName } from '../../src/base/errors.ts';
+import { ConfigOperationType } from '../../src/metadata/configs/config-alterations.ts';
+import { ConfigResourceType } from '../../src/metadata/configs/configurations-image.ts';
 import { codecOf } from '../../src/protocol/codec.ts';
 import { encodeRequest, responseBodyStart } from '../../src/protocol/headers.ts';
 import { DeleteGroupsRequest, DeleteGroupsResponse } from '../../src/protocol/messages/delete-groups.ts';
@@ -15,6 +17,7 @@ import {
   OffsetCommit,
 } from './helpers/apis.ts';
 import { BrokerHarness } from './helpers/broker-harness.ts';
+import { KeyType } from './helpers/protocol-constants.ts';
 import type { TestApi, TestClient } from './helpers/test-client.ts';
 import {
   writeAbortMarker,
@@ -63,7 +66,7 @@ function brokerTest(
       const harness = await BrokerHarness.open(world, { ...partitions, ...settings });
       const { client } = harness;
       for (const topic of ['a', 'b']) await harness.createTopic(topic);
-      for (const keyType of [0, 1])
+      for (const keyType of [KeyType.GROUP, KeyType.TRANSACTION])
         await world.wait(client.call(FindCoordinator, 4, { keyType, coordinatorKeys: ['g'] }));
       await world.advance(100);
       const producer = await world.wait(initProducer(client, 'app'));
@@ -324,8 +327,10 @@ brokerTest(
 
 brokerTest('partition verification can be toggled dynamically', async ({ world, client, producer }) => {
   const writeWith = async (value: string, topic: string) => {
-    const configs = [{ name: 'transaction.partition.verification.enable', configOperation: 0, value }];
-    const resources = [{ resourceType: 4, resourceName: '', configs }];
+    const configs = [
+      { name: 'transaction.partition.verification.enable', configOperation: ConfigOperationType.SET, value },
+    ];
+    const resources = [{ resourceType: ConfigResourceType.BROKER, resourceName: '', configs }];
     await world.wait(client.call(IncrementalAlterConfigs, 1, { resources, validateOnly: false }));
     return await world.wait(produce(client, 9, producer, [{ topic, sequence: 0 }]));
   };

@@ -4,23 +4,29 @@
  * that is not enough.
  */
 import { ZERO_UUID } from '../../src/base/uuid.ts';
+import { PatternType } from '../../src/metadata/acls/acl-index.ts';
+import { ConfigResourceType } from '../../src/metadata/configs/configurations-image.ts';
 import { ADVERTISED_FEATURES } from '../../src/metadata/features/supported-features.ts';
 import { encodeRequest } from '../../src/protocol/headers.ts';
 import { encodeAddress, encodePrincipal } from '../../src/protocol/principal-bytes.ts';
 import { AclOperation, ResourceType } from '../../src/security/authorizer.ts';
 import { DeleteTopics } from '../broker/helpers/apis.ts';
 import { batchOf } from '../broker/helpers/broker-harness.ts';
+import { PermissionType, UpgradeType } from '../broker/helpers/protocol-constants.ts';
 import type { ClusterFixture } from './cluster-fixture.ts';
 import { type Values, valuesIn } from './schema-values.ts';
-import { BROKER_NODE, CLUSTER_ID, CONTROLLER_NODE, LOG_DIRECTORIES } from './virtual-cluster.ts';
+import { BROKER_NODE, CONTROLLER_NODE, LOG_DIRECTORIES } from './virtual-cluster.ts';
 
 type Example = (fixture: ClusterFixture) => Values | Promise<Values>;
 
 const METADATA_LOG = { '#topicName': '__cluster_metadata' };
-const TOPIC_CONFIG = 2;
+/** A valid UUID that identifies no topic, directory or process. */
+export const ARBITRARY_UUID = 'YXJiaXRyYXJ5LXV1aWQtMQ';
+const UNUSED_NODE_ID = 9;
+const SCRAM_SHA_256 = 1;
 const SIZE_PREFIX_BYTES = 4;
 const SCRAM = {
-  mechanism: 1,
+  mechanism: SCRAM_SHA_256,
   iterations: 4096,
   salt: Buffer.from('salt'),
   saltedPassword: Buffer.alloc(32, 1),
@@ -129,12 +135,21 @@ const SECURITY: Readonly<Record<string, Example>> = {
 const CLUSTER: Readonly<Record<string, Example>> = {
   ApiVersions: () => ({ clientSoftwareName: 'test', clientSoftwareVersion: '1' }),
   DescribeQuorum: () => METADATA_LOG,
-  AddRaftVoter: () => ({ ...controllerEndpoint(), voterId: CONTROLLER_NODE, voterDirectoryId: CLUSTER_ID }),
-  RemoveRaftVoter: () => ({ voterId: 9, voterDirectoryId: CLUSTER_ID }),
+  AddRaftVoter: () => ({
+    ...controllerEndpoint(),
+    voterId: CONTROLLER_NODE,
+    voterDirectoryId: ARBITRARY_UUID,
+  }),
+  RemoveRaftVoter: () => ({ voterId: UNUSED_NODE_ID, voterDirectoryId: ARBITRARY_UUID }),
   UpdateFeatures({ cluster }) {
     const feature = 'share.version';
-    const isOn = cluster.image().features.level(feature) > 0;
-    return { feature, maxVersionLevel: isOn ? 0 : 1, allowDowngrade: isOn, upgradeType: isOn ? 2 : 1 };
+    const isEnabled = cluster.image().features.level(feature) > 0;
+    return {
+      feature,
+      maxVersionLevel: isEnabled ? 0 : 1,
+      allowDowngrade: isEnabled,
+      upgradeType: isEnabled ? UpgradeType.SAFE_DOWNGRADE : UpgradeType.UPGRADE,
+    };
   },
   async UnregisterBroker(fixture) {
     const controller = await fixture.cluster.connect(CONTROLLER_NODE, 'admin', 'ADMIN');
@@ -146,7 +161,7 @@ const CLUSTER: Readonly<Record<string, Example>> = {
 /** Served only on controller listeners. */
 const NODE_REQUESTS: Readonly<Record<string, Example>> = {
   BrokerRegistration: registration,
-  ControllerRegistration: () => ({ ...registration(), controllerId: 9 }),
+  ControllerRegistration: () => ({ ...registration(), controllerId: UNUSED_NODE_ID }),
   BrokerHeartbeat: (fixture) => ({ ...asBroker(fixture), wantFence: true }),
   AllocateProducerIds: asBroker,
   AlterPartition: async (fixture) => ({
@@ -210,23 +225,23 @@ async function consumerMember(fixture: ClusterFixture): Promise<Values> {
 
 async function topicConfig(fixture: ClusterFixture): Promise<Values> {
   const resourceName = (await fixture.topic())['#topicName'];
-  return { resourceType: TOPIC_CONFIG, resourceName, name: 'retention.ms', value: '3600000' };
+  return { resourceType: ConfigResourceType.TOPIC, resourceName, name: 'retention.ms', value: '3600000' };
 }
 
 function acl(fixture: ClusterFixture): Values {
-  const [type, name, literal, allow] = [ResourceType.TOPIC, fixture.newName('resource'), 3, 3];
+  const name = fixture.newName('resource');
   return {
-    resourceType: type,
+    resourceType: ResourceType.TOPIC,
     resourceName: name,
-    resourcePatternType: literal,
+    resourcePatternType: PatternType.LITERAL,
     principal: 'User:other',
-    resourceTypeFilter: type,
+    resourceTypeFilter: ResourceType.TOPIC,
     resourceNameFilter: name,
     principalFilter: null,
     hostFilter: null,
     host: '*',
     operation: AclOperation.READ,
-    permissionType: allow,
+    permissionType: PermissionType.ALLOW,
   };
 }
 
@@ -251,7 +266,7 @@ async function createToken(fixture: ClusterFixture): Promise<Values> {
 }
 
 function controllerEndpoint(): Values {
-  return { name: 'CONTROLLER', host: 'n9', port: 9093 };
+  return { name: 'CONTROLLER', host: `n${UNUSED_NODE_ID}`, port: 9093 };
 }
 
 function registration(): Values {
@@ -260,7 +275,13 @@ function registration(): Values {
     minSupportedVersion: minLevel,
     maxSupportedVersion: maxLevel,
   }));
-  return { ...controllerEndpoint(), brokerId: 9, incarnationId: CLUSTER_ID, logDirs: CLUSTER_ID, features };
+  return {
+    ...controllerEndpoint(),
+    brokerId: UNUSED_NODE_ID,
+    incarnationId: ARBITRARY_UUID,
+    logDirs: ARBITRARY_UUID,
+    features,
+  };
 }
 
 function asBroker({ cluster, nodeId }: ClusterFixture): Values {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { errorName } from '../../src/base/errors.ts';
 import { ZERO_UUID } from '../../src/base/uuid.ts';
+import { PatternType } from '../../src/metadata/acls/acl-index.ts';
 import {
   CreateDelegationTokenRequest,
   CreateDelegationTokenResponse,
@@ -9,16 +10,10 @@ import {
 import { encodeRequest } from '../../src/protocol/headers.ts';
 import { AclOperation, ResourceType } from '../../src/security/authorizer.ts';
 import { DeleteTopics, SaslHandshake } from '../broker/helpers/apis.ts';
+import { PermissionType } from '../broker/helpers/protocol-constants.ts';
 import { expectErrors } from '../harness/error-guard.ts';
-import { envelope } from './examples.ts';
-import {
-  apiByName,
-  BROKER_NODE,
-  CLUSTER_ID,
-  CONTROLLER_NODE,
-  NODES,
-  VirtualCluster,
-} from './virtual-cluster.ts';
+import { ARBITRARY_UUID, envelope } from './examples.ts';
+import { apiByName, BROKER_NODE, CONTROLLER_NODE, NODES, VirtualCluster } from './virtual-cluster.ts';
 
 async function createTopics(cluster: VirtualCluster, names: readonly string[]): Promise<void> {
   const admin = await cluster.connect(BROKER_NODE, 'admin');
@@ -33,8 +28,17 @@ function topicNames(cluster: VirtualCluster): string[] {
 test('DeleteTopics authorizes every entry, including duplicate and malformed ones', async () => {
   const cluster = await VirtualCluster.start();
   await createTopics(cluster, ['orders', 'own-1', 'own-2']);
-  const acl = { resourceType: ResourceType.TOPIC, resourceName: 'own-', resourcePatternType: 4 };
-  const grant = { principal: 'User:nobody', host: '*', operation: AclOperation.DELETE, permissionType: 3 };
+  const acl = {
+    resourceType: ResourceType.TOPIC,
+    resourceName: 'own-',
+    resourcePatternType: PatternType.PREFIXED,
+  };
+  const grant = {
+    principal: 'User:nobody',
+    host: '*',
+    operation: AclOperation.DELETE,
+    permissionType: PermissionType.ALLOW,
+  };
   const admin = await cluster.connect(BROKER_NODE, 'admin');
   await cluster.call(admin, 'CreateAcls', 3, { creations: [{ ...acl, ...grant }] });
   const byName = { name: 'orders', topicId: ZERO_UUID };
@@ -46,7 +50,7 @@ test('DeleteTopics authorizes every entry, including duplicate and malformed one
       return responses.map(({ errorCode }) => errorName(errorCode));
     };
     const [denied, invalid] = ['TOPIC_AUTHORIZATION_FAILED', 'INVALID_REQUEST'];
-    assert.deepEqual(await errors(byName, { name: 'orders', topicId: CLUSTER_ID }), [denied, invalid]);
+    assert.deepEqual(await errors(byName, { name: 'orders', topicId: ARBITRARY_UUID }), [denied, invalid]);
     assert.deepEqual(await errors(byId, { name: byId.topicId, topicId: ZERO_UUID }), [denied, denied]);
     assert.deepEqual(await errors(byName, byName), [invalid]);
     assert.deepEqual(await errors(byId, byId), [invalid]);

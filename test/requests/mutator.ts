@@ -1,6 +1,7 @@
 import type { Random } from '../../src/base/random.ts';
 import { ZERO_UUID } from '../../src/base/uuid.ts';
 import type { FieldSpec, PrimitiveName, UntypedMessage } from '../../src/protocol/schema.ts';
+import { BatchField } from '../../src/records/batch.ts';
 import { batchOf } from '../broker/helpers/broker-harness.ts';
 import {
   type Fields,
@@ -36,7 +37,14 @@ const STRINGS: readonly string[] = [
 const SMALL_INTEGERS: readonly number[] = [-2, -1, 0, 1, 2, 3, 4, 100];
 const INTEGER_BITS: Readonly<Partial<Record<PrimitiveName, number>>> = { int8: 8, int16: 16, int32: 32 };
 /** Offsets of fields in the header of a record batch. */
-const BATCH_HEADER_FIELDS: readonly number[] = [0, 8, 21, 43, 51, 57];
+const BATCH_HEADER_FIELDS: readonly number[] = [
+  BatchField.baseOffset,
+  BatchField.batchLength,
+  BatchField.attributes,
+  BatchField.producerId,
+  BatchField.producerEpoch,
+  BatchField.recordCount,
+];
 
 /** Names and IDs of resources that exist in the cluster. */
 export interface ExistingResources {

@@ -11,6 +11,9 @@ import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { defineCall } from '../../src/client/apis.ts';
 import type { Secrets } from '../../src/io/secrets.ts';
+import { PatternType } from '../../src/metadata/acls/acl-index.ts';
+import { ConfigOperationType } from '../../src/metadata/configs/config-alterations.ts';
+import { BatchField } from '../../src/records/batch.ts';
 import { SCRAM_MECHANISMS } from '../../src/security/sasl/scram.ts';
 import { STANDARD_AUTHORIZER } from '../../src/config/authorizer-config.ts';
 import { CONSUMER_GROUP_CURRENT_ASSIGNMENT } from '../../src/coordinator/group/consumer/records/consumer-records.ts';
@@ -43,6 +46,7 @@ import {
   SaslHandshake,
 } from '../broker/helpers/apis.ts';
 import { batchOf, BrokerHarness, compute } from '../broker/helpers/broker-harness.ts';
+import { KeyType, PermissionType } from '../broker/helpers/protocol-constants.ts';
 import { TestClient } from '../broker/helpers/test-client.ts';
 import { virtualWorld } from '../broker/helpers/worlds.ts';
 import { expectErrors } from '../harness/error-guard.ts';
@@ -78,7 +82,7 @@ test('a dynamic config cannot make the broker read a file, fetch a URL or load c
     [TOPIC, 'spools', 'retention.ms', '${env:HOME}'],
   ];
   for (const [resourceType, resourceName, name, value] of forbidden) {
-    const configs = [{ name, configOperation: 0, value }];
+    const configs = [{ name, configOperation: ConfigOperationType.SET, value }];
     const resources = [{ resourceType, resourceName, configs }];
     const call = harness.client.call(IncrementalAlterConfigs, 1, { resources, validateOnly: false });
     const [response] = (await harness.world.wait(call)).responses;
@@ -162,12 +166,14 @@ test('an out-of-range producer ID is rejected without crashing the broker', asyn
   const harness = await BrokerHarness.open(virtualWorld());
   await harness.createTopic('spools');
   const init = { transactionalId: 'tx', transactionTimeoutMs: 60_000, producerId: -1, producerEpoch: -1 };
-  await harness.world.wait(harness.client.call(FindCoordinator, 4, { keyType: 1, coordinatorKeys: ['tx'] }));
+  await harness.world.wait(
+    harness.client.call(FindCoordinator, 4, { keyType: KeyType.TRANSACTION, coordinatorKeys: ['tx'] }),
+  );
   await harness.world.wait(harness.client.call(InitProducerId, 4, init));
   // After a restart, the broker must first connect to the coordinator.
   await harness.restart();
   const records = batchOf(['one'], { producerId: 1, producerEpoch: 0, baseSequence: 0, transactional: true });
-  records.writeBigInt64BE(2n ** 60n, 43);
+  records.writeBigInt64BE(2n ** 60n, BatchField.producerId);
   const topicData = [{ name: 'spools', partitionData: [{ index: 0, records }] }];
   for (const version of [11, 12]) {
     const body = { transactionalId: 'tx', acks: -1, timeoutMs: 5_000, topicData };
@@ -192,19 +198,19 @@ test('only administrators can write an unloadable coordinator record, and it doe
     await world.wait(client.open());
     return client;
   };
-  const trusted = await connectFrom('office', broker);
-  const untrusted = await connectFrom('street', broker);
-  const findRequest = { keyType: 0, coordinatorKeys: ['readers'] };
+  const trusted = await connectFrom('trusted-host', broker);
+  const untrusted = await connectFrom('untrusted-host', broker);
+  const findRequest = { keyType: KeyType.GROUP, coordinatorKeys: ['readers'] };
   await world.wait(trusted.call(FindCoordinator, 4, findRequest));
   const acl = {
     resourceType: ResourceType.CLUSTER,
     resourceName: 'kafka-cluster',
-    resourcePatternType: 3,
+    resourcePatternType: PatternType.LITERAL,
     principal: 'User:ANONYMOUS',
     operation: AclOperation.ALL,
-    permissionType: 3,
+    permissionType: PermissionType.ALLOW,
   };
-  const creations = ['office', 'broker'].map((host) => ({ ...acl, host }));
+  const creations = ['trusted-host', 'broker'].map((host) => ({ ...acl, host }));
   await world.wait(
     trusted.call({ request: CreateAclsRequest, response: CreateAclsResponse }, 3, { creations }),
   );
@@ -234,7 +240,7 @@ test('only administrators can write an unloadable coordinator record, and it doe
   assert.equal(await errorCodeFor(untrusted), ErrorCode.INVALID_TOPIC_EXCEPTION);
   assert.equal(await errorCodeFor(trusted), ErrorCode.NONE);
   await world.wait(broker.close());
-  const reconnected = await connectFrom('alley', await world.start(settings));
+  const reconnected = await connectFrom('other-host', await world.start(settings));
   await world.advance(1_000);
   assert.ok(world.lines.some(isEvent('coordinator.load_failed')));
   const { topics } = await world.wait(reconnected.call(Metadata, 12, { topics: null }));

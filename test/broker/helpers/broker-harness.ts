@@ -1,7 +1,7 @@
 /** Record batch helpers and a single-broker test harness. */
 import type { Broker } from '../../../src/node/broker.ts';
 import { FastCompute } from '../../../sim/virtual/compute.ts';
-import { BatchView } from '../../../src/records/batch.ts';
+import { BATCH_HEADER_BYTES, BatchView } from '../../../src/records/batch.ts';
 import { type BatchInput, buildBatch } from '../../../src/records/builder.ts';
 import { type RecordView, readRecords } from '../../../src/records/reader.ts';
 import { CreateTopics, Fetch, Metadata, Produce } from './apis.ts';
@@ -25,7 +25,7 @@ export function batchOf(
 export function recordsIn(bytes: Buffer | null, fromOffset = 0): RecordView[] {
   const records: RecordView[] = [];
   const view = new BatchView();
-  for (let position = 0; bytes !== null && position + 61 <= bytes.length; ) {
+  for (let position = 0; bytes !== null && position + BATCH_HEADER_BYTES <= bytes.length; ) {
     view.at(bytes, position);
     if (position + view.sizeBytes > bytes.length) break;
     records.push(...readRecords(bytes, position).filter(({ offset }) => offset >= fromOffset));

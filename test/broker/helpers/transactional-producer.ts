@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { ErrorCode, errorName } from '../../../src/base/errors.ts';
 import { AddPartitionsToTxn, EndTxn, FindCoordinator, InitProducerId, Produce } from './apis.ts';
 import { batchOf, type BrokerHarness } from './broker-harness.ts';
+import { KeyType } from './protocol-constants.ts';
 import type { TestClient } from './test-client.ts';
 
 /** Request versions with which the client adds partitions to the transaction explicitly. */
@@ -28,7 +29,7 @@ export class TransactionalProducer {
   static async open(harness: BrokerHarness, transactionalId: string, timeoutMs = 60_000) {
     const { world } = harness;
     const client = await world.connect(harness.broker);
-    const findRequest = { keyType: 1, coordinatorKeys: [transactionalId] };
+    const findRequest = { keyType: KeyType.TRANSACTION, coordinatorKeys: [transactionalId] };
     assert.equal(
       (await world.wait(client.call(FindCoordinator, 4, findRequest))).coordinators[0]?.errorCode,
       0,

@@ -1,7 +1,16 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { CompressionCodec } from '../../../src/io/compute.ts';
-import { compressed, type ComputeWorld, decompressed, mixedBytes } from '../support/compute-helpers.ts';
+import {
+  compressed,
+  type ComputeWorld,
+  decompressed,
+  GZIP,
+  LZ4,
+  mixedBytes,
+  SNAPPY,
+  ZSTD,
+} from '../support/compute-helpers.ts';
 
 /** Conformance tests for compression levels, decompression bombs and malformed frames. */
 export function edgeCaseSuite(name: string, makeWorld: () => ComputeWorld): void {
@@ -12,9 +21,9 @@ export function edgeCaseSuite(name: string, makeWorld: () => ComputeWorld): void
 
 /** Every level that Kafka accepts, or a sample where the range is too large (docs/formats.md §8). */
 const LEVELS: readonly (readonly [CompressionCodec, string, readonly number[]])[] = [
-  [1, 'gzip', [-1, 1, 2, 3, 4, 5, 6, 7, 8, 9]],
-  [3, 'lz4', Array.from({ length: 17 }, (_, i) => i + 1)],
-  [4, 'zstd', [-131_072, -50_000, -7, -1, 0, 1, 3, 11, 19, 22]],
+  [GZIP, 'gzip', [-1, 1, 2, 3, 4, 5, 6, 7, 8, 9]],
+  [LZ4, 'lz4', Array.from({ length: 17 }, (_, i) => i + 1)],
+  [ZSTD, 'zstd', [-131_072, -50_000, -7, -1, 0, 1, 3, 11, 19, 22]],
 ];
 
 function levelSuite(name: string, makeWorld: () => ComputeWorld): void {
@@ -43,13 +52,13 @@ function levelSuite(name: string, makeWorld: () => ComputeWorld): void {
     const input = sentences(120_000);
     const size = async (codec: CompressionCodec, level: number): Promise<number> =>
       (await compressed(world, codec, input, level)).length;
-    assert.ok((await size(1, 9)) < (await size(1, 1)));
-    assert.ok((await size(3, 12)) < (await size(3, 3)));
+    assert.ok((await size(GZIP, 9)) < (await size(GZIP, 1)));
+    assert.ok((await size(LZ4, 12)) < (await size(LZ4, 3)));
     assert.ok(
-      (await size(3, 3)) < (await size(3, 9)),
+      (await size(LZ4, 3)) < (await size(LZ4, 9)),
       'the default level 9 selects the fast compressor, as in Kafka',
     );
-    assert.ok((await size(4, 19)) < (await size(4, 1)));
+    assert.ok((await size(ZSTD, 19)) < (await size(ZSTD, 1)));
   });
 }
 
@@ -62,25 +71,25 @@ function bombSuite(name: string, makeWorld: () => ComputeWorld): void {
   test(`${name} compute: handles a very large number of empty blocks without per-block allocations`, async () => {
     // One megabyte each of empty stored LZ4 blocks and of empty snappy blocks.
     const lz4 = Buffer.concat([LZ4_HEADER, Buffer.alloc(1_000_000, '00000080', 'hex'), Buffer.alloc(4)]);
-    assert.equal(await outcome(3, lz4, 1000), '0 bytes');
+    assert.equal(await outcome(LZ4, lz4, 1000), '0 bytes');
     const snappy = Buffer.concat([SNAPPY_HEADER, Buffer.alloc(1_000_000, '0000000100', 'hex')]);
-    assert.equal(await outcome(2, snappy, 1000), '0 bytes');
+    assert.equal(await outcome(SNAPPY, snappy, 1000), '0 bytes');
     const ones = Buffer.concat([LZ4_HEADER, Buffer.alloc(1_000_000, '0100008061', 'hex'), Buffer.alloc(4)]);
-    assert.equal(await outcome(3, ones, 200_000), '200000 bytes');
-    assert.equal(await outcome(3, ones, 199_999), 'bounded');
+    assert.equal(await outcome(LZ4, ones, 200_000), '200000 bytes');
+    assert.equal(await outcome(LZ4, ones, 199_999), 'bounded');
   });
 
   test(`${name} compute: the output limit applies across thousands of concatenated gzip members`, async () => {
-    const member = await compressed(makeWorld(), 1, Buffer.alloc(1000, 'a'), null);
+    const member = await compressed(makeWorld(), GZIP, Buffer.alloc(1000, 'a'), null);
     const input = Buffer.concat(Array.from({ length: 5000 }, () => member));
-    assert.equal(await outcome(1, input, 4_999_999), 'bounded');
-    assert.equal(await outcome(1, input, 5_000_000), '5000000 bytes');
+    assert.equal(await outcome(GZIP, input, 4_999_999), 'bounded');
+    assert.equal(await outcome(GZIP, input, 5_000_000), '5000000 bytes');
   });
 
   test(`${name} compute: the output limit applies to LZ4 frames that expand 255-fold`, async () => {
-    const input = await compressed(makeWorld(), 3, Buffer.alloc(30_000_000), null);
+    const input = await compressed(makeWorld(), LZ4, Buffer.alloc(30_000_000), null);
     assert.ok(input.length < 200_000);
-    assert.equal(await outcome(3, input, 29_999_999), 'bounded');
+    assert.equal(await outcome(LZ4, input, 29_999_999), 'bounded');
   });
 }
 
@@ -93,35 +102,35 @@ function framingSuite(name: string, makeWorld: () => ComputeWorld): void {
 
   test(`${name} compute: a zstd window above 128 MiB is rejected, and a smaller window is not preallocated`, async () => {
     // Frame header (magic, descriptor 0, window size 2^(10 + n / 8)), then a final raw block of 5 bytes.
-    assert.equal(await outcome(4, '28b52ffd 00 88 290000 68656c6c6f'), '"hello"');
-    assert.equal(await outcome(4, '28b52ffd 00 90 290000 68656c6c6f'), 'corrupt');
-    assert.equal(await outcome(4, '28b52ffd 00 f8 290000 68656c6c6f'), 'corrupt');
+    assert.equal(await outcome(ZSTD, '28b52ffd 00 88 290000 68656c6c6f'), '"hello"');
+    assert.equal(await outcome(ZSTD, '28b52ffd 00 90 290000 68656c6c6f'), 'corrupt');
+    assert.equal(await outcome(ZSTD, '28b52ffd 00 f8 290000 68656c6c6f'), 'corrupt');
   });
 
   test(`${name} compute: a zstd frame with the wrong content size is corrupt`, async () => {
     // Single-segment frames with 5 bytes of content that declare 5, 6 and 4 bytes.
-    assert.equal(await outcome(4, '28b52ffd 20 05 290000 68656c6c6f'), '"hello"');
-    assert.equal(await outcome(4, '28b52ffd 20 06 290000 68656c6c6f'), 'corrupt');
-    assert.equal(await outcome(4, '28b52ffd 20 04 290000 68656c6c6f'), 'corrupt');
+    assert.equal(await outcome(ZSTD, '28b52ffd 20 05 290000 68656c6c6f'), '"hello"');
+    assert.equal(await outcome(ZSTD, '28b52ffd 20 06 290000 68656c6c6f'), 'corrupt');
+    assert.equal(await outcome(ZSTD, '28b52ffd 20 04 290000 68656c6c6f'), 'corrupt');
   });
 
   test(`${name} compute: the declared content size of an LZ4 frame is ignored`, async () => {
     // Both frames have a valid header checksum and overstate their size.
-    assert.equal(await outcome(3, lz4WithSize(6n)), '"hello"');
-    assert.equal(await outcome(3, lz4WithSize(2n ** 62n)), '"hello"');
+    assert.equal(await outcome(LZ4, lz4WithSize(6n)), '"hello"');
+    assert.equal(await outcome(LZ4, lz4WithSize(2n ** 62n)), '"hello"');
   });
 
   test(`${name} compute: snappy blocks with wrong lengths are corrupt`, async () => {
     const header = SNAPPY_HEADER.toString('hex');
-    assert.equal(await outcome(2, `${header} 00000007 05 10 68656c6c6f`), '"hello"');
+    assert.equal(await outcome(SNAPPY, `${header} 00000007 05 10 68656c6c6f`), '"hello"');
     for (const length of ['00000008', '7fffffff', 'ffffffff', '80000000', '00000006', '00000000']) {
-      assert.equal(await outcome(2, `${header} ${length} 05 10 68656c6c6f`), 'corrupt', length);
+      assert.equal(await outcome(SNAPPY, `${header} ${length} 05 10 68656c6c6f`), 'corrupt', length);
     }
     // The declared uncompressed length differs from the actual length.
-    assert.equal(await outcome(2, `${header} 00000007 04 10 68656c6c6f`), 'corrupt');
-    assert.equal(await outcome(2, `${header} 00000007 06 10 68656c6c6f`), 'corrupt');
-    assert.equal(await outcome(2, `${header} 0000000b ffffffff0f 10 68656c6c6f`), 'corrupt');
-    assert.equal(await outcome(2, `${header} 00000006 808080808080`), 'corrupt');
+    assert.equal(await outcome(SNAPPY, `${header} 00000007 04 10 68656c6c6f`), 'corrupt');
+    assert.equal(await outcome(SNAPPY, `${header} 00000007 06 10 68656c6c6f`), 'corrupt');
+    assert.equal(await outcome(SNAPPY, `${header} 0000000b ffffffff0f 10 68656c6c6f`), 'corrupt');
+    assert.equal(await outcome(SNAPPY, `${header} 00000006 808080808080`), 'corrupt');
   });
 }
 

@@ -2,7 +2,16 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import type { ComputeError } from '../../../src/io/compute.ts';
-import { compressed, type ComputeWorld, decompressed, mixedBytes } from '../support/compute-helpers.ts';
+import {
+  compressed,
+  type ComputeWorld,
+  decompressed,
+  GZIP,
+  LZ4,
+  mixedBytes,
+  SNAPPY,
+  ZSTD,
+} from '../support/compute-helpers.ts';
 
 /** Conformance tests for concatenated streams and trailing bytes. */
 export function streamsSuite(name: string, makeWorld: () => ComputeWorld): void {
@@ -13,10 +22,10 @@ export function streamsSuite(name: string, makeWorld: () => ComputeWorld): void 
     for (const lengthBytes of [100, 70_000, 900_000]) {
       const plain = mixedBytes(lengthBytes);
       for (const [codec, trailers] of [
-        [1, [1, 4, 8, 40].map((zeros) => Buffer.alloc(zeros))],
-        [1, [junk, junk.subarray(0, 4), gzipSync('x').subarray(0, 10), gzipSync('x').subarray(0, 3)]],
-        [2, [Buffer.alloc(1), Buffer.from('abc')]],
-        [3, [Buffer.alloc(1), Buffer.alloc(40), junk]],
+        [GZIP, [1, 4, 8, 40].map((zeros) => Buffer.alloc(zeros))],
+        [GZIP, [junk, junk.subarray(0, 4), gzipSync('x').subarray(0, 10), gzipSync('x').subarray(0, 3)]],
+        [SNAPPY, [Buffer.alloc(1), Buffer.from('abc')]],
+        [LZ4, [Buffer.alloc(1), Buffer.alloc(40), junk]],
       ] as const) {
         const stream = await compressed(world, codec, plain, null);
         for (const bytes of trailers) {
@@ -26,13 +35,13 @@ export function streamsSuite(name: string, makeWorld: () => ComputeWorld): void 
         }
       }
       const members = Buffer.concat([gzipSync(plain), gzipSync('more'), gzipSync('', { level: 9 }), junk]);
-      const all = await decompressed(world, 1, members, lengthBytes + 4);
+      const all = await decompressed(world, GZIP, members, lengthBytes + 4);
       assert.ok(Buffer.isBuffer(all) && all.equals(Buffer.concat([plain, Buffer.from('more')])));
-      const bounded = await decompressed(world, 1, members, lengthBytes + 3);
+      const bounded = await decompressed(world, GZIP, members, lengthBytes + 3);
       assert.equal((bounded as ComputeError).reason, 'bounded');
       const corrupt = Buffer.concat([gzipSync(plain), gzipSync('x').subarray(0, 10), junk]);
       assert.equal(
-        ((await decompressed(world, 1, corrupt, lengthBytes * 2)) as ComputeError).reason,
+        ((await decompressed(world, GZIP, corrupt, lengthBytes * 2)) as ComputeError).reason,
         'corrupt',
       );
     }
@@ -47,11 +56,11 @@ export function streamsSuite(name: string, makeWorld: () => ComputeWorld): void 
       frames.push(zstdCompressSync(plain.subarray(position, position + 100)));
       if (position % 10_000 === 0) frames.push(skippable, zstdCompressSync(''));
     }
-    const output = await decompressed(world, 4, Buffer.concat([...frames, skippable]), plain.length);
+    const output = await decompressed(world, ZSTD, Buffer.concat([...frames, skippable]), plain.length);
     assert.ok(Buffer.isBuffer(output) && output.equals(plain));
     const withTrailer = await decompressed(
       world,
-      4,
+      ZSTD,
       Buffer.concat([...frames, Buffer.alloc(8)]),
       plain.length,
     );

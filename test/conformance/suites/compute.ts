@@ -2,7 +2,17 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import fc from 'fast-check';
 import type { CompressionCodec, ComputeError } from '../../../src/io/compute.ts';
-import { compressed, type ComputeWorld, decompressed, mixedBytes } from '../support/compute-helpers.ts';
+import {
+  compressed,
+  type ComputeWorld,
+  decompressed,
+  GZIP,
+  LZ4,
+  mixedBytes,
+  NO_COMPRESSION,
+  SNAPPY,
+  ZSTD,
+} from '../support/compute-helpers.ts';
 import { edgeCaseSuite } from './compute-edge-cases.ts';
 import { streamsSuite } from './compute-streams.ts';
 import { pattern } from '../support/world.ts';
@@ -17,7 +27,7 @@ export function computeSuite(name: string, makeWorld: () => ComputeWorld): void 
   edgeCaseSuite(name, makeWorld);
 }
 
-const CODECS: readonly CompressionCodec[] = [0, 1, 2, 3, 4];
+const CODECS: readonly CompressionCodec[] = [NO_COMPRESSION, GZIP, SNAPPY, LZ4, ZSTD];
 const CODEC_NAMES = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const;
 
 function crcSuite(name: string, makeWorld: () => ComputeWorld): void {
@@ -90,7 +100,7 @@ function outputLimitSuite(name: string, makeWorld: () => ComputeWorld): void {
       }
     });
 
-    if (codec === 0) continue;
+    if (codec === NO_COMPRESSION) continue;
     test(`${name} compute: truncated or corrupt ${CODEC_NAMES[codec]} input never crashes or exceeds the limit`, async () => {
       const world = makeWorld();
       const input = mixedBytes(3000);
@@ -111,12 +121,12 @@ function outputLimitSuite(name: string, makeWorld: () => ComputeWorld): void {
 
   test(`${name} compute: an input with too many tiny frames is rejected`, async () => {
     const world = makeWorld();
-    const frame = await compressed(world, 4, Buffer.from('x'), null);
+    const frame = await compressed(world, ZSTD, Buffer.from('x'), null);
     const many = Buffer.concat(Array.from({ length: 5000 }, () => frame));
-    const result = await decompressed(world, 4, many, 1_000_000);
+    const result = await decompressed(world, ZSTD, many, 1_000_000);
     assert.equal((result as ComputeError).reason, 'bounded');
     const few = Buffer.concat(Array.from({ length: 20 }, () => frame));
-    assert.equal(String(await decompressed(world, 4, few, 20)), 'x'.repeat(20));
+    assert.equal(String(await decompressed(world, ZSTD, few, 20)), 'x'.repeat(20));
   });
 
   test(`${name} compute: an unknown codec is unsupported`, async () => {
@@ -134,34 +144,34 @@ function thirdPartyFormatSuite(name: string, makeWorld: () => ComputeWorld): voi
   };
 
   test(`${name} compute: decompresses raw snappy blocks and concatenated snappy streams`, async () => {
-    await expectText(2, '05 10 68656c6c6f', 'hello');
+    await expectText(SNAPPY, '05 10 68656c6c6f', 'hello');
     const header = '82534e4150505900 00000001 00000001';
     const block = '00000007 05 10 68656c6c6f';
-    await expectText(2, `${header} ${block} ${header} ${block}`, 'hellohello');
+    await expectText(SNAPPY, `${header} ${block} ${header} ${block}`, 'hellohello');
   });
 
   test(`${name} compute: a snappy block that declares gigabytes is rejected before any allocation`, async () => {
     const input = Buffer.from('ffffffff0f00', 'hex');
-    const result = await decompressed(makeWorld(), 2, input, 2 ** 31);
+    const result = await decompressed(makeWorld(), SNAPPY, input, 2 ** 31);
     assert.equal((result as ComputeError).reason, 'corrupt');
   });
 
   test(`${name} compute: decompresses LZ4 frames with a content size, checksums and stored blocks`, async () => {
     // Frames written by the `lz4` command. The last has a compressed block with a checksum, the others a
     // stored block.
-    await expectText(3, '04224d18 604082 05000080 68656c6c6f 00000000', 'hello');
-    await expectText(3, '04224d18 6440a7 05000080 68656c6c6f 00000000 f97700fb', 'hello');
-    await expectText(3, '04224d18 6c400500000000000000 2c 05000080 68656c6c6f 00000000 f97700fb', 'hello');
-    await expectText(3, '04224d18 7440bd 05000080 68656c6c6f f97700fb 00000000 f97700fb', 'hello');
+    await expectText(LZ4, '04224d18 604082 05000080 68656c6c6f 00000000', 'hello');
+    await expectText(LZ4, '04224d18 6440a7 05000080 68656c6c6f 00000000 f97700fb', 'hello');
+    await expectText(LZ4, '04224d18 6c400500000000000000 2c 05000080 68656c6c6f 00000000 f97700fb', 'hello');
+    await expectText(LZ4, '04224d18 7440bd 05000080 68656c6c6f f97700fb 00000000 f97700fb', 'hello');
     const repeated =
       '04224d18 7440bd 16000000 6168656c6c6f200600110a06000e0c00500a68656c6c 89703ff5 00000000 b62fa5a3';
-    await expectText(3, repeated, 'hello hello\n'.repeat(4).slice(0, 40));
+    await expectText(LZ4, repeated, 'hello hello\n'.repeat(4).slice(0, 40));
   });
 
   test(`${name} compute: LZ4 frames with an invalid header or dependent blocks are rejected`, async () => {
     const reasonOf = async (hex: string): Promise<string> => {
       const input = Buffer.from(hex.replaceAll(' ', ''), 'hex');
-      return ((await decompressed(makeWorld(), 3, input, 100)) as ComputeError).reason;
+      return ((await decompressed(makeWorld(), LZ4, input, 100)) as ComputeError).reason;
     };
     assert.equal(await reasonOf('04224d18 60 40 83 05000080 68656c6c6f 00000000'), 'corrupt');
     assert.equal(await reasonOf('04224d18 20 40 82 05000080 68656c6c6f 00000000'), 'corrupt');
@@ -173,7 +183,7 @@ function thirdPartyFormatSuite(name: string, makeWorld: () => ComputeWorld): voi
   });
 
   test(`${name} compute: multiple zstd or gzip frames decompress to a single output`, async () => {
-    for (const codec of [1, 4] as const) {
+    for (const codec of [GZIP, ZSTD] as const) {
       const world = makeWorld();
       for (const lengthBytes of [100, 900_000]) {
         const frame = await compressed(world, codec, mixedBytes(lengthBytes), null);

@@ -41,9 +41,9 @@ function listAndRenameSuite(name: string, factory: DiskFactory): void {
       const { disk, root } = world;
       const codes: string[] = [];
       for (const path of [`${root}/d`, `${root}/d`, `${root}/none/d`])
-        disk.makeDirectoryAsync(path, (error) => codes.push(error?.code ?? 'made'));
+        disk.makeDirectoryAsync(path, (error) => codes.push(error?.code ?? 'ok'));
       await world.until(() => codes.length === 3, 'three callbacks');
-      assert.deepEqual([codes.filter((code) => code === 'made').length, codes.includes('ENOENT')], [2, true]);
+      assert.deepEqual([codes.filter((code) => code === 'ok').length, codes.includes('ENOENT')], [2, true]);
       assert.deepEqual(
         disk.list(root).map((entry) => [entry.name, entry.kind]),
         [['d', 'directory']],

@@ -186,7 +186,10 @@ function manyConnectionsSuite(name: string, factory: NetworkFactory): void {
       const large = { frameCount: 0, peakBytes: 0 };
       const connectOptions = { host: world.host, port: listener.port, limits: limits(), handler: client };
       const slow = Array.from({ length: count }, () => world.client.connect(connectOptions));
-      await world.until(() => server.opened.size === count + 1 && client.opened.size === count + 1, 'all');
+      await world.until(
+        () => server.opened.size === count + 1 && client.opened.size === count + 1,
+        'all connections',
+      );
       server.onTable = (table) => {
         for (let i = 0; i < table.count; i++) if (table.end(i) - table.start(i) > 10) large.frameCount++;
       };

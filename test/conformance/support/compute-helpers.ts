@@ -2,6 +2,13 @@ import assert from 'node:assert/strict';
 import type { Compute, CompressionCodec, ComputeError } from '../../../src/io/compute.ts';
 import type { World } from './world.ts';
 
+// Codec IDs, as stored in the attributes of a record batch.
+export const NO_COMPRESSION = 0;
+export const GZIP = 1;
+export const SNAPPY = 2;
+export const LZ4 = 3;
+export const ZSTD = 4;
+
 /** A `Compute` implementation under test. */
 export interface ComputeWorld extends World {
   readonly compute: Compute;
