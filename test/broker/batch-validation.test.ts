@@ -275,6 +275,8 @@ function policyCases(validBatch: BatchFactory, nowMs: number): TestCase[] {
     );
   const keyed = (codec: CompressionCodec, ...present: boolean[]): Buffer =>
     forgeBatch(keys(...present), { codec, count: present.length, timestampMs: nowMs });
+  // Builds a batch of exactly `bytes` bytes. The varint lengths of the record and its value each grow by one
+  // byte.
   const sized = (bytes: number): Buffer => validBatch(['v'.repeat(bytes - validBatch(['']).length - 2)]);
   return [
     {
@@ -321,6 +323,7 @@ function policyCases(validBatch: BatchFactory, nowMs: number): TestCase[] {
       bytes: validBatch(),
     },
     {
+      // This client ID may write to internal topics, but the topic does not exist yet.
       name: 'an internal topic with the admin client ID',
       code: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
       topic: '__consumer_offsets',

@@ -355,6 +355,7 @@ testInWorlds('two members join, rebalance, receive assignments and leave', async
     client.call(DESCRIBE, 6, { groups: ['g'], includeAuthorizedOperations: true }),
   );
   assert.equal(described.groups[0]?.groupState, 'Stable');
+  // The bits of READ, DELETE, DESCRIBE, DESCRIBE_CONFIGS and ALTER_CONFIGS.
   assert.equal(described.groups[0]?.authorizedOperations, 0xd48);
   assert.equal(described.groups[0]?.protocolData, 'range');
   assert.deepEqual(

@@ -11,7 +11,10 @@ import type { TestWorld } from './worlds.ts';
 /** Checksum implementation shared by tests. */
 export const compute = new FastCompute();
 
-/** Builds an uncompressed batch with one record per value, all with the same timestamp. */
+/**
+ * Builds an uncompressed batch with one record per value, all with the same timestamp. The default timestamp
+ * is 2026-01-01T00:00:00Z.
+ */
 export function batchOf(
   values: readonly string[],
   overrides: Partial<BatchInput> = {},

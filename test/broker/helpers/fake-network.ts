@@ -20,7 +20,7 @@ export interface FakeConnection {
   /** Every buffer that was sent, in order. */
   readonly sent: Buffer[];
   closed: 'drain' | 'now' | null;
-  /** Reported until the test resets it to 0. */
+  /** Returned by `send` and `unsentBytes`. Set by the test and reset by `FakeNetwork.drained`. */
   unsentBytes: number;
   /** Returned by `FakeNetwork.idleMs`. */
   idleMs: number;
@@ -57,6 +57,7 @@ export class FakeNetwork implements Network {
         undelivered.push(frame);
       }
     }
+    // Pad the frames, so that a handler that ignores their start positions reads garbage.
     const padding = 7;
     const shared = Buffer.concat(
       delivered.map(({ bytes }) => Buffer.concat([Buffer.alloc(padding, 0xee), bytes])),
@@ -117,6 +118,7 @@ export class FakeNetwork implements Network {
   }
 
   recycle(frame: Buffer): void {
+    // Poison the buffer to expose any use after it is recycled.
     frame.fill(0xdf);
   }
 

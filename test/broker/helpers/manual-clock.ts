@@ -2,6 +2,7 @@ import type { Clock, TimerHandle } from '../../../src/io/clock.ts';
 
 /** A clock that advances only when the test advances it. */
 export class ManualClock implements Clock {
+  // An arbitrary nonzero start.
   nowMs = 1_000_000;
   #timers: { readonly deadlineMs: number; readonly callback: () => void }[] = [];
   #deferred: (() => void)[] = [];

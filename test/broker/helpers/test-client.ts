@@ -46,12 +46,14 @@ export class TestClient {
       },
       handler: {
         onOpen: (connection) => {
+          // Effectively disables flow control.
           network.setCredits(connection, 1_000_000);
           this.#onOpen?.();
         },
         onFrames: (frames) => this.#onFrames(frames),
         onClose: (_connection, reason) => {
           this.closeReason = reason;
+          // A failed connect closes without opening, and `open` must still resolve.
           this.#onOpen?.();
           this.#onClosed?.();
           for (const { reject } of this.#pending.values()) reject(new Error(`connection closed: ${reason}`));

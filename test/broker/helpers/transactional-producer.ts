@@ -26,6 +26,7 @@ export class TransactionalProducer {
     this.transactionalId = transactionalId;
   }
 
+  /** Connects and initializes the producer, waiting until any previous transaction of its ID has ended. */
   static async open(harness: BrokerHarness, transactionalId: string, timeoutMs = 60_000) {
     const { world } = harness;
     const client = await world.connect(harness.broker);
@@ -48,6 +49,7 @@ export class TransactionalProducer {
     }
   }
 
+  /** Returns -2, which is not an error code, if the response omits the partition. */
   async addPartition(topic: string): Promise<ErrorCode> {
     const response = await this.#harness.world.wait(
       this.#client.call(AddPartitionsToTxn, 3, {
@@ -60,7 +62,10 @@ export class TransactionalProducer {
     return response.resultsByTopicV3AndBelow[0]?.resultsByPartition[0]?.partitionErrorCode ?? -2;
   }
 
-  /** Does not advance time. */
+  /**
+   * Produces one record without advancing time. Returns -2, which is not an error code, if the response omits
+   * the partition.
+   */
   async write(topic: string, value: string, version: number): Promise<ErrorCode> {
     const { producerId, producerEpoch, transactionalId } = this;
     const baseSequence = this.#sequences.get(topic) ?? 0;
@@ -76,11 +81,12 @@ export class TransactionalProducer {
     return response.responses[0]?.partitionResponses[0]?.errorCode ?? -2;
   }
 
-  /** Does not advance time. */
+  /** Commits or aborts the transaction without advancing time. */
   async end(committed: boolean, version: number, client = this.#client): Promise<ErrorCode> {
     const { producerId, producerEpoch, transactionalId } = this;
     const request = { transactionalId, producerId, producerEpoch, committed };
     const response = await client.call(EndTxn, version, request);
+    // With transaction V2, the response carries a bumped epoch, in which sequences restart at 0.
     if (response.errorCode === ErrorCode.NONE && version >= 5) {
       this.producerId = response.producerId;
       this.producerEpoch = response.producerEpoch;

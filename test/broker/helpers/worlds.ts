@@ -30,6 +30,7 @@ export interface LoggedLine {
 
 /** A simulated or real test environment: a disk on which brokers are started one at a time, plus clients. */
 export interface TestWorld {
+  /** The I/O implementation; see `EnvName`. */
   readonly name: string;
   /** Log lines from all brokers started so far. */
   readonly lines: readonly LoggedLine[];
@@ -52,13 +53,13 @@ export interface TestWorld {
   http(broker: Broker, path: string): Promise<HttpResponse>;
   /** Returns the concatenated segments of a partition such as `topic-0`, including unflushed data. */
   segmentBytes(partition: string): Buffer;
-  /** Simulates a process kill, which preserves the disk. Only the virtual world supports it. */
+  /** Simulates a process kill, which preserves the disk. Only the virtual environment supports it. */
   kill?(): void;
   /** Stops any running broker and deletes its data. */
   end(): Promise<void>;
 }
 
-/** Registers a test once per world. The portable world is skipped by default because it differs the least. */
+/** Registers a test once per environment. By default, the portable environment is omitted to save time. */
 export function testInWorlds(
   title: string,
   run: (world: TestWorld) => Promise<void>,
@@ -156,7 +157,7 @@ function virtualConfig(settings: Readonly<Record<string, string>>): BrokerConfig
   );
 }
 
-/** Creates a world with virtual time, disk and network. */
+/** Creates an environment with virtual time, disk and network. */
 export function virtualWorld(seed = 1, latency = SSD_LATENCY): VirtualTestWorld {
   const random = new Random(seed);
   const clock = new VirtualClock();
@@ -196,6 +197,7 @@ export function virtualWorld(seed = 1, latency = SSD_LATENCY): VirtualTestWorld 
         throw error;
       });
       broker = started;
+      // The broker does not own its I/O ports, so shut the network down after it closes.
       const close = started.close.bind(started);
       started.close = async () => {
         await close();
@@ -232,7 +234,7 @@ function virtualPorts(
   return { clock, compute: new VirtualCompute(clock), ...virtualSecurityPorts(clock, 'broker'), ...shared };
 }
 
-/** Creates a world with real I/O, using a temporary directory and an ephemeral port. */
+/** Creates an environment with real I/O, using a temporary directory and an ephemeral port. */
 export function realWorld(prefer: 'portable' | 'addon'): TestWorld {
   const directory = mkdtempSync(join(tmpdir(), 'odradek-test-'));
   const lines: LoggedLine[] = [];
@@ -262,6 +264,7 @@ export function realWorld(prefer: 'portable' | 'addon'): TestWorld {
         throw error;
       });
       running.add(broker);
+      // The broker does not own its I/O ports, so shut them down after it closes.
       const close = broker.close.bind(broker);
       broker.close = async () => {
         running.delete(broker);
