@@ -116,6 +116,7 @@ test('concurrent disk reads per client are limited, and all partitions are event
     const { topics } = await world.wait(pending);
     assert.ok(topics[0]?.partitions.every(({ errorCode, offset }) => errorCode === 0 && offset === 0));
     assert.equal(topics[0]?.partitions.length, count);
+    // The limit is MAX_CONCURRENT_SEARCHES in the ListOffsets handler.
     assert.ok(peak() > 1 && peak() <= 16, `${peak()} concurrent lookups`);
 
     world.disk.evict();
@@ -149,6 +150,7 @@ test('concurrent disk reads per client are limited, and all partitions are event
         remaining.delete(partitionIndex);
       }
     }
+    // The limit is MAX_COLD_PARTITIONS in the Fetch handler.
     assert.ok(peak() > 16 && peak() <= 64, `${peak()} concurrent partition reads`);
     assert.equal(world.disk.blockingReads, 0);
   } finally {
@@ -156,7 +158,7 @@ test('concurrent disk reads per client are limited, and all partitions are event
   }
 });
 
-/** Tracks concurrent `disk.warm` calls and returns a getter for the peak. */
+/** Tracks concurrent `disk.prefetch` calls and returns a getter for the peak. */
 function trackPeakWarmups(disk: ReturnType<typeof virtualWorld>['disk']): () => number {
   const warm = disk.prefetch.bind(disk);
   let running = 0;

@@ -15,7 +15,6 @@ import { expectErrors, reportLog } from '../harness/error-guard.ts';
 import { FakeNetwork } from './helpers/fake-network.ts';
 import { ManualClock } from './helpers/manual-clock.ts';
 
-/** Heartbeat serves as the serial API and Produce as the overlapping one. Tests respond to both manually. */
 function recordingLogger() {
   const lines: { level: string; message: string; fields: LogFields | undefined }[] = [];
   const write = (level: string) => (message: string, fields?: LogFields) => {
@@ -43,6 +42,11 @@ function createQuotas(): ConnectionQuotas {
   return new ConnectionQuotas({ settings, interBrokerListener: null, sampleCount: 11, sampleMs: 1000 });
 }
 
+/**
+ * Creates a connection manager with Heartbeat as a serial API and Produce as an overlapping API. The
+ * Heartbeat handler responds to group ID `immediate` and throws for `throws`. All other requests stay pending
+ * until the test responds.
+ */
 function createFixture(maxRetainedBytes = 1 << 20) {
   const clock = new ManualClock();
   const network = new FakeNetwork();

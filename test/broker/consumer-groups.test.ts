@@ -69,6 +69,7 @@ function join(client: TestClient, memberId: string, apiVersion = 1, fields: obje
   });
 }
 
+/** Sends a heartbeat. A `memberEpoch` of -1 leaves the group. */
 function heartbeat(client: TestClient, memberId: string, memberEpoch: number, fields: object = {}) {
   return client.call(HEARTBEAT, 1, { groupId: 'g', memberId, memberEpoch, ...fields });
 }
@@ -171,6 +172,7 @@ testInWorlds(
   'upgrading a classic group fails if its assignment has user data or is malformed',
   async (world) => {
     const { client } = await start(world);
+    // A version 1 ConsumerProtocolSubscription to topic `t`.
     const metadata = Buffer.from('0001000000010001740000000000000000', 'hex');
     const joinClassic = (memberId: string) =>
       client.call(JOIN, 9, {
@@ -182,6 +184,7 @@ testInWorlds(
         protocols: [{ name: 'range', metadata }],
       });
     const { memberId } = await world.wait(joinClassic(''));
+    // The first assignment has partition t-0 and the user data "abc". The second is truncated.
     for (const [assignment, reason] of [
       [
         '0000000000010001740000000100000000' + '00000003616263',
@@ -225,6 +228,7 @@ testInWorlds('group configs override the heartbeat interval and session timeout'
   assert.equal(response.heartbeatIntervalMs, 7_000);
   // The rest waits for the session timeout, which takes too long in real time.
   if (world.name !== 'virtual') return;
+  // Longer than the default session timeout of 45 s, but within the group's 50 s.
   await world.advance(47_000);
   assert.equal((await world.wait(heartbeat(client, 'a', 1))).errorCode, ErrorCode.NONE);
   await world.advance(51_000);

@@ -115,6 +115,7 @@ testInWorlds('a controller registers its supported features on every startup', a
     assert.notEqual(rejected.errorCode, ErrorCode.NONE);
     await world.wait(broker.close());
     const log = world.segmentBytes('__cluster_metadata-0');
+    // Each registration record contains the listener name, followed by the length-prefixed host.
     assert.equal(countOccurrences(log, Buffer.from('CONTROLLER\x0a127.0.0.1')), starts);
   }
 });

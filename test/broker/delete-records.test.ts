@@ -6,7 +6,10 @@ import { DeleteRecords, ListOffsets } from './helpers/apis.ts';
 import { batchOf, BrokerHarness } from './helpers/broker-harness.ts';
 import { testInWorlds, virtualWorld } from './helpers/worlds.ts';
 
-/** Sends DeleteRecords for one partition and returns its error code and low watermark. */
+/**
+ * Sends DeleteRecords for one partition and returns its error code and low watermark. An `offset` of -1
+ * stands for the high watermark.
+ */
 async function deleteBelow(
   harness: BrokerHarness,
   offset: number,
