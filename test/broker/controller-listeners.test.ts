@@ -103,22 +103,25 @@ testInWorlds('Metadata responses do not expose the controller listener', async (
   );
 });
 
-testInWorlds('a controller registers its supported features on every startup', async (world) => {
-  for (let starts = 1; starts <= 2; starts++) {
-    const broker = await world.start(LISTENERS);
-    const client = await world.connect(broker, 'CONTROLLER');
-    await world.advance(50);
-    const upgrade = { feature: 'group.version', maxVersionLevel: 99, upgradeType: UpgradeType.UPGRADE };
-    const rejected = await world.wait(
-      client.call(UpdateFeatures, 2, { timeoutMs: 1_000, featureUpdates: [upgrade], validateOnly: false }),
-    );
-    assert.notEqual(rejected.errorCode, ErrorCode.NONE);
-    await world.wait(broker.close());
-    const log = world.segmentBytes('__cluster_metadata-0');
-    // Each registration record contains the listener name, followed by the length-prefixed host.
-    assert.equal(countOccurrences(log, Buffer.from('CONTROLLER\x0a127.0.0.1')), starts);
-  }
-});
+testInWorlds(
+  'a controller registers on every startup and rejects an unsupported feature level',
+  async (world) => {
+    for (let starts = 1; starts <= 2; starts++) {
+      const broker = await world.start(LISTENERS);
+      const client = await world.connect(broker, 'CONTROLLER');
+      await world.advance(50);
+      const upgrade = { feature: 'group.version', maxVersionLevel: 99, upgradeType: UpgradeType.UPGRADE };
+      const rejected = await world.wait(
+        client.call(UpdateFeatures, 2, { timeoutMs: 1_000, featureUpdates: [upgrade], validateOnly: false }),
+      );
+      assert.notEqual(rejected.errorCode, ErrorCode.NONE);
+      await world.wait(broker.close());
+      const log = world.segmentBytes('__cluster_metadata-0');
+      // Each registration record contains the listener name, followed by the length-prefixed host.
+      assert.equal(countOccurrences(log, Buffer.from('CONTROLLER\x0a127.0.0.1')), starts);
+    }
+  },
+);
 
 testInWorlds(
   'an enveloped request is handled on behalf of its client, and an invalid envelope is rejected',
