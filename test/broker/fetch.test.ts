@@ -68,7 +68,10 @@ testInWorlds('a long poll returns empty after max wait', async (world) => {
   assert.ok(elapsedMs >= 299 && elapsedMs < 600, `took ${elapsedMs} ms`);
 });
 
-/** Fetches partition 0 of each topic by ID, with a max wait of 400 ms. */
+/**
+ * Fetches partition 0 of each topic by ID, with a max wait of 400 ms. Session epoch 0 creates a session, and
+ * -1 fetches without one.
+ */
 async function fetchTopics(
   harness: BrokerHarness,
   requested: readonly { readonly topicId: string; readonly [field: string]: unknown }[],

@@ -214,6 +214,7 @@ test('producer IDs are allocated in blocks, and the next block is prefetched', (
   assert.equal(pendingRequests.length, 1);
   grantBlock(100);
   assert.deepEqual(allocated, [100, 101]);
+  // The next block is requested once 9 of the 10 IDs are allocated.
   for (let i = 0; i < 6; i++) allocate();
   assert.equal(pendingRequests.length, 0);
   allocate();

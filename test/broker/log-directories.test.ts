@@ -60,6 +60,7 @@ testWithDisk(
       described.map(({ partitionIndex, offsetLag, isFutureKey }) => [partitionIndex, offsetLag, isFutureKey]),
       [[3, 0, false]],
     );
+    // A batch header alone has 61 bytes.
     assert.ok((described[0]?.partitionSize ?? 0) > 60);
   },
 );

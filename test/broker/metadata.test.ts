@@ -175,6 +175,7 @@ testInWorlds(
     ];
     await world.wait(harness.client.call(CreateTopics, 7, { topics, timeoutMs: 60_000 }));
     for (let version = 0; version <= 13; version++) {
+      // Version 0 requests all topics with an empty array instead of null.
       const all = version === 0 ? [] : null;
       const completionOrder: string[] = [];
       const first = harness.client.call(Metadata, version, { topics: all }).then((response) => {

@@ -52,6 +52,7 @@ testInWorlds(
     const harness = await BrokerHarness.open(world);
     for (const [name, configs] of Object.entries(TOPICS)) await harness.createTopic(name, 1, configs);
     const random = new Random(SEED);
+    // Sizes of the accepted batches by topic and base offset.
     const accepted = new Map<string, Map<number, number>>(
       Object.keys(TOPICS).map((name) => [name, new Map()]),
     );
@@ -83,6 +84,7 @@ testInWorlds(
         `${topic}: the log contains exactly the accepted batches`,
       );
     }
+    // A corrupt length must not have caused a huge allocation.
     assert.ok(process.memoryUsage().rss < BLOCK_BUDGET_BYTES * 4);
   },
 );
