@@ -481,7 +481,7 @@ testInWorlds('a read_committed fetch returns an empty list of aborted transactio
   }
 });
 
-testInWorlds('shutdown completes delayed fetches and writes the clean shutdown marker', async (world) => {
+testInWorlds('shutdown completes delayed fetches, and the next startup loads no logs', async (world) => {
   const harness = await BrokerHarness.open(world);
   await harness.createTopic('t');
   const waiting = harness.sendFetch('t', 0, { maxWaitMs: 50_000 });
