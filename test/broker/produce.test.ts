@@ -147,6 +147,7 @@ testInWorlds('acks=0 gets no response, and an error closes the connection', asyn
   produceWithoutAcks('t', 'one');
   produceWithoutAcks('t', 'two');
   assert.equal((await harness.produce('t', batchOf(['three']))).baseOffset, 2);
+  // Only CreateTopics and the last Produce got a response.
   assert.equal(harness.client.receivedCorrelationIds.length, 2);
   assert.deepEqual(await harness.readAll('t'), ['one', 'two', 'three']);
   produceWithoutAcks('unknown', 'x');
@@ -216,6 +217,7 @@ testInWorlds('producer IDs are unique, even across restarts', async (world) => {
       ids.add(response.producerId);
     }
   };
+  // In virtual time, use up more than two blocks of 1,000 IDs.
   await allocate(world.name === 'virtual' ? 2100 : 30);
   await harness.restart();
   await allocate(30);
@@ -228,6 +230,7 @@ testInWorlds('a transactional write is accepted only after the coordinator verif
   const init = (transactionalId: string, transactionTimeoutMs = 1000) =>
     world.wait(client.call(InitProducerId, 4, { transactionalId, transactionTimeoutMs }));
   assert.equal((await init('')).errorCode, ErrorCode.INVALID_REQUEST);
+  // There is no coordinator until FindCoordinator creates the transaction state topic.
   assert.equal((await init('tx')).errorCode, ErrorCode.NOT_COORDINATOR);
   await world.wait(
     client.call(FindCoordinator, 4, { keyType: KeyType.TRANSACTION, coordinatorKeys: ['tx'] }),

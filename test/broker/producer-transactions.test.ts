@@ -14,6 +14,7 @@ import { type TestWorld, testInWorlds, virtualWorld } from './helpers/worlds.ts'
 
 /** The finalized `transaction.version` level that selects each protocol. */
 const LEVELS = { 'transaction V1': 1, 'transaction V2': 2 };
+// The default of max.message.bytes.
 const MAX_BATCH_BYTES = 1_048_588;
 
 /** A single broker, its clients, and a read_committed view of its topics. */
@@ -37,6 +38,7 @@ class TransactionFixture {
       level,
     );
     const admin = fixture.#track(new Admin(world.clientPorts, fixture.options));
+    // A new cluster starts at level 2.
     if (level !== 2) {
       const levels = new Map([['transaction.version', level]]);
       await world.wait(updateFeatures(admin, levels, { downgrade: true, validateOnly: false }));
@@ -116,6 +118,7 @@ function epochsIn(bytes: Buffer): Set<number> {
   const epochs = new Set<number>();
   for (let position = 0; position + BATCH_HEADER_BYTES <= bytes.length; position += view.sizeBytes) {
     view.at(bytes, position);
+    // Stop at any zero padding after the last batch.
     if (view.baseOffset === 0 && position > 0) break;
     if (!view.isControl) epochs.add(view.producerEpoch);
   }

@@ -91,6 +91,7 @@ testWithDisk('a replica moves to another directory while it serves reads and wri
     logNames(world, from as string).every((name) => name.endsWith('-delete')),
     'the original log is marked for deletion',
   );
+  // Longer than the default file.delete.delay.ms.
   await world.advance(70_000);
   assert.deepEqual(logNames(world, from as string), []);
   await harness.restart(SETTINGS);
@@ -170,6 +171,7 @@ testWithDisk("invalid moves are rejected with Kafka's error codes", async (world
   await harness.createTopic('t');
   assert.equal(await move(harness, '/elsewhere'), ErrorCode.LOG_DIR_NOT_FOUND);
   assert.equal(await move(harness, '/data/a', 'none'), ErrorCode.REPLICA_NOT_AVAILABLE);
+  // With this topic name, the name of the future replica's directory would be too long.
   assert.equal(await move(harness, '/data/a', 'n'.repeat(230)), ErrorCode.INVALID_TOPIC_EXCEPTION);
   const [current] = await replicaLocations(harness);
   world.disk.faults.add({ operation: 'append', pathPrefix: `${otherDirectory(current)}/`, code: 'EIO' });
@@ -320,6 +322,7 @@ test('a replica redirected at any point during a move ends up in the last reques
     const values = await produceValues(harness, 10);
     const [from] = await replicaLocations(harness);
     assert.equal(await move(harness, otherDirectory(from)), ErrorCode.NONE);
+    // Each delay is tested twice: moving the replica back, and moving it back and away again.
     await world.advance((step >> 1) / 5);
     const destinations = step % 2 === 0 ? [from] : [from, otherDirectory(from)];
     const responses = destinations.map((path) =>

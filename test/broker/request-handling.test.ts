@@ -145,6 +145,7 @@ testInWorlds('bytes after the end of a request are ignored and counted', async (
   const harness = await BrokerHarness.open(world);
   const codec = codecOf(Metadata.request, 0);
   const body = codec.encode({ topics: [] });
+  // Metadata v0 with correlation ID 0x63 and an empty client ID.
   const header = Buffer.from('00030000000000630000', 'hex');
   const frame = Buffer.concat([Buffer.alloc(4), header, body, Buffer.from('trailing')]);
   frame.writeInt32BE(frame.length - 4);
@@ -299,6 +300,7 @@ testInWorlds('a dynamic broker config applies to topics that do not override it'
     }),
   );
   assert.deepEqual(
+    // The value, source and number of synonyms for each topic.
     described.results.map(({ configs }) =>
       configs.map(({ value, configSource, synonyms }) => [value, configSource, synonyms.length]),
     ),
