@@ -274,14 +274,17 @@ testInWorlds('LogAppendTime stamps batches with the broker time and returns it',
   assert.deepEqual(valuesOf(recordsIn(records)), ['x']);
 });
 
-testInWorlds('with flush.messages=1, acks=all waits for the flush', async (world) => {
-  const harness = await BrokerHarness.open(world);
-  await harness.createTopic('t', 1, { 'flush.messages': '1' });
-  const result = await harness.produce('t', batchOf(['x']));
-  assert.equal(result.errorCode, ErrorCode.NONE);
-  assert.equal((await harness.fetch('t', 0)).highWatermark, 1);
-  assert.deepEqual(await harness.readAll('t'), ['x']);
-});
+testInWorlds(
+  'with flush.messages=1, a record acknowledged with acks=all is immediately readable',
+  async (world) => {
+    const harness = await BrokerHarness.open(world);
+    await harness.createTopic('t', 1, { 'flush.messages': '1' });
+    const result = await harness.produce('t', batchOf(['x']));
+    assert.equal(result.errorCode, ErrorCode.NONE);
+    assert.equal((await harness.fetch('t', 0)).highWatermark, 1);
+    assert.deepEqual(await harness.readAll('t'), ['x']);
+  },
+);
 
 testInWorlds('min.insync.replicas is capped at the replication factor', async (world) => {
   const harness = await BrokerHarness.open(world);

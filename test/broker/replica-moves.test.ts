@@ -144,7 +144,7 @@ testWithDisk('producer state survives a move', async (world) => {
   assert.equal((await harness.produce('t', batch(3))).baseOffset, 3);
 });
 
-testWithDisk('requesting the current directory cancels a move', async (world) => {
+testWithDisk('moving a replica and immediately moving it back leaves one complete replica', async (world) => {
   const harness = await BrokerHarness.open(world, SETTINGS);
   await harness.createTopic('t');
   const values = await produceValues(harness, 50);
@@ -255,7 +255,7 @@ testWithDisk('a failed rename leaves the replica in its original directory', asy
   assert.equal((await harness.produce('t', batchOf(['more']))).baseOffset, 20);
 });
 
-test('a crash at any point during a move loses no records, and the move completes after restart', {
+test('a crash at any point during a move loses no records, and the move completes unless power was lost', {
   timeout: 120_000,
 }, async () => {
   for (const powerLoss of [false, true]) {
