@@ -53,6 +53,7 @@ testInWorlds('producer sequences are validated as in Kafka, before and after a r
     const result = await harness.produce('t', records);
     assert.equal(errorName(result.errorCode), errorName(code), name);
     assert.equal(result.baseOffset, offset, name);
+    // A retry of the last batch also ends at the log end offset, so its name is checked below.
     const isNew = code === NONE && offset === (await harness.readAll('t')).length - count;
     const addedBytes = world.segmentBytes('t-0').length - before.length;
     assert.equal(
@@ -62,6 +63,7 @@ testInWorlds('producer sequences are validated as in Kafka, before and after a r
     );
   }
   await harness.restart();
+  // Returns the error, the base offset, and whether the log grew.
   const send = async (producerId: number, producerEpoch: number, baseSequence: number) => {
     const before = world.segmentBytes('t-0').length;
     const records = batchOf(['v'], { producerId, producerEpoch, baseSequence }, world.wallMs());

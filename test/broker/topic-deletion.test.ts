@@ -110,6 +110,7 @@ test('partition directories are created off the event loop, and a concurrent del
       deleted = response.responses[0]?.errorCode === ErrorCode.NONE;
     }
     await world.wait(creating);
+    // Longer than the default file.delete.delay.ms.
     await world.advance(120_000);
     const directories = disk.list('/data').filter(({ kind }) => kind === 'directory');
     assert.equal(directories.filter(({ name }) => name.startsWith('kept-')).length, 100);

@@ -74,6 +74,7 @@ function bombSuite(name: string, makeWorld: () => ComputeWorld): void {
     assert.equal(await outcome(LZ4, lz4, 1000), '0 bytes');
     const snappy = Buffer.concat([SNAPPY_HEADER, Buffer.alloc(1_000_000, '0000000100', 'hex')]);
     assert.equal(await outcome(SNAPPY, snappy, 1000), '0 bytes');
+    // 200,000 stored LZ4 blocks of one byte each.
     const ones = Buffer.concat([LZ4_HEADER, Buffer.alloc(1_000_000, '0100008061', 'hex'), Buffer.alloc(4)]);
     assert.equal(await outcome(LZ4, ones, 200_000), '200000 bytes');
     assert.equal(await outcome(LZ4, ones, 199_999), 'bounded');

@@ -49,6 +49,7 @@ export function streamsSuite(name: string, makeWorld: () => ComputeWorld): void 
 
   test(`${name} compute: a zstd stream may contain many frames, with skippable frames anywhere`, async () => {
     const world = makeWorld();
+    // The magic number of a skippable frame, its length, and its content.
     const skippable = Buffer.from('502a4d18' + '05000000' + '0102030405', 'hex');
     const plain = mixedBytes(100_000);
     const frames: Buffer[] = [skippable];

@@ -85,6 +85,7 @@ function codecSuite(name: string, makeWorld: () => ComputeWorld): void {
       }),
     );
     await Promise.all(jobs);
+    // Allow time for any duplicate callback, which would fail the test.
     await world.advance(5);
   });
 }
@@ -173,6 +174,8 @@ function thirdPartyFormatSuite(name: string, makeWorld: () => ComputeWorld): voi
       const input = Buffer.from(hex.replaceAll(' ', ''), 'hex');
       return ((await decompressed(makeWorld(), LZ4, input, 100)) as ComputeError).reason;
     };
+    // In order: a wrong header checksum, version 0, dependent blocks, an invalid maximum block size, an
+    // oversized block, no end mark, and a wrong block checksum.
     assert.equal(await reasonOf('04224d18 60 40 83 05000080 68656c6c6f 00000000'), 'corrupt');
     assert.equal(await reasonOf('04224d18 20 40 82 05000080 68656c6c6f 00000000'), 'corrupt');
     assert.equal(await reasonOf('04224d18 40 40 c0 05000080 68656c6c6f 00000000'), 'unsupported');
