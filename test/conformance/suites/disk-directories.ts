@@ -19,6 +19,7 @@ function listAndRenameSuite(name: string, factory: DiskFactory): void {
       const { disk, root } = world;
       disk.makeDirectory(`${root}/b/c`);
       disk.makeDirectory(`${root}/b/c`);
+      // U+FF5E sorts before U+1F600 in UTF-8, but after it in UTF-16.
       const names = ['a', 'B', 'z', 'é', '\u{ff5e}', '\u{1f600}', 'a-0'];
       for (const name of names) disk.open(`${root}/${name}`, 'create').close();
       await append(world, disk.open(`${root}/a`, 'read-write'), pattern(17));
@@ -59,6 +60,7 @@ function listAndRenameSuite(name: string, factory: DiskFactory): void {
       await append(world, file, pattern(10));
       disk.rename(`${root}/t-0`, `${root}/t-0.deleted`);
       assert.equal(file.path, `${root}/t-0.deleted/f`);
+      // Using the other file evicts the only descriptor, so `file` must be reopened at its new path.
       await append(world, other, pattern(1));
       await append(world, file, pattern(10, 1));
       file.renameTo(`${root}/t-0.deleted/g`);
@@ -115,6 +117,7 @@ function removeSuite(name: string, factory: DiskFactory): void {
       assert.equal(disk.exists(`${root}/f`), false);
       assert.throws(() => disk.remove(`${root}/f`), { code: 'ENOENT' });
       disk.removeTree(`${root}/d`);
+      // Removing a missing tree is a no-op.
       disk.removeTree(`${root}/d`);
       assert.deepEqual(disk.list(root), []);
       const file = disk.open(`${root}/g`, 'create');
@@ -182,6 +185,7 @@ function lockSuite(name: string, factory: DiskFactory): void {
       }
       otherDisk.lock(`${root}/.other`).release();
       lock.release();
+      // Releasing twice is a no-op.
       lock.release();
       const again = otherDisk.lock(`${root}/.lock`);
       assert.throws(() => disk.lock(`${root}/.lock`), { code: 'ELOCKED' });

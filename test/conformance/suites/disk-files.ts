@@ -294,6 +294,7 @@ function failureSuite(name: string, factory: DiskFactory): void {
       await append(world, file, pattern(100));
       world.fail('append', 'EIO', 1);
       world.fail('rollback', 'EIO', 1);
+      // ECUT reports that the partial append could not be truncated.
       assert.equal(await append(world, file, pattern(10)), 'ECUT');
       assert.equal(await append(world, file, pattern(10)), 'ECUT');
       assert.equal(file.sizeBytes, 100);

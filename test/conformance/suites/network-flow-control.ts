@@ -149,8 +149,8 @@ function budgetSuite(name: string, factory: NetworkFactory): void {
       }
       for (const id of ids) world.client.send(id, [frame.subarray(300_000)]);
       await world.until(() => server.frames.length === 8, 'all frames');
-      // One connection may exceed the budget by a frame, and each may have completed one more read when it
-      // was reached.
+      // One connection may exceed the budget by a frame, and every connection may have one more read in
+      // flight when the budget is exhausted.
       assert.ok(peakBytes <= budget.maxBytes + 1_500_000 + 8 * 128 * 1024, `${peakBytes} bytes were held`);
       await world.until(() => budget.usedBytes === 0, 'the budget to be released');
       for (const bytes of server.received) assert.ok(bytes.equals(pattern(700_000)));
@@ -209,7 +209,7 @@ function manyConnectionsSuite(name: string, factory: NetworkFactory): void {
       }
       await world.until(() => large.frameCount === count, 'all large frames');
       assert.equal(server.closed.size, 0);
-      // The start of each frame is received regardless of the budget.
+      // The first bytes of each frame are received regardless of the budget.
       const boundBytes = budget.maxBytes + count * 2 * (64 << 10) + (2 << 20);
       assert.ok(large.peakBytes <= boundBytes, `${large.peakBytes} bytes were held`);
       await world.until(() => budget.usedBytes === 0, 'the budget to be released');

@@ -43,6 +43,7 @@ function listenSuite(name: string, factory: NetworkFactory): void {
     withNetwork(context, factory, async (world) => {
       const { listener, server, client, clientId } = await connectPair(world);
       listener.close();
+      // Closing twice is a no-op.
       listener.close();
       await world.advance(1);
       const refused = world.client.connect({
@@ -143,6 +144,7 @@ function closeSuite(name: string, factory: NetworkFactory): void {
       await world.until(() => server.closed.size === 1 && client.closed.size === 1, 'both ends to close');
       assert.equal(server.closed.get(serverId)?.reason, 'local');
       assert.ok(['peer', 'reset'].includes(client.closed.get(clientId)?.reason ?? ''));
+      // Calls on a closed connection are ignored.
       world.server.setCredits(serverId, 5);
       world.server.close(serverId, 'drain');
       await world.advance(3);

@@ -117,6 +117,8 @@ function rangeSuite(name: string, factory: NetworkFactory): void {
       );
       const ranges = trailers.map((_, i) => file.lease(i * 100, 40_000 - i * 100));
       ranges.forEach((range, i) => {
+        // The file has three zero bytes after each range, which the network may send in place of a zero
+        // trailer.
         range.trailingZeroBytes = 3;
         const trailer = trailers[i] as Buffer;
         world.server.send(serverId, [sizePrefix(range.lengthBytes + trailer.length), range, trailer]);
