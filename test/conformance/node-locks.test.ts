@@ -11,6 +11,7 @@ import { createPorts } from '../../src/io/node/ports.ts';
 const IMPLEMENTATIONS = ['addon', 'portable'] as const;
 const addonUnavailableReason = loadAddon().reason;
 const hasPython = spawnSync('python3', ['-c', 'import fcntl']).status === 0;
+// Takes the same kind of lock as Java's FileLock and holds it until stdin is closed.
 const PYTHON = `
 import fcntl, sys
 lock = open(sys.argv[1], 'r+')

@@ -61,6 +61,7 @@ for (const io of ['addon', 'portable'])
     assert.equal(cluster.nodes.length, 3);
     assert.equal(cluster.bootstrapServers, cluster.nodes.map(({ port }) => `127.0.0.1:${port}`).join());
     for (const [i, node] of cluster.nodes.entries()) {
+      // The addon run kills every node in turn; one kill suffices for the portable I/O.
       if (io === 'portable' && i > 0) break;
       const other = cluster.nodes[(i + 1) % 3] as ClusterNode;
       const ownPartition = await partitionLedBy(cluster, 'orders', node);

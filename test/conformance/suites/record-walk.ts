@@ -80,6 +80,7 @@ function malformedSuite(name: string, makeWorld: () => ComputeWorld): void {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(5), (array, count) => {
         const { status } = compute.walkRecords(Buffer.from(array), 0, array.length, count);
+        // Zero records are valid only for empty input, and vice versa.
         assert.ok(status !== 'ok' || (count === 0) === (array.length === 0));
       }),
     );
@@ -101,6 +102,8 @@ function malformedSuite(name: string, makeWorld: () => ComputeWorld): void {
     };
     // Length 6, then attributes, timestamp delta, offset delta, null key, null value and no headers.
     assert.equal(status('0c 00 00 00 01 01 00'), 'ok');
+    // In order: a negative header count, a null header key, an empty header key (valid), an overlong varint,
+    // a trailing byte, a length of 0, and a length of -1.
     assert.equal(status('0c 00 00 00 01 01 01'), 'corrupt');
     assert.equal(status('10 00 00 00 01 01 02 01 01'), 'corrupt');
     assert.equal(status('10 00 00 00 01 01 02 00 01'), 'ok');

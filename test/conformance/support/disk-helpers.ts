@@ -14,7 +14,7 @@ export interface DiskWorld extends World {
    */
   readonly otherDisk: Disk;
   /**
-   * Makes the next `times` calls of an operation fail with `code`. `cut` is the truncation that rolls back a
+   * Makes the next `times` calls of an operation fail with `code`. `rollback` is the truncation that undoes a
    * failed append.
    */
   fail(operation: 'append' | 'rollback' | 'flush', code: string, times: number): void;

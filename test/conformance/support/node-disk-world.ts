@@ -34,6 +34,8 @@ export function nodeDiskFactory(makeOperations: () => FileOperations): DiskFacto
       root,
       fail: (operation, code, times) => faults.fail(operation, code, times),
       evict: (path) => {
+        // With these arguments, dd drops the whole file from the page cache. Only the addon can detect a
+        // cache miss.
         const args = [`if=${path}`, 'iflag=nocache', 'count=0', 'status=none'];
         return faults.operations.name === 'addon' && spawnSync('dd', args).status === 0 && isOnDevice(root);
       },
@@ -68,6 +70,7 @@ class FaultyOperations {
       write: (descriptor, parts, position, queueId, done) => {
         const code = this.#takeFault('append');
         if (code !== null) return done(code, 0);
+        // Three of every four writes are short.
         const short = shortWrites && ++this.#writes % 4 !== 0;
         real.write(descriptor, short ? firstHalf(parts) : parts, position, queueId, done);
       },

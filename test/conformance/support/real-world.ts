@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { NodeClock } from '../../../src/io/node/clock.ts';
 import type { World } from './world.ts';
 
-/** Returns a `World` that runs in real time. */
+/** Returns an environment that runs in real time. */
 export function realWorld(): World {
   const clock = new NodeClock();
   return {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { VirtualClock } from '../../../sim/virtual/clock.ts';
 import type { World } from './world.ts';
 
-/** Returns a `World` in virtual time, which advances only while the test waits. */
+/** Returns an environment in virtual time, which advances only while the test waits. */
 export function virtualWorld(): World & { readonly clock: VirtualClock } {
   const clock = new VirtualClock();
   return {
