@@ -152,6 +152,7 @@ export class SecuredCluster {
     const partitions = Array.from({ length: LEDGER.numPartitions }, (_, partition) => ({ topic, partition }));
     const transactions = this.closeWithCluster(new TransactionAdmin(this.ports, this.options));
     const producers = isolationLevel === 'read_committed' ? await transactions.producers(partitions) : [];
+    // Timestamp -1 requests the latest offset.
     const latest = await this.admin.listOffsets(partitions.map((entry) => ({ ...entry, timestampMs: -1 })));
     const ends = latest.map(({ offset }, partition) => {
       const open = producers.filter((entry) => entry.partition === partition);

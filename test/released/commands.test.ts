@@ -72,6 +72,7 @@ test('options override environment variables, which override the config file', a
   const broker = brokerFromCommandLine(START_COMMANDS.file, setup, {
     KAFKA_NUM_PARTITIONS: '4',
     KAFKA_LOG_RETENTION_HOURS: '2',
+    // Overridden by --cluster-id.
     KAFKA_CLUSTER_ID: 'by-a-variable-that-los',
   });
   t.after(() => broker.dispose());
@@ -130,6 +131,8 @@ async function createSetup(t: { after(end: () => void): void }): Promise<BrokerS
   const { path } = directory;
   mkdirSync(join(path, 'from-file'));
   const controllerPort = await freePort();
+  // Includes a comment, spaces around `=`, a `:` separator and a continuation line, which Java properties
+  // files allow.
   const settings = [
     '# As for Apache Kafka.',
     'process.roles = broker,controller',
@@ -172,6 +175,7 @@ function brokerFromCommandLine(
 
 async function configsOf(port: number): Promise<Map<string, string | null>> {
   return await withClient(port, async (client) => {
+    // The node ID is 1 by default and 3 with the config file. Resource type 4 is BROKER.
     for (const resourceName of ['1', '3']) {
       const resources = [{ resourceType: 4, resourceName, configurationKeys: null }];
       const { results } = await client.call(DescribeConfigs, 4, { resources });

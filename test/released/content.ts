@@ -144,6 +144,7 @@ async function readPartition(
     const [found] = await admin.listOffsets([{ topic, partition, timestampMs }]);
     return found?.offset ?? Number.NaN;
   };
+  // Timestamps -2 and -1 request the earliest and the latest offset.
   const [start, end] = [await offsetFor(-2), await offsetFor(-1)];
   const all = start === end ? [] : await readRecords(source, partition, [start, end]);
   const records = all.filter(({ offset }) => offset < (baseline?.end ?? end));

@@ -92,6 +92,7 @@ async function commandsOf(checkout: string): Promise<Table<CommandSurface>> {
     const { stdout } = await run(process.execPath, [program, ...commandPath, '--help'], {
       timeoutMs: HELP_TIMEOUT_MS,
     });
+    // Captures each option's syntax, such as `-p, --port <port>`, and its long name.
     const options = [...stdout.matchAll(/^ {2}((?:-\w, )?(--[\w-]+)(?: [<[].+?[>\]])?)(?: {2}|$)/gm)];
     commands[commandPath.join(' ')] = {
       usage: /^Usage: odradek ?(.*)/.exec(stdout)?.[1]?.slice(commandPath.join(' ').length).trim() ?? '',
@@ -108,6 +109,7 @@ async function settingsOf(client: TestClient): Promise<Table<Table<string | null
   const topic = { name: 't', numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] };
   await client.call(CreateTopics, 7, { topics: [topic], timeoutMs: 10_000, validateOnly: false });
   // A group's configs can be described only after one of them has been set.
+  // Operation 0 is SET, and resource type 32 is GROUP.
   const config = { name: 'consumer.session.timeout.ms', configOperation: 0, value: '45000' };
   const group = { resourceType: 32, resourceName: 'g', configs: [config] };
   await client.call(IncrementalAlterConfigs, 1, { resources: [group], validateOnly: false });

@@ -55,6 +55,7 @@ export async function writeCluster(checkout: string, root: string): Promise<Rele
     await nodes.format();
     await nodes.start();
     await admin.createTopics([{ ...LEDGER, configs: { 'segment.bytes': '1048576' } }]);
+    // Anna's first password is overwritten, so that tests can check that it no longer works.
     for (const user of [{ ...ANNA, password: 'replaced' }, ANNA, BERT]) await addUser(admin, user);
     for (const line of COMMANDS)
       await run(process.execPath, [program, ...line.split(' '), '-b', nodes.bootstrap], {
@@ -73,6 +74,7 @@ export async function writeCluster(checkout: string, root: string): Promise<Rele
     });
     const metadata = join(nodes.node(1).dataDirectory, '__cluster_metadata-0');
     const hasSnapshot = (): boolean =>
+      // The name of the bootstrap snapshot contains only zeros.
       readdirSync(metadata).some((name) => /[1-9].*\.checkpoint$/.test(name));
     await eventually('a metadata snapshot exists', hasSnapshot, { timeoutMs: TIMEOUT_MS });
     await Promise.all(nodes.nodes.map((node) => node.process.stop()));

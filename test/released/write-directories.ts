@@ -271,6 +271,7 @@ class Writer {
 
   async #logStartOffset(name: string): Promise<bigint> {
     const [topic] = await this.#admin.listOffsets({
+      // Timestamp -2 requests the earliest offset.
       topics: [{ name, partitions: [{ partitionIndex: 0, timestamp: -2n }] }],
     });
     return topic?.partitions[0]?.offset ?? -1n;
