@@ -43,6 +43,7 @@ async function checkDirectories(
     await broker.dispose();
     directory.remove();
   });
+  // The second startup reads the files as the current version has left them.
   for (const start of ['first', 'second']) {
     await broker.start();
     const content = await readCluster(broker.port, CONFIG_RESOURCES, released);
@@ -64,6 +65,7 @@ async function appendNewData(broker: BrokerProcess, released: ClusterContent): P
   const groups = new GroupAdmin(ports, options);
   try {
     for (const [topic, { partitions, newest }] of Object.entries(released.topics)) {
+      // `retryIdempotentBatch` appends to this topic below.
       if (topic === 'idempotent') continue;
       const keys = newest === undefined ? ['any'] : NEW_KEYS;
       for (const [partition, { end }] of partitions.entries())

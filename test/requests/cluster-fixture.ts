@@ -8,7 +8,7 @@ import type { TestClient } from '../broker/helpers/test-client.ts';
 import { errorsIn, fill, toJson, type Values, valuesIn } from './schema-values.ts';
 import { apiByName, CLUSTER_ID, NODES, VirtualCluster } from './virtual-cluster.ts';
 
-/** Longer than any sweep, so that no session or transaction expires during one. */
+/** Long enough that no session or transaction expires during a test. */
 const LONG_TIMEOUT_MS = 900_000;
 const COORDINATOR_LOAD_MS = 200;
 
@@ -125,6 +125,7 @@ export class ClusterFixture {
   /** Creates a classic group whose only member has joined, but not yet synced. */
   async joinedMember(): Promise<Values> {
     const group = { '#groupId': this.newName('group'), protocolType: 'test', protocolName: 'range' };
+    // Version 3 is the last in which a new member joins without a MEMBER_ID_REQUIRED round trip.
     const { memberId, generationId } = await this.send('JoinGroup', { ...group, name: 'range' }, 3);
     return { ...group, memberId, generationId };
   }

@@ -22,6 +22,7 @@ import { BROKER_NODE, CONTROLLER_NODE } from './virtual-cluster.ts';
 
 /** Time allowed for background work after a response, such as markers and replica moves. */
 const SETTLE_MS = 100;
+/** APIs that change no state, so that all their versions can share one example. */
 const READ_ONLY =
   /^(Describe|List|Sasl)|(Describe|Fetch|Versions)$|^(Metadata|Heartbeat|FindCoordinator|OffsetForLeaderEpoch)$/;
 /** Requests that cannot succeed in this setup. The voter change errors come from the Raft leader. */

@@ -1,7 +1,7 @@
 /**
- * An example for each API creates the resources that a successful request needs and returns the field values
- * that refer to them. An API without an entry gets a topic and its schema defaults, and the sweep fails if
- * that is not enough.
+ * Example requests, one per API. Each entry creates the resources its request needs and returns the field
+ * values. An API without an entry gets a topic and its schema defaults; every-version.test.ts fails if that
+ * is not enough. A key starting with `#` sets every field of that entity type (see `Values`).
  */
 import { ZERO_UUID } from '../../src/base/uuid.ts';
 import { PatternType } from '../../src/metadata/acls/acl-index.ts';
@@ -142,6 +142,7 @@ const CLUSTER: Readonly<Record<string, Example>> = {
   }),
   RemoveRaftVoter: () => ({ voterId: UNUSED_NODE_ID, voterDirectoryId: ARBITRARY_UUID }),
   UpdateFeatures({ cluster }) {
+    // Toggle the feature, so that every request changes it.
     const feature = 'share.version';
     const isEnabled = cluster.image().features.level(feature) > 0;
     return {

@@ -16,6 +16,7 @@ const REQUESTS_PER_API = 25;
 /** A request that takes longer is abandoned, and its connection is closed. */
 const RESPONSE_WAIT_MS = 50;
 const SETTLE_MS = 200;
+// Time allowed for pending timers to fire before a restart.
 const TIMERS_MS = 15_000;
 /** State changes that can legitimately make the cluster unusable for the next API. */
 const CLUSTER_STATE =
@@ -31,7 +32,7 @@ for (let round = 0; round < rounds(3); round++) {
   test(`a principal without ACLs changes nothing (seed ${seed})`, async () => {
     const random = new Random(seed);
     const fixture = await ClusterFixture.open(seed, random.pick(NODES));
-    // Create resources that exist throughout the sweep.
+    // Create resources that exist throughout the test.
     await fixture.stableMember();
     await fixture.transaction();
     for (const target of await targetsOf(fixture)) {
@@ -53,7 +54,8 @@ for (let round = 0; round < rounds(3); round++) {
       // The same handlers are reached through the broker.
       if (target.listener === 'ADMIN' && target.api.listeners.includes('broker')) continue;
       const changes = await sendMutations(fixture, target, 'admin', random);
-      // A marker in an internal topic makes its coordinator reload.
+      // Start a new cluster if this one may be unusable for the next API. WriteTxnMarkers counts because a
+      // marker in an internal topic makes its coordinator reload.
       if (target.api.name !== 'WriteTxnMarkers' && !changes.some((entry) => CLUSTER_STATE.test(entry)))
         continue;
       await restartAndStop(fixture);

@@ -36,6 +36,7 @@ test('a fetch response holds at most one quota window of records, but at least o
     return Math.floor((responses[0]?.partitions[0]?.records?.length ?? 0) / batch.length);
   };
   assert.equal(await fetchedBatches('unlimited'), 30);
+  // The quota is one batch per second, and the quota window is 10 seconds.
   assert.equal(await fetchedBatches('slow'), 10);
   assert.equal(await fetchedBatches('slowest'), 1);
   await world.end();
