@@ -215,6 +215,7 @@ test('only administrators can write an unloadable coordinator record, and it doe
     trusted.call({ request: CreateAclsRequest, response: CreateAclsResponse }, 3, { creations }),
   );
 
+  // The negative partition makes the record impossible to load.
   const topicPartitions = [{ topicId: 'AAAAAAAAAAAAAAAAAAAAAQ', partitions: [-2_000_000_000] }];
   const record = coordinatorRecord(
     CONSUMER_GROUP_CURRENT_ASSIGNMENT,

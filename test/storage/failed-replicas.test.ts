@@ -39,6 +39,7 @@ async function withTopic(replicas: number[], minInsyncReplicas: number, features
   return { cluster, send, isLost, isr, waitForRecovery };
 }
 
+/** Makes a broker's appends and directory creations fail. Returns a function that clears the fault. */
 function failWrites(cluster: VirtualBrokers, id: number, code = 'ENOSPC'): () => void {
   // EIO on a checkpoint would fail the whole directory.
   const pathPrefix = code === 'EIO' ? `${LOG_DIR}/t-0/0` : LOG_DIR;
