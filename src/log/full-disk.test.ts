@@ -38,6 +38,7 @@ test('deleting records frees space on a disk that is too full for the checkpoint
   const harness = new LogHarness({ config: { segmentBytes: 1500 } });
   fill(harness.open());
   const { disk } = harness;
+  // Shrink the disk to exactly the space in use.
   disk.capacityBytes = 1_000_000;
   disk.capacityBytes -= disk.freeBytes('/data');
   harness.log().advanceLogStart(4);
@@ -60,7 +61,7 @@ test('a power loss while segments are deleted without a checkpoint loses no reta
   }
 });
 
-for (const [producer, first] of [
+for (const [producer, firstSequence] of [
   ['a known producer', 1],
   ['a new producer', 0],
 ] as const)
@@ -71,18 +72,18 @@ for (const [producer, first] of [
       errorName(
         harness.append(log, harness.batch(1, { producerId: 7, producerEpoch: 0, baseSequence })).errorCode,
       );
-    if (first > 0) assert.equal(send(0), 'NONE');
+    if (firstSequence > 0) assert.equal(send(0), 'NONE');
     const clearFault = harness.disk.faults.add({
       operation: 'append',
       pathPrefix: '/data/t-0',
       code: 'ENOSPC',
     });
-    const inFlight = [0, 1, 2, 3, 4].map((i) => first + i);
+    const inFlight = [0, 1, 2, 3, 4].map((i) => firstSequence + i);
     for (let retry = 0; retry < 5; retry++)
       assert.deepEqual(new Set(inFlight.map(send)), new Set(['KAFKA_STORAGE_ERROR']));
     clearFault();
     assert.deepEqual(new Set(inFlight.map(send)), new Set(['NONE']));
-    assert.equal(send(first + 6), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
+    assert.equal(send(firstSequence + 6), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
   });
 
 test('a producer that never resends the failed batch eventually gets OUT_OF_ORDER_SEQUENCE_NUMBER', () => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import type { BrokerError } from '../base/broker-error.ts';
+import { ErrorCode } from '../base/errors.ts';
 import { nullLogger } from '../base/logger.ts';
 import { ZERO_UUID } from '../base/uuid.ts';
 import { LogHarness, TOPIC_ID } from './testing/log-harness.ts';
@@ -146,6 +147,7 @@ suite('log manager', () => {
     harness.open();
     assert.equal(harness.manager?.count, 10);
     for (let i = 0; i < 10; i++) assert.equal(harness.log('t', i).logEndOffset, i + 1);
+    // The broker epoch that `harness.close` writes by default.
     assert.equal(harness.manager?.previousBrokerEpoch, 7);
   });
 
@@ -167,7 +169,7 @@ suite('log manager', () => {
     harness.produce(log, harness.batch(2));
     harness.manager?.delete('t', 0);
     assert.equal(harness.manager?.get('t', 0), null);
-    assert.equal(harness.append(log, harness.batch(1)).errorCode, 56);
+    assert.equal(harness.append(log, harness.batch(1)).errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
     const recreated = harness.log();
     assert.equal(recreated.logEndOffset, 0);
     const deleted = (): number =>
@@ -196,7 +198,7 @@ suite('log manager', () => {
     });
     harness.manager?.delete('t', 0);
     harness.clock.runFor(10);
-    assert.equal(code, 56);
+    assert.equal(code, ErrorCode.KAFKA_STORAGE_ERROR);
   });
 
   test('deleting a log during a flush does not take the directory offline', () => {
@@ -337,11 +339,11 @@ suite('log manager', () => {
     const codes: number[] = [];
     log.append(harness.request(harness.batch(1)), (outcome) => codes.push(outcome.errorCode));
     harness.clock.runFor(1000);
-    assert.deepEqual(codes, [56]);
+    assert.deepEqual(codes, [ErrorCode.KAFKA_STORAGE_ERROR]);
     log.append(harness.request(harness.batch(1)), (outcome) => codes.push(outcome.errorCode));
     clearFault();
     harness.clock.runFor(1000);
-    assert.deepEqual(codes, [56, 0]);
+    assert.deepEqual(codes, [ErrorCode.KAFKA_STORAGE_ERROR, ErrorCode.NONE]);
     harness.flush(log);
     harness.close();
     harness.open();
@@ -349,7 +351,7 @@ suite('log manager', () => {
     harness.disk.faults.add({ operation: 'append', code: 'ENOSPC', pathPrefix: '/data/recovery' });
     harness.log().append(harness.request(harness.batch(1)), (outcome) => codes.push(outcome.errorCode));
     harness.close();
-    assert.deepEqual(codes, [56, 0, 56]);
+    assert.deepEqual(codes, [ErrorCode.KAFKA_STORAGE_ERROR, ErrorCode.NONE, ErrorCode.KAFKA_STORAGE_ERROR]);
   });
 
   test('closing the manager closes all files', () => {

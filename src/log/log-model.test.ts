@@ -28,8 +28,8 @@ class Model {
   #priorStates: ReadRecord[][] = [];
   /** Records of the appends that have failed since the last successful one. */
   #failed: ReadRecord[] = [];
-  #flushed = 0;
-  #start = 0;
+  #flushedOffset = 0;
+  #logStartOffset = 0;
   #epoch = 0;
   #inFlight = 0;
 
@@ -91,7 +91,7 @@ class Model {
     if (this.#random.chance(0.5)) this.#awaitIdle();
   }
 
-  #appendOne(mayFail: boolean): void {
+  #appendOne(canFail: boolean): void {
     const batch = this.#batch();
     const values = valuesOf(batch);
     const epoch = this.#epoch;
@@ -99,14 +99,17 @@ class Model {
     this.#inFlight++;
     log.append(this.harness.request(batch, { leaderEpoch: epoch }), (outcome: AppendResult) => {
       this.#inFlight--;
-      if (mayFail && outcome.errorCode === ErrorCode.KAFKA_STORAGE_ERROR)
+      if (canFail && outcome.errorCode === ErrorCode.KAFKA_STORAGE_ERROR)
         return this.#recordFailure(values, epoch);
       this.#failed = [];
       assert.equal(errorName(outcome.errorCode), 'NONE', outcome.errorMessage ?? '');
-      assert.equal(outcome.baseOffset, this.#records.at(-1) === undefined ? outcome.baseOffset : this.#end);
+      assert.equal(
+        outcome.baseOffset,
+        this.#records.at(-1) === undefined ? outcome.baseOffset : this.#endOffset,
+      );
       for (const [i, value] of values.entries())
         this.#records.push({ offset: outcome.baseOffset + i, value, epoch });
-      assert.equal(outcome.endOffset, this.#end);
+      assert.equal(outcome.endOffset, this.#endOffset);
       assert.ok(log.logEndOffset >= outcome.endOffset, 'the append completes after it is published');
     });
   }
@@ -118,7 +121,7 @@ class Model {
     this.#priorStates.push([...this.#records, ...this.#failed]);
   }
 
-  get #end(): number {
+  get #endOffset(): number {
     const last = this.#records.at(-1);
     return last === undefined ? this.log.logEndOffset : last.offset + 1;
   }
@@ -126,11 +129,11 @@ class Model {
   #awaitIdle(): void {
     this.harness.whenIdle(this.log);
     assert.equal(this.#inFlight, 0);
-    assert.equal(this.log.logEndOffset, this.#end);
+    assert.equal(this.log.logEndOffset, this.#endOffset);
   }
 
   #visible(): ReadRecord[] {
-    return this.#records.filter((record) => record.offset >= this.#start);
+    return this.#records.filter((record) => record.offset >= this.#logStartOffset);
   }
 
   #read(): void {
@@ -167,7 +170,7 @@ class Model {
   }
 
   #recordFlush(): void {
-    this.#flushed = this.log.flushedEndOffset;
+    this.#flushedOffset = this.log.flushedEndOffset;
     this.#priorStates = [];
   }
 
@@ -191,8 +194,8 @@ class Model {
     assert.ok(bytes.range === null || bytes.range.revoked, 'truncation revokes leases on the removed bytes');
     bytes.range?.release();
     this.#records = this.#records.filter((record) => record.offset < offset);
-    this.#flushed = Math.min(this.#flushed, offset);
-    this.#start = Math.min(this.#start, offset);
+    this.#flushedOffset = Math.min(this.#flushedOffset, offset);
+    this.#logStartOffset = Math.min(this.#logStartOffset, offset);
     this.#epoch++;
     assert.equal(log.logEndOffset, offset);
   }
@@ -200,9 +203,9 @@ class Model {
   #advanceStart(): void {
     this.#awaitIdle();
     const { log } = this;
-    this.#start = this.#random.between(log.logStartOffset, log.logEndOffset);
-    log.advanceLogStart(this.#start);
-    this.#start = log.logStartOffset;
+    this.#logStartOffset = this.#random.between(log.logStartOffset, log.logEndOffset);
+    log.advanceLogStart(this.#logStartOffset);
+    this.#logStartOffset = log.logStartOffset;
   }
 
   /**
@@ -225,8 +228,11 @@ class Model {
     log.updateConfig({ ...config, retentionBytes, retentionMs });
     log.applyRetention(nowMs);
     log.updateConfig(config);
-    this.#start = log.logStartOffset;
-    assert.ok(this.#start >= logStartOffset && this.#start <= Math.max(log.highWatermark, logStartOffset));
+    this.#logStartOffset = log.logStartOffset;
+    assert.ok(
+      this.#logStartOffset >= logStartOffset &&
+        this.#logStartOffset <= Math.max(log.highWatermark, logStartOffset),
+    );
     assert.equal(log.logEndOffset, logEndOffset, 'retention does not change the log end offset');
     if (retentionBytes >= 0)
       assert.ok(
@@ -262,7 +268,11 @@ class Model {
 
   #crash(kind: 'power' | 'process'): void {
     if (this.#random.chance(0.5)) this.#awaitIdle();
-    const flushed = Math.max(this.#flushed, this.#priorStates.length === 0 ? this.log.flushedEndOffset : 0);
+    // While an earlier state can still reappear, rely only on the model's own record of what was flushed.
+    const flushedOffset = Math.max(
+      this.#flushedOffset,
+      this.#priorStates.length === 0 ? this.log.flushedEndOffset : 0,
+    );
     const { segmentBytes } = this.log.config;
     this.harness.crash(kind);
     this.harness.open();
@@ -273,29 +283,25 @@ class Model {
       // Acknowledged appends must survive; in-flight appends may or may not.
       const acknowledged = this.#visible();
       assert.deepEqual(
-        found.filter((record) => record.offset >= this.#start).slice(0, acknowledged.length),
+        found.filter((record) => record.offset >= this.#logStartOffset).slice(0, acknowledged.length),
         acknowledged,
       );
     } else {
-      this.#checkSurvivors(found, flushed);
+      this.#checkSurvivors(found, flushedOffset);
     }
     this.#records = found;
-    this.#start = log.logStartOffset;
+    this.#logStartOffset = log.logStartOffset;
     this.#epoch++;
     this.#inFlight = 0;
-    this.#flushed = log.flushedEndOffset;
+    this.#flushedOffset = log.flushedEndOffset;
     this.#priorStates = kind === 'process' ? this.#priorStates : [];
     this.#checkEpochs();
   }
 
-  /** After a power loss, the log must be a prefix of one of its states since the last flush. */
-  #checkSurvivors(found: ReadRecord[], flushed: number): void {
+  /** After a power loss, the log must keep its flushed records and be a prefix of a state since the flush. */
+  #checkSurvivors(found: ReadRecord[], flushedOffset: number): void {
     const { log } = this;
-    assert.ok(
-      log.logEndOffset >= Math.min(flushed, ...this.#priorStates.map(() => 0)),
-      'flushed records survive',
-    );
-    if (this.#priorStates.length === 0) assert.ok(log.logEndOffset >= flushed, 'flushed records survive');
+    assert.ok(log.logEndOffset >= flushedOffset, 'flushed records survive');
     const timelines = [this.#records, ...this.#priorStates];
     const matches = timelines.some((timeline) => {
       const shared = timeline.filter((record) => record.offset >= log.logStartOffset);
@@ -316,8 +322,8 @@ class Model {
     this.harness.close();
     this.harness.open();
     assert.equal(this.harness.directories[0]?.hadCleanShutdown, true);
-    assert.equal(this.log.logEndOffset, this.#end);
-    assert.equal(this.log.logStartOffset, this.#start);
+    assert.equal(this.log.logEndOffset, this.#endOffset);
+    assert.equal(this.log.logStartOffset, this.#logStartOffset);
     assert.deepEqual(readAll(this.log), this.#visible());
     this.#recordFlush();
     this.#checkEpochs();

@@ -21,6 +21,7 @@ test('appended records can be read before and after a clean restart', () => {
   harness.close();
   harness.open();
   assert.deepEqual(harness.directories[0]?.hadCleanShutdown, true);
+  // The broker epoch that `harness.close` writes by default.
   assert.equal(harness.manager?.previousBrokerEpoch, 7);
   const reopened = harness.log();
   assert.equal(reopened.logEndOffset, expected.length);
@@ -63,6 +64,7 @@ test('a corrupt batch is rejected and leaves the log unchanged', () => {
   const harness = new LogHarness().open();
   const log = harness.log();
   const bytes = harness.batch(2);
+  // Overwrite a byte of the first record, which the CRC covers.
   bytes[70] = 99;
   assert.equal(errorName(harness.append(log, bytes).errorCode), 'CORRUPT_MESSAGE');
   assert.equal(log.logEndOffset, 0);

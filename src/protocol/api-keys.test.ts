@@ -22,7 +22,7 @@ test('removed and unassigned keys have no API', () => {
   for (const key of [-1, 4, 5, 6, 7, 93, 40000]) assert.equal(apiByKey(key), null);
 });
 
-test('an API description combines its schemas and traits', () => {
+test('an API description combines its schemas and flags', () => {
   assert.deepEqual(apiByKey(ApiKey.FETCH), {
     key: 1,
     name: 'Fetch',
@@ -42,6 +42,7 @@ test('an API description combines its schemas and traits', () => {
   );
   assert.equal(apiByKey(ApiKey.CREATE_TOPICS)?.forwardable, true);
   assert.equal(apiByKey(ApiKey.VOTE)?.clusterAction, true);
+  // SaslHandshake has no flexible version, so `flexibleFrom` is far above any real version.
   assert.ok((apiByKey(ApiKey.SASL_HANDSHAKE)?.flexibleFrom ?? 0) > 1000);
 });
 

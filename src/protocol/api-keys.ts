@@ -295,25 +295,25 @@ export interface ApiDescription<
   readonly latestVersionUnstable: boolean;
   /** Whether brokers forward the request to the active controller in an Envelope. */
   readonly forwardable: boolean;
-  /** Whether this is an inter-node API that requires the ClusterAction permission. */
+  /** Kafka's `ApiKeys.clusterAction` flag, which marks APIs used between nodes. It is not an ACL check. */
   readonly clusterAction: boolean;
   readonly request: Request;
   readonly response: Response;
 }
 
-interface Traits {
+interface ApiFlags {
   readonly forwardable?: true;
   readonly clusterAction?: true;
 }
 
-const FORWARDED: Traits = { forwardable: true };
-const CLUSTER: Traits = { clusterAction: true };
-const FORWARDED_CLUSTER: Traits = { forwardable: true, clusterAction: true };
+const FORWARDED: ApiFlags = { forwardable: true };
+const CLUSTER_ACTION: ApiFlags = { clusterAction: true };
+const FORWARDED_CLUSTER_ACTION: ApiFlags = { forwardable: true, clusterAction: true };
 
 function api<Request extends MessageSpec, Response extends MessageSpec>(
   request: Request,
   response: Response,
-  traits: Traits = {},
+  flags: ApiFlags = {},
 ): ApiDescription<Request, Response> {
   const { apiKey } = request;
   assert(
@@ -331,8 +331,8 @@ function api<Request extends MessageSpec, Response extends MessageSpec>(
       : MAX_VERSION,
     listeners: request.listeners ?? [],
     latestVersionUnstable: request.latestVersionUnstable === true,
-    forwardable: traits.forwardable === true,
-    clusterAction: traits.clusterAction === true,
+    forwardable: flags.forwardable === true,
+    clusterAction: flags.clusterAction === true,
     request,
     response,
   };
@@ -363,7 +363,7 @@ export const API_KEYS: readonly ApiDescription[] = [
   api(AddPartitionsToTxnRequest, AddPartitionsToTxnResponse),
   api(AddOffsetsToTxnRequest, AddOffsetsToTxnResponse),
   api(EndTxnRequest, EndTxnResponse),
-  api(WriteTxnMarkersRequest, WriteTxnMarkersResponse, CLUSTER),
+  api(WriteTxnMarkersRequest, WriteTxnMarkersResponse, CLUSTER_ACTION),
   api(TxnOffsetCommitRequest, TxnOffsetCommitResponse),
   api(DescribeAclsRequest, DescribeAclsResponse),
   api(CreateAclsRequest, CreateAclsResponse, FORWARDED),
@@ -388,22 +388,22 @@ export const API_KEYS: readonly ApiDescription[] = [
   api(AlterClientQuotasRequest, AlterClientQuotasResponse, FORWARDED),
   api(DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse),
   api(AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse, FORWARDED),
-  api(VoteRequest, VoteResponse, CLUSTER),
-  api(BeginQuorumEpochRequest, BeginQuorumEpochResponse, CLUSTER),
-  api(EndQuorumEpochRequest, EndQuorumEpochResponse, CLUSTER),
-  api(DescribeQuorumRequest, DescribeQuorumResponse, FORWARDED_CLUSTER),
-  api(AlterPartitionRequest, AlterPartitionResponse, CLUSTER),
-  api(UpdateFeaturesRequest, UpdateFeaturesResponse, FORWARDED_CLUSTER),
-  api(EnvelopeRequest, EnvelopeResponse, CLUSTER),
+  api(VoteRequest, VoteResponse, CLUSTER_ACTION),
+  api(BeginQuorumEpochRequest, BeginQuorumEpochResponse, CLUSTER_ACTION),
+  api(EndQuorumEpochRequest, EndQuorumEpochResponse, CLUSTER_ACTION),
+  api(DescribeQuorumRequest, DescribeQuorumResponse, FORWARDED_CLUSTER_ACTION),
+  api(AlterPartitionRequest, AlterPartitionResponse, CLUSTER_ACTION),
+  api(UpdateFeaturesRequest, UpdateFeaturesResponse, FORWARDED_CLUSTER_ACTION),
+  api(EnvelopeRequest, EnvelopeResponse, CLUSTER_ACTION),
   api(FetchSnapshotRequest, FetchSnapshotResponse),
   api(DescribeClusterRequest, DescribeClusterResponse),
   api(DescribeProducersRequest, DescribeProducersResponse),
-  api(BrokerRegistrationRequest, BrokerRegistrationResponse, CLUSTER),
-  api(BrokerHeartbeatRequest, BrokerHeartbeatResponse, CLUSTER),
+  api(BrokerRegistrationRequest, BrokerRegistrationResponse, CLUSTER_ACTION),
+  api(BrokerHeartbeatRequest, BrokerHeartbeatResponse, CLUSTER_ACTION),
   api(UnregisterBrokerRequest, UnregisterBrokerResponse, FORWARDED),
   api(DescribeTransactionsRequest, DescribeTransactionsResponse),
   api(ListTransactionsRequest, ListTransactionsResponse),
-  api(AllocateProducerIdsRequest, AllocateProducerIdsResponse, FORWARDED_CLUSTER),
+  api(AllocateProducerIdsRequest, AllocateProducerIdsResponse, FORWARDED_CLUSTER_ACTION),
   api(ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse),
   api(ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse),
   api(ControllerRegistrationRequest, ControllerRegistrationResponse),
@@ -419,11 +419,11 @@ export const API_KEYS: readonly ApiDescription[] = [
   api(AddRaftVoterRequest, AddRaftVoterResponse, FORWARDED),
   api(RemoveRaftVoterRequest, RemoveRaftVoterResponse, FORWARDED),
   api(UpdateRaftVoterRequest, UpdateRaftVoterResponse),
-  api(InitializeShareGroupStateRequest, InitializeShareGroupStateResponse, CLUSTER),
-  api(ReadShareGroupStateRequest, ReadShareGroupStateResponse, CLUSTER),
-  api(WriteShareGroupStateRequest, WriteShareGroupStateResponse, CLUSTER),
-  api(DeleteShareGroupStateRequest, DeleteShareGroupStateResponse, CLUSTER),
-  api(ReadShareGroupStateSummaryRequest, ReadShareGroupStateSummaryResponse, CLUSTER),
+  api(InitializeShareGroupStateRequest, InitializeShareGroupStateResponse, CLUSTER_ACTION),
+  api(ReadShareGroupStateRequest, ReadShareGroupStateResponse, CLUSTER_ACTION),
+  api(WriteShareGroupStateRequest, WriteShareGroupStateResponse, CLUSTER_ACTION),
+  api(DeleteShareGroupStateRequest, DeleteShareGroupStateResponse, CLUSTER_ACTION),
+  api(ReadShareGroupStateSummaryRequest, ReadShareGroupStateSummaryResponse, CLUSTER_ACTION),
   api(StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse),
   api(StreamsGroupDescribeRequest, StreamsGroupDescribeResponse),
   api(DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse),
@@ -436,6 +436,7 @@ const BY_KEY: readonly (ApiDescription | undefined)[] = indexByKey();
 function indexByKey(): (ApiDescription | undefined)[] {
   const index: (ApiDescription | undefined)[] = [];
   for (const description of API_KEYS) index[description.key] = description;
+  // Replace the holes left by the removed keys with undefined.
   return Array.from(index);
 }
 

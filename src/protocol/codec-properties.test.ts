@@ -88,6 +88,7 @@ suite('corrupt input', () => {
   });
 
   test('a message with overwritten bytes either decodes or causes a ProtocolError', () => {
+    // Extreme int32 and varint values, which are likely to be read as invalid lengths.
     const patterns = ['7fffffff', 'ffffffff0f', 'ffffffff', '80000000', 'ff', '00'].map((hex) =>
       Buffer.from(hex, 'hex'),
     );

@@ -462,6 +462,7 @@ suite('tagged fields', () => {
     assert.equal(codec.encode(base).toString('hex'), '00070101' + '00');
     assert.equal(
       codec.encode({ ...base, flag: false, second: { left: 1 }, fourth: { value: 2 } }).toString('hex'),
+      // The fixed fields, a count of 3, and then the tag, size and data of tags 1, 3 and 5.
       '00070101' + '03' + '0106' + '000000010000' + '030a' + '01000000000000000200' + '0501' + '00',
     );
   });
@@ -493,13 +494,14 @@ suite('tagged fields', () => {
 
   test('an older version preserves a newer version’s tagged fields as unknown', () => {
     const bytes = codecOf(Sample, 2).encode({ ...base, flag: false });
+    // Remove the empty `names` array, which version 1 lacks.
     const older = Buffer.concat([bytes.subarray(0, 3), bytes.subarray(4)]);
     const decoded = codecOf(Sample, 1).decode(older);
     assert.deepEqual(decoded.unknownTaggedFields, [{ tag: 5, data: Buffer.from([0]) }]);
     assert.deepEqual(codecOf(Sample, 1).encode(decoded), older);
   });
 
-  test('encoding unknown tagged fields requires ascending, undefined tags and a flexible version', () => {
+  test('encoding unknown tagged fields requires a flexible version and ascending tags that the schema does not define', () => {
     const data = Buffer.alloc(0);
     const encode = (version: number, ...tags: number[]) =>
       codecOf(Sample, version).encode({ ...base, unknownTaggedFields: tags.map((tag) => ({ tag, data })) });

@@ -51,6 +51,7 @@ export class Codec<S extends MessageSpec> {
    * @throws ProtocolError if this version cannot represent the value.
    */
   sizeOf(value: InputOf<S>): number {
+    // Enable external parts so that file ranges are counted instead of rejected.
     external.begin(true);
     return this.#getEncoder().size(value);
   }
@@ -102,6 +103,7 @@ export class Codec<S extends MessageSpec> {
 /** Splits `buffer` and inserts the external parts at their positions. */
 function interleave(buffer: Buffer, external: readonly ExternalPart[]): Part[] {
   const first = external[0] as ExternalPart;
+  // Fast path for a single part in the middle, such as a Fetch response for one partition.
   if (external.length === 1 && first.position > 0 && first.position < buffer.length)
     return [buffer.subarray(0, first.position), first.part, tailFrom(buffer, first.position)];
   const parts: Part[] = [];

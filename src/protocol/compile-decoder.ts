@@ -115,17 +115,21 @@ function fixedField(field: FieldLayout, offset: number, target: string, paths: P
   return int64Statement(offset, target, field.path, paths, field.declaredDefault === MAX_INT64);
 }
 
+/**
+ * Emits a read of an int64 as a number. With `allowsMaxInt64`, `Long.MAX_VALUE` is accepted despite its size.
+ */
 function int64Statement(
   offset: number,
   target: string,
   path: string,
   paths: PathTable,
-  mayBeMax: boolean,
+  allowsMaxInt64: boolean,
 ): string {
   const low = `(${int32At(offset + 4)} >>> 0)`;
+  // The value is in [-2^53, 2^53) exactly if its high half is in [-2^21, 2^21), and 0x200000 is 2^21.
   const exact = `if ((high + 0x200000) >>> 0 > 0x3fffff) throw int64OutOfRange(${paths.of(path)}, b, p + ${offset});
 ${target} = high * 4294967296 + ${low};`;
-  if (!mayBeMax) return `high = ${int32At(offset)};\n${exact}`;
+  if (!allowsMaxInt64) return `high = ${int32At(offset)};\n${exact}`;
   return `high = ${int32At(offset)};
 if (high === 0x7fffffff && ${low} === 0xffffffff) ${target} = ${MAX_INT64};
 else { ${exact} }`;
@@ -180,6 +184,7 @@ else { ${content} }`;
 
 /** Emits a read of a length or count into `n`, where a negative value means null. */
 function readPrefix(type: FieldLayout['type'], flexible: boolean, end: string, pathRef: string): string {
+  // Flexible versions store length + 1, so that 0 means null.
   if (flexible) return `${readVarint('n', end, pathRef)}\nn--;`;
   const size = type === 'string' ? 2 : 4;
   const value = type === 'string' ? fixedExpression('int16', 0) : int32At(0);
@@ -206,6 +211,7 @@ function arrayContent(field: FieldLayout, target: string, end: string, paths: Pa
   const element = field.element as PrimitiveName | StructLayout;
   const pathRef = paths.of(field.path);
   const check = `if (n * ${minSize(element, field.flexible)} > ${end} - p) throw badLength(${pathRef}, n);`;
+  // Only structs, strings and bytes count toward `MAX_OBJECTS`; fixed-size primitives do not.
   const isObject = typeof element !== 'string' || fixedSize(element) === null;
   const count = isObject ? `if ((objects -= n) < 0) throw tooManyObjects(${pathRef});` : '';
   return `${check}
@@ -237,6 +243,8 @@ function structField(field: FieldLayout, target: string, end: string, paths: Pat
   const read = `${target} = read${(field.element as StructLayout).id}(b, p, ${end});\np = at;`;
   if (!field.nullable) return read;
   const pathRef = paths.of(field.path);
+  // A nullable struct starts with a marker. Null is a varint 0 in a tagged field and a negative int8
+  // otherwise.
   if (field.tag !== null) {
     return `${readVarint('n', end, pathRef)}
 if (n === 0) ${target} = null; else { ${read} }`;

@@ -27,6 +27,7 @@ return s;
 }`;
 }
 
+/** Emits the check for a field that this version lacks: unless ignorable, it must have its default value. */
 function absentField(field: FieldLayout, paths: PathTable): string[] {
   if (field.ignorable) return [];
   const value = `o.${field.name}`;
@@ -52,6 +53,7 @@ export function sizeStatements(field: FieldLayout, total: string, paths: PathTab
 
 /** Returns the expression to encode for the string, bytes or records in `v`. */
 export function spanValue({ name, type }: FieldLayout): string {
+  // An oversized error message is truncated, so that the error response can still be sent.
   return type === 'string' && /errorMessage$/i.test(name) ? 'truncateErrorMessage(v)' : 'v';
 }
 
@@ -63,6 +65,7 @@ function nullSize(field: FieldLayout): number {
 function contentSize(field: FieldLayout, total: string, paths: PathTable): string {
   switch (field.type) {
     case 'struct':
+      // A nullable struct is preceded by a one-byte marker.
       return `${total} += ${field.nullable ? '1 + ' : ''}size${(field.element as StructLayout).id}(v);`;
     case 'array':
       return arraySize(field, total, paths);
@@ -105,6 +108,7 @@ function arraySize(field: FieldLayout, total: string, paths: PathTable): string 
   return `${prefix}\nfor (let i = 0; i < v.length; i++) { ${spanSize(element, 'v[i]', field, total, paths)} }`;
 }
 
+/** Emits the size of the tagged field section. Fields that have their default value are omitted. */
 function taggedSection(struct: StructLayout, paths: PathTable): string[] {
   const known = struct.tagged.map((field) => field.tag);
   const fields = struct.tagged.flatMap((field) => [
@@ -125,6 +129,7 @@ s += varintSize(tags);`,
   ];
 }
 
+/** Emits the check that rejects unknown tagged fields in a non-flexible version. */
 function noTaggedSection(paths: PathTable): string[] {
   return [
     `v = o.unknownTaggedFields;

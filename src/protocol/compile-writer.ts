@@ -29,6 +29,9 @@ function writeStatements(field: FieldLayout, paths: PathTable): string[] {
   return [applyDefault, `if (v === null) { ${nullStatement(field)} } else { ${content} }`];
 }
 
+/**
+ * Emits the null marker: -1 as a length or struct marker, or 0 as a compact length or tagged struct marker.
+ */
 function nullStatement(field: FieldLayout): string {
   if (field.type === 'struct') return field.tag === null ? 'b[p++] = 255;' : 'b[p++] = 0;';
   if (field.flexible) return 'b[p++] = 0;';
@@ -70,6 +73,7 @@ function int32Bytes(value: string): string {
   return `b[p] = ${value} >> 24; b[p + 1] = ${value} >> 16; b[p + 2] = ${value} >> 8; b[p + 3] = ${value}; p += 4;`;
 }
 
+/** Emits a write of an int64 as two halves. The check on `low` rejects fractions. */
 function int64Statement(value: string, throwInvalid: string): string {
   return `if (!(${value} >= ${-(2 ** 53)} && ${value} < ${2 ** 53})) ${throwInvalid}
 high = Math.floor(${value} / 4294967296); low = ${value} - high * 4294967296;
@@ -159,6 +163,9 @@ function unknownBetween(from: number, to: number): string {
   return `if (unknown !== undefined) p = writeUnknownTags(b, p, unknown, ${from}, ${to});`;
 }
 
+/**
+ * Emits a write of the tag, size and value. The size is recomputed, because the size pass keeps only totals.
+ */
 function taggedField(field: FieldLayout, tag: number, paths: PathTable): string {
   return `if (has${field.index}) {
 v = t${field.index};

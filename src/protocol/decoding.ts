@@ -45,6 +45,7 @@ export function readString(buffer: Buffer, start: number, end: number): string {
       allBits |= byte;
       hash = (Math.imul(hash, 31) + byte) | 0;
     }
+    // Only ASCII is cached. Fold the higher hash bits into the 9 bits that select the slot.
     if (allBits < 0x80) return readAscii(buffer, start, end, (hash ^ (hash >>> 9)) & (STRING_CACHE_SIZE - 1));
   }
   return (buffer as SliceBuffer).utf8Slice(start, end);
@@ -69,6 +70,7 @@ function readAscii(buffer: Buffer, start: number, end: number, slot: number): st
 export function readLength(buffer: Buffer, position: number, end: number, path: string): number {
   const value = readUnsignedVarint(buffer, position, end);
   if (Number.isNaN(value)) {
+    // A 32-bit varint takes at most 5 bytes. With fewer available, the input must have ended early.
     throw end - position < 5 ? truncated(path) : new ProtocolError('varint', `${path}: varint too long`);
   }
   return value;

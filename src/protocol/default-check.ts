@@ -6,6 +6,7 @@ export function isNonDefault(value: string, field: FieldLayout): string {
 }
 
 function differsFromDefault(value: string, field: FieldLayout): string {
+  // A records field defaults to null even if the schema declares no default.
   if (field.declaredDefault === null || field.type === 'records') return `${value} !== null`;
   switch (field.type) {
     case 'array':
@@ -14,6 +15,7 @@ function differsFromDefault(value: string, field: FieldLayout): string {
     case 'struct':
       return `(${value} === null || !isDefault${(field.element as StructLayout).id}(${value}))`;
     case 'wideInt64':
+      // Loose inequality, because the value may be a number while the default is a bigint.
       return `${value} != ${defaultExpression(field)}`;
     default:
       return `${value} !== ${defaultExpression(field)}`;

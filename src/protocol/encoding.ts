@@ -119,6 +119,7 @@ export function writeString(buffer: Buffer, position: number, text: string): num
 
 /** Writes a string with a varint prefix of length + 1 and returns the new position. */
 export function writeCompactString(buffer: Buffer, position: number, text: string): number {
+  // The prefix, length + 1, fits in a single varint byte.
   if (text.length < 127 && writeAscii(buffer, position + 1, text)) {
     buffer[position] = text.length + 1;
     return position + 1 + text.length;

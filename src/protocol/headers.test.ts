@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { firstDifference, readVectors } from '../../test/harness/data/schemas.ts';
+import { ErrorCode } from '../base/errors.ts';
 import { ApiKey, apiByKey } from './api-keys.ts';
 import { codecOf } from './codec.ts';
 import {
@@ -78,13 +79,16 @@ suite('frames written by Kafka', () => {
     const bytes = Buffer.from(frame.requestHex, 'hex');
     const header = decodeRequestHeader(bytes, 4, bytes.length);
     assert.deepEqual(header, {
-      apiKey: 18,
+      apiKey: ApiKey.API_VERSIONS,
       apiVersion: 99,
       correlationId: 7,
       clientId: 'cid',
       bodyStart: 18,
     });
-    const body = { errorCode: 35, apiKeys: [{ apiKey: 18, minVersion: 0, maxVersion: 4 }] };
+    const body = {
+      errorCode: ErrorCode.UNSUPPORTED_VERSION,
+      apiKeys: [{ apiKey: ApiKey.API_VERSIONS, minVersion: 0, maxVersion: 4 }],
+    };
     const parts = encodeResponse({ response: ApiVersionsResponse }, 0, 7, body);
     assert.equal(concat(parts), frame.responseHex);
   });
@@ -92,6 +96,7 @@ suite('frames written by Kafka', () => {
 
 suite('headers', () => {
   test('the hand-written request header codec matches the schema', () => {
+    // Produce v8 uses header v1; v9 is flexible and uses header v2.
     for (const [apiVersion, version] of [
       [8, 1],
       [9, 2],
@@ -171,7 +176,7 @@ suite('headers', () => {
   test('a response body round-trips', () => {
     const api = apiByKey(ApiKey.HEARTBEAT);
     assert(api !== null);
-    const body = { throttleTimeMs: 5, errorCode: 27 };
+    const body = { throttleTimeMs: 5, errorCode: ErrorCode.REBALANCE_IN_PROGRESS };
     const bytes = Buffer.concat(encodeResponse(api, 4, 1, body) as Buffer[]);
     const start = responseBodyStart(api, 4, bytes, 4, bytes.length);
     assert.equal(firstDifference(codecOf(api.response, 4).decode(bytes, start), body), null);

@@ -20,6 +20,8 @@ import type { InputOf, MessageSpec } from './schema.ts';
 
 const SIZE_BYTES = 4;
 const CORRELATION_ID_BYTES = 4;
+/** The API key, version, correlation ID and client ID length. */
+const FIXED_REQUEST_HEADER_BYTES = 10;
 
 export interface RequestHeader {
   readonly apiKey: number;
@@ -37,12 +39,13 @@ export interface RequestHeader {
  * @throws ProtocolError if the API key is unknown or the header is malformed.
  */
 export function decodeRequestHeader(buffer: Buffer, start: number, end: number): RequestHeader {
-  if (end - start < 10) throw truncated('request header');
+  if (end - start < FIXED_REQUEST_HEADER_BYTES) throw truncated('request header');
   const apiKey = buffer.readInt16BE(start);
   const apiVersion = buffer.readInt16BE(start + 2);
   const correlationId = buffer.readInt32BE(start + 4);
   const length = buffer.readInt16BE(start + 8);
-  const clientIdStart = start + 10;
+  const clientIdStart = start + FIXED_REQUEST_HEADER_BYTES;
+  // A negative length means a null client ID.
   let bodyStart = clientIdStart + Math.max(0, length);
   if (bodyStart > end) throw badLength('request header clientId', length);
   const clientId = readString(buffer, clientIdStart, bodyStart);
@@ -88,13 +91,15 @@ export function encodeResponse<R extends MessageSpec>(
   body: InputOf<R>,
 ): Part[] {
   const codec = codecOf(api.response, version);
-  const tagged = codec.flexible && api.response.apiKey !== ApiKey.API_VERSIONS;
-  const headroomBytes = SIZE_BYTES + CORRELATION_ID_BYTES + (tagged ? 1 : 0);
+  // ApiVersions always uses header v0, so that a client can parse the response before it knows which versions
+  // the broker supports (KIP-511).
+  const hasTaggedFields = codec.flexible && api.response.apiKey !== ApiKey.API_VERSIONS;
+  const headroomBytes = SIZE_BYTES + CORRELATION_ID_BYTES + (hasTaggedFields ? 1 : 0);
   const parts = codec.encodeParts(body, headroomBytes);
   const first = parts[0] as Buffer;
   first.writeInt32BE(headroomBytes - SIZE_BYTES + codec.lastSize, 0);
   first.writeInt32BE(correlationId, SIZE_BYTES);
-  if (tagged) first[headroomBytes - 1] = 0;
+  if (hasTaggedFields) first[headroomBytes - 1] = 0;
   return parts;
 }
 
@@ -106,8 +111,8 @@ export function encodeResponseHeader(
   bodyBytes: number,
 ): Buffer {
   const { flexible } = codecOf(api.response, version);
-  const tagged = flexible && api.response.apiKey !== ApiKey.API_VERSIONS;
-  const head = Buffer.alloc(SIZE_BYTES + CORRELATION_ID_BYTES + (tagged ? 1 : 0));
+  const hasTaggedFields = flexible && api.response.apiKey !== ApiKey.API_VERSIONS;
+  const head = Buffer.alloc(SIZE_BYTES + CORRELATION_ID_BYTES + (hasTaggedFields ? 1 : 0));
   head.writeInt32BE(head.length - SIZE_BYTES + bodyBytes, 0);
   head.writeInt32BE(correlationId, SIZE_BYTES);
   return head;
@@ -126,7 +131,7 @@ export function encodeRequest<Q extends MessageSpec>(
 ): Part[] {
   const codec = codecOf(api.request, version);
   const clientIdBytes = clientId === null ? 0 : stringSize(clientId, 'request header clientId');
-  const headroomBytes = SIZE_BYTES + 10 + clientIdBytes + (codec.flexible ? 1 : 0);
+  const headroomBytes = SIZE_BYTES + FIXED_REQUEST_HEADER_BYTES + clientIdBytes + (codec.flexible ? 1 : 0);
   const parts = codec.encodeParts(body, headroomBytes);
   const first = parts[0] as Buffer;
   first.writeInt32BE(headroomBytes - SIZE_BYTES + codec.lastSize, 0);
@@ -159,8 +164,10 @@ export function responseBodyStart(
   start: number,
   end: number,
 ): number {
+  // Called only for its bounds check.
   readCorrelationId(buffer, start, end);
   const position = start + CORRELATION_ID_BYTES;
-  const tagged = codecOf(api.response, version).flexible && api.response.apiKey !== ApiKey.API_VERSIONS;
-  return tagged ? skipTaggedSection(buffer, position, end) : position;
+  const hasTaggedFields =
+    codecOf(api.response, version).flexible && api.response.apiKey !== ApiKey.API_VERSIONS;
+  return hasTaggedFields ? skipTaggedSection(buffer, position, end) : position;
 }

@@ -130,6 +130,7 @@ export function minSize(type: PrimitiveName | StructLayout, flexible: boolean): 
 }
 
 function minStructSize(struct: StructLayout): number {
+  // An empty tagged field section takes one byte.
   let size = struct.flexible ? 1 : 0;
   for (const field of struct.inline) size += minFieldSize(field);
   return size;

@@ -28,6 +28,7 @@ test('every metadata record has a unique type ID and can be looked up by it', ()
     assert.equal(schema.name, name);
     assert.equal(metadataRecordSchema(schema.apiKey as number), schema);
   }
+  // No record has type 6.
   assert.equal(metadataRecordSchema(6), null);
 });
 
@@ -48,11 +49,11 @@ test('decoding reports the version that a record was encoded with', () => {
 
 test('an unknown frame version, type or version, truncation and trailing bytes are rejected', () => {
   const bad = [
-    `02${GOLDEN.slice(2)}`,
-    `0106${GOLDEN.slice(4)}`,
-    `010201${GOLDEN.slice(6)}`,
-    `${GOLDEN}00`,
-    '01ffffffff0f00',
+    `02${GOLDEN.slice(2)}`, // frame version 2
+    `0106${GOLDEN.slice(4)}`, // record type 6
+    `010201${GOLDEN.slice(6)}`, // TopicRecord version 1
+    `${GOLDEN}00`, // trailing byte
+    '01ffffffff0f00', // record type 2^32 - 1
   ];
   for (let end = 0; end < GOLDEN.length; end += 2) bad.push(GOLDEN.slice(0, end));
   for (const hex of bad) {

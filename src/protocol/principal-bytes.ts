@@ -50,6 +50,7 @@ export function encodeAddress(host: string): Buffer {
   const halves = withoutZone.split('::');
   if (!withoutZone.includes(':') || halves.length > 2) return unspecified;
   const [head = [], tail = []] = halves.map(parseIpv6Groups);
+  // `::` stands for as many zero bytes as are needed to reach 16.
   const missing = IPV6_BYTES - head.length - tail.length;
   const isValid = halves.length === 2 ? missing >= 0 : missing === 0;
   return isValid ? Buffer.from([...head, ...Array.from({ length: missing }, () => 0), ...tail]) : unspecified;
@@ -60,6 +61,7 @@ export function decodeAddress(bytes: Buffer): string | null {
   if (bytes.length === IPV4_BYTES) return [...bytes].join('.');
   if (bytes.length !== IPV6_BYTES) return null;
   const groups = Array.from({ length: 8 }, (_, i) => bytes.readUInt16BE(2 * i).toString(16));
+  // The URL parser produces the canonical form, with `::` for the longest run of zeros.
   return new URL(`http://[${groups.join(':')}]`).hostname.slice(1, -1);
 }
 

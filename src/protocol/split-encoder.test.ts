@@ -6,8 +6,8 @@ import { MetadataResponse } from './messages/metadata.ts';
 import type { InputOf } from './schema.ts';
 import { elementSpec, SplitEncoder } from './split-encoder.ts';
 
-const response = new SplitEncoder(MetadataResponse, 'topics');
-const topicSplit = new SplitEncoder(elementSpec(MetadataResponse, 'topics'), 'partitions');
+const responseEncoder = new SplitEncoder(MetadataResponse, 'topics');
+const topicEncoder = new SplitEncoder(elementSpec(MetadataResponse, 'topics'), 'partitions');
 
 const int32 = fc.integer({ min: -1, max: 1 << 30 });
 const partition = fc.record({
@@ -47,18 +47,19 @@ test('the concatenated chunks equal the unsplit encoding for any version and chu
       fc.integer({ min: 0, max: last }),
       fc.integer({ min: 1, max: 60 }),
       (value, version, size) => {
-        const chunks = [response.head(version, value, value.topics.length)];
+        const chunks = [responseEncoder.head(version, value, value.topics.length)];
         for (const [i, entry] of value.topics.entries()) {
+          // Encode every other topic whole, and split the rest again around their partitions.
           if (i % 2 === 0) {
-            chunks.push(response.elements(version, [entry]));
+            chunks.push(responseEncoder.elements(version, [entry]));
             continue;
           }
-          chunks.push(topicSplit.head(version, entry, entry.partitions.length));
+          chunks.push(topicEncoder.head(version, entry, entry.partitions.length));
           for (let start = 0; start < entry.partitions.length; start += size)
-            chunks.push(topicSplit.elements(version, entry.partitions.slice(start, start + size)));
-          chunks.push(topicSplit.tail(version, entry));
+            chunks.push(topicEncoder.elements(version, entry.partitions.slice(start, start + size)));
+          chunks.push(topicEncoder.tail(version, entry));
         }
-        chunks.push(response.tail(version, value));
+        chunks.push(responseEncoder.tail(version, value));
         const expected = codecOf(MetadataResponse, version).encode(value);
         assert.equal(Buffer.concat(chunks).toString('hex'), expected.toString('hex'));
       },

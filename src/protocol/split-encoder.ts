@@ -47,6 +47,7 @@ export class SplitEncoder {
   elements(version: number, elements: readonly object[]): Buffer {
     const codec = codecOf(this.#middle, version);
     const bytes = withoutTags(codec, codec.encode({ [this.#array]: elements }));
+    // Drop this slice's element count; `head` has written the total.
     return bytes.subarray(lengthBytes(codec, elements.length));
   }
 

@@ -184,6 +184,7 @@ export class BatchView {
     return (this.attributes & BatchAttribute.logAppendTime) !== 0;
   }
 
+  /** Whether the producer ID is not -1. Compares the two halves of the int64. */
   get hasProducerId(): boolean {
     return (
       this.buffer.readInt32BE(this.start + BatchField.producerId) !== NONE ||
@@ -237,6 +238,7 @@ export function assignMaxTimestamp(
   return true;
 }
 
+/** Whether `codec` is none (0), gzip (1), snappy (2), lz4 (3) or zstd (4). */
 export function isKnownCodec(codec: number): codec is CompressionCodec {
   return codec >= 0 && codec <= 4;
 }

@@ -38,6 +38,7 @@ function nextChunk(block: Buffer, start: number, end: number): { end: number; co
   let count = 0;
   while (position < end && position - start < MAX_WALK_BYTES) {
     const length = readVarint(block, position, end);
+    // The negated comparison also rejects NaN, which `readVarint` returns for a malformed varint.
     if (!(length > 0) || length > end - varintEnd()) return null;
     position = varintEnd() + length;
     count++;
@@ -47,6 +48,7 @@ function nextChunk(block: Buffer, start: number, end: number): { end: number; co
 
 function mergeWalk(total: RecordWalk, chunk: RecordWalk): void {
   const isFirst = total.count === 0;
+  // An overflow in any chunk makes the timestamp deltas of the whole block unusable.
   if (chunk.status === 'overflow') total.status = 'overflow';
   if (isFirst || chunk.maxTimestampDelta > total.maxTimestampDelta)
     total.maxTimestampDelta = chunk.maxTimestampDelta;

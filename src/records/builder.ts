@@ -129,6 +129,7 @@ function writeHeader(out: Buffer, input: BatchInput, codec: CompressionCodec): v
 /** Size of a record, excluding its length prefix. */
 function bodySize(record: RecordInput, offsetDelta: number, baseTimestamp: number): number {
   const headers = record.headers ?? [];
+  // The first byte is the record attributes.
   let size = 1 + varlongSize(record.timestampMs - baseTimestamp) + varintSize(offsetDelta);
   size += nullableSize(record.key) + nullableSize(record.value) + varintSize(headers.length);
   for (const header of headers) {
@@ -151,6 +152,7 @@ function writeRecord(
 ): number {
   const headers = record.headers ?? [];
   let position = writeVarint(out, start, bodySize(record, offsetDelta, baseTimestamp));
+  // Record attributes are unused.
   out[position++] = 0;
   position = writeVarlong(out, position, record.timestampMs - baseTimestamp);
   position = writeVarint(out, position, offsetDelta);

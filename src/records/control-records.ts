@@ -81,16 +81,17 @@ export function buildControlBatch(input: ControlBatchInput, compute: Compute): B
  * @throws RecordFormatError if the key or value is malformed.
  */
 export function decodeControlRecord(key: Buffer | null, value: Buffer | null): ControlRecord {
+  // Only a negative key version is invalid; a newer one is parsed like version 0, as in Kafka.
   if (key === null || key.length < 4 || key.readInt16BE(0) < 0) throw malformed();
   const typeId = key.readInt16BE(2);
   const reader = new ValueReader(value ?? Buffer.alloc(0));
   switch (typeId) {
     case ControlType.ABORT:
     case ControlType.COMMIT:
-      reader.int16();
+      reader.int16(); // version
       return { type: typeId === ControlType.ABORT ? 'ABORT' : 'COMMIT', coordinatorEpoch: reader.int32() };
     case ControlType.LEADER_CHANGE:
-      reader.int16();
+      reader.int16(); // version
       return {
         type: 'LEADER_CHANGE',
         leaderId: reader.int32(),
@@ -98,16 +99,16 @@ export function decodeControlRecord(key: Buffer | null, value: Buffer | null): C
         grantingVoterIds: reader.array(readVoterId),
       };
     case ControlType.SNAPSHOT_HEADER:
-      reader.int16();
+      reader.int16(); // version
       return { type: 'SNAPSHOT_HEADER', lastContainedLogTimestampMs: reader.int64() };
     case ControlType.SNAPSHOT_FOOTER:
-      reader.int16();
+      reader.int16(); // version
       return { type: 'SNAPSHOT_FOOTER' };
     case ControlType.KRAFT_VERSION:
-      reader.int16();
+      reader.int16(); // version
       return { type: 'KRAFT_VERSION', kraftVersion: reader.int16() };
     case ControlType.KRAFT_VOTERS:
-      reader.int16();
+      reader.int16(); // version
       return { type: 'KRAFT_VOTERS', voters: reader.array(readVoterEntry) };
     default:
       return { type: 'UNKNOWN', typeId };
@@ -122,11 +123,12 @@ function controlKey(typeId: number): Buffer {
 
 function encodeControlValue(record: Exclude<ControlRecord, { type: 'UNKNOWN' }>): Buffer {
   const writer = new ValueWriter();
-  writer.int16(0);
+  writer.int16(0); // version
   switch (record.type) {
     case 'ABORT':
     case 'COMMIT':
       writer.int32(record.coordinatorEpoch);
+      // Transaction markers are not flexible, so they have no tagged field section.
       return writer.bytes();
     case 'LEADER_CHANGE':
       writer.int32(record.leaderId);
@@ -171,6 +173,7 @@ function writeVoterEntry(writer: ValueWriter, voter: VoterEntry): void {
   });
   writer.int16(voter.minSupportedVersion);
   writer.int16(voter.maxSupportedVersion);
+  // One tagged field section ends the nested version range, and the other ends the voter.
   writer.emptyTags();
   writer.emptyTags();
 }
@@ -179,12 +182,14 @@ function readVoterEntry(reader: ValueReader): VoterEntry {
   const voterId = reader.int32();
   const voterDirectoryId = reader.uuid();
   const endpoints = reader.array((r) => {
+    // The port is a uint16.
     const endpoint = { name: r.string(), host: r.string(), port: r.int16() & 0xffff };
     r.skipTags();
     return endpoint;
   });
   const minSupportedVersion = reader.int16();
   const maxSupportedVersion = reader.int16();
+  // The tagged fields of the nested version range, then those of the voter.
   reader.skipTags();
   reader.skipTags();
   return { voterId, voterDirectoryId, endpoints, minSupportedVersion, maxSupportedVersion };

@@ -55,6 +55,7 @@ export function checkFraming(buffer: Buffer, start: number, end: number): Framin
   return checkTrailingBytes(buffer, start + length + BATCH_OVERHEAD_BYTES, end);
 }
 
+/** Checks the bytes after the first batch. Only a partial batch with a plausible header is allowed. */
 function checkTrailingBytes(buffer: Buffer, start: number, end: number): FramingError | null {
   const available = end - start;
   if (available < BATCH_OVERHEAD_BYTES) return null;

@@ -47,6 +47,7 @@ function block({ count, delta, valueBytes = 1, timestampDelta }: BlockOptions): 
   const body = Buffer.alloc(valueBytes + 30);
   let position = 0;
   for (let i = 0; i < count; i++) {
+    // After the attributes byte: timestamp delta, offset delta, null key, a value of zeros, no headers.
     let size = writeVarint(body, 1, timestampDelta?.(i) ?? 0);
     size = writeVarint(body, size, delta?.(i) ?? i);
     size = writeVarint(body, size, -1);
@@ -58,6 +59,10 @@ function block({ count, delta, valueBytes = 1, timestampDelta }: BlockOptions): 
   return out.subarray(0, position);
 }
 
+/**
+ * Wraps `records` in a batch that declares `count` records. The codec IDs are none (0), gzip (1), snappy (2),
+ * lz4 (3) and zstd (4).
+ */
 async function batch(records: Buffer, count: number, codec: CompressionCodec): Promise<Buffer> {
   const template = buildBatch({ records: [{ key: null, value: null, timestampMs: NOW }] }, compute);
   template.writeInt32BE(count - 1, BatchField.lastOffsetDelta);
@@ -73,12 +78,18 @@ async function batch(records: Buffer, count: number, codec: CompressionCodec): P
 interface Outcome {
   readonly code: ErrorCode;
   readonly bytes: Buffer;
+  /** How often the validator yielded to the event loop. */
   readonly iterations: number;
+  /** Budget still reserved when the validation completed. */
   readonly usedBytes: number;
   readonly errors: number;
 }
 
-function validate(bytes: Buffer, rules: Partial<ProduceRules> = {}, budget = newBudget()): Promise<Outcome> {
+function validate(
+  bytes: Buffer,
+  rules: Partial<ProduceRules> = {},
+  budget = createBudget(),
+): Promise<Outcome> {
   let iterations = 0;
   const defer = (callback: () => void): void => {
     iterations++;
@@ -106,7 +117,7 @@ function validate(bytes: Buffer, rules: Partial<ProduceRules> = {}, budget = new
   });
 }
 
-function newBudget(): BlockBudget {
+function createBudget(): BlockBudget {
   return new BlockBudget(BLOCK_BUDGET_BYTES);
 }
 

@@ -14,6 +14,9 @@ import { readInt64 } from './int64.ts';
  * The CRC-32 covers everything from `magic` to the end of the entry.
  */
 
+/** Byte positions of the fields, relative to the start of the entry. */
+const LegacyField = { size: 8, crc: 12, magic: 16, timestamp: 18 } as const;
+
 /**
  * An entry in a legacy message set. A compressed entry is a wrapper that has the offset of its last inner
  * message.
@@ -29,19 +32,22 @@ export interface LegacyEntry {
 export function readLegacyEntry(buffer: Buffer, start: number): LegacyEntry {
   return {
     lastOffset: readInt64(buffer, start),
-    sizeBytes: buffer.readInt32BE(start + 8) + BATCH_OVERHEAD_BYTES,
-    maxTimestampMs: buffer.readInt8(start + 16) === 0 ? -1 : readInt64(buffer, start + 18),
+    sizeBytes: buffer.readInt32BE(start + LegacyField.size) + BATCH_OVERHEAD_BYTES,
+    maxTimestampMs:
+      buffer.readInt8(start + LegacyField.magic) === 0
+        ? -1
+        : readInt64(buffer, start + LegacyField.timestamp),
   };
 }
 
 /** Whether the entry's CRC matches. The buffer must contain the entire entry. */
 export function isLegacyCrcValid(buffer: Buffer, start: number): boolean {
-  const end = start + buffer.readInt32BE(start + 8) + BATCH_OVERHEAD_BYTES;
+  const end = start + buffer.readInt32BE(start + LegacyField.size) + BATCH_OVERHEAD_BYTES;
   let crc = -1;
-  for (let i = start + 16; i < end; i++) {
+  for (let i = start + LegacyField.magic; i < end; i++) {
     crc = (CRC_TABLE[(crc ^ (buffer[i] as number)) & 0xff] as number) ^ (crc >>> 8);
   }
-  return (crc ^ -1) >>> 0 === buffer.readUInt32BE(start + 12);
+  return (crc ^ -1) >>> 0 === buffer.readUInt32BE(start + LegacyField.crc);
 }
 
 /** CRC-32 (IEEE 802.3), reflected. */

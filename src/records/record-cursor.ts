@@ -71,12 +71,17 @@ export class RecordCursor {
     return this.valueStart < 0 ? null : this.buffer.subarray(this.valueStart, this.valueEnd);
   }
 
+  /**
+   * Returns false if the record is malformed. A malformed varint reads as NaN, which fails negated
+   * comparisons such as `!(length > 0)`.
+   */
   #readRecord(): boolean {
     const length = this.#varint(this.recordStart, this.#end);
     if (!(length > 0) || length > this.#end - varintEnd()) return false;
     let position = varintEnd();
     const end = position + length;
     this.recordEnd = end;
+    // Skip the unused attributes byte.
     position = this.#readTimestamp(position + 1, end);
     if (position < 0) return false;
     this.offsetDeltaStart = position;
@@ -95,9 +100,11 @@ export class RecordCursor {
     return readVarint(this.buffer, position, end);
   }
 
+  /** Returns the position after the timestamp delta, or -1 if it is malformed. */
   #readTimestamp(position: number, end: number): number {
     this.timestampDelta = readVarlong(this.buffer, position, end);
     this.wideTimestampDelta = null;
+    // NaN means malformed or not a safe integer; reading it again as a bigint distinguishes the two.
     if (Number.isNaN(this.timestampDelta)) {
       this.wideTimestampDelta = readVarlongWide(this.buffer, position, end);
       if (this.wideTimestampDelta === null) return -1;
@@ -106,6 +113,7 @@ export class RecordCursor {
     return varintEnd();
   }
 
+  /** Returns the position after the value, or -1 if the key or value is malformed. */
   #readKeyAndValue(position: number, end: number): number {
     const keyLength = this.#varint(position, end);
     if (Number.isNaN(keyLength) || keyLength > end - varintEnd()) return -1;

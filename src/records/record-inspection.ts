@@ -1,6 +1,6 @@
 import { assert } from '../base/assert.ts';
 import { varintSize, writeVarint } from '../base/varint.ts';
-import { NONE, type BatchView } from './batch.ts';
+import { BatchField, type BatchView, NONE } from './batch.ts';
 import { RecordCursor } from './record-cursor.ts';
 import type { RecordError } from './record-error.ts';
 import type { Steps } from '../base/steps.ts';
@@ -49,8 +49,8 @@ export function* inspectRecords(
   rules: InspectionRules,
   nowMs: number,
 ): Steps<Inspection> {
-  const base = batch.buffer.readBigInt64BE(batch.start + 27);
-  const batchMax = batch.buffer.readBigInt64BE(batch.start + 35);
+  const base = batch.buffer.readBigInt64BE(batch.start + BatchField.baseTimestamp);
+  const batchMax = batch.buffer.readBigInt64BE(batch.start + BatchField.maxTimestamp);
   const cursor = new RecordCursor().reset(block, 0, block.length);
   const recordErrors: RecordError[] = [];
   let max = -1n;
@@ -59,6 +59,7 @@ export function* inspectRecords(
   for (let index = 0; recordErrors.length < MAX_RECORD_ERRORS && cursor.next(); index++) {
     if (index % RECORDS_PER_STEP === RECORDS_PER_STEP - 1) yield;
     const delta = cursor.wideTimestampDelta ?? BigInt(cursor.timestampDelta);
+    // The sum wraps around like a Java long.
     const timestamp = batch.isLogAppendTime ? batchMax : BigInt.asIntN(64, base + delta);
     if (timestamp > max) max = timestamp;
     if (cursor.offsetDelta !== index) sequentialOffsets = false;
@@ -89,6 +90,8 @@ function checkTimestamp(
   rules: InspectionRules,
   nowMs: number,
 ): string | null {
+  // As in Kafka, a CreateTime topic checks only the range of a timestamp. The LogAppendTime flag is rejected
+  // only if there is no range to check.
   if (!rules.logAppendTime && timestamp !== BigInt(NONE)) {
     const ageMs = Number(BigInt(nowMs) - timestamp);
     if (ageMs <= rules.timestampBeforeMaxMs && -ageMs <= rules.timestampAfterMaxMs) return null;
@@ -128,6 +131,7 @@ export function* renumberOffsets(block: Buffer, count: number): Steps<Buffer> {
 /** Returns the position after the record's length prefix. */
 function bodyStart(cursor: RecordCursor): number {
   let position = cursor.recordStart;
+  // Every byte of a varint except the last has its high bit set.
   while ((cursor.buffer[position] as number) > 0x7f) position++;
   return position + 1;
 }

@@ -17,8 +17,10 @@ export function readTransactionMarker(view: BatchView): TransactionMarker | null
   if (!view.isControl || !view.hasProducerId) return null;
   const { buffer, start } = view;
   const cursor = new RecordCursor().reset(buffer, start + BATCH_HEADER_BYTES, start + view.sizeBytes);
+  // Compaction can remove the marker and leave an empty batch.
   if (!cursor.next()) return null;
   const key = cursor.key();
+  // The key is an int16 version and an int16 type. Types above COMMIT are KRaft control records.
   if (key === null || key.length < 4 || key.readInt16BE(2) > ControlType.COMMIT) return null;
   try {
     const record = decodeControlRecord(key, cursor.value());

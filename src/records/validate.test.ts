@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { ErrorCode, errorName } from '../base/errors.ts';
-import { BatchField, BatchView, computeBatchCrc, isCrcValid } from './batch.ts';
+import { BATCH_HEADER_BYTES, BatchField, BatchView, computeBatchCrc, isCrcValid } from './batch.ts';
 import { buildBatch, buildCompressedBatch, type BatchInput, type RecordInput } from './builder.ts';
 import { BlockBudget, BLOCK_BUDGET_BYTES } from './block-budget.ts';
 import { PausableCompute } from './testing/pausable-compute.ts';
@@ -35,6 +35,7 @@ function batch(input: Partial<BatchInput> = {}): Buffer {
   );
 }
 
+/** Builds a three-record batch with gzip (1), snappy (2), lz4 (3) or zstd (4). */
 function compressed(codec: 1 | 2 | 3 | 4, input: Partial<BatchInput> = {}): Buffer {
   let out: Buffer | null = null;
   const records = [record('a'), record('b', NOW + 5), record('c', NOW - 3)];
@@ -89,6 +90,9 @@ test('a valid batch is accepted in place and left unchanged', () => {
   assert.deepEqual(bytes, before);
 });
 
+/**
+ * Each case has a name, the expected error, the input, and optionally rule overrides and a Produce version.
+ */
 const rejections: [string, ErrorCode, Buffer, Partial<ProduceRules>?, number?][] = [
   ['empty input', ErrorCode.INVALID_RECORD, Buffer.alloc(0)],
   ['a second batch', ErrorCode.INVALID_RECORD, Buffer.concat([batch(), batch()])],
@@ -149,8 +153,16 @@ const rejections: [string, ErrorCode, Buffer, Partial<ProduceRules>?, number?][]
   ['a control batch', ErrorCode.INVALID_RECORD, batch({ control: true })],
   ['a producer ID without a sequence', ErrorCode.INVALID_RECORD, batch({ producerId: 5, producerEpoch: 0 })],
   ['a producer ID without an epoch', ErrorCode.INVALID_RECORD, batch({ producerId: 5, baseSequence: 0 })],
-  ['a malformed record', ErrorCode.INVALID_RECORD, edited(batch(), (b) => b.writeInt8(0x7f, 61))],
-  ['a corrupt compressed block', ErrorCode.CORRUPT_MESSAGE, edited(compressed(1), (b) => b.fill(7, 61, 70))],
+  [
+    'a malformed record',
+    ErrorCode.INVALID_RECORD,
+    edited(batch(), (b) => b.writeInt8(0x7f, BATCH_HEADER_BYTES)),
+  ],
+  [
+    'a corrupt compressed block',
+    ErrorCode.CORRUPT_MESSAGE,
+    edited(compressed(1), (b) => b.fill(7, BATCH_HEADER_BYTES, 70)),
+  ],
   [
     'a compressed block with malformed records',
     ErrorCode.INVALID_RECORD,
@@ -212,7 +224,10 @@ test('out-of-range timestamps are reported, and missing timestamps are allowed',
     [1, 3],
   );
   const valid = batch({ records: [record('a', -1), record('b', NOW - 1000), record('c', NOW + 1000)] });
-  assert.equal(validate(valid, { timestampBeforeMaxMs: 1000, timestampAfterMaxMs: 1000 }).errorCode, 0);
+  assert.equal(
+    validate(valid, { timestampBeforeMaxMs: 1000, timestampAfterMaxMs: 1000 }).errorCode,
+    ErrorCode.NONE,
+  );
 });
 
 test('on a LogAppendTime topic the append time is written to the header and the CRC is updated', () => {
@@ -266,12 +281,12 @@ test('a compressed batch with non-sequential offset deltas is renumbered and oth
   const view = new BatchView().at(uncompressed, 0);
   assert.equal(view.codec, 0);
   // The second record's offset delta is a one-byte varint after its length, attributes and timestamp delta.
-  const second = 61 + 1 + uncompressed.readInt8(61) / 2;
+  const second = BATCH_HEADER_BYTES + 1 + uncompressed.readInt8(BATCH_HEADER_BYTES) / 2;
   assert.equal(uncompressed[second + 3], 2);
-  uncompressed[second + 3] = 14;
-  compute.compress(1, uncompressed.subarray(61), null, (_error, block) => {
+  uncompressed[second + 3] = 14; // 7 as a zigzag varint
+  compute.compress(1, uncompressed.subarray(BATCH_HEADER_BYTES), null, (_error, block) => {
     assert.ok(block);
-    const bytes = edited(Buffer.concat([uncompressed.subarray(0, 61), block]), (b) => {
+    const bytes = edited(Buffer.concat([uncompressed.subarray(0, BATCH_HEADER_BYTES), block]), (b) => {
       b.writeInt16BE(1, BatchField.attributes);
       b.writeInt32BE(b.length - 12, BatchField.batchLength);
     });
@@ -364,6 +379,7 @@ test('a batch with one corrupted byte is either rejected or still readable', () 
       if (fixCrc) bytes.writeUInt32BE(computeBatchCrc(compute, bytes, 0, bytes.length), BatchField.crc);
       const result = validate(bytes, { timestampAfterMaxMs: 2 ** 63 });
       if (result.errorCode === ErrorCode.NONE) {
+        // Without a new CRC, only the fields before the magic byte can change unnoticed.
         assert.ok(fixCrc || position < BatchField.magic);
         readAll(result.buffer.subarray(result.start, result.end));
       }

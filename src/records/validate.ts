@@ -172,12 +172,13 @@ export class ProduceValidator {
     const problem = checkFraming(bytes.buffer, bytes.start, bytes.end);
     if (problem !== null) return this.#reject(problem.code, problem.message);
     const view = this.#view.at(bytes.buffer, bytes.start);
-    if (view.codec === ZSTD && bytes.produceVersion < 7) {
+    if (view.codec === ZSTD && bytes.produceVersion < MIN_ZSTD_PRODUCE_VERSION) {
       return this.#reject(
         ErrorCode.UNSUPPORTED_COMPRESSION_TYPE,
         `Produce requests with version ${bytes.produceVersion} are not allowed to use ZStandard compression`,
       );
     }
+    // Drop a trailing partial batch.
     this.end = bytes.start + view.sizeBytes;
     return true;
   }
@@ -237,6 +238,8 @@ export class ProduceValidator {
 
   readonly #onDecompressed = (error: ComputeError | null, block: Buffer | null): void => {
     if (block !== null) return this.#validateBlock(block, 0, block.length);
+    // The output exceeded the initial reservation. Release that before reserving the maximum, because
+    // validators that wait while holding memory could deadlock.
     if (error?.reason === 'bounded' && this.#maxOutputBytes < MAX_PRODUCED_BLOCK_BYTES) {
       this.#shrinkReservation(0);
       return this.#decompress(MAX_PRODUCED_BLOCK_BYTES);
@@ -263,9 +266,10 @@ export class ProduceValidator {
 
   /** The uncompressed records. */
   #block: Buffer = EMPTY;
-  #sequential = true;
-  #maxHigh = NONE;
-  #maxLow = 0xffffffff;
+  #hasSequentialOffsets = true;
+  /** The halves of the largest record timestamp. Together the initial values are -1 (no timestamp). */
+  #maxTimestampHigh = NONE;
+  #maxTimestampLow = 0xffffffff;
 
   /**
    * Validates the uncompressed records. Small valid blocks, the common case, are handled synchronously; all
@@ -286,6 +290,7 @@ export class ProduceValidator {
   }
 
   readonly #onInspected = (error: unknown, isValid: boolean | undefined): void => {
+    // There is no result only if a step threw.
     if (isValid === undefined) throw error;
     if (!isValid) return this.#finishRejected();
     const block = this.#block;
@@ -299,9 +304,9 @@ export class ProduceValidator {
 
   #applyWalk(walk: RecordWalk): void {
     const maxTimestamp = Math.max(this.#view.baseTimestamp + walk.maxTimestampDelta, NONE);
-    this.#sequential = walk.sequentialOffsets;
-    this.#maxHigh = highHalf(maxTimestamp);
-    this.#maxLow = lowHalf(maxTimestamp);
+    this.#hasSequentialOffsets = walk.sequentialOffsets;
+    this.#maxTimestampHigh = highHalf(maxTimestamp);
+    this.#maxTimestampLow = lowHalf(maxTimestamp);
   }
 
   /** Returns false if the batch is rejected. */
@@ -321,9 +326,9 @@ export class ProduceValidator {
       }
     }
     const inspection = yield* inspectRecords(view, block, rules, this.#nowMs);
-    this.#sequential = inspection.sequentialOffsets;
-    this.#maxHigh = inspection.maxTimestampHigh;
-    this.#maxLow = inspection.maxTimestampLow;
+    this.#hasSequentialOffsets = inspection.sequentialOffsets;
+    this.#maxTimestampHigh = inspection.maxTimestampHigh;
+    this.#maxTimestampLow = inspection.maxTimestampLow;
     if (inspection.recordErrors.length === 0) return true;
     this.recordErrors = inspection.recordErrors;
     return inspection.invalidTimestamp
@@ -345,6 +350,7 @@ export class ProduceValidator {
     const max = base + walk.maxTimestampDelta;
     const min = base + walk.minTimestampDelta;
     if (!Number.isSafeInteger(base) || !Number.isSafeInteger(max) || !Number.isSafeInteger(min)) return false;
+    // The broker overrides the producer's timestamps, so their range does not matter.
     if (rules.logAppendTime) return true;
     return (
       (min === NONE && max === NONE) ||
@@ -357,18 +363,19 @@ export class ProduceValidator {
     const source = this.#view.codec as CompressionCodec;
     const target = rules.targetCodec ?? source;
     // As in Apache Kafka, offset deltas are not corrected in a batch that stays uncompressed.
-    if (target === source && (source === 0 || this.#sequential)) {
+    if (target === source && (source === 0 || this.#hasSequentialOffsets)) {
       this.#block = EMPTY;
       this.#shrinkReservation(0);
       return this.#finish(rules);
     }
     this.#block = buffer.subarray(start, end);
+    // A compressed batch still holds the reservation from its decompression.
     if (source !== 0) return this.#rebuildAs(target);
     return this.#reserve(Math.min(end - start, MAX_PRODUCED_BLOCK_BYTES), () => this.#rebuildAs(target));
   }
 
   #rebuildAs(target: CompressionCodec): void {
-    if (this.#sequential) return this.#recompress(target, this.#block);
+    if (this.#hasSequentialOffsets) return this.#recompress(target, this.#block);
     return runStepsDeferred(
       this.#defer,
       renumberOffsets(this.#block, this.#view.recordCount),
@@ -420,8 +427,8 @@ export class ProduceValidator {
       return this.#finishRejected();
     }
     const { logAppendTime } = rules;
-    const high = logAppendTime ? highHalf(this.#nowMs) : this.#maxHigh;
-    const low = logAppendTime ? lowHalf(this.#nowMs) : this.#maxLow;
+    const high = logAppendTime ? highHalf(this.#nowMs) : this.#maxTimestampHigh;
+    const low = logAppendTime ? lowHalf(this.#nowMs) : this.#maxTimestampLow;
     assignMaxTimestamp(this.#compute, this.#view, { logAppendTime, high, low });
     return this.#done();
   }
@@ -429,6 +436,8 @@ export class ProduceValidator {
 
 const EMPTY = Buffer.alloc(0);
 const ZSTD = 4;
+/** KIP-110. */
+const MIN_ZSTD_PRODUCE_VERSION = 7;
 
 function noop(): void {}
 

@@ -202,10 +202,11 @@ test('control records decode to the values that Kafka wrote', () => {
   });
 });
 
-test('a control record truncated at any position causes a RecordFormatError', () => {
+test('a control record truncated within its fields causes a RecordFormatError', () => {
   const vector = vectors.find((v) => v.case === 'voters');
   const record = readAll(Buffer.from(vector?.hex ?? '', 'hex'))[0];
   const value = record?.value ?? Buffer.alloc(0);
+  // The last byte is the record's own tagged field count, which the decoder does not read.
   for (let length = 0; length < value.length - 1; length++) {
     assert.throws(() => decodeControlRecord(record?.key ?? null, value.subarray(0, length)), {
       name: 'RecordFormatError',

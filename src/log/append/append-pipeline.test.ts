@@ -8,8 +8,10 @@ import { LogHarness, readAll, TOPIC_ID, valuesOf } from '../testing/log-harness.
 import type { PartitionLog } from '../partition-log.ts';
 import { expectErrors } from '../../../test/harness/error-guard.ts';
 
-const SLOW = { latency: { ...SSD_LATENCY, inlineAppends: 0 } };
+/** A disk on which no append completes synchronously. */
+const SLOW_DISK = { latency: { ...SSD_LATENCY, inlineAppends: 0 } };
 
+/** Starts an append. `outcome` is set when it completes. */
 function send(harness: LogHarness, log: PartitionLog, batch: Buffer): { outcome: AppendResult | null } {
   const sent: { outcome: AppendResult | null } = { outcome: null };
   log.append(harness.request(batch), (outcome) => {
@@ -24,7 +26,7 @@ function isComplete(sent: { outcome: AppendResult | null }): boolean {
 }
 
 /** Returns a counter of the writes to the active segment's file. */
-function countWrites(harness: LogHarness, log: PartitionLog): () => number {
+function countWrites(log: PartitionLog): () => number {
   const file = log.segments.at(-1)?.file;
   assert.ok(file !== undefined);
   let writes = 0;
@@ -33,13 +35,12 @@ function countWrites(harness: LogHarness, log: PartitionLog): () => number {
     writes++;
     append(parts, done);
   };
-  void harness;
   return () => writes;
 }
 
 suite('append pipeline', () => {
   test('an append is neither acknowledged nor readable before it is written', () => {
-    const harness = new LogHarness({ disk: SLOW }).open();
+    const harness = new LogHarness({ disk: SLOW_DISK }).open();
     const log = harness.log();
     const batch = harness.batch(2);
     const sent = send(harness, log, batch);
@@ -69,10 +70,10 @@ suite('append pipeline', () => {
   });
 
   test('appends made while corked or during a slow write are combined into one write', () => {
-    const harness = new LogHarness({ disk: SLOW }).open();
+    const harness = new LogHarness({ disk: SLOW_DISK }).open();
     const log = harness.log();
     harness.produce(log, harness.batch(1));
-    const writes = countWrites(harness, log);
+    const writes = countWrites(log);
     harness.manager?.cork();
     harness.manager?.cork();
     const sent = Array.from({ length: 10 }, () => send(harness, log, harness.batch(1)));
@@ -90,7 +91,7 @@ suite('append pipeline', () => {
   });
 
   test('appends wait until partition.metadata is durable, and fail if there is no space for it', () => {
-    const harness = new LogHarness({ disk: SLOW }).open();
+    const harness = new LogHarness({ disk: SLOW_DISK }).open();
     const log = harness.log();
     const sent = send(harness, log, harness.batch(1));
     const hasMetadataFile = (): boolean => harness.disk.exists(`${log.path}/partition.metadata`);
@@ -106,11 +107,12 @@ suite('append pipeline', () => {
   });
 
   test('a log that adopts a topic ID writes no records until the ID is durable', () => {
-    const harness = new LogHarness({ disk: SLOW }).open();
+    const harness = new LogHarness({ disk: SLOW_DISK }).open();
     harness.flush(harness.log());
     harness.crash('process');
     harness.open();
     const log = harness.log();
+    // The crash left the empty log without partition.metadata.
     assert.equal(log.topicId, ZERO_UUID);
     log.adoptTopicId(TOPIC_ID);
     harness.flush(log);
@@ -153,7 +155,7 @@ suite('append pipeline', () => {
 
   test('a failed write rolls back all later reservations, and their offsets are reused', () => {
     expectErrors('log.append_failed');
-    const harness = new LogHarness({ disk: SLOW }).open();
+    const harness = new LogHarness({ disk: SLOW_DISK }).open();
     const log = harness.log();
     harness.produce(log, harness.batch(2));
     const pathPrefix = log.segments[0]?.file.path ?? '';
@@ -187,7 +189,7 @@ suite('append pipeline', () => {
 
   test('a log goes offline if it cannot be truncated after a failed write', () => {
     expectErrors('log.offline');
-    const harness = new LogHarness({ disk: { ...SLOW, shortWrites: 1 } }).open();
+    const harness = new LogHarness({ disk: { ...SLOW_DISK, shortWrites: 1 } }).open();
     const log = harness.log();
     const other = harness.log('other');
     const { faults } = harness.disk;
@@ -302,6 +304,7 @@ suite('follower appends', () => {
     assert.ok(replica.segmentCount > 1);
     assert.equal(readAll(replica, 150)[0]?.offset, 200);
     assert.equal(readAll(replica, 0).length, 58);
+    // Each batch holds offsets n * 100 and n * 100 + 1. A read inside a gap starts at the next batch.
     for (const from of [0, 101, 102, 999, 2500, 2901]) {
       assert.equal(
         readAll(replica, from)[0]?.offset,

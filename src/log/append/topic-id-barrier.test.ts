@@ -1,12 +1,18 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
+import { ErrorCode } from '../../base/errors.ts';
 import { LogHarness, readAll } from '../testing/log-harness.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import { expectErrors } from '../../../test/harness/error-guard.ts';
 
-const KAFKA_STORAGE_ERROR = 56;
-const SLOW = { appendMs: [1, 1], flushMs: [2, 2], flushDirectoryMs: [2, 2], inlineAppends: 0 } as const;
-const METADATA = '/data/t-0/partition.metadata';
+const { KAFKA_STORAGE_ERROR } = ErrorCode;
+const SLOW_LATENCY = {
+  appendMs: [1, 1],
+  flushMs: [2, 2],
+  flushDirectoryMs: [2, 2],
+  inlineAppends: 0,
+} as const;
+const METADATA_PATH = '/data/t-0/partition.metadata';
 
 /** Starts `count` appends. The returned array receives their error codes as they complete. */
 function startAppends(harness: LogHarness, log: PartitionLog, count: number): number[] {
@@ -18,7 +24,7 @@ function startAppends(harness: LogHarness, log: PartitionLog, count: number): nu
 
 suite('log names, topic IDs and checkpoints', () => {
   test('a recreated log accepts records only after its old checkpoint entries are removed, even if a checkpoint write is in flight', () => {
-    const harness = new LogHarness({ disk: { latency: SLOW } }).open();
+    const harness = new LogHarness({ disk: { latency: SLOW_LATENCY } }).open();
     for (const partition of [0, 1]) {
       const log = harness.log('t', partition);
       harness.produce(log, harness.batch(5));
@@ -40,18 +46,22 @@ suite('log names, topic IDs and checkpoints', () => {
   });
 
   test('an empty log has partition.metadata after a clean shutdown, as Apache Kafka requires', () => {
-    const harness = new LogHarness({ disk: { latency: SLOW } }).open();
+    const harness = new LogHarness({ disk: { latency: SLOW_LATENCY } }).open();
     const { topicId } = harness.log();
-    assert.equal(harness.disk.exists(METADATA), false);
+    assert.equal(harness.disk.exists(METADATA_PATH), false);
     harness.close();
-    assert.equal(harness.disk.readFile(METADATA).toString(), `version: 0\ntopic_id: ${topicId}`);
+    assert.equal(harness.disk.readFile(METADATA_PATH).toString(), `version: 0\ntopic_id: ${topicId}`);
     harness.open();
     assert.equal(harness.log().topicId, topicId);
   });
 
   test('appends are rejected while there is no space for partition.metadata', () => {
-    const harness = new LogHarness({ disk: { latency: SLOW } }).open();
-    const clearFault = harness.disk.faults.add({ operation: 'append', code: 'ENOSPC', pathPrefix: METADATA });
+    const harness = new LogHarness({ disk: { latency: SLOW_LATENCY } }).open();
+    const clearFault = harness.disk.faults.add({
+      operation: 'append',
+      code: 'ENOSPC',
+      pathPrefix: METADATA_PATH,
+    });
     const log = harness.log();
     const codes = startAppends(harness, log, 2);
     harness.clock.runFor(100);
@@ -60,12 +70,16 @@ suite('log names, topic IDs and checkpoints', () => {
     assert.equal(log.offline, false);
     clearFault();
     harness.produce(log, harness.batch(1));
-    assert.equal(harness.disk.exists(METADATA), true);
+    assert.equal(harness.disk.exists(METADATA_PATH), true);
   });
 
   test("a producer's later batch cannot overtake a rejected batch", () => {
-    const harness = new LogHarness({ disk: { latency: SLOW } }).open();
-    const clearFault = harness.disk.faults.add({ operation: 'append', code: 'ENOSPC', pathPrefix: METADATA });
+    const harness = new LogHarness({ disk: { latency: SLOW_LATENCY } }).open();
+    const clearFault = harness.disk.faults.add({
+      operation: 'append',
+      code: 'ENOSPC',
+      pathPrefix: METADATA_PATH,
+    });
     const log = harness.log();
     const [first, second] = [0, 1].map((baseSequence) =>
       harness.batch(1, { producerId: 9, producerEpoch: 0, baseSequence }),
@@ -79,8 +93,8 @@ suite('log names, topic IDs and checkpoints', () => {
 
   test('a disk error on partition.metadata takes the directory offline and fails pending appends', () => {
     expectErrors('log_dir.failed');
-    const harness = new LogHarness({ disk: { latency: SLOW } }).open();
-    harness.disk.faults.add({ operation: 'flush', pathPrefix: METADATA });
+    const harness = new LogHarness({ disk: { latency: SLOW_LATENCY } }).open();
+    harness.disk.faults.add({ operation: 'flush', pathPrefix: METADATA_PATH });
     const log = harness.log();
     const codes = startAppends(harness, log, 2);
     harness.clock.runFor(100);

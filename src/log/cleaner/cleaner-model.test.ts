@@ -16,6 +16,9 @@ import { DEFAULT_CLEANER_SETTINGS } from './log-cleaner.ts';
 const KEYS = 12;
 const DELETE_RETENTION_MS = 5_000;
 
+/**
+ * Applies random writes, transactions, crashes and truncations to a compacted log and to its write history.
+ */
 class ModelRun {
   readonly random: Random;
   readonly harness: LogHarness;

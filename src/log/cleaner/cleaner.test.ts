@@ -44,6 +44,7 @@ function roll(harness: LogHarness, topic = 't'): void {
   harness.log(topic).highWatermark = harness.log(topic).logEndOffset;
 }
 
+/** Advances the clock so that the cleaner can run. */
 function clean(harness: LogHarness, ms = 200): void {
   harness.clock.runFor(ms);
   harness.log().checkInvariants();
@@ -97,6 +98,7 @@ test('a compressed batch with trailing bytes is cleaned normally', () => {
   const records = gzipSync(uncompressed.subarray(BATCH_HEADER_BYTES));
   const batch = Buffer.concat([uncompressed.subarray(0, BATCH_HEADER_BYTES), records, Buffer.from('junk')]);
   batch.writeInt32BE(batch.length - 12, BatchField.batchLength);
+  // Codec 1 is gzip.
   batch.writeInt16BE(1, BatchField.attributes);
   batch.writeUInt32BE(computeBatchCrc(harness.compute, batch, 0, batch.length), BatchField.crc);
   harness.produce(log, batch);
@@ -212,23 +214,24 @@ test("the checkpoint uses Kafka's format, survives a restart and drops deleted l
 test('a corrupt log is marked uncleanable while other logs are still cleaned', () => {
   expectErrors('cleaner.uncleanable');
   const harness = openHarness();
-  for (const topic of ['bad', 'worse', 'good']) {
+  for (const topic of ['corrupt-value', 'corrupt-offset', 'intact']) {
     put(harness, 'a', '1', topic);
     put(harness, 'a', '2', topic);
   }
   // Corrupt a byte of a record value in one log, and the second batch's base offset in the other.
   for (const [topic, position] of [
-    ['bad', 68],
-    ['worse', 70],
+    ['corrupt-value', 68],
+    ['corrupt-offset', 70],
   ] as const) {
     const file = harness.disk.open(`/data/${topic}-0/00000000000000000000.log`, 'read-write');
     file.write(position, Buffer.from([0x80]));
     file.close();
   }
-  for (const topic of ['bad', 'worse', 'good']) roll(harness, topic);
+  for (const topic of ['corrupt-value', 'corrupt-offset', 'intact']) roll(harness, topic);
   harness.clock.runFor(300);
-  assert.deepEqual(keyValues(harness.log('good')), ['a=2']);
-  for (const topic of ['bad', 'worse']) assert.equal(harness.log(topic).offsets.cleaned, 0);
+  assert.deepEqual(keyValues(harness.log('intact')), ['a=2']);
+  for (const topic of ['corrupt-value', 'corrupt-offset'])
+    assert.equal(harness.log(topic).offsets.cleaned, 0);
   assert.equal(harness.manager?.cleaner?.gauges.uncleanablePartitions, 2);
   assert.ok((harness.manager?.cleaner?.gauges.uncleanableBytes ?? 0) > 0);
 });
@@ -424,6 +427,7 @@ interface LegacyMessage {
   readonly timestampMs?: number;
 }
 
+/** Encodes a legacy message; see `records/legacy.ts` for the layout. */
 function message({ magic, offset, key, value, timestampMs = 0 }: LegacyMessage, attributes = 0): Buffer {
   const keyBytes = Buffer.from(key);
   const valueBytes = Buffer.from(value as string);

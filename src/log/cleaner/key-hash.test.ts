@@ -26,6 +26,7 @@ test('the offset map stores the latest offset per key, and still updates existin
   assert.equal(map.capacity, 90);
   const last = new Map<string, number>();
   for (let offset = 0; offset < 2000; offset++) {
+    // The leading dash is outside the key range, which tests a nonzero start position.
     const key = Buffer.from(`-key${random.below(200)}`);
     const fits = last.has(String(key)) || last.size < 90;
     assert.equal(map.put(key, 1, key.length, offset), fits);

@@ -3,11 +3,16 @@ import { suite, test } from 'node:test';
 import { LogHarness, readAll, TOPIC_ID } from '../testing/log-harness.ts';
 import type { PartitionLog } from '../partition-log.ts';
 
-const SLOW = { appendMs: [1, 1], flushMs: [2, 2], flushDirectoryMs: [2, 2], inlineAppends: 0 } as const;
+const SLOW_LATENCY = {
+  appendMs: [1, 1],
+  flushMs: [2, 2],
+  flushDirectoryMs: [2, 2],
+  inlineAppends: 0,
+} as const;
 
 /** Sets up two directories. The checkpoints in `/b` still list a deleted log whose log start offset was 3. */
-function withOrphanInB(): LogHarness {
-  const harness = new LogHarness({ paths: ['/a', '/b'], disk: { latency: SLOW } }).open();
+function openWithStaleCheckpoints(): LogHarness {
+  const harness = new LogHarness({ paths: ['/a', '/b'], disk: { latency: SLOW_LATENCY } }).open();
   const { manager, directories } = harness;
   const [, b] = directories;
   assert.ok(manager !== null && b !== undefined);
@@ -22,6 +27,7 @@ function withOrphanInB(): LogHarness {
   return harness;
 }
 
+/** Creates a future log in `/b` with two flushed records. */
 function createFutureLog(harness: LogHarness, log: PartitionLog): PartitionLog {
   const { manager, directories } = harness;
   const [, b] = directories;
@@ -37,8 +43,9 @@ function createFutureLog(harness: LogHarness, log: PartitionLog): PartitionLog {
 
 suite('promoting a future log', () => {
   test("waits until a deleted log of the same name is removed from the destination's checkpoints", () => {
+    // Crash at every stage of the promotion.
     for (let waitMs = 1; waitMs < 60; waitMs++) {
-      const harness = withOrphanInB();
+      const harness = openWithStaleCheckpoints();
       const [a] = harness.directories;
       assert.ok(a !== undefined && harness.manager !== null);
       const log = harness.manager.create('t', 0, TOPIC_ID, { directoryId: a.directoryId });
@@ -57,7 +64,7 @@ suite('promoting a future log', () => {
 
   test('preserves the log start offset', () => {
     for (let waitMs = 1; waitMs < 60; waitMs++) {
-      const harness = new LogHarness({ paths: ['/a', '/b'], disk: { latency: SLOW } }).open();
+      const harness = new LogHarness({ paths: ['/a', '/b'], disk: { latency: SLOW_LATENCY } }).open();
       const [a] = harness.directories;
       assert.ok(a !== undefined && harness.manager !== null);
       const log = harness.manager.create('t', 0, TOPIC_ID, { directoryId: a.directoryId });
@@ -81,7 +88,7 @@ suite('promoting a future log', () => {
   });
 
   test('fails if the log is deleted in the meantime, and the log stays deleted', () => {
-    const harness = withOrphanInB();
+    const harness = openWithStaleCheckpoints();
     const [a] = harness.directories;
     assert.ok(a !== undefined && harness.manager !== null);
     const log = harness.manager.create('t', 0, TOPIC_ID, { directoryId: a.directoryId });

@@ -11,11 +11,12 @@ interface LogSpec {
 }
 
 /** Opens /a and /b, each with a log t-0 that was written while the other directory was not configured. */
-function openBoth(a: LogSpec, b: LogSpec, current: Uuid | undefined): LogHarness {
+function openBoth(a: LogSpec, b: LogSpec, currentTopicId: Uuid | undefined): LogHarness {
   const paths = ['/a', '/b'];
   const harness = new LogHarness({ paths }).open();
   harness.close();
   for (const [path, { topicId, records }] of [['/a', a] as const, ['/b', b] as const]) {
+    // The harness shares this array, so the next startup sees only this directory.
     paths.splice(0, 2, path);
     const log = harness.open().manager?.create('t', 0, topicId) ?? assert.fail();
     if (records > 0) harness.produce(log, harness.batch(records));
@@ -24,7 +25,7 @@ function openBoth(a: LogSpec, b: LogSpec, current: Uuid | undefined): LogHarness
     else harness.crash('process');
   }
   paths.splice(0, 2, '/a', '/b');
-  harness.managerOptions = { topicIdOf: () => current };
+  harness.managerOptions = { topicIdOf: () => currentTopicId };
   return harness.open();
 }
 

@@ -6,10 +6,11 @@ import { ErrorCode } from '../../base/errors.ts';
 import { LogHarness } from '../testing/log-harness.ts';
 import { expectErrors } from '../../../test/harness/error-guard.ts';
 
-const SLOW = { latency: { ...SSD_LATENCY, inlineAppends: 1 } };
+/** Appends complete synchronously, but flushes take time. */
+const SLOW_FLUSHES = { latency: { ...SSD_LATENCY, inlineAppends: 1 } };
 
 test('with flush.messages=1, only flushed records are acknowledged and appends share flushes', () => {
-  const harness = new LogHarness({ disk: SLOW, config: { flushMessages: 1 } }).open();
+  const harness = new LogHarness({ disk: SLOW_FLUSHES, config: { flushMessages: 1 } }).open();
   const log = harness.log();
   harness.produce(log, harness.batch(1));
   harness.whenIdle(log);
@@ -31,7 +32,7 @@ test('with flush.messages=1, only flushed records are acknowledged and appends s
 });
 
 test('by default, records are acknowledged before they are flushed', () => {
-  const harness = new LogHarness({ disk: SLOW }).open();
+  const harness = new LogHarness({ disk: SLOW_FLUSHES }).open();
   const log = harness.log();
   harness.produce(log, harness.batch(3));
   assert.deepEqual([log.acknowledgedEndOffset, log.flushedEndOffset], [3, 0]);
@@ -71,7 +72,7 @@ test('a change to flush.ms or flush.messages applies to unflushed records withou
 
 test('a failed flush is not retried, and takes the directory and all its logs offline', () => {
   expectErrors('log_dir.failed');
-  const harness = new LogHarness({ disk: SLOW });
+  const harness = new LogHarness({ disk: SLOW_FLUSHES });
   const offline: string[] = [];
   harness.managerOptions = { onDirectoryOffline: (directory) => offline.push(directory.path) };
   harness.open();
@@ -92,7 +93,7 @@ test('a failed flush is not retried, and takes the directory and all its logs of
   assert.deepEqual(offline, ['/data']);
   assert.equal(log.flushedEndOffset, 0);
   assert.equal(other.offline, true);
-  assert.equal(harness.append(other, harness.batch(1)).errorCode, 56);
+  assert.equal(harness.append(other, harness.batch(1)).errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
 });
 
 test('a flush is retried later if there is no space for an auxiliary file', () => {
@@ -126,7 +127,11 @@ test('a write that was in flight when the log went offline is not acknowledged',
   log.directory.fail(new Error('gone'));
   log.checkInvariants();
   harness.clock.runFor(100);
-  assert.deepEqual(codes, [56, 56, 56]);
+  assert.deepEqual(codes, [
+    ErrorCode.KAFKA_STORAGE_ERROR,
+    ErrorCode.KAFKA_STORAGE_ERROR,
+    ErrorCode.KAFKA_STORAGE_ERROR,
+  ]);
   assert.equal(log.logEndOffset, 0);
   log.checkInvariants();
 });

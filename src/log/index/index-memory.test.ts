@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../../sim/virtual/clock.ts';
 import { SSD_LATENCY, VirtualDisk } from '../../../sim/virtual/disk.ts';
+import { ErrorCode } from '../../base/errors.ts';
 import { Random } from '../../base/random.ts';
 import type { DiskError } from '../../io/disk.ts';
 import { EntryTable, type IndexOwner } from './entry-table.ts';
@@ -158,6 +159,7 @@ test('a single table spills when it exceeds the per-table limit', () => {
     subject.grow(i);
     peakBytes = Math.max(peakBytes, memory.usedBytes);
   }
+  // The first batch of a segment has no index entry.
   assert.ok(peakBytes <= 1024 * ENTRY_BYTES, `${peakBytes} bytes`);
   assert.ok(memory.usedBytes >= MIN_TAIL_BYTES);
   subject.checkAll();
@@ -166,6 +168,7 @@ test('a single table spills when it exceeds the per-table limit', () => {
 test('entries can still be appended after disk reads start to fail', () => {
   const disk = new VirtualDisk();
   const subject = new ModelTable(disk, '/x', new IndexMemory(0));
+  // One more than the 16 entries that always fit in memory.
   for (let i = 0; i < 17; i++) subject.grow(i);
   disk.faults.add({ operation: ['read', 'open'] });
   subject.check(16);
@@ -187,7 +190,9 @@ test('the indexes of many large logs share one memory limit and still find every
   for (let round = 0; round < 120; round++) {
     for (const log of logs) {
       harness.clock.runFor(1);
-      log.append(harness.request(harness.batch(1)), (outcome) => assert.equal(outcome.errorCode, 0));
+      log.append(harness.request(harness.batch(1)), (outcome) =>
+        assert.equal(outcome.errorCode, ErrorCode.NONE),
+      );
       peakBytes = Math.max(peakBytes, memory.usedBytes - memory.spillingBytes);
     }
   }
@@ -196,6 +201,7 @@ test('the indexes of many large logs share one memory limit and still find every
     for (const segment of log.segments) entries += segment.offsetIndex.count + segment.timeIndex.count;
     assert.equal(readAll(log).length, 120);
   }
+  // An offset index entry takes 8 bytes and a time index entry 12, so about 10 on average.
   assert.ok(entries * 10 > 3 * maxIndexBytes, 'the entries would not all fit in memory');
   assert.ok(peakBytes <= maxIndexBytes, `${peakBytes} bytes`);
   harness.close();

@@ -66,6 +66,7 @@ test('time index lookups match a linear scan', () => {
         offset += records;
         timestamp += ms;
         index.maybeAppend(0, timestamp, offset);
+        // Ignored, because the timestamp has not increased.
         index.maybeAppend(0, timestamp, offset + 1);
         return { timestamp, offset };
       });
@@ -86,6 +87,7 @@ test('time index lookups match a linear scan', () => {
 
 test('the time index distinguishes timestamps above 2^53', () => {
   const index = TimeIndex.create(new VirtualDisk(), '/t', 0);
+  // Timestamps are passed as their high and low 32-bit halves.
   index.maybeAppend(0x7fffffff, 0xfffffff0, 5);
   index.maybeAppend(0x7fffffff, 0xfffffff0, 6);
   index.maybeAppend(0x7fffffff, 0xfffffff1, 7);
@@ -117,6 +119,7 @@ test('an index is full when another entry would exceed the maximum file size', (
   const times = TimeIndex.create(disk, '/t', 0);
   offsets.append(1, 10);
   times.maybeAppend(0, 7, 1);
+  // Offset entries take 8 bytes. Time entries take 12, and one slot is reserved for the final entry.
   assert.ok(!offsets.isFull(16) && offsets.isFull(15));
   assert.ok(!times.isFull(36) && times.isFull(35));
 });

@@ -37,6 +37,7 @@ test('an epoch without records is replaced by the next one', () => {
     [2, 0],
     [4, 10],
   ]);
+  // Neither the current epoch nor an undefined one adds an entry.
   cache.assign(4, 12);
   cache.assign(-1, 50);
   assert.deepEqual(entries(cache), [
@@ -87,13 +88,13 @@ test('every offset maps to the epoch it was written in, for any sequence of appe
       const cache = new LeaderEpochCache();
       let log: number[] = [];
       let epoch = 0;
-      for (const [epochs, records, truncationRoll] of steps) {
+      for (const [epochIncrement, records, truncationRoll] of steps) {
         if (truncationRoll === 0) {
           log = log.slice(0, Math.floor(log.length / 2));
           cache.truncateFromEnd(log.length);
         }
-        epoch += epochs;
-        if (epochs > 0 || log.length === 0) cache.assign(epoch, log.length);
+        epoch += epochIncrement;
+        if (epochIncrement > 0 || log.length === 0) cache.assign(epoch, log.length);
         for (let i = 0; i < records; i++) {
           if (epoch > cache.latestEpoch) cache.assign(epoch, log.length);
           log.push(epoch);
@@ -108,6 +109,7 @@ test('every offset maps to the epoch it was written in, for any sequence of appe
 test('recovery keeps checkpointed epoch starts within a compacted gap if they are consistent with the batches', () => {
   const recovered = (...checkpointed: [number, number][]): number[][] => {
     const cache = cacheOf([2, 0]);
+    // Recovery finds the first batch of epoch 5 at offset 40, after a gap that starts at offset 10.
     cache.recover(5, 40, 10, cacheOf(...checkpointed));
     return entries(cache).slice(1);
   };

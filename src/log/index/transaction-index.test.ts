@@ -9,6 +9,8 @@ import type { PartitionLog } from '../partition-log.ts';
 import { type AbortedTransaction, TransactionIndex } from './transaction-index.ts';
 
 const CONFIG = { segmentBytes: 1000, indexIntervalBytes: 200 };
+/** An int16 version, then four int64s: producer ID, first offset, last offset and last stable offset. */
+const ENTRY_BYTES = 34;
 const FIRST_INDEX = '/data/t-0/00000000000000000000.txnindex';
 
 function assertNoError(error: Error | null): void {
@@ -61,7 +63,7 @@ function txnIndexFiles(harness: LogHarness): string[] {
 function withFlippedBit(at: number): (bytes: Buffer) => Buffer {
   return (bytes) => {
     const corrupt = Buffer.from(bytes);
-    corrupt[34 + at] = (corrupt[34 + at] as number) ^ 1;
+    corrupt[ENTRY_BYTES + at] = (corrupt[ENTRY_BYTES + at] as number) ^ 1;
     return corrupt;
   };
 }
@@ -97,7 +99,7 @@ suite('transaction index', () => {
       for (const [firstOffset, lastOffset, lastStableOffset] of entries)
         index.append({ producerId: 1, firstOffset, lastOffset, lastStableOffset });
       index.persist(assertNoError);
-      const read = TransactionIndex.open(disk, '/follower', 0, entries.length * 34);
+      const read = TransactionIndex.open(disk, '/follower', 0, entries.length * ENTRY_BYTES);
       index.remove();
       return read;
     };
@@ -133,6 +135,7 @@ suite('transaction index', () => {
               (entry) => entry.lastOffset >= from && entry.firstOffset < from + length,
             );
             const found = collect(index, from, from + length);
+            // A lookup stops at the first entry whose last stable offset reaches the end of the range.
             const stop = entries.find(
               (entry) => entry.lastStableOffset >= from + length && entry.lastOffset >= from,
             );
@@ -175,11 +178,15 @@ suite('transaction index', () => {
       ['emptied', () => Buffer.alloc(0)],
       ['truncated within an entry', (bytes) => bytes.subarray(0, bytes.length - 1)],
       ['unknown version', (bytes) => Buffer.concat([Buffer.from([9]), bytes.subarray(1)])],
-      ['entries out of order', (bytes) => Buffer.concat([bytes.subarray(34, 68), bytes.subarray(0, 34)])],
+      [
+        'entries out of order',
+        (bytes) =>
+          Buffer.concat([bytes.subarray(ENTRY_BYTES, 2 * ENTRY_BYTES), bytes.subarray(0, ENTRY_BYTES)]),
+      ],
       ['last offset below first offset', (bytes) => Buffer.from(bytes).fill(0, 18, 26)],
-      ['trailing zeros', (bytes) => Buffer.concat([bytes, Buffer.alloc(68)])],
-      ['last entry missing', (bytes) => bytes.subarray(0, -34)],
-      ...Array.from({ length: 34 }, (_, at) => [`byte ${at} corrupt`, withFlippedBit(at)] as const),
+      ['trailing zeros', (bytes) => Buffer.concat([bytes, Buffer.alloc(2 * ENTRY_BYTES)])],
+      ['last entry missing', (bytes) => bytes.subarray(0, -ENTRY_BYTES)],
+      ...Array.from({ length: ENTRY_BYTES }, (_, at) => [`byte ${at} corrupt`, withFlippedBit(at)] as const),
     ];
     for (const [name, mutate] of corruptions) {
       const harness = new LogHarness({ config: CONFIG }).open();
@@ -190,7 +197,7 @@ suite('transaction index', () => {
       assert.equal(before.length, 7);
       harness.close();
       const bytes = harness.disk.readFile(FIRST_INDEX);
-      assert.ok(bytes.length >= 68);
+      assert.ok(bytes.length >= 2 * ENTRY_BYTES);
       harness.disk.replaceFile(FIRST_INDEX, mutate(bytes), assertNoError);
       harness.clock.runFor(10);
       harness.open();
@@ -215,6 +222,7 @@ suite('transaction index', () => {
     // Simulate a directory used by Apache Kafka, which may add index entries but does not maintain the
     // checksums.
     const checksums = '/data/t-0/aborted-transactions-checksum';
+    // Replace the first line with the checksum of zero entries, so that no entry is covered.
     const [version, count, first = '', ...others] = harness.disk.readFile(checksums).toString().split('\n');
     assert.match(first, /^0 [2-9] \d+$/);
     harness.disk.replaceFile(

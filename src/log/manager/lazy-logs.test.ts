@@ -127,6 +127,7 @@ suite('lazy logs', () => {
         isLoaded = true;
       });
       assert.ok(harness.clock.runUntilTrue(() => isLoaded));
+      // A failed attempt is retried after one second.
       attempts += Math.round((harness.clock.monotonicMs() - startMs) / 1000);
       harness.disk.faults.clear();
       assert.equal(harness.directories[0]?.offline, false);
@@ -160,6 +161,7 @@ suite('lazy logs', () => {
       file.append([harness.disk.readFile(`${from}/t-0/${name}`)], () => {});
       file.close();
     }
+    // Run all pending events, so that the copies are written.
     harness.clock.runUntilTrue(() => false);
     assert.throws(
       () => harness.open(),

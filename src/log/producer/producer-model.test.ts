@@ -34,6 +34,7 @@ class Producer {
     this.#harness = harness;
     this.#producerId = producerId;
     this.#random = random;
+    // Sometimes start just below the point where sequences wrap around.
     this.#sequence = random.pick([0, 0, 2147483640]);
   }
 
@@ -96,23 +97,25 @@ function run(seed: number): void {
     config: { segmentBytes: 2500, indexIntervalBytes: 200 },
   }).open();
   const producers = [11, 12, 13].map((id) => new Producer(harness, id, random.fork()));
-  const faults: (() => void)[] = [];
+  const clearFaultCallbacks: (() => void)[] = [];
   for (let step = 0; step < 150; step++) {
     const roll = random.below(100);
     if (roll < 50) random.pick(producers).send();
     else if (roll < 65) harness.clock.runFor(random.below(1000) / 1000);
     else if (roll < 78) random.pick(producers).resend();
     else if (roll < 82)
-      faults.push(harness.disk.faults.add({ operation: 'append', code: 'ENOSPC', probability: 0.4 }));
-    else if (roll < 90) while (faults.length > 0) faults.pop()?.();
+      clearFaultCallbacks.push(
+        harness.disk.faults.add({ operation: 'append', code: 'ENOSPC', probability: 0.4 }),
+      );
+    else if (roll < 90) while (clearFaultCallbacks.length > 0) clearFaultCallbacks.pop()?.();
     else if (roll < 92) restart(harness, producers, () => harness.crash('process'));
     else if (roll < 94) {
-      while (faults.length > 0) faults.pop()?.();
+      while (clearFaultCallbacks.length > 0) clearFaultCallbacks.pop()?.();
       restart(harness, producers, () => harness.close());
     }
     harness.log().checkInvariants();
   }
-  while (faults.length > 0) faults.pop()?.();
+  while (clearFaultCallbacks.length > 0) clearFaultCallbacks.pop()?.();
   // Checkpoint writes that failed for lack of space are retried after one second.
   for (let round = 0; round < 40 && producers.some((producer) => producer.pending > 0); round++) {
     for (const producer of producers) producer.resend();

@@ -77,6 +77,7 @@ test('a rejected batch is no longer tracked once its producer appears in the log
   const state = stateWith();
   state.onAppendRejected(batch(0));
   state.apply(batch(0), null);
+  // Expire the producer. Only a leftover rejection of sequence 0 could now block sequence 1.
   finishSteps(state.expire(NOW + 86_400_000));
   assert.equal(checkResult(state, batch(1)), 'accepted');
 });
@@ -206,6 +207,7 @@ test('a snapshot keeps the last batch, the epoch and the open transaction of eac
       NOW + 10 ** 9,
     ),
   );
+  // Loading much later drops the expired producer but keeps the one with an open transaction.
   assert.equal(loaded.size, 1);
 });
 

@@ -140,6 +140,7 @@ suite('producer validation', () => {
   test('follower appends skip producer validation', () => {
     const fixture = new Fixture();
     const replicate = (bytes: Buffer): string => {
+      // Assign the base offset and leader epoch, as the leader would have.
       bytes.writeBigInt64BE(BigInt(fixture.log.logEndOffset), 0);
       bytes.writeInt32BE(0, 12);
       return fixture.append(bytes, { origin: 'replica' });

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { rounds } from '../../../test/harness/rounds.ts';
 import { SSD_LATENCY } from '../../../sim/virtual/disk.ts';
 import { Random } from '../../base/random.ts';
-import { BatchView } from '../../records/batch.ts';
+import { BATCH_HEADER_BYTES, BatchView } from '../../records/batch.ts';
 import { buildControlBatch } from '../../records/control-records.ts';
 import { readRecords } from '../../records/reader.ts';
 import { readTransactionMarker } from '../../records/transaction-marker.ts';
@@ -64,13 +64,14 @@ class Model {
       const { producerId, epoch, kind } = modelBatch;
       const before = states.get(producerId) ?? UNKNOWN_PRODUCER;
       const isMarker = kind === 'COMMIT' || kind === 'ABORT';
-      const kept = before.epoch === epoch ? before.lastSequence : -1;
-      const begins = kind === 'transactional' && before.firstOffset < 0;
+      // A marker that bumps the epoch resets the sequence.
+      const sequenceAfterMarker = before.epoch === epoch ? before.lastSequence : -1;
+      const beginsTransaction = kind === 'transactional' && before.firstOffset < 0;
       states.set(producerId, {
         epoch,
-        lastSequence: isMarker ? kept : modelBatch.lastSequence,
+        lastSequence: isMarker ? sequenceAfterMarker : modelBatch.lastSequence,
         coordinatorEpoch: isMarker ? modelBatch.coordinatorEpoch : before.coordinatorEpoch,
-        firstOffset: isMarker ? -1 : begins ? modelBatch.baseOffset : before.firstOffset,
+        firstOffset: isMarker ? -1 : beginsTransaction ? modelBatch.baseOffset : before.firstOffset,
       });
     }
     return states;
@@ -150,7 +151,7 @@ function readCommitted(log: PartitionLog, from: number, maxBytes: number): strin
     const pendingAborts = aborted.toSorted((a, b) => a.firstOffset - b.firstOffset);
     const aborting = new Set<number>();
     const view = new BatchView();
-    for (let at = 0; at + 61 <= bytes.length; at += view.sizeBytes) {
+    for (let at = 0; at + BATCH_HEADER_BYTES <= bytes.length; at += view.sizeBytes) {
       view.at(bytes, at);
       if (at + view.sizeBytes > bytes.length) break;
       while (pendingAborts[0] !== undefined && pendingAborts[0].firstOffset <= view.lastOffset)

@@ -20,6 +20,7 @@ function sizesAround(limit: number): number[] {
   return [
     limit - BATCH_HEADER_BYTES,
     limit - BATCH_HEADER_BYTES + 1,
+    // 26 bytes is the smallest entry of any magic, an empty legacy message.
     limit - 26,
     limit - 1,
     limit,
@@ -132,6 +133,7 @@ suite('batches with sizes around the read buffer limits', () => {
     test(`survive a process crash with or without the auxiliary files, with ${segmentBytes}-byte segments`, () => {
       const written = write(seed, config);
       const { harness } = written;
+      // 'none' matches no file, so the first round removes nothing.
       for (const suffix of ['none', '.index', '.timeindex', '.snapshot', 'leader-epoch-checkpoint']) {
         harness.crash('process');
         for (const { name } of harness.disk.list('/data/t-0'))
@@ -185,7 +187,7 @@ suite('batches with sizes around the read buffer limits', () => {
         harness.clock.runUntilTrue(() => log.offsets.cleaned >= activeBaseOffset),
         'the log is cleaned',
       );
-      for (let kill = 0; kill < 2; kill++) {
+      for (let round = 0; round < 2; round++) {
         const found = readAll(harness.log());
         for (const { offset, value } of found) assert.equal(value, before.get(offset));
         const offsets = new Set(found.map(({ offset }) => offset));

@@ -100,6 +100,7 @@ test('a lookup reads uncached data on a worker thread, even across many segments
     (done: LookupCallback) => harness.log().offsetForMaxTimestamp(done),
   ]) {
     disk.evict();
+    // -1 while the lookup is pending, -2 if it finds nothing.
     let offset = -1;
     lookup((_code, found) => {
       offset = found?.offset ?? -2;

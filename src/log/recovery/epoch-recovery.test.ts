@@ -13,7 +13,7 @@ const EPOCH_RECORDS = 6;
 const EPOCHS = 12;
 const FEW_SEGMENTS_BYTES = 5 * CHUNK_BYTES;
 /** Epochs whose records are all compacted away. The other epochs lose only their first half. */
-const REPLACED = new Set([3, 4, 8]);
+const FULLY_COMPACTED_EPOCHS = new Set([3, 4, 8]);
 
 /** Returns the OffsetForLeaderEpoch result for every epoch, and for a few unknown ones. */
 function epochEndOffsets(log: PartitionLog): unknown[] {
@@ -36,7 +36,7 @@ function createCompactedLog(segmentBytes: number): LogHarness {
   for (let epoch = 0; epoch < EPOCHS; epoch++) {
     log.assignEpoch(epoch, log.logEndOffset);
     for (let i = 0; i < EPOCH_RECORDS; i++) {
-      const isKept = i >= EPOCH_RECORDS / 2 && !REPLACED.has(epoch);
+      const isKept = i >= EPOCH_RECORDS / 2 && !FULLY_COMPACTED_EPOCHS.has(epoch);
       const key = isKept ? `${epoch}-${i}` : 'replaced';
       const sizeBytes = log.logEndOffset % 9 === 4 ? CHUNK_BYTES + 1 : 200;
       harness.produce(log, harness.batchOf(sizeBytes, { key }), { leaderEpoch: epoch });

@@ -124,8 +124,10 @@ suite('crash recovery', () => {
       // The CRC does not cover the base offset or the epoch, so corruption there is detected only if it
       // breaks their order.
       const start = corruptBatch === 0 ? 0 : (ends[corruptBatch - 1] as number);
-      const isCovered = at - start >= 16 || (at - start >= 8 && at - start < 12);
-      if (isCovered) assert.equal(end, corruptBatch, `byte ${at}`);
+      const isAlwaysDetected =
+        at - start >= BatchField.magic ||
+        (at - start >= BatchField.batchLength && at - start < BatchField.partitionLeaderEpoch);
+      if (isAlwaysDetected) assert.equal(end, corruptBatch, `byte ${at}`);
       else assert.ok(end >= corruptBatch);
     }
   });
@@ -184,7 +186,7 @@ suite('crash recovery', () => {
     harness.flush(log);
     harness.crash('power');
     const bytes = harness.disk.readFile(pathOf(0, '.log'));
-    bytes.writeInt32BE(2, at + 12);
+    bytes.writeInt32BE(2, at + BatchField.partitionLeaderEpoch);
     writeFile(harness, pathOf(0, '.log'), bytes);
     harness.open();
     assert.equal(harness.log().logEndOffset, 6);
@@ -206,6 +208,7 @@ suite('crash recovery', () => {
     writeFile(harness, '/data/recovery-point-offset-checkpoint', `0\n1\nt 0 ${baseOffsets[2]}\n`);
     const path = pathOf(baseOffsets[1] as number, '.index');
     const index = harness.disk.readFile(path);
+    // Shift the position of every 8-byte entry, so that it points into the middle of a batch.
     for (let at = 4; at < index.length; at += 8) index.writeInt32BE(index.readInt32BE(at) + 7, at);
     writeFile(harness, path, index);
     harness.open();
@@ -388,7 +391,7 @@ suite('corruption after a clean shutdown', () => {
   });
 });
 
-suite('leftovers', () => {
+suite('leftover files', () => {
   test('stray and future directories are ignored and left in place', () => {
     const { harness, records } = closedLog();
     const hex = 'a'.repeat(32);
@@ -503,7 +506,7 @@ suite('checkpoints', () => {
   });
 
   test('a corrupt log start offset checkpoint deletes no records after a clean shutdown', () => {
-    for (const claimed of [9, 15, 1000]) {
+    for (const corruptStartOffset of [9, 15, 1000]) {
       const harness = new LogHarness({ config: { ...CONFIG, segmentBytes: 300 } }).open();
       const log = harness.log();
       for (let i = 0; i < 20; i++) harness.produce(log, harness.batch(1));
@@ -517,10 +520,14 @@ suite('checkpoints', () => {
       writeFile(
         harness,
         path,
-        Buffer.from(text === '0\n0\n' ? `0\n1\nt 0 ${claimed}\n` : text.replace(' 5\n', ` ${claimed}\n`)),
+        Buffer.from(
+          text === '0\n0\n'
+            ? `0\n1\nt 0 ${corruptStartOffset}\n`
+            : text.replace(' 5\n', ` ${corruptStartOffset}\n`),
+        ),
       );
       harness.open();
-      assert.equal(harness.log().logStartOffset, 5, `${claimed}`);
+      assert.equal(harness.log().logStartOffset, 5, `${corruptStartOffset}`);
       assert.deepEqual(readAll(harness.log()), records);
       harness.close();
       harness.open();

@@ -76,6 +76,7 @@ suite('segments after an offset gap', () => {
 
     test(`are kept in a directory written by another broker, cleanup.policy=${policy.join()}`, () => {
       const { harness, before, after } = logWithGap(policy);
+      // Only this implementation writes boot-id, so the directory now looks like that of Apache Kafka.
       harness.disk.remove('/data/boot-id');
       harness.disk.crash('power');
       assert.deepEqual(readAll(harness.open().log()), [...before, ...after]);

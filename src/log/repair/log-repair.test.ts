@@ -81,6 +81,7 @@ class ReplicaPair {
       assert.ok(repair.fetchOffset >= 0 && fetches < 10_000, 'the repair terminates');
       const records = this.fetch(repair.fetchOffset, maxBytes);
       errorCode = this.step((done) => repair.applyLeaderBatches(records, done));
+      // Overwrite the response, to prove that the repair keeps no reference to it.
       records.fill(0xee);
     }
     repair.discard();
@@ -221,6 +222,7 @@ test('background verification reports a batch with an invalid checksum', () => {
   pair.harness.clock.runFor(10);
   assert.deepEqual(found, []);
   pair.corrupt(6_500);
+  // Each pair is an offset and a byte limit. Only the last two reads cover the corrupt batch at offset 6.
   const reads = [
     [7, 5_000],
     [2, 4_900],

@@ -49,6 +49,7 @@ function openSegments(segments: Record<number, number[]>): LogHarness {
 /** Repairs the log from the given leader batches and returns the number of fetches needed. */
 function repair(harness: LogHarness, leader: ReadonlyMap<number, Buffer>): number {
   const logRepair = harness.log().corruption.repairFrom(0, new Map());
+  // Starts at -1 because the first step only scans the local log and is not a fetch.
   let fetches = -1;
   for (; !logRepair.isComplete; fetches++) {
     assert.ok(fetches < 10, 'the repair terminates');
@@ -249,7 +250,10 @@ suite('a gap before the next segment', () => {
     disk.replaceFile(pathOf(3), Buffer.from(disk.readFile(pathOf(3)).subarray(0, sizeBytes)), assert.ifError);
   }
 
-  const LOSSES: Record<string, [indexIntervalBytes: number, firstLost: number, (h: LogHarness) => void]> = {
+  const DATA_LOSS_CASES: Record<
+    string,
+    [indexIntervalBytes: number, firstLost: number, (h: LogHarness) => void]
+  > = {
     'the offset index has entries in the gap': [1, 4, (harness) => truncate(harness, BATCH_BYTES)],
     'only the time index has an entry in the gap': [4096, 5, (harness) => truncate(harness, 2 * BATCH_BYTES)],
     'the segment was emptied': [4096, 3, (harness) => truncate(harness, 0)],
@@ -261,7 +265,7 @@ suite('a gap before the next segment', () => {
     ],
   };
 
-  for (const [evidence, [indexIntervalBytes, firstLost, lose]] of Object.entries(LOSSES))
+  for (const [evidence, [indexIntervalBytes, firstLost, lose]] of Object.entries(DATA_LOSS_CASES))
     test(`is reported as corruption, even after a restart, if ${evidence}`, () => {
       expectErrors(
         'log.records_missing_in_segment',
@@ -360,6 +364,7 @@ suite('a gap before the next segment', () => {
     truncate(harness, BATCH_BYTES);
     const timeIndex = pathOf(3).replace('.log', '.timeindex');
     const entry = Buffer.from(harness.disk.readFile(timeIndex));
+    // Point the time index entry at offset 4 (relative offset 1), below the read at 5.
     entry.writeInt32BE(1, 8);
     harness.disk.replaceFile(timeIndex, entry, assert.ifError);
     const reported = watchCorruption(harness.open());

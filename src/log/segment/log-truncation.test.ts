@@ -62,6 +62,7 @@ test('truncating at or above the log end does nothing, and truncating inside a b
   assert.equal(log.logEndOffset, 12);
   assert.equal(truncateLog(harness, log, 10), null);
   assert.equal(log.logEndOffset, 10);
+  // The batch with offsets 9 to 11 is gone, but the log ends at the requested offset, leaving a gap at 9.
   assert.equal(readAll(log).length, 9);
   assert.equal(harness.produce(log, harness.batch(1)).baseOffset, 10);
   assert.equal(readAll(log).length, 10);
@@ -203,7 +204,7 @@ test('truncation rebuilds the state of many producers incrementally, and concurr
   const before = harness.clock.eventsRun;
   log.truncateTo(5_000, (error) => events.push(`truncated: ${error}, ${log.producerCount} producers`));
   log.append(harness.request(Buffer.from(batches[5_500] as Buffer)), ({ errorCode, baseOffset }) =>
-    events.push(`appended: ${errorCode} at ${baseOffset}`),
+    events.push(`appended: ${errorName(errorCode)} at ${baseOffset}`),
   );
   log.applyRetention(harness.clock.wallMs());
   log.checkInvariants();
@@ -212,6 +213,6 @@ test('truncation rebuilds the state of many producers incrementally, and concurr
     harness.clock.eventsRun - before >= 10,
     `${harness.clock.eventsRun - before} event loop iterations`,
   );
-  assert.deepEqual(events, ['appended: 0 at 5000', 'truncated: null, 5001 producers']);
+  assert.deepEqual(events, ['appended: NONE at 5000', 'truncated: null, 5001 producers']);
   log.checkInvariants();
 });

@@ -115,6 +115,7 @@ suite('applying retention', () => {
   test('expired segments are deleted at the next check and their files after the delay; the rest survive a restart', () => {
     const harness = hourlyLog(10, { retentionMs: 4.5 * HOUR_MS });
     const log = harness.log();
+    // Run until just after the next retention check. Checks start after 30 s and repeat every 5 minutes.
     harness.clock.runFor(300_001 - ((harness.clock.monotonicMs() - 30_000) % 300_000));
     const start = log.logStartOffset;
     assert.ok(start >= 15 && start <= 18, `${start}`);

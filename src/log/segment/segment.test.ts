@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { BatchView } from '../../records/batch.ts';
+import { ErrorCode } from '../../base/errors.ts';
+import { BATCH_HEADER_BYTES, BatchView } from '../../records/batch.ts';
 import { LogHarness, readBatches } from '../testing/log-harness.ts';
 import { newScanner } from '../log-resources.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import { expectErrors } from '../../../test/harness/error-guard.ts';
 
+/** Lists the partition's files, with their offsets shortened to three digits. */
 function fileNames(harness: LogHarness): string[] {
   return harness.disk.list('/data/t-0').map((entry) => entry.name.replace(/^0{17}/, ''));
 }
@@ -137,6 +139,7 @@ suite('rolling', () => {
       log.segments.map((segment) => segment.baseOffset),
       [0, 4, 8],
     );
+    // With a constant timestamp the time index stops growing, so the offset index fills first.
     const same = harness.log('same-time');
     for (let i = 0; i < 12; i++) harness.produce(same, harness.batch(1));
     assert.deepEqual(
@@ -174,6 +177,7 @@ suite('rolling', () => {
     const [sealed] = log.segments;
     assert.ok(sealed);
     const timeIndex = harness.disk.readFile('/data/t-0/00000000000000000000.timeindex');
+    // A time index entry is an int64 timestamp followed by an int32 relative offset.
     const last = timeIndex.length - 12;
     assert.equal(Number(timeIndex.readBigInt64BE(last)), sealed.maxTimestampMs);
     assert.equal(timeIndex.readInt32BE(last + 8), base - 1);
@@ -222,7 +226,10 @@ suite('rolling', () => {
     harness.produce(log, harness.batch(harness.records(1, 200)));
     for (const times of [1, 2, 3]) {
       const clearFault = harness.disk.faults.add({ operation: 'open', code: 'ENOSPC', times });
-      assert.equal(harness.append(log, harness.batch(harness.records(1, 200))).errorCode, 56);
+      assert.equal(
+        harness.append(log, harness.batch(harness.records(1, 200))).errorCode,
+        ErrorCode.KAFKA_STORAGE_ERROR,
+      );
       clearFault();
       assert.equal(log.segmentCount, 1);
     }
@@ -237,9 +244,12 @@ suite('rolling', () => {
     const log = harness.log();
     harness.produce(log, harness.batch(harness.records(1, 200)));
     harness.disk.removeTree('/data');
-    assert.equal(harness.append(log, harness.batch(harness.records(1, 200))).errorCode, 56);
+    assert.equal(
+      harness.append(log, harness.batch(harness.records(1, 200))).errorCode,
+      ErrorCode.KAFKA_STORAGE_ERROR,
+    );
     assert.equal(log.directory.offline, true);
-    assert.equal(harness.append(log, harness.batch(1)).errorCode, 56);
+    assert.equal(harness.append(log, harness.batch(1)).errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
   });
 });
 
@@ -270,8 +280,8 @@ suite('reading', () => {
       assert.ok(read.lengthBytes <= Math.min(maxBytes, available));
       assert.ok(read.lengthBytes >= first);
       if (available <= maxBytes) assert.equal(read.lengthBytes, available);
-      const head = Buffer.alloc(61);
-      read.range?.read(head, 0, 0, 61);
+      const head = Buffer.alloc(BATCH_HEADER_BYTES);
+      read.range?.read(head, 0, 0, BATCH_HEADER_BYTES);
       assert.equal(new BatchView().at(head, 0).baseOffset, from);
       read.range?.release();
     }
@@ -362,12 +372,15 @@ suite('reading', () => {
           upperBoundOffset: bound,
           minOneBatch: true,
         });
-        assert.equal(read.errorCode, 0);
+        assert.equal(read.errorCode, ErrorCode.NONE);
         assert.ok(read.lengthBytes > 0);
         read.range?.release();
       }
     }
-    assert.equal(log.read(10, { maxBytes: 1, upperBoundOffset: 100, minOneBatch: true }).errorCode, 56);
+    assert.equal(
+      log.read(10, { maxBytes: 1, upperBoundOffset: 100, minOneBatch: true }).errorCode,
+      ErrorCode.KAFKA_STORAGE_ERROR,
+    );
     harness.disk.faults.clear();
     assert.equal(readBatches(log, 11, { maxBytes: 1, upperBoundOffset: 100, minOneBatch: true }).length, 1);
   });
@@ -379,7 +392,10 @@ suite('reading', () => {
     log.advanceLogStart(2);
     const read = (offset: number): number =>
       log.read(offset, { maxBytes: 100, upperBoundOffset: 100, minOneBatch: false }).errorCode;
-    assert.deepEqual([read(1), read(4), read(5)], [1, 0, 1]);
+    assert.deepEqual(
+      [read(1), read(4), read(5)],
+      [ErrorCode.OFFSET_OUT_OF_RANGE, ErrorCode.NONE, ErrorCode.OFFSET_OUT_OF_RANGE],
+    );
   });
 
   test('a lease outlives the deletion of its segment and its log', () => {

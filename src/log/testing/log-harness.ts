@@ -6,7 +6,7 @@ import { ErrorCode, errorName } from '../../base/errors.ts';
 import { nullLogger } from '../../base/logger.ts';
 import { Random } from '../../base/random.ts';
 import { PausableCompute } from '../../records/testing/pausable-compute.ts';
-import { BatchView } from '../../records/batch.ts';
+import { BATCH_OVERHEAD_BYTES, BatchField, BatchView } from '../../records/batch.ts';
 import {
   type BatchInput,
   buildBatch,
@@ -33,7 +33,8 @@ export class LogHarness {
   config: LogConfig;
   manager: LogManager | null = null;
   directories: readonly LogDirectory[] = [];
-  #host: HostClock;
+  /** The clock of the current incarnation. Stopping it cancels the timers of a closed or crashed manager. */
+  #hostClock: HostClock;
   managerOptions: Partial<LogManagerOptions> = {};
 
   constructor(
@@ -43,13 +44,13 @@ export class LogHarness {
     this.disk = new VirtualDisk({ clock: this.clock, random: this.random.fork(), ...options.disk });
     this.config = { ...DEFAULT_LOG_CONFIG, ...options.config };
     this.paths = options.paths ?? ['/data'];
-    this.#host = this.clock.forHost();
+    this.#hostClock = this.clock.forHost();
   }
 
   /** Starts a log manager and runs the clock until its logs are loaded. */
   open(): this {
     const environment = {
-      clock: this.#host,
+      clock: this.#hostClock,
       disk: this.disk,
       compute: this.compute,
       logger: nullLogger,
@@ -88,18 +89,19 @@ export class LogHarness {
     assert.ok(this.clock.runUntilTrue(() => done));
     for (const directory of this.directories) directory.release();
     this.manager = null;
-    this.#host.stop();
-    this.#host = this.clock.forHost();
+    this.#hostClock.stop();
+    this.#hostClock = this.clock.forHost();
   }
 
   /** Simulates a power loss or a process crash. */
   crash(kind: 'power' | 'process'): void {
     this.manager = null;
-    this.#host.stop();
-    this.#host = this.clock.forHost();
+    this.#hostClock.stop();
+    this.#hostClock = this.clock.forHost();
     this.disk.crash(kind);
   }
 
+  /** Returns the log of a partition, creating it if necessary. */
   log(topic = 't', partition = 0): PartitionLog {
     assert.ok(this.manager !== null);
     return this.manager.get(topic, partition) ?? this.manager.create(topic, partition, TOPIC_ID);
@@ -257,8 +259,8 @@ export function readBatches(
   result.range.read(bytes, 0, 0, bytes.length);
   result.range.release();
   const batches: Buffer[] = [];
-  for (let at = 0; at + 12 <= bytes.length; ) {
-    const sizeBytes = bytes.readInt32BE(at + 8) + 12;
+  for (let at = 0; at + BATCH_OVERHEAD_BYTES <= bytes.length; ) {
+    const sizeBytes = bytes.readInt32BE(at + BatchField.batchLength) + BATCH_OVERHEAD_BYTES;
     if (at + sizeBytes > bytes.length) break;
     batches.push(bytes.subarray(at, at + sizeBytes));
     at += sizeBytes;
