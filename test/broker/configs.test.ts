@@ -108,8 +108,9 @@ testInWorlds(
     assert.deepEqual(warnings(), [
       {
         event: 'config.static_overridden',
-        setting: 'min.insync.replicas',
-        effective: '1',
+        config: 'min.insync.replicas',
+        staticValue: '2',
+        effectiveValue: '1',
         remedy: 'odradek configs alter broker default -c min.insync.replicas=VALUE',
       },
     ]);
