@@ -59,7 +59,7 @@ export interface TestWorld {
   end(): Promise<void>;
 }
 
-/** Registers a test once per environment. By default, the portable environment is omitted to save time. */
+/** Registers a test once per environment. `portable` is omitted by default because it differs the least. */
 export function testInWorlds(
   title: string,
   run: (world: TestWorld) => Promise<void>,
