@@ -53,6 +53,7 @@ function allCases(nowMs: number): TestCase[] {
     ...decompressionCases(nowMs),
     ...timestampCases(validBatch, nowMs),
     ...policyCases(validBatch, nowMs),
+    ...topicCases(validBatch),
   ];
 }
 
@@ -316,6 +317,11 @@ function policyCases(validBatch: BatchFactory, nowMs: number): TestCase[] {
       recordErrors: [],
     },
     { name: 'only records with keys', code: NONE, topic: 'compacted', bytes: keyed(Codec.NONE, true, true) },
+  ];
+}
+
+function topicCases(validBatch: BatchFactory): TestCase[] {
+  return [
     {
       name: 'an internal topic',
       code: ErrorCode.INVALID_TOPIC_EXCEPTION,

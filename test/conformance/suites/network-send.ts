@@ -17,6 +17,7 @@ import { pattern } from '../support/world.ts';
 export function networkSendSuite(name: string, factory: NetworkFactory): void {
   backpressureSuite(name, factory);
   orderSuite(name, factory);
+  trailingZerosSuite(name, factory);
   rangeSuite(name, factory);
   revocationSuite(name, factory);
 }
@@ -106,7 +107,7 @@ function orderSuite(name: string, factory: NetworkFactory): void {
     }));
 }
 
-function rangeSuite(name: string, factory: NetworkFactory): void {
+function trailingZerosSuite(name: string, factory: NetworkFactory): void {
   test(`${name} network: zero bytes after a range are sent exactly once, whether or not the file contains them`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { client, serverId } = await connectPair(world);
@@ -130,7 +131,9 @@ function rangeSuite(name: string, factory: NetworkFactory): void {
         assert.ok(bytes.equals(expected), `frame ${i}`);
       });
     }));
+}
 
+function rangeSuite(name: string, factory: NetworkFactory): void {
   test(`${name} network: each range is released after it has been sent`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { client, serverId } = await connectPair(world);
