@@ -30,7 +30,7 @@ export interface Bench {
    * Set if the benchmark measures wall-clock time, not just CPU time. CPUs are kept from halting while it
    * runs.
    */
-  readonly isTimed?: true;
+  readonly measuresWallClock?: true;
   /** Set if the benchmark can compare against the broker of another commit. */
   readonly comparesCommits?: true;
   /** @param baseline path of the built checkout to compare against */
@@ -38,7 +38,7 @@ export interface Bench {
 }
 
 export const BENCHES: readonly Bench[] = [
-  { name: 'start', title: 'Startup time and idle memory', isTimed: true, run: startRows },
+  { name: 'start', title: 'Startup time and idle memory', measuresWallClock: true, run: startRows },
   {
     name: 'small',
     title: 'Small requests, compared with a bare echo server',
@@ -57,7 +57,12 @@ export const BENCHES: readonly Bench[] = [
     comparesCommits: true,
     run: ingestRows,
   },
-  { name: 'quotas', title: 'Impact of a throttled client on other clients', isTimed: true, run: quotasRows },
+  {
+    name: 'quotas',
+    title: 'Impact of a throttled client on other clients',
+    measuresWallClock: true,
+    run: quotasRows,
+  },
   { name: 'many', title: 'Ten thousand connections', run: manyRows },
   { name: 'cold', title: 'Produce latency while a consumer reads from disk', run: coldRows },
   { name: 'codec', title: 'Compression', run: codecRows },
@@ -65,42 +70,47 @@ export const BENCHES: readonly Bench[] = [
   { name: 'offsets', title: 'A million committed offsets and ten thousand groups', run: offsetsRows },
   { name: 'compaction', title: 'Compaction of a million offset commits', run: compactionRows },
   { name: 'quorum', title: 'Metadata log commits', run: quorumRows },
-  { name: 'cluster', title: 'Three nodes, compared with Apache Kafka', isTimed: true, run: clusterRows },
+  {
+    name: 'cluster',
+    title: 'Three nodes, compared with Apache Kafka',
+    measuresWallClock: true,
+    run: clusterRows,
+  },
   {
     name: 'kafka',
     title: 'One node under librdkafka’s performance client, compared with Apache Kafka',
-    isTimed: true,
+    measuresWallClock: true,
     run: kafkaRows,
   },
   {
     name: 'security',
     title: 'TLS compared with Apache Kafka; overhead of ACLs and quotas',
-    isTimed: true,
+    measuresWallClock: true,
     run: securityRows,
   },
   {
     name: 'replication',
     title: 'Replication on three nodes, compared with Apache Kafka',
-    isTimed: true,
+    measuresWallClock: true,
     run: replicationRows,
   },
   {
     name: 'transactions',
     title: 'Transactions, compared with Apache Kafka',
-    isTimed: true,
+    measuresWallClock: true,
     run: transactionRows,
   },
   {
     name: 'outages',
     title: 'Longest write outage of three nodes, compared with Apache Kafka',
-    isTimed: true,
+    measuresWallClock: true,
     run: outageRows,
   },
   { name: 'metadata', title: 'Loading the metadata of a large cluster', run: metadataRows },
   {
     name: 'partitions',
     title: 'Many partitions and log recovery',
-    isTimed: true,
+    measuresWallClock: true,
     run: partitionRows,
   },
 ];

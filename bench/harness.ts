@@ -52,7 +52,7 @@ export interface Server {
   /** Time from process start to the first response; 0 if not measured. */
   readonly firstResponseMs: number;
   /** Returns event loop statistics since the previous call and resets them. Requires `watchLoop`. */
-  loop(): Promise<LoopReport>;
+  takeLoopReport(): Promise<LoopReport>;
   stop(): Promise<void>;
 }
 
@@ -387,7 +387,7 @@ function server(child: ChildProcess, port: number, firstResponseMs: number): Ser
     pid: child.pid as number,
     port,
     firstResponseMs,
-    loop: () =>
+    takeLoopReport: () =>
       new Promise((done) => {
         child.once('message', (report) => done(report as LoopReport));
         child.send('report');

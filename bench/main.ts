@@ -13,8 +13,8 @@ const flags = process.argv.slice(2).filter((argument) => argument.startsWith('--
 const positionals = process.argv.slice(2).filter((argument) => !argument.startsWith('--'));
 const baselineCommit = positionals[0] === 'against' ? (positionals[1] ?? '') : null;
 const names = baselineCommit === null ? positionals : positionals.slice(2);
-const folder = flags.includes('--profile') ? mkdtempSync(join(tmpdir(), 'odradek-profile-')) : null;
-if (folder !== null) process.env.ODRADEK_BENCH_PROFILE = folder;
+const profileDirectory = flags.includes('--profile') ? mkdtempSync(join(tmpdir(), 'odradek-profile-')) : null;
+if (profileDirectory !== null) process.env.ODRADEK_BENCH_PROFILE = profileDirectory;
 // `--turns` is an alias of `--rounds`.
 const ROUNDS_FLAG = /^--(?:rounds|turns)=([1-9]\d*)$/;
 const rounds = flags.map((flag) => ROUNDS_FLAG.exec(flag)?.[1]).find((text) => text !== undefined);
@@ -27,7 +27,7 @@ const { environmentLine, formatTable, writeTables } = await import('./report.ts'
 
 const available = BENCHES.filter((bench) => baselineCommit === null || bench.comparesCommits === true);
 // Reject unavailable benchmarks, unknown flags, conflicting round counts, and `--write` with a baseline.
-const unknown = [
+const invalidArguments = [
   ...names.filter((name) => !available.some((bench) => bench.name === name)),
   ...flags.filter(
     (flag) =>
@@ -36,10 +36,12 @@ const unknown = [
       (flag !== '--write' || baselineCommit !== null),
   ),
 ];
-if (unknown.length > 0 || baselineCommit === '') {
+if (invalidArguments.length > 0 || baselineCommit === '') {
   const known = available.map((bench) => bench.name).join(', ');
   const problem =
-    baselineCommit === '' ? '"against" requires a commit' : `Unknown argument: ${unknown.join(', ')}`;
+    baselineCommit === ''
+      ? '"against" requires a commit'
+      : `Unknown argument: ${invalidArguments.join(', ')}`;
   const options = baselineCommit === null ? '--write, --profile, --rounds=5' : '--profile, --rounds=5';
   console.error(`${problem}. Benchmarks: ${known}. Options: ${options}`);
   process.exit(2);
@@ -52,15 +54,15 @@ console.log(
 for (const bench of available) {
   if (names.length > 0 && !names.includes(bench.name)) continue;
   const run = () => bench.run(baseline?.directory);
-  const rows = await (bench.isTimed ? withCpusAwake(run) : run());
+  const rows = await (bench.measuresWallClock ? withCpusAwake(run) : run());
   const title = baseline === null ? bench.title : 'median of each commit and median ratio';
   console.log(`${bench.name}: ${title}\n\n${formatTable(rows)}\n`);
   if (flags.includes('--write')) writeTables([{ bench, rows }]);
 }
 baseline?.remove();
-if (folder !== null) {
+if (profileDirectory !== null) {
   const { topFunctions, topSymbols } = await import('./profiling.ts');
-  console.log(topFunctions(folder, 40).join('\n'));
-  console.log((await topSymbols(folder, 45)).join('\n'));
-  rmSync(folder, { recursive: true, force: true });
+  console.log(topFunctions(profileDirectory, 40).join('\n'));
+  console.log((await topSymbols(profileDirectory, 45)).join('\n'));
+  rmSync(profileDirectory, { recursive: true, force: true });
 }

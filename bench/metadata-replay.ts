@@ -26,9 +26,9 @@ import { formatMetaProperties } from '../src/log/directory/meta-properties.ts';
 import { runSteps, type Steps } from '../src/base/steps.ts';
 import { type MetadataRecord, metadataRecord } from '../src/metadata/metadata-record.ts';
 
-const [path = '', topicText = '', partitionText = ''] = process.argv.slice(2);
-const TOPICS = Number(topicText);
-const PARTITIONS_PER_TOPIC = Number(partitionText);
+const [path = '', topicCountArgument = '', partitionCountArgument = ''] = process.argv.slice(2);
+const TOPICS = Number(topicCountArgument);
+const PARTITIONS_PER_TOPIC = Number(partitionCountArgument);
 const BROKERS = 300;
 /** End offset recorded in the snapshot. */
 const END_OFFSET = 10_000_001;
@@ -82,7 +82,7 @@ const { compute, clock } = ports;
 const preamble = { lastContainedLogTimestampMs: 0, kraftVersion: 0, voters: null };
 const stamp = { epoch: 1, nowMs: 0 };
 
-function write(source: Iterable<MetadataRecord>): number {
+function writeSnapshot(source: Iterable<MetadataRecord>): number {
   const started = performance.now();
   const file = openSync(path, 'w');
   for (const batch of encodeSnapshotBatches(preamble, source, stamp, compute)) writeSync(file, batch);
@@ -158,7 +158,7 @@ function* load(controller: Controller): Steps<void> {
   closeSync(file);
 }
 
-write(records(new Random(1)));
+writeSnapshot(records(new Random(1)));
 // Held in an array so that the controller can be released before the node's heap usage is measured.
 const controllers = [
   new Controller({
@@ -176,7 +176,7 @@ const loaded = await measureCost(
       );
     }),
 );
-const snapshotMs = write((controllers[0] as Controller).image.toRecords());
+const snapshotMs = writeSnapshot((controllers[0] as Controller).image.toRecords());
 controllers.length = 0;
 
 // Start a combined node from the same snapshot. Its broker applies the deltas that its controller publishes.

@@ -9,7 +9,7 @@ import { ROOT } from './harness.ts';
 
 /** With the 30 s default, freezing a broker would only measure the client's request timeout. */
 const CLIENT_TIMEOUT_MS = 1_000;
-const WAIT = { timeoutMs: 30_000, intervalMs: 50 };
+const WAIT_OPTIONS = { timeoutMs: 30_000, intervalMs: 50 };
 
 /** Writes 50 records of 1 KB per second to each partition. */
 export class OutageMeter {
@@ -52,7 +52,7 @@ export class OutageMeter {
   async waitUntilWritable(): Promise<void> {
     const sinceMs = Date.now();
     const isDone = (): boolean => this.#failure !== null || this.#acknowledgedMs.every((ms) => ms > sinceMs);
-    await eventually('every partition acknowledges a write', isDone, WAIT);
+    await eventually('every partition acknowledges a write', isDone, WAIT_OPTIONS);
     if (this.#failure !== null) throw new Error(`the Java producer ${this.#failure}`);
   }
 

@@ -5,20 +5,20 @@ import { cpuSeconds, median, type Row, prefaultMemory } from './harness.ts';
 const ROUNDS = Number(process.env['ODRADEK_BENCH_TURNS'] ?? 5);
 const RECORD_BYTES = 1024;
 
-const WRITE = ['-P', '-p', '0', '-s', String(RECORD_BYTES), '-t'] as const;
-const READ = ['-C', '-p', '0', '-o', 'beginning', '-t'] as const;
+const PRODUCE_ARGS = ['-P', '-p', '0', '-s', String(RECORD_BYTES), '-t'] as const;
+const CONSUME_ARGS = ['-C', '-p', '0', '-o', 'beginning', '-t'] as const;
 /** Client arguments for each workload. The value after `-t` is the topic name. */
 const LOADS = {
-  produce: [...WRITE, 'written'],
-  consume: [...READ, 'read'],
+  produce: [...PRODUCE_ARGS, 'written'],
+  consume: [...CONSUME_ARGS, 'read'],
 } as const;
 /**
  * The same workloads with many small requests, for warm-up. V8 optimizes a function after thousands of calls,
  * and a round with large batches makes only about 300 requests.
  */
 const SMALL_LOADS = {
-  produce: [...WRITE, 'small', '-X', 'batch.num.messages=16'],
-  consume: [...READ, 'small', '-X', 'fetch.message.max.bytes=16384'],
+  produce: [...PRODUCE_ARGS, 'small', '-X', 'batch.num.messages=16'],
+  consume: [...CONSUME_ARGS, 'small', '-X', 'fetch.message.max.bytes=16384'],
 } as const;
 
 interface RoundResult {
@@ -48,7 +48,7 @@ export interface PerformanceClientOptions {
   /** Unmeasured rounds that let the JIT compilers warm up. */
   readonly warmUpRounds: number;
   /** Maximum ratio of Odradek's CPU time to Apache Kafka's. Not checked if omitted. */
-  readonly maxCost?: number;
+  readonly maxCpuRatio?: number;
 }
 
 /** Produces and consumes the same 1 KB records on both brokers. */
@@ -61,7 +61,7 @@ export class PerformanceClient {
 
   /** Produces the records that `rows('consume')` reads. */
   async prepare(): Promise<void> {
-    for (const broker of this.#options.brokers) await this.#load(broker, [...WRITE, 'read']);
+    for (const broker of this.#options.brokers) await this.#runClient(broker, [...PRODUCE_ARGS, 'read']);
   }
 
   /**
@@ -69,16 +69,16 @@ export class PerformanceClient {
    * @param title row label, such as `records of 1 KB written`
    */
   async rows(workload: keyof typeof LOADS, title: string): Promise<Row[]> {
-    const { brokers, warmUpRounds, maxCost = Number.POSITIVE_INFINITY } = this.#options;
+    const { brokers, warmUpRounds, maxCpuRatio = Number.POSITIVE_INFINITY } = this.#options;
     for (let round = 0; round < warmUpRounds; round++)
       for (const broker of brokers)
-        await this.#load(broker, SMALL_LOADS[workload], this.#options.smallRecords);
+        await this.#runClient(broker, SMALL_LOADS[workload], this.#options.smallRecords);
     for (let round = 0; round < warmUpRounds; round++)
-      for (const broker of brokers) await this.#load(broker, LOADS[workload]);
+      for (const broker of brokers) await this.#runClient(broker, LOADS[workload]);
     const rounds: (readonly [odradek: RoundResult, kafka: RoundResult])[] = [];
     for (let round = 0; round < ROUNDS; round++) {
-      const odradek = await this.#load(brokers[0], LOADS[workload]);
-      rounds.push([odradek, await this.#load(brokers[1], LOADS[workload])]);
+      const odradek = await this.#runClient(brokers[0], LOADS[workload]);
+      rounds.push([odradek, await this.#runClient(brokers[1], LOADS[workload])]);
     }
     const row = (read: (result: RoundResult) => number, name: string, unit: string, digits: number): Row => {
       const [odradek, kafka] = [0, 1].map((side) =>
@@ -88,7 +88,7 @@ export class PerformanceClient {
         .map(([odradekResult, kafkaResult]) => read(odradekResult) / read(kafkaResult))
         .sort((a, b) => a - b);
       const [min = Number.NaN, max = Number.NaN] = [ratios[0], ratios.at(-1)];
-      const isMissed = name === 'CPU' && median(ratios) > maxCost;
+      const isMissed = name === 'CPU' && median(ratios) > maxCpuRatio;
       return {
         label: `${title}: ${name}`,
         measured: `${odradek?.toFixed(digits)} ${unit}`,
@@ -99,7 +99,7 @@ export class PerformanceClient {
     return [row(({ cost }) => cost, 'CPU', 'cpu-s/GB', 2), row(({ rate }) => rate, 'rate', 'MB/s', 0)];
   }
 
-  async #load(
+  async #runClient(
     broker: TargetBroker,
     args: readonly string[],
     records = this.#options.records,

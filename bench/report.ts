@@ -18,11 +18,11 @@ const HEADERS: Required<Row> = {
 export function environmentLine(): string {
   const git = (...args: string[]): string =>
     execFileSync('git', args, { cwd: ROOT, encoding: 'utf8' }).trim();
-  const changed =
+  const dirtySuffix =
     git('status', '--porcelain', '--', 'src', 'native') === '' ? '' : ' with uncommitted changes';
   const memory = `${Math.round(totalmem() / 2 ** 30)} GB`;
   const cpu = `${cpus().length} × ${cpus()[0]?.model.trim()}`;
-  return `commit ${git('rev-parse', '--short', 'HEAD')}${changed} · Node ${process.versions.node} · Linux ${release()} · ${cpu} · ${memory}`;
+  return `commit ${git('rev-parse', '--short', 'HEAD')}${dirtySuffix} · Node ${process.versions.node} · Linux ${release()} · ${cpu} · ${memory}`;
 }
 
 /** Formats rows as space-aligned columns. */

@@ -124,7 +124,7 @@ static void initialize(void) {
 }
 #endif
 
-crc_function crc32c_hardware(void) {
+crc_function crc32c_fastest(void) {
   pthread_once(&once, initialize);
   return best_function;
 }

@@ -9,7 +9,7 @@
 typedef uint32_t (*crc_function)(uint32_t crc, const uint8_t *data, size_t length);
 
 // Returns the hardware implementation if the CPU supports it, otherwise the table-driven one.
-crc_function crc32c_hardware(void);
+crc_function crc32c_fastest(void);
 // Returns the table-driven implementation.
 crc_function crc32c_software(void);
 

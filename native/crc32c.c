@@ -15,7 +15,7 @@ static napi_value crc_with(napi_env env, napi_callback_info info, crc_function f
 
 // crc32c(buffer, start, end, seed) -> unsigned number
 static napi_value crc32c(napi_env env, napi_callback_info info) {
-  return crc_with(env, info, crc32c_hardware());
+  return crc_with(env, info, crc32c_fastest());
 }
 
 // crc32cByTables(buffer, start, end, seed) -> unsigned number. Forces the software fallback, for tests.

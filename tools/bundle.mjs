@@ -145,7 +145,7 @@ export async function bundle({ root, release = false, addons = [], log = () => {
         'import.meta.url': '__filename',
         'import.meta.dirname': '__dirname',
       },
-      banner: { js: '(function (exports, require, module, __filename, __dirname, odradekKeepCode) {' },
+      banner: { js: '(function (exports, require, module, __filename, __dirname, odradekSaveCodeCache) {' },
       footer: { js: '})' },
     }),
   ]);

@@ -107,7 +107,7 @@ const KNOWN_KEYS = new Set<string>([...OTHER_KEYS, ...VERSION_KEYS, ...SAME_OPTI
 class FieldComparison {
   fields = 0;
   readonly #message: KafkaMessage;
-  readonly #used = new Set<string>();
+  readonly #usedCommonStructs = new Set<string>();
 
   constructor(message: KafkaMessage) {
     this.#message = message;
@@ -122,18 +122,19 @@ class FieldComparison {
     expectEqual(location, 'field order', Object.keys(own), theirs);
     for (const [index, field] of kafka.entries()) {
       const spec = own[theirs[index] as string];
-      if (spec !== undefined) this.#field(`${location}.${field.name}`, field, spec);
+      if (spec !== undefined) this.#compareField(`${location}.${field.name}`, field, spec);
     }
   }
 
   /** Reports each of Kafka's common structs that our schema does not use. */
   finish(): void {
     for (const { name } of this.#message.commonStructs ?? []) {
-      if (!this.#used.has(name)) differences.push(`${this.#message.name}: common struct ${name} is not used`);
+      if (!this.#usedCommonStructs.has(name))
+        differences.push(`${this.#message.name}: common struct ${name} is not used`);
     }
   }
 
-  #field(location: string, kafka: KafkaField, own: FieldSpec): void {
+  #compareField(location: string, kafka: KafkaField, own: FieldSpec): void {
     this.fields++;
     for (const key of Object.keys(kafka)) {
       if (!KNOWN_KEYS.has(key)) differences.push(`${location}: property ${key} is not compared`);
@@ -151,10 +152,11 @@ class FieldComparison {
     expectEqual(location, 'default', defaultText(options.default), kafka['default']);
     expectEqual(location, 'flexible', options.flexible, kafka['flexibleVersions']);
     for (const option of SAME_OPTIONS) expectEqual(location, option, options[option], kafka[option]);
-    if (own.element !== null && typeof own.element !== 'string') this.#element(location, kafka, own.element);
+    if (own.element !== null && typeof own.element !== 'string')
+      this.#compareElement(location, kafka, own.element);
   }
 
-  #element(location: string, kafka: KafkaField, own: StructSpec): void {
+  #compareElement(location: string, kafka: KafkaField, own: StructSpec): void {
     if (kafka.fields !== undefined) {
       expectEqual(location, 'struct versions', own.versions, null);
       this.compareStruct(location, kafka.fields, own.fields);
@@ -166,8 +168,8 @@ class FieldComparison {
       return;
     }
     expectEqual(location, 'struct versions', own.versions, common.versions);
-    if (this.#used.has(own.name)) return;
-    this.#used.add(own.name);
+    if (this.#usedCommonStructs.has(own.name)) return;
+    this.#usedCommonStructs.add(own.name);
     this.compareStruct(`${this.#message.name}.${own.name}`, common.fields, own.fields);
   }
 }
@@ -204,14 +206,14 @@ function versionText(low: number, high: number): string {
 
 function compareApis(rows: readonly Record<string, string>[]): void {
   const yesNo = (value: boolean): string => (value ? 'yes' : 'no');
-  const live = rows.filter((row) => row['validVersions'] !== 'none');
+  const supportedRows = rows.filter((row) => row['validVersions'] !== 'none');
   expectEqual(
     'API table',
     'key order',
     API_KEYS.map((api) => String(api.key)),
-    live.map((row) => row['apiKey']),
+    supportedRows.map((row) => row['apiKey']),
   );
-  for (const row of live) {
+  for (const row of supportedRows) {
     const api = API_KEYS.find(({ key }) => String(key) === row['apiKey']);
     if (api === undefined) continue;
     const location = `API ${api.key}`;

@@ -95,7 +95,7 @@ function omissions(): Map<string, string> {
   return omittedByFile;
 }
 
-function kebab(name: string): string {
+function toKebabCase(name: string): string {
   return name.replace(/([a-z])([A-Z])/g, '$1-$2').toLowerCase();
 }
 
@@ -109,15 +109,15 @@ function stableRange(api: ApiDescription): string {
 
 /** Renders the table of supported APIs and the list of unsupported ones. */
 async function apiList(): Promise<string> {
-  const served = await advertisedVersions();
+  const advertised = await advertisedVersions();
   const omittedByApi = omissions();
   const rows: string[] = [];
   const missing: string[] = [];
   for (const api of API_KEYS.filter(({ listeners }) => listeners.includes('broker'))) {
-    const supported = served.get(api.key);
+    const supported = advertised.get(api.key);
     if (supported === undefined) missing.push(api.name);
     else {
-      const omitted = omittedByApi.get(kebab(api.name)) ?? '';
+      const omitted = omittedByApi.get(toKebabCase(api.name)) ?? '';
       rows.push(`| ${api.key} | ${api.name} | ${range(supported)} | ${stableRange(api)} | ${omitted} |`);
     }
   }

@@ -186,19 +186,19 @@ function settingValueTable(rows: string[][]): string {
 }
 
 function settingsTable(table: Table, kind: ConfigKind = 'broker'): string {
-  const mutable = Object.values(table).some(({ updateMode }) => updateMode !== 'read-only');
+  const hasUpdateColumn = Object.values(table).some(({ updateMode }) => updateMode !== 'read-only');
   const rows = Object.entries(table).map(([name, definition]) => {
     const row = [code(name), ...definitionCells(definition, ignoredReason(kind, name))];
-    if (mutable) row.push(isFixed(name, definition) ? '' : definition.updateMode);
+    if (hasUpdateColumn) row.push(requiresRestart(name, definition) ? '' : definition.updateMode);
     return row;
   });
   return markdownTable(
-    ['setting', 'description', 'type', 'default', 'allowed', ...(mutable ? ['update'] : [])],
+    ['setting', 'description', 'type', 'default', 'allowed', ...(hasUpdateColumn ? ['update'] : [])],
     rows,
   );
 }
 
-function isFixed(name: string, { updateMode }: ConfigDefinition): boolean {
+function requiresRestart(name: string, { updateMode }: ConfigDefinition): boolean {
   return updateMode === 'read-only' || RESTART_REQUIRED_CONFIGS.has(name);
 }
 

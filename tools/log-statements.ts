@@ -68,9 +68,9 @@ export function eventViolations(statements: readonly LogStatement[], declared: r
   return violations;
 }
 
-type Parts = Omit<LogStatement, 'location'>;
+type StatementParts = Omit<LogStatement, 'location'>;
 
-function fromCall(call: Node): Parts | null {
+function fromCall(call: Node): StatementParts | null {
   const callee = child(call, 'callee');
   const args = children(call, 'arguments');
   const name = nameOf(callee) ?? nameOf(child(callee, 'property'));
@@ -86,11 +86,11 @@ function fromCall(call: Node): Parts | null {
   return LEVELS.has(name) && !isForwarded ? partsOf(name, args) : null;
 }
 
-function partsOf(level: string | null, [message, fields]: readonly Node[]): Parts {
+function partsOf(level: string | null, [message, fields]: readonly Node[]): StatementParts {
   return { event: stringProperty(fields, 'event'), level, message: stringOf(message) };
 }
 
-function fromTableEntry(node: Node): Parts | null {
+function fromTableEntry(node: Node): StatementParts | null {
   if (node.type !== 'Property') return null;
   const level = stringProperty(child(node, 'value'), 'level');
   const message = stringProperty(child(node, 'value'), 'message');

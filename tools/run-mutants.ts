@@ -71,8 +71,8 @@ function applyMutant(mutant: Mutant): string {
  */
 function isDetected(mutant: Mutant, copy: string): boolean {
   const isRaft = mutant.command[0] === 'sim/cli/raft.ts';
-  const rest = ['--until', mutant.invariant, ...(isRaft ? [] : ['--jobs', '2', '--quiet'])];
-  const search = (count: string): string[] => ['--seed', '1', '--seeds', count, ...rest];
+  const searchArgs = ['--until', mutant.invariant, ...(isRaft ? [] : ['--jobs', '2', '--quiet'])];
+  const search = (count: string): string[] => ['--seed', '1', '--seeds', count, ...searchArgs];
   if (values.search !== undefined) return isDetectedBy(mutant, copy, search(values.search));
   if (isDetectedBy(mutant, copy, ['--seed', String(mutant.seed)])) return true;
   const count = isRaft ? RAFT_SEARCH_SEEDS : SEARCH_SEEDS;
@@ -93,10 +93,10 @@ function isDetectedBy(mutant: Mutant, copy: string, seeds: readonly string[]): b
   });
   const detected = run.status === 1 && run.stdout.includes(mutant.invariant);
   const failures = run.stdout.match(/^FAILED .*\n.*$/gm) ?? [];
-  const failed =
+  const failureSummary =
     failures.find((text) => text.includes(mutant.invariant)) ?? failures[0] ?? `exit code ${run.status}`;
-  console.log(`${detected ? 'found ' : 'MISSED'} ${mutant.path}: ${failed}`);
-  const seed = /seed (\d+)/.exec(failed)?.[1];
+  console.log(`${detected ? 'found ' : 'MISSED'} ${mutant.path}: ${failureSummary}`);
+  const seed = /seed (\d+)/.exec(failureSummary)?.[1];
   if (detected && values.pin === true && seed !== undefined) {
     const path = join(ROOT, mutant.path);
     writeFileSync(path, readFileSync(path, 'utf8').replace(/^Seed: \d+$/m, `Seed: ${seed}`));

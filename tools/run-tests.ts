@@ -24,10 +24,12 @@ const { values, positionals: filters } = parseArgs({
     shard: { type: 'string' },
   },
 });
-const named: Suite | undefined = Object.entries(SUITES).find(([name]) => name in values)?.[1];
-const suite: Suite = named ?? SUITES.unit;
+const selectedSuite: Suite | undefined = Object.entries(SUITES).find(([name]) => name in values)?.[1];
+const suite: Suite = selectedSuite ?? SUITES.unit;
 const candidates =
-  named === undefined && filters.length > 0 ? [SUITES.unit, SUITES.system].flatMap(filesOf) : filesOf(suite);
+  selectedSuite === undefined && filters.length > 0
+    ? [SUITES.unit, SUITES.system].flatMap(filesOf)
+    : filesOf(suite);
 const files = candidates.filter(
   (file) => filters.length === 0 || filters.some((filter) => file.includes(filter)),
 );

@@ -79,34 +79,43 @@ test('every mutant still applies', () => {
 });
 
 test('the source rules detect violations', () => {
-  const bad = (path: string, text: string) => [readSource(path, text)];
-  assert.equal(moduleViolations(bad('src/log/x.ts', "import { a } from '../broker/y.ts';")).length, 1);
-  assert.equal(moduleViolations(bad('src/raft/x.ts', "import { a } from '../io/node/clock.ts';")).length, 1);
-  assert.equal(moduleViolations(bad('src/log/x.ts', "import { a } from '../../sim/y.ts';")).length, 1);
-  assert.equal(importPathViolations(bad('src/log/x.ts', "import { a } from './no-such-file.js';")).length, 1);
-  assert.equal(determinismViolations(bad('src/log/x.ts', "import fs from 'node:fs';")).length, 1);
-  assert.equal(determinismViolations(bad('src/log/x.ts', 'const t = Date.now();')).length, 1);
-  assert.equal(determinismViolations(bad('src/log/x.ts', 'setTimeout(() => 1, 5);')).length, 1);
-  assert.equal(determinismViolations(bad('src/log/x.ts', 'const d = new Date();')).length, 1);
+  const sourcesOf = (path: string, text: string) => [readSource(path, text)];
+  assert.equal(moduleViolations(sourcesOf('src/log/x.ts', "import { a } from '../broker/y.ts';")).length, 1);
   assert.equal(
-    determinismViolations(bad('src/log/x.ts', 'clock.setTimeout(5); const o = { process: 1 };')).length,
+    moduleViolations(sourcesOf('src/raft/x.ts', "import { a } from '../io/node/clock.ts';")).length,
+    1,
+  );
+  assert.equal(moduleViolations(sourcesOf('src/log/x.ts', "import { a } from '../../sim/y.ts';")).length, 1);
+  assert.equal(
+    importPathViolations(sourcesOf('src/log/x.ts', "import { a } from './no-such-file.js';")).length,
+    1,
+  );
+  assert.equal(determinismViolations(sourcesOf('src/log/x.ts', "import fs from 'node:fs';")).length, 1);
+  assert.equal(determinismViolations(sourcesOf('src/log/x.ts', 'const t = Date.now();')).length, 1);
+  assert.equal(determinismViolations(sourcesOf('src/log/x.ts', 'setTimeout(() => 1, 5);')).length, 1);
+  assert.equal(determinismViolations(sourcesOf('src/log/x.ts', 'const d = new Date();')).length, 1);
+  assert.equal(
+    determinismViolations(sourcesOf('src/log/x.ts', 'clock.setTimeout(5); const o = { process: 1 };')).length,
     0,
   );
   assert.equal(
-    determinismViolations(bad('src/controller/x.ts', 'async function f() { await 1; }')).length,
+    determinismViolations(sourcesOf('src/controller/x.ts', 'async function f() { await 1; }')).length,
     2,
   );
   assert.equal(
-    sizeViolations(bad('src/log/x.ts', `function long() {\n${'1;\n'.repeat(70)}}`), new Map()).length,
+    sizeViolations(sourcesOf('src/log/x.ts', `function long() {\n${'1;\n'.repeat(70)}}`), new Map()).length,
     1,
   );
   const subtest = (lines: number) =>
     `test('a', async (t) => { await t.test('b', () => {\n${'1;\n'.repeat(lines)}}); });`;
-  assert.equal(sizeViolations(bad('src/log/x.test.ts', subtest(50) + subtest(50)), new Map()).length, 0);
-  assert.equal(sizeViolations(bad('src/log/x.test.ts', subtest(71)), new Map()).length, 1);
+  assert.equal(
+    sizeViolations(sourcesOf('src/log/x.test.ts', subtest(50) + subtest(50)), new Map()).length,
+    0,
+  );
+  assert.equal(sizeViolations(sourcesOf('src/log/x.test.ts', subtest(71)), new Map()).length, 1);
   assert.equal(sizeViolations([], new Map([['src/log/x.ts', 601]])).length, 1);
-  assert.equal(defaultExports(bad('src/log/x.ts', 'export default 1;')).length, 1);
-  assert.equal(defaultExports(bad('src/log/x.ts', 'export const a = 1;')).length, 0);
+  assert.equal(defaultExports(sourcesOf('src/log/x.ts', 'export default 1;')).length, 1);
+  assert.equal(defaultExports(sourcesOf('src/log/x.ts', 'export const a = 1;')).length, 0);
   const cycle = [
     readSource('src/log/a.ts', "import './b.ts';"),
     readSource('src/log/b.ts', "import './a.ts';"),

@@ -17,7 +17,7 @@ import { readSurface } from '../test/released/surface.ts';
 import { prepareBroker, type ExitMode, writeDirectories } from '../test/released/write-directories.ts';
 import { buildCommit } from './build-commit.ts';
 
-const ENDINGS: readonly ExitMode[] = ['stopped', 'killed'];
+const EXIT_MODES: readonly ExitMode[] = ['stopped', 'killed'];
 
 const release = FORMATS.find(({ format }) => String(format) === process.argv[2]);
 if (release === undefined) {
@@ -28,10 +28,10 @@ console.log(`building ${release.commit}`);
 const checkout = process.env['ODRADEK_CHECKOUT'] ?? buildCommit(release.commit).directory;
 writeFixture(release.format, 'surface.json', await readSurface(checkout));
 await saveCommands(release.format, checkout);
-for (const ending of ENDINGS) {
-  console.log(`writing the data directories of a ${ending} broker`);
+for (const exitMode of EXIT_MODES) {
+  console.log(`writing the data directories of a ${exitMode} broker`);
   const { path, remove } = temporaryDirectory('released');
-  archiveDirectories(release.format, ending, path, await writeDirectories(checkout, path, ending));
+  archiveDirectories(release.format, exitMode, path, await writeDirectories(checkout, path, exitMode));
   remove();
 }
 console.log('writing the data directories of a cluster');

@@ -79,7 +79,7 @@ static void accept_all(int listener, int epoll) {
 int main(int argc, char **argv) {
   if (argc != 2) return fprintf(stderr, "usage: ingest DIRECTORY\n"), 2;
   directory = argv[1];
-  crc = crc32c_hardware();
+  crc = crc32c_fastest();
   int listener = listen_and_print_port(), epoll = epoll_create1(0);
   watch(epoll, listener, EPOLLIN);
   for (;;) {

@@ -43,7 +43,7 @@ static void verify_file(const char *path) {
 
 int main(void) {
   char path[MAX_PATH_BYTES];
-  crc = crc32c_hardware();
+  crc = crc32c_fastest();
   struct timespec from, to;
   clock_gettime(CLOCK_MONOTONIC, &from);
   while (fgets(path, sizeof path, stdin) != NULL) {

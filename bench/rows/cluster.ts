@@ -15,12 +15,12 @@ import { median, type Row } from '../harness.ts';
 const TOPICS = 100;
 const PARTITIONS = 100;
 const DEFAULT_KILLS = 10;
-const WAIT = { timeoutMs: 300_000, intervalMs: 20 };
+const WAIT_OPTIONS = { timeoutMs: 300_000, intervalMs: 20 };
 
 interface Timings {
   readonly createdMs: number;
   readonly restartMs: number;
-  readonly gapMs: number;
+  readonly failoverMs: number;
   readonly kills: number;
 }
 
@@ -40,17 +40,21 @@ export async function clusterRows(): Promise<Row[]> {
     row('restart of one node, until it serves clients', ({ restartMs }) => restartMs),
     row(
       `no active controller after a kill, median of ${odradek.kills}, all acknowledged topics kept`,
-      ({ gapMs }) => gapMs,
+      ({ failoverMs }) => failoverMs,
     ),
   ];
 }
 
 async function measureTimings(program: NodeProgram): Promise<Timings> {
-  const partitions = await withCluster(program, Array(3).fill('broker,controller'), timeCreateAndRestart);
+  const createAndRestartTimings = await withCluster(
+    program,
+    Array(3).fill('broker,controller'),
+    timeCreateAndRestart,
+  );
   const kills = Number(process.env['ODRADEK_BENCH_TURNS'] ?? DEFAULT_KILLS);
   const roles: readonly Roles[] = ['controller', 'controller', 'controller', 'broker'];
   const { gapsMs } = await withCluster(program, roles, (cluster) => killControllers(cluster, kills));
-  return { ...partitions, gapMs: median(gapsMs), kills };
+  return { ...createAndRestartTimings, failoverMs: median(gapsMs), kills };
 }
 
 async function timeCreateAndRestart(cluster: NodeCluster) {
@@ -60,11 +64,15 @@ async function timeCreateAndRestart(cluster: NodeCluster) {
     const startedMs = performance.now();
     const names = Array.from({ length: TOPICS }, (_, i) => `topic-${i}`);
     for (const name of names) await createTopics(client, [name], {}, PARTITIONS);
-    const logs = () =>
+    const partitionDirectoryCount = () =>
       cluster.nodes
         .map(({ dataDirectory }) => readdirSync(dataDirectory).filter((name) => /^topic-\d+-\d+$/.test(name)))
         .reduce((count, found) => count + found.length, 0);
-    await eventually('all partition directories exist', () => logs() === TOPICS * PARTITIONS, WAIT);
+    await eventually(
+      'all partition directories exist',
+      () => partitionDirectoryCount() === TOPICS * PARTITIONS,
+      WAIT_OPTIONS,
+    );
     const createdMs = performance.now() - startedMs;
 
     await last.process.stop(60_000);
@@ -75,7 +83,7 @@ async function timeCreateAndRestart(cluster: NodeCluster) {
       const { brokers } = await callLatest(client, MetadataRequest, MetadataResponse, request);
       return brokers.some(({ nodeId }) => nodeId === last.id);
     };
-    await eventually('the node serves clients again', hasRejoined, WAIT);
+    await eventually('the node serves clients again', hasRejoined, WAIT_OPTIONS);
     return { createdMs, restartMs: performance.now() - restartedMs };
   });
 }

@@ -42,11 +42,11 @@ export async function codecRows(): Promise<Row[]> {
 }
 
 function row(label: string, ms: number, libraryMs: number | null): Row {
-  const rate = (elapsedMs: number): string => `${(BLOCK_BYTES / 1e3 / elapsedMs).toFixed(0)} MB/s`;
+  const formatRate = (elapsedMs: number): string => `${(BLOCK_BYTES / 1e3 / elapsedMs).toFixed(0)} MB/s`;
   return {
     label,
-    measured: rate(ms),
-    reference: libraryMs === null ? '' : `direct library call ${rate(libraryMs)}`,
+    measured: formatRate(ms),
+    reference: libraryMs === null ? '' : `direct library call ${formatRate(libraryMs)}`,
     ratio: libraryMs === null ? '' : `${(ms / libraryMs).toFixed(2)}×`,
   };
 }

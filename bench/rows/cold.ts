@@ -92,7 +92,7 @@ export async function coldRows(): Promise<Row[]> {
 }
 
 /** The servers under test. The broker is both `writer` and `reader`; the baseline uses two bare programs. */
-interface Side {
+interface Setup {
   readonly file: string;
   readonly writer: Server;
   readonly reader: Server;
@@ -125,7 +125,7 @@ interface Results {
 }
 
 /** Retries a round until its steal time is acceptable or the retries are exhausted. */
-async function roundWithRetries(retries: { remaining: number }, side: Side): Promise<Round> {
+async function roundWithRetries(retries: { remaining: number }, side: Setup): Promise<Round> {
   for (;;) {
     const result = await round(side);
     if (result.stealSeconds <= MAX_STEAL_SECONDS || retries.remaining === 0) return result;
@@ -134,7 +134,7 @@ async function roundWithRetries(retries: { remaining: number }, side: Side): Pro
 }
 
 /** Runs the producer alone, then with the fixed-rate reader, then with the full-speed reader. */
-async function round(side: Side): Promise<Round> {
+async function round(side: Setup): Promise<Round> {
   const steal = stealSeconds();
   await stallMs(side);
   const alone = await produceAtFixedRate(side.writer, SECONDS);
@@ -147,12 +147,12 @@ async function round(side: Side): Promise<Round> {
 /**
  * Returns the longest event loop stall since the previous call and resets it. Always 0 for the bare programs.
  */
-async function stallMs({ writer, reader }: Side): Promise<number> {
-  return writer === reader ? (await writer.loop()).longestStallMs : 0;
+async function stallMs({ writer, reader }: Setup): Promise<number> {
+  return writer === reader ? (await writer.takeLoopReport()).longestStallMs : 0;
 }
 
 async function runWithReader(
-  side: Side,
+  side: Setup,
   pace: Pick<LoadOptions, 'rate' | 'depth'>,
 ): Promise<ConcurrentResult> {
   const { file, frames, writer } = side;

@@ -21,8 +21,8 @@ const GROUP = 'bench';
 const KEYS = 1_000;
 const COMMITTED_OFFSET = 42;
 const COMMITS = 1_000_000;
-const RESTART_MS = 1_000;
-const DEADLINE_MS = 60_000;
+const MAX_RESTART_MS = 1_000;
+const TIMEOUT_MS = 60_000;
 const COMMIT_VERSION = 8;
 const FETCH_VERSION = 5;
 const FIND_VERSION = 4;
@@ -40,11 +40,11 @@ const SETTINGS = [
  */
 export async function compactionRows(): Promise<Row[]> {
   return await withDirectory(async (directory) => {
-    const first = await startBroker(directory, { settings: SETTINGS, watchLoop: true });
-    await createTopic(first, TOPIC, KEYS);
-    await waitForOffsets(first);
+    const broker = await startBroker(directory, { settings: SETTINGS, watchLoop: true });
+    await createTopic(broker, TOPIC, KEYS);
+    await waitForOffsets(broker);
     const started = performance.now();
-    const { responses } = await runLoad(first.port, {
+    const { responses } = await runLoad(broker.port, {
       frames: [commitFrame()],
       connections: 1,
       depth: 4,
@@ -53,13 +53,13 @@ export async function compactionRows(): Promise<Row[]> {
     });
     if (responses !== COMMITS / KEYS) throw new Error(`only ${responses} requests received a response`);
     const commitMs = performance.now() - started;
-    await first.loop();
+    await broker.takeLoopReport();
     const cleanStartMs = performance.now();
     await waitUntilCleaned(directory);
     const cleanMs = performance.now() - cleanStartMs;
-    const { longestStallMs } = await first.loop();
+    const { longestStallMs } = await broker.takeLoopReport();
     const bytes = logBytesOf(directory);
-    await first.stop();
+    await broker.stop();
     const afterStop = await restart(directory);
     await afterStop.server.stop();
     const killed = await startBroker(directory, SETTINGS);
@@ -87,8 +87,8 @@ function row(label: string, measured: string, rest: Partial<Row> = {}): Row {
 }
 
 function restartRow(label: string, ms: number): Row {
-  const status = ms <= RESTART_MS ? 'holds' : 'MISSED';
-  return row(label, `${ms.toFixed(0)} ms`, { reference: `at most ${RESTART_MS} ms`, ratio: status });
+  const status = ms <= MAX_RESTART_MS ? 'holds' : 'MISSED';
+  return row(label, `${ms.toFixed(0)} ms`, { reference: `at most ${MAX_RESTART_MS} ms`, ratio: status });
 }
 
 function commitFrame(): Buffer {
@@ -119,7 +119,7 @@ async function restart(directory: string): Promise<{ readonly server: Server; re
 async function waitForOffsets(server: Server): Promise<number> {
   return await withClient(server.port, async (client) => {
     await client.call(FIND, FIND_VERSION, { keyType: 0, coordinatorKeys: [GROUP] });
-    for (const deadline = performance.now() + DEADLINE_MS; performance.now() < deadline; await sleep(5)) {
+    for (const deadline = performance.now() + TIMEOUT_MS; performance.now() < deadline; await sleep(5)) {
       const response = await client.call(FETCH, FETCH_VERSION, {
         groupId: GROUP,
         topics: [{ name: TOPIC, partitionIndexes: [KEYS - 1] }],
@@ -130,7 +130,7 @@ async function waitForOffsets(server: Server): Promise<number> {
   });
 }
 
-function logsOf(directory: string): string[] {
+function segmentFiles(directory: string): string[] {
   const path = join(directory, '__consumer_offsets-0');
   return readdirSync(path)
     .filter((name) => name.endsWith('.log'))
@@ -138,17 +138,19 @@ function logsOf(directory: string): string[] {
 }
 
 function logBytesOf(directory: string): number {
-  return logsOf(directory).reduce((sum, path) => sum + statSync(path).size, 0);
+  return segmentFiles(directory).reduce((sum, path) => sum + statSync(path).size, 0);
 }
 
 /** Waits until every segment except the active one has been cleaned. */
 async function waitUntilCleaned(directory: string): Promise<void> {
   const path = join(directory, 'cleaner-offset-checkpoint');
-  for (const deadline = performance.now() + DEADLINE_MS; performance.now() < deadline; await sleep(20)) {
+  for (const deadline = performance.now() + TIMEOUT_MS; performance.now() < deadline; await sleep(20)) {
     // A segment's file name is its 20-digit base offset followed by `.log`.
-    const lastBase = Math.max(...logsOf(directory).map((log) => Number.parseInt(log.slice(-24), 10)));
+    const activeBaseOffset = Math.max(
+      ...segmentFiles(directory).map((log) => Number.parseInt(log.slice(-24), 10)),
+    );
     const entries = existsSync(path) ? parseOffsetCheckpoint(readFileSync(path, 'utf8')) : [];
-    if (entries.some(({ offset }) => offset >= lastBase && lastBase > 0)) return;
+    if (entries.some(({ offset }) => offset >= activeBaseOffset && activeBaseOffset > 0)) return;
   }
   throw new Error('timed out waiting for the log cleaner');
 }

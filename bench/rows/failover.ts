@@ -10,7 +10,7 @@ import type { BenchCluster } from '../cluster-pair.ts';
 import type { Row } from '../harness.ts';
 
 const TOPIC = 'led';
-const LEADERS = 1_000;
+const PARTITIONS = 1_000;
 const METADATA_LOG = '__cluster_metadata-0';
 const FENCED = 1;
 
@@ -30,7 +30,7 @@ export async function failoverRows(clusters: readonly [BenchCluster, BenchCluste
     reference: `Apache Kafka ${read(kafka).toFixed(0)} ms`,
     ratio: `${(read(odradek) / read(kafka)).toFixed(2)}×`,
   });
-  const count = LEADERS.toLocaleString('en');
+  const count = PARTITIONS.toLocaleString('en');
   return [
     row(
       `${count} partitions of a killed broker accept writes, measured from fencing`,
@@ -49,7 +49,10 @@ async function killLeader(cluster: BenchCluster): Promise<Timings> {
   const victim = nodes.find((node) => node !== controller) as ClusterNode;
   const others = nodes.filter(({ id }) => id !== victim.id);
   const brokerIds = [victim.id, ...others.map(({ id }) => id)];
-  const assignments = Array.from({ length: LEADERS }, (_, partitionIndex) => ({ partitionIndex, brokerIds }));
+  const assignments = Array.from({ length: PARTITIONS }, (_, partitionIndex) => ({
+    partitionIndex,
+    brokerIds,
+  }));
   await cluster.createTopic({ name: TOPIC, assignments });
   const producer = new Producer(ports, { bootstrap, lingerMs: 0 });
   const writeToAll = async (): Promise<void> => {

@@ -45,20 +45,20 @@ interface Member {
 
 /** A simulated consumer group whose members heartbeat in round-robin order, in virtual time. */
 class LargeGroup {
-  readonly bench = new GroupHarness();
+  readonly harness = new GroupHarness();
   readonly members: Member[] = [];
   /** Duration of each simulated event loop iteration. */
   readonly iterationsMs: number[] = [];
-  readonly names = Array.from({ length: TOPICS }, (_, i) => `topic-${i}`);
+  readonly topicNames = Array.from({ length: TOPICS }, (_, i) => `topic-${i}`);
 
   constructor() {
-    this.bench.metadata = metadataOf(
-      Object.fromEntries(this.names.map((name) => [name, PARTITIONS_PER_TOPIC])),
+    this.harness.metadata = metadataOf(
+      Object.fromEntries(this.topicNames.map((name) => [name, PARTITIONS_PER_TOPIC])),
     );
   }
 
   get isStable(): boolean {
-    const group = this.bench.shard.coordinator.state.groups.get('g');
+    const group = this.harness.shard.coordinator.state.groups.get('g');
     return group instanceof ConsumerGroup && group.state === 'Stable';
   }
 
@@ -81,7 +81,7 @@ class LargeGroup {
   }
 
   heartbeat(member: Member): void {
-    const { bench } = this;
+    const { harness } = this;
     const isJoining = member.epoch === 0;
     const request = {
       groupId: 'g',
@@ -90,7 +90,7 @@ class LargeGroup {
       instanceId: null,
       rackId: null,
       rebalanceTimeoutMs: isJoining ? 300_000 : -1,
-      subscribedTopicNames: isJoining ? [...this.names] : null,
+      subscribedTopicNames: isJoining ? [...this.topicNames] : null,
       subscribedTopicRegex: null,
       serverAssignor: null,
       topicPartitions: isJoining
@@ -100,12 +100,12 @@ class LargeGroup {
     const caller = {
       clientId: 'bench',
       clientHost: '127.0.0.1',
-      mayDescribe: (topics: readonly string[]) => topics,
+      filterAuthorizedTopics: (topics: readonly string[]) => topics,
     };
     this.#runIteration(() =>
-      bench.shard.write(
+      harness.shard.write(
         (shard) => shard.consumerHeartbeat(caller, request),
-        bench.now,
+        harness.now,
         (errorCode, response) => {
           if (errorCode !== 0 || response === null) throw new Error(`error ${errorCode}`);
           member.epoch = response.memberEpoch;
@@ -115,8 +115,8 @@ class LargeGroup {
       ),
     );
     for (let i = 0; i < ITERATIONS_PER_REQUEST; i++) {
-      bench.nowMs++;
-      this.#runIteration(() => bench.shard.tick(bench.now));
+      harness.nowMs++;
+      this.#runIteration(() => harness.shard.tick(harness.now));
     }
   }
 
@@ -124,7 +124,7 @@ class LargeGroup {
   #runIteration(work: () => void): void {
     const startMs = performance.now();
     work();
-    commitPending(this.bench);
+    commitPending(this.harness);
     this.iterationsMs.push(performance.now() - startMs);
   }
 
@@ -190,8 +190,8 @@ function largeGroupRows(): Row[] {
 }
 
 function manyGroupsRow(): Row {
-  const bench = new GroupHarness();
-  bench.metadata = metadataOf({ t: 3 });
+  const harness = new GroupHarness();
+  harness.metadata = metadataOf({ t: 3 });
   const before = heapBytes();
   for (let i = 0; i < GROUPS; i++) {
     const request = {
@@ -209,16 +209,16 @@ function manyGroupsRow(): Row {
     const caller = {
       clientId: 'bench',
       clientHost: '127.0.0.1',
-      mayDescribe: (topics: readonly string[]) => topics,
+      filterAuthorizedTopics: (topics: readonly string[]) => topics,
     };
-    bench.shard.write(
+    harness.shard.write(
       (shard) => shard.consumerHeartbeat(caller, request),
-      bench.now,
+      harness.now,
       () => {},
     );
-    if (i % 100 === 99) commitPending(bench);
+    if (i % 100 === 99) commitPending(harness);
   }
-  commitPending(bench);
+  commitPending(harness);
   const bytesPerGroup = (heapBytes() - before) / GROUPS;
   return row(
     `${GROUPS.toLocaleString('en')} consumer groups of one member`,
@@ -237,8 +237,8 @@ function commitPending({ shard, nowMs, now }: GroupHarness): void {
 }
 
 function offsetRows(): Row[] {
-  const bench = new GroupHarness();
-  const shard = bench.newLoadingShard();
+  const harness = new GroupHarness();
+  const shard = harness.createLoadingShard();
   const count = OFFSET_GROUPS * OFFSETS_PER_GROUP;
   const before = heapBytes();
   let loadMs = 0;
@@ -270,7 +270,7 @@ function offsetRows(): Row[] {
     });
     loadMs += cpuMs() - startCpuMs;
   }
-  shard.loaded(count, count, bench.now);
+  shard.loaded(count, count, harness.now);
   const bytes = heapBytes() - before;
   const label = `${count.toLocaleString('en')} committed offsets`;
   return [

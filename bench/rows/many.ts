@@ -17,13 +17,13 @@ const CONNECTIONS = 10_000;
 const MAX_IDLE_BYTES = 100e6;
 const PARTITIONS = 100;
 const SETTLE_MS = 3000;
-const IDLE_MS = 5000;
+const CPU_SAMPLE_MS = 5000;
 
 /**
  * Reports memory and CPU usage, and the time to complete all delayed fetches after one record per partition.
  */
 export async function manyRows(): Promise<Row[]> {
-  return [...(await idleRows()), ...(await waitingRows())];
+  return [...(await idleRows()), ...(await delayedFetchRows())];
 }
 
 async function idleRows(): Promise<Row[]> {
@@ -53,7 +53,7 @@ async function idleRows(): Promise<Row[]> {
   });
 }
 
-async function waitingRows(): Promise<Row[]> {
+async function delayedFetchRows(): Promise<Row[]> {
   return await withDirectory(async (directory) => {
     const broker = await startBroker(directory, { watchLoop: true });
     const topicId = await createTopic(broker, 'waited', PARTITIONS);
@@ -70,9 +70,9 @@ async function waitingRows(): Promise<Row[]> {
     await sleep(SETTLE_MS);
     const bytes = residentBytes(broker.pid);
     const share = await cpuShare(broker);
-    await broker.loop();
-    const { tookMs, lastUs } = await wakeAll(broker, held);
-    const { longestStallMs } = await broker.loop();
+    await broker.takeLoopReport();
+    const { tookMs, lastUs } = await completeDelayedFetches(broker, held);
+    const { longestStallMs } = await broker.takeLoopReport();
     await held.end();
     await broker.stop();
     return [
@@ -98,7 +98,7 @@ async function waitingRows(): Promise<Row[]> {
  * Produces one record to each partition. Returns the time until the last fetch response, measured from the
  * first response (`tookMs`) and from the first record (`lastUs`).
  */
-async function wakeAll(
+async function completeDelayedFetches(
   broker: Server,
   held: Awaited<ReturnType<typeof holdConnections>>,
 ): Promise<{ readonly tookMs: number; readonly lastUs: number }> {
@@ -114,8 +114,8 @@ async function wakeAll(
 
 async function cpuShare(broker: Server): Promise<number> {
   const before = cpuSeconds(broker.pid);
-  await sleep(IDLE_MS);
-  return (cpuSeconds(broker.pid) - before) / (IDLE_MS / 1000);
+  await sleep(CPU_SAMPLE_MS);
+  return (cpuSeconds(broker.pid) - before) / (CPU_SAMPLE_MS / 1000);
 }
 
 function percent(share: number): string {

@@ -26,7 +26,7 @@ const TOPIC = 'committed';
 const LARGE_GROUPS = 1_000;
 const SMALL_GROUPS = 9_000;
 const PARTITIONS = 1_000;
-const DEADLINE_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 const COMMIT_VERSION = 8;
 const FIND_VERSION = 4;
 const LIST_VERSION = 5;
@@ -38,7 +38,7 @@ const LIST = { request: ListGroupsRequest, response: ListGroupsResponse };
 const DESCRIBE = { request: DescribeGroupsRequest, response: DescribeGroupsResponse };
 const DELETE = { request: DeleteGroupsRequest, response: DeleteGroupsResponse };
 const FETCH = { request: OffsetFetchRequest, response: OffsetFetchResponse };
-const COUNT = (LARGE_GROUPS * PARTITIONS).toLocaleString('en');
+const OFFSET_COUNT_LABEL = (LARGE_GROUPS * PARTITIONS).toLocaleString('en');
 
 export async function offsetsRows(): Promise<Row[]> {
   return await withDirectory(async (directory) => {
@@ -50,12 +50,15 @@ export async function offsetsRows(): Promise<Row[]> {
     await first.stop();
     const rows: Row[] = [];
     const clean = await timeStartup(directory, groups.length);
-    rows.push(startupRow(`${COUNT} offsets served after a clean shutdown`, clean));
+    rows.push(startupRow(`${OFFSET_COUNT_LABEL} offsets served after a clean shutdown`, clean));
     const resident = `${(residentBytes(clean.server.pid) / 1e6).toFixed(0)} MB resident`;
     process.kill(clean.server.pid, 'SIGKILL');
     await sleep(300);
     const killed = await timeStartup(directory, groups.length);
-    rows.push({ ...startupRow(`${COUNT} offsets served after kill -9`, killed), reference: resident });
+    rows.push({
+      ...startupRow(`${OFFSET_COUNT_LABEL} offsets served after kill -9`, killed),
+      reference: resident,
+    });
     rows.push(...(await requestRows(killed.server, groups)));
     await killed.server.stop();
     return rows;
@@ -84,14 +87,14 @@ async function timeStartup(directory: string, groupCount: number): Promise<Start
   const server = await startBroker(directory, { watchLoop: true });
   await waitUntilLoaded(server, groupCount);
   const ms = performance.now() - startMs;
-  return { server, ms, stallMs: (await server.loop()).longestStallMs };
+  return { server, ms, stallMs: (await server.takeLoopReport()).longestStallMs };
 }
 
 async function waitUntilLoaded(server: Server, groupCount: number): Promise<void> {
   await withClient(server.port, async (client) => {
     // The first FindCoordinator request creates `__consumer_offsets`.
     await client.call(FIND, FIND_VERSION, { keyType: 0, coordinatorKeys: ['any'] });
-    for (const deadline = performance.now() + DEADLINE_MS; performance.now() < deadline; await sleep(20)) {
+    for (const deadline = performance.now() + TIMEOUT_MS; performance.now() < deadline; await sleep(20)) {
       const { errorCode, groups } = await client.call(LIST, LIST_VERSION, {});
       if (errorCode === 0 && groups.length >= groupCount && (await isCoordinatorReady(client))) return;
     }
@@ -157,10 +160,10 @@ async function requestRows(server: Server, groups: readonly string[]): Promise<R
   const rows: Row[] = [];
   for (const [label, send] of requests) {
     const { ms, stallMs } = await withClient(server.port, async (client) => {
-      await server.loop();
+      await server.takeLoopReport();
       const startMs = performance.now();
       await send(client);
-      return { ms: performance.now() - startMs, stallMs: (await server.loop()).longestStallMs };
+      return { ms: performance.now() - startMs, stallMs: (await server.takeLoopReport()).longestStallMs };
     });
     rows.push({
       label,

@@ -27,11 +27,11 @@ const WARM_UP_MS = 5_000;
 /**
  * Delay before waiting for recovery, so that in-flight writes are acknowledged and the last disk block fills.
  */
-const ONSET_MS = 1_000;
-const WAIT = { timeoutMs: 60_000, intervalMs: 100 };
+const FAULT_ONSET_MS = 1_000;
+const WAIT_OPTIONS = { timeoutMs: 60_000, intervalMs: 100 };
 
 /** A cluster under load. */
-interface Subject {
+interface LoadedCluster {
   readonly testbed: Testbed;
   readonly meter: OutageMeter;
   /** The data disks by node id; empty without root. */
@@ -45,7 +45,7 @@ interface Scenario {
   readonly rounds: number;
   readonly needsRoot?: true;
   /** Returns the longest outage in ms. */
-  readonly run: (subject: Subject) => Promise<number>;
+  readonly run: (cluster: LoadedCluster) => Promise<number>;
 }
 
 /** The full disk comes last, because Apache Kafka's node does not survive it. */
@@ -55,13 +55,13 @@ const SCENARIOS: readonly Scenario[] = [
     label: 'active controller frozen',
     target: 1,
     rounds: FREEZES,
-    run: (subject) => freeze(subject, 'controller'),
+    run: (cluster) => freeze(cluster, 'controller'),
   },
   {
     label: 'partition leader frozen',
     target: 1,
     rounds: FREEZES,
-    run: (subject) => freeze(subject, 'other'),
+    run: (cluster) => freeze(cluster, 'other'),
   },
   { label: 'leader data disk full', target: 1, rounds: 1, needsRoot: true, run: fillDisk },
 ];
@@ -109,7 +109,7 @@ async function measureAll(
     for (const { rounds, run } of scenarios) {
       const samples: number[] = [];
       while (samples.length < rounds) {
-        await rebalance(testbed);
+        await restorePreferredLeaders(testbed);
         samples.push(await run({ testbed, meter, disks }));
       }
       medians.push(samples.sort((a, b) => a - b)[rounds >> 1] as number);
@@ -139,27 +139,27 @@ async function startTestbed(program: NodeProgram, directory: string): Promise<Te
 }
 
 /** Waits until all replicas are in sync and every node leads its share of the partitions. */
-async function rebalance(testbed: Testbed): Promise<void> {
+async function restorePreferredLeaders(testbed: Testbed): Promise<void> {
   const isBalanced = (): Promise<boolean> =>
     testbed.withAdmin(async (admin) => {
       await electLeaders(admin, 'preferred', null);
       const [topic] = await admin.describeTopics([TOPIC.name]);
       return topic?.partitions.every(({ leader, replicas }) => leader === replicas[0]) ?? false;
     });
-  await testbed.waitUntilInSync(WAIT.timeoutMs);
-  await eventually('the preferred replicas are the leaders', isBalanced, WAIT);
-  await testbed.waitUntilQuorumInSync(WAIT.timeoutMs);
+  await testbed.waitUntilInSync(WAIT_OPTIONS.timeoutMs);
+  await eventually('the preferred replicas are the leaders', isBalanced, WAIT_OPTIONS);
+  await testbed.waitUntilQuorumInSync(WAIT_OPTIONS.timeoutMs);
 }
 
 /** Restarts the active controller last, so that both systems have exactly one controller failover. */
-async function restartAll({ testbed, meter }: Subject): Promise<number> {
+async function restartAll({ testbed, meter }: LoadedCluster): Promise<number> {
   const { leaderId } = await testbed.withAdmin(describeQuorum);
   return await meter.measure(async () => {
     for (const id of [...NODE_IDS.filter((other) => other !== leaderId), leaderId]) {
       const { process: node } = testbed.cluster.node(id);
-      await node.stop(WAIT.timeoutMs);
+      await node.stop(WAIT_OPTIONS.timeoutMs);
       await node.start();
-      await testbed.waitUntilInSync(WAIT.timeoutMs);
+      await testbed.waitUntilInSync(WAIT_OPTIONS.timeoutMs);
     }
   });
 }
@@ -168,23 +168,23 @@ async function restartAll({ testbed, meter }: Subject): Promise<number> {
  * Keeps a node stopped with SIGSTOP until every partition accepts writes again. Each node leads a third of
  * the partitions.
  */
-async function freeze({ testbed, meter }: Subject, role: 'controller' | 'other'): Promise<number> {
+async function freeze({ testbed, meter }: LoadedCluster, role: 'controller' | 'other'): Promise<number> {
   const node = testbed.cluster.node(await findNode(testbed, role)).process;
   try {
     return await meter.measure(async () => {
       node.signal('SIGSTOP');
-      await sleep(ONSET_MS);
+      await sleep(FAULT_ONSET_MS);
     });
   } finally {
     node.signal('SIGCONT');
   }
 }
 
-async function fillDisk({ testbed, meter, disks }: Subject): Promise<number> {
+async function fillDisk({ testbed, meter, disks }: LoadedCluster): Promise<number> {
   const disk = disks.get(await findNode(testbed, 'other'));
   return await meter.measure(async () => {
     disk?.fill();
-    await sleep(ONSET_MS);
+    await sleep(FAULT_ONSET_MS);
   });
 }
 

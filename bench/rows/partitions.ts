@@ -33,19 +33,23 @@ const SETTLE_MS = 300;
 const IDLE_CPU_SECONDS = 0.02;
 
 export async function partitionRows(): Promise<Row[]> {
-  return [...(await countRows(1000)), ...(await countRows(10_000)), ...(await recoveryRows())];
+  return [
+    ...(await partitionCountRows(1000)),
+    ...(await partitionCountRows(10_000)),
+    ...(await recoveryRows()),
+  ];
 }
 
-async function countRows(partitions: number): Promise<Row[]> {
+async function partitionCountRows(partitions: number): Promise<Row[]> {
   return await withDirectory(async (directory) => {
     const name = `${partitions.toLocaleString('en')} partitions`;
     const first = await startBroker(directory, { watchLoop: true });
-    await first.loop();
+    await first.takeLoopReport();
     const creation = await timed(async () => {
       for (let i = 0; i < partitions / PARTITIONS_PER_TOPIC; i++)
         await createTopic(first, `topic${i}`, PARTITIONS_PER_TOPIC);
     });
-    const { longestStallMs } = await first.loop();
+    const { longestStallMs } = await first.takeLoopReport();
     await waitUntilIdle(first);
     const bytes = residentBytes(first.pid);
     const shutdownTimesMs = [await timed(() => first.stop())];

@@ -42,7 +42,7 @@ async function singleVoterRows(): Promise<Row[]> {
     const environment = { clock, disk, compute, random, logger: nullLogger };
     const config = developmentConfig({ 'log.dirs': path }, { hostName: 'localhost', workingDirectory: path });
     const driver = await new Promise<QuorumController>((resolve, reject) => {
-      const identity = { nodeId: config.nodeId, clusterId: null, formatBlank: true };
+      const identity = { nodeId: config.nodeId, clusterId: null, formatIfBlank: true };
       openLogDirectories(environment, { paths: [path], ...identity }, (error, [directory]) => {
         if (directory === undefined) return reject(error ?? new Error('no directory'));
         return QuorumController.open({ environment, config, directory }, (openError, opened) =>
@@ -67,9 +67,9 @@ async function singleVoterRows(): Promise<Row[]> {
       latencies.push(performance.now() - started);
     }
     const started = performance.now();
-    let next = 0;
+    let nextSequence = 0;
     const work = async (): Promise<void> => {
-      while (next < CONCURRENT_REQUESTS) await commit(next++);
+      while (nextSequence < CONCURRENT_REQUESTS) await commit(nextSequence++);
     };
     await Promise.all(Array.from({ length: MAX_IN_FLIGHT }, work));
     const perSecond = CONCURRENT_REQUESTS / ((performance.now() - started) / 1000);
@@ -94,24 +94,24 @@ function simulatedRows(): Row[] {
   }
   const startedMs = clock.monotonicMs();
   const cpu = process.cpuUsage();
-  let done = 0;
-  let next = 0;
+  let completed = 0;
+  let nextSequence = 0;
   const sendNext = (): void => {
-    if (next === CONCURRENT_REQUESTS) return;
+    if (nextSequence === CONCURRENT_REQUESTS) return;
     quorum.leader?.forward(
       ApiKey.INCREMENTAL_ALTER_CONFIGS,
       1,
-      alterConfigRequest(next++),
+      alterConfigRequest(nextSequence++),
       ANONYMOUS,
       (errorCode) => {
         if (errorCode !== 0) throw new Error(`error ${errorCode}`);
-        done++;
+        completed++;
         sendNext();
       },
     );
   };
   for (let i = 0; i < MAX_IN_FLIGHT; i++) sendNext();
-  if (!clock.runUntilTrue(() => done === CONCURRENT_REQUESTS, 600_000))
+  if (!clock.runUntilTrue(() => completed === CONCURRENT_REQUESTS, 600_000))
     throw new Error('the quorum stopped making progress');
   const virtualSeconds = (clock.monotonicMs() - startedMs) / 1000;
   const { user, system } = process.cpuUsage(cpu);

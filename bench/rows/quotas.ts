@@ -43,7 +43,7 @@ export async function quotasRows(): Promise<Row[]> {
     try {
       await createTopic(broker, 'small', 1);
       await createTopic(broker, GREEDY, GREEDY_CONNECTIONS);
-      await limitGreedy(broker);
+      await setGreedyQuota(broker);
       // Warm-up.
       await runSmallProducers(broker, 1);
       const rounds: { alone: LoadReport; withGreedy: LoadReport; greedyBytes: number }[] = [];
@@ -91,7 +91,7 @@ async function runGreedyProducer(broker: Server, seconds: number): Promise<LoadR
   return await runLoad(broker.port, { frames, connections: GREEDY_CONNECTIONS, seconds });
 }
 
-async function limitGreedy(broker: Server): Promise<void> {
+async function setGreedyQuota(broker: Server): Promise<void> {
   const ports = createPorts();
   const admin = new Admin(ports, { bootstrap: [`127.0.0.1:${broker.port}`] });
   try {

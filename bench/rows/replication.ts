@@ -126,7 +126,7 @@ async function produceBytes(
 }
 
 const RECORDS_PER_MS = 1;
-const PACED_MS = 5_000;
+const LATENCY_ROUND_MS = 5_000;
 
 /** Measures end-to-end latency, from `send` until a consumer receives the record. */
 async function latencyRow(clusters: readonly [BenchCluster, BenchCluster]): Promise<Row> {
@@ -154,7 +154,7 @@ async function measureP99Ms({ ports, bootstrap }: BenchCluster): Promise<number>
   const latenciesMs: number[] = [];
   try {
     consumer.assign([{ topic: 'paced', partition: 0, offset: 'latest' }]);
-    const total = RECORDS_PER_MS * PACED_MS;
+    const total = RECORDS_PER_MS * LATENCY_ROUND_MS;
     // This record only establishes the connection. Its send time of 0 excludes it from the samples.
     const first = producer.send({ topic: 'paced', value: Buffer.from('0'.padEnd(1024)) });
     const reading = (async () => {

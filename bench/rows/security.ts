@@ -36,7 +36,7 @@ const RECORDS = 200_000;
 const SMALL_RECORDS = 50_000;
 const WARM_UP_ROUNDS = 3;
 /** Maximum ratio of Odradek's CPU time to Apache Kafka's over TLS. */
-const MAX_TLS_COST = 0.8;
+const MAX_TLS_CPU_RATIO = 0.8;
 const HANDSHAKE_ROUNDS = 3;
 const HANDSHAKE_SECONDS = 2;
 const HANDSHAKE_CLIENTS = 4;
@@ -84,7 +84,7 @@ async function tlsRows(directory: string): Promise<Row[]> {
       records: RECORDS,
       smallRecords: SMALL_RECORDS,
       warmUpRounds: WARM_UP_ROUNDS,
-      maxCost: MAX_TLS_COST,
+      maxCpuRatio: MAX_TLS_CPU_RATIO,
     });
     await client.prepare();
     return [
@@ -248,7 +248,7 @@ async function aclAndQuotaRows(directory: string): Promise<Row[]> {
  * are removed again. It still gets the requests because V8 optimizes two nodes alike only if they have
  * handled the same request types.
  */
-async function addAclsAndQuotas(broker: Server, areKept: boolean): Promise<void> {
+async function addAclsAndQuotas(broker: Server, isSecured: boolean): Promise<void> {
   const ports = createPorts();
   const admin = new Admin(ports, { bootstrap: [`${HOST}:${broker.port}`] });
   const acl = {
@@ -264,12 +264,12 @@ async function addAclsAndQuotas(broker: Server, areKept: boolean): Promise<void>
       { ...acl, resourceName: 'small', principal: 'User:ANONYMOUS' },
       ...others.map((name) => ({ ...acl, resourceName: name, principal: `User:${name}` })),
     ]);
-    for (const error of errors) if (error !== null && areKept) throw error;
+    for (const error of errors) if (error !== null && isSecured) throw error;
     const quotas = { producer_byte_rate: 1e6, request_percentage: 50 };
     const none = { producer_byte_rate: null, request_percentage: null };
     for (const name of others) {
       await alterClientQuotas(admin, { 'client-id': name }, quotas);
-      if (!areKept) await alterClientQuotas(admin, { 'client-id': name }, none);
+      if (!isSecured) await alterClientQuotas(admin, { 'client-id': name }, none);
     }
   } finally {
     admin.close();

@@ -38,13 +38,13 @@ const MANY_PRODUCERS: Load = {
   label: '100 producers, one record per transaction',
   producers: 100,
 };
-const LARGE: Load = {
+const LARGE_TRANSACTIONS: Load = {
   ...SINGLE_PRODUCER,
   label: 'one producer, 1,000 records of 1 KB per transaction',
   records: 1_000,
 };
-const PLAIN: Load = {
-  ...LARGE,
+const NON_TRANSACTIONAL: Load = {
+  ...LARGE_TRANSACTIONS,
   label: '1,000 records of 1 KB without a transaction',
   isTransactional: false,
 };
@@ -66,10 +66,10 @@ export async function transactionRows(): Promise<Row[]> {
     try {
       await Promise.all([odradek, kafka].map((broker) => prepare(broker, ports)));
       const resultsByLoad = new Map<Load, readonly [odradek: RoundResult, kafka: RoundResult]>();
-      for (const load of [SINGLE_PRODUCER, MANY_PRODUCERS, LARGE, PLAIN])
+      for (const load of [SINGLE_PRODUCER, MANY_PRODUCERS, LARGE_TRANSACTIONS, NON_TRANSACTIONAL])
         resultsByLoad.set(load, await compareBrokers(load, [odradek, kafka], ports));
       return [
-        ...[SINGLE_PRODUCER, MANY_PRODUCERS, LARGE].map((load) => rowOf(load, resultsByLoad)),
+        ...[SINGLE_PRODUCER, MANY_PRODUCERS, LARGE_TRANSACTIONS].map((load) => rowOf(load, resultsByLoad)),
         overheadRow(resultsByLoad),
       ];
     } finally {
@@ -189,8 +189,8 @@ function rowOf(load: Load, resultsByLoad: ResultsByLoad): Row {
 }
 
 function overheadRow(resultsByLoad: ResultsByLoad): Row {
-  const large = resultsOf(LARGE, resultsByLoad);
-  const plain = resultsOf(PLAIN, resultsByLoad);
+  const large = resultsOf(LARGE_TRANSACTIONS, resultsByLoad);
+  const plain = resultsOf(NON_TRANSACTIONAL, resultsByLoad);
   const [odradek, kafka] = [large[0].cpuMs - plain[0].cpuMs, large[1].cpuMs - plain[1].cpuMs];
   return {
     label: 'transaction overhead for 1,000 records of 1 KB',

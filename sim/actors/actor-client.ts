@@ -20,7 +20,7 @@ export interface ActorPorts {
   readonly paused: () => boolean;
 }
 
-const RECONNECT_MS = 20;
+const MEAN_RECONNECT_DELAY_MS = 20;
 const REQUEST_TIMEOUT_MS = 5_000;
 const MAX_RESPONSE_BYTES = 64 * 1024 * 1024;
 
@@ -92,7 +92,7 @@ export class ActorClient {
 
   #connect(): void {
     if (this.#stopped || this.#connection !== null) return;
-    if (this.ports.paused()) return this.schedule(RECONNECT_MS, () => this.#connect());
+    if (this.ports.paused()) return this.schedule(MEAN_RECONNECT_DELAY_MS, () => this.#connect());
     const { network, clock, address } = this.ports;
     this.#connection = new Connection(
       {
@@ -107,7 +107,7 @@ export class ActorClient {
       },
       () => {
         this.#connection = null;
-        this.schedule(RECONNECT_MS, () => this.#connect());
+        this.schedule(MEAN_RECONNECT_DELAY_MS, () => this.#connect());
       },
     );
     this.#onReady();

@@ -6,7 +6,7 @@ import type { World } from '../core/world.ts';
 import { ActorClient, type ActorPorts } from './actor-client.ts';
 
 const RETRY_MS = 50;
-const LATEST = -1;
+const LATEST_TIMESTAMP = -1;
 
 /** Creates and deletes topics and looks up end offsets. Every operation is retried until it succeeds. */
 export class AdminActor {
@@ -82,7 +82,7 @@ export class AdminActor {
     const retry = (): void => this.#client.schedule(RETRY_MS, () => this.endOffset(topic, partition, done));
     const request = {
       replicaId: -1,
-      topics: [{ name: topic, partitions: [{ partitionIndex: partition, timestamp: LATEST }] }],
+      topics: [{ name: topic, partitions: [{ partitionIndex: partition, timestamp: LATEST_TIMESTAMP }] }],
     };
     const sent = this.#client.send(
       LIST_OFFSETS,

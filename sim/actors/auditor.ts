@@ -5,7 +5,7 @@ import { type FetchedRecord, parseBatches } from './parse-batches.ts';
 import { ActorClient, type ActorPorts } from './actor-client.ts';
 
 const RETRY_MS = 25;
-const EARLIEST = -2;
+const EARLIEST_TIMESTAMP = -2;
 /**
  * The audit ends once the end offset has been stable for this long. A record acknowledged without acks=all
  * may become visible only after a flush.
@@ -51,7 +51,7 @@ export class AuditActor {
     const { topic, partition } = this.#target;
     const request = {
       replicaId: -1,
-      topics: [{ name: topic, partitions: [{ partitionIndex: partition, timestamp: EARLIEST }] }],
+      topics: [{ name: topic, partitions: [{ partitionIndex: partition, timestamp: EARLIEST_TIMESTAMP }] }],
     };
     this.#client.send(
       LIST_OFFSETS,

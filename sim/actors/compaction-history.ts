@@ -44,11 +44,11 @@ export class CompactionHistory {
   #transactions: Transaction[] = [];
 
   /** Records an appended batch. Must be called in offset order. */
-  write(baseOffset: number, records: readonly WrittenRecord[], transactional: boolean): void {
+  recordBatch(baseOffset: number, records: readonly WrittenRecord[], transactional: boolean): void {
     this.#baseOffsets.push(baseOffset);
     this.#written.push(...records);
     const producerId = records[0]?.producerId ?? -1;
-    if (!transactional || this.openTransaction(producerId) !== null) return;
+    if (!transactional || this.findOpenTransaction(producerId) !== null) return;
     this.#transactions.push({
       producerId,
       firstOffset: baseOffset,
@@ -61,7 +61,7 @@ export class CompactionHistory {
    * Returns `producerId` if it has an open transaction or, without an argument, any producer that has one.
    * Returns null otherwise.
    */
-  openTransaction(producerId?: number): number | null {
+  findOpenTransaction(producerId?: number): number | null {
     const open = this.#transactions.find(
       (transaction) =>
         transaction.endOffset === Number.POSITIVE_INFINITY &&

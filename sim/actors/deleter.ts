@@ -4,7 +4,7 @@ import type { World } from '../core/world.ts';
 import { ActorClient, type ActorPorts } from './actor-client.ts';
 import type { TopicInfo } from './topic-info.ts';
 
-const LATEST = -1;
+const LATEST_TIMESTAMP = -1;
 
 export interface DeleterPlan {
   readonly topic: string;
@@ -56,7 +56,7 @@ export class DeleterActor {
     const { topic, partition } = this.#plan;
     const request = {
       replicaId: -1,
-      topics: [{ name: topic, partitions: [{ partitionIndex: partition, timestamp: LATEST }] }],
+      topics: [{ name: topic, partitions: [{ partitionIndex: partition, timestamp: LATEST_TIMESTAMP }] }],
     };
     const sent = this.#client.send(
       LIST_OFFSETS,

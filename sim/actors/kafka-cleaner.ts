@@ -40,14 +40,14 @@ export function dropTrailingEmptyBatches(disk: Disk, directory: string): number 
 }
 
 /** Kafka never indexes a batch that it drops, so a leftover entry would look like data loss. */
-function dropIndexEntries(disk: Disk, stem: string, fromRelativeOffset: number): void {
+function dropIndexEntries(disk: Disk, basePath: string, fromRelativeOffset: number): void {
   for (const { suffix, entryBytes, offsetPosition } of INDEXES) {
-    if (!disk.exists(stem + suffix)) continue;
-    const bytes = disk.readFile(stem + suffix);
+    if (!disk.exists(basePath + suffix)) continue;
+    const bytes = disk.readFile(basePath + suffix);
     let end = 0;
     while (end + entryBytes <= bytes.length && bytes.readInt32BE(end + offsetPosition) < fromRelativeOffset)
       end += entryBytes;
-    truncate(disk, stem + suffix, end);
+    truncate(disk, basePath + suffix, end);
   }
 }
 

@@ -68,11 +68,11 @@ export function parseBatches(bytes: Buffer, fromOffset: number, compute: Compute
   return { records, nextOffset, leaderEpoch, problem: null };
 }
 
-const INLINE = new InlineCompute();
+const INLINE_COMPUTE = new InlineCompute();
 
 function decodeInline(bytes: Buffer, position: number): RecordView[] | Error {
   let outcome: RecordView[] | Error | null = null;
-  openRecords(bytes, position, INLINE, (error, records) => {
+  openRecords(bytes, position, INLINE_COMPUTE, (error, records) => {
     outcome = error ?? records;
   });
   if (outcome === null) throw new Error('InlineCompute must complete synchronously');

@@ -30,7 +30,7 @@ export class ProducerActor {
   readonly #world: World;
   readonly #client: ActorClient;
   readonly #topic: TopicInfo;
-  #producer = NO_PRODUCER;
+  #identity = NO_PRODUCER;
   #nextNumber = 0;
   #nextSequence = 0;
   /** Batches not yet acknowledged or abandoned, oldest first. */
@@ -84,7 +84,7 @@ export class ProducerActor {
 
   #tick(): void {
     this.#scheduleTick(this.plan.pauseMs);
-    if (this.plan.idempotent && this.#producer.id < 0) return this.#initProducerId();
+    if (this.plan.idempotent && this.#identity.id < 0) return this.#initProducerId();
     // Wait for all in-flight batches to complete before retrying, so that retries are sent in order.
     if (this.#batches.some((batch) => batch.state === 'failed')) {
       if (this.#batches.some((batch) => batch.state === 'sent')) return;
@@ -119,7 +119,7 @@ export class ProducerActor {
       }
     }
     this.#batches = [];
-    this.#producer = NO_PRODUCER;
+    this.#identity = NO_PRODUCER;
     this.#nextSequence = 0;
   }
 
@@ -132,7 +132,7 @@ export class ProducerActor {
       (response) => {
         this.#isInitInFlight = false;
         if (response !== null && response.errorCode === ErrorCode.NONE) {
-          this.#producer = { id: response.producerId, epoch: response.producerEpoch };
+          this.#identity = { id: response.producerId, epoch: response.producerEpoch };
         }
         this.#scheduleTick(RETRY_MS);
       },
@@ -202,8 +202,8 @@ export class ProducerActor {
     const input = this.plan.idempotent
       ? {
           records: batch.records,
-          producerId: this.#producer.id,
-          producerEpoch: this.#producer.epoch,
+          producerId: this.#identity.id,
+          producerEpoch: this.#identity.epoch,
           baseSequence: batch.baseSequence,
         }
       : { records: batch.records };

@@ -8,7 +8,7 @@ import { ActorClient, type ActorPorts } from './actor-client.ts';
 import type { TopicInfo } from './topic-info.ts';
 
 const RETRY_MS = 25;
-const EARLIEST = -2;
+const EARLIEST_TIMESTAMP = -2;
 
 /**
  * Consumes one partition from offset 0, with or without a fetch session, and reports every record it
@@ -114,7 +114,7 @@ export class ReaderActor {
     const { topic, partition } = this.plan;
     const request = {
       replicaId: -1,
-      topics: [{ name: topic, partitions: [{ partitionIndex: partition, timestamp: EARLIEST }] }],
+      topics: [{ name: topic, partitions: [{ partitionIndex: partition, timestamp: EARLIEST_TIMESTAMP }] }],
     };
     const requestedMs = this.#client.ports.clock.monotonicMs();
     this.#isRequestInFlight = this.#client.send(

@@ -32,16 +32,17 @@ const NO_RANDOM_FAULTS: ClusterFaults = {
  */
 export function drawAvailabilityScenario(brokers: number | undefined, random: Random): ReplicationScenario {
   // Either all controllers are dedicated or all are also brokers.
-  const dedicated = random.pick([0, 0, CONTROLLERS]);
-  const count = dedicated + (brokers ?? random.between(REPLICATION_FACTOR, REPLICATION_FACTOR + 1));
+  const dedicatedControllers = random.pick([0, 0, CONTROLLERS]);
+  const nodeCount =
+    dedicatedControllers + (brokers ?? random.between(REPLICATION_FACTOR, REPLICATION_FACTOR + 1));
   const hasElr = random.chance(0.7);
   const minInsyncReplicas = random.between(1, 2);
   const partitions = random.between(2, 4);
   return {
-    nodes: Array.from({ length: count }, (_, i) => ({
+    nodes: Array.from({ length: nodeCount }, (_, i) => ({
       id: i + 1,
       isController: i < CONTROLLERS,
-      isBroker: i >= dedicated,
+      isBroker: i >= dedicatedControllers,
     })),
     hasDynamicVoters: random.chance(0.5),
     features: { [ELR_FEATURE]: hasElr ? 1 : 0 },

@@ -24,9 +24,9 @@ export function drawDefaultTimeoutsScenario(
   // Without `episodes`, the run injects `faults` at random times instead of one at a time.
   const { episodes: _, ...base } = drawAvailabilityScenario(brokers, random);
   // `FaultBudget` allows `min.insync.replicas - 1` unclean shutdowns, which must be at least one.
-  const canLoseData = base.topics.every(({ minInsyncReplicas }) => minInsyncReplicas > 1);
+  const hasFaultBudget = base.topics.every(({ minInsyncReplicas }) => minInsyncReplicas > 1);
   const allowsDataLoss =
-    canLoseData && guaranteesDurability({ ...base, losses: 'losses' }, { hasUncleanElections: false });
+    hasFaultBudget && guaranteesDurability({ ...base, losses: 'losses' }, { hasUncleanElections: false });
   const losses = allowsDataLoss && random.chance(0.7) ? 'losses' : 'kills';
   return { ...base, losses, faults: scaleToDefaultTimeouts(drawFaults(losses, random)) };
 }

@@ -34,7 +34,7 @@ export class FaultEpisodes {
     this.#world = world;
     this.#cluster = cluster;
     this.#random = world.random.fork();
-    const host = cluster.host('probe');
+    const host = cluster.createHost('probe');
     this.#probes = topics
       .flatMap(({ name: topic, partitions, minInsyncReplicas }) =>
         Array.from({ length: partitions }, (_, partition) => ({ topic, partition, minInsyncReplicas })),
@@ -58,8 +58,8 @@ export class FaultEpisodes {
   async #runEpisode(kind: EpisodeKind): Promise<void> {
     const random = this.#random;
     const { nodes } = this.#cluster.machines;
-    const active = nodes.reduce((a, b) => (b.controllerEpoch > a.controllerEpoch ? b : a));
-    const node = random.chance(ACTIVE_CONTROLLER_SHARE) ? active : random.pick(nodes);
+    const activeController = nodes.reduce((a, b) => (b.controllerEpoch > a.controllerEpoch ? b : a));
+    const node = random.chance(ACTIVE_CONTROLLER_SHARE) ? activeController : random.pick(nodes);
     for (const probe of this.#probes) probe.burst(BURST_MS);
     await this.#wait(random.below(BURST_MS));
     const fault = this.#inject(kind, node);
@@ -69,7 +69,7 @@ export class FaultEpisodes {
       fault: kind,
       // Both ends remain healthy, because they can replace a dead connection.
       unhealthy: kind === 'idle-connections-dropped' ? [] : affected.map(({ id }) => id),
-      recoveryMs: recoveryBoundMs(kind, node.machine.config, affected.includes(active)),
+      recoveryMs: recoveryBoundMs(kind, node.machine.config, affected.includes(activeController)),
     });
     await this.#wait(random.pick(DURATIONS_MS));
     fault.end();
@@ -99,7 +99,7 @@ export class FaultEpisodes {
   async #expectRecovered(): Promise<void> {
     const { machines } = this.#cluster;
     const offset = offsetOf(this.#newestImage());
-    await machines.expect(() => {
+    await machines.expectEventually(() => {
       const lagging = machines.nodes.find(({ image }) => offsetOf(image) < offset);
       if (lagging !== undefined) return `${lagging.host} has not reached metadata offset ${offset}`;
       const pending = this.#probes.find(({ isPending }) => isPending);

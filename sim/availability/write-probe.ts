@@ -32,7 +32,7 @@ export class WriteProbe {
   readonly #plan: WriteProbePlan;
   readonly #host: ClientHost;
   readonly #newestImage: () => MetadataImage | null;
-  readonly #links: PeerConnections;
+  readonly #peerConnections: PeerConnections;
   readonly #inFlightTo = new Set<number>();
   #nextNumber = 0;
   #timer: TimerHandle | null = null;
@@ -46,7 +46,11 @@ export class WriteProbe {
     this.#plan = plan;
     this.#host = host;
     this.#newestImage = newestImage;
-    this.#links = new PeerConnections({ ...host.ports, ...host.options, requestTimeoutMs: TIMEOUT_MS });
+    this.#peerConnections = new PeerConnections({
+      ...host.ports,
+      ...host.options,
+      requestTimeoutMs: TIMEOUT_MS,
+    });
   }
 
   /** Whether a write is due and has not been acknowledged. */
@@ -62,7 +66,7 @@ export class WriteProbe {
 
   stop(): void {
     this.#isStopped = true;
-    this.#links.close();
+    this.#peerConnections.close();
   }
 
   #tick(): void {
@@ -95,14 +99,21 @@ export class WriteProbe {
     const request = { transactionalId: null, acks: -1, timeoutMs: TIMEOUT_MS, topicData };
     const address = { host: hostOf(leader), port: BROKER_PORT };
     this.#inFlightTo.add(leader);
-    this.#links.send(address, PRODUCE, request, { maxVersion: MAX_PRODUCE_VERSION_BY_NAME }, (outcome) => {
-      this.#inFlightTo.delete(leader);
-      const result = outcome instanceof ClientError ? undefined : outcome.responses[0]?.partitionResponses[0];
-      const partition = this.name;
-      if (result?.errorCode !== ErrorCode.NONE) return world.emit({ kind: 'abandoned', partition, record });
-      world.emit({ kind: 'acknowledged', partition, offset: result.baseOffset, record, durable: true });
-      this.#pendingSinceMs = null;
-      return this.#tickAfter(world.clock.monotonicMs() < this.#burstEndMs ? 0 : INTERVAL_MS);
-    });
+    this.#peerConnections.send(
+      address,
+      PRODUCE,
+      request,
+      { maxVersion: MAX_PRODUCE_VERSION_BY_NAME },
+      (outcome) => {
+        this.#inFlightTo.delete(leader);
+        const result =
+          outcome instanceof ClientError ? undefined : outcome.responses[0]?.partitionResponses[0];
+        const partition = this.name;
+        if (result?.errorCode !== ErrorCode.NONE) return world.emit({ kind: 'abandoned', partition, record });
+        world.emit({ kind: 'acknowledged', partition, offset: result.baseOffset, record, durable: true });
+        this.#pendingSinceMs = null;
+        return this.#tickAfter(world.clock.monotonicMs() < this.#burstEndMs ? 0 : INTERVAL_MS);
+      },
+    );
   }
 }

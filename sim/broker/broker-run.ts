@@ -26,7 +26,7 @@ const MAX_RECREATE_DELAY_MS = 100;
  * Approximate number of disk operations in the file replacements that are deferred until a topic's first
  * records.
  */
-const FIRST_ACK_OPERATIONS = 4;
+const OPERATIONS_AFTER_FIRST_ACK = 4;
 /** Probability of a power loss right after a clean shutdown. */
 const POWER_LOSS_WHILE_DOWN_PROBABILITY = 0.3;
 /** Fraction of runs in which faults begin only after all topics exist. */
@@ -200,7 +200,7 @@ export class BrokerRun {
     this.#world.onAcknowledged = (partition) => {
       if (!partition.startsWith(prefix)) return;
       this.#world.onAcknowledged = null;
-      if (!this.#healing) faults.arm(random.between(1, FIRST_ACK_OPERATIONS), 'kill');
+      if (!this.#healing) faults.arm(random.between(1, OPERATIONS_AFTER_FIRST_ACK), 'kill');
     };
   }
 

@@ -41,7 +41,7 @@ const KEY_COUNT = 15;
 const IDEMPOTENT_PRODUCER_ID = 9;
 const TRANSACTIONAL_PRODUCER_COUNT = 3;
 const CRASH_WINDOW_OPERATIONS = 90;
-const LIMIT_MS = 600_000;
+const TIME_LIMIT_MS = 600_000;
 const SETTLE_MS = 3_000;
 const DELETE_RETENTION_MS = 400;
 /** Maximum timestamp spread within a batch. */
@@ -73,9 +73,9 @@ export class CompactionRun {
   #log: PartitionLog | null = null;
   /** Incremented on each restart so that callbacks from an earlier process are ignored. */
   #restarts = 0;
-  #busy = false;
+  #isWriteInFlight = false;
   /** The highest high watermark so far. */
-  #replicatedOffset = 0;
+  #maxHighWatermark = 0;
   #deletedOffset = 0;
   /** In-flight flushes that will advance the high watermark. */
   #pendingFlushes = 0;
@@ -154,7 +154,10 @@ export class CompactionRun {
     };
     for (;;) {
       try {
-        assert(await clock.driveUntilTrue(isDone, LIMIT_MS), 'the run did not finish within the time limit');
+        assert(
+          await clock.driveUntilTrue(isDone, TIME_LIMIT_MS),
+          'the run did not finish within the time limit',
+        );
         return;
       } catch (error) {
         if (!(error instanceof MachineDown)) throw error;
@@ -202,13 +205,13 @@ export class CompactionRun {
       logger: new LogCheck(this.#world, 'log').logger(() => this.#disk.faults.pendingCrash === null),
       random: this.#random.fork(),
     };
-    this.#busy = false;
+    this.#isWriteInFlight = false;
     this.#pendingFlushes = 0;
     // Sometimes crash again during recovery.
     if (!this.#isSettling && this.#restarts > 0 && this.#random.chance(0.3)) this.#armCrash(30);
     openLogDirectories(
       environment,
-      { paths: ['/data'], nodeId: 1, clusterId: null, formatBlank: true },
+      { paths: ['/data'], nodeId: 1, clusterId: null, formatIfBlank: true },
       (error, directories) => {
         if (error !== null) return this.#world.fail(error);
         const options = {
@@ -228,10 +231,10 @@ export class CompactionRun {
     const log = manager.get(TOPIC, 0) ?? manager.create(TOPIC, 0, this.#topicId);
     this.#log = log;
     this.#world.guard(() => {
-      if (log.logEndOffset < this.#replicatedOffset)
+      if (log.logEndOffset < this.#maxHighWatermark)
         throw new Violation(
           'replicated records are not lost',
-          `the log ends at ${log.logEndOffset}, below the high watermark ${this.#replicatedOffset}`,
+          `the log ends at ${log.logEndOffset}, below the high watermark ${this.#maxHighWatermark}`,
         );
       this.#syncWithLog(log);
       this.#check();
@@ -260,7 +263,7 @@ export class CompactionRun {
 
   #runRandomAction(): void {
     const log = this.#log;
-    if (log === null || this.#busy) return;
+    if (log === null || this.#isWriteInFlight) return;
     if (this.#isSettling) return this.#advanceHighWatermark(log);
     // The thresholds are cumulative percentages.
     const roll = this.#random.below(100);
@@ -302,7 +305,7 @@ export class CompactionRun {
       baseSequence: sequence,
     };
     const restartsAtStart = this.#restarts;
-    this.#busy = true;
+    this.#isWriteInFlight = true;
     buildCompressedBatch(input, { codec, level: null }, this.#compute, (_error, batch) => {
       if (restartsAtStart !== this.#restarts || batch === null || this.#log !== log) return;
       const baseOffset = log.logEndOffset;
@@ -314,7 +317,7 @@ export class CompactionRun {
         timestampMs: record.timestampMs,
         producerId: transactional ? producerId : -1,
       }));
-      this.#history.write(baseOffset, written, transactional);
+      this.#history.recordBatch(baseOffset, written, transactional);
       this.#append(log, batch, { origin: 'client' });
     });
   }
@@ -338,7 +341,7 @@ export class CompactionRun {
   }
 
   #endTransaction(log: PartitionLog): void {
-    const producerId = this.#history.openTransaction();
+    const producerId = this.#history.findOpenTransaction();
     if (producerId === null) return;
     const aborted = this.#random.chance(0.5);
     const marker = buildControlBatch(
@@ -364,7 +367,7 @@ export class CompactionRun {
     overrides: Pick<AppendRequest, 'origin' | 'transactionVersion'>,
   ): void {
     const restartsAtStart = this.#restarts;
-    this.#busy = true;
+    this.#isWriteInFlight = true;
     const { length } = batch;
     const nowMs = this.#hostClock.wallMs();
     const request = {
@@ -378,7 +381,7 @@ export class CompactionRun {
     };
     log.append(request, (outcome) => {
       if (restartsAtStart !== this.#restarts) return;
-      this.#busy = false;
+      this.#isWriteInFlight = false;
       if (outcome.errorCode !== ErrorCode.NONE)
         this.#world.fail(new Error(`append failed with error ${outcome.errorCode}: ${outcome.errorMessage}`));
     });
@@ -392,16 +395,16 @@ export class CompactionRun {
       if (restartsAtStart === this.#restarts) this.#pendingFlushes--;
       if (error !== null || restartsAtStart !== this.#restarts || this.#log !== log) return;
       log.highWatermark = Math.max(log.highWatermark, log.flushedEndOffset);
-      this.#replicatedOffset = Math.max(this.#replicatedOffset, log.highWatermark);
+      this.#maxHighWatermark = Math.max(this.#maxHighWatermark, log.highWatermark);
     });
   }
 
   #truncate(log: PartitionLog): void {
-    const baseOffsets = this.#history.baseOffsetsFrom(this.#replicatedOffset);
+    const baseOffsets = this.#history.baseOffsetsFrom(this.#maxHighWatermark);
     // A pending flush could advance the high watermark past the truncation offset.
     if (baseOffsets.length === 0 || this.#pendingFlushes > 0) return;
     const restartsAtStart = this.#restarts;
-    this.#busy = true;
+    this.#isWriteInFlight = true;
     // A crash before the next flush could restore the truncated records, which the history does not model.
     this.#disk.faults.disarm();
     log.truncateTo(this.#random.pick(baseOffsets), (error) => {
@@ -409,7 +412,7 @@ export class CompactionRun {
       this.#syncWithLog(log);
       return log.flush((flushError) => {
         if (flushError !== null) this.#world.fail(flushError);
-        if (restartsAtStart === this.#restarts) this.#busy = false;
+        if (restartsAtStart === this.#restarts) this.#isWriteInFlight = false;
       });
     });
   }
@@ -425,7 +428,7 @@ export class CompactionRun {
   /** @throws Violation */
   #check(): void {
     const log = this.#log;
-    if (log === null || this.#busy) return;
+    if (log === null || this.#isWriteInFlight) return;
     // Do not let an armed crash interrupt the check.
     this.#disk.faults.disarm();
     const cleanedOffset = log.offsets.cleaned;
@@ -436,7 +439,7 @@ export class CompactionRun {
       logStartOffset,
       logEndOffset,
       cleanedOffset,
-      replicatedOffset: this.#replicatedOffset,
+      replicatedOffset: this.#maxHighWatermark,
       deletedOffset: this.#deletedOffset,
     });
     this.#checks++;

@@ -27,7 +27,7 @@ const READER_COUNT = 4;
 const MAX_FRAME_BYTES = 1 << 20;
 /** A request is an int64 fetch offset. A response is the int32 log generation followed by batches. */
 const REQUEST_BYTES = 8;
-const LIMIT_MS = 600_000;
+const TIME_LIMIT_MS = 600_000;
 
 /** The log's records by offset, between two truncations. */
 type Generation = Map<number, RecordIdentity>;
@@ -58,7 +58,7 @@ export class FollowerRun {
   async run(events: number): Promise<void> {
     const { clock } = this.#world;
     this.#open();
-    const opened = await clock.driveUntilTrue(() => this.#log !== null || this.#failed, LIMIT_MS);
+    const opened = await clock.driveUntilTrue(() => this.#log !== null || this.#failed, TIME_LIMIT_MS);
     assert(opened, 'failed to open a log on an empty disk');
     this.#serve();
     for (let i = 0; i < READER_COUNT; i++) this.#startReader(i);
@@ -67,7 +67,7 @@ export class FollowerRun {
       this.#world.checkInternal(() => this.#log?.checkInvariants());
       return this.#failed || clock.eventsRun >= events;
     };
-    await clock.driveUntilTrue(isDone, LIMIT_MS);
+    await clock.driveUntilTrue(isDone, TIME_LIMIT_MS);
     this.#world.note(
       `${this.#generations.length - 1} truncations, ${this.#responsesChecked} responses checked`,
     );
@@ -77,7 +77,7 @@ export class FollowerRun {
     return this.#world.failure !== null;
   }
 
-  get #content(): Generation {
+  get #currentGeneration(): Generation {
     return this.#generations.at(-1) as Generation;
   }
 
@@ -97,7 +97,7 @@ export class FollowerRun {
     };
     openLogDirectories(
       environment,
-      { paths: ['/data'], nodeId: 1, clusterId: null, formatBlank: true },
+      { paths: ['/data'], nodeId: 1, clusterId: null, formatIfBlank: true },
       (error, directories) => {
         if (error !== null) throw error;
         LogManager.open(environment, { directories, configOf: () => config }, (cause, manager) => {
@@ -151,7 +151,7 @@ export class FollowerRun {
           `follower append failed with error ${outcome.errorCode}: ${outcome.errorMessage}`,
         ),
       );
-      identities.forEach((identity, i) => this.#content.set(baseOffset + i, identity));
+      identities.forEach((identity, i) => this.#currentGeneration.set(baseOffset + i, identity));
       this.#baseOffsets.push(baseOffset);
       done();
     });
@@ -172,7 +172,7 @@ export class FollowerRun {
           `truncation failed or ended above the target offset: ${error?.message ?? end}`,
         ),
       );
-      this.#generations.push(new Map([...this.#content].filter(([offset]) => offset < end)));
+      this.#generations.push(new Map([...this.#currentGeneration].filter(([offset]) => offset < end)));
       this.#leaderEpoch++;
       done();
     });
@@ -268,7 +268,7 @@ export class FollowerRun {
     this.#world.note(`reader ${reader} received ${parsed.records.length} records at offset ${fromOffset}`);
     // At the log end, start over at a random offset so that reads keep overlapping truncations.
     return parsed.records.length === 0
-      ? this.#random.between(0, endOffsetOf(this.#content))
+      ? this.#random.between(0, endOffsetOf(this.#currentGeneration))
       : parsed.nextOffset;
   }
 

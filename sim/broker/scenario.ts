@@ -198,11 +198,11 @@ function withBatchSizes(
 ): ProducerPlan {
   const segmentBytes = topics.find(({ name }) => name === producer.topic)?.segmentBytes ?? 0;
   // The simulated client encodes synchronously, which is not possible for a large compressed batch.
-  const mayBeLarge = segmentBytes >= LARGE_SEGMENT_BYTES && producer.codec === 0;
+  const canBeLarge = segmentBytes >= LARGE_SEGMENT_BYTES && producer.codec === 0;
   const share = scenario === 'sizes' ? 0.5 : random.pick([0, 0, 0.1, 0.3]);
   return {
     ...producer,
-    largeShare: mayBeLarge ? share : 0,
+    largeShare: canBeLarge ? share : 0,
     maxBatchBytes: Math.min(segmentBytes, MAX_BATCH_BYTES),
   };
 }

@@ -5,7 +5,7 @@ export interface Checker {
   /** The invariant as a sentence. Failing runs print it, and mutants name it in their `Invariant:` header. */
   readonly invariant: string;
   /** @throws Violation if the event violates the invariant */
-  on(event: SimulationEvent): void;
+  onEvent(event: SimulationEvent): void;
 }
 
 /** Thrown when an invariant is violated. */

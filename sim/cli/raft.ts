@@ -51,8 +51,8 @@ interface Totals {
   events: number;
   virtualMs: number;
   committed: number;
-  elections: number;
-  stranded: number;
+  epochs: number;
+  lostQuorum: number;
 }
 
 function fail(message: string): never {
@@ -108,8 +108,8 @@ function runInProcess(): Totals {
     events: 0,
     virtualMs: 0,
     committed: 0,
-    elections: 0,
-    stranded: 0,
+    epochs: 0,
+    lostQuorum: 0,
   };
   const scenario = parseScenario(values.scenario);
   const print = values.trace ? (line: string): void => console.log(line) : undefined;
@@ -126,8 +126,8 @@ function runInProcess(): Totals {
     totals.events += result.events;
     totals.virtualMs += result.virtualMs;
     totals.committed += result.committed;
-    totals.elections += result.epochs;
-    if (result.hasLostQuorum) totals.stranded++;
+    totals.epochs += result.epochs;
+    if (result.hasLostQuorum) totals.lostQuorum++;
     report(result, run);
     if (result.failure === null) continue;
     totals.failed++;
@@ -208,7 +208,7 @@ if (process.send !== undefined && process.env['SIM_RAFT_JOB'] !== undefined) {
   console.log(
     `${totals.seeds} seeds from ${firstSeed}: ${totals.failed} failed; ${totals.events} events in ` +
       `${seconds.toFixed(1)} s (${rate}/s), ${Math.round(totals.virtualMs / 60_000)} virtual min, ` +
-      `${totals.elections} epochs, ${totals.committed} offsets committed, ${totals.stranded} runs lost a ` +
+      `${totals.epochs} epochs, ${totals.committed} offsets committed, ${totals.lostQuorum} runs lost a ` +
       'majority of disks',
   );
 }

@@ -118,13 +118,13 @@ export class ClusterMachines {
   // Fault injection
 
   /** Runs `step` at random intervals averaging `meanMs` until healing begins. A mean of 0 disables it. */
-  every(meanMs: number, step: () => void, random = this.#random): void {
+  repeatUntilHealed(meanMs: number, step: () => void, random = this.#random): void {
     if (meanMs === 0) return;
     const { clock } = this.#world;
     clock.schedule(clock.monotonicMs() + 1 + random.below(2 * meanMs), () => {
       if (this.#healing) return;
       step();
-      this.every(meanMs, step, random);
+      this.repeatUntilHealed(meanMs, step, random);
     });
   }
 
@@ -134,20 +134,22 @@ export class ClusterMachines {
     const { diskFaultEveryMs, diskFaults, isolateEveryMs = 0 } = this.#plan.faults;
     // These faults overlap, so any node can lose contact with the quorum.
     for (const { machine } of this.nodes) machine.logCheck.recordFault('no-quorum');
-    this.every(this.#plan.faults.directoryFailsEveryMs ?? 0, () =>
+    this.repeatUntilHealed(this.#plan.faults.directoryFailsEveryMs ?? 0, () =>
       this.#failDirectory(this.#random.pick(this.nodes)),
     );
-    this.every(stopEveryMs, () => this.#stop(this.#random.pick(this.nodes)));
-    this.every(partitionEveryMs, () => this.#networkFaults.partition());
-    this.every(isolateEveryMs, () => this.#networkFaults.isolate());
-    this.every(this.#plan.faults.deposeEveryMs ?? 0, () => this.#networkFaults.deposeController());
-    this.every(this.#plan.faults.controllerOutageEveryMs ?? 0, () => {
+    this.repeatUntilHealed(stopEveryMs, () => this.#stop(this.#random.pick(this.nodes)));
+    this.repeatUntilHealed(partitionEveryMs, () => this.#networkFaults.partition());
+    this.repeatUntilHealed(isolateEveryMs, () => this.#networkFaults.isolate());
+    this.repeatUntilHealed(this.#plan.faults.deposeEveryMs ?? 0, () =>
+      this.#networkFaults.deposeController(),
+    );
+    this.repeatUntilHealed(this.#plan.faults.controllerOutageEveryMs ?? 0, () => {
       for (const node of this.nodes)
         if (node.plan.isController && node.machine.state !== 'down') this.#crash(node, 'kill');
     });
-    this.every(freezeEveryMs, () => this.#networkFaults.freeze());
-    this.every(dropConnectionEveryMs, () => this.#networkFaults.dropConnections());
-    this.every(diskFaultEveryMs, () => {
+    this.repeatUntilHealed(freezeEveryMs, () => this.#networkFaults.freeze());
+    this.repeatUntilHealed(dropConnectionEveryMs, () => this.#networkFaults.dropConnections());
+    this.repeatUntilHealed(diskFaultEveryMs, () => {
       const node = this.#random.pick(this.nodes);
       if (injectDiskFault(this.#world, node.machine, diskFaults, this.#random)) this.#restartSoon(node);
     });
@@ -171,7 +173,7 @@ export class ClusterMachines {
       this.#nodeFaults.set(node, end);
       clock.schedule(clock.monotonicMs() + random.below(random.pick(durationsMs)), end);
     };
-    this.every(everyMs, inject, random);
+    this.repeatUntilHealed(everyMs, inject, random);
   }
 
   /** Stops a node and keeps it down. Returns a callback that restarts it. */
@@ -291,12 +293,12 @@ export class ClusterMachines {
       if (node.machine.hadDiskFault && node.machine.state !== 'down') this.#crash(node, 'kill');
       else this.#start(node);
     }
-    await this.expect(() => this.findHealthProblem());
+    await this.expectEventually(() => this.findHealthProblem());
     this.#world.emit({ kind: 'healed' });
   }
 
   /** Waits until `findProblem` returns null, and fails the run on timeout. */
-  async expect(findProblem: () => string | null): Promise<void> {
+  async expectEventually(findProblem: () => string | null): Promise<void> {
     if (this.#world.failure !== null) return;
     const recovered = await this.drive(() => findProblem() === null, HEAL_TIMEOUT_MS);
     if (!recovered)

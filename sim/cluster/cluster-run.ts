@@ -51,7 +51,7 @@ export class ClusterRun {
     if (changeVotersEveryMs === 0) return;
     const { identity, internet, brokers } = this.#machines;
     const admin = new VoterAdmin(this.#world, internet.host('admin'), { voters: identity.voters, brokers });
-    this.#machines.every(changeVotersEveryMs, () => admin.change());
+    this.#machines.repeatUntilHealed(changeVotersEveryMs, () => admin.change());
   }
 
   async #heal(): Promise<void> {
@@ -60,7 +60,7 @@ export class ClusterRun {
     await this.#machines.heal();
     const offset = Math.max(...nodes.map(({ image }) => image?.provenance.offset ?? -1));
     const acknowledgedBefore = this.#clients.map(({ acknowledged }) => acknowledged);
-    await this.#machines.expect(() => {
+    await this.#machines.expectEventually(() => {
       const lagging = nodes.find(({ image }) => (image?.provenance.offset ?? -1) < offset);
       if (lagging !== undefined) return `${lagging.host} has not reached offset ${offset}`;
       const stalled = this.#clients.find(({ acknowledged }, i) => acknowledged === acknowledgedBefore[i]);
@@ -69,7 +69,7 @@ export class ClusterRun {
         : `no request from ${stalled.name} has succeeded`;
     });
     for (const client of this.#clients) client.stop();
-    await this.#machines.expect(() => this.#findInactiveLeader());
+    await this.#machines.expectEventually(() => this.#findInactiveLeader());
   }
 
   /**

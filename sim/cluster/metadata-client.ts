@@ -24,7 +24,7 @@ import type { MetadataChange } from './cluster-events.ts';
 import { BROKER_PORT } from './cluster-node.ts';
 
 const ALTER_CONFIGS = defineCall(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse);
-const SET = 0;
+const SET_OPERATION = 0;
 const RECOVERY_TIMEOUT_MS = 12_000;
 /** Additional backoff after a request that got no response. */
 const RETRY_MS = 100;
@@ -47,7 +47,7 @@ interface OwnedTopic {
   /** Null while it is unknown whether the topic exists. */
   id: Uuid | null;
   partitions: number;
-  configs: number;
+  usedConfigCount: number;
   /** Whether the topic still exists after its deletion was requested. */
   isPendingDeletion: boolean;
 }
@@ -71,7 +71,7 @@ export interface MetadataClientOptions {
 export class MetadataClient {
   readonly name: string;
   readonly #options: MetadataClientOptions;
-  readonly #links: PeerConnections;
+  readonly #peerConnections: PeerConnections;
   readonly #topics: readonly OwnedTopic[];
   #timeoutMs = 0;
   #isStopped = false;
@@ -84,7 +84,7 @@ export class MetadataClient {
     this.name = name;
     this.#options = options;
     this.#timeoutMs = random.pick([500, 3_000, 12_000]);
-    this.#links = new PeerConnections({
+    this.#peerConnections = new PeerConnections({
       security: UNSECURED,
       clock,
       network,
@@ -95,7 +95,7 @@ export class MetadataClient {
       name: `${name}-t${i}`,
       id: null,
       partitions: 0,
-      configs: 0,
+      usedConfigCount: 0,
       isPendingDeletion: false,
     }));
   }
@@ -127,7 +127,7 @@ export class MetadataClient {
     const broker = random.pick(brokers);
     if (topic.id === null)
       return random.chance(0.5) ? this.#create(topic, broker) : this.#refresh(topic, broker);
-    const config = CONFIGS[topic.configs];
+    const config = CONFIGS[topic.usedConfigCount];
     if (topic.isPendingDeletion || random.chance(0.2)) return this.#delete(topic, topic.id, broker);
     if (config !== undefined && random.chance(0.5)) return this.#alter(topic, topic.id, config, broker);
     if (topic.partitions < MAX_PARTITIONS) return this.#addPartition(topic, topic.id, broker);
@@ -146,7 +146,7 @@ export class MetadataClient {
     this.#send(broker, CREATE_TOPICS, request, (response) => {
       const created = response?.topics[0];
       if (created?.errorCode !== ErrorCode.NONE) return created?.errorCode ?? null;
-      Object.assign(topic, { id: created.topicId, partitions, configs: 0, isPendingDeletion: false });
+      Object.assign(topic, { id: created.topicId, partitions, usedConfigCount: 0, isPendingDeletion: false });
       this.#emitAcknowledged(
         { type: 'create', topicId: created.topicId, name: topic.name, partitions },
         broker,
@@ -188,8 +188,8 @@ export class MetadataClient {
 
   #alter(topic: OwnedTopic, topicId: Uuid, [key, value]: readonly [string, string], broker: string): void {
     const change = { type: 'config', topicId, key, value } as const;
-    topic.configs++;
-    const configs = [{ name: key, configOperation: SET, value }];
+    topic.usedConfigCount++;
+    const configs = [{ name: key, configOperation: SET_OPERATION, value }];
     const request = {
       resources: [{ resourceType: ConfigResourceType.TOPIC, resourceName: topic.name, configs }],
       validateOnly: false,
@@ -212,7 +212,7 @@ export class MetadataClient {
       // It is unknown which configs have been set, so treat them all as used.
       topic.id = found.topicId;
       topic.partitions = found.partitions.length;
-      topic.configs = CONFIGS.length;
+      topic.usedConfigCount = CONFIGS.length;
       topic.isPendingDeletion = this.#deletionRequested.has(found.topicId);
       return ErrorCode.NONE;
     });
@@ -236,7 +236,7 @@ export class MetadataClient {
   ): void {
     const { world } = this.#options;
     const address = { host: broker, port: BROKER_PORT };
-    this.#links.send(address, call, request, { timeoutMs: this.#timeoutMs }, (outcome) => {
+    this.#peerConnections.send(address, call, request, { timeoutMs: this.#timeoutMs }, (outcome) => {
       const error = onResponse(outcome instanceof ClientError ? null : outcome);
       const result = error === null ? 'no response' : errorName(error);
       if (error !== ErrorCode.NONE) world.note(`${this.name}: ${call.name} to ${broker}: ${result}`);

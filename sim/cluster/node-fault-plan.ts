@@ -4,7 +4,7 @@ import type { ClusterPlan } from './cluster-scenario.ts';
 import { isDestructive, NODE_FAULTS, type NodeFaultKind } from './node-fault-kinds.ts';
 
 /** Separate random stream, so that these draws do not affect the rest of the run. */
-const STREAM = 0x6661756c;
+const RANDOM_STREAM = 0x6661756c;
 const SHARE_OF_RUNS = 0.6;
 
 type Plan = ClusterPlan & { readonly losses: LossModel; readonly corruptionEveryMs?: number };
@@ -15,7 +15,7 @@ type Plan = ClusterPlan & { readonly losses: LossModel; readonly corruptionEvery
  * @param timeScale multiplies intervals and durations, for clusters with longer timeouts
  */
 export function withNodeFaults<P extends Plan>(plan: P, seed: number, timeScale = 1): P {
-  const random = new Random(seed, STREAM);
+  const random = new Random(seed, RANDOM_STREAM);
   if (plan.faults.nodeFaults !== undefined || !random.chance(SHARE_OF_RUNS)) return plan;
   const allowed = NODE_FAULTS.filter((kind) => isAllowed(kind, plan));
   const kinds = Array.from({ length: random.between(1, 3) }, () => random.pick(allowed));

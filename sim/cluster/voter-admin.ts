@@ -25,7 +25,7 @@ export class VoterAdmin {
   readonly #random: Random;
   readonly #voters: readonly InitialVoter[];
   readonly #brokers: readonly string[];
-  readonly #links: PeerConnections;
+  readonly #peerConnections: PeerConnections;
 
   constructor(
     world: World,
@@ -37,7 +37,7 @@ export class VoterAdmin {
     this.#voters = cluster.voters;
     this.#brokers = cluster.brokers;
     const clock = world.clock.forHost();
-    this.#links = new PeerConnections({
+    this.#peerConnections = new PeerConnections({
       security: UNSECURED,
       clock,
       network,
@@ -62,7 +62,7 @@ export class VoterAdmin {
     description: string,
   ): void {
     const broker = this.#random.pick(this.#brokers);
-    this.#links.send(
+    this.#peerConnections.send(
       { host: broker, port: BROKER_PORT },
       call,
       request,

@@ -9,13 +9,13 @@ import { World } from './world.ts';
 
 const EIO = { error: new DiskError('EIO', '/data/t-0', 'append') };
 
-function newWorld(): World {
-  const facts = { print: null, isIdempotent: () => false, hasRetention: () => false, checkInternals: true };
-  return new World(new Random(1), facts);
+function createWorld(): World {
+  const options = { print: null, isIdempotent: () => false, hasRetention: () => false, checkInternals: true };
+  return new World(new Random(1), options);
 }
 
 function failureAfter(act: (check: LogCheck) => void): string {
-  const world = newWorld();
+  const world = createWorld();
   act(new LogCheck(world, 'n1'));
   return world.failure?.message ?? 'none';
 }
@@ -23,7 +23,7 @@ function failureAfter(act: (check: LogCheck) => void): string {
 suite('LogCheck', () => {
   test('a run fails on an assertion that is caught and never logged', async () => {
     expectErrors(/swallowed/);
-    const world = newWorld();
+    const world = createWorld();
     await world.run(() =>
       Promise.resolve()
         .then(() => productAssert(false, 'swallowed'))
@@ -83,7 +83,7 @@ suite('LogCheck', () => {
   test('a storage fault does not explain errors after a restart on a healthy disk', () => {
     const failure = failureAfter((check) => {
       check.recordFault('storage');
-      check.restart(false);
+      check.onProcessStart(false);
       check.logger().error('Write failed', EIO);
     });
     assert.match(failure, /explained by an injected fault/);

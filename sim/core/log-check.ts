@@ -86,7 +86,7 @@ export class LogCheck {
   }
 
   /** Called when a new process starts. */
-  restart(isDiskFaulty: boolean): void {
+  onProcessStart(isDiskFaulty: boolean): void {
     if (isDiskFaulty) this.#causes.add('storage');
     else this.#causes.delete('storage');
   }

@@ -44,7 +44,7 @@ export interface NodePlan {
   readonly taskIntervals: TaskIntervals;
   readonly settings?: Readonly<Record<string, string>>;
   /** See `BrokerOptions`. */
-  readonly groupAssignmentWork?: number | undefined;
+  readonly groupAssignmentStepSize?: number | undefined;
   /** Called with each metadata image that the broker receives. */
   readonly onImage?: (image: MetadataImage) => void;
   /** Called with each line of the broker's log, in JSON format. */
@@ -126,7 +126,7 @@ export class SimulatedNode {
     const clock = this.#machineClock.forHost();
     this.#clock = clock;
     this.#network = this.#internet.host(this.host, { clock: this.#machineClock });
-    this.logCheck.restart(this.disk.isFaulty);
+    this.logCheck.onProcessStart(this.disk.isFaulty);
     const random = this.#random.fork();
     const startup = Broker.start({
       config: this.config,
@@ -140,7 +140,7 @@ export class SimulatedNode {
         random,
       },
       logger: this.#logger(clock),
-      groupAssignmentWork: this.#plan.groupAssignmentWork,
+      groupAssignmentStepSize: this.#plan.groupAssignmentStepSize,
       onStorageLost: this.#plan.onStorageLost,
       metadataObserver: {
         onMetadata: (_delta, image) => this.#plan.onImage?.(image),

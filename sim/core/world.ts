@@ -80,7 +80,7 @@ export class World {
   emit(event: SimulationEvent): void {
     this.note(describeEvent(event));
     this.counts.set(event.kind, (this.counts.get(event.kind) ?? 0) + 1);
-    for (const checker of this.#checkers) this.guard(() => checker.on(event));
+    for (const checker of this.#checkers) this.guard(() => checker.onEvent(event));
     if (event.kind === 'acknowledged') this.onAcknowledged?.(event.partition);
   }
 

@@ -39,14 +39,14 @@ export class ClassicMember extends Member {
    * The topics' partition counts when this member last computed an assignment as leader, serialized for
    * comparison. Empty if it never has.
    */
-  #assignedCounts = '';
+  #assignedPartitionCountsKey = '';
   /** The topics that any member subscribed to, as of that assignment. */
-  #subscribed: string[] = [];
+  #groupSubscription: string[] = [];
   #isLeader = false;
   #heartbeatInFlight = false;
 
   start(): void {
-    this.peer.start();
+    this.client.start();
     this.#tick();
     this.#heartbeat();
     this.commitPeriodically();
@@ -63,7 +63,7 @@ export class ClassicMember extends Member {
     const caller = { api: 'leave' as const, group: groupId, actor: this.actor, memberId };
     const sent =
       memberId !== '' &&
-      this.peer.send(
+      this.client.send(
         LEAVE_GROUP,
         (version) =>
           version < FIRST_BATCH_LEAVE_VERSION
@@ -80,7 +80,7 @@ export class ClassicMember extends Member {
         },
       );
     if (!sent) {
-      this.peer.stop();
+      this.client.stop();
       return;
     }
     const request = this.ledger.recordRequest({
@@ -97,18 +97,18 @@ export class ClassicMember extends Member {
     const { group: groupId, instanceId: groupInstanceId, versions } = this.plan;
     const { generation: generationId } = this;
     const sent =
-      this.peer.ports.random.chance(STALE_REQUEST_PROBABILITY) &&
-      this.peer.send(
+      this.client.ports.random.chance(STALE_REQUEST_PROBABILITY) &&
+      this.client.send(
         HEARTBEAT,
         () => ({ groupId, generationId, memberId, groupInstanceId }),
         { maxVersion: versions.heartbeat },
         (response) => {
           this.ledger.recordResponse(request, response?.errorCode ?? null, { generation: generationId });
-          this.peer.stop();
+          this.client.stop();
         },
       );
     if (!sent) {
-      this.peer.stop();
+      this.client.stop();
       return;
     }
     const request = this.ledger.recordRequest({ api: 'heartbeat', ...this.caller(), memberId });
@@ -118,12 +118,16 @@ export class ClassicMember extends Member {
 
   #tick(): void {
     if (this.state === 'stopped') return;
-    this.peer.schedule(RETRY_MS, () => this.#tick());
+    this.client.schedule(RETRY_MS, () => this.#tick());
     if (this.requestInFlight || this.paused) return;
     if (this.state === 'finding') this.findCoordinator();
     else if (this.state === 'joining') this.#join();
     // As in Kafka, the leader triggers a rebalance when the partition count of a subscribed topic changes.
-    else if (this.state === 'stable' && this.#isLeader && this.#currentCounts() !== this.#assignedCounts)
+    else if (
+      this.state === 'stable' &&
+      this.#isLeader &&
+      this.#partitionCountsKey() !== this.#assignedPartitionCountsKey
+    )
       this.#rejoin();
   }
 
@@ -134,7 +138,7 @@ export class ClassicMember extends Member {
 
   #rejoin(): void {
     if (this.state === 'stopped') return;
-    if (this.peer.ports.random.chance(COMMIT_BEFORE_JOIN_PROBABILITY)) this.commit();
+    if (this.client.ports.random.chance(COMMIT_BEFORE_JOIN_PROBABILITY)) this.commit();
     if (!this.#isCooperative) this.revoke(null);
     this.round++;
     this.state = 'joining';
@@ -157,7 +161,7 @@ export class ClassicMember extends Member {
       generation: this.#isCooperative ? this.generation : -1,
     });
     const send = (): boolean => {
-      const sent = this.peer.send(
+      const sent = this.client.send(
         JOIN_GROUP,
         () => ({
           groupId: plan.group,
@@ -194,7 +198,7 @@ export class ClassicMember extends Member {
     };
     this.requestInFlight = send();
     // Occasionally send the request twice, like a client that retries after a timeout.
-    if (this.requestInFlight && this.peer.ports.random.chance(DUPLICATE_JOIN_PROBABILITY)) send();
+    if (this.requestInFlight && this.client.ports.random.chance(DUPLICATE_JOIN_PROBABILITY)) send();
   }
 
   #onJoinResponse(response: JoinGroupResponse): void {
@@ -213,17 +217,17 @@ export class ClassicMember extends Member {
     return undefined;
   }
 
-  #currentCounts(): string {
-    return JSON.stringify([...this.topics.counts(this.#subscribed)]);
+  #partitionCountsKey(): string {
+    return JSON.stringify([...this.topics.counts(this.#groupSubscription)]);
   }
 
   #assign({ members, protocolName }: JoinGroupResponse): { memberId: string; assignment: Buffer }[] {
     const subscriptions = members.map(({ memberId, metadata }) => decodeSubscription(memberId, metadata));
-    this.#subscribed = [...new Set(subscriptions.flatMap(({ topics }) => topics))].sort();
-    this.#assignedCounts = this.#currentCounts();
+    this.#groupSubscription = [...new Set(subscriptions.flatMap(({ topics }) => topics))].sort();
+    this.#assignedPartitionCountsKey = this.#partitionCountsKey();
     const assigned = assign(
       subscriptions,
-      this.topics.counts(this.#subscribed),
+      this.topics.counts(this.#groupSubscription),
       protocolName === 'cooperative',
     );
     return [...assigned].map(([memberId, partitions]) => ({
@@ -235,7 +239,7 @@ export class ClassicMember extends Member {
   #retrySync(joined: JoinGroupResponse, assignments: { memberId: string; assignment: Buffer }[]): void {
     const round = this.round;
     this.requestInFlight = true;
-    this.peer.schedule(RETRY_MS, () =>
+    this.client.schedule(RETRY_MS, () =>
       this.deliver(() => {
         if (round !== this.round || this.state !== 'syncing') return;
         if (!this.#sync(joined, assignments)) this.#retrySync(joined, assignments);
@@ -247,7 +251,7 @@ export class ClassicMember extends Member {
     const { plan, memberId, generation } = this;
     const round = this.round;
     const ids = this.#topicIds();
-    const sent = this.peer.send(
+    const sent = this.client.send(
       SYNC_GROUP,
       (version) => ({
         groupId: plan.group,
@@ -318,12 +322,12 @@ export class ClassicMember extends Member {
 
   /** Occasionally sends a late commit with the previous generation. */
   #maybeSendStaleCommit(): void {
-    if (this.generation < 0 || !this.peer.ports.random.chance(STALE_REQUEST_PROBABILITY)) return;
+    if (this.generation < 0 || !this.client.ports.random.chance(STALE_REQUEST_PROBABILITY)) return;
     const partitionCounts = this.topics.counts(this.plan.topics);
     const partitions = [...partitionCounts.keys()].map((topic) => `${topic}-0`);
     if (partitions.length === 0) return;
     this.offsets.commit(
-      this.peer,
+      this.client,
       this.caller(),
       { partitions, maxVersion: this.plan.versions.commit },
       (work) => this.deliver(work),
@@ -335,11 +339,11 @@ export class ClassicMember extends Member {
 
   #heartbeat(): void {
     if (this.state === 'stopped') return;
-    this.peer.schedule(this.plan.heartbeatMs, () => this.deliver(() => this.#heartbeat()));
+    this.client.schedule(this.plan.heartbeatMs, () => this.deliver(() => this.#heartbeat()));
     if (this.state !== 'stable' || this.paused || this.#heartbeatInFlight) return;
     const { plan, memberId, generation } = this;
     const round = this.round;
-    const sent = this.peer.send(
+    const sent = this.client.send(
       HEARTBEAT,
       () => ({
         groupId: plan.group,
@@ -419,7 +423,7 @@ export class ClassicMember extends Member {
     this.memberId = '';
     this.generation = -1;
     const round = this.round;
-    this.peer.schedule(REJECTED_RETRY_MS, () => {
+    this.client.schedule(REJECTED_RETRY_MS, () => {
       if (round === this.round) this.requestInFlight = false;
     });
   }

@@ -13,7 +13,7 @@ import { Member } from './member.ts';
 /** Delay before a client that the group rejected starts over. */
 const REJECTED_RETRY_MS = 400;
 /** Delay before the heartbeat that acknowledges a new assignment. */
-const ACKNOWLEDGE_MS = 5;
+const ACKNOWLEDGE_DELAY_MS = 5;
 const FIRST_MEMBER_EPOCH_COMMIT_VERSION = 9;
 const FIRST_CLIENT_MEMBER_ID_VERSION = 1;
 const LEAVE_EPOCH = -1;
@@ -48,7 +48,7 @@ export class ConsumerMember extends Member {
   }
 
   start(): void {
-    this.peer.start();
+    this.client.start();
     this.#tick();
     this.commitPeriodically();
   }
@@ -64,17 +64,17 @@ export class ConsumerMember extends Member {
     let request: GroupRequest | null = null;
     const sent =
       generation > 0 &&
-      this.peer.send(
+      this.client.send(
         CONSUMER_GROUP_HEARTBEAT,
         () => ({ groupId, memberId, memberEpoch, instanceId }),
         { maxVersion: this.plan.versions.join },
         (response) => {
           this.ledger.recordResponse(request as GroupRequest, response?.errorCode ?? null);
-          this.peer.stop();
+          this.client.stop();
         },
       );
     if (sent) request = this.ledger.recordRequest({ api: 'leave', ...this.caller() });
-    else this.peer.stop();
+    else this.client.stop();
   }
 
   // Heartbeats
@@ -82,7 +82,7 @@ export class ConsumerMember extends Member {
   #tick(): void {
     if (this.state === 'stopped') return;
     const isUrgent = this.state !== 'stable' && !this.requestInFlight;
-    this.peer.schedule(isUrgent ? ACKNOWLEDGE_MS : this.plan.heartbeatMs, () => this.#tick());
+    this.client.schedule(isUrgent ? ACKNOWLEDGE_DELAY_MS : this.plan.heartbeatMs, () => this.#tick());
     if (this.requestInFlight || this.paused) return;
     if (this.state === 'finding') this.findCoordinator();
     else this.#heartbeat();
@@ -97,7 +97,7 @@ export class ConsumerMember extends Member {
     const stateAtSend = this.state;
     const topicPartitions = isJoining ? [] : this.#ownedById();
     let request: GroupRequest | null = null;
-    const sent = this.peer.send(
+    const sent = this.client.send(
       CONSUMER_GROUP_HEARTBEAT,
       () => ({
         groupId: plan.group,
@@ -212,7 +212,7 @@ export class ConsumerMember extends Member {
         // Keeps `#tick` from sending anything until the backoff ends.
         this.requestInFlight = true;
         const round = this.round;
-        this.peer.schedule(REJECTED_RETRY_MS, () => {
+        this.client.schedule(REJECTED_RETRY_MS, () => {
           if (round === this.round) this.requestInFlight = false;
         });
         return undefined;

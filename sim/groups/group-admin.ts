@@ -11,7 +11,7 @@ import type { GroupLedger } from './ledger.ts';
 import { OffsetsClient } from './offsets-client.ts';
 
 const RETRY_MS = 50;
-const NEWEST_VERSION = 99;
+const UNLIMITED_VERSION = 99;
 const ADMIN = 'admin';
 /** The value recorded for a deleted offset. */
 const DELETED: CommittedValue = 'deleted';
@@ -24,22 +24,22 @@ export class GroupAdmin {
   readonly #ledger: GroupLedger;
   readonly #topics: GroupTopics;
   readonly #offsets: OffsetsClient;
-  readonly #peer: ActorClient;
+  readonly #client: ActorClient;
 
   constructor(ledger: GroupLedger, topics: GroupTopics, ports: ActorPorts) {
     this.#ledger = ledger;
     this.#topics = topics;
     this.#offsets = new OffsetsClient(ledger, topics);
-    this.#peer = new ActorClient(ADMIN, ports, () => undefined);
-    this.#peer.start();
+    this.#client = new ActorClient(ADMIN, ports, () => undefined);
+    this.#client.start();
   }
 
   /** Creates a topic, retrying until it succeeds. Calls `done` once the broker reports the topic ID. */
   createTopic(plan: GroupTopicPlan, done: () => void): void {
-    const retry = (): void => this.#peer.schedule(RETRY_MS, () => this.createTopic(plan, done));
+    const retry = (): void => this.#client.schedule(RETRY_MS, () => this.createTopic(plan, done));
     const { name, partitions: numPartitions } = plan;
     const topic = { name, numPartitions, replicationFactor: 1, assignments: [], configs: [] };
-    const sent = this.#peer.send(
+    const sent = this.#client.send(
       CREATE_TOPICS,
       () => ({ topics: [topic], timeoutMs: 1_000, validateOnly: false }),
       {},
@@ -55,8 +55,8 @@ export class GroupAdmin {
 
   /** Polls metadata until the topic exists, then publishes it to all clients. */
   refreshTopic(name: string, done: () => void): void {
-    const retry = (): void => this.#peer.schedule(RETRY_MS, () => this.refreshTopic(name, done));
-    const sent = this.#peer.send(
+    const retry = (): void => this.#client.schedule(RETRY_MS, () => this.refreshTopic(name, done));
+    const sent = this.#client.send(
       METADATA,
       () => ({ topics: [{ name }], allowAutoTopicCreation: false }),
       {},
@@ -84,8 +84,8 @@ export class GroupAdmin {
   }
 
   #tryToDeleteTopic(name: string, done: () => void): void {
-    const retry = (): void => this.#peer.schedule(RETRY_MS, () => this.#tryToDeleteTopic(name, done));
-    const sent = this.#peer.send(
+    const retry = (): void => this.#client.schedule(RETRY_MS, () => this.#tryToDeleteTopic(name, done));
+    const sent = this.#client.send(
       DELETE_TOPICS,
       () => ({ topics: [{ name, topicId: ZERO_UUID }], topicNames: [name], timeoutMs: 1_000 }),
       {},
@@ -100,7 +100,7 @@ export class GroupAdmin {
 
   /** Adds partitions to a topic. Does not retry. */
   addPartitions(name: string, count: number): void {
-    this.#peer.send(
+    this.#client.send(
       CREATE_PARTITIONS,
       () => ({ topics: [{ name, count, assignments: null }], timeoutMs: 1_000, validateOnly: false }),
       {},
@@ -117,7 +117,7 @@ export class GroupAdmin {
 
   /** Deletes a group if it is empty. Does not retry. */
   deleteGroup(group: string, partitions: readonly GroupPartition[]): void {
-    const sent = this.#peer.send(
+    const sent = this.#client.send(
       DELETE_GROUPS,
       () => ({ groupsNames: [group] }),
       {},
@@ -135,7 +135,7 @@ export class GroupAdmin {
   /** Deletes offsets of topics that the group is not subscribed to. Does not retry. */
   deleteOffsets(group: string, partitions: readonly GroupPartition[]): void {
     const byTopic = [...Map.groupBy(partitions.map(splitPartition), ({ topic }) => topic)];
-    const sent = this.#peer.send(
+    const sent = this.#client.send(
       OFFSET_DELETE,
       () => ({
         groupId: group,
@@ -169,7 +169,7 @@ export class GroupAdmin {
 
   /** Removes a static member by its instance ID. */
   removeStaticMember(group: string, instanceId: string): void {
-    const sent = this.#peer.send(
+    const sent = this.#client.send(
       LEAVE_GROUP,
       () => ({ groupId: group, members: [{ memberId: '', groupInstanceId: instanceId }] }),
       {},
@@ -184,7 +184,7 @@ export class GroupAdmin {
   commit(group: string, partitions: readonly GroupPartition[], maxVersion: number): void {
     if (partitions.length === 0) return;
     this.#offsets.commit(
-      this.#peer,
+      this.#client,
       caller(group),
       { partitions, maxVersion },
       runImmediately,
@@ -195,13 +195,13 @@ export class GroupAdmin {
   /** Fetches offsets, retrying until it succeeds, then calls `done`. */
   fetch(group: string, partitions: readonly GroupPartition[], done: () => void): void {
     if (partitions.length === 0) return done();
-    const retry = (): void => this.#peer.schedule(RETRY_MS, () => this.fetch(group, partitions, done));
+    const retry = (): void => this.#client.schedule(RETRY_MS, () => this.fetch(group, partitions, done));
     const options = {
       partitions,
-      maxVersion: NEWEST_VERSION,
-      requireStable: this.#peer.ports.random.chance(0.5),
+      maxVersion: UNLIMITED_VERSION,
+      requireStable: this.#client.ports.random.chance(0.5),
     };
-    const sent = this.#offsets.fetch(this.#peer, caller(group), options, runImmediately, (found) =>
+    const sent = this.#offsets.fetch(this.#client, caller(group), options, runImmediately, (found) =>
       found === null ? retry() : done(),
     );
     if (!sent) retry();

@@ -16,7 +16,7 @@ import { GroupTopics } from './group-topics.ts';
 import { injectGroupDiskFault } from './group-disk-faults.ts';
 import { GroupLedger } from './ledger.ts';
 
-const DOWN_MS = 60;
+const MAX_DOWNTIME_MS = 60;
 const MAX_DEGRADED_MS = 300;
 const MAX_OPERATIONS_BEFORE_CRASH = 40;
 /** Virtual time within which a healed broker must be up and all topics must exist. */
@@ -61,11 +61,11 @@ export class GroupRun {
     this.#scenario = scenario;
     this.#random = world.random.fork();
     this.#internet = new VirtualInternet({ clock, random: world.random.fork(), windowBytes: WINDOW_BYTES });
-    const { faults, settings, assignmentWork } = scenario;
+    const { faults, settings, assignmentStepSize } = scenario;
     this.#node = new SimulatedNode(
       world,
       this.#internet,
-      { faults, settings, taskIntervals: MAINTENANCE_INTERVALS, groupAssignmentWork: assignmentWork },
+      { faults, settings, taskIntervals: MAINTENANCE_INTERVALS, groupAssignmentStepSize: assignmentStepSize },
       world.random.fork(),
     );
     this.#ledger = new GroupLedger(world);
@@ -142,29 +142,30 @@ export class GroupRun {
 
   // Fault injection
 
-  #every(meanMs: number, step: () => void): void {
+  #repeatUntilHealed(meanMs: number, step: () => void): void {
     if (meanMs === 0) return;
     const { clock } = this.#world;
     clock.schedule(clock.monotonicMs() + 1 + this.#random.below(2 * meanMs), () => {
       if (this.#healing) return;
       step();
-      this.#every(meanMs, step);
+      this.#repeatUntilHealed(meanMs, step);
     });
   }
 
   #scheduleFaults(): void {
     const { faults } = this.#scenario;
     const random = this.#random;
-    this.#every(faults.churnEveryMs, () => this.#workload.churn());
-    this.#every(faults.adminEveryMs, () => this.#workload.runAdminOperation());
-    this.#every(faults.stopEveryMs, () => this.#stopNode());
-    this.#every(faults.diskFaultEveryMs, () => {
-      if (injectGroupDiskFault(this.#world, this.#node, faults.breaksDisk, random)) this.#restartSoon();
+    this.#repeatUntilHealed(faults.churnEveryMs, () => this.#workload.churn());
+    this.#repeatUntilHealed(faults.adminEveryMs, () => this.#workload.runAdminOperation());
+    this.#repeatUntilHealed(faults.stopEveryMs, () => this.#stopNode());
+    this.#repeatUntilHealed(faults.diskFaultEveryMs, () => {
+      if (injectGroupDiskFault(this.#world, this.#node, faults.allowsFlushFailure, random))
+        this.#restartSoon();
     });
-    this.#every(faults.dropConnectionEveryMs, () =>
+    this.#repeatUntilHealed(faults.dropConnectionEveryMs, () =>
       random.pick([...this.#workload.activeMembers, null])?.dropConnection(),
     );
-    this.#every(faults.networkFaultEveryMs, () => {
+    this.#repeatUntilHealed(faults.networkFaultEveryMs, () => {
       const hosts = this.#workload.activeMembers.map(({ host }) => host);
       injectNetworkFault(this.#world, this.#internet, hosts, random);
     });
@@ -202,7 +203,7 @@ export class GroupRun {
 
   #restartLater(): void {
     const { clock } = this.#world;
-    clock.schedule(clock.monotonicMs() + this.#random.below(DOWN_MS), () => this.#startNode());
+    clock.schedule(clock.monotonicMs() + this.#random.below(MAX_DOWNTIME_MS), () => this.#startNode());
   }
 
   #startNode(): void {

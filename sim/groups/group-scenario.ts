@@ -50,7 +50,7 @@ export interface GroupFaults {
   readonly atOperationShare: number;
   readonly diskFaultEveryMs: number;
   /** Whether flushes may fail too, which requires a broker restart. */
-  readonly breaksDisk: boolean;
+  readonly allowsFlushFailure: boolean;
   readonly networkFaultEveryMs: number;
   readonly dropConnectionEveryMs: number;
   readonly adminEveryMs: number;
@@ -77,7 +77,7 @@ export interface GroupScenario {
    * Partitions and members processed per event loop iteration when computing a consumer group's assignment.
    * Undefined selects the broker's default, which completes these small groups in one step.
    */
-  readonly assignmentWork: number | undefined;
+  readonly assignmentStepSize: number | undefined;
 }
 
 /**
@@ -119,14 +119,17 @@ const FAULT_SCENARIOS = [
 const MINUTE_MS = 60_000;
 const RETENTION_CHECK_DISABLED_MS = '600000';
 /** Half of the runs compute an assignment in one step; the rest take from a few steps to a few dozen. */
-const ASSIGNMENT_WORK = [1, 4, undefined, undefined, 15, undefined] as const;
+const ASSIGNMENT_STEP_SIZES = [1, 4, undefined, undefined, 15, undefined] as const;
 
 /** Generates a scenario deterministically from the state of `random`. */
 export function drawGroupScenario(requested: GroupScenarioName, random: Random): GroupScenario {
   // Always draw, so that a seed behaves the same when its scenario is named explicitly.
   const drawn = random.below(1 << 30);
-  const others = GROUP_SCENARIOS.slice(1);
-  const name = requested === 'groups' ? (others[drawn % others.length] as GroupScenarioName) : requested;
+  const concreteScenarios = GROUP_SCENARIOS.slice(1);
+  const name =
+    requested === 'groups'
+      ? (concreteScenarios[drawn % concreteScenarios.length] as GroupScenarioName)
+      : requested;
   const topics: GroupTopicPlan[] = [];
   for (let i = random.between(1, 2); i > 0; i--)
     topics.push({ name: `topic-${i}`, partitions: random.between(1, 4) });
@@ -176,7 +179,7 @@ export function drawGroupScenario(requested: GroupScenarioName, random: Random):
         : RETENTION_CHECK_DISABLED_MS,
       ...(durable ? { 'log.flush.interval.messages': '1' } : {}),
     },
-    assignmentWork: random.pick(ASSIGNMENT_WORK),
+    assignmentStepSize: random.pick(ASSIGNMENT_STEP_SIZES),
   };
 }
 
@@ -199,7 +202,7 @@ function drawMembers(
   // same way, so cooperative groups have no static members.
   const isCooperative = protocolLists.some(([first]) => first === 'cooperative');
   const staticProbability = isCooperative ? 0 : random.pick([0, 0.5, 1]);
-  const slow = random.chance(0.2);
+  const hasLongRebalanceTimeout = random.chance(0.2);
   const members: MemberPlan[] = [];
   for (let i = random.between(2, 5); i > 0; i--) {
     const name = `${group}-m${i}`;
@@ -216,7 +219,7 @@ function drawMembers(
       assignor: null,
       instanceId: isStatic ? `instance-${name}` : null,
       sessionTimeoutMs,
-      rebalanceTimeoutMs: slow || slowDisk ? 6_000 : random.pick([300, 800, 2_000]),
+      rebalanceTimeoutMs: hasLongRebalanceTimeout || slowDisk ? 6_000 : random.pick([300, 800, 2_000]),
       heartbeatMs: Math.floor(sessionTimeoutMs / random.pick([3, 5, 10])),
       commitEveryMs: random.pick([20, 100, 500]),
       requireStable: random.chance(0.5),
@@ -276,7 +279,7 @@ function drawGroupFaults(name: GroupScenarioName, random: Random): GroupFaults {
     powerShare: power ? (kill ? 0.4 : 0.8) : 0,
     atOperationShare: random.pick([0, 0.5, 1]),
     diskFaultEveryMs: disk ? random.pick([50, 200, 1_000]) : 0,
-    breaksDisk: disk && random.chance(0.4),
+    allowsFlushFailure: disk && random.chance(0.4),
     networkFaultEveryMs: network ? random.pick([0, 500, 3_000]) : 0,
     dropConnectionEveryMs: network ? random.pick([50, 300, 1_000]) : 0,
     adminEveryMs: admin ? random.pick([50, 200, 1_000]) : 0,

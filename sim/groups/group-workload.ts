@@ -245,7 +245,7 @@ export class GroupWorkload {
       case 'add-partition': {
         const [name, count] = random.pick([...this.#partitionCounts]);
         if (
-          this.#topicsAreFrozen ||
+          this.#areTopicsFrozen ||
           this.#pendingTopics.has(name) ||
           count >= MAX_PARTITIONS ||
           topics.counts([name]).size === 0
@@ -265,7 +265,7 @@ export class GroupWorkload {
    * leader, in which case no member watches topic metadata. KIP-814 fixes this from JoinGroup v9, but only
    * for later changes.
    */
-  get #topicsAreFrozen(): boolean {
+  get #areTopicsFrozen(): boolean {
     return this.#scenario.members.some(
       ({ protocol, instanceId }) => protocol === 'classic' && instanceId !== null,
     );
@@ -277,7 +277,7 @@ export class GroupWorkload {
   }
 
   #recreateTopic(name: string): void {
-    if (this.#topicsAreFrozen || this.#pendingTopics.has(name)) return;
+    if (this.#areTopicsFrozen || this.#pendingTopics.has(name)) return;
     this.#pendingTopics.add(name);
     const partitions = this.partitions().filter((partition) => splitPartition(partition).topic === name);
     this.#options.admin.deleteTopic(name, this.groups, partitions, () =>

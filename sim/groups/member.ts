@@ -29,7 +29,7 @@ export abstract class Member {
   owned: ReadonlySet<GroupPartition> = new Set();
   protected readonly ledger: GroupLedger;
   protected readonly topics: GroupTopics;
-  protected readonly peer: ActorClient;
+  protected readonly client: ActorClient;
   protected readonly offsets: OffsetsClient;
   /** Incremented on every rejoin or leave, so that responses to earlier requests are ignored. */
   protected round = 0;
@@ -51,7 +51,7 @@ export abstract class Member {
     this.ledger = ledger;
     this.topics = topics;
     this.offsets = new OffsetsClient(ledger, topics);
-    this.peer = new ActorClient(this.actor, ports, () => undefined);
+    this.client = new ActorClient(this.actor, ports, () => undefined);
   }
 
   abstract start(): void;
@@ -68,7 +68,7 @@ export abstract class Member {
   protected abstract onCommitResponse(round: number, errorCode: ErrorCode | null): void;
 
   get host(): string {
-    return this.peer.ports.host;
+    return this.client.ports.host;
   }
 
   get paused(): boolean {
@@ -76,14 +76,14 @@ export abstract class Member {
   }
 
   dropConnection(): void {
-    this.peer.drop();
+    this.client.drop();
   }
 
   /** Stops without leaving the group. */
   crash(): void {
     this.revoke(null);
     this.state = 'stopped';
-    this.peer.stop();
+    this.client.stop();
   }
 
   /** Simulates a long GC pause. Responses that arrive in the meantime are handled after `resume`. */
@@ -111,7 +111,7 @@ export abstract class Member {
 
   protected findCoordinator(): void {
     const { group } = this.plan;
-    this.requestInFlight = this.peer.send(
+    this.requestInFlight = this.client.send(
       FIND_COORDINATOR,
       (version) =>
         version < FIRST_BATCH_FIND_COORDINATOR_VERSION ? { key: group } : { coordinatorKeys: [group] },
@@ -136,18 +136,18 @@ export abstract class Member {
 
   protected commitPeriodically(): void {
     if (this.state === 'stopped') return;
-    this.peer.schedule(this.plan.commitEveryMs, () => this.deliver(() => this.commitPeriodically()));
+    this.client.schedule(this.plan.commitEveryMs, () => this.deliver(() => this.commitPeriodically()));
     if (!this.#paused) this.commit();
   }
 
   /** Commits offsets for a random subset of the owned partitions. */
   protected commit(): void {
-    const { random } = this.peer.ports;
+    const { random } = this.client.ports;
     const partitions = [...this.owned].filter(() => random.chance(0.6));
     if (partitions.length === 0 || !this.canCommit || this.#commitsInFlight >= MAX_IN_FLIGHT_COMMITS) return;
     const { round } = this;
     const sent = this.offsets.commit(
-      this.peer,
+      this.client,
       this.caller(),
       { partitions, maxVersion: this.maxCommitVersion },
       (work) => this.deliver(work),
@@ -164,7 +164,7 @@ export abstract class Member {
     const { versions, requireStable } = this.plan;
     const options = { partitions: [...this.owned], maxVersion: versions.fetch, requireStable };
     this.offsets.fetch(
-      this.peer,
+      this.client,
       this.caller(),
       options,
       (work) => this.deliver(work),

@@ -37,7 +37,7 @@ export class OffsetsClient {
    * `deliver`. `done` receives the first error other than `NONE`, or null if the connection was lost.
    */
   commit(
-    peer: ActorClient,
+    client: ActorClient,
     caller: OffsetsCaller,
     options: {
       readonly partitions: readonly GroupPartition[];
@@ -52,7 +52,7 @@ export class OffsetsClient {
       ...this.#ledger.nextOffset(caller.actor),
     }));
     let request: GroupRequest | null = null;
-    const sent = peer.send(
+    const sent = client.send(
       OFFSET_COMMIT,
       (version) => ({
         groupId: caller.group,
@@ -114,7 +114,7 @@ export class OffsetsClient {
    * after an error or a lost connection.
    */
   fetch(
-    peer: ActorClient,
+    client: ActorClient,
     caller: OffsetsCaller,
     options: {
       readonly partitions: readonly GroupPartition[];
@@ -126,7 +126,7 @@ export class OffsetsClient {
   ): boolean {
     let request: GroupRequest | null = null;
     const byTopic = [...Map.groupBy(options.partitions.map(splitPartition), ({ topic }) => topic)];
-    const sent = peer.send(
+    const sent = client.send(
       OFFSET_FETCH,
       (version) => {
         const topics = byTopic.map(([topic, entries]) => ({

@@ -65,7 +65,7 @@ export interface ClusterPlan {
 /** A fault that fires when a node is next seen in the given role or installing a snapshot. */
 interface Trap {
   readonly state: RoleName | 'installing';
-  readonly fire: (member: SimProcess) => void;
+  readonly fire: (simProcess: SimProcess) => void;
 }
 
 /** An in-flight request and the callback for its response. */
@@ -106,7 +106,7 @@ export class Cluster implements ClusterState, SimWorld {
     this.committed = new CommittedLog(quorumInfo);
     this.#invariants = allInvariants(this);
     for (let id = 1; id <= plan.voters + plan.spares + plan.observers; id++) {
-      const disk = this.#newDisk(id);
+      const disk = this.#createDisk(id);
       if (isDynamic && id <= plan.voters) {
         disk.snapshots = [{ id: { endOffset: 0, epoch: 0 }, sizeBytes: 10, quorumInfo, image: EMPTY_IMAGE }];
       }
@@ -116,7 +116,7 @@ export class Cluster implements ClusterState, SimWorld {
         disk,
         clock,
         speed: new DiskSpeed(plan.freezeMs),
-        member: null,
+        simProcess: null,
         isPaused: false,
         deferred: [],
       });
@@ -130,14 +130,15 @@ export class Cluster implements ClusterState, SimWorld {
 
   /** All running processes, including paused ones. */
   get processes(): readonly SimProcess[] {
-    return [...this.nodes.values()].flatMap(({ member }) => member ?? []);
+    return [...this.nodes.values()].flatMap(({ simProcess }) => simProcess ?? []);
   }
 
   /** The leader with the highest epoch, or null if there is no leader. */
   get leader(): SimProcess | null {
     let latest: SimProcess | null = null;
-    for (const member of this.processes) {
-      if (member.isLeading && member.machine.epoch > (latest?.machine.epoch ?? -1)) latest = member;
+    for (const simProcess of this.processes) {
+      if (simProcess.isLeader && simProcess.machine.epoch > (latest?.machine.epoch ?? -1))
+        latest = simProcess;
     }
     return latest;
   }
@@ -168,16 +169,16 @@ export class Cluster implements ClusterState, SimWorld {
     this.#queue.push(this.nowMs + delayMs, run);
   }
 
-  scheduleOn(member: SimProcess, delayMs: number, run: () => void): void {
-    this.#queue.push(this.nowMs + delayMs, () => this.#dispatch(member, run));
+  scheduleOn(simProcess: SimProcess, delayMs: number, run: () => void): void {
+    this.#queue.push(this.nowMs + delayMs, () => this.#dispatch(simProcess, run));
   }
 
-  #dispatch(member: SimProcess, run: () => void): void {
-    const { node } = member;
+  #dispatch(simProcess: SimProcess, run: () => void): void {
+    const { node } = simProcess;
     // Drop the events of a process that has crashed.
-    if (node.member !== member) return;
+    if (node.simProcess !== simProcess) return;
     if (node.isPaused) {
-      node.deferred.push(() => this.#dispatch(member, run));
+      node.deferred.push(() => this.#dispatch(simProcess, run));
       return;
     }
     this.events++;
@@ -185,36 +186,38 @@ export class Cluster implements ClusterState, SimWorld {
     const { trap } = this;
     if (trap !== null) {
       const matches =
-        trap.state === 'installing' ? member.isInstallingSnapshot : trap.state === member.machine.role;
+        trap.state === 'installing'
+          ? simProcess.isInstallingSnapshot
+          : trap.state === simProcess.machine.role;
       if (matches) {
         this.trap = null;
-        trap.fire(member);
+        trap.fire(simProcess);
       }
     }
-    this.#scheduleTick(member);
+    this.#scheduleTick(simProcess);
   }
 
   /** Schedules a tick for the state machine's next deadline. */
-  #scheduleTick(member: SimProcess): void {
-    if (member.node.member !== member) return;
-    const { nextDeadlineMs } = member.machine;
+  #scheduleTick(simProcess: SimProcess): void {
+    if (simProcess.node.simProcess !== simProcess) return;
+    const { nextDeadlineMs } = simProcess.machine;
     if (nextDeadlineMs === Infinity) return;
-    const atMs = Math.max(member.node.clock.toVirtualMs(nextDeadlineMs), this.nowMs);
+    const atMs = Math.max(simProcess.node.clock.toVirtualMs(nextDeadlineMs), this.nowMs);
     // A tick that is already scheduled comes early enough.
-    if (atMs >= member.nextTickMs) return;
-    member.nextTickMs = atMs;
-    this.#queue.push(atMs, () => this.#tick(member, atMs));
+    if (atMs >= simProcess.nextTickMs) return;
+    simProcess.nextTickMs = atMs;
+    this.#queue.push(atMs, () => this.#tick(simProcess, atMs));
   }
 
-  #tick(member: SimProcess, atMs: number): void {
+  #tick(simProcess: SimProcess, atMs: number): void {
     // This tick was superseded by an earlier one.
-    if (member.nextTickMs !== atMs) return;
-    member.nextTickMs = Infinity;
-    if (member.node.member !== member) return;
-    if (member.node.isPaused || member.machine.nextDeadlineMs <= member.localMs) {
-      return this.#dispatch(member, () => member.tick());
+    if (simProcess.nextTickMs !== atMs) return;
+    simProcess.nextTickMs = Infinity;
+    if (simProcess.node.simProcess !== simProcess) return;
+    if (simProcess.node.isPaused || simProcess.machine.nextDeadlineMs <= simProcess.localMs) {
+      return this.#dispatch(simProcess, () => simProcess.tick());
     }
-    this.#scheduleTick(member);
+    this.#scheduleTick(simProcess);
   }
 
   // Node lifecycle
@@ -222,26 +225,26 @@ export class Cluster implements ClusterState, SimWorld {
   /** Starts a node that is down. */
   start(id: number): void {
     const node = this.nodes.get(id);
-    if (node === undefined || node.member !== null) return;
+    if (node === undefined || node.simProcess !== null) return;
     node.clock = new NodeClock(this.nowMs);
-    const member = new SimProcess(node, this.#optionsOf(id), this);
-    node.member = member;
+    const simProcess = new SimProcess(node, this.#optionsOf(id), this);
+    node.simProcess = simProcess;
     this.note(
       id,
-      `starts with ${member.disk.directoryId}, log ${member.view.startOffset}..${member.view.endOffset}`,
+      `starts with ${simProcess.disk.directoryId}, log ${simProcess.localLog.startOffset}..${simProcess.localLog.endOffset}`,
     );
-    this.notifyInvariants((invariant) => invariant.started?.(node));
+    this.notifyInvariants((invariant) => invariant.onStarted?.(node));
     // Execute the effects that the machine queued in its constructor.
-    member.drive(() => undefined);
-    this.#scheduleTick(member);
+    simProcess.drive(() => undefined);
+    this.#scheduleTick(simProcess);
   }
 
   /** Kills the process. If `losesPower` is set, unsynced writes may be lost as well. */
   crash(id: number, losesPower: boolean): void {
     const node = this.nodes.get(id);
-    if (node?.member === null || node === undefined) return;
-    node.member.crash();
-    node.member = null;
+    if (node?.simProcess === null || node === undefined) return;
+    node.simProcess.crash();
+    node.simProcess = null;
     node.isPaused = false;
     node.deferred = [];
     if (losesPower) node.disk.losePower(this.random);
@@ -251,14 +254,14 @@ export class Cluster implements ClusterState, SimWorld {
   /** Replaces the disk of a stopped node with an empty one. */
   loseDisk(id: number): void {
     const node = this.nodes.get(id);
-    if (node === undefined || node.member !== null) return;
-    node.disk = this.#newDisk(id);
+    if (node === undefined || node.simProcess !== null) return;
+    node.disk = this.#createDisk(id);
     this.note(id, 'loses its disk');
   }
 
   pause(id: number): void {
     const node = this.nodes.get(id);
-    if (node?.member === null || node === undefined) return;
+    if (node?.simProcess === null || node === undefined) return;
     node.isPaused = true;
     this.note(id, 'is paused');
   }
@@ -269,7 +272,7 @@ export class Cluster implements ClusterState, SimWorld {
     node.isPaused = false;
     this.note(id, 'resumes');
     for (const event of node.deferred.splice(0)) event();
-    if (node.member !== null) this.#scheduleTick(node.member);
+    if (node.simProcess !== null) this.#scheduleTick(node.simProcess);
   }
 
   /** Changes the node's listener port, effective from its next startup. */
@@ -278,8 +281,8 @@ export class Cluster implements ClusterState, SimWorld {
   }
 
   /** Runs `event` on a process immediately, as a separate simulation event. */
-  runOn(member: SimProcess, event: () => void): void {
-    this.#dispatch(member, event);
+  runOn(simProcess: SimProcess, event: () => void): void {
+    this.#dispatch(simProcess, event);
   }
 
   fatal(message: string): void {
@@ -290,28 +293,30 @@ export class Cluster implements ClusterState, SimWorld {
 
   /** Sends a request to a node from an external client. */
   clientRequest(
-    member: SimProcess,
+    simProcess: SimProcess,
     apiKey: ServedApiKey,
     body: object,
     onResponse: (body: object) => void,
   ): void {
-    this.runOn(member, () => this.#handleRequest(member, apiKey, body, (effect) => onResponse(effect.body)));
+    this.runOn(simProcess, () =>
+      this.#handleRequest(simProcess, apiKey, body, (effect) => onResponse(effect.body)),
+    );
   }
 
   send(from: SimProcess, effect: OutboundRequest): void {
     const destinationId = Number(effect.destination.host.slice('node'.length));
     const { apiKey, correlationId, body } = effect;
     const epoch = senderEpoch(apiKey, body);
-    if (epoch !== null) this.notifyInvariants((invariant) => invariant.epochSent?.(from.node, epoch));
+    if (epoch !== null) this.notifyInvariants((invariant) => invariant.onEpochSent?.(from.node, epoch));
     const vote = requestedVote(apiKey, body);
     if (vote !== null && !vote.preVote)
-      this.notifyInvariants((invariant) => invariant.voted?.(from.node, vote));
+      this.notifyInvariants((invariant) => invariant.onVote?.(from.node, vote));
     const delays = this.network.delays(from.id, destinationId);
     // A lost request sometimes fails with a network error; otherwise the sender has to time out.
     if (delays.length === 0 && this.random.chance(0.3)) this.#failRequest(from, correlationId);
     for (const delayMs of delays) {
       this.schedule(delayMs, () => {
-        const server = this.nodes.get(destinationId)?.member ?? null;
+        const server = this.nodes.get(destinationId)?.simProcess ?? null;
         if (server === null) return this.#failRequest(from, correlationId);
         this.#dispatch(server, () => {
           if (apiKey === ApiKey.API_VERSIONS)
@@ -324,17 +329,17 @@ export class Cluster implements ClusterState, SimWorld {
     }
   }
 
-  sendResponse(member: SimProcess, effect: OutboundResponse): void {
+  sendResponse(simProcess: SimProcess, effect: OutboundResponse): void {
     const pending = this.#pendingRequests.get(effect.requestId);
     if (pending === undefined) return;
     this.#pendingRequests.delete(effect.requestId);
     const epoch = senderEpoch(effect.apiKey, effect.body);
-    if (epoch !== null) this.notifyInvariants((invariant) => invariant.epochSent?.(member.node, epoch));
+    if (epoch !== null) this.notifyInvariants((invariant) => invariant.onEpochSent?.(simProcess.node, epoch));
     if (effect.apiKey === ApiKey.VOTE && effect.body.topics[0]?.partitions[0]?.voteGranted === true) {
       const vote = requestedVote(ApiKey.VOTE, pending.body);
-      if (vote !== null) this.notifyInvariants((invariant) => invariant.voted?.(member.node, vote));
+      if (vote !== null) this.notifyInvariants((invariant) => invariant.onVote?.(simProcess.node, vote));
     }
-    pending.onResponse(effect, member);
+    pending.onResponse(effect, simProcess);
   }
 
   #handleRequest(
@@ -365,10 +370,10 @@ export class Cluster implements ClusterState, SimWorld {
     let snapshot: Snapshot | null = null;
     let { body }: { body: object } = effect;
     if (effect.records !== null) {
-      const { view } = server;
-      const first = view.indexAfter(effect.records.fromOffset);
+      const { localLog } = server;
+      const first = localLog.indexAfter(effect.records.fromOffset);
       const { endOffset } = effect.records;
-      batches = view.batches
+      batches = localLog.batches
         // Return a random number of batches, as a size limit would.
         .slice(first, first + this.random.between(1, 6))
         .filter((batch) => batch.endOffset <= endOffset);
@@ -400,7 +405,7 @@ export class Cluster implements ClusterState, SimWorld {
     for (const delayMs of this.network.delays(server.id, from.id)) {
       this.scheduleOn(from, delayMs, () => {
         // Evaluate this first, because handling the response changes the follower's log and role.
-        const isAwaited = from.leaderContact.isAwaited(correlationId, from.view.endOffset, from.localMs);
+        const isAwaited = from.leaderContact.isAwaited(correlationId, from.localLog.endOffset, from.localMs);
         from.drive(
           (machine, nowMs) => machine.onResponse(correlationId, body, received?.batches ?? [], nowMs),
           received,
@@ -451,7 +456,7 @@ export class Cluster implements ClusterState, SimWorld {
     return endpointsOf(id).map((endpoint) => (port === undefined ? endpoint : { ...endpoint, port }));
   }
 
-  #newDisk(id: number): Disk {
+  #createDisk(id: number): Disk {
     const diskIndex = this.#diskCounts.get(id) ?? 0;
     this.#diskCounts.set(id, diskIndex + 1);
     const disk = new Disk(directoryIdOf(id, diskIndex));

@@ -88,7 +88,7 @@ export class Disk {
     }
     this.#unsynced = [];
     this.durable = this.written.copy();
-    return readStartState(this);
+    return readInitialState(this);
   }
 
   /** Whether the batch, or a snapshot that includes it, would survive a power failure. */
@@ -114,7 +114,7 @@ function applyTo(log: MemoryLog, change: LogChange): boolean {
   }
 }
 
-function readStartState(disk: Disk): RaftInitialState {
+function readInitialState(disk: Disk): RaftInitialState {
   const { written, election } = disk;
   const epochs: { epoch: number; startOffset: number }[] = [];
   const controlRecords: { readonly offset: number; readonly record: QuorumRecord }[] = [];

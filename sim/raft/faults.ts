@@ -79,11 +79,11 @@ export const FAULTS = {
   resign: (cluster) =>
     onLeader(cluster, (leader) => leader.drive((machine, nowMs) => machine.resign(machine.epoch, nowMs))),
   shutdown: (cluster, random) => {
-    const member = cluster.nodes.get(leaderOrRandomNodeId(cluster, random))?.member ?? null;
-    if (member === null) return;
-    member.isShuttingDown = true;
-    cluster.runOn(member, () => member.drive((machine, nowMs) => machine.shutdown(nowMs)));
-    cluster.scheduleOn(member, random.between(100, 2500), () => cluster.crash(member.id, false));
+    const simProcess = cluster.nodes.get(leaderOrRandomNodeId(cluster, random))?.simProcess ?? null;
+    if (simProcess === null) return;
+    simProcess.isShuttingDown = true;
+    cluster.runOn(simProcess, () => simProcess.drive((machine, nowMs) => machine.shutdown(nowMs)));
+    cluster.scheduleOn(simProcess, random.between(100, 2500), () => cluster.crash(simProcess.id, false));
   },
   // Clocks
   /** A node's clock runs at 0.3 to 3.2 times the normal rate. */
@@ -106,19 +106,20 @@ export const FAULTS = {
   'lose-disk': (cluster, random) => loseDisk(cluster, randomNodeId(cluster, random), random),
   /** A misbehaving peer sends an invalid request. */
   nonsense: (cluster, random) => {
-    const member = randomNode(cluster, random).member;
-    if (member !== null) sendInvalidRequest(cluster, member, random);
+    const simProcess = randomNode(cluster, random).simProcess;
+    if (simProcess !== null) sendInvalidRequest(cluster, simProcess, random);
   },
   // Log
-  snapshot: (cluster, random) => onRandomNode(cluster, random, (member) => void member.beginSnapshot()),
+  snapshot: (cluster, random) =>
+    onRandomNode(cluster, random, (simProcess) => void simProcess.beginSnapshot()),
   /** A node deletes the log before its latest snapshot. */
   'drop-start': (cluster, random) =>
-    onRandomNode(cluster, random, (member) => void member.deleteLogBeforeSnapshot()),
+    onRandomNode(cluster, random, (simProcess) => void simProcess.deleteLogBeforeSnapshot()),
   /** Every process that considers itself the leader appends several batches. */
   burst: (cluster, random) => {
     const count = random.between(3, 12);
-    for (const member of cluster.processes) {
-      if (member.isLeading) cluster.runOn(member, () => appendMany(member, count));
+    for (const simProcess of cluster.processes) {
+      if (simProcess.isLeader) cluster.runOn(simProcess, () => appendMany(simProcess, count));
     }
   },
   // Voter set
@@ -179,12 +180,12 @@ function loseDisk(cluster: Cluster, id: number, random: Random): void {
 }
 
 /** Returns a trap action that makes the node lose power after `delayMs` and restart immediately. */
-function powerCycleAfter(cluster: Cluster, delayMs: number): (member: SimProcess) => void {
-  return (member) =>
+function powerCycleAfter(cluster: Cluster, delayMs: number): (simProcess: SimProcess) => void {
+  return (simProcess) =>
     cluster.schedule(delayMs, () => {
-      if (member.node.member !== member) return;
-      cluster.crash(member.id, true);
-      cluster.start(member.id);
+      if (simProcess.node.simProcess !== simProcess) return;
+      cluster.crash(simProcess.id, true);
+      cluster.start(simProcess.id);
     });
 }
 
@@ -217,32 +218,32 @@ function strandCandidate(cluster: Cluster, random: Random): void {
  * Isolates the node from everything but the brokers. Unless the partition heals first, the node later loses
  * its disk and the partition ends.
  */
-function isolateAndLoseDisk(cluster: Cluster, member: SimProcess, random: Random): void {
+function isolateAndLoseDisk(cluster: Cluster, simProcess: SimProcess, random: Random): void {
   const { network } = cluster;
-  split(cluster, (id) => id === member.id || !cluster.canBecomeVoter(id));
-  cluster.scheduleOn(member, random.between(2000, 6000), () => {
-    if (![...cluster.nodes.keys()].some((id) => network.isBlocked(member.id, id))) return;
-    loseDisk(cluster, member.id, random);
+  split(cluster, (id) => id === simProcess.id || !cluster.canBecomeVoter(id));
+  cluster.scheduleOn(simProcess, random.between(2000, 6000), () => {
+    if (![...cluster.nodes.keys()].some((id) => network.isBlocked(simProcess.id, id))) return;
+    loseDisk(cluster, simProcess.id, random);
     network.heal();
   });
 }
 
-function onRandomNode(cluster: Cluster, random: Random, event: (member: SimProcess) => void): void {
-  const member = cluster.nodes.get(randomNodeId(cluster, random))?.member ?? null;
-  if (member !== null) cluster.runOn(member, () => event(member));
+function onRandomNode(cluster: Cluster, random: Random, event: (simProcess: SimProcess) => void): void {
+  const simProcess = cluster.nodes.get(randomNodeId(cluster, random))?.simProcess ?? null;
+  if (simProcess !== null) cluster.runOn(simProcess, () => event(simProcess));
 }
 
-function onLeader(cluster: Cluster, event: (member: SimProcess) => void): void {
+function onLeader(cluster: Cluster, event: (simProcess: SimProcess) => void): void {
   const { leader } = cluster;
   if (leader !== null) {
     cluster.runOn(leader, () => {
-      if (leader.isLeading) event(leader);
+      if (leader.isLeader) event(leader);
     });
   }
 }
 
-function appendMany(member: SimProcess, count: number): void {
-  for (let i = 0; i < count && member.isLeading; i++) member.append(1);
+function appendMany(simProcess: SimProcess, count: number): void {
+  for (let i = 0; i < count && simProcess.isLeader; i++) simProcess.append(1);
 }
 
 function addVoter(cluster: Cluster, random: Random): void {

@@ -72,9 +72,9 @@ export function versionOf(apiKey: ServedApiKey): number {
 }
 
 /** Returns the directory ID of a node's nth disk. */
-export function directoryIdOf(nodeId: number, disk = 0): Uuid {
+export function directoryIdOf(nodeId: number, diskIndex = 0): Uuid {
   const bytes = Buffer.alloc(16, nodeId);
-  bytes[0] = disk + 1;
+  bytes[0] = diskIndex + 1;
   return uuidFromBytes(bytes, 0);
 }
 
@@ -82,10 +82,10 @@ export function endpointsOf(nodeId: number): readonly Endpoint[] {
   return [{ name: 'CONTROLLER', host: `node${nodeId}`, port: 9093 }];
 }
 
-export function voterOf(nodeId: number, disk = 0): Voter {
+export function voterOf(nodeId: number, diskIndex = 0): Voter {
   return {
     voterId: nodeId,
-    voterDirectoryId: directoryIdOf(nodeId, disk),
+    voterDirectoryId: directoryIdOf(nodeId, diskIndex),
     endpoints: endpointsOf(nodeId),
     minSupportedVersion: 0,
     maxSupportedVersion: 1,

@@ -22,7 +22,7 @@ interface Request {
  * Sends an invalid request from a misbehaving peer. The node must reject it in any state, without changing
  * the leader, its vote or the committed log.
  */
-export function sendInvalidRequest(cluster: Cluster, member: SimProcess, random: Random): void {
+export function sendInvalidRequest(cluster: Cluster, simProcess: SimProcess, random: Random): void {
   const buildRequest = random.pick([
     wrongClusterId,
     staleEpoch,
@@ -30,9 +30,9 @@ export function sendInvalidRequest(cluster: Cluster, member: SimProcess, random:
     offsetBeyondLogEnd,
     wrongTopic,
   ]);
-  const { apiKey, body } = buildRequest(member, random);
-  cluster.note(member.id, `receives an invalid request: ${buildRequest.name}, API ${apiKey}`);
-  cluster.clientRequest(member, apiKey, body, (response) => {
+  const { apiKey, body } = buildRequest(simProcess, random);
+  cluster.note(simProcess.id, `receives an invalid request: ${buildRequest.name}, API ${apiKey}`);
+  cluster.clientRequest(simProcess, apiKey, body, (response) => {
     assert(
       !JSON.stringify(response).includes('"voteGranted":true'),
       'an invalid request must not be granted a vote',
@@ -40,53 +40,58 @@ export function sendInvalidRequest(cluster: Cluster, member: SimProcess, random:
   });
 }
 
-function wrongClusterId(member: SimProcess, random: Random): Request {
-  const epoch = member.machine.epoch + random.below(3);
+function wrongClusterId(simProcess: SimProcess, random: Random): Request {
+  const epoch = simProcess.machine.epoch + random.below(3);
   return random.pick([
-    voteRequest(member, { clusterId: 'another', epoch, voter: directoryIdOf(member.id) }),
-    beginQuorumEpochRequest(member, 'another', epoch),
-    fetchRequest(member, { clusterId: 'another', epoch, offset: 0, lastEpoch: 0 }),
+    voteRequest(simProcess, { clusterId: 'another', epoch, voter: directoryIdOf(simProcess.id) }),
+    beginQuorumEpochRequest(simProcess, 'another', epoch),
+    fetchRequest(simProcess, { clusterId: 'another', epoch, offset: 0, lastEpoch: 0 }),
   ]);
 }
 
-function staleEpoch(member: SimProcess, random: Random): Request {
-  const epoch = Math.max(0, member.machine.epoch - 1 - random.below(2));
-  if (epoch >= member.machine.epoch) return wrongClusterId(member, random);
+function staleEpoch(simProcess: SimProcess, random: Random): Request {
+  const epoch = Math.max(0, simProcess.machine.epoch - 1 - random.below(2));
+  if (epoch >= simProcess.machine.epoch) return wrongClusterId(simProcess, random);
   return random.pick([
-    voteRequest(member, { clusterId: CLUSTER_ID, epoch, voter: member.disk.directoryId }),
-    beginQuorumEpochRequest(member, CLUSTER_ID, epoch),
-    fetchRequest(member, { clusterId: CLUSTER_ID, epoch, offset: member.view.endOffset, lastEpoch: epoch }),
+    voteRequest(simProcess, { clusterId: CLUSTER_ID, epoch, voter: simProcess.disk.directoryId }),
+    beginQuorumEpochRequest(simProcess, CLUSTER_ID, epoch),
+    fetchRequest(simProcess, {
+      clusterId: CLUSTER_ID,
+      epoch,
+      offset: simProcess.localLog.endOffset,
+      lastEpoch: epoch,
+    }),
   ]);
 }
 
 /** A Vote request addressed to a directory ID that the node does not have. */
-function wrongDirectoryId(member: SimProcess): Request {
-  return voteRequest(member, {
+function wrongDirectoryId(simProcess: SimProcess): Request {
+  return voteRequest(simProcess, {
     clusterId: CLUSTER_ID,
-    epoch: member.machine.epoch,
-    voter: directoryIdOf(member.id, UNUSED_DISK_INDEX),
+    epoch: simProcess.machine.epoch,
+    voter: directoryIdOf(simProcess.id, UNUSED_DISK_INDEX),
   });
 }
 
 /** A Fetch from an observer that claims a longer log than any node has. */
-function offsetBeyondLogEnd(member: SimProcess, random: Random): Request {
-  const { epoch } = member.machine;
-  const offset = member.view.endOffset + random.between(1, 1_000_000);
-  return fetchRequest(member, { clusterId: CLUSTER_ID, epoch, offset, lastEpoch: epoch });
+function offsetBeyondLogEnd(simProcess: SimProcess, random: Random): Request {
+  const { epoch } = simProcess.machine;
+  const offset = simProcess.localLog.endOffset + random.between(1, 1_000_000);
+  return fetchRequest(simProcess, { clusterId: CLUSTER_ID, epoch, offset, lastEpoch: epoch });
 }
 
 /** A Vote request for a partition other than the metadata log. */
-function wrongTopic(member: SimProcess): Request {
-  const { apiKey, body } = voteRequest(member, {
+function wrongTopic(simProcess: SimProcess): Request {
+  const { apiKey, body } = voteRequest(simProcess, {
     clusterId: CLUSTER_ID,
-    epoch: member.machine.epoch,
-    voter: member.disk.directoryId,
+    epoch: simProcess.machine.epoch,
+    voter: simProcess.disk.directoryId,
   });
   return { apiKey, body: JSON.parse(JSON.stringify(body).replaceAll(TOPIC, 'records')) as object };
 }
 
 function voteRequest(
-  member: SimProcess,
+  simProcess: SimProcess,
   fields: { readonly clusterId: string; readonly epoch: number; readonly voter: string },
 ): Request {
   const partition = {
@@ -100,10 +105,10 @@ function voteRequest(
     preVote: false,
   };
   const topics = [{ topicName: TOPIC, partitions: [partition] }];
-  return { apiKey: ApiKey.VOTE, body: { clusterId: fields.clusterId, voterId: member.id, topics } };
+  return { apiKey: ApiKey.VOTE, body: { clusterId: fields.clusterId, voterId: simProcess.id, topics } };
 }
 
-function beginQuorumEpochRequest(member: SimProcess, clusterId: string, leaderEpoch: number): Request {
+function beginQuorumEpochRequest(simProcess: SimProcess, clusterId: string, leaderEpoch: number): Request {
   const partition = {
     partitionIndex: 0,
     voterDirectoryId: ZERO_UUID,
@@ -114,12 +119,12 @@ function beginQuorumEpochRequest(member: SimProcess, clusterId: string, leaderEp
   const leaderEndpoints = endpointsOf(UNKNOWN_NODE_ID);
   return {
     apiKey: ApiKey.BEGIN_QUORUM_EPOCH,
-    body: { clusterId, voterId: member.id, topics, leaderEndpoints },
+    body: { clusterId, voterId: simProcess.id, topics, leaderEndpoints },
   };
 }
 
 function fetchRequest(
-  member: SimProcess,
+  simProcess: SimProcess,
   fields: {
     readonly clusterId: string;
     readonly epoch: number;
@@ -134,7 +139,7 @@ function fetchRequest(
     lastFetchedEpoch: fields.lastEpoch,
     partitionMaxBytes: 1 << 20,
     replicaDirectoryId: directoryIdOf(UNKNOWN_NODE_ID),
-    highWatermark: member.machine.highWatermark,
+    highWatermark: simProcess.machine.highWatermark,
   };
   return {
     apiKey: ApiKey.FETCH,

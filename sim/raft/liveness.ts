@@ -22,9 +22,9 @@ export function heal(cluster: Cluster, down: ReadonlySet<number> = new Set()): v
   cluster.trap = null;
   cluster.network.conditions = RELIABLE_NETWORK;
   for (const node of cluster.nodes.values()) {
-    const { member } = node;
+    const { simProcess } = node;
     // Restart processes that have failed or are shutting down.
-    if (member !== null && (member.machine.failure !== null || member.isShuttingDown)) {
+    if (simProcess !== null && (simProcess.machine.failure !== null || simProcess.isShuttingDown)) {
       cluster.crash(node.id, false);
     }
     node.speed.reset();
@@ -39,11 +39,11 @@ export function heal(cluster: Cluster, down: ReadonlySet<number> = new Set()): v
  * Picks nodes that can stay down while the remaining voters still form a majority. The result may be empty.
  */
 export function drawMinority(cluster: Cluster): ReadonlySet<number> {
-  const dead = new Set<number>();
+  const down = new Set<number>();
   for (const id of cluster.nodes.keys()) {
-    if (cluster.random.chance(0.5) && hasQuorum(cluster, new Set([...dead, id]))) dead.add(id);
+    if (cluster.random.chance(0.5) && hasQuorum(cluster, new Set([...down, id]))) down.add(id);
   }
-  return dead;
+  return down;
 }
 
 /**
@@ -59,8 +59,10 @@ export function checkLiveness(cluster: Cluster): boolean {
     return true;
   } catch (error) {
     // A voter change that was in flight may have made the stopped nodes necessary for a majority.
-    const dead = [...cluster.nodes.values()].filter(({ member }) => member === null).map(({ id }) => id);
-    if (!hasQuorum(cluster, new Set(dead))) return false;
+    const down = [...cluster.nodes.values()]
+      .filter(({ simProcess }) => simProcess === null)
+      .map(({ id }) => id);
+    if (!hasQuorum(cluster, new Set(down))) return false;
     throw error;
   }
 }
@@ -88,12 +90,13 @@ function commitEverywhere(cluster: Cluster): void {
     if (targetOffset === Infinity || writer !== leader) {
       writer = leader;
       cluster.runOn(leader, () => {
-        if (leader.isLeading) leader.append(1);
+        if (leader.isLeader) leader.append(1);
       });
       targetOffset = leader.machine.logEndOffset;
     }
     return cluster.processes.every(
-      (member) => member.machine.highWatermark >= targetOffset && member.publishedOffset >= targetOffset,
+      (simProcess) =>
+        simProcess.machine.highWatermark >= targetOffset && simProcess.publishedOffset >= targetOffset,
     );
   });
 }
@@ -113,7 +116,7 @@ function changeVoters(cluster: Cluster): void {
     isInFlight = true;
     // Back off before each attempt. The leader may crash in the meantime.
     cluster.schedule(300, () => {
-      if (leader.node.member !== leader) {
+      if (leader.node.simProcess !== leader) {
         isInFlight = false;
         return;
       }
@@ -140,7 +143,7 @@ function chooseChange(cluster: Cluster): VoterChange | null {
   const voters = leader?.machine.voters ?? null;
   if (voters === null) return null;
   const unavailable = voters.voters.find(
-    (voter) => !hasDisk(cluster, voter) || cluster.nodes.get(voter.voterId)?.member === null,
+    (voter) => !hasDisk(cluster, voter) || cluster.nodes.get(voter.voterId)?.simProcess === null,
   );
   if (unavailable !== undefined && voters.size > 1) {
     const { id: voterId, directoryId: voterDirectoryId } = replicaKeyOf(unavailable);

@@ -27,27 +27,27 @@ export interface CastVote {
 /** Callbacks through which invariants observe a node. */
 export interface Hooks {
   /** A process has started and loaded its state from disk. */
-  started?(node: SimNode): void;
+  onStarted?(node: SimNode): void;
   /** An event has been processed and its effects dispatched. */
   afterEvent?(node: SimNode): void;
-  becameLeader?(node: SimNode, epoch: number): void;
+  onBecameLeader?(node: SimNode, epoch: number): void;
   /** A leader appended a batch. */
-  appended?(node: SimNode, batch: Batch): void;
+  onAppended?(node: SimNode, batch: Batch): void;
   /** A follower accepted a batch from its leader. */
-  fetched?(node: SimNode, batch: Batch): void;
-  truncating?(node: SimNode, endOffset: number): void;
+  onFetched?(node: SimNode, batch: Batch): void;
+  onTruncating?(node: SimNode, endOffset: number): void;
   /** The records from `endOffset` on never reached the disk. */
-  writeFailed?(node: SimNode, endOffset: number): void;
+  onWriteFailed?(node: SimNode, endOffset: number): void;
   /** The high watermark advanced. */
-  committed?(node: SimNode, offset: number): void;
-  voted?(node: SimNode, vote: CastVote): void;
+  onCommitted?(node: SimNode, offset: number): void;
+  onVote?(node: SimNode, vote: CastVote): void;
   /** The node sent a message with this epoch. */
-  epochSent?(node: SimNode, epoch: number): void;
-  installingSnapshot?(node: SimNode, snapshot: Snapshot): void;
+  onEpochSent?(node: SimNode, epoch: number): void;
+  onInstallingSnapshot?(node: SimNode, snapshot: Snapshot): void;
   /** The node wrote a local snapshot. */
-  snapshotWritten?(node: SimNode, snapshot: Snapshot): void;
+  onSnapshotWritten?(node: SimNode, snapshot: Snapshot): void;
   /** The node published the image of all records before `offset`. */
-  published?(node: SimNode, offset: number, image: number): void;
+  onPublished?(node: SimNode, offset: number, image: number): void;
 }
 
 /** The simulated environment that a process runs in. */
@@ -55,9 +55,9 @@ export interface SimWorld {
   readonly nowMs: number;
   readonly random: Random;
   /** Schedules an event on the process. The event is dropped if the process has crashed by then. */
-  scheduleOn(member: SimProcess, delayMs: number, run: () => void): void;
-  send(member: SimProcess, effect: OutboundRequest): void;
-  sendResponse(member: SimProcess, effect: OutboundResponse): void;
+  scheduleOn(simProcess: SimProcess, delayMs: number, run: () => void): void;
+  send(simProcess: SimProcess, effect: OutboundRequest): void;
+  sendResponse(simProcess: SimProcess, effect: OutboundResponse): void;
   notifyInvariants(call: (hooks: Hooks) => void): void;
   note(nodeId: number, message: string): void;
   nextValue(): number;
@@ -71,7 +71,7 @@ export interface SimNode {
   clock: NodeClock;
   speed: DiskSpeed;
   /** The running process, or null while the node is down. */
-  member: SimProcess | null;
+  simProcess: SimProcess | null;
   isPaused: boolean;
   /** Events that became due while the process was paused. */
   deferred: (() => void)[];
@@ -129,8 +129,8 @@ export class SimProcess {
   /**
    * The log as the machine sees it, which is what the disk will hold once all pending operations complete.
    */
-  readonly view: MemoryLog;
-  isLeading = false;
+  readonly localLog: MemoryLog;
+  isLeader = false;
   /** The controller's image includes all records before this offset. */
   publishedOffset: number;
   image: number;
@@ -140,8 +140,8 @@ export class SimProcess {
   /** Virtual time of the next scheduled tick. */
   nextTickMs = Infinity;
   readonly #world: SimWorld;
-  readonly #log: LogWriter;
-  readonly #elections: ElectionWriter;
+  readonly #logWriter: LogWriter;
+  readonly #electionWriter: ElectionWriter;
   #payload: ResponsePayload | null = null;
   /** The snapshot whose chunks are being fetched. */
   #downloaded: Snapshot | null = null;
@@ -159,13 +159,13 @@ export class SimProcess {
     this.options = options;
     this.#world = world;
     const start = this.disk.open();
-    this.view = this.disk.written.copy();
+    this.localLog = this.disk.written.copy();
     const snapshot = this.disk.latestSnapshot;
     this.publishedOffset = snapshot?.id.endOffset ?? 0;
     this.image = snapshot?.image ?? EMPTY_IMAGE;
     const schedule = (delayMs: number, run: () => void): void => world.scheduleOn(this, delayMs, run);
-    this.#log = new LogWriter(this, world.random, schedule);
-    this.#elections = new ElectionWriter(this, world.random, schedule);
+    this.#logWriter = new LogWriter(this, world.random, schedule);
+    this.#electionWriter = new ElectionWriter(this, world.random, schedule);
     this.machine = new RaftMachine(options, start, this.localMs);
   }
 
@@ -236,7 +236,7 @@ export class SimProcess {
       if (isStale || this.isInstallingSnapshot) return;
       disk.addSnapshot(snapshot);
       this.#world.note(this.id, `wrote snapshot ${endOffset}-${epoch}`);
-      this.#world.notifyInvariants((hooks) => hooks.snapshotWritten?.(this.node, snapshot));
+      this.#world.notifyInvariants((hooks) => hooks.onSnapshotWritten?.(this.node, snapshot));
       this.drive((_, nowMs) => machine.onSnapshotWritten({ id, sizeBytes: snapshot.sizeBytes }, nowMs));
     });
     return true;
@@ -248,9 +248,9 @@ export class SimProcess {
    */
   deleteLogBeforeSnapshot(): boolean {
     const startOffset = this.disk.latestSnapshot?.id.endOffset ?? 0;
-    if (this.isInstallingSnapshot || startOffset <= this.view.startOffset) return false;
+    if (this.isInstallingSnapshot || startOffset <= this.localLog.startOffset) return false;
     if (this.publishedOffset < startOffset) return false;
-    this.view.advanceStartOffset(startOffset);
+    this.localLog.advanceStartOffset(startOffset);
     this.disk.apply({ kind: 'drop', startOffset });
     this.#world.note(this.id, `drops the log before ${startOffset}`);
     this.drive((machine, nowMs) => machine.onLogStartAdvanced(startOffset, nowMs));
@@ -258,7 +258,7 @@ export class SimProcess {
   }
 
   get isInstallingSnapshot(): boolean {
-    return this.#log.hasPendingInstall;
+    return this.#logWriter.hasPendingInstall;
   }
 
   /** Applies committed, written batches up to `offset` to the image. */
@@ -270,7 +270,9 @@ export class SimProcess {
       assert(batch.baseOffset === this.publishedOffset, 'published batches must be contiguous');
       this.image = applyBatch(this.image, batch);
       this.publishedOffset = batch.endOffset;
-      this.#world.notifyInvariants((hooks) => hooks.published?.(this.node, this.publishedOffset, this.image));
+      this.#world.notifyInvariants((hooks) =>
+        hooks.onPublished?.(this.node, this.publishedOffset, this.image),
+      );
     }
   }
 
@@ -284,21 +286,21 @@ export class SimProcess {
   writeFailed(): void {
     const { endOffset } = this.disk.written;
     this.#world.note(this.id, `a write failed at ${endOffset}`);
-    this.#world.notifyInvariants((hooks) => hooks.writeFailed?.(this.node, endOffset));
+    this.#world.notifyInvariants((hooks) => hooks.onWriteFailed?.(this.node, endOffset));
     this.drive((machine, nowMs) => machine.onWriteFailed(endOffset, nowMs));
   }
 
   /** Simulates a crash. Writes in progress may or may not reach the disk. */
   crash(): void {
-    this.#log.crash();
-    this.#elections.crash();
+    this.#logWriter.crash();
+    this.#electionWriter.crash();
   }
 
   #appendAsLeader(batch: Batch): void {
-    assert(batch.baseOffset === this.view.endOffset, 'log batches must be contiguous');
-    this.view.batches.push(batch);
-    this.#world.notifyInvariants((hooks) => hooks.appended?.(this.node, batch));
-    this.#log.push({ kind: 'append', batch });
+    assert(batch.baseOffset === this.localLog.endOffset, 'log batches must be contiguous');
+    this.localLog.batches.push(batch);
+    this.#world.notifyInvariants((hooks) => hooks.onAppended?.(this.node, batch));
+    this.#logWriter.push({ kind: 'append', batch });
   }
 
   #appendControl(baseOffset: number, epoch: number, records: readonly LeaderRecord[]): void {
@@ -322,18 +324,18 @@ export class SimProcess {
 
   #appendFetched(endOffset: number): void {
     for (const batch of this.#payload?.batches ?? []) {
-      if (batch.endOffset > endOffset || batch.baseOffset < this.view.endOffset) continue;
-      this.#world.notifyInvariants((hooks) => hooks.fetched?.(this.node, batch));
-      this.view.batches.push(batch);
-      this.#log.push({ kind: 'append', batch });
+      if (batch.endOffset > endOffset || batch.baseOffset < this.localLog.endOffset) continue;
+      this.#world.notifyInvariants((hooks) => hooks.onFetched?.(this.node, batch));
+      this.localLog.batches.push(batch);
+      this.#logWriter.push({ kind: 'append', batch });
     }
-    assert(this.view.endOffset === endOffset, 'log batches must be contiguous');
+    assert(this.localLog.endOffset === endOffset, 'log batches must be contiguous');
   }
 
   #freeze(id: SnapshotId): void {
     const snapshot = this.#downloaded;
     const generation = this.#downloadGeneration;
-    this.#log.push({
+    this.#logWriter.push({
       kind: 'freeze',
       done: (isUsable) => {
         // A download that was discarded in the meantime is dropped without notifying the machine.
@@ -356,9 +358,9 @@ export class SimProcess {
       snapshot !== null && compareSnapshots(snapshot.id, id) === 0,
       'a snapshot must be frozen before it is installed',
     );
-    this.#world.notifyInvariants((hooks) => hooks.installingSnapshot?.(this.node, snapshot));
-    this.view.resetTo(id.endOffset);
-    this.#log.push({ kind: 'install', snapshot });
+    this.#world.notifyInvariants((hooks) => hooks.onInstallingSnapshot?.(this.node, snapshot));
+    this.localLog.resetTo(id.endOffset);
+    this.#logWriter.push({ kind: 'install', snapshot });
   }
 
   #execute(effect: RaftEffect): void {
@@ -367,24 +369,24 @@ export class SimProcess {
       case 'send':
         if (effect.apiKey === ApiKey.FETCH) {
           const deadlineMs = this.localMs + this.options.timeouts.requestTimeoutMs;
-          this.leaderContact.onFetchSent(effect.correlationId, this.view.endOffset, deadlineMs);
+          this.leaderContact.onFetchSent(effect.correlationId, this.localLog.endOffset, deadlineMs);
         }
         return world.send(this, effect);
       case 'respond':
         return world.sendResponse(this, effect);
       case 'persist-election':
-        return this.#elections.push(effect.ticket, effect.state);
+        return this.#electionWriter.push(effect.ticket, effect.state);
       case 'append-control':
         return this.#appendControl(effect.baseOffset, effect.epoch, effect.records);
       case 'append-fetched':
         return this.#appendFetched(effect.endOffset);
       case 'flush':
-        return this.#log.push({ kind: 'flush', ticket: effect.ticket });
+        return this.#logWriter.push({ kind: 'flush', ticket: effect.ticket });
       case 'truncate':
         world.note(this.id, `truncates to ${effect.endOffset}`);
-        world.notifyInvariants((hooks) => hooks.truncating?.(this.node, effect.endOffset));
-        this.view.truncate(effect.endOffset);
-        return this.#log.push({ kind: 'truncate', endOffset: effect.endOffset });
+        world.notifyInvariants((hooks) => hooks.onTruncating?.(this.node, effect.endOffset));
+        this.localLog.truncate(effect.endOffset);
+        return this.#logWriter.push({ kind: 'truncate', endOffset: effect.endOffset });
       case 'begin-snapshot':
       case 'discard-snapshot':
         this.#downloadGeneration++;
@@ -399,16 +401,16 @@ export class SimProcess {
         world.note(this.id, `installs snapshot ${effect.id.endOffset}-${effect.id.epoch}`);
         return this.#install(effect.id);
       case 'high-watermark':
-        world.notifyInvariants((hooks) => hooks.committed?.(this.node, effect.offset));
-        return this.#log.push({ kind: 'publish', offset: effect.offset });
+        world.notifyInvariants((hooks) => hooks.onCommitted?.(this.node, effect.offset));
+        return this.#logWriter.push({ kind: 'publish', offset: effect.offset });
       case 'leader':
         return world.note(this.id, `sees leader ${effect.leaderId} in epoch ${effect.epoch}`);
       case 'lead':
-        this.isLeading = true;
+        this.isLeader = true;
         world.note(this.id, `leads epoch ${effect.epoch} from offset ${effect.epochStartOffset}`);
-        return world.notifyInvariants((hooks) => hooks.becameLeader?.(this.node, effect.epoch));
+        return world.notifyInvariants((hooks) => hooks.onBecameLeader?.(this.node, effect.epoch));
       case 'stop-leading':
-        this.isLeading = false;
+        this.isLeader = false;
         return world.note(this.id, `stops leading epoch ${effect.epoch}`);
       case 'warn':
         return world.note(this.id, `warns: ${JSON.stringify(effect.fields)}`);

@@ -80,11 +80,11 @@ export function simulateRaft(run: RaftRun): RaftResult {
 }
 
 /** Describes a node's state for the end of a failing run's trace. */
-function describeNode({ member, isPaused, disk }: SimNode): string {
-  if (member === null) return 'is down';
-  const { machine, view } = member;
+function describeNode({ simProcess, isPaused, disk }: SimNode): string {
+  if (simProcess === null) return 'is down';
+  const { machine, localLog } = simProcess;
   const role = `${machine.role}${isPaused ? ' (paused)' : ''} in epoch ${machine.epoch} with leader ${machine.leaderId}`;
-  const log = `log ${view.startOffset}..${view.endOffset}, committed ${machine.highWatermark}`;
+  const log = `log ${localLog.startOffset}..${localLog.endOffset}, committed ${machine.highWatermark}`;
   return `is ${role}; ${log}; directory ${disk.directoryId}; voters ${machine.voters?.toString()}`;
 }
 
@@ -149,10 +149,10 @@ function scheduleAppends(
       if (!faultPhase.isActive) return;
       const count = random.between(1, 3);
       // Every process that believes it is the leader appends, including deposed leaders.
-      for (const member of cluster.processes) {
-        if (member.isLeading) {
-          cluster.runOn(member, () => {
-            if (member.isLeading) member.append(count);
+      for (const simProcess of cluster.processes) {
+        if (simProcess.isLeader) {
+          cluster.runOn(simProcess, () => {
+            if (simProcess.isLeader) simProcess.append(count);
           });
         }
       }

@@ -36,7 +36,7 @@ const VERY_LOSSY: NetworkConditions = {
 };
 const LOSSY: NetworkConditions = { dropChance: 0.02, duplicateChance: 0.02, lateChance: 0.03, lateMs: 600 };
 
-const LOG: Weights = { snapshot: 3, 'drop-start': 2, burst: 2 };
+const LOG_ACTIONS: Weights = { snapshot: 3, 'drop-start': 2, burst: 2 };
 const NETWORK: Weights = {
   isolate: 2,
   'isolate-leader': 3,
@@ -76,19 +76,22 @@ const MEMBERSHIP: Weights = {
   upgrade: 1,
 };
 
-const EVERYTHING = merge(LOG, NETWORK, CRASH, POWER, PAUSE, SKEW, DISK, MEMBERSHIP);
+const EVERYTHING = merge(LOG_ACTIONS, NETWORK, CRASH, POWER, PAUSE, SKEW, DISK, MEMBERSHIP);
 
 /** One scenario per fault category, followed by scenarios that target known pitfalls in Raft and KRaft. */
 const RECIPES = {
-  calm: { faults: LOG, faultEveryMs: 500 },
-  network: { faults: merge(LOG, NETWORK), networkConditions: VERY_LOSSY },
-  crash: { faults: merge(LOG, CRASH), networkConditions: LOSSY },
-  power: { faults: merge(LOG, POWER), networkConditions: LOSSY },
-  pause: { faults: merge(LOG, PAUSE, { crash: 1, start: 2 }) },
-  skew: { faults: merge(LOG, SKEW, { 'isolate-leader': 1, 'heal-network': 2 }), networkConditions: LOSSY },
-  disk: { faults: merge(LOG, DISK), kraftVersion: 1, networkConditions: LOSSY },
+  calm: { faults: LOG_ACTIONS, faultEveryMs: 500 },
+  network: { faults: merge(LOG_ACTIONS, NETWORK), networkConditions: VERY_LOSSY },
+  crash: { faults: merge(LOG_ACTIONS, CRASH), networkConditions: LOSSY },
+  power: { faults: merge(LOG_ACTIONS, POWER), networkConditions: LOSSY },
+  pause: { faults: merge(LOG_ACTIONS, PAUSE, { crash: 1, start: 2 }) },
+  skew: {
+    faults: merge(LOG_ACTIONS, SKEW, { 'isolate-leader': 1, 'heal-network': 2 }),
+    networkConditions: LOSSY,
+  },
+  disk: { faults: merge(LOG_ACTIONS, DISK), kraftVersion: 1, networkConditions: LOSSY },
   membership: {
-    faults: merge(LOG, MEMBERSHIP, {
+    faults: merge(LOG_ACTIONS, MEMBERSHIP, {
       'crash-leader': 1,
       'power-cycle': 1,
       start: 3,

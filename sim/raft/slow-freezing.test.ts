@@ -19,7 +19,7 @@ test('two of three voters keep a quorum while one takes longer than the check-qu
   const trace = new Trace((line) => lines.push(line));
   const cluster = new Cluster(1, { ...PLAN, freezeMs: 10_000 }, trace);
   const leader = awaitLeader(cluster);
-  const [lagging, other] = cluster.processes.filter((member) => member !== leader);
+  const [lagging, other] = cluster.processes.filter((simProcess) => simProcess !== leader);
   assert.ok(lagging !== undefined && other !== undefined);
   // Move the log start past the lagging voter, so that it has to fetch a snapshot.
   cluster.crash(lagging.id, false);

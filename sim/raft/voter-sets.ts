@@ -57,18 +57,18 @@ function latestVoterSets(cluster: Cluster): readonly VoterSet[] {
 /** Returns every voter set found in any log, snapshot or config. */
 function allVoterSets(cluster: Cluster): readonly VoterSet[] {
   const sets: VoterSet[] = [cluster.configuredVoters, ...loggedVoterSets(cluster, 0)];
-  for (const { disk, member } of cluster.nodes.values()) {
+  for (const { disk, simProcess } of cluster.nodes.values()) {
     const snapshot = disk.latestSnapshot;
     if (snapshot !== null && snapshot.quorumInfo.voters !== null) sets.push(snapshot.quorumInfo.voters);
-    if (member !== null && member.machine.voters !== null) sets.push(member.machine.voters);
+    if (simProcess !== null && simProcess.machine.voters !== null) sets.push(simProcess.machine.voters);
   }
   return sets;
 }
 
 function loggedVoterSets(cluster: Cluster, fromOffset: number): readonly VoterSet[] {
   const batches = new Set<Batch>();
-  for (const { disk, member } of cluster.nodes.values()) {
-    for (const log of [disk.written, member?.view]) {
+  for (const { disk, simProcess } of cluster.nodes.values()) {
+    for (const log of [disk.written, simProcess?.localLog]) {
       for (const batch of log?.batches.slice(log.indexAfter(fromOffset)) ?? []) {
         if (batch.controlRecords.length > 0) batches.add(batch);
       }

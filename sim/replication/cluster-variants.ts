@@ -7,7 +7,7 @@ import type { ReplicatedClusterPlan } from './replicated-cluster.ts';
 import { guaranteesDurability } from './replication-scenario.ts';
 
 /** Separate random stream, so that these draws do not affect the rest of the run. */
-const STREAM = 0x76617269;
+const RANDOM_STREAM = 0x76617269;
 const SECURED_SHARE = 0.25;
 const COMPACTED_SHARE = 0.25;
 /** Applies only to runs without eligible leader replicas. */
@@ -18,7 +18,7 @@ const HIGH_EPOCHS_SHARE = 0.5;
  * @param pauseMs mean pause between requests of the added clients
  */
 export function withVariants<P extends ReplicatedClusterPlan>(plan: P, seed: number, pauseMs = 50): P {
-  const random = new Random(seed, STREAM);
+  const random = new Random(seed, RANDOM_STREAM);
   const hasElr = plan.features?.[ELR_FEATURE] === 1;
   const isLossless = guaranteesDurability({ losses: plan.losses, hasElr }, { hasUncleanElections: false });
   const isSecured = random.chance(SECURED_SHARE);

@@ -14,20 +14,20 @@ import { isSameBatch } from './same-batch.ts';
 export class CorruptionInjector {
   readonly #world: World;
   readonly #nodes: readonly ClusterNode[];
-  readonly #watch: ReplicaMonitor;
+  readonly #monitor: ReplicaMonitor;
   /** Batches that have been corrupted on some replica, keyed by partition and offset. */
   readonly #corrupted = new Set<string>();
 
-  constructor(world: World, nodes: readonly ClusterNode[], watch: ReplicaMonitor) {
+  constructor(world: World, nodes: readonly ClusterNode[], monitor: ReplicaMonitor) {
     this.#world = world;
     this.#nodes = nodes;
-    this.#watch = watch;
+    this.#monitor = monitor;
   }
 
   /** Corrupts one batch on a random replica, if it has an eligible batch. */
   corruptBatch(): void {
     const { random } = this.#world;
-    const topics = [...(this.#watch.image?.topics.all() ?? [])];
+    const topics = [...(this.#monitor.image?.topics.all() ?? [])];
     if (topics.length === 0) return;
     const topic = random.pick(topics);
     const [id, { replicas }] = random.pick([...topic.partitions]);
@@ -36,7 +36,7 @@ export class CorruptionInjector {
     if (node === undefined || log === null || log.offline) return;
     const name = `${topic.name}-${id}`;
     const safeOffset = Math.min(recoveryPointOf(node, topic.name, id), log.highWatermark);
-    const logs = this.#watch.logsOf(name);
+    const logs = this.#monitor.logsOf(name);
     const replicaLog = logs.get(node.id);
     const others = [...logs].flatMap(([other, { batches }]) => (other === node.id ? [] : [batches]));
     const eligible = (replicaLog?.batches ?? []).flatMap((batch, index) => {

@@ -118,9 +118,9 @@ export class EpochReader {
     const { nextOffset, records, leaderEpoch, problem } = parseBatches(bytes, this.#offset, COMPUTE);
     const isExpected = this.#host.expectsCorruption && problem?.startsWith('invalid CRC') === true;
     if (problem !== null && !isExpected)
-      this.#host.world.emit({ kind: 'invalid-read', partition: this.#name, detail: problem });
+      this.#host.world.emit({ kind: 'invalid-read', partition: this.#partitionName, detail: problem });
     if (records.length === 0) return;
-    reportRead(this.#host, this.#name, this.#offset, { records, highWatermark });
+    reportRead(this.#host, this.#partitionName, this.#offset, { records, highWatermark });
     this.#offset = nextOffset;
     this.#lastEpoch = leaderEpoch;
   }
@@ -148,7 +148,7 @@ export class EpochReader {
 
   #onError(errorCode: ErrorCode | null): void {
     const reason = errorCode === null ? 'no response' : errorName(errorCode);
-    this.#host.world.note(`${this.#host.name} at ${this.#name}@${this.#offset}: ${reason}`);
+    this.#host.world.note(`${this.#host.name} at ${this.#partitionName}@${this.#offset}: ${reason}`);
     if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) this.#reportDivergence(-1, -1);
     this.#refresh();
   }
@@ -157,10 +157,10 @@ export class EpochReader {
     const detail =
       `${this.#host.name} read epoch ${this.#lastEpoch} up to offset ${this.#offset}, but the leader ` +
       `reports that epoch ${epoch} ends at ${endOffset}`;
-    this.#host.world.emit({ kind: 'invalid-read', partition: this.#name, detail });
+    this.#host.world.emit({ kind: 'invalid-read', partition: this.#partitionName, detail });
   }
 
-  get #name(): string {
+  get #partitionName(): string {
     return `${this.#plan.topic}-${this.#plan.partition}`;
   }
 }

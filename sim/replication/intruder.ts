@@ -19,12 +19,12 @@ const MAX_DELETE_TOPICS_VERSION_BY_NAME = 5;
 export class Intruder {
   readonly #host: ClientHost;
   readonly #brokers: readonly string[];
-  readonly #links: PeerConnections;
+  readonly #peerConnections: PeerConnections;
 
   constructor(host: ClientHost, brokers: readonly string[]) {
     this.#host = host;
     this.#brokers = brokers;
-    this.#links = new PeerConnections({
+    this.#peerConnections = new PeerConnections({
       ...host.ports,
       ...host.options,
       security: clientSecurityFor('intruder'),
@@ -85,7 +85,7 @@ export class Intruder {
   ): void {
     const { world, random } = this.#host;
     const address = { host: random.pick(this.#brokers), port: BROKER_PORT };
-    this.#links.send(address, call, request, { timeoutMs: TIMEOUT_MS, maxVersion }, (outcome) => {
+    this.#peerConnections.send(address, call, request, { timeoutMs: TIMEOUT_MS, maxVersion }, (outcome) => {
       if (outcome instanceof ClientError) return;
       if (resultsOf(outcome)?.some(({ errorCode }) => errorCode === ErrorCode.NONE) === true)
         world.fail(

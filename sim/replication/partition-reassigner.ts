@@ -55,8 +55,8 @@ export class PartitionReassigner {
     const replicas = random.chance(0.5) ? '*' : '';
     const rate = String(random.pick(THROTTLE_RATES));
     void this.#alter(`${topic}: throttle replicas '${replicas}' at ${rate} bytes/s`, [
-      { type: ResourceType.TOPIC, name: topic, throttleChanges: throttleConfigChanges('replicas', replicas) },
-      { type: ResourceType.BROKER, name: '', throttleChanges: throttleConfigChanges('rate', rate) },
+      { type: ResourceType.TOPIC, name: topic, changes: throttleConfigChanges('replicas', replicas) },
+      { type: ResourceType.BROKER, name: '', changes: throttleConfigChanges('rate', rate) },
     ]);
   }
 
@@ -72,7 +72,7 @@ export class PartitionReassigner {
     const resource = {
       type: ResourceType.BROKER,
       name: '',
-      throttleChanges: throttleConfigChanges('rate', null),
+      changes: throttleConfigChanges('rate', null),
     };
     void this.#alter('remove the replication throttle', [resource]);
     return false;

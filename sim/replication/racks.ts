@@ -19,7 +19,7 @@ export function drawRacks<Plan extends ClusterPlan & { readonly readers: readonl
   const racks = nodes.filter(({ isBroker }) => isBroker).map(({ rack }) => rack);
   const followerReaders = plan.readers.map((reader) => ({
     ...reader,
-    rackAwareReaders: { rack: random.pick(racks), metadataMaxAgeMs: random.pick([200, 1_000, 5_000]) },
+    rackAwareness: { rack: random.pick(racks), metadataMaxAgeMs: random.pick([200, 1_000, 5_000]) },
   }));
   return {
     ...plan,

@@ -19,7 +19,7 @@ export interface ReaderPlan {
   /** Whether to read with `read_committed` isolation. Defaults to false. */
   readonly readCommitted?: boolean;
   /** Enables fetching from followers: the reader's rack, and how soon it goes back to the leader. */
-  readonly rackAwareReaders?: { readonly rack: string; readonly metadataMaxAgeMs: number };
+  readonly rackAwareness?: { readonly rack: string; readonly metadataMaxAgeMs: number };
 }
 
 export interface ReadRecord {
@@ -52,7 +52,7 @@ export class Reader {
       partitionMaxBytes: plan.maxBytes,
       offsetReset: plan.resetsOffset ? 'earliest' : 'error',
       isolationLevel: plan.readCommitted === true ? 'read_committed' : 'read_uncommitted',
-      ...plan.rackAwareReaders,
+      ...plan.rackAwareness,
     });
   }
 

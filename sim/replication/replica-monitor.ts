@@ -14,7 +14,7 @@ type ReplicaStatus = {
   -readonly [K in Exclude<keyof ReplicaObservation, 'batches' | 'retained'>]: ReplicaObservation[K];
 };
 
-interface WatchedPartition {
+interface MonitoredPartition {
   readonly logs: Map<number, ReplicaLog>;
   /** The last reported state, serialized for comparison. */
   lastReported: string;
@@ -27,7 +27,7 @@ interface WatchedPartition {
 export class ReplicaMonitor {
   readonly #world: World;
   readonly #nodes: readonly ClusterNode[];
-  readonly #partitions = new Map<string, WatchedPartition>();
+  readonly #partitions = new Map<string, MonitoredPartition>();
   /** Nodes that have not re-registered since an unclean shutdown. */
   readonly #unregistered = new Map<number, { readonly hasLostData: boolean; offset: number }>();
   /** The latest metadata image seen on any node, or null if there is none yet. */
@@ -105,16 +105,17 @@ export class ReplicaMonitor {
   #refreshPartition(topic: string, id: number, registration: PartitionRegistration): void {
     const { leaderEpoch, isr, elr, replicas } = registration;
     const name = `${topic}-${id}`;
-    let watched = this.#partitions.get(name);
-    if (watched === undefined) this.#partitions.set(name, (watched = { logs: new Map(), lastReported: '' }));
+    let monitored = this.#partitions.get(name);
+    if (monitored === undefined)
+      this.#partitions.set(name, (monitored = { logs: new Map(), lastReported: '' }));
     // A broker that is no longer a replica may delete its log.
-    for (const node of watched.logs.keys()) if (!replicas.includes(node)) watched.logs.delete(node);
+    for (const node of monitored.logs.keys()) if (!replicas.includes(node)) monitored.logs.delete(node);
     const observations: ReplicaObservation[] = [];
     const states: unknown[] = [];
     let changes = 0;
     for (const node of this.#nodes) {
       if (!replicas.includes(node.id)) continue;
-      const log = logOf(watched, node, name);
+      const log = logOf(monitored, node, name);
       const previousCount = log.batches.length;
       const retained = log.refresh();
       if (retained !== previousCount || log.batches.length !== previousCount) changes++;
@@ -125,8 +126,8 @@ export class ReplicaMonitor {
       observations.push({ ...state, batches: log.batches, retained });
     }
     const serialized = JSON.stringify([leaderEpoch, isr, elr, states]);
-    if (changes === 0 && serialized === watched.lastReported) return;
-    watched.lastReported = serialized;
+    if (changes === 0 && serialized === monitored.lastReported) return;
+    monitored.lastReported = serialized;
     this.#world.emit({ kind: 'replicas', partition: name, leaderEpoch, isr, elr, replicas: observations });
   }
 
@@ -143,12 +144,12 @@ export class ReplicaMonitor {
   }
 }
 
-function logOf(watched: WatchedPartition, node: ClusterNode, partition: string): ReplicaLog {
-  let log = watched.logs.get(node.id);
+function logOf(monitored: MonitoredPartition, node: ClusterNode, partition: string): ReplicaLog {
+  let log = monitored.logs.get(node.id);
   if (log === undefined) {
     const directories = [DATA_DIRECTORY, SECOND_DIRECTORY].map((path) => `${path}/${partition}`);
     log = new ReplicaLog(node.machine.disk, directories);
-    watched.logs.set(node.id, log);
+    monitored.logs.set(node.id, log);
   }
   return log;
 }

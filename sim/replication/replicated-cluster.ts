@@ -82,7 +82,7 @@ export class ReplicatedCluster {
   }
 
   /** Creates a client host. */
-  host(name: string): ClientHost {
+  createHost(name: string): ClientHost {
     const { brokers, internet } = this.machines;
     return createClientHost(this.#world, internet, name, {
       brokers,
@@ -95,7 +95,7 @@ export class ReplicatedCluster {
   /** Creates the scenario's topics once all nodes are up, then starts the clients added by `withVariants`. */
   async createTopics({ ports, options }: ClientHost): Promise<void> {
     const admin = new Admin(ports, { ...options, timeoutMs: CREATE_TIMEOUT_MS });
-    await this.machines.expect(() => this.machines.findHealthProblem());
+    await this.machines.expectEventually(() => this.machines.findHealthProblem());
     const topics = this.#missingTopics();
     let isDone = false;
     admin.createTopics(topics).then(
@@ -130,13 +130,13 @@ export class ReplicatedCluster {
   #startVariantClients(): void {
     const { security, compaction, topics } = this.#plan;
     if (compaction !== undefined) {
-      this.#compacted = new CompactedTopicWriter(compaction, this.host('compacted-writer'));
+      this.#compacted = new CompactedTopicWriter(compaction, this.createHost('compacted-writer'));
       this.#compacted.start();
     }
     if (security === undefined) return;
-    const intruderHost = this.host('intruder');
+    const intruderHost = this.createHost('intruder');
     const intruder = new Intruder(intruderHost, this.machines.brokers);
-    this.machines.every(
+    this.machines.repeatUntilHealed(
       security.intruderEveryMs,
       () => intruder.attempt(intruderHost.random.pick(topics).name),
       intruderHost.random,
@@ -192,7 +192,7 @@ export class ReplicatedCluster {
         found[partition]?.push(...records);
       });
       reader.start();
-      await this.machines.expect(() => this.findLaggingReader([reader]));
+      await this.machines.expectEventually(() => this.findLaggingReader([reader]));
       reader.stop();
       for (const [partition, records] of found.entries())
         this.#world.emit({ kind: 'audit', partition: `${topic.name}-${partition}`, start: 0, records });
@@ -208,7 +208,7 @@ export class ReplicatedCluster {
         return log !== null && registration()?.replicas.includes(node.id) === true ? [{ node, log }] : [];
       });
     writer.drain();
-    await this.machines.expect(() => {
+    await this.machines.expectEventually(() => {
       const ends = replicas().map(({ log }) => log.logEndOffset);
       const isCaughtUp = ends.length === registration()?.replicas.length && new Set(ends).size === 1;
       return writer.isDrained && isCaughtUp

@@ -51,7 +51,7 @@ export class ReplicationRun {
       durableTopicsOf(scenario),
       clients,
     ));
-    const host = (name: string): ClientHost => cluster.host(name);
+    const host = (name: string): ClientHost => cluster.createHost(name);
     const ledger = new GroupLedger(world);
     this.#admin = host('admin');
     this.#auditor = host('auditor');
@@ -102,16 +102,16 @@ export class ReplicationRun {
     const { clock } = this.#world;
     const { machines } = this.#cluster;
     machines.scheduleFaults();
-    machines.every(this.#reassignEveryMs, () => {
+    machines.repeatUntilHealed(this.#reassignEveryMs, () => {
       const { image } = this.#cluster.monitor;
       if (image !== null) this.#reassigner?.move(image);
     });
-    machines.every(this.#directoryMovesEveryMs, () => {
+    machines.repeatUntilHealed(this.#directoryMovesEveryMs, () => {
       const { image } = this.#cluster.monitor;
       if (image !== null) this.#directoryMover?.move(image);
     });
     const injector = new CorruptionInjector(this.#world, machines.nodes, this.#cluster.monitor);
-    machines.every(this.#corruptionEveryMs, () => injector.corruptBatch());
+    machines.repeatUntilHealed(this.#corruptionEveryMs, () => injector.corruptBatch());
     const end = clock.eventsRun + events;
     await machines.drive(() => clock.eventsRun >= end, Number.POSITIVE_INFINITY);
   }
@@ -121,7 +121,7 @@ export class ReplicationRun {
   async #heal(): Promise<void> {
     const { machines } = this.#cluster;
     await machines.heal();
-    await machines.expect(() => {
+    await machines.expectEventually(() => {
       const { image } = this.#cluster.monitor;
       return image === null || this.#reassigner?.unthrottle(image) === false
         ? 'replicas are still throttled'
@@ -131,7 +131,7 @@ export class ReplicationRun {
     this.#directoryMover?.close();
     const acknowledgedBefore = this.#writers.map(({ acknowledged }) => acknowledged);
     const committedBefore = this.#groupReaders.reduce((sum, reader) => sum + reader.committed, 0);
-    await machines.expect(() => {
+    await machines.expectEventually(() => {
       const stalled = this.#writers.find(({ acknowledged }, i) => acknowledged === acknowledgedBefore[i]);
       if (stalled !== undefined) return `no write from ${stalled.name} has been acknowledged`;
       const committedNow = this.#groupReaders.reduce((sum, reader) => sum + reader.committed, 0);
@@ -141,7 +141,7 @@ export class ReplicationRun {
     });
     for (const writer of this.#writers) writer.drain();
     for (const committer of this.#offsetCommitters) committer.finish();
-    await machines.expect(() => {
+    await machines.expectEventually(() => {
       const busy = this.#writers.find(({ isDrained }) => !isDrained);
       if (busy !== undefined) return `${busy.name} still has outstanding writes`;
       const unfinished = this.#offsetCommitters.find(({ isFinished }) => !isFinished);
@@ -149,6 +149,6 @@ export class ReplicationRun {
       return this.#cluster.findOutOfSync() ?? this.#cluster.findLaggingReader(this.#readers);
     });
     for (const client of this.#clients) client.stop();
-    await machines.expect(() => this.#cluster.monitor.findDivergence());
+    await machines.expectEventually(() => this.#cluster.monitor.findDivergence());
   }
 }

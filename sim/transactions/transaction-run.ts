@@ -35,16 +35,16 @@ export class TransactionRun {
     this.#scenario = scenario;
     const transactors = scenario.transactors.map(({ transactionalId, id }) => `${transactionalId}.${id}`);
     const readers = scenario.readers.map(
-      ({ topic, rackAwareReaders }) => `reader-${topic}${rackAwareReaders === undefined ? '' : '-nearby'}`,
+      ({ topic, rackAwareness }) => `reader-${topic}${rackAwareness === undefined ? '' : '-nearby'}`,
     );
     const cluster = new ReplicatedCluster(world, scenario, scenario.durableTopics, [
       ...transactors,
       ...readers,
     ]);
     this.#cluster = cluster;
-    this.#admin = cluster.host('admin');
-    this.#auditor = cluster.host('auditor');
-    this.#creator = new TopicCreator(scenario.newTopics, cluster.host('creator'));
+    this.#admin = cluster.createHost('admin');
+    this.#auditor = cluster.createHost('auditor');
+    this.#creator = new TopicCreator(scenario.newTopics, cluster.createHost('creator'));
     const context = {
       nextId: (): number => ++this.#lastTransactionId,
       newestPartition: (): TopicPartition | null => {
@@ -54,9 +54,11 @@ export class TransactionRun {
       onCommit: (id: string, stage: CommitStage): void => this.#commitFaults?.onCommit(id, stage),
     };
     this.#transactors = scenario.transactors.map(
-      (plan, i) => new Transactor(plan, cluster.host(transactors[i] as string), context),
+      (plan, i) => new Transactor(plan, cluster.createHost(transactors[i] as string), context),
     );
-    this.#readers = scenario.readers.map((plan, i) => new Reader(plan, cluster.host(readers[i] as string)));
+    this.#readers = scenario.readers.map(
+      (plan, i) => new Reader(plan, cluster.createHost(readers[i] as string)),
+    );
   }
 
   /** Simulates `events` events, then heals the cluster. Any violation is recorded in `world.failure`. */
@@ -92,7 +94,7 @@ export class TransactionRun {
       () => (isDone = true),
       (error: Error) => this.#world.fail(error),
     );
-    await this.#cluster.machines.expect(() =>
+    await this.#cluster.machines.expectEventually(() =>
       isDone ? null : 'the initial producer epochs have not been written',
     );
   }
@@ -106,14 +108,14 @@ export class TransactionRun {
     this.#commitFaults = null;
     await machines.heal();
     const committedBefore = this.#commitCounts();
-    await machines.expect(() => {
+    await machines.expectEventually(() => {
       for (const [transactionalId, committed] of this.#commitCounts())
         if (committed === committedBefore.get(transactionalId))
           return `${transactionalId} has not committed a transaction`;
       return null;
     });
     for (const transactor of this.#transactors) transactor.finish();
-    await machines.expect(() => {
+    await machines.expectEventually(() => {
       const busy = this.#transactors.find(({ isFinished }) => !isFinished);
       if (busy !== undefined) return `${busy.name} has not finished`;
       return (
@@ -123,7 +125,7 @@ export class TransactionRun {
       );
     });
     for (const client of [...this.#transactors, ...this.#readers]) client.stop();
-    await machines.expect(() => this.#cluster.monitor.findDivergence());
+    await machines.expectEventually(() => this.#cluster.monitor.findDivergence());
   }
 
   /** Returns the number of acknowledged commits per transactional ID. */
@@ -163,7 +165,7 @@ export class TransactionRun {
           if (!(error instanceof RequestFailedError)) this.#world.fail(error);
         },
       );
-    await this.#cluster.machines.expect(() =>
+    await this.#cluster.machines.expectEventually(() =>
       groups.size < inputs.size ? 'cannot fetch the committed offsets of all groups' : null,
     );
     client.close();

@@ -23,7 +23,7 @@ const INPUT = 'in';
 const OUTPUT = 'out';
 const STATE_TOPICS = ['__consumer_offsets', '__transaction_state'] as const;
 const KIP_890_TRANSACTION_VERSION = 2;
-const GRAY_SHARE = 0.3;
+const GRAY_FAILURE_SHARE = 0.3;
 const COMMIT_FAULTS_SHARE = 0.25;
 const NO_OUTAGES = { stopEveryMs: 0, partitionEveryMs: 0, isolateEveryMs: 0, freezeEveryMs: 0 } as const;
 const MAX_NEW_TOPICS = 20;
@@ -55,10 +55,10 @@ export function drawTransactionScenario(brokers: number | undefined, random: Ran
   const replicationFactor = REPLICATION_FACTOR;
   const minInsyncReplicas = losses === 'losses' ? 2 : random.between(1, 2);
   const hasElr = losses === 'losses' || random.chance(0.7);
-  const version = random.pick([0, 1, 2, 2, 2, 2]);
+  const transactionVersion = random.pick([0, 1, 2, 2, 2, 2]);
   const baseFaults = drawFaults(losses, random);
-  const isGray = random.chance(GRAY_SHARE);
-  const faults = isGray ? withGrayFaults(baseFaults, random) : baseFaults;
+  const hasGrayFailures = random.chance(GRAY_FAILURE_SHARE);
+  const faults = hasGrayFailures ? withGrayFaults(baseFaults, random) : baseFaults;
   const topics = [INPUT, OUTPUT].map((name) => ({
     name,
     partitions: random.between(1, 3),
@@ -66,21 +66,24 @@ export function drawTransactionScenario(brokers: number | undefined, random: Ran
     hasUncleanElections: false,
   }));
   const plan = { replicationFactor, offsetsMinInsyncReplicas: minInsyncReplicas, faults };
-  const newTopics = Array.from({ length: isGray || random.chance(0.5) ? MAX_NEW_TOPICS : 0 }, (_, i) => ({
-    name: `new-${i}`,
-    partitions: 1,
-    minInsyncReplicas,
-    hasUncleanElections: false,
-  }));
+  const newTopics = Array.from(
+    { length: hasGrayFailures || random.chance(0.5) ? MAX_NEW_TOPICS : 0 },
+    (_, i) => ({
+      name: `new-${i}`,
+      partitions: 1,
+      minInsyncReplicas,
+      hasUncleanElections: false,
+    }),
+  );
   const durableNames = [INPUT, OUTPUT, ...STATE_TOPICS, ...newTopics.map(({ name }) => name)];
   const statePartitions = random.pick([1, 3]);
-  const transactors = drawTransactors(topics, version, random);
+  const transactors = drawTransactors(topics, transactionVersion, random);
   const scenario: TransactionScenario = {
     replicationFactor,
     losses,
     nodes: drawNodes(brokers ?? random.between(REPLICATION_FACTOR, REPLICATION_FACTOR + 1), random),
     hasDynamicVoters: false,
-    features: { [ELR_FEATURE]: hasElr ? 1 : 0, 'transaction.version': version },
+    features: { [ELR_FEATURE]: hasElr ? 1 : 0, 'transaction.version': transactionVersion },
     faults,
     settings: {
       ...drawSettings(plan, random),
@@ -100,7 +103,7 @@ export function drawTransactionScenario(brokers: number | undefined, random: Ran
       everyMs: random.pick([50, 150]),
     },
     statePartitions,
-    warmsUp: isGray || random.chance(0.3),
+    warmsUp: hasGrayFailures || random.chance(0.3),
     initialEpochs: drawInitialEpochs(transactors, random),
     readers: topics.map(({ name, partitions }) => ({
       topic: name,
@@ -168,7 +171,7 @@ function drawInitialEpochs(transactors: readonly TransactorPlan[], random: Rando
  */
 function drawTransactors(
   topics: readonly ReplicatedTopicPlan[],
-  version: number,
+  transactionVersion: number,
   random: Random,
 ): TransactorPlan[] {
   const allPartitions = topics.flatMap(({ name, partitions }) =>
@@ -184,7 +187,7 @@ function drawTransactors(
       plans.push({
         id: plans.length,
         transactionalId,
-        isLegacyProtocol: version < KIP_890_TRANSACTION_VERSION || random.chance(0.3),
+        isLegacyProtocol: transactionVersion < KIP_890_TRANSACTION_VERSION || random.chance(0.3),
         legacyProduceVersion: random.pick([7, 9, 11]),
         deliveryTimeoutMs: random.pick([500, 6_000]),
         timeoutMs: random.pick([500, 2_000, 6_000]),

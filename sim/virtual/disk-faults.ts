@@ -55,7 +55,7 @@ export class DiskFaults {
   }
 
   /** Whether any fault matches the operation. Does not trigger the fault. */
-  mayFail(operation: DiskOperation, path: string): boolean {
+  hasMatchingFault(operation: DiskOperation, path: string): boolean {
     return [...this.#faults.values()].some(({ fault }) => appliesTo(fault, operation, path));
   }
 

@@ -144,12 +144,12 @@ export class VirtualFile implements DiskFile, LeasedFile, WriteTarget {
     if (!this.#open) return;
     assert(!this.#writer.appending, 'cannot close a file with appends in flight');
     this.#open = false;
-    this.#writer.whenIdle(() => this.#releaseIfUnused());
+    this.#writer.onIdle(() => this.#releaseIfUnused());
   }
 
   /** Calls back once no append or flush on this handle is in flight. */
-  whenIdle(callback: () => void): void {
-    this.#writer.whenIdle(callback);
+  onIdle(callback: () => void): void {
+    this.#writer.onIdle(callback);
   }
 
   // `LeasedFile` and `WriteTarget` implementation.

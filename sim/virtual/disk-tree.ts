@@ -38,7 +38,7 @@ interface EntryChange {
  * atomic.
  */
 export class DirectoryTree {
-  readonly root: DirectoryNode = newDirectory(1, null, '');
+  readonly root: DirectoryNode = createDirectoryNode(1, null, '');
   #nextInode = 2;
   #nextSequence = 1;
   #changes: EntryChange[] = [];
@@ -92,7 +92,7 @@ export class DirectoryTree {
     for (const name of splitPath(path)) {
       let next = current.entries.get(name);
       if (next === undefined) {
-        next = newDirectory(this.#nextInode++, null, name);
+        next = createDirectoryNode(this.#nextInode++, null, name);
         next.modifiedMs = nowMs;
         this.#link(current, name, next);
       }
@@ -213,7 +213,7 @@ function splitPath(path: string): string[] {
   return path.split('/').filter((name) => name !== '');
 }
 
-function newDirectory(inode: number, parent: DirectoryNode | null, name: string): DirectoryNode {
+function createDirectoryNode(inode: number, parent: DirectoryNode | null, name: string): DirectoryNode {
   return { kind: 'directory', inode, entries: new Map(), modifiedMs: 0, parent, name };
 }
 

@@ -5,7 +5,7 @@ import { Random } from '../../src/base/random.ts';
 import { VirtualClock } from './clock.ts';
 import { SSD_LATENCY, VirtualDisk, type VirtualDiskOptions } from './disk.ts';
 
-function slowDisk(
+function createDiskWithLatency(
   seed: number,
   options: VirtualDiskOptions = {},
 ): { clock: VirtualClock; disk: VirtualDisk } {
@@ -19,7 +19,7 @@ function slowDisk(
 test('flushed data survives every crash, and unflushed data is lost, kept or torn at a sector boundary', () => {
   const outcomes = new Set<string>();
   for (let seed = 0; seed < 300; seed++) {
-    const disk = new VirtualDisk({ random: new Random(seed), entryLoss: 0 });
+    const disk = new VirtualDisk({ random: new Random(seed), entryLossProbability: 0 });
     const file = disk.open('/f', 'create');
     const durable = new Random(seed).bytes(1000);
     file.append([durable], () => {});
@@ -59,7 +59,7 @@ test('a crash preserves the last flush after any sequence of writes, truncations
   );
   fc.assert(
     fc.property(fc.array(step, { maxLength: 12 }), fc.nat(), (steps, seed) => {
-      const disk = new VirtualDisk({ random: new Random(seed), entryLoss: 0 });
+      const disk = new VirtualDisk({ random: new Random(seed), entryLossProbability: 0 });
       const file = disk.open('/f', 'create');
       let durable: Buffer = Buffer.alloc(0);
       let clean = true;
@@ -125,7 +125,7 @@ test('a rename between two directories is atomic', () => {
 test('a replaced file has either the old or the new content after a crash', () => {
   const seen = new Set<string>();
   for (let seed = 0; seed < 200; seed++) {
-    const { clock, disk } = slowDisk(seed);
+    const { clock, disk } = createDiskWithLatency(seed);
     const confirmations: string[] = [];
     const replace = (content: string): void =>
       disk.replaceFile('/f', Buffer.from(content), () => confirmations.push(content));
@@ -159,7 +159,7 @@ test('a process crash loses no written data and releases locks', () => {
 
 test('the same seed produces the same completion times and the same data loss', () => {
   const run = (seed: number): unknown[] => {
-    const { clock, disk } = slowDisk(seed, { shortWrites: 0.3 });
+    const { clock, disk } = createDiskWithLatency(seed, { shortWrites: 0.3 });
     const log: unknown[] = [];
     const files = ['/a', '/b'].map((path) => disk.open(path, 'create'));
     const random = new Random(seed);

@@ -56,7 +56,7 @@ export interface VirtualDiskOptions {
   /** Probability of a short write; 0 by default. */
   readonly shortWrites?: number;
   /** Probability that a power loss undoes an unflushed directory change; 0.3 by default. */
-  readonly entryLoss?: number;
+  readonly entryLossProbability?: number;
   /** Age at which kernel writeback makes a change durable; never by default. */
   readonly writeBackMs?: number;
   /** Unlimited by default. */
@@ -119,7 +119,7 @@ export class VirtualDisk implements Disk, FileOwner {
     this.#tasks.reset();
     if (kind === 'process') return;
     this.#powerLosses++;
-    this.tree.crash(this.#random, this.#options.entryLoss ?? 0.3);
+    this.tree.crash(this.#random, this.#options.entryLossProbability ?? 0.3);
     for (const file of this.tree.files()) file.content.crash(this.#random);
   }
 
@@ -196,7 +196,7 @@ export class VirtualDisk implements Disk, FileOwner {
     const listings = new Map<string, DirectoryEntry[]>();
     const add = (name: string, directoryPath: string): void => {
       const node = this.tree.find(directoryPath);
-      if (node?.kind === 'directory' && !this.faults.mayFail('list', directoryPath))
+      if (node?.kind === 'directory' && !this.faults.hasMatchingFault('list', directoryPath))
         listings.set(name, entriesOf(node));
     };
     add('', path);
@@ -304,8 +304,8 @@ export class VirtualDisk implements Disk, FileOwner {
       this.leases.close();
       done();
     };
-    for (const file of files) file.whenIdle(onIdle);
-    this.#tasks.whenIdle(onIdle);
+    for (const file of files) file.onIdle(onIdle);
+    this.#tasks.onIdle(onIdle);
   }
 
   /** Number of handles that are open or still have leases, for leak checks in tests. */

@@ -138,11 +138,11 @@ class Translator {
   }
 
   #group(): string {
-    const outer = this.#flags;
+    const outerFlags = this.#flags;
     const [, on = '', off = '', end] = this.#consume(/^\?([a-zA-Z]*)(?:-([a-zA-Z]*))?([:)])/) ?? [];
     const unsupported = /[^ims]/.exec(on)?.[0];
     if (unsupported !== undefined) throw new Error(`the flag (?${unsupported}) is not supported`);
-    this.#flags = (outer + on).replace(/./g, (flag) => (off.includes(flag) ? '' : flag));
+    this.#flags = (outerFlags + on).replace(/./g, (flag) => (off.includes(flag) ? '' : flag));
     // `(?flags)` has no body and applies to the rest of the enclosing group.
     if (end === ')') return '';
     const kind = end === ':' ? '?:' : this.#consume(/^\?(?:<?[=!]|>)/)?.[0];
@@ -150,7 +150,7 @@ class Translator {
     if (kind !== undefined && kind !== '?:') this.needsBacktracking = true;
     const inner = this.#alternatives();
     if (!this.#consume(/^\)/)) throw new Error('unclosed group');
-    this.#flags = outer;
+    this.#flags = outerFlags;
     return kind === '?>' ? this.#atomic(inner) : `(${opening}${inner})`;
   }
 

@@ -11,7 +11,7 @@ class SampleWindow {
   /** Total length of all samples. */
   readonly windowMs: number;
   /** Oldest first. May hold one extra sample, because the oldest can straddle the start of the window. */
-  readonly list: Sample[] = [];
+  readonly samples: Sample[] = [];
   /** Running total of `samples`, maintained incrementally because rates are read on every request. */
   sum = 0;
 
@@ -21,11 +21,11 @@ class SampleWindow {
   }
 
   record(value: number, nowMs: number): void {
-    let sample = this.list.at(-1);
+    let sample = this.samples.at(-1);
     if (sample === undefined || nowMs - sample.startMs >= this.sampleMs) {
       this.evictExpired(nowMs);
       sample = { startMs: nowMs, lastMs: nowMs, sum: 0 };
-      this.list.push(sample);
+      this.samples.push(sample);
     }
     sample.sum += value;
     sample.lastMs = nowMs;
@@ -34,11 +34,11 @@ class SampleWindow {
 
   /** Evicts samples that have left the window, and returns the oldest remaining sample. */
   evictExpired(nowMs: number): Sample | undefined {
-    let oldest = this.list[0];
+    let oldest = this.samples[0];
     while (oldest !== undefined && nowMs - oldest.lastMs >= this.windowMs) {
-      this.list.shift();
+      this.samples.shift();
       this.sum -= oldest.sum;
-      oldest = this.list[0];
+      oldest = this.samples[0];
     }
     // Discard accumulated floating-point error.
     if (oldest === undefined) this.sum = 0;
@@ -52,17 +52,17 @@ class SampleWindow {
  */
 export class SampledRate {
   readonly #sampleCount: number;
-  readonly #samples: SampleWindow;
+  readonly #window: SampleWindow;
 
   /** @param sampleCount number of samples in the window (`quota.window.num`) */
   constructor(sampleCount: number, sampleMs: number) {
     this.#sampleCount = sampleCount;
-    this.#samples = new SampleWindow(sampleCount, sampleMs);
+    this.#window = new SampleWindow(sampleCount, sampleMs);
   }
 
   /** `nowMs` must not decrease between calls. */
   record(value: number, nowMs: number): void {
-    this.#samples.record(value, nowMs);
+    this.#window.record(value, nowMs);
   }
 
   /**
@@ -70,14 +70,14 @@ export class SampledRate {
    * limit.
    */
   delayMs(perSecond: number, nowMs: number): number {
-    const { sampleMs } = this.#samples;
-    const oldest = this.#samples.evictExpired(nowMs);
+    const { sampleMs } = this.#window;
+    const oldest = this.#window.evictExpired(nowMs);
     if (oldest === undefined) return 0;
     const elapsedMs = nowMs - oldest.startMs;
     // Pad the window with empty samples; otherwise the rate would be overestimated after an idle period.
     const missing = Math.max(0, this.#sampleCount - 1 - Math.floor(elapsedMs / sampleMs));
     const windowMs = Math.max(1, elapsedMs + missing * sampleMs);
-    const rate = (this.#samples.sum * 1000) / windowMs;
+    const rate = (this.#window.sum * 1000) / windowMs;
     return rate <= perSecond ? 0 : Math.round(((rate - perSecond) / perSecond) * windowMs);
   }
 }
@@ -86,22 +86,22 @@ export class SampledRate {
  * A rate measured from the start of the oldest sample, which allows no bursts. Used to throttle replication.
  */
 export class SteadyRate {
-  readonly #samples: SampleWindow;
+  readonly #window: SampleWindow;
 
   /** @param sampleCount number of samples in the window (`replication.quota.window.num`) */
   constructor(sampleCount: number, sampleMs: number) {
-    this.#samples = new SampleWindow(sampleCount, sampleMs);
+    this.#window = new SampleWindow(sampleCount, sampleMs);
   }
 
   /** `nowMs` must not decrease between calls. */
   record(value: number, nowMs: number): void {
-    this.#samples.record(value, nowMs);
+    this.#window.record(value, nowMs);
   }
 
   perSecond(nowMs: number): number {
-    const oldest = this.#samples.evictExpired(nowMs);
+    const oldest = this.#window.evictExpired(nowMs);
     if (oldest === undefined) return 0;
-    return (this.#samples.sum * 1000) / Math.max(nowMs - oldest.startMs, this.#samples.sampleMs);
+    return (this.#window.sum * 1000) / Math.max(nowMs - oldest.startMs, this.#window.sampleMs);
   }
 
   /**
@@ -109,12 +109,12 @@ export class SteadyRate {
    * limit.
    */
   delayMs(perSecond: number, nowMs: number): number {
-    const { list, sampleMs, windowMs } = this.#samples;
-    this.#samples.evictExpired(nowMs);
-    let { sum } = this.#samples;
+    const { samples, sampleMs, windowMs } = this.#window;
+    this.#window.evictExpired(nowMs);
+    let { sum } = this.#window;
     let fromMs = nowMs;
     // The rate decays over time, and also drops each time the oldest sample expires.
-    for (const sample of list) {
+    for (const sample of samples) {
       // The time span over which `sum` would be exactly at the limit.
       const neededMs = (sum * 1000) / perSecond;
       const reachedMs = neededMs <= sampleMs ? fromMs : Math.max(fromMs, sample.startMs + neededMs);

@@ -41,7 +41,7 @@ class ManualClock {
   }
 }
 
-class Probe extends Timer {
+class RecordingTimer extends Timer {
   firedAtMs = -1;
   fired = 0;
   deadlineMs = 0;
@@ -63,128 +63,128 @@ class Probe extends Timer {
 
 test('a timer fires once, no earlier than its deadline and at most one tick late', () => {
   const clock = new ManualClock();
-  const wheel = new TimerWheel(clock);
+  const timerWheel = new TimerWheel(clock);
   for (const delayMs of [0, 0.1, 1, 63, 64, 65, 4095, 4096, 4097, 262144, 262145, 20_000_000]) {
-    const probe = new Probe(clock);
+    const timer = new RecordingTimer(clock);
     const deadlineMs = clock.nowMs + delayMs;
-    wheel.schedule(probe, deadlineMs);
-    assert.equal(probe.scheduled, true);
+    timerWheel.schedule(timer, deadlineMs);
+    assert.equal(timer.scheduled, true);
     clock.runTo(deadlineMs - 0.01);
-    assert.equal(probe.fired, 0, `early for ${delayMs}`);
+    assert.equal(timer.fired, 0, `early for ${delayMs}`);
     clock.runTo(deadlineMs + 2);
-    assert.equal(probe.fired, 1, `late for ${delayMs}`);
-    assert.equal(probe.scheduled, false);
+    assert.equal(timer.fired, 1, `late for ${delayMs}`);
+    assert.equal(timer.scheduled, false);
     clock.runTo(deadlineMs + 100);
-    assert.equal(probe.fired, 1);
+    assert.equal(timer.fired, 1);
   }
-  assert.equal(wheel.size, 0);
+  assert.equal(timerWheel.size, 0);
   assert.equal(clock.pending, 0);
 });
 
 test('a deadline beyond the range of the wheel fires on time', () => {
   const clock = new ManualClock();
-  const wheel = new TimerWheel(clock);
-  const probe = new Probe(clock);
+  const timerWheel = new TimerWheel(clock);
+  const timer = new RecordingTimer(clock);
   const deadlineMs = clock.nowMs + 3 * 2 ** 30 + 12345;
-  wheel.schedule(probe, deadlineMs);
+  timerWheel.schedule(timer, deadlineMs);
   clock.runTo(deadlineMs - 1);
-  assert.equal(probe.fired, 0);
+  assert.equal(timer.fired, 0);
   clock.runTo(deadlineMs + 2);
-  assert.equal(probe.fired, 1);
+  assert.equal(timer.fired, 1);
 });
 
 test('canceling a timer does not affect other timers in the same slot', () => {
   const clock = new ManualClock();
-  const wheel = new TimerWheel(clock);
-  const probes = [0, 1, 2].map(() => new Probe(clock));
-  for (const probe of probes) wheel.schedule(probe, clock.nowMs + 10);
-  wheel.cancel(probes[1] as Probe);
-  wheel.cancel(probes[1] as Probe);
+  const timerWheel = new TimerWheel(clock);
+  const timers = [0, 1, 2].map(() => new RecordingTimer(clock));
+  for (const timer of timers) timerWheel.schedule(timer, clock.nowMs + 10);
+  timerWheel.cancel(timers[1] as RecordingTimer);
+  timerWheel.cancel(timers[1] as RecordingTimer);
   clock.runTo(clock.nowMs + 20);
   assert.deepEqual(
-    probes.map((probe) => probe.fired),
+    timers.map((timer) => timer.fired),
     [1, 0, 1],
   );
 });
 
 test('a callback may cancel a timer in the same slot and reschedule itself', () => {
   const clock = new ManualClock();
-  const wheel = new TimerWheel(clock);
-  const victim = new Probe(clock);
+  const timerWheel = new TimerWheel(clock);
+  const canceledTimer = new RecordingTimer(clock);
   let rounds = 0;
-  const first: Probe = new Probe(clock, () => {
-    wheel.cancel(victim);
-    if (++rounds < 3) wheel.schedule(first, clock.nowMs);
+  const first: RecordingTimer = new RecordingTimer(clock, () => {
+    timerWheel.cancel(canceledTimer);
+    if (++rounds < 3) timerWheel.schedule(first, clock.nowMs);
   });
-  wheel.schedule(first, clock.nowMs + 5);
-  wheel.schedule(victim, clock.nowMs + 5);
+  timerWheel.schedule(first, clock.nowMs + 5);
+  timerWheel.schedule(canceledTimer, clock.nowMs + 5);
   clock.runTo(clock.nowMs + 50);
   assert.equal(first.fired, 3);
-  assert.equal(victim.fired, 0);
-  assert.equal(wheel.size, 0);
+  assert.equal(canceledTimer.fired, 0);
+  assert.equal(timerWheel.size, 0);
 });
 
 test('an empty wheel does not keep waking up', () => {
   const clock = new ManualClock();
-  const wheel = new TimerWheel(clock);
-  const probe = new Probe(clock);
-  wheel.schedule(probe, clock.nowMs + 10);
-  wheel.cancel(probe);
+  const timerWheel = new TimerWheel(clock);
+  const timer = new RecordingTimer(clock);
+  timerWheel.schedule(timer, clock.nowMs + 10);
+  timerWheel.cancel(timer);
   clock.runTo(clock.nowMs + 1_000_000);
   assert.ok(clock.wakeups <= 1);
 });
 
 test('closing the wheel cancels all timers and the clock timer', () => {
   const clock = new ManualClock();
-  const wheel = new TimerWheel(clock);
-  const probes = [3, 70, 70, 5000].map((delayMs) => {
-    const probe = new Probe(clock);
-    wheel.schedule(probe, clock.nowMs + delayMs);
-    return probe;
+  const timerWheel = new TimerWheel(clock);
+  const timers = [3, 70, 70, 5000].map((delayMs) => {
+    const timer = new RecordingTimer(clock);
+    timerWheel.schedule(timer, clock.nowMs + delayMs);
+    return timer;
   });
-  wheel.close();
-  assert.equal(wheel.size, 0);
+  timerWheel.close();
+  assert.equal(timerWheel.size, 0);
   assert.equal(clock.pending, 0);
   clock.runTo(clock.nowMs + 10_000);
-  assert.ok(probes.every((probe) => probe.fired === 0 && !probe.scheduled));
+  assert.ok(timers.every((timer) => timer.fired === 0 && !timer.scheduled));
 });
 
 test('timers fire in order and on time under random rescheduling and cancellation', () => {
   for (let seed = 1; seed <= 20; seed++) {
     const random = new Random(seed);
     const clock = new ManualClock();
-    const wheel = new TimerWheel(clock);
-    const live = new Set<Probe>();
+    const timerWheel = new TimerWheel(clock);
+    const live = new Set<RecordingTimer>();
     let lastTick = 0;
-    const step = (): void => {
-      const probe: Probe = new Probe(clock, () => {
-        assert.ok(probe.tick >= lastTick, 'order');
-        lastTick = probe.tick;
-        assert.ok(clock.nowMs >= probe.deadlineMs, 'early');
-        assert.ok(clock.nowMs < probe.deadlineMs + 2, `late by ${clock.nowMs - probe.deadlineMs}`);
-        live.delete(probe);
+    const scheduleRandomTimer = (): void => {
+      const timer: RecordingTimer = new RecordingTimer(clock, () => {
+        assert.ok(timer.tick >= lastTick, 'order');
+        lastTick = timer.tick;
+        assert.ok(clock.nowMs >= timer.deadlineMs, 'early');
+        assert.ok(clock.nowMs < timer.deadlineMs + 2, `late by ${clock.nowMs - timer.deadlineMs}`);
+        live.delete(timer);
       });
-      probe.deadlineMs = clock.nowMs + random.below(2 ** random.between(1, 20)) + random.below(100) / 100;
-      wheel.schedule(probe, probe.deadlineMs);
-      live.add(probe);
+      timer.deadlineMs = clock.nowMs + random.below(2 ** random.between(1, 20)) + random.below(100) / 100;
+      timerWheel.schedule(timer, timer.deadlineMs);
+      live.add(timer);
     };
     for (let i = 0; i < 500; i++) {
-      step();
+      scheduleRandomTimer();
       if (random.chance(0.3)) {
-        const probe = random.pick([...live]);
-        probe.deadlineMs = clock.nowMs + 1 + random.below(5000);
-        wheel.schedule(probe, probe.deadlineMs);
+        const timer = random.pick([...live]);
+        timer.deadlineMs = clock.nowMs + 1 + random.below(5000);
+        timerWheel.schedule(timer, timer.deadlineMs);
       }
       if (random.chance(0.2)) {
-        const probe = random.pick([...live]);
-        wheel.cancel(probe);
-        live.delete(probe);
+        const timer = random.pick([...live]);
+        timerWheel.cancel(timer);
+        live.delete(timer);
       }
-      assert.equal(wheel.size, live.size);
+      assert.equal(timerWheel.size, live.size);
       clock.runTo(clock.nowMs + random.below(200) + 0.5);
     }
     clock.runTo(clock.nowMs + 2 ** 21);
     assert.equal(live.size, 0);
-    assert.equal(wheel.size, 0);
+    assert.equal(timerWheel.size, 0);
   }
 });

@@ -66,15 +66,15 @@ export class TimerWheel {
   /** Bitmap of non-empty slots. Slot `i` of a level is bit `i & 31` of word `2 * level + (i >> 5)`. */
   readonly #occupied = new Int32Array(LEVELS * 2);
   readonly #onClock = (): void => this.#fireDue();
-  #current: number;
+  #currentTick: number;
   #count = 0;
   #firing = false;
-  #handle: object | null = null;
+  #clockTimer: object | null = null;
   #armedTick = Number.POSITIVE_INFINITY;
 
   constructor(clock: WheelClock) {
     this.#clock = clock;
-    this.#current = Math.floor(clock.monotonicMs());
+    this.#currentTick = Math.floor(clock.monotonicMs());
   }
 
   /** The number of scheduled timers. */
@@ -108,7 +108,7 @@ export class TimerWheel {
    */
   #catchUp(): void {
     const nowTick = Math.floor(this.#clock.monotonicMs());
-    if (nowTick > this.#current && nowTick < this.#armedTick) this.#current = nowTick;
+    if (nowTick > this.#currentTick && nowTick < this.#armedTick) this.#currentTick = nowTick;
   }
 
   /** Cancels all timers and the underlying clock timer. The wheel can be reused afterward. */
@@ -125,7 +125,7 @@ export class TimerWheel {
 
   /** Links a timer into its slot and returns the tick at which that slot must be processed. */
   #insert(timer: Timer): number {
-    const current = this.#current;
+    const current = this.#currentTick;
     const tick = Math.min(Math.max(timer.tick, current + 1), current + MAX_DELTA_TICKS);
     let level = 0;
     let width = 1;
@@ -166,7 +166,7 @@ export class TimerWheel {
   }
 
   #fireDue(): void {
-    this.#handle = null;
+    this.#clockTimer = null;
     this.#armedTick = Number.POSITIVE_INFINITY;
     const nowTick = Math.floor(this.#clock.monotonicMs());
     this.#firing = true;
@@ -175,7 +175,7 @@ export class TimerWheel {
         if (next.slot < SLOTS) this.#fireSlot(next.slot, next.tick);
         else this.#cascade(next.slot, next.tick);
       }
-      this.#current = Math.max(this.#current, nowTick);
+      this.#currentTick = Math.max(this.#currentTick, nowTick);
     } finally {
       this.#firing = false;
       const { tick } = this.#nextSlot();
@@ -184,7 +184,7 @@ export class TimerWheel {
   }
 
   #fireSlot(slot: number, tick: number): void {
-    this.#current = tick;
+    this.#currentTick = tick;
     // A callback may add a timer to this slot for the next revolution, so the loop must check the tick.
     for (let timer = this.#heads[slot]; timer && timer.tick <= tick; timer = this.#heads[slot]) {
       this.cancel(timer);
@@ -194,7 +194,7 @@ export class TimerWheel {
 
   /** Moves the timers of a higher-level slot into the lower levels. */
   #cascade(slot: number, tick: number): void {
-    this.#current = tick - 1;
+    this.#currentTick = tick - 1;
     let timer = this.#heads[slot] ?? null;
     this.#heads[slot] = null;
     this.#tails[slot] = null;
@@ -219,7 +219,7 @@ export class TimerWheel {
     result.tick = Number.POSITIVE_INFINITY;
     let width = 1;
     for (let level = 0; level < LEVELS; level++) {
-      const block = Math.floor(this.#current / width);
+      const block = Math.floor(this.#currentTick / width);
       const distance = this.#distanceToOccupied(level, block % SLOTS);
       if (distance > 0) {
         const tick = (block + distance) * width;
@@ -244,10 +244,10 @@ export class TimerWheel {
   }
 
   #arm(tick: number): void {
-    if (this.#handle !== null) this.#clock.cancel(this.#handle);
-    this.#handle = null;
+    if (this.#clockTimer !== null) this.#clock.cancel(this.#clockTimer);
+    this.#clockTimer = null;
     this.#armedTick = tick;
-    if (tick < Number.POSITIVE_INFINITY) this.#handle = this.#clock.schedule(tick, this.#onClock);
+    if (tick < Number.POSITIVE_INFINITY) this.#clockTimer = this.#clock.schedule(tick, this.#onClock);
   }
 }
 

@@ -81,14 +81,14 @@ function slotOf(a: number, b: number, c: number, d: number): number {
 export function writeUuid(buffer: Buffer, position: number, text: Uuid): number {
   if (text.length !== TEXT_LENGTH) throw invalidUuidError(text);
   let bits = 0;
-  let bad = 0;
+  let digitUnion = 0;
   // Five groups of four digits yield 15 bytes. The last two digits hold one byte and four padding bits.
   for (let i = 0; i < 20; i += 4) {
     const w = digit(text, i);
     const x = digit(text, i + 1);
     const y = digit(text, i + 2);
     const z = digit(text, i + 3);
-    bad |= w | x | y | z;
+    digitUnion |= w | x | y | z;
     bits = (w << 18) | (x << 12) | (y << 6) | z;
     buffer[position++] = bits >>> 16;
     buffer[position++] = bits >>> 8;
@@ -96,9 +96,9 @@ export function writeUuid(buffer: Buffer, position: number, text: Uuid): number 
   }
   const y = digit(text, 20);
   const z = digit(text, 21);
-  bad |= y | z;
+  digitUnion |= y | z;
   // An invalid character maps to 0xff, which sets the high bits of the union.
-  if (bad > 63 || (z & 0x0f) !== 0) throw invalidUuidError(text);
+  if (digitUnion > 63 || (z & 0x0f) !== 0) throw invalidUuidError(text);
   buffer[position++] = (y << 2) | (z >>> 4);
   return position;
 }

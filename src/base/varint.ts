@@ -100,10 +100,10 @@ export function varintSize(value: number): number {
 
 /** Returns the encoded size in bytes of a safe integer. */
 export function varlongSize(value: number): number {
-  let groups = value < 0 ? -(value + 1) : value;
+  let remaining = value < 0 ? -(value + 1) : value;
   let size = 1;
   // The first byte holds the sign and six bits; every further byte holds seven.
-  for (groups = Math.floor(groups / 64); groups > 0; groups = Math.floor(groups / 128)) size++;
+  for (remaining = Math.floor(remaining / 64); remaining > 0; remaining = Math.floor(remaining / 128)) size++;
   return size;
 }
 

@@ -8,7 +8,7 @@ import { Password } from './values.ts';
 
 const HOST_INFO = { hostName: 'my-host', workingDirectory: '/work' };
 
-function config(overrides: Record<string, string> = {}): BrokerConfig {
+function createConfig(overrides: Record<string, string> = {}): BrokerConfig {
   return developmentConfig(overrides, HOST_INFO);
 }
 
@@ -24,7 +24,7 @@ function problems(create: () => BrokerConfig): string[] {
 }
 
 test('the development profile is a single loopback node with its data under the working directory', () => {
-  const development = config();
+  const development = createConfig();
   assert.equal(development.nodeId, 1);
   assert.ok(development.isBroker && development.isController);
   const listener = {
@@ -47,7 +47,10 @@ test('the development profile is a single loopback node with its data under the 
 });
 
 test("values are parsed to their config's type, and the string form keeps exact digits", () => {
-  const parsed = config({ 'log.flush.interval.messages': '9007199254740993', 'ssl.key.password': 'secret' });
+  const parsed = createConfig({
+    'log.flush.interval.messages': '9007199254740993',
+    'ssl.key.password': 'secret',
+  });
   const bytes: number = parsed.get('socket.request.max.bytes');
   const assignors: readonly string[] = parsed.get('group.consumer.assignors');
   const rack: string | null = parsed.get('broker.rack');
@@ -69,7 +72,7 @@ test('all invalid values are reported together, each with its name, origin and a
     'ssl.keystore.password': 'ok',
   };
   assert.deepEqual(
-    problems(() => config(invalid)),
+    problems(() => createConfig(invalid)),
     [
       'log.roll.hours = "0" (given) is not valid; allowed: 1 or more',
       'socket.request.max.bytes = "lots\\n" (given) is not valid; allowed: an integer from -2147483648 ' +
@@ -87,7 +90,7 @@ test('missing required configs are reported', () => {
 });
 
 test('an unknown name produces a warning that suggests the closest known name', () => {
-  const { warnings } = config({
+  const { warnings } = createConfig({
     'log.retention.hour': '1',
     'retention.ms': '1',
     'zzz.unheard.of': '1',
@@ -102,7 +105,7 @@ test('an unknown name produces a warning that suggests the closest known name', 
 });
 
 test('plugin and per-listener settings are recognized by their prefixes', () => {
-  const parsed = config({
+  const parsed = createConfig({
     'rsm.config.bucket': 'b',
     'rlmm.config.x': 'y',
     'config.providers.env.class': 'C',
@@ -118,46 +121,49 @@ test('plugin and per-listener settings are recognized by their prefixes', () => 
   assert.equal(parsed.getForListener('PLAINTEXT', 'socket.send.buffer.bytes'), 1);
   assert.equal(parsed.getForListener('OTHER', 'socket.send.buffer.bytes'), 102400);
   assert.match(
-    problems(() => config({ 'listener.name.a.max.connections': 'x' }))[0] ?? '',
+    problems(() => createConfig({ 'listener.name.a.max.connections': 'x' }))[0] ?? '',
     /^listener\.name\.a\.max\.connections = /,
   );
 });
 
 test('broker.id is a synonym of node.id and must not contradict it', () => {
-  assert.equal(config({ 'broker.id': '7' }).nodeId, 7);
-  assert.equal(config({ 'broker.id': '7', 'node.id': '7' }).nodeId, 7);
-  assert.match(problems(() => config({ 'broker.id': '7', 'node.id': '8' })).join(), /^broker.id = "7"/);
+  assert.equal(createConfig({ 'broker.id': '7' }).nodeId, 7);
+  assert.equal(createConfig({ 'broker.id': '7', 'node.id': '7' }).nodeId, 7);
+  assert.match(problems(() => createConfig({ 'broker.id': '7', 'node.id': '8' })).join(), /^broker.id = "7"/);
 });
 
 test('the time config with the finest unit takes precedence', () => {
-  assert.equal(config().logRetentionMs, 168 * 3_600_000);
-  assert.equal(config({ 'log.retention.hours': '1' }).logRetentionMs, 3_600_000);
-  assert.equal(config({ 'log.retention.hours': '1', 'log.retention.minutes': '2' }).logRetentionMs, 120_000);
-  assert.equal(config({ 'log.retention.ms': '3', 'log.retention.minutes': '2' }).logRetentionMs, 3);
-  assert.equal(config({ 'log.retention.hours': '-1' }).logRetentionMs, -1);
-  assert.equal(config({ 'log.roll.hours': '2' }).logRollMs, 7_200_000);
-  assert.equal(config({ 'log.roll.hours': '2', 'log.roll.ms': '5' }).logRollMs, 5);
-  assert.equal(config({ 'log.roll.jitter.hours': '1' }).logRollJitterMs, 3_600_000);
-  assert.equal(config().logFlushIntervalMs, 2 ** 63);
+  assert.equal(createConfig().logRetentionMs, 168 * 3_600_000);
+  assert.equal(createConfig({ 'log.retention.hours': '1' }).logRetentionMs, 3_600_000);
   assert.equal(
-    config({ 'log.flush.scheduler.interval.ms': '9', 'log.flush.interval.ms': '4' }).logFlushIntervalMs,
+    createConfig({ 'log.retention.hours': '1', 'log.retention.minutes': '2' }).logRetentionMs,
+    120_000,
+  );
+  assert.equal(createConfig({ 'log.retention.ms': '3', 'log.retention.minutes': '2' }).logRetentionMs, 3);
+  assert.equal(createConfig({ 'log.retention.hours': '-1' }).logRetentionMs, -1);
+  assert.equal(createConfig({ 'log.roll.hours': '2' }).logRollMs, 7_200_000);
+  assert.equal(createConfig({ 'log.roll.hours': '2', 'log.roll.ms': '5' }).logRollMs, 5);
+  assert.equal(createConfig({ 'log.roll.jitter.hours': '1' }).logRollJitterMs, 3_600_000);
+  assert.equal(createConfig().logFlushIntervalMs, 2 ** 63);
+  assert.equal(
+    createConfig({ 'log.flush.scheduler.interval.ms': '9', 'log.flush.interval.ms': '4' }).logFlushIntervalMs,
     4,
   );
-  assert.match(problems(() => config({ 'log.retention.ms': '0' })).join(), /1 or more, or -1/);
+  assert.match(problems(() => createConfig({ 'log.retention.ms': '0' })).join(), /1 or more, or -1/);
 });
 
 test('data directories are resolved to absolute paths and must be distinct', () => {
-  assert.deepEqual(config({ 'log.dirs': 'a, /b/../c ,../d/' }).logDirs, ['/work/a', '/c', '/d']);
-  assert.deepEqual(config({ 'log.dir': '/one' }).logDirs, ['/one']);
-  assert.deepEqual(config({ 'log.dir': '/one', 'log.dirs': '/two' }).logDirs, ['/two']);
-  assert.equal(config({ 'metadata.log.dir': 'm' }).metadataLogDir, '/work/m');
-  assert.match(problems(() => config({ 'log.dirs': 'a,./a' })).join(), /is listed more than once/);
-  assert.deepEqual(config({ 'log.dirs': '/a,/b, /a' }).logDirs, ['/a', '/b']);
-  assert.match(problems(() => config({ 'log.dirs': '' })).join(), /a non-empty list/);
+  assert.deepEqual(createConfig({ 'log.dirs': 'a, /b/../c ,../d/' }).logDirs, ['/work/a', '/c', '/d']);
+  assert.deepEqual(createConfig({ 'log.dir': '/one' }).logDirs, ['/one']);
+  assert.deepEqual(createConfig({ 'log.dir': '/one', 'log.dirs': '/two' }).logDirs, ['/two']);
+  assert.equal(createConfig({ 'metadata.log.dir': 'm' }).metadataLogDir, '/work/m');
+  assert.match(problems(() => createConfig({ 'log.dirs': 'a,./a' })).join(), /is listed more than once/);
+  assert.deepEqual(createConfig({ 'log.dirs': '/a,/b, /a' }).logDirs, ['/a', '/b']);
+  assert.match(problems(() => createConfig({ 'log.dirs': '' })).join(), /a non-empty list/);
 });
 
 test('listeners are advertised unchanged, with the host name replacing an empty host', () => {
-  const parsed = config({
+  const parsed = createConfig({
     listeners: 'INTERNAL://:9092,EXTERNAL://127.0.0.1:9093,V6://[::1]:9094,CONTROLLER://localhost:9095',
     'listener.security.protocol.map':
       'INTERNAL:PLAINTEXT,EXTERNAL:PLAINTEXT,V6:PLAINTEXT,CONTROLLER:PLAINTEXT',
@@ -177,7 +183,7 @@ test('listeners are advertised unchanged, with the host name replacing an empty 
 
 test('only the listeners in advertised.listeners are advertised to clients', () => {
   const listeners = 'PLAINTEXT://:9092,EXTERNAL://:9093,CONTROLLER://0.0.0.0:9094';
-  const parsed = config({
+  const parsed = createConfig({
     listeners,
     'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,EXTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT',
     'advertised.listeners': 'PLAINTEXT://broker.example.com:19092',
@@ -187,15 +193,15 @@ test('only the listeners in advertised.listeners are advertised to clients', () 
     { listenerName: 'PLAINTEXT', host: 'broker.example.com', port: 19092, securityProtocol: 'PLAINTEXT' },
   ]);
   assert.equal(parsed.advertisedController[0]?.host, 'my-host');
-  const empty = config({ 'advertised.listeners': 'PLAINTEXT://:1' }).listeners.advertised[0];
+  const empty = createConfig({ 'advertised.listeners': 'PLAINTEXT://:1' }).listeners.advertised[0];
   assert.deepEqual([empty?.host, empty?.port], ['my-host', 1]);
 });
 
 test('a controller listener defaults to PLAINTEXT but must appear in an explicit protocol map', () => {
   const listeners = 'PLAINTEXT://:9092,CONTROLLER://:9093';
-  assert.equal(config({ listeners }).listeners.controller[0]?.securityProtocol, 'PLAINTEXT');
+  assert.equal(createConfig({ listeners }).listeners.controller[0]?.securityProtocol, 'PLAINTEXT');
   const lines = problems(() =>
-    config({ listeners, 'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT' }),
+    createConfig({ listeners, 'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT' }),
   );
   assert.match(lines.join(), /no security protocol is defined for listener CONTROLLER/);
 });
@@ -228,7 +234,7 @@ test('invalid listener configurations are rejected', () => {
     ],
   ];
   for (const [overrides, expected] of cases)
-    assert.match(problems(() => config(overrides)).join('\n'), expected);
+    assert.match(problems(() => createConfig(overrides)).join('\n'), expected);
 });
 
 test('unsupported settings that affect safety fail startup, and Java classes produce a warning', () => {
@@ -239,14 +245,14 @@ test('unsupported settings that affect safety fail startup, and Java classes pro
     [{ 'remote.log.storage.system.enable': 'true' }, /tiered storage is not supported/],
   ];
   for (const [overrides, expected] of cases)
-    assert.match(problems(() => config(overrides)).join('\n'), expected);
-  assert.deepEqual(config({ 'create.topic.policy.class.name': 'X' }).warnings, [
+    assert.match(problems(() => createConfig(overrides)).join('\n'), expected);
+  assert.deepEqual(createConfig({ 'create.topic.policy.class.name': 'X' }).warnings, [
     'create.topic.policy.class.name (given) has no effect: Odradek does not load Java classes',
   ]);
 });
 
 test('ignored settings produce one warning per reason unless they have their default value', () => {
-  const parsed = config({
+  const parsed = createConfig({
     'num.io.threads': '16',
     'num.network.threads': ' 3',
     'background.threads': '20',
@@ -262,12 +268,12 @@ test('ignored settings produce one warning per reason unless they have their def
 });
 
 test('valid voters are parsed and malformed or duplicate voters are rejected', () => {
-  assert.deepEqual(config({ 'controller.quorum.voters': '1@[::1]:9093' }).quorumVoters, [
+  assert.deepEqual(createConfig({ 'controller.quorum.voters': '1@[::1]:9093' }).quorumVoters, [
     { nodeId: 1, host: '::1', port: 9093 },
   ]);
   for (const invalid of ['1@h', 'h:1', '1@h:1,1@g:1', '1@h:70000']) {
     assert.match(
-      problems(() => config({ 'controller.quorum.voters': invalid })).join(),
+      problems(() => createConfig({ 'controller.quorum.voters': invalid })).join(),
       /controller.quorum.voters/,
       invalid,
     );
@@ -294,11 +300,11 @@ test('inconsistent values are rejected', () => {
     [{ 'process.roles': '' }, /a non-empty list/],
   ];
   for (const [overrides, expected] of cases)
-    assert.match(problems(() => config(overrides)).join('\n'), expected);
+    assert.match(problems(() => createConfig(overrides)).join('\n'), expected);
 });
 
 test('per-address connection limits are parsed', () => {
-  const parsed = config({
+  const parsed = createConfig({
     'max.connections.per.ip': '0',
     'max.connections.per.ip.overrides': '127.0.0.1:5, ::1:6',
   });
@@ -312,5 +318,5 @@ test('per-address connection limits are parsed', () => {
 });
 
 test('the admin server binds to loopback by default', () => {
-  assert.deepEqual(config({ 'odradek.admin.port': '0' }).admin, { host: '127.0.0.1', port: 0 });
+  assert.deepEqual(createConfig({ 'odradek.admin.port': '0' }).admin, { host: '127.0.0.1', port: 0 });
 });

@@ -1,14 +1,14 @@
 import type { ConfigReader } from './config-reader.ts';
 import { nearestName } from './validation/nearest-name.ts';
 
-const PACKAGE = 'org.apache.kafka.common.replica';
+const JAVA_PACKAGE = 'org.apache.kafka.common.replica';
 /** The selector that directs consumers to a replica in their own rack. */
-export const RACK_AWARE_SELECTOR = `${PACKAGE}.RackAwareReplicaSelector`;
+export const RACK_AWARE_SELECTOR = `${JAVA_PACKAGE}.RackAwareReplicaSelector`;
 
 /** The built-in replica selectors, by Kafka class name (KIP-392). */
 const SELECTORS: ReadonlyMap<string, 'rack' | 'leader'> = new Map([
   [RACK_AWARE_SELECTOR, 'rack'],
-  [`${PACKAGE}.LeaderSelector`, 'leader'],
+  [`${JAVA_PACKAGE}.LeaderSelector`, 'leader'],
   ['', 'leader'],
 ]);
 

@@ -11,12 +11,12 @@ import {
   validateTopicConfigs,
 } from './topic-config.ts';
 
-function broker(overrides: Record<string, string> = {}) {
+function createBrokerConfig(overrides: Record<string, string> = {}) {
   return developmentConfig(overrides, { hostName: 'h', workingDirectory: '/w' });
 }
 
 test("a topic without overrides has Kafka's defaults", () => {
-  assert.deepEqual(resolveTopicConfig(broker(), new Map()), {
+  assert.deepEqual(resolveTopicConfig(createBrokerConfig(), new Map()), {
     segmentBytes: 1_073_741_824,
     segmentMs: 604_800_000,
     segmentJitterMs: 0,
@@ -44,7 +44,7 @@ test("a topic without overrides has Kafka's defaults", () => {
 });
 
 test('with default broker settings, every topic config has the default from its definition', () => {
-  const defaultBroker = broker();
+  const defaultBroker = createBrokerConfig();
   for (const [name, definition] of Object.entries(topicConfigs)) {
     const typed = topicConfigValue(defaultBroker, new Map(), name as keyof typeof topicConfigs);
     assert.equal(typed.text, definition.defaultText, name);
@@ -53,7 +53,7 @@ test('with default broker settings, every topic config has the default from its 
 });
 
 test('topics inherit broker settings by precedence, and topic overrides win', () => {
-  const brokerConfig = broker({
+  const brokerConfig = createBrokerConfig({
     'log.retention.minutes': '2',
     'log.roll.ms': '7000',
     'log.roll.jitter.hours': '1',
@@ -71,12 +71,16 @@ test('topics inherit broker settings by precedence, and topic overrides win', ()
   assert.equal(resolved.maxMessageBytes, 5);
   assert.deepEqual([resolved.compressionType, resolved.compressionLevel], ['zstd', 7]);
   assert.deepEqual(resolved.cleanupPolicy, ['compact', 'delete']);
-  assert.equal(resolveTopicConfig(broker({ 'log.flush.interval.ms': '9' }), new Map()).flushMs, 9);
+  assert.equal(
+    resolveTopicConfig(createBrokerConfig({ 'log.flush.interval.ms': '9' }), new Map()).flushMs,
+    9,
+  );
 });
 
 test("the compression level is null for gzip's -1 and for codecs without levels", () => {
   const level = (type: string, extraOverrides: [string, string][] = []) =>
-    resolveTopicConfig(broker(), new Map([['compression.type', type], ...extraOverrides])).compressionLevel;
+    resolveTopicConfig(createBrokerConfig(), new Map([['compression.type', type], ...extraOverrides]))
+      .compressionLevel;
   assert.equal(level('gzip'), null);
   assert.equal(level('gzip', [['compression.gzip.level', '9']]), 9);
   assert.equal(level('lz4'), 9);
@@ -84,7 +88,10 @@ test("the compression level is null for gzip's -1 and for codecs without levels"
 });
 
 test('internal.segment.bytes takes precedence over segment.bytes', () => {
-  assert.equal(resolveTopicConfig(broker(), new Map([['internal.segment.bytes', '500']])).segmentBytes, 500);
+  assert.equal(
+    resolveTopicConfig(createBrokerConfig(), new Map([['internal.segment.bytes', '500']])).segmentBytes,
+    500,
+  );
 });
 
 test('a topic config is validated by name, type and range', () => {
@@ -108,14 +115,20 @@ test('a topic config is validated by name, type and range', () => {
 });
 
 test("a topic's configs are validated against each other", () => {
-  assert.equal(validateTopicConfigs(broker(), new Map([['retention.ms', '1']])), null);
-  assert.match(validateTopicConfigs(broker(), new Map([['retention.ms', 'x']])) ?? '', /retention.ms/);
+  assert.equal(validateTopicConfigs(createBrokerConfig(), new Map([['retention.ms', '1']])), null);
+  assert.match(
+    validateTopicConfigs(createBrokerConfig(), new Map([['retention.ms', 'x']])) ?? '',
+    /retention.ms/,
+  );
   const lags = new Map([
     ['min.compaction.lag.ms', '10'],
     ['max.compaction.lag.ms', '5'],
   ]);
-  assert.match(validateTopicConfigs(broker(), lags) ?? '', /must not be greater/);
-  assert.match(validateTopicConfigs(broker(), new Map([['remote.storage.enable', 'true']])) ?? '', /tiered/);
+  assert.match(validateTopicConfigs(createBrokerConfig(), lags) ?? '', /must not be greater/);
+  assert.match(
+    validateTopicConfigs(createBrokerConfig(), new Map([['remote.storage.enable', 'true']])) ?? '',
+    /tiered/,
+  );
 });
 
 test('every referenced broker config exists, and every default satisfies its rule', () => {

@@ -23,7 +23,7 @@ export interface ActiveControllerOptions {
   readonly controller: Controller;
   readonly commits: MetadataCommits;
   /** Returns the Raft client while this controller is the leader and may append, otherwise null. */
-  readonly node: () => RaftClient | null;
+  readonly raftClient: () => RaftClient | null;
   /** Called after each request or tick, which may have appended records or queued a response. */
   readonly onWork: () => void;
 }
@@ -63,17 +63,17 @@ export class ActiveController {
     request: ControllerRequest<K>,
     done: ControllerCallback<K>,
   ): Steps<void> {
-    const { environment, controller, commits, node, onWork } = this.#options;
+    const { environment, controller, commits, raftClient, onWork } = this.#options;
     const { clock } = environment;
     const reject = (errorCode: ErrorCode): void => clock.defer(() => done(errorCode, null));
-    if (node() === null) return reject(ErrorCode.NOT_CONTROLLER);
-    const result = yield* this.#whileLeading(controller.handleInSteps(request, clock.monotonicMs()));
+    if (raftClient() === null) return reject(ErrorCode.NOT_CONTROLLER);
+    const result = yield* this.#whileLeader(controller.handleInSteps(request, clock.monotonicMs()));
     if (result?.kraftVersionUpgrade !== undefined)
-      node()?.upgradeKraftVersion(result.kraftVersionUpgrade, false);
+      raftClient()?.upgradeKraftVersion(result.kraftVersionUpgrade, false);
     // A failed append may have ended the leadership synchronously.
-    if (result === undefined || node() === null) return reject(ErrorCode.NOT_CONTROLLER);
+    if (result === undefined || raftClient() === null) return reject(ErrorCode.NOT_CONTROLLER);
     const cause = causeOf(request);
-    const batches = yield* this.#whileLeading(this.#batchesOfRequest(result, cause));
+    const batches = yield* this.#whileLeader(this.#buildRequestBatches(result, cause));
     if (batches === undefined) return reject(ErrorCode.NOT_CONTROLLER);
     if (batches === null) return reject(ErrorCode.INVALID_REQUEST);
     commits.awaitCommit(controller.nextOffset + result.records.length, (errorCode) =>
@@ -88,11 +88,11 @@ export class ActiveController {
    * Runs side-effect-free steps while this node leads the current epoch. Returns undefined if leadership ends
    * first.
    */
-  *#whileLeading<T>(steps: Steps<T>): Steps<T | undefined> {
-    const { node } = this.#options;
-    const epoch = node()?.machine.epoch;
+  *#whileLeader<T>(steps: Steps<T>): Steps<T | undefined> {
+    const { raftClient } = this.#options;
+    const epoch = raftClient()?.machine.epoch;
     if (epoch === undefined) return undefined;
-    return yield* stepsWhile(() => node()?.machine.epoch === epoch, steps);
+    return yield* stepsWhile(() => raftClient()?.machine.epoch === epoch, steps);
   }
 
   /**
@@ -100,25 +100,25 @@ export class ActiveController {
    * do not fit in one batch.
    */
   append(result: ControllerResult<unknown>): boolean {
-    const batches = finishSteps(this.#batchesOf(result));
+    const batches = finishSteps(this.#buildBatches(result));
     if (batches !== null) this.#appendAll(batches, internalCause(result));
     return batches !== null;
   }
 
   /** Appends a `NoOpRecord` if this controller is active. */
   appendNoOp(): void {
-    if (this.#options.node() !== null)
+    if (this.#options.raftClient() !== null)
       this.append({ records: [metadataRecord('NoOpRecord', {})], response: null });
   }
 
   /** Returns null if a field or an atomic batch would exceed the limits of the metadata log. */
-  *#batchesOfRequest(
+  *#buildRequestBatches(
     result: ControllerResult<unknown>,
     { reason }: ChangeCause,
   ): Steps<MetadataBatch[] | null> {
     let detail = 'the records exceed the maximum batch size';
     try {
-      const batches = yield* this.#batchesOf(result);
+      const batches = yield* this.#buildBatches(result);
       if (batches !== null) return batches;
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
@@ -132,7 +132,7 @@ export class ActiveController {
     return null;
   }
 
-  *#batchesOf({ records, isAtomic = false }: ControllerResult<unknown>): Steps<MetadataBatch[] | null> {
+  *#buildBatches({ records, isAtomic = false }: ControllerResult<unknown>): Steps<MetadataBatch[] | null> {
     const { environment, controller } = this.#options;
     const { compute, clock } = environment;
     // The epoch is assigned at append time.
@@ -145,11 +145,11 @@ export class ActiveController {
     const { controller, commits } = this.#options;
     const before = controller.image;
     for (const batch of batches) {
-      const node = this.#options.node();
-      if (node === null) return;
-      this.#appendBatch(node, batch);
+      const raftClient = this.#options.raftClient();
+      if (raftClient === null) return;
+      this.#appendBatch(raftClient, batch);
     }
-    if (batches.length === 0 || this.#options.node() === null) return;
+    if (batches.length === 0 || this.#options.raftClient() === null) return;
     const change = {
       ...cause,
       records: batches.flatMap(({ records }) => records),
@@ -161,15 +161,15 @@ export class ActiveController {
     });
   }
 
-  #appendBatch(node: RaftClient, { buffer, records, timestampMs }: MetadataBatch): void {
+  #appendBatch(raftClient: RaftClient, { buffer, records, timestampMs }: MetadataBatch): void {
     const { controller } = this.#options;
-    const { epoch } = node.machine;
-    const baseOffset = node.reserve(records.length);
+    const { epoch } = raftClient.machine;
+    const baseOffset = raftClient.reserve(records.length);
     assert(baseOffset === controller.nextOffset, 'the controller must have replayed the entire log');
     // Raft may have appended control records since the batch was built.
     assignOffsetAndEpoch(buffer, 0, baseOffset, epoch);
     for (const [i, record] of records.entries()) controller.replay(record, baseOffset + i);
-    node.write(buffer, { baseOffset, endOffset: baseOffset + records.length, epoch, timestampMs });
+    raftClient.write(buffer, { baseOffset, endOffset: baseOffset + records.length, epoch, timestampMs });
   }
 
   /**
@@ -177,8 +177,8 @@ export class ActiveController {
    * earlier timer is kept and rescheduled when it fires.
    */
   armTimer(): void {
-    const { environment, controller, node } = this.#options;
-    const deadlineMs = node() === null ? null : controller.nextDeadlineMs();
+    const { environment, controller, raftClient } = this.#options;
+    const deadlineMs = raftClient() === null ? null : controller.nextDeadlineMs();
     if (deadlineMs === null || (this.#timer !== null && this.#timer.deadlineMs <= deadlineMs)) return;
     this.stop();
     const handle = environment.clock.schedule(deadlineMs, () => {
@@ -195,13 +195,13 @@ export class ActiveController {
   }
 
   *#tick(): Steps<void> {
-    const { environment, controller, node, onWork } = this.#options;
+    const { environment, controller, raftClient, onWork } = this.#options;
     const nowMs = environment.clock.monotonicMs();
-    while (node() !== null) {
+    while (raftClient() !== null) {
       const deadlineMs = controller.nextDeadlineMs();
       if (deadlineMs === null || deadlineMs > nowMs) break;
       const result = controller.tick(nowMs);
-      const batches = yield* this.#whileLeading(this.#batchesOf(result));
+      const batches = yield* this.#whileLeader(this.#buildBatches(result));
       assert(batches !== null, 'the records of a timed task must be splittable into batches');
       this.#appendAll(batches ?? [], internalCause(result));
       // More tasks may be due, but queued requests run first.

@@ -32,12 +32,12 @@ export class CommitLatency {
   }
 
   /** Called when records up to `endOffset` (exclusive) have been appended. */
-  appended(endOffset: number): void {
+  onAppend(endOffset: number): void {
     this.#pending.push({ endOffset, atMs: this.#monotonicMs() });
   }
 
   /** Called when records up to `endOffset` (exclusive) have been committed. */
-  committed(endOffset: number): void {
+  onCommit(endOffset: number): void {
     const nowMs = this.#monotonicMs();
     const firstUncommitted = this.#pending.findIndex((batch) => batch.endOffset > endOffset);
     for (const { atMs } of this.#pending.splice(

@@ -38,17 +38,17 @@ export interface ControllerApisOptions extends Omit<AdminServices, 'partitions'>
  * controllers (KIP-919).
  */
 export function addControllerApis(table: DispatchTable, options: ControllerApisOptions): void {
-  const { authorizer, clusterId, quorum, view } = options;
+  const { authorizer, clusterId, quorum, metadataCache } = options;
   // A controller has no local replicas for a response to wait on.
   const services: AdminServices = {
     ...options,
     authorizer: withBrokerPermissions(authorizer),
-    partitions: { whenSettled: (done) => done() },
+    partitions: { onceSettled: (done) => done() },
   };
   table.add(
     apiVersionsApi({
       handlers: () => table.handlers(),
-      image: () => view.image,
+      image: () => metadataCache.image,
       kraftVersion: () => quorum.level,
     }),
   );
@@ -60,7 +60,7 @@ export function addControllerApis(table: DispatchTable, options: ControllerApisO
       // Kafka requires ALTER rather than DESCRIBE on a controller listener.
       requiredOperation: AclOperation.ALTER,
       controllerId: () => quorum.leaderId,
-      nodes: (listener) => controllersOf(view.image, listener),
+      nodes: (listener) => controllersOf(metadataCache.image, listener),
     }),
   );
   table.add(describeConfigsApi(options, options.configs));

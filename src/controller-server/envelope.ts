@@ -74,28 +74,28 @@ export function envelopeApi(table: DispatchTable, authorizer: Authorizer, logger
 /** Wraps the response to the inner request in the Envelope response. */
 class EnvelopeSink implements ResponseSink {
   readonly #table: DispatchTable;
-  readonly #outer: EnvelopeContext;
+  readonly #envelopeContext: EnvelopeContext;
   readonly #logger: Logger;
-  #isMisdirected = false;
+  #isNotController = false;
 
-  constructor(table: DispatchTable, outer: EnvelopeContext, logger: Logger) {
+  constructor(table: DispatchTable, envelopeContext: EnvelopeContext, logger: Logger) {
     this.#logger = logger;
     this.#table = table;
-    this.#outer = outer;
+    this.#envelopeContext = envelopeContext;
   }
 
   encode(context: RequestContext, body: object): SendPart[] {
-    this.#isMisdirected = isNotControllerResponse(body);
+    this.#isNotController = isNotControllerResponse(body);
     return this.#table.encode(context, body);
   }
 
   onCompleted({ outcome, parts }: RequestContext): void {
-    if (outcome !== 'responded') return this.#outer.closeConnection();
+    if (outcome !== 'responded') return this.#envelopeContext.closeConnection();
     // The broker retries with another controller only if the envelope itself carries NOT_CONTROLLER.
-    if (this.#isMisdirected)
-      return this.#outer.respond({ responseData: null, errorCode: ErrorCode.NOT_CONTROLLER });
+    if (this.#isNotController)
+      return this.#envelopeContext.respond({ responseData: null, errorCode: ErrorCode.NOT_CONTROLLER });
     const frame = Buffer.concat((parts ?? []) as Buffer[]);
-    return this.#outer.respond({
+    return this.#envelopeContext.respond({
       responseData: frame.subarray(SIZE_PREFIX_BYTES),
       errorCode: ErrorCode.NONE,
     });
@@ -114,8 +114,8 @@ class EnvelopeSink implements ResponseSink {
       principal,
       error,
     });
-    if (this.#outer.outcome === 'pending')
-      this.#outer.respond({ responseData: null, errorCode: ErrorCode.UNKNOWN_SERVER_ERROR });
+    if (this.#envelopeContext.outcome === 'pending')
+      this.#envelopeContext.respond({ responseData: null, errorCode: ErrorCode.UNKNOWN_SERVER_ERROR });
   }
 
   onFrameReleased(): void {}

@@ -26,9 +26,9 @@ export class IdleRecords {
    * Called after each append.
    * @param hasFollowers whether any other node fetches the log
    */
-  onAppend(isFollowed: boolean): void {
+  onAppend(hasFollowers: boolean): void {
     this.#lastAppendMs = this.#clock.monotonicMs();
-    if (isFollowed && this.#intervalMs > 0 && this.#timer === null) this.#armTimer();
+    if (hasFollowers && this.#intervalMs > 0 && this.#timer === null) this.#armTimer();
   }
 
   stop(): void {

@@ -100,10 +100,10 @@ test('a corrupt quorum-state either fails startup with its path or still yields 
         rejected++;
         continue;
       }
-      const newEpoch = machine.driver?.epoch ?? 0;
+      const newEpoch = machine.controller?.epoch ?? 0;
       assert.ok(newEpoch > epoch, `epoch ${newEpoch} after ${epoch}: ${corrupt.toString()}`);
       epoch = Math.max(epoch, newEpoch < 1_000 ? newEpoch : epoch);
-      assert.equal(machine.driver?.image.topics.size, 5);
+      assert.equal(machine.controller?.image.topics.size, 5);
       machine.stop();
     }
   }

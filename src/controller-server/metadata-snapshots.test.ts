@@ -48,7 +48,7 @@ const SMALL_LIMITS = {
   'internal.metadata.log.segment.bytes': '1000',
 };
 
-const topic = (name: string) => createTopics([{ name, numPartitions: 1, replicationFactor: 1 }]);
+const createTopicRequest = (name: string) => createTopics([{ name, numPartitions: 1, replicationFactor: 1 }]);
 
 function run<T>(steps: Steps<T>): T {
   for (;;) {
@@ -82,7 +82,7 @@ function golden(): Buffer {
 }
 
 /** Returns the end offsets of the snapshots on disk. */
-function snapshots(machine: ControllerMachine): number[] {
+function snapshotEndOffsets(machine: ControllerMachine): number[] {
   return machine.disk
     .list(machine.logPath)
     .map(({ name }) => parseSnapshotFileName(name)?.endOffset)
@@ -164,9 +164,10 @@ test('snapshots are written as the log grows, old segments are deleted, and star
   const machine = new ControllerMachine({ configs: SMALL_LIMITS });
   machine.start();
   machine.joinBroker();
-  for (let i = 0; i < 60; i++) machine.call(ApiKey.CREATE_TOPICS, topic(`t${i}`), CREATE_TOPICS_VERSION);
+  for (let i = 0; i < 60; i++)
+    machine.call(ApiKey.CREATE_TOPICS, createTopicRequest(`t${i}`), CREATE_TOPICS_VERSION);
   machine.clock.runFor(200_000);
-  const endOffsets = snapshots(machine);
+  const endOffsets = snapshotEndOffsets(machine);
   assert.ok(
     endOffsets.length >= 1 && (endOffsets[0] as number) > 50,
     `old snapshots must be deleted: ${endOffsets.join(', ')}`,
@@ -179,11 +180,14 @@ test('snapshots are written as the log grows, old segments are deleted, and star
   const before = recordsOf(machine.subscriber.image);
   machine.stop();
   machine.start();
-  assert.equal(machine.subscriber.first?.provenance.offset, (snapshots(machine).at(-1) as number) - 1);
-  assert.deepEqual(recordsOf(machine.subscriber.image), before);
-  machine.driver?.checkInvariants();
   assert.equal(
-    machine.call(ApiKey.CREATE_TOPICS, topic('one-more'), CREATE_TOPICS_VERSION).errorCode,
+    machine.subscriber.first?.provenance.offset,
+    (snapshotEndOffsets(machine).at(-1) as number) - 1,
+  );
+  assert.deepEqual(recordsOf(machine.subscriber.image), before);
+  machine.controller?.checkInvariants();
+  assert.equal(
+    machine.call(ApiKey.CREATE_TOPICS, createTopicRequest('one-more'), CREATE_TOPICS_VERSION).errorCode,
     ErrorCode.NONE,
   );
   machine.stop();
@@ -193,20 +197,21 @@ test('a time-based snapshot is written only if there are new records', () => {
   const machine = new ControllerMachine({ configs: { 'metadata.log.max.snapshot.interval.ms': '60000' } });
   machine.start();
   machine.joinBroker();
-  machine.call(ApiKey.CREATE_TOPICS, topic('a'), CREATE_TOPICS_VERSION);
+  machine.call(ApiKey.CREATE_TOPICS, createTopicRequest('a'), CREATE_TOPICS_VERSION);
   // The broker's session soon expires, which is the last metadata change.
   machine.clock.runFor(200_000);
-  const first = snapshots(machine);
+  const first = snapshotEndOffsets(machine);
   assert.ok(first.length >= 1);
   machine.clock.runFor(600_000);
-  assert.deepEqual(snapshots(machine), first);
+  assert.deepEqual(snapshotEndOffsets(machine), first);
   machine.joinBroker();
   assert.equal(
-    machine.call(ApiKey.CREATE_TOPICS, topic('b'), CREATE_TOPICS_VERSION).response?.topics[0]?.errorCode,
+    machine.call(ApiKey.CREATE_TOPICS, createTopicRequest('b'), CREATE_TOPICS_VERSION).response?.topics[0]
+      ?.errorCode,
     ErrorCode.NONE,
   );
   machine.clock.runFor(61_000);
-  assert.ok(snapshots(machine).length > first.length);
+  assert.ok(snapshotEndOffsets(machine).length > first.length);
   machine.stop();
 });
 
@@ -214,15 +219,16 @@ test('shutdown writes a snapshot only if it clearly shortens the next replay, an
   const machine = new ControllerMachine();
   machine.start();
   machine.joinBroker();
-  const largeTopic = (name: string) => createTopics([{ name, numPartitions: 900, replicationFactor: 1 }]);
+  const createLargeTopicRequest = (name: string) =>
+    createTopics([{ name, numPartitions: 900, replicationFactor: 1 }]);
   assert.equal(
-    machine.call(ApiKey.CREATE_TOPICS, largeTopic('kept'), CREATE_TOPICS_VERSION).errorCode,
+    machine.call(ApiKey.CREATE_TOPICS, createLargeTopicRequest('kept'), CREATE_TOPICS_VERSION).errorCode,
     ErrorCode.NONE,
   );
   machine.writeFinalSnapshot();
-  assert.deepEqual(snapshots(machine), [], 'the snapshot would be as large as the log');
+  assert.deepEqual(snapshotEndOffsets(machine), [], 'the snapshot would be as large as the log');
   assert.equal(
-    machine.call(ApiKey.CREATE_TOPICS, largeTopic('gone'), CREATE_TOPICS_VERSION).errorCode,
+    machine.call(ApiKey.CREATE_TOPICS, createLargeTopicRequest('gone'), CREATE_TOPICS_VERSION).errorCode,
     ErrorCode.NONE,
   );
   const topicId = machine.subscriber.image.topics.byName('gone')?.id as string;
@@ -236,9 +242,9 @@ test('shutdown writes a snapshot only if it clearly shortens the next replay, an
   );
   machine.writeFinalSnapshot();
   const { offset } = machine.subscriber.image.provenance;
-  assert.deepEqual(snapshots(machine), [offset + 1]);
+  assert.deepEqual(snapshotEndOffsets(machine), [offset + 1]);
   machine.writeFinalSnapshot();
-  assert.deepEqual(snapshots(machine), [offset + 1], 'no new records');
+  assert.deepEqual(snapshotEndOffsets(machine), [offset + 1], 'no new records');
   assert.ok(!machine.disk.list(machine.logPath).some(({ name }) => name.endsWith('.part')));
   const before = recordsOf(machine.subscriber.image);
   machine.stop();
@@ -267,10 +273,10 @@ test('a power failure at any point of the shutdown snapshot loses no metadata', 
       DELETE_TOPICS_VERSION,
     );
     const before = recordsOf(machine.subscriber.image);
-    machine.driver?.writeFinalSnapshot(() => undefined);
+    machine.controller?.writeFinalSnapshot(() => undefined);
     machine.clock.runFor(delayMs);
     machine.crash('power');
-    snapshotCounts.add(snapshots(machine).length);
+    snapshotCounts.add(snapshotEndOffsets(machine).length);
     machine.start();
     assert.deepEqual(recordsOf(machine.subscriber.image), before, `after ${delayMs} ms`);
     assert.ok(!machine.disk.list(machine.logPath).some(({ name }) => name.endsWith('.part')));
@@ -290,7 +296,8 @@ function stoppedWithSnapshots(): { readonly machine: ControllerMachine; readonly
   });
   machine.start();
   machine.joinBroker();
-  for (let i = 0; i < 30; i++) machine.call(ApiKey.CREATE_TOPICS, topic(`t${i}`), CREATE_TOPICS_VERSION);
+  for (let i = 0; i < 30; i++)
+    machine.call(ApiKey.CREATE_TOPICS, createTopicRequest(`t${i}`), CREATE_TOPICS_VERSION);
   machine.clock.runFor(1000);
   const before = recordsOf(machine.subscriber.image);
   machine.stop();
@@ -299,11 +306,11 @@ function stoppedWithSnapshots(): { readonly machine: ControllerMachine; readonly
 
 test('corrupt snapshots are deleted if the log is complete', () => {
   const { machine, before } = stoppedWithSnapshots();
-  assert.ok(snapshots(machine).length > 0);
+  assert.ok(snapshotEndOffsets(machine).length > 0);
   corruptSnapshots(machine, 0.5);
   machine.start();
   assert.deepEqual(recordsOf(machine.subscriber.image), before);
-  assert.deepEqual(snapshots(machine), []);
+  assert.deepEqual(snapshotEndOffsets(machine), []);
   machine.stop();
 });
 
@@ -327,10 +334,11 @@ test("a log that ends before the latest snapshot restarts at the snapshot's end 
   const machine = new ControllerMachine({ configs: SMALL_LIMITS });
   machine.start();
   machine.joinBroker();
-  for (let i = 0; i < 30; i++) machine.call(ApiKey.CREATE_TOPICS, topic(`t${i}`), CREATE_TOPICS_VERSION);
+  for (let i = 0; i < 30; i++)
+    machine.call(ApiKey.CREATE_TOPICS, createTopicRequest(`t${i}`), CREATE_TOPICS_VERSION);
   machine.clock.runFor(1000);
   machine.stop();
-  const newest = snapshots(machine).at(-1) as number;
+  const newest = snapshotEndOffsets(machine).at(-1) as number;
   for (const { name } of machine.disk.list(machine.logPath)) {
     if (/^\d{20}\.(log|index|timeindex|snapshot)$/.test(name))
       machine.disk.remove(`${machine.logPath}/${name}`);
@@ -339,7 +347,7 @@ test("a log that ends before the latest snapshot restarts at the snapshot's end 
   assert.equal(machine.subscriber.first?.provenance.offset, newest - 1);
   assert.ok(machine.subscriber.image.topics.size > 0);
   assert.equal(
-    machine.call(ApiKey.CREATE_TOPICS, topic('one-more'), CREATE_TOPICS_VERSION).errorCode,
+    machine.call(ApiKey.CREATE_TOPICS, createTopicRequest('one-more'), CREATE_TOPICS_VERSION).errorCode,
     ErrorCode.NONE,
   );
   machine.stop();
@@ -352,7 +360,8 @@ test('a fetched snapshot that has not been installed replaces the log only at st
   const machine = new ControllerMachine({ configs: SMALL_LIMITS });
   machine.start();
   machine.joinBroker();
-  for (let i = 0; i < 30; i++) machine.call(ApiKey.CREATE_TOPICS, topic(`t${i}`), CREATE_TOPICS_VERSION);
+  for (let i = 0; i < 30; i++)
+    machine.call(ApiKey.CREATE_TOPICS, createTopicRequest(`t${i}`), CREATE_TOPICS_VERSION);
   machine.clock.runFor(1000);
   machine.stop();
   const { clock, disk, config } = machine;
@@ -402,7 +411,7 @@ test('a fetched snapshot that has not been installed replaces the log only at st
 
 test('a failed snapshot write is harmless and is retried', () => {
   const machine = new ControllerMachine({ configs: SMALL_LIMITS });
-  const driver = machine.start();
+  const controller = machine.start();
   machine.joinBroker();
   const removeFault = machine.disk.faults.add({
     operation: 'rename',
@@ -411,14 +420,14 @@ test('a failed snapshot write is harmless and is retried', () => {
   });
   for (let i = 0; i < 30; i++)
     assert.equal(
-      machine.call(ApiKey.CREATE_TOPICS, topic(`t${i}`), CREATE_TOPICS_VERSION).errorCode,
+      machine.call(ApiKey.CREATE_TOPICS, createTopicRequest(`t${i}`), CREATE_TOPICS_VERSION).errorCode,
       ErrorCode.NONE,
     );
-  assert.deepEqual(snapshots(machine), []);
+  assert.deepEqual(snapshotEndOffsets(machine), []);
   removeFault();
   machine.clock.runFor(61_000);
-  assert.equal(snapshots(machine).length, 1);
-  assert.equal(driver.state, 'leading');
+  assert.equal(snapshotEndOffsets(machine).length, 1);
+  assert.equal(controller.state, 'leading');
   assert.ok(!machine.disk.list(machine.logPath).some(({ name }) => name.endsWith('.part')));
   machine.stop();
 });
@@ -433,15 +442,15 @@ test('after a crash at any point, startup recovers a state that the log containe
     const states = new Map<string, unknown>();
     const recordState = (image: MetadataImage) => states.set(provenanceKey(image), recordsOf(image));
     for (let incarnation = 0; incarnation < 4; incarnation++) {
-      const driver = machine.start();
-      if (incarnation > 0 && snapshots(machine).length > 0) loaded++;
+      const controller = machine.start();
+      if (incarnation > 0 && snapshotEndOffsets(machine).length > 0) loaded++;
       for (let i = 0; i < 60; i++) {
-        recordState(driver.image);
-        const request = requests.next(driver.image);
+        recordState(controller.image);
+        const request = requests.next(controller.image);
         machine.send(request.apiKey, request.body, request.apiVersion);
-        recordState(driver.image);
+        recordState(controller.image);
         machine.clock.runFor(random.below(8));
-        driver.checkInvariants();
+        controller.checkInvariants();
       }
       const committedOffset = machine.subscriber.image.provenance.offset;
       machine.crash(random.chance(0.5) ? 'power' : 'process');

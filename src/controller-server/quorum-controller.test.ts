@@ -25,10 +25,10 @@ import {
 } from './testing/controller-machine.ts';
 import { expectErrors } from '../../test/harness/error-guard.ts';
 
-const topic = (name: string) => createTopics([{ name, numPartitions: 1, replicationFactor: 1 }]);
+const createTopicRequest = (name: string) => createTopics([{ name, numPartitions: 1, replicationFactor: 1 }]);
 
 /** Describes each batch of the metadata log in one line. */
-function batches(machine: ControllerMachine): string[] {
+function describeBatches(machine: ControllerMachine): string[] {
   const bytes = machine.disk.readFile(`${machine.logPath}/00000000000000000000.log`);
   const lines: string[] = [];
   const view = new BatchView();
@@ -45,13 +45,13 @@ function batches(machine: ControllerMachine): string[] {
 
 test('the first startup writes the same files as Kafka: leader change, bootstrap records, quorum-state and bootstrap.checkpoint', () => {
   const machine = new ControllerMachine();
-  const driver = machine.start();
-  assert.equal(driver.state, 'leading');
-  assert.deepEqual(batches(machine), [
+  const controller = machine.start();
+  assert.equal(controller.state, 'leading');
+  assert.deepEqual(describeBatches(machine), [
     '0+1 e1 {"type":"LEADER_CHANGE","leaderId":1,"voterIds":[1],"grantingVoterIds":[1]}',
     '1+9 e1',
   ]);
-  assert.equal(driver.committedEndOffset, 10);
+  assert.equal(controller.committedEndOffset, 10);
   assert.equal(machine.subscriber.image.features.metadataVersion, 29);
   assert.deepEqual(machine.subscriber.image.provenance.offset, 9);
   assert.equal(
@@ -65,17 +65,18 @@ test('every startup begins a new epoch, and a late subscriber receives the full 
   const machine = new ControllerMachine();
   machine.start();
   machine.joinBroker();
-  machine.call(ApiKey.CREATE_TOPICS, topic('a'), CREATE_TOPICS_VERSION);
+  machine.call(ApiKey.CREATE_TOPICS, createTopicRequest('a'), CREATE_TOPICS_VERSION);
   const before = contentOf(machine.subscriber.image);
   machine.stop();
-  const driver = machine.start();
-  assert.equal(driver.epoch, 2);
-  assert.match(batches(machine).at(-1) as string, /^\d+\+1 e2 .*LEADER_CHANGE/);
+  const controller = machine.start();
+  assert.equal(controller.epoch, 2);
+  assert.match(describeBatches(machine).at(-1) as string, /^\d+\+1 e2 .*LEADER_CHANGE/);
   const { records } = before as { records: unknown };
   assert.deepEqual([...machine.subscriber.image.toRecords()], records);
-  for (let i = 0; i < 10; i++) machine.call(ApiKey.CREATE_TOPICS, topic(`b${i}`), CREATE_TOPICS_VERSION);
+  for (let i = 0; i < 10; i++)
+    machine.call(ApiKey.CREATE_TOPICS, createTopicRequest(`b${i}`), CREATE_TOPICS_VERSION);
   let lateImage: unknown = null;
-  driver.subscribe({
+  controller.subscribe({
     onMetadata: (delta, image) => {
       assert.equal(lateImage, null);
       assert.equal(delta.image.topics.size, 0);
@@ -89,13 +90,13 @@ test('every startup begins a new epoch, and a late subscriber receives the full 
 
 test('a response is sent only after its records are flushed and published', () => {
   const machine = new ControllerMachine();
-  const driver = machine.start();
+  const controller = machine.start();
   machine.joinBroker();
-  const outcome = machine.send(ApiKey.CREATE_TOPICS, topic('a'), CREATE_TOPICS_VERSION);
-  assert.equal(driver.image.topics.size, 1, 'the next request must see the uncommitted topic');
+  const outcome = machine.send(ApiKey.CREATE_TOPICS, createTopicRequest('a'), CREATE_TOPICS_VERSION);
+  assert.equal(controller.image.topics.size, 1, 'the next request must see the uncommitted topic');
   while (outcome.errorCode === null) {
     // The topic's records start at offset 12, after those of the bootstrap and the broker registration.
-    assert.equal(machine.subscriber.image.topics.size, driver.committedEndOffset > 12 ? 1 : 0);
+    assert.equal(machine.subscriber.image.topics.size, controller.committedEndOffset > 12 ? 1 : 0);
     assert.ok(machine.clock.step());
   }
   assert.equal(outcome.errorCode, ErrorCode.NONE);
@@ -104,19 +105,19 @@ test('a response is sent only after its records are flushed and published', () =
 
 test('requests that arrive in the same iteration or during a flush share a flush', () => {
   const machine = new ControllerMachine();
-  const driver = machine.start();
+  const controller = machine.start();
   machine.joinBroker();
   let flushes = 0;
   const allCompleted = () =>
     machine.clock.runUntilTrue(() => outcomes.every(({ errorCode }) => errorCode !== null));
   const before = machine.subscriber.calls;
-  let committed = driver.committedEndOffset;
+  let committed = controller.committedEndOffset;
   const outcomes = Array.from({ length: 20 }, (_, i) =>
-    machine.send(ApiKey.CREATE_TOPICS, topic(`t${i}`), CREATE_TOPICS_VERSION),
+    machine.send(ApiKey.CREATE_TOPICS, createTopicRequest(`t${i}`), CREATE_TOPICS_VERSION),
   );
   machine.clock.runUntilTrue(() => {
-    if (driver.committedEndOffset !== committed) flushes++;
-    committed = driver.committedEndOffset;
+    if (controller.committedEndOffset !== committed) flushes++;
+    committed = controller.committedEndOffset;
     return outcomes.every(({ errorCode }) => errorCode !== null);
   });
   assert.ok(allCompleted());
@@ -127,10 +128,10 @@ test('requests that arrive in the same iteration or during a flush share a flush
 
 test('a request that changes nothing waits until the state it read is committed', () => {
   const machine = new ControllerMachine();
-  const driver = machine.start();
+  const controller = machine.start();
   machine.joinBroker();
-  const created = machine.send(ApiKey.CREATE_TOPICS, topic('a'), CREATE_TOPICS_VERSION);
-  const duplicate = machine.send(ApiKey.CREATE_TOPICS, topic('a'), CREATE_TOPICS_VERSION);
+  const created = machine.send(ApiKey.CREATE_TOPICS, createTopicRequest('a'), CREATE_TOPICS_VERSION);
+  const duplicate = machine.send(ApiKey.CREATE_TOPICS, createTopicRequest('a'), CREATE_TOPICS_VERSION);
   const order: string[] = [];
   machine.clock.runUntilTrue(() => {
     if (created.errorCode !== null && !order.includes('created')) order.push('created');
@@ -139,14 +140,14 @@ test('a request that changes nothing waits until the state it read is committed'
   });
   assert.deepEqual(order, ['created', 'again']);
   assert.equal(duplicate.response?.topics[0]?.errorCode, ErrorCode.TOPIC_ALREADY_EXISTS);
-  assert.equal(driver.committedEndOffset, driver.image.provenance.offset + 1);
+  assert.equal(controller.committedEndOffset, controller.image.provenance.offset + 1);
 });
 
 test('an idle controller fences a broker whose session expires', () => {
   const machine = new ControllerMachine();
   machine.start();
   machine.joinBroker();
-  machine.call(ApiKey.CREATE_TOPICS, topic('a'), CREATE_TOPICS_VERSION);
+  machine.call(ApiKey.CREATE_TOPICS, createTopicRequest('a'), CREATE_TOPICS_VERSION);
   assert.equal(machine.subscriber.image.cluster.isUnfenced(1), true);
   // The default session timeout is 9 seconds.
   machine.clock.runFor(8900);
@@ -158,7 +159,7 @@ test('an idle controller fences a broker whose session expires', () => {
 
 test('a heartbeat queued after a large request still extends the session', () => {
   const machine = new ControllerMachine();
-  const driver = machine.start();
+  const controller = machine.start();
   const { clock } = machine;
   const brokerEpoch = machine.joinBroker();
   const heartbeat = { brokerId: 1, brokerEpoch, currentMetadataOffset: brokerEpoch, offlineLogDirs: [] };
@@ -166,7 +167,7 @@ test('a heartbeat queued after a large request still extends the session', () =>
   const expiryMs = clock.monotonicMs() + 3000;
   const large = createTopics([{ name: 'large', numPartitions: 5000, replicationFactor: 1 }]);
   clock.schedule(expiryMs, () => machine.send(ApiKey.CREATE_TOPICS, large, CREATE_TOPICS_VERSION));
-  driver.onBrokerLost(1, brokerEpoch);
+  controller.onBrokerLost(1, brokerEpoch);
   clock.schedule(expiryMs, () =>
     machine.send(
       ApiKey.BROKER_HEARTBEAT,
@@ -175,7 +176,7 @@ test('a heartbeat queued after a large request still extends the session', () =>
     ),
   );
   clock.runFor(4000);
-  assert.equal(driver.timedOutHeartbeats, 0);
+  assert.equal(controller.timedOutHeartbeats, 0);
 });
 
 test('a colocated broker can re-register without waiting for its previous session to expire', () => {
@@ -191,54 +192,54 @@ test('a colocated broker can re-register without waiting for its previous sessio
 test('on a full disk the controller rolls back, returns NOT_CONTROLLER, and leads a new epoch once space is available', () => {
   expectErrors('log.append_failed');
   const machine = new ControllerMachine();
-  const driver = machine.start();
+  const controller = machine.start();
   machine.joinBroker();
-  machine.call(ApiKey.CREATE_TOPICS, topic('a'), CREATE_TOPICS_VERSION);
-  const committed = contentOf(driver.image);
+  machine.call(ApiKey.CREATE_TOPICS, createTopicRequest('a'), CREATE_TOPICS_VERSION);
+  const committed = contentOf(controller.image);
   machine.disk.capacityBytes = 0;
   const [first, second] = [
-    machine.send(ApiKey.CREATE_TOPICS, topic('b'), CREATE_TOPICS_VERSION),
-    machine.send(ApiKey.CREATE_TOPICS, topic('c'), CREATE_TOPICS_VERSION),
+    machine.send(ApiKey.CREATE_TOPICS, createTopicRequest('b'), CREATE_TOPICS_VERSION),
+    machine.send(ApiKey.CREATE_TOPICS, createTopicRequest('c'), CREATE_TOPICS_VERSION),
   ];
   machine.clock.runUntilTrue(() => first.errorCode !== null && second.errorCode !== null);
   assert.deepEqual([first.errorCode, second.errorCode], [ErrorCode.NOT_CONTROLLER, ErrorCode.NOT_CONTROLLER]);
-  assert.equal(driver.state, 'resigned');
-  assert.deepEqual(contentOf(driver.image), committed);
-  driver.checkInvariants();
+  assert.equal(controller.state, 'resigned');
+  assert.deepEqual(contentOf(controller.image), committed);
+  controller.checkInvariants();
   assert.equal(
-    machine.call(ApiKey.CREATE_TOPICS, topic('d'), CREATE_TOPICS_VERSION).errorCode,
+    machine.call(ApiKey.CREATE_TOPICS, createTopicRequest('d'), CREATE_TOPICS_VERSION).errorCode,
     ErrorCode.NOT_CONTROLLER,
   );
   machine.clock.runFor(5 * RECLAIM_DELAY_MS);
-  assert.notEqual(driver.state, 'leading');
+  assert.notEqual(controller.state, 'leading');
   machine.disk.capacityBytes = Number.MAX_SAFE_INTEGER;
-  assert.ok(machine.clock.runUntilTrue(() => driver.state === 'leading', 3 * RECLAIM_DELAY_MS));
-  assert.ok(driver.epoch > 1);
+  assert.ok(machine.clock.runUntilTrue(() => controller.state === 'leading', 3 * RECLAIM_DELAY_MS));
+  assert.ok(controller.epoch > 1);
   assert.equal(
-    machine.call(ApiKey.CREATE_TOPICS, topic('b'), CREATE_TOPICS_VERSION).errorCode,
+    machine.call(ApiKey.CREATE_TOPICS, createTopicRequest('b'), CREATE_TOPICS_VERSION).errorCode,
     ErrorCode.NONE,
   );
   assert.deepEqual([...machine.subscriber.image.topics.all()].map(({ name }) => name).sort(), ['a', 'b']);
-  assert.deepEqual(contentOf(machine.subscriber.image), contentOf(driver.image));
+  assert.deepEqual(contentOf(machine.subscriber.image), contentOf(controller.image));
 });
 
 test('a failed flush takes the controller offline permanently', () => {
   expectErrors('controller.offline');
   const machine = new ControllerMachine();
-  const driver = machine.start();
+  const controller = machine.start();
   machine.joinBroker();
   const removeFault = machine.disk.faults.add({ operation: 'flush', pathPrefix: machine.logPath });
   assert.equal(
-    machine.call(ApiKey.CREATE_TOPICS, topic('a'), CREATE_TOPICS_VERSION).errorCode,
+    machine.call(ApiKey.CREATE_TOPICS, createTopicRequest('a'), CREATE_TOPICS_VERSION).errorCode,
     ErrorCode.KAFKA_STORAGE_ERROR,
   );
   removeFault();
-  assert.equal(driver.state, 'offline');
-  assert.equal(driver.image.topics.size, 0);
+  assert.equal(controller.state, 'offline');
+  assert.equal(controller.image.topics.size, 0);
   machine.clock.runFor(60_000);
-  assert.equal(driver.state, 'offline');
+  assert.equal(controller.state, 'offline');
   assert.equal(
-    machine.call(ApiKey.CREATE_TOPICS, topic('b'), CREATE_TOPICS_VERSION).errorCode,
+    machine.call(ApiKey.CREATE_TOPICS, createTopicRequest('b'), CREATE_TOPICS_VERSION).errorCode,
     ErrorCode.KAFKA_STORAGE_ERROR,
   );
   machine.stop();
@@ -302,24 +303,29 @@ test('a node formatted as the sole dynamic voter becomes the leader only if its 
       maxSupportedVersion: 1,
     };
     const preamble = { lastContainedLogTimestampMs: 0, kraftVersion: 1, voters: [voter] };
-    const batches = encodeSnapshotBatches(preamble, [], { epoch: 0, nowMs: 0 }, new PortableCompute());
-    write('00000000000000000000-0000000000.checkpoint', Buffer.concat([...batches]));
+    const describeBatches = encodeSnapshotBatches(
+      preamble,
+      [],
+      { epoch: 0, nowMs: 0 },
+      new PortableCompute(),
+    );
+    write('00000000000000000000-0000000000.checkpoint', Buffer.concat([...describeBatches]));
   };
   format('AQIDBAUGBwgJCgsMDQ4PEA');
   assert.match(machine.tryStart()?.message ?? '', /directory ID other than/);
   format(directoryId);
-  const driver = machine.start();
+  const controller = machine.start();
   const state = machine.disk.readFile(`${machine.logPath}/quorum-state`).toString();
   assert.equal(
     state,
-    `{"leaderId":1,"leaderEpoch":${driver.epoch},"votedId":1,"votedDirectoryId":"${directoryId}","data_version":1}`,
+    `{"leaderId":1,"leaderEpoch":${controller.epoch},"votedId":1,"votedDirectoryId":"${directoryId}","data_version":1}`,
   );
   machine.joinBroker();
   assert.equal(
-    machine.call(ApiKey.CREATE_TOPICS, topic('a'), CREATE_TOPICS_VERSION).errorCode,
+    machine.call(ApiKey.CREATE_TOPICS, createTopicRequest('a'), CREATE_TOPICS_VERSION).errorCode,
     ErrorCode.NONE,
   );
-  const { epoch } = driver;
+  const { epoch } = controller;
   machine.stop();
   assert.equal(machine.start().epoch, epoch + 1);
   assert.equal(machine.subscriber.image.topics.size, 1);
@@ -329,7 +335,7 @@ test('a request that is pending when the controller closes gets NOT_CONTROLLER',
   const machine = new ControllerMachine();
   machine.start();
   machine.joinBroker();
-  const outcome = machine.send(ApiKey.CREATE_TOPICS, topic('a'), CREATE_TOPICS_VERSION);
+  const outcome = machine.send(ApiKey.CREATE_TOPICS, createTopicRequest('a'), CREATE_TOPICS_VERSION);
   machine.stop();
   assert.equal(outcome.errorCode, ErrorCode.NOT_CONTROLLER);
 });
@@ -371,19 +377,19 @@ test('acknowledged changes survive every crash, and a restart recovers a state t
     const maybeDeleted = new Set<Uuid>();
     const states = new Map<number, unknown>();
     for (let incarnation = 0; incarnation < 4; incarnation++) {
-      const driver = machine.start();
+      const controller = machine.start();
       const sent: SentRequest[] = [];
       for (let i = 0; i < 40; i++) {
-        states.set(driver.image.provenance.offset, [...driver.image.toRecords()]);
-        const request = requests.next(driver.image);
-        for (const id of topicsDeletedBy(request, driver.image)) maybeDeleted.add(id);
+        states.set(controller.image.provenance.offset, [...controller.image.toRecords()]);
+        const request = requests.next(controller.image);
+        for (const id of topicsDeletedBy(request, controller.image)) maybeDeleted.add(id);
         sent.push({
           request,
           outcome: machine.send(request.apiKey, request.body, request.apiVersion),
         });
-        states.set(driver.image.provenance.offset, [...driver.image.toRecords()]);
+        states.set(controller.image.provenance.offset, [...controller.image.toRecords()]);
         machine.clock.runFor(random.below(8));
-        driver.checkInvariants();
+        controller.checkInvariants();
       }
       const committedOffset = machine.subscriber.image.provenance.offset;
       machine.crash(random.chance(0.5) ? 'power' : 'process');
@@ -405,7 +411,7 @@ test('acknowledged changes survive every crash, and a restart recovers a state t
       }
       const rebuilt = MetadataDelta.fromEmpty(image).apply(image.provenance);
       assert.deepEqual(contentOf(rebuilt), contentOf(image), `seed ${seed}: image from scratch`);
-      machine.driver?.checkInvariants();
+      machine.controller?.checkInvariants();
       machine.stop();
       restarts++;
     }
@@ -420,23 +426,23 @@ test('acknowledged changes survive write failures, and the state, the published 
     const random = new Random(seed);
     const machine = new ControllerMachine({ seed });
     const requests = new RandomRequests(random.fork());
-    const driver = machine.start();
+    const controller = machine.start();
     const maybeDeleted = new Set<Uuid>();
     const sent: SentRequest[] = [];
     for (let i = 0; i < 80; i++) {
       if (random.chance(0.05)) machine.disk.faults.add({ operation: 'append', code: 'ENOSPC', times: 1 });
-      const request = requests.next(driver.image);
-      for (const id of topicsDeletedBy(request, driver.image)) maybeDeleted.add(id);
+      const request = requests.next(controller.image);
+      for (const id of topicsDeletedBy(request, controller.image)) maybeDeleted.add(id);
       sent.push({ request, outcome: machine.send(request.apiKey, request.body, request.apiVersion) });
       machine.clock.runFor(random.below(8));
-      if (driver.state === 'resigned' && random.chance(0.5)) machine.clock.runFor(RECLAIM_DELAY_MS);
-      driver.checkInvariants();
+      if (controller.state === 'resigned' && random.chance(0.5)) machine.clock.runFor(RECLAIM_DELAY_MS);
+      controller.checkInvariants();
     }
     machine.disk.faults.clear();
     machine.clock.runFor(2 * RECLAIM_DELAY_MS);
-    assert.equal(driver.state, 'leading');
-    resignations += driver.epoch - 1;
-    assert.deepEqual(contentOf(machine.subscriber.image), contentOf(driver.image), `seed ${seed}`);
+    assert.equal(controller.state, 'leading');
+    resignations += controller.epoch - 1;
+    assert.deepEqual(contentOf(machine.subscriber.image), contentOf(controller.image), `seed ${seed}`);
     for (const { outcome } of sent)
       assert.ok(
         outcome.errorCode === ErrorCode.NONE || outcome.errorCode === ErrorCode.NOT_CONTROLLER,
@@ -444,11 +450,11 @@ test('acknowledged changes survive write failures, and the state, the published 
       );
     for (const id of sent.flatMap(topicsCreatedBy)) {
       assert.ok(
-        driver.image.topics.byId(id) !== undefined || maybeDeleted.has(id),
+        controller.image.topics.byId(id) !== undefined || maybeDeleted.has(id),
         `seed ${seed}: topic ${id} was lost`,
       );
     }
-    const before = [...driver.image.toRecords()];
+    const before = [...controller.image.toRecords()];
     machine.stop();
     machine.start();
     assert.deepEqual([...(machine.subscriber.first?.toRecords() ?? [])], before, `seed ${seed}`);
@@ -460,13 +466,13 @@ test('replaying the log from disk yields the same state as replaying at append t
   for (let seed = 1; seed <= rounds(15); seed++) {
     const machine = new ControllerMachine({ seed, disk: { latency: 'inline' } });
     const requests = new RandomRequests(new Random(seed));
-    const driver = machine.start();
+    const controller = machine.start();
     for (let i = 0; i < 120; i++) {
-      const request = requests.next(driver.image);
+      const request = requests.next(controller.image);
       machine.call(request.apiKey, request.body, request.apiVersion);
     }
     const before = [...machine.subscriber.image.toRecords()];
-    assert.deepEqual([...driver.image.toRecords()], before);
+    assert.deepEqual([...controller.image.toRecords()], before);
     machine.stop();
     machine.start();
     assert.deepEqual([...(machine.subscriber.first?.toRecords() ?? [])], before, `seed ${seed}`);
@@ -477,21 +483,22 @@ test('a large topic is created in steps: queued requests see the result, and all
   const machine = new ControllerMachine();
   machine.start();
   machine.joinBroker();
-  const largeTopic = (name: string) => createTopics([{ name, numPartitions: 5_000, replicationFactor: 1 }]);
-  const created = machine.send(ApiKey.CREATE_TOPICS, largeTopic('many'), CREATE_TOPICS_VERSION);
-  const duplicate = machine.send(ApiKey.CREATE_TOPICS, topic('many'), CREATE_TOPICS_VERSION);
-  assert.equal(machine.driver?.image.topics.size, 0, 'the creation must not complete synchronously');
+  const createLargeTopicRequest = (name: string) =>
+    createTopics([{ name, numPartitions: 5_000, replicationFactor: 1 }]);
+  const created = machine.send(ApiKey.CREATE_TOPICS, createLargeTopicRequest('many'), CREATE_TOPICS_VERSION);
+  const duplicate = machine.send(ApiKey.CREATE_TOPICS, createTopicRequest('many'), CREATE_TOPICS_VERSION);
+  assert.equal(machine.controller?.image.topics.size, 0, 'the creation must not complete synchronously');
   assert.ok(machine.clock.runUntilTrue(() => duplicate.errorCode !== null));
   assert.equal(created.response?.topics[0]?.errorCode, ErrorCode.NONE);
   assert.equal(duplicate.response?.topics[0]?.errorCode, ErrorCode.TOPIC_ALREADY_EXISTS);
   assert.equal(machine.subscriber.image.topics.byName('many')?.partitionCount, 5_000);
   assert.match(
-    batches(machine).at(-1) as string,
+    describeBatches(machine).at(-1) as string,
     /^\d+\+5001 e1$/,
     'the topic must be created in a single atomic batch',
   );
-  const lost = machine.send(ApiKey.CREATE_TOPICS, largeTopic('lost'), CREATE_TOPICS_VERSION);
-  const waiting = machine.send(ApiKey.CREATE_TOPICS, topic('waiting'), CREATE_TOPICS_VERSION);
+  const lost = machine.send(ApiKey.CREATE_TOPICS, createLargeTopicRequest('lost'), CREATE_TOPICS_VERSION);
+  const waiting = machine.send(ApiKey.CREATE_TOPICS, createTopicRequest('waiting'), CREATE_TOPICS_VERSION);
   machine.stop();
   assert.ok(machine.clock.runUntilTrue(() => waiting.errorCode !== null));
   assert.deepEqual([lost.errorCode, waiting.errorCode], [ErrorCode.NOT_CONTROLLER, ErrorCode.NOT_CONTROLLER]);

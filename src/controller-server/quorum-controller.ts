@@ -40,7 +40,7 @@ import { metadataLogConfig, metadataLogFailure, type QuorumOptions } from '../qu
  * - `offline`: the log can no longer be trusted; permanent
  * - `closed`: shut down
  */
-export type DriverState = 'claiming' | 'leading' | 'resigned' | 'offline' | 'closed';
+export type QuorumControllerState = 'claiming' | 'leading' | 'resigned' | 'offline' | 'closed';
 
 /**
  * Upper bound on the time until a sole voter that resigned is the leader again: the maximum election timeout
@@ -77,12 +77,12 @@ export class QuorumController extends RequestChannel implements MetadataSource {
   readonly #log: PartitionLog;
   readonly #controller: Controller;
   readonly #commits: MetadataCommits;
-  readonly #active: ActiveController;
+  readonly #activeController: ActiveController;
   readonly #feed = new MetadataFeed();
   readonly #snapshots: MetadataSnapshots;
-  readonly #following: MetadataFollower;
+  readonly #follower: MetadataFollower;
   readonly #idleRecords: IdleRecords;
-  readonly #unwatchDirectory: () => void;
+  readonly #removeOfflineListener: () => void;
   /** Covers the records that this node appended as the leader. */
   readonly commitLatency: CommitLatency;
   /** Number of failures to read or write the metadata log. */
@@ -90,8 +90,8 @@ export class QuorumController extends RequestChannel implements MetadataSource {
   /** Exposes quorum state and operations to other components. */
   readonly quorum: QuorumAccess;
   /** Null until startup has joined the quorum. */
-  #node: RaftClient | null = null;
-  #state: DriverState = 'claiming';
+  #raftClient: RaftClient | null = null;
+  #state: QuorumControllerState = 'claiming';
   #leadership: Leadership | null = null;
   #lastPublished: MetadataPublication | null = null;
   #isHandoverEnabled = true;
@@ -108,7 +108,7 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     this.#directory = directory;
     this.#log = log;
     this.commitLatency = new CommitLatency(() => environment.clock.monotonicMs());
-    this.quorum = new QuorumAccess(environment.clock, () => (this.#isStopped() ? null : this.#node));
+    this.quorum = new QuorumAccess(environment.clock, () => (this.#isStopped() ? null : this.#raftClient));
     this.#commits = new MetadataCommits((publication) => this.#publish(publication));
     this.#controller = new Controller({
       clusterId: directory.clusterId,
@@ -117,22 +117,22 @@ export class QuorumController extends RequestChannel implements MetadataSource {
       colocatedBrokerId: config.isBroker ? config.nodeId : null,
       kraftVersion: this.quorum,
     });
-    this.#active = new ActiveController({
+    this.#activeController = new ActiveController({
       environment,
       logger: this.#logger,
       controller: this.#controller,
       commits: this.#commits,
-      node: () => (this.#mayAppend() ? this.#node : null),
+      raftClient: () => (this.#canAppend() ? this.#raftClient : null),
       onWork: () => this.#scheduleWork(),
     });
     this.#snapshots = new MetadataSnapshots({
       environment,
       log,
       limits: snapshotLimits(config),
-      content: () => snapshotContent(this.#lastPublished, this.#node),
-      onChanged: () => this.#node?.snapshotsChanged(),
+      content: () => snapshotContent(this.#lastPublished, this.#raftClient),
+      onChanged: () => this.#raftClient?.onSnapshotsChanged(),
     });
-    this.#following = new MetadataFollower({
+    this.#follower = new MetadataFollower({
       clock: environment.clock,
       log,
       snapshots: this.#snapshots,
@@ -149,8 +149,8 @@ export class QuorumController extends RequestChannel implements MetadataSource {
       isStopped: () => this.#isStopped(),
     });
     const idleMs = config.get('metadata.max.idle.interval.ms');
-    this.#idleRecords = new IdleRecords(environment.clock, idleMs, () => this.#active.appendNoOp());
-    this.#unwatchDirectory = directory.onOffline((cause) => this.#goOffline(cause));
+    this.#idleRecords = new IdleRecords(environment.clock, idleMs, () => this.#activeController.appendNoOp());
+    this.#removeOfflineListener = directory.onOffline((cause) => this.#goOffline(cause));
   }
 
   /**
@@ -162,40 +162,40 @@ export class QuorumController extends RequestChannel implements MetadataSource {
    */
   static open(
     options: QuorumOptions,
-    done: (error: BrokerError | null, driver: QuorumController | null) => void,
-    onCreated: (driver: QuorumController) => void = () => undefined,
+    done: (error: BrokerError | null, quorumController: QuorumController | null) => void,
+    onCreated: (quorumController: QuorumController) => void = () => undefined,
   ): void {
     const { environment, directory, config } = options;
     const { clock } = environment;
     openMetadataLog(environment, directory, metadataLogConfig(config), (error, log) => {
       if (log === null) return clock.defer(() => done(error, null));
-      let driver: QuorumController;
+      let quorumController: QuorumController;
       try {
-        driver = new QuorumController(options, log);
+        quorumController = new QuorumController(options, log);
       } catch (cause) {
         if (!(cause instanceof DiskError)) throw cause;
         return log.close(() => done(new BrokerError('DISK_FAILED', cause.message, { cause }), null));
       }
-      driver.#onOpened = (failure) => {
-        if (failure === null) return done(null, driver);
-        return driver.close(() => done(failure, null));
+      quorumController.#onOpened = (failure) => {
+        if (failure === null) return done(null, quorumController);
+        return quorumController.close(() => done(failure, null));
       };
-      onCreated(driver);
+      onCreated(quorumController);
       return clock.defer(() =>
-        runSteps(clock, driver.#startSteps(), (failure) => {
-          if (failure !== null && !driver.#isStopped()) driver.#onLoadFailed(failure);
+        runSteps(clock, quorumController.#startSteps(), (failure) => {
+          if (failure !== null && !quorumController.#isStopped()) quorumController.#onLoadFailed(failure);
         }),
       );
     });
   }
 
-  get state(): DriverState {
+  get state(): QuorumControllerState {
     return this.#state;
   }
 
   /** The current Raft epoch; 0 before the first. */
   get epoch(): number {
-    return this.#node?.machine.epoch ?? 0;
+    return this.#raftClient?.machine.epoch ?? 0;
   }
 
   /** End offset of the committed part of the log (exclusive). */
@@ -235,8 +235,8 @@ export class QuorumController extends RequestChannel implements MetadataSource {
    * notified.
    */
   handOver(done: () => void): void {
-    if (this.#node === null || !this.#isHandoverEnabled) done();
-    else this.#node.handOver(done);
+    if (this.#raftClient === null || !this.#isHandoverEnabled) done();
+    else this.#raftClient.handOver(done);
   }
 
   /** Hands over leadership, then flushes and closes the log. Pending requests fail with NOT_CONTROLLER. */
@@ -248,7 +248,7 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     assert(this.#state !== 'closed', 'the controller is already closed');
     this.#stop('closed', ErrorCode.NOT_CONTROLLER);
     this.#snapshots.close();
-    this.#unwatchDirectory();
+    this.#removeOfflineListener();
     this.#log.close((error) => {
       if (error !== null)
         this.#logger.error('Failed to close the metadata log cleanly; the next startup will recover it', {
@@ -262,8 +262,8 @@ export class QuorumController extends RequestChannel implements MetadataSource {
   /** Costs O(size of the metadata). */
   checkInvariants(): void {
     // A replay that spans time slices is consistent only when it completes.
-    if (!this.#following.isReplaying) this.#controller.checkInvariants();
-    const machine = this.#node?.machine ?? null;
+    if (!this.#follower.isReplaying) this.#controller.checkInvariants();
+    const machine = this.#raftClient?.machine ?? null;
     const committed = this.#commits.committedEndOffset;
     assert(this.#controller.nextOffset >= committed, 'committed records must not be rolled back');
     if (machine === null || this.#isStopped()) return;
@@ -290,31 +290,31 @@ export class QuorumController extends RequestChannel implements MetadataSource {
       const { brokerId, brokerEpoch } = body as ControllerApis[typeof ApiKey.BROKER_HEARTBEAT]['request'];
       this.#controller.onHeartbeatReceived(brokerId, brokerEpoch, clock.monotonicMs());
     }
-    if (!this.#mayAppend() || this.#commits.isFull || this.#active.isFull) {
+    if (!this.#canAppend() || this.#commits.isFull || this.#activeController.isFull) {
       const errorCode = this.#state === 'offline' ? ErrorCode.KAFKA_STORAGE_ERROR : ErrorCode.NOT_CONTROLLER;
       return clock.defer(() => done(errorCode, null));
     }
-    return this.#active.serve({ apiKey, apiVersion, body }, done);
+    return this.#activeController.serve({ apiKey, apiVersion, body }, done);
   }
 
   /**
    * Checks both the controller and the Raft machine, which can disagree while a loss of leadership is being
    * processed.
    */
-  #mayAppend(): boolean {
-    const machine = this.#node?.machine;
+  #canAppend(): boolean {
+    const machine = this.#raftClient?.machine;
     return (
       this.#controller.isActive && machine?.role === 'leader' && machine.epoch === this.#leadership?.epoch
     );
   }
 
   /** Called before a batch of this leader is written. An active controller has already replayed it. */
-  #onOwnBatch(buffer: Buffer, position: BatchPosition): void {
+  #onLeaderAppend(buffer: Buffer, position: BatchPosition): void {
     const { endOffset, epoch, timestampMs } = position;
     this.#snapshots.addBytes(buffer.length);
-    this.commitLatency.appended(endOffset);
+    this.commitLatency.onAppend(endOffset);
     if (!this.#controller.isActive) return;
-    this.#idleRecords.onAppend(this.#node?.machine.hasFollowers === true);
+    this.#idleRecords.onAppend(this.#raftClient?.machine.hasFollowers === true);
     const provenance = { offset: endOffset - 1, epoch, timestampMs };
     this.#commits.addPublication(endOffset, this.#controller.completeBatch(provenance));
   }
@@ -334,23 +334,23 @@ export class QuorumController extends RequestChannel implements MetadataSource {
    * responds as the active controller.
    */
   #advance(): void {
-    const node = this.#node;
-    if (node === null || this.#isStopped()) return;
-    this.#active.armTimer();
-    const { machine } = node;
+    const raftClient = this.#raftClient;
+    if (raftClient === null || this.#isStopped()) return;
+    this.#activeController.armTimer();
+    const { machine } = raftClient;
     const leadership = this.#leadership;
     if (leadership === null || machine.epoch !== leadership.epoch || machine.role !== 'leader') {
-      if (leadership === null && !this.#controller.isActive) this.#following.follow(node);
+      if (leadership === null && !this.#controller.isActive) this.#follower.follow(raftClient);
       return;
     }
-    this.#active.events.observeVoters(machine.epoch, machine.voters);
+    this.#activeController.events.observeVoters(machine.epoch, machine.voters);
     if (!this.#controller.isActive) {
       // Once a record of this epoch is committed, so are all records of earlier epochs.
-      if (machine.highWatermark > leadership.epochStartOffset && !this.#following.isReplaying)
+      if (machine.highWatermark > leadership.epochStartOffset && !this.#follower.isReplaying)
         this.#activate(leadership);
       return;
     }
-    const endOffset = node.readableEndOffset;
+    const endOffset = raftClient.readableEndOffset;
     if (endOffset > this.#commits.committedEndOffset) this.#commit(endOffset);
     else this.#commits.completeReady();
     if (this.#commits.committedEndOffset >= leadership.activationEndOffset) this.#reportOpened(null);
@@ -359,7 +359,7 @@ export class QuorumController extends RequestChannel implements MetadataSource {
 
   #commit(endOffset: number): void {
     this.#log.highWatermark = endOffset;
-    this.commitLatency.committed(endOffset);
+    this.commitLatency.onCommit(endOffset);
     this.#controller.release(endOffset - 1);
     this.#commits.commit(endOffset);
     this.#snapshots.onCommit();
@@ -380,16 +380,16 @@ export class QuorumController extends RequestChannel implements MetadataSource {
       log: this.#log,
       snapshots: this.#snapshots,
       state: this.#controller,
-      listener: this.#listener(),
+      listener: this.#createListener(),
       isStopped: () => this.#isStopped(),
     });
     if (joined === null) return;
-    this.#following.loadedSnapshot = joined.loadedSnapshot;
-    this.#node = joined.raftClient;
+    this.#follower.loadedSnapshot = joined.loadedSnapshot;
+    this.#raftClient = joined.raftClient;
     joined.raftClient.start();
   }
 
-  #listener(): RaftClientListener {
+  #createListener(): RaftClientListener {
     return {
       onBecomeLeader: (epoch, epochStartOffset) => {
         this.#state = 'claiming';
@@ -397,7 +397,7 @@ export class QuorumController extends RequestChannel implements MetadataSource {
       },
       onResign: () => this.#renounce('resigned', ErrorCode.NOT_CONTROLLER),
       onLeaderChange: () => this.#options.onLeaderChange?.(),
-      onLeaderAppend: (buffer, position) => this.#onOwnBatch(buffer, position),
+      onLeaderAppend: (buffer, position) => this.#onLeaderAppend(buffer, position),
       onProgress: () => this.#scheduleWork(),
       onWriteFailure: (reason) => this.#onWriteFailed(reason),
       onFatalError: (error) => this.#goOffline(error),
@@ -405,11 +405,11 @@ export class QuorumController extends RequestChannel implements MetadataSource {
   }
 
   #activate(leadership: Leadership): void {
-    this.#following.isReplaying = true;
+    this.#follower.isReplaying = true;
     runSteps(this.#environment.clock, this.#activationSteps(leadership), (error) => {
-      this.#following.isReplaying = false;
+      this.#follower.isReplaying = false;
       if (this.#isStopped()) return;
-      if (this.#leadership !== leadership) this.#following.rollbackUncommitted();
+      if (this.#leadership !== leadership) this.#follower.rollbackUncommitted();
       else if (error !== null) this.#onLoadFailed(error);
       this.#advance();
     });
@@ -421,17 +421,17 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     const { epoch, epochStartOffset } = leadership;
     const log = this.#log;
     if (this.#controller.nextOffset === 0) {
-      this.#following.loadedSnapshot = yield* replaySnapshot(log, this.#snapshots, this.#controller);
+      this.#follower.loadedSnapshot = yield* replaySnapshot(log, this.#snapshots, this.#controller);
     }
-    yield* this.#following.catchUpFromSnapshot();
+    yield* this.#follower.catchUpFromSnapshot();
     const onBytesReplayed = (sizeBytes: number): void => this.#snapshots.addBytes(sizeBytes);
     const replayed = yield* replayLog(log, this.#controller, onBytesReplayed, epochStartOffset);
-    const previousEpochs = yield* mergePublications(this.#following.loadedSnapshot, replayed);
+    const previousEpochs = yield* mergePublications(this.#follower.loadedSnapshot, replayed);
     const currentEpoch = yield* replayLog(log, this.#controller, onBytesReplayed);
     const options = { isNew: epochStartOffset === 0, nowMs: clock.wallMs() };
     const bootstrap = yield* openBootstrap(disk, compute, this.#directory.path, options);
     if (this.#isStopped() || this.#leadership !== leadership) return;
-    this.#following.loadedSnapshot = null;
+    this.#follower.loadedSnapshot = null;
     if (previousEpochs !== null)
       this.#commits.addPublication(previousEpochs.image.provenance.offset + 1, previousEpochs);
     if (currentEpoch !== null)
@@ -439,7 +439,7 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     this.#state = 'leading';
     // Activate before the first append, so that a failure of that append finds the state to roll back.
     const activation = this.#controller.activate(clock.monotonicMs(), bootstrap);
-    const fits = this.#active.append(activation);
+    const fits = this.#activeController.append(activation);
     assert(fits, 'the activation records must fit in one batch');
     leadership.activationEndOffset = this.#controller.nextOffset;
     this.#suspectUnreachableBrokers();
@@ -468,7 +468,7 @@ export class QuorumController extends RequestChannel implements MetadataSource {
   onBrokerLost(brokerId: number, brokerEpoch: number): void {
     if (this.#state !== 'leading') return;
     this.#controller.onBrokerDisconnect(brokerId, brokerEpoch, this.#environment.clock.monotonicMs());
-    this.#active.armTimer();
+    this.#activeController.armTimer();
   }
 
   /** Fails startup if the log cannot be written. Does nothing after startup. */
@@ -486,8 +486,8 @@ export class QuorumController extends RequestChannel implements MetadataSource {
       // Running out of disk space or file descriptors is transient. Any other error leaves the disk state
       // unknown.
       if (!isResourceExhausted(error)) return this.#directory.fail(error);
-      const node = this.#node;
-      node?.dispatch((nowMs) => node.machine.resign(node.machine.epoch, nowMs));
+      const raftClient = this.#raftClient;
+      raftClient?.dispatch((nowMs) => raftClient.machine.resign(raftClient.machine.epoch, nowMs));
       return this.#onWriteFailed(error.message);
     }
     if (!(error instanceof BrokerError)) throw error;
@@ -512,17 +512,17 @@ export class QuorumController extends RequestChannel implements MetadataSource {
 
   #stop(state: 'offline' | 'closed', errorCode: ErrorCode): void {
     this.#renounce(state, errorCode);
-    this.#node?.close();
-    this.#active.stop();
+    this.#raftClient?.close();
+    this.#activeController.stop();
   }
 
   /** Ends the leadership: rolls back uncommitted state and fails pending requests with `errorCode`. */
-  #renounce(state: DriverState, errorCode: ErrorCode): void {
+  #renounce(state: QuorumControllerState, errorCode: ErrorCode): void {
     this.#state = state;
     this.#leadership = null;
     this.#idleRecords.stop();
     // An activation in progress rolls back its own replay when it notices the loss of leadership.
-    if (!this.#following.isReplaying) this.#following.rollbackUncommitted();
+    if (!this.#follower.isReplaying) this.#follower.rollbackUncommitted();
     this.#controller.deactivate();
     this.commitLatency.abandon();
     const callbacks = this.#commits.abandon();

@@ -56,7 +56,7 @@ function runSeed(seed: number): number {
     if (random.chance(0.15)) injectFault(quorum, random);
     for (let j = random.below(4); j > 0; j--) requestTopic(quorum, `t${i}-${j}`, acknowledged);
     quorum.clock.runFor(random.below(random.chance(0.1) ? 4_000 : 60));
-    for (const { driver } of quorum.members.values()) driver?.checkInvariants();
+    for (const { controller } of quorum.members.values()) controller?.checkInvariants();
   }
   quorum.isolated.clear();
   quorum.loopDelayMs.clear();

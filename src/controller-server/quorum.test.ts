@@ -121,8 +121,8 @@ test('an idle leader appends periodic no-op records only if it has followers', (
   const image = quorum.leader?.image;
   const before = quorum.leader?.committedEndOffset ?? 0;
   quorum.clock.runFor(5_000);
-  for (const { driver } of quorum.members.values()) {
-    const written = (driver?.committedEndOffset ?? 0) - before;
+  for (const { controller } of quorum.members.values()) {
+    const written = (controller?.committedEndOffset ?? 0) - before;
     assert.ok(written >= 8 && written <= 10, `${written} records in 10 intervals`);
   }
   assert.equal(quorum.leader?.image.topics, image?.topics);

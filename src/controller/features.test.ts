@@ -9,8 +9,8 @@ import { ControllerHarness, registration } from './testing/controller-harness.ts
 
 const REJECTED = ErrorCode.INVALID_UPDATE_VERSION;
 const UPGRADE = 1;
-const SAFE = 2;
-const UNSAFE = 3;
+const SAFE_DOWNGRADE = 2;
+const UNSAFE_DOWNGRADE = 3;
 
 type RequestedUpdate = readonly [feature: string, level: number, upgradeType?: number];
 
@@ -47,12 +47,12 @@ test('an upgrade requires support from all brokers, and a downgrade must be expl
   assert.equal(update(harness, [['share.version', 0]]).response.errorCode, REJECTED);
   // 4 is not a valid upgrade type.
   assert.equal(update(harness, [['share.version', 0, 4]]).response.errorCode, REJECTED);
-  assert.equal(update(harness, [['share.version', -1, SAFE]]).response.errorCode, REJECTED);
-  assert.deepEqual(update(harness, [['share.version', 0, SAFE]]).records, [
+  assert.equal(update(harness, [['share.version', -1, SAFE_DOWNGRADE]]).response.errorCode, REJECTED);
+  assert.deepEqual(update(harness, [['share.version', 0, SAFE_DOWNGRADE]]).records, [
     'FeatureLevelRecord v0 name="share.version"',
   ]);
   assert.equal(levelOf('share.version'), 0);
-  assert.equal(update(harness, [['share.version', 1, SAFE]]).response.errorCode, REJECTED);
+  assert.equal(update(harness, [['share.version', 1, SAFE_DOWNGRADE]]).response.errorCode, REJECTED);
   const upgrade = update(harness, [['share.version', 1]], { apiVersion: 1 });
   assert.deepEqual(upgrade.records, ['FeatureLevelRecord v0 name="share.version" featureLevel=1']);
   assert.deepEqual(upgrade.response.results, [
@@ -65,7 +65,7 @@ test('an upgrade requires support from all brokers, and a downgrade must be expl
   const limitedFeatures = registration(2).features.map((feature) =>
     feature.name === 'group.version' ? { ...feature, maxSupportedVersion: 0 } : feature,
   );
-  update(harness, [['group.version', 0, UNSAFE]]);
+  update(harness, [['group.version', 0, UNSAFE_DOWNGRADE]]);
   harness.send(ApiKey.BROKER_REGISTRATION, { ...registration(2), features: limitedFeatures });
   const unsupported = update(harness, [['group.version', 1]]).response;
   assert.equal(
@@ -77,17 +77,17 @@ test('an upgrade requires support from all brokers, and a downgrade must be expl
 test('updates to several features are atomic, and validateOnly changes nothing', () => {
   const harness = new ControllerHarness();
   const partlyInvalid = update(harness, [
-    ['share.version', 0, SAFE],
+    ['share.version', 0, SAFE_DOWNGRADE],
     ['group.version', 9],
   ]);
   assert.equal(partlyInvalid.response.errorCode, REJECTED);
   assert.deepEqual(partlyInvalid.records, []);
   const duplicate = update(harness, [
-    ['share.version', 0, SAFE],
-    ['share.version', 0, SAFE],
+    ['share.version', 0, SAFE_DOWNGRADE],
+    ['share.version', 0, SAFE_DOWNGRADE],
   ]);
   assert.equal(duplicate.response.errorCode, ErrorCode.INVALID_REQUEST);
-  const dryRun = update(harness, [['share.version', 0, SAFE]], { validateOnly: true });
+  const dryRun = update(harness, [['share.version', 0, SAFE_DOWNGRADE]], { validateOnly: true });
   assert.deepEqual([dryRun.response.errorCode, dryRun.records], [ErrorCode.NONE, []]);
 });
 
@@ -96,10 +96,10 @@ test('metadata.version can be downgraded only if no metadata would be lost', () 
   const downgrade = (level: number, type: number) =>
     update(harness, [['metadata.version', level, type]]).response;
   assert.equal(downgrade(28, UPGRADE).errorCode, REJECTED);
-  assert.match(downgrade(22, SAFE).errorMessage ?? '', /downgrade from 29 to 22\. Refusing/);
-  assert.match(downgrade(7, UNSAFE).errorMessage ?? '', /Unsafe metadata downgrade/);
-  assert.equal(downgrade(6, SAFE).errorCode, REJECTED);
-  assert.equal(downgrade(23, SAFE).errorCode, ErrorCode.NONE);
+  assert.match(downgrade(22, SAFE_DOWNGRADE).errorMessage ?? '', /downgrade from 29 to 22\. Refusing/);
+  assert.match(downgrade(7, UNSAFE_DOWNGRADE).errorMessage ?? '', /Unsafe metadata downgrade/);
+  assert.equal(downgrade(6, SAFE_DOWNGRADE).errorCode, REJECTED);
+  assert.equal(downgrade(23, SAFE_DOWNGRADE).errorCode, ErrorCode.NONE);
   assert.equal(harness.controller.image.features.metadataVersion, 23);
   assert.equal(update(harness, [['metadata.version', 29]]).response.errorCode, ErrorCode.NONE);
   assert.equal(update(harness, [['metadata.version', 30]]).response.errorCode, REJECTED);
@@ -158,7 +158,7 @@ test('kraft.version is upgraded through the quorum without a metadata record and
   assert.equal(updateKraftVersion(1).response.errorCode, ErrorCode.NONE);
   assert.equal(updateKraftVersion(0).response.errorCode, REJECTED);
   assert.match(
-    updateKraftVersion(0, { upgradeType: SAFE }).response.errorMessage ?? '',
+    updateKraftVersion(0, { upgradeType: SAFE_DOWNGRADE }).response.errorMessage ?? '',
     /Can't downgrade the version/,
   );
 });

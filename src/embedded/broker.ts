@@ -27,7 +27,7 @@ interface BrokerResources {
   readonly node: Node;
   readonly ports: Ports;
   readonly config: BrokerConfig;
-  readonly hold: ProcessKeepAlive;
+  readonly keepAlive: ProcessKeepAlive;
   readonly dataDirectory: string;
   readonly isTemporary: boolean;
   readonly storageFailure: Promise<BrokerError>;
@@ -77,10 +77,10 @@ export class Broker {
    */
   static async start(options: StartOptions = {}): Promise<Broker> {
     warnUnknownOptions('Broker.start', options, START_OPTIONS);
-    const hold = new ProcessKeepAlive();
-    return await hold.holdWhile(async () => {
+    const keepAlive = new ProcessKeepAlive();
+    return await keepAlive.holdWhile(async () => {
       const topics = toNewTopics(options.topics ?? []);
-      const broker = new Broker(await startNode(options, hold));
+      const broker = new Broker(await startNode(options, keepAlive));
       // By default, only a broker on a fixed port keeps the process alive.
       if (options.keepAlive ?? broker.#resources.config.listeners.broker.some(({ port }) => port !== 0))
         broker.ref();
@@ -113,7 +113,7 @@ export class Broker {
     topic: string,
     input: Producible | readonly Producible[],
   ): Promise<ProducedRecord | ProducedRecord[]> {
-    return await this.#resources.hold.holdWhile(() => this.#client.produceInput(topic, input));
+    return await this.#resources.keepAlive.holdWhile(() => this.#client.produceInput(topic, input));
   }
 
   /**
@@ -122,7 +122,7 @@ export class Broker {
    * @throws BrokerError whose `code` is the Kafka error name
    */
   async records(topic: string, options: RecordsOptions = {}): Promise<TopicRecord[]> {
-    return await this.#resources.hold.holdWhile(() => this.#client.records(topic, options));
+    return await this.#resources.keepAlive.holdWhile(() => this.#client.records(topic, options));
   }
 
   /**
@@ -148,7 +148,7 @@ export class Broker {
         'TIME_INVALID',
         `invalid aheadMs ${String(aheadMs)}: expected a non-negative number of milliseconds`,
       );
-    await this.#resources.hold.holdWhile(() => this.#resources.node.maintenance.applyRetention(aheadMs));
+    await this.#resources.keepAlive.holdWhile(() => this.#resources.node.maintenance.applyRetention(aheadMs));
   }
 
   /**
@@ -157,12 +157,14 @@ export class Broker {
    * @throws BrokerError `NOT_COMPACTED` if the topic's `cleanup.policy` does not include `compact`
    */
   async compact(topic?: string): Promise<void> {
-    await this.#resources.hold.holdWhile(async () => await this.#resources.node.maintenance.compact(topic));
+    await this.#resources.keepAlive.holdWhile(
+      async () => await this.#resources.node.maintenance.compact(topic),
+    );
   }
 
   /** Keeps the process alive until the broker is closed, like `net.Server.ref()`. Returns the broker. */
   ref(): this {
-    if (this.#closing === null) this.#resources.hold.setHeld(true);
+    if (this.#closing === null) this.#resources.keepAlive.setHeld(true);
     return this;
   }
 
@@ -171,7 +173,7 @@ export class Broker {
    * the broker.
    */
   unref(): this {
-    this.#resources.hold.setHeld(false);
+    this.#resources.keepAlive.setHeld(false);
     return this;
   }
 
@@ -179,7 +181,7 @@ export class Broker {
    * Completes in-flight requests, flushes the logs and shuts down. Repeated calls wait for the same shutdown.
    */
   async close(): Promise<void> {
-    this.#closing ??= this.#resources.hold.holdWhile(() => this.#close());
+    this.#closing ??= this.#resources.keepAlive.holdWhile(() => this.#close());
     await this.#closing;
   }
 
@@ -202,7 +204,7 @@ export class Broker {
   }
 }
 
-async function startNode(options: StartOptions, hold: ProcessKeepAlive): Promise<BrokerResources> {
+async function startNode(options: StartOptions, keepAlive: ProcessKeepAlive): Promise<BrokerResources> {
   const random = new Random(...entropy(3));
   const isTemporary = options.dataDirectory === undefined;
   const dataDirectory = options.dataDirectory ?? temporaryDirectory(random);
@@ -220,7 +222,15 @@ async function startNode(options: StartOptions, hold: ProcessKeepAlive): Promise
       logger,
       onStorageLost: storageFailure.resolve,
     });
-    return { node, ports, config, hold, dataDirectory, isTemporary, storageFailure: storageFailure.promise };
+    return {
+      node,
+      ports,
+      config,
+      keepAlive,
+      dataDirectory,
+      isTemporary,
+      storageFailure: storageFailure.promise,
+    };
   } catch (error) {
     await closePorts(ports);
     if (isTemporary) removeTree(ports, dataDirectory);

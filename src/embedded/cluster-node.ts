@@ -11,7 +11,7 @@ import { closePorts } from './node-ports.ts';
 export interface ClusterNodeOptions {
   readonly config: BrokerConfig;
   readonly logger: Logger;
-  readonly hold: ProcessKeepAlive;
+  readonly keepAlive: ProcessKeepAlive;
 }
 
 /** State of one run of the node, from `start` until it is stopped or killed. */
@@ -61,7 +61,7 @@ export class ClusterNode {
    * @throws BrokerError if startup fails, with code `KILLED` if the node is killed during startup
    */
   async start(): Promise<void> {
-    await this.#options.hold.holdWhile(async () => {
+    await this.#options.keepAlive.holdWhile(async () => {
       // Wait for a stop or kill in progress, which still holds the ports and the directory lock.
       while (this.#incarnation !== null && this.#incarnation.termination !== null)
         await this.#incarnation.termination.catch(() => undefined);
@@ -84,7 +84,7 @@ export class ClusterNode {
     const incarnation = this.#incarnation;
     if (incarnation === null) return;
     incarnation.startupAbort.abort();
-    await this.#options.hold.holdWhile(
+    await this.#options.keepAlive.holdWhile(
       () => incarnation.termination ?? this.#trackTermination(incarnation, this.#close(incarnation)),
     );
   }
@@ -93,7 +93,9 @@ export class ClusterNode {
   async kill(): Promise<void> {
     const incarnation = this.#incarnation;
     if (incarnation === null) return;
-    await this.#options.hold.holdWhile(() => this.#trackTermination(incarnation, this.#crash(incarnation)));
+    await this.#options.keepAlive.holdWhile(() =>
+      this.#trackTermination(incarnation, this.#crash(incarnation)),
+    );
   }
 
   /** Prepares the node for a shutdown of the whole cluster. Called by `Cluster.close`. */

@@ -49,7 +49,7 @@ interface ClusterResources {
   /** Used by the built-in client. Each node has separate ports. */
   readonly ports: Ports;
   readonly lock: DiskLock;
-  readonly hold: ProcessKeepAlive;
+  readonly keepAlive: ProcessKeepAlive;
   readonly dataDirectory: string;
   readonly isTemporary: boolean;
 }
@@ -88,10 +88,10 @@ export class Cluster {
   /** Use `Broker.startCluster` instead. */
   static async start(options: ClusterOptions): Promise<Cluster> {
     warnUnknownOptions('Broker.startCluster', options, CLUSTER_OPTIONS);
-    const hold = new ProcessKeepAlive();
-    return await hold.holdWhile(async () => {
+    const keepAlive = new ProcessKeepAlive();
+    return await keepAlive.holdWhile(async () => {
       const topics = toNewTopics(options.topics ?? []);
-      const cluster = new Cluster(await prepareCluster(options, hold));
+      const cluster = new Cluster(await prepareCluster(options, keepAlive));
       // By default, only a cluster on fixed ports keeps the process alive.
       if (options.keepAlive ?? (options.port ?? 0) !== 0) cluster.ref();
       try {
@@ -112,17 +112,17 @@ export class Cluster {
     topic: string,
     input: Producible | readonly Producible[],
   ): Promise<ProducedRecord | ProducedRecord[]> {
-    return await this.#resources.hold.holdWhile(() => this.#client.produceInput(topic, input));
+    return await this.#resources.keepAlive.holdWhile(() => this.#client.produceInput(topic, input));
   }
 
   /** Like `Broker.records`. The partition leaders must be running. @throws BrokerError */
   async records(topic: string, options: RecordsOptions = {}): Promise<TopicRecord[]> {
-    return await this.#resources.hold.holdWhile(() => this.#client.records(topic, options));
+    return await this.#resources.keepAlive.holdWhile(() => this.#client.records(topic, options));
   }
 
   /** Keeps the process alive until the cluster is closed. Returns the cluster. */
   ref(): this {
-    if (this.#closing === null) this.#resources.hold.setHeld(true);
+    if (this.#closing === null) this.#resources.keepAlive.setHeld(true);
     return this;
   }
 
@@ -131,13 +131,13 @@ export class Cluster {
    * Returns the cluster.
    */
   unref(): this {
-    this.#resources.hold.setHeld(false);
+    this.#resources.keepAlive.setHeld(false);
     return this;
   }
 
   /** Shuts down all running nodes. Repeated calls wait for the same shutdown. */
   async close(): Promise<void> {
-    this.#closing ??= this.#resources.hold.holdWhile(() => this.#close());
+    this.#closing ??= this.#resources.keepAlive.holdWhile(() => this.#close());
     await this.#closing;
   }
 
@@ -164,7 +164,10 @@ export class Cluster {
   }
 }
 
-async function prepareCluster(options: ClusterOptions, hold: ProcessKeepAlive): Promise<ClusterResources> {
+async function prepareCluster(
+  options: ClusterOptions,
+  keepAlive: ProcessKeepAlive,
+): Promise<ClusterResources> {
   const { nodes: nodeCount = DEFAULT_NODES } = options;
   if (!Number.isInteger(nodeCount) || nodeCount < 1 || nodeCount > MAX_LOCAL_NODES)
     throw new BrokerError(
@@ -193,9 +196,9 @@ async function prepareCluster(options: ClusterOptions, hold: ProcessKeepAlive): 
     const lock = await prepareLocalCluster(layout);
     const logger = adaptLogger(options.logger);
     const nodes = configs.map(
-      (config) => new ClusterNode({ config, hold, logger: logger.child({ nodeId: config.nodeId }) }),
+      (config) => new ClusterNode({ config, keepAlive, logger: logger.child({ nodeId: config.nodeId }) }),
     );
-    return { configs, nodes, ports, lock, hold, dataDirectory, isTemporary };
+    return { configs, nodes, ports, lock, keepAlive, dataDirectory, isTemporary };
   } catch (error) {
     await closePorts(ports);
     if (isTemporary) removeTree(ports, dataDirectory);

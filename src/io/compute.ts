@@ -11,9 +11,13 @@ export type CompressionCodec = 0 | 1 | 2 | 3 | 4;
  */
 export class ComputeError extends Error {
   override readonly name = 'ComputeError';
-  readonly reason: 'corrupt' | 'bounded' | 'unsupported';
+  readonly reason: 'corrupt' | 'limit-exceeded' | 'unsupported';
 
-  constructor(reason: 'corrupt' | 'bounded' | 'unsupported', message: string, options?: { cause?: unknown }) {
+  constructor(
+    reason: 'corrupt' | 'limit-exceeded' | 'unsupported',
+    message: string,
+    options?: { cause?: unknown },
+  ) {
     super(message, options);
     this.reason = reason;
   }

@@ -101,7 +101,7 @@ export class FileWriter {
   }
 
   /** Calls `callback` once nothing is in flight, immediately if the writer is already idle. */
-  whenIdle(callback: () => void): void {
+  onIdle(callback: () => void): void {
     if (this.busy) this.#idleCallbacks.push(callback);
     else callback();
   }

@@ -17,7 +17,7 @@ export class KeyedQueue {
   }
 
   /** Calls `callback` once no task is running, immediately if the queue is already idle. */
-  whenIdle(callback: () => void): void {
+  onIdle(callback: () => void): void {
     if (this.#waiting.size === 0) callback();
     else this.#idleCallbacks.push(callback);
   }

@@ -27,13 +27,13 @@ class Reader implements BudgetUser {
       this.frames++;
     }
     this.#gate.setHeldBytes(this, this.heldBytes);
-    this.reading = this.wantsBytes && this.#gate.mayRead(this);
+    this.reading = this.wantsBytes && this.#gate.canRead(this);
   }
 
   mute(muted: boolean): void {
     this.wantsBytes = !muted;
     if (muted) this.#gate.withdraw(this);
-    this.reading = this.wantsBytes && this.#gate.mayRead(this);
+    this.reading = this.wantsBytes && this.#gate.canRead(this);
   }
 
   onStalled(): void {
@@ -44,7 +44,7 @@ class Reader implements BudgetUser {
   }
 
   resumeReading(): void {
-    this.reading = this.wantsBytes && this.#gate.mayRead(this);
+    this.reading = this.wantsBytes && this.#gate.canRead(this);
   }
 }
 

@@ -48,7 +48,7 @@ export class BudgetGate {
   }
 
   /** Whether a connection that needs more memory may keep reading. If not, it is queued and resumed later. */
-  mayRead(user: BudgetUser): boolean {
+  canRead(user: BudgetUser): boolean {
     if (this.#budget.usedBytes <= this.#budget.maxBytes || this.#exempt === user) return true;
     if (this.#exempt === null || !this.#exempt.wantsBytes) {
       this.#exempt = user;

@@ -175,7 +175,7 @@ export class ReceiveSide implements BudgetUser {
     }
     if (receiver.credits === 0) this.#gate.withdraw(this);
     const canConsume = receiver.credits > 0 && !receiver.hasBacklog;
-    const reading = canConsume && (!receiver.needsMemory || this.#gate.mayRead(this));
+    const reading = canConsume && (!receiver.needsMemory || this.#gate.canRead(this));
     if (reading && receiver.needsMemory) {
       receiver.grow();
       this.#gate.setHeldBytes(this, receiver.heldBytes);

@@ -13,7 +13,7 @@ function fill(harness: LogHarness): void {
   for (let i = 0; i < 6; i++) harness.produce(log, harness.batchOf(1000, { key: 'k' }));
   log.highWatermark = log.logEndOffset;
   harness.flush(log);
-  harness.whenIdle(log);
+  harness.waitUntilIdle(log);
 }
 
 function segmentOffsets({ disk }: LogHarness): number[] {
@@ -49,7 +49,11 @@ test('deleting records frees space on a disk that is too full for the checkpoint
 
 test('a power loss while segments are deleted without a checkpoint loses no retained record', () => {
   for (let seed = 1; seed <= 20; seed++) {
-    const harness = new LogHarness({ seed, config: { segmentBytes: 1500 }, disk: { entryLoss: 0.5 } });
+    const harness = new LogHarness({
+      seed,
+      config: { segmentBytes: 1500 },
+      disk: { entryLossProbability: 0.5 },
+    });
     fill(harness.open());
     const clearFault = harness.disk.faults.add({ pathPrefix: '/data/log-start', code: 'ENOSPC' });
     harness.log().advanceLogStart(4);

@@ -191,7 +191,7 @@ export class LogCore implements IndexOwner {
   /** Takes this log offline until the next startup, which recovers it. */
   markBroken(cause: Error): void {
     this.broken = true;
-    this.directory.hasBrokenLog = true;
+    this.directory.hasFailedLog = true;
     this.logger.error('Taking log offline until the broker restarts', {
       event: 'log.offline',
       path: this.location.path,

@@ -21,7 +21,7 @@ function openDirectories(
   options: Partial<OpenDirectoriesOptions> = {},
 ): { error: BrokerError | null; directories: LogDirectory[] } {
   let result: { error: BrokerError | null; directories: LogDirectory[] } | null = null;
-  const defaults = { paths: harness.paths, nodeId: 1, clusterId: null, formatBlank: true };
+  const defaults = { paths: harness.paths, nodeId: 1, clusterId: null, formatIfBlank: true };
   openLogDirectories(environmentOf(harness), { ...defaults, ...options }, (error, directories) => {
     result = { error, directories };
   });
@@ -87,7 +87,7 @@ suite('log directories', () => {
       'DIRECTORY_MISMATCH',
     );
     assert.equal(codeOf(withMetaProperties('version=7\n')), 'DIRECTORY_UNREADABLE');
-    assert.equal(codeOf(new LogHarness(), { formatBlank: false }), 'DIRECTORY_NOT_FORMATTED');
+    assert.equal(codeOf(new LogHarness(), { formatIfBlank: false }), 'DIRECTORY_NOT_FORMATTED');
     const withLogs = new LogHarness();
     withLogs.disk.makeDirectory('/data/t-0');
     assert.equal(codeOf(withLogs), 'DIRECTORY_NOT_EMPTY');
@@ -339,11 +339,11 @@ suite('log manager', () => {
     const codes: number[] = [];
     log.append(harness.request(harness.batch(1)), (outcome) => codes.push(outcome.errorCode));
     harness.clock.runFor(1000);
-    assert.deepEqual(codes, [ErrorCode.KAFKA_STORAGE_ERROR]);
+    assert.deepEqual([...codes], [ErrorCode.KAFKA_STORAGE_ERROR]);
     log.append(harness.request(harness.batch(1)), (outcome) => codes.push(outcome.errorCode));
     clearFault();
     harness.clock.runFor(1000);
-    assert.deepEqual(codes, [ErrorCode.KAFKA_STORAGE_ERROR, ErrorCode.NONE]);
+    assert.deepEqual([...codes], [ErrorCode.KAFKA_STORAGE_ERROR, ErrorCode.NONE]);
     harness.flush(log);
     harness.close();
     harness.open();

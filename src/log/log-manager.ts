@@ -63,7 +63,7 @@ export class LogManager {
     this.#registry = new LogRegistry(this.#resources, {
       directories: options.directories,
       configOf: options.configOf,
-      promotedLogs: () => this.futures.promoting(),
+      promotingLogs: () => this.futures.promoting(),
     });
     this.#directoryDeleter = new DirectoryDeleter(environment);
     this.factory = new LogFactory(this.#resources, options.directories, (directory) =>
@@ -115,7 +115,7 @@ export class LogManager {
   #createCleaner(settings: CleanerSettings): LogCleaner {
     return new LogCleaner(this.#environment, settings, {
       all: () => this.#registry.openLogs(),
-      mayClean: (log) =>
+      canClean: (log) =>
         this.get(log.topic, log.partition) === log && this.futures.get(log.topic, log.partition) === null,
       onCleaned: (log) => this.#registry.checkpointsOf(log.directory).save('cleaned', () => {}),
     });
@@ -325,7 +325,7 @@ export class LogManager {
     let remaining = this.directories.length;
     for (const checkpoints of this.#registry.allCheckpoints()) {
       const { directory } = checkpoints;
-      const isClean = options.clean && !uncleanDirectories.has(directory) && !directory.hasBrokenLog;
+      const isClean = options.clean && !uncleanDirectories.has(directory) && !directory.hasFailedLog;
       checkpoints.writeOnShutdown(isClean ? options.brokerEpoch : null, () => {
         if (--remaining === 0) done();
       });

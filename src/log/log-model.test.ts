@@ -127,7 +127,7 @@ class Model {
   }
 
   #awaitIdle(): void {
-    this.harness.whenIdle(this.log);
+    this.harness.waitUntilIdle(this.log);
     assert.equal(this.#inFlight, 0);
     assert.equal(this.log.logEndOffset, this.#endOffset);
   }

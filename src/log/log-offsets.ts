@@ -42,7 +42,7 @@ export class LogOffsets {
   }
 
   /** The offsets that are safe to checkpoint now. */
-  get checkpointable(): Readonly<CheckpointedOffsets> {
+  get safeToCheckpoint(): Readonly<CheckpointedOffsets> {
     const { pendingTruncationOffset } = this;
     return {
       recoveryPoint: Math.min(this.flushedEnd, pendingTruncationOffset),
@@ -54,12 +54,12 @@ export class LogOffsets {
 
   /** Whether no checkpointed offset is ahead of its safe value. */
   get isCheckpointSafe(): boolean {
-    const { checkpointed, checkpointable } = this;
+    const { checkpointed, safeToCheckpoint } = this;
     return (
-      checkpointed.recoveryPoint <= checkpointable.recoveryPoint &&
-      checkpointed.logStartOffset <= checkpointable.logStartOffset &&
-      checkpointed.highWatermark <= checkpointable.highWatermark &&
-      checkpointed.cleaned <= checkpointable.cleaned
+      checkpointed.recoveryPoint <= safeToCheckpoint.recoveryPoint &&
+      checkpointed.logStartOffset <= safeToCheckpoint.logStartOffset &&
+      checkpointed.highWatermark <= safeToCheckpoint.highWatermark &&
+      checkpointed.cleaned <= safeToCheckpoint.cleaned
     );
   }
 

@@ -33,7 +33,7 @@ export class PartitionLog extends ReadableLog {
   readonly #writer: LogWriter;
   readonly #pipeline: AppendPipeline;
   readonly #deleter: SegmentDeleter;
-  readonly #deletion: LogStartDeletion;
+  readonly #logStartDeletion: LogStartDeletion;
   readonly #topicIdBarrier: TopicIdBarrier;
   readonly #lifecycle: LogLifecycle;
   /** Created lazily. */
@@ -56,7 +56,9 @@ export class PartitionLog extends ReadableLog {
     this.#writer = new LogWriter(core, this.#flusher, (cause) => this.takeOffline(cause));
     this.#pipeline = new AppendPipeline(this.#writer, resources.validation, core.producers, resources.gate);
     this.#deleter = new SegmentDeleter(resources.environment, () => core.config.fileDeleteDelayMs);
-    this.#deletion = new LogStartDeletion(core, this.#deleter, (done) => this.saveLogStart(this, done));
+    this.#logStartDeletion = new LogStartDeletion(core, this.#deleter, (done) =>
+      this.saveLogStart(this, done),
+    );
     this.#topicIdBarrier = new TopicIdBarrier(core, this.#flusher, this.#pipeline, parts.needsMetadataWrite);
     this.#writer.setRollJitter(core.segments.active);
     this.#lifecycle = new LogLifecycle(core, this.#flusher, this.#pipeline, this.#deleter);
@@ -208,12 +210,12 @@ export class PartitionLog extends ReadableLog {
     if (offset <= offsets.start || this.offline) return;
     offsets.start = offset;
     epochs.truncateFromStart(offset);
-    this.#deletion.add(segments.removeFirst(Math.max(segments.floor(offset), 0)));
+    this.#logStartDeletion.add(segments.removeFirst(Math.max(segments.floor(offset), 0)));
   }
 
   /** Whether segments below the log start offset may still exist on disk under their original names. */
   get isDeletingSegments(): boolean {
-    return this.#deletion.isInProgress;
+    return this.#logStartDeletion.isInProgress;
   }
 
   /**
@@ -223,7 +225,7 @@ export class PartitionLog extends ReadableLog {
    */
   applyRetention(nowMs: number): void {
     if (this.offline || this.#truncation?.isRebuilding === true) return;
-    this.#deletion.retry();
+    this.#logStartDeletion.retry();
     const { segments } = this.#core;
     const count = countDeletableSegments(this.#core, nowMs);
     if (count < segments.count) {

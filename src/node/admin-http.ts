@@ -6,16 +6,16 @@ import type { MetricsPage } from './metrics/metrics-page.ts';
 export interface AdminSources {
   readonly metrics: MetricsPage;
   /** Returns null if the node is serving, otherwise the reason. */
-  readonly unhealthy: () => string | null;
+  readonly unhealthyReason: () => string | null;
   /**
    * Returns null if the node is serving and also has a quorum and a session with the controller, otherwise
    * the reason.
    */
-  readonly notReady: () => string | null;
+  readonly notReadyReason: () => string | null;
   readonly logger: Logger;
 }
 
-const TEXT = 'text/plain; charset=utf-8';
+const TEXT_CONTENT_TYPE = 'text/plain; charset=utf-8';
 
 /**
  * Serves `/metrics` for Prometheus, and the `/healthz` and `/readyz` probes (200, or 503 with the reason).
@@ -24,16 +24,16 @@ const TEXT = 'text/plain; charset=utf-8';
 export function adminHandler(sources: AdminSources): HttpHandler {
   return ({ method, path }, respond) => {
     if (method !== 'GET' && method !== 'HEAD')
-      return respond(text(405, 'method not allowed; use GET or HEAD\n'));
-    if (path === '/healthz') return respond(probe(sources.unhealthy()));
-    if (path === '/readyz') return respond(probe(sources.notReady()));
+      return respond(textResponse(405, 'method not allowed; use GET or HEAD\n'));
+    if (path === '/healthz') return respond(probeResponse(sources.unhealthyReason()));
+    if (path === '/readyz') return respond(probeResponse(sources.notReadyReason()));
     if (path === '/metrics') return metrics(sources, respond);
-    return respond(text(404, 'not found; use /metrics, /healthz or /readyz\n'));
+    return respond(textResponse(404, 'not found; use /metrics, /healthz or /readyz\n'));
   };
 }
 
-function probe(reason: string | null): HttpResponse {
-  return reason === null ? text(200, 'ok\n') : text(503, `${reason}\n`);
+function probeResponse(reason: string | null): HttpResponse {
+  return reason === null ? textResponse(200, 'ok\n') : textResponse(503, `${reason}\n`);
 }
 
 function metrics({ metrics: page, logger }: AdminSources, respond: (response: HttpResponse) => void): void {
@@ -41,11 +41,11 @@ function metrics({ metrics: page, logger }: AdminSources, respond: (response: Ht
     ({ contentType, body }) => respond({ status: 200, contentType, body }),
     (error: unknown) => {
       logger.error('Failed to render metrics; the scrape failed', { event: 'metrics.render_failed', error });
-      respond(text(500, 'failed to collect metrics\n'));
+      respond(textResponse(500, 'failed to collect metrics\n'));
     },
   );
 }
 
-function text(status: number, body: string): HttpResponse {
-  return { status, contentType: TEXT, body };
+function textResponse(status: number, body: string): HttpResponse {
+  return { status, contentType: TEXT_CONTENT_TYPE, body };
 }

@@ -28,7 +28,7 @@ export interface BrokerOptions {
    * Partitions and members processed per step of an incremental group assignment; defaults to the value in
    * `GROUP_LIMITS`. The simulator lowers it so that its small groups also take several steps.
    */
-  readonly groupAssignmentWork?: number | undefined;
+  readonly groupAssignmentStepSize?: number | undefined;
   /**
    * Called once if the node loses its disks or can no longer apply metadata. The owner must then call `close`
    * or exit the process. If omitted, the node keeps running and rejects the requests that it cannot serve.
@@ -55,10 +55,10 @@ export class Broker {
     this.#context = createNodeContext(config, ports, logger);
     this.#shutdown = new NodeShutdown(this.#parts, {
       clock: ports.clock,
-      wheel: this.#context.wheel,
+      timerWheel: this.#context.timerWheel,
       logger,
-      view: this.#context.view,
-      isControlled: config.get('controlled.shutdown.enable'),
+      metadataCache: this.#context.metadataCache,
+      controlledShutdownEnabled: config.get('controlled.shutdown.enable'),
     });
   }
 
@@ -94,7 +94,7 @@ export class Broker {
 
   /** The controller listeners. Empty on a single-node quorum without a controller listener. */
   get controllerAddresses(): readonly BoundListener[] {
-    return this.#parts.member?.addresses ?? [];
+    return this.#parts.quorumMember?.addresses ?? [];
   }
 
   /** Null if the admin HTTP server is disabled. */
@@ -140,7 +140,7 @@ export class Broker {
 
   /** Returns undefined if the topic does not exist. */
   topicId(topic: string): string | undefined {
-    return this.#context.view.image.topics.byName(topic)?.id;
+    return this.#context.metadataCache.image.topics.byName(topic)?.id;
   }
 
   /** Called by the simulator after every step. */
@@ -152,44 +152,44 @@ export class Broker {
     this.#parts.apis?.sessions.checkInvariants();
     this.#parts.apis?.coordinators.groups.checkInvariants();
     this.#parts.apis?.coordinators.transactions.checkInvariants();
-    this.#parts.member?.checkInvariants();
+    this.#parts.quorumMember?.checkInvariants();
   }
 
   async #start(options: BrokerOptions): Promise<void> {
-    const { groupAssignmentWork, onStorageLost, signal } = options;
+    const { groupAssignmentStepSize, onStorageLost, signal } = options;
     const context = this.#context;
     const parts = this.#parts;
     parts.directories = await openNodeDirectories(context.environment, context.ports.disk, context.config);
     parts.admin = await openAdminServer(context, parts);
-    const member = await this.#joinQuorum(options);
+    const quorumMember = await this.#joinQuorum(options);
     if (context.config.isBroker)
-      await new BrokerStartup(context, parts, { member, groupAssignmentWork, signal }).run();
+      await new BrokerStartup(context, parts, { quorumMember, groupAssignmentStepSize, signal }).run();
     else parts.state = 'serving';
-    if (onStorageLost !== undefined) this.#watchStorage(member, onStorageLost);
+    if (onStorageLost !== undefined) this.#watchStorage(quorumMember, onStorageLost);
   }
 
   /** Resolves when the first metadata image is published. */
   async #joinQuorum({ metadataObserver, signal }: BrokerOptions): Promise<QuorumMember> {
-    const { config, ports, environment, wheel, logger, counters, view } = this.#context;
-    const member = new QuorumMember({
+    const { config, ports, environment, timerWheel, logger, counters, metadataCache } = this.#context;
+    const quorumMember = new QuorumMember({
       config,
       ports,
       environment,
-      wheel,
+      timerWheel,
       logger,
       counters,
       directory: this.#parts.directories.find(({ path }) => path === config.metadataLogDir) ?? null,
-      view,
+      metadataCache,
       observer: metadataObserver,
       signal,
     });
-    this.#parts.member = member;
-    await member.open();
-    member.source.subscribe(nodeTls(config));
-    return member;
+    this.#parts.quorumMember = quorumMember;
+    await quorumMember.open();
+    quorumMember.source.subscribe(nodeTls(config));
+    return quorumMember;
   }
 
-  #watchStorage(member: QuorumMember, onLost: (error: BrokerError) => void): void {
+  #watchStorage(quorumMember: QuorumMember, onLost: (error: BrokerError) => void): void {
     const { config, ports } = this.#context;
     this.#parts.storageWatch = new StorageWatch({
       directories: this.#parts.directories,
@@ -201,7 +201,7 @@ export class Broker {
       clock: ports.clock,
       onLost,
     });
-    void member.failed.then((error) => {
+    void quorumMember.failed.then((error) => {
       this.#shutdown.halt();
       this.#parts.storageWatch?.report(error);
     });

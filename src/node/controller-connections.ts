@@ -31,17 +31,17 @@ export class ControllerConnections implements ControllerChannels {
   readonly logger: Logger;
 
   constructor({ config, clock, logger, leader, createPeerConnections }: ControllerConnectionsOptions) {
-    const limited = limitRepeats(logger, {
+    const rateLimitedLogger = limitRepeats(logger, {
       ...WARNING_LIMITS,
       monotonicMs: () => clock.monotonicMs(),
     }).logger;
-    this.logger = limited;
-    const channel = (purpose: string, attemptMs: number, timeoutMs: number): ControllerRequestSender =>
+    this.logger = rateLimitedLogger;
+    const channel = (purpose: string, attemptTimeoutMs: number, timeoutMs: number): ControllerRequestSender =>
       new ControllerRequestSender({
         leader,
         clock,
-        logger: limited,
-        links: createPeerConnections(purpose, attemptMs),
+        logger: rateLimitedLogger,
+        peerConnections: createPeerConnections(purpose, attemptTimeoutMs),
         timeoutMs,
       });
     const sessionMs = config.get('broker.session.timeout.ms');

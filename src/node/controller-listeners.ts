@@ -18,7 +18,7 @@ export interface ServeOptions {
   readonly clusterId: string;
   /** Unique per startup. */
   readonly incarnationId: Uuid;
-  readonly view: { readonly image: MetadataImage };
+  readonly metadataCache: { readonly image: MetadataImage };
   /** Channel to the active controller, used to register this controller. */
   readonly channel: ControllerChannel;
   /** Receives the requests of other quorum members. Null on a single-node quorum. */
@@ -62,9 +62,9 @@ export class ControllerListeners {
 
   /** Starts serving requests and registers this controller. */
   serve(controller: QuorumController, options: ServeOptions): void {
-    const { clock, clusterId, incarnationId, view, channel, transport } = options;
-    const { config, logger, network, securityPorts, wheel } = this.#options;
-    const authorizer = createAuthorizer(config, view, {
+    const { clock, clusterId, incarnationId, metadataCache, channel, transport } = options;
+    const { config, logger, network, securityPorts, timerWheel } = this.#options;
+    const authorizer = createAuthorizer(config, metadataCache, {
       logger,
       monotonicMs: () => clock.monotonicMs(),
     });
@@ -80,8 +80,8 @@ export class ControllerListeners {
       logger,
       network,
       securityPorts,
-      view,
-      wheel,
+      metadataCache,
+      timerWheel,
     });
     if (transport !== null)
       for (const handler of raftApis(authorizer, transport)) this.#server.table.add(handler);

@@ -19,9 +19,9 @@ export interface NodeContext {
   readonly ports: BrokerPorts;
   readonly logger: Logger;
   readonly environment: LogEnvironment;
-  readonly wheel: TimerWheel;
+  readonly timerWheel: TimerWheel;
   readonly counters: Counters;
-  readonly view: MetadataCache;
+  readonly metadataCache: MetadataCache;
   readonly interBrokerSecurity: PeerSecurity;
 }
 
@@ -36,9 +36,9 @@ export function createNodeContext(config: BrokerConfig, ports: BrokerPorts, logg
     ports,
     logger,
     environment: { clock, disk, compute, logger, random: random.fork() },
-    wheel: new TimerWheel(clock),
+    timerWheel: new TimerWheel(clock),
     counters: new Counters(),
-    view: new MetadataCache(),
+    metadataCache: new MetadataCache(),
     interBrokerSecurity: createPeerSecurity(ports, config, config.listeners.interBrokerName ?? ''),
   };
 }

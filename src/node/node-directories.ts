@@ -22,7 +22,7 @@ export async function openNodeDirectories(
     nodeId,
     clusterId: isRequired ? id : null,
     newClusterId: id,
-    formatBlank: config.get('odradek.auto.format'),
+    formatIfBlank: config.get('odradek.auto.format'),
     essentialPath: metadataLogDir,
   };
   const directories = await new Promise<LogDirectory[]>((resolve, reject) => {

@@ -20,7 +20,7 @@ export class NodeParts {
   state: NodeState = 'starting';
   directories: LogDirectory[] = [];
   admin: HttpListener | null = null;
-  member: QuorumMember | null = null;
+  quorumMember: QuorumMember | null = null;
   logs: LogManager | null = null;
   replication: Replication | null = null;
   partitions: Partitions | null = null;

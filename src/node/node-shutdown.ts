@@ -13,11 +13,11 @@ const LEADER_DRAIN_TIMEOUT_MS = 1000;
 
 export interface NodeShutdownOptions {
   readonly clock: Clock;
-  readonly wheel: TimerWheel;
+  readonly timerWheel: TimerWheel;
   readonly logger: Logger;
-  readonly view: MetadataCache;
+  readonly metadataCache: MetadataCache;
   /** `controlled.shutdown.enable`. */
-  readonly isControlled: boolean;
+  readonly controlledShutdownEnabled: boolean;
 }
 
 /** Closes the components of a node in order. */
@@ -47,7 +47,7 @@ export class NodeShutdown {
   async #prepare(): Promise<void> {
     this.#parts.state = 'stopping';
     this.#parts.storageWatch?.close();
-    if (this.#options.view.image.cluster.brokers.size <= 1) {
+    if (this.#options.metadataCache.image.cluster.brokers.size <= 1) {
       // No other broker can take over, so pending requests are completed first.
       await this.#drain(DRAIN_TIMEOUT_MS);
       await this.#controlledShutdown();
@@ -62,7 +62,7 @@ export class NodeShutdown {
   #controlledShutdown(): Promise<boolean> {
     const { lifecycle } = this.#parts;
     if (lifecycle === null) return Promise.resolve(true);
-    if (this.#options.isControlled)
+    if (this.#options.controlledShutdownEnabled)
       return new Promise((resolve) => lifecycle.beginControlledShutdown(resolve));
     lifecycle.stop();
     return Promise.resolve(false);
@@ -70,12 +70,12 @@ export class NodeShutdown {
 
   async #close(): Promise<void> {
     // An earlier `prepare` means that the whole cluster is stopping, so no voter could take over.
-    if (this.#preparing !== null) this.#parts.member?.disableHandover();
+    if (this.#preparing !== null) this.#parts.quorumMember?.disableHandover();
     await this.prepare();
-    await this.#drainMember();
+    await this.#drainQuorumMember();
     await this.#closeStorage(true);
     await this.#closeAdmin();
-    this.#options.wheel.close();
+    this.#options.timerWheel.close();
     this.#parts.state = 'stopped';
   }
 
@@ -83,7 +83,7 @@ export class NodeShutdown {
   halt(): void {
     if (this.#parts.state !== 'stopped') this.#parts.state = 'stopping';
     this.#parts.lifecycle?.stop();
-    this.#parts.member?.abort();
+    this.#parts.quorumMember?.abort();
     this.#abortServer();
   }
 
@@ -93,7 +93,7 @@ export class NodeShutdown {
     this.halt();
     await this.#closeStorage(false);
     await this.#closeAdmin();
-    this.#options.wheel.close();
+    this.#options.timerWheel.close();
     this.#parts.state = 'stopped';
   }
 
@@ -107,15 +107,15 @@ export class NodeShutdown {
     );
   }
 
-  async #drainMember(): Promise<void> {
-    const member = this.#parts.member;
-    if (member === null) return;
+  async #drainQuorumMember(): Promise<void> {
+    const quorumMember = this.#parts.quorumMember;
+    if (quorumMember === null) return;
     await this.#drainWithTimeout(
-      (done) => member.drain(done),
-      () => member.abort(),
+      (done) => quorumMember.drain(done),
+      () => quorumMember.abort(),
       DRAIN_TIMEOUT_MS,
     );
-    await new Promise<void>((resolve) => member.writeFinalSnapshot(resolve));
+    await new Promise<void>((resolve) => quorumMember.writeFinalSnapshot(resolve));
   }
 
   /** Runs `drain`, and calls `abort` if it takes longer than `timeoutMs`. */
@@ -134,9 +134,9 @@ export class NodeShutdown {
       );
       abort();
     });
-    this.#options.wheel.schedule(timer, this.#options.clock.monotonicMs() + timeoutMs);
+    this.#options.timerWheel.schedule(timer, this.#options.clock.monotonicMs() + timeoutMs);
     await new Promise<void>(drain);
-    this.#options.wheel.cancel(timer);
+    this.#options.timerWheel.cancel(timer);
   }
 
   #abortServer(): void {
@@ -154,8 +154,8 @@ export class NodeShutdown {
     this.#parts.replication?.assignments.close();
     // Close the metadata log first: the clean shutdown marker, which the log manager writes last, covers it
     // too.
-    const member = this.#parts.member;
-    if (member !== null) await new Promise<void>((resolve) => member.close(resolve));
+    const quorumMember = this.#parts.quorumMember;
+    if (quorumMember !== null) await new Promise<void>((resolve) => quorumMember.close(resolve));
     const logs = this.#parts.logs;
     if (logs !== null) await new Promise<void>((resolve) => logs.close({ clean, brokerEpoch }, resolve));
     for (const directory of this.#parts.directories) directory.release();

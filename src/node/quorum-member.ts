@@ -34,12 +34,12 @@ export interface QuorumMemberOptions {
   readonly config: BrokerConfig;
   readonly ports: BrokerPorts;
   readonly environment: LogEnvironment;
-  readonly wheel: TimerWheel;
+  readonly timerWheel: TimerWheel;
   readonly logger: Logger;
   readonly counters: Counters;
   /** The metadata log directory; null if it was not opened. */
   readonly directory: LogDirectory | null;
-  readonly view: MetadataCache;
+  readonly metadataCache: MetadataCache;
   /** See `BrokerOptions.metadataObserver`. */
   readonly observer: MetadataPublisher | undefined;
   /** Aborts a startup that is waiting for the other controllers. */
@@ -53,8 +53,8 @@ export interface QuorumMemberOptions {
 export class QuorumMember {
   readonly #options: QuorumMemberOptions;
   readonly #listeners: ControllerListeners | null;
-  readonly #raftLinks: PeerConnections;
-  readonly #connections: ControllerConnections;
+  readonly #raftConnections: PeerConnections;
+  readonly #controllerConnections: ControllerConnections;
   readonly #peers: PeerMonitor;
   readonly #transport: NetworkTransport | null;
   readonly #counts = new ClusterCounts();
@@ -72,8 +72,11 @@ export class QuorumMember {
     const { config, ports } = options;
     const { clock, network } = ports;
     this.#options = options;
-    this.#raftLinks = this.#createPeerConnections('raft', config.get('controller.quorum.request.timeout.ms'));
-    this.#connections = new ControllerConnections({
+    this.#raftConnections = this.#createPeerConnections(
+      'raft',
+      config.get('controller.quorum.request.timeout.ms'),
+    );
+    this.#controllerConnections = new ControllerConnections({
       config,
       clock,
       logger: options.logger,
@@ -87,7 +90,7 @@ export class QuorumMember {
     this.#transport =
       hasListener || !config.isController
         ? new NetworkTransport(
-            this.#raftLinks,
+            this.#raftConnections,
             config.get('controller.quorum.request.timeout.ms'),
             this.#peers,
           )
@@ -125,7 +128,7 @@ export class QuorumMember {
   /** Channel for the quorum requests of admin clients. */
   get quorum(): QuorumChannel {
     const { quorum } = this.#replica as QuorumController | MetadataObserver;
-    return this.#transport === null ? quorum : new QuorumLink(this.#connections.forwarding, quorum);
+    return this.#transport === null ? quorum : new QuorumLink(this.#controllerConnections.forwarding, quorum);
   }
 
   /** See `QuorumWatch.problem`. */
@@ -194,13 +197,13 @@ export class QuorumMember {
     const signal = this.#transport === null ? undefined : this.#options.signal;
     if (directory === null)
       throw new BrokerError('DIRECTORY_MISSING', 'the metadata directory was not opened');
-    const membership = this.#membership();
+    const membership = this.#quorumMembership();
     const options = {
       environment,
       config,
       directory,
       onFailed: this.#failure.resolve,
-      onLeaderChange: () => this.#connections.followLeader(),
+      onLeaderChange: () => this.#controllerConnections.followLeader(),
       ...(this.#listeners === null ? {} : { endpoints: this.#listeners.endpoints }),
       ...(membership === null ? {} : { quorum: membership }),
     };
@@ -236,7 +239,7 @@ export class QuorumMember {
    * connections and then calls `done`.
    */
   drain(done: () => void): void {
-    this.#connections.close();
+    this.#controllerConnections.close();
     const drain = (): void => (this.#listeners === null ? done() : this.#listeners.drain(done));
     if (this.#replica instanceof QuorumController) this.#replica.handOver(drain);
     else drain();
@@ -244,7 +247,7 @@ export class QuorumMember {
 
   /** Immediately closes the controller connections and listeners. The log stays open. */
   abort(): void {
-    this.#connections.close();
+    this.#controllerConnections.close();
     this.#listeners?.abort();
   }
 
@@ -258,8 +261,8 @@ export class QuorumMember {
   close(done: () => void): void {
     const replica = this.#replica;
     const closeConnections = (): void => {
-      this.#raftLinks.close();
-      this.#connections.close();
+      this.#raftConnections.close();
+      this.#controllerConnections.close();
       done();
     };
     this.#watch?.close();
@@ -269,7 +272,7 @@ export class QuorumMember {
   }
 
   #onReplicaCreated(replica: QuorumController | MetadataObserver, clusterId: string): void {
-    const { ports, config, view, observer } = this.#options;
+    const { ports, config, metadataCache, observer } = this.#options;
     const { clock, random } = ports;
     const controller = replica instanceof QuorumController ? replica : null;
     this.#replica = replica;
@@ -277,15 +280,15 @@ export class QuorumMember {
       this.#transport === null && controller !== null
         ? controller
         : new ControllerLink({
-            connections: this.#connections,
+            connections: this.#controllerConnections,
             local: controller,
             handlers: this.#listeners?.forwarding ?? null,
             describeLocalQuorum: (apiVersion, body, done) =>
               replica.quorum.send(ApiKey.DESCRIBE_QUORUM, apiVersion, body, done),
-            logger: this.#connections.logger,
+            logger: this.#controllerConnections.logger,
             clock,
-            whenPublished: config.isBroker
-              ? (endOffset, callback) => view.whenPublished(endOffset, callback)
+            oncePublished: config.isBroker
+              ? (endOffset, callback) => metadataCache.oncePublished(endOffset, callback)
               : null,
           });
     this.#channel = channel;
@@ -299,14 +302,14 @@ export class QuorumMember {
       });
     }
     if (observer !== undefined) replica.subscribe(observer);
-    replica.subscribe(view);
+    replica.subscribe(metadataCache);
     replica.subscribe(this.#counts);
     if (controller === null) return;
     this.#listeners?.serve(controller, {
       clock,
       clusterId,
       incarnationId: randomUuid(random),
-      view,
+      metadataCache,
       channel,
       transport: this.#transport,
     });
@@ -337,7 +340,7 @@ export class QuorumMember {
     return new PeerConnections({ clock, network, security, clientId, requestTimeoutMs });
   }
 
-  #membership(): QuorumMembership | null {
+  #quorumMembership(): QuorumMembership | null {
     const { config } = this.#options;
     if (this.#transport === null) return null;
     const listenerName = config.controllerListenerNames[0] ?? '';

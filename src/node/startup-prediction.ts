@@ -24,7 +24,7 @@ export interface PredictionPorts extends SecurityPorts {
    * Loads the keystore and truststore of a TLS client or server.
    * @throws BrokerError
    */
-  readonly loadTls: (side: TlsEndpoint<TlsSettings>, isServer: boolean) => void;
+  readonly loadTls: (endpointTls: TlsEndpoint<TlsSettings>, isServer: boolean) => void;
 }
 
 /** Messages for the operator. */
@@ -39,7 +39,7 @@ export function predictStartup(config: BrokerConfig, ports: PredictionPorts): St
   const { disk, loadTls } = ports;
   const problems = new Set(config.pluginProblems);
   const warnings: string[] = [];
-  const attempt = (step: () => unknown): void => {
+  const collectProblems = (step: () => unknown): void => {
     try {
       step();
     } catch (error) {
@@ -47,22 +47,22 @@ export function predictStartup(config: BrokerConfig, ports: PredictionPorts): St
       for (const line of error.message.split('\n')) problems.add(line);
     }
   };
-  attempt(() => authorizerConfig(config));
+  collectProblems(() => authorizerConfig(config));
   const { broker, controller, interBrokerName } = config.listeners;
   for (const endpoint of [...broker, ...controller]) {
     const tls = listenerTls(config, endpoint);
-    if (tls !== null) attempt(() => loadTls(tls, true));
+    if (tls !== null) collectProblems(() => loadTls(tls, true));
     if (endpoint.securityProtocol === 'SSL')
-      attempt(() => createPrincipalMapper(config, endpoint.listenerName));
-    attempt(() => createListenerSasl(config, endpoint, { ports, image: () => MetadataImage.EMPTY }));
+      collectProblems(() => createPrincipalMapper(config, endpoint.listenerName));
+    collectProblems(() => createListenerSasl(config, endpoint, { ports, image: () => MetadataImage.EMPTY }));
   }
   for (const listenerName of [interBrokerName, config.controllerListenerNames[0]]) {
-    attempt(() => {
+    collectProblems(() => {
       const { tls } = createPeerSecurity(ports, config, listenerName ?? '');
       if (tls !== null) loadTls(tls, false);
     });
   }
-  attempt(() => warnings.push(...checkDirectories(config, disk)));
+  collectProblems(() => warnings.push(...checkDirectories(config, disk)));
   return { problems: [...problems], warnings };
 }
 
@@ -74,7 +74,7 @@ export function predictStartup(config: BrokerConfig, ports: PredictionPorts): St
  */
 function checkDirectories(config: BrokerConfig, disk: Disk): string[] {
   const { clusterId, logDirs, metadataLogDir, nodeId } = config;
-  const metas = new Map<string, MetaProperties | null>();
+  const metaByPath = new Map<string, MetaProperties | null>();
   const warnings: string[] = [];
   for (const path of new Set([...logDirs, metadataLogDir])) {
     try {
@@ -83,12 +83,12 @@ function checkDirectories(config: BrokerConfig, disk: Disk): string[] {
         throw missingMetaPropertiesError(path);
       if (meta === null && !config.get('odradek.auto.format'))
         warnings.push(`${path} is not formatted: run odradek format before the first startup`);
-      metas.set(path, meta);
+      metaByPath.set(path, meta);
     } catch (error) {
       if (!(error instanceof DiskError) || path === metadataLogDir) throw error;
       warnings.push(`${path} would be offline: ${error.message}`);
     }
   }
-  checkOwnership(metas, { nodeId, clusterId: clusterId.isRequired ? clusterId.id : null });
+  checkOwnership(metaByPath, { nodeId, clusterId: clusterId.isRequired ? clusterId.id : null });
   return warnings;
 }

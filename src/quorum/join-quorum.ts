@@ -58,7 +58,7 @@ export function* joinQuorum(joinOptions: JoinQuorumOptions): Steps<JoinQuorumRes
     raft: buildRaftOptions(options, election),
     initialState: buildInitialState(environment, log, store, { election, loadedEndOffset, controlRecords }),
     listener,
-    outage: new WriteOutageMonitor(options),
+    outageMonitor: new WriteOutageMonitor(options),
     onDiskError: (error) => directory.fail(error),
   });
   try {
@@ -80,6 +80,6 @@ export function snapshotContent(
 ): SnapshotContent | null {
   if (published === null || published.inTransaction) return null;
   const { image } = published;
-  const quorumState = raftClient?.machine.quorumInfoAt(image.provenance.offset + 1);
-  return { image, kraftVersion: quorumState?.kraftVersion ?? 0, voters: quorumState?.voters?.voters ?? null };
+  const quorumInfo = raftClient?.machine.quorumInfoAt(image.provenance.offset + 1);
+  return { image, kraftVersion: quorumInfo?.kraftVersion ?? 0, voters: quorumInfo?.voters?.voters ?? null };
 }

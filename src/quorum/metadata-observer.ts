@@ -56,7 +56,7 @@ export class MetadataObserver implements MetadataSource {
       log,
       limits: snapshotLimits(config),
       content: () => snapshotContent(this.#published, this.#raftClient),
-      onChanged: () => this.#raftClient?.snapshotsChanged(),
+      onChanged: () => this.#raftClient?.onSnapshotsChanged(),
     });
     this.#follower = new MetadataFollower({
       clock,

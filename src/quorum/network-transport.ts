@@ -35,7 +35,7 @@ const CALLS: Readonly<Record<OutboundRequest['apiKey'], Call<object, object>>> =
  * The connection times out at this fraction of the Raft request timeout, so that the Raft machine's retry is
  * not queued behind the stalled request.
  */
-const LINK_TIMEOUT_FRACTION = 0.9;
+const CONNECTION_TIMEOUT_FRACTION = 0.9;
 
 /** Errors that require operator action. */
 const REJECTIONS: Readonly<Partial<Record<number, string>>> = {
@@ -47,16 +47,16 @@ const REJECTIONS: Readonly<Partial<Record<number, string>>> = {
 
 /** Sends Raft requests over the network. Inbound requests are passed in through `receive`. */
 export class NetworkTransport implements RaftTransport {
-  readonly #links: PeerConnections;
+  readonly #peerConnections: PeerConnections;
   readonly #timeoutMs: number;
   readonly #peerMonitor: PeerMonitor;
   #handler: ((request: PeerRequest, done: PeerResponseCallback) => void) | null = null;
 
   /** @param requestTimeoutMs `controller.quorum.request.timeout.ms` */
-  constructor(links: PeerConnections, requestTimeoutMs: number, peerMonitor: PeerMonitor) {
-    this.#links = links;
+  constructor(peerConnections: PeerConnections, requestTimeoutMs: number, peerMonitor: PeerMonitor) {
+    this.#peerConnections = peerConnections;
     this.#peerMonitor = peerMonitor;
-    this.#timeoutMs = Math.max(1, Math.floor(requestTimeoutMs * LINK_TIMEOUT_FRACTION));
+    this.#timeoutMs = Math.max(1, Math.floor(requestTimeoutMs * CONNECTION_TIMEOUT_FRACTION));
   }
 
   send(
@@ -65,7 +65,7 @@ export class NetworkTransport implements RaftTransport {
   ): void {
     const baseCall = CALLS[apiKey];
     const call = { ...baseCall, minVersion: Math.max(baseCall.minVersion, minVersion) };
-    this.#links.send(destination, call, body, { timeoutMs: this.#timeoutMs }, (outcome) => {
+    this.#peerConnections.send(destination, call, body, { timeoutMs: this.#timeoutMs }, (outcome) => {
       const address = `${destination.host}:${destination.port}`;
       if (!(outcome instanceof ClientError)) {
         const response = outcome as RaftApis[keyof RaftApis]['response'];

@@ -14,7 +14,7 @@ export class QuorumStateWriter {
   readonly #clock: Clock;
   readonly #path: string;
   readonly #onPersisted: (ticket: number) => void;
-  readonly #onError: (error: DiskError, isShortage: boolean) => void;
+  readonly #onError: (error: DiskError, isTransient: boolean) => void;
   #next: { readonly state: ElectionState; readonly ticket: number } | null = null;
   #isWriting = false;
   #retryTimer: TimerHandle | null = null;
@@ -26,7 +26,7 @@ export class QuorumStateWriter {
     readonly clock: Clock;
     readonly path: string;
     readonly onPersisted: (ticket: number) => void;
-    readonly onError: (error: DiskError, isShortage: boolean) => void;
+    readonly onError: (error: DiskError, isTransient: boolean) => void;
   }) {
     this.#disk = options.disk;
     this.#clock = options.clock;

@@ -95,11 +95,11 @@ export class RaftClient {
     readonly raft: RaftOptions;
     readonly initialState: RaftInitialState;
     readonly listener: RaftClientListener;
-    readonly outage: WriteOutageMonitor;
+    readonly outageMonitor: WriteOutageMonitor;
     /** Called for disk errors that are not transient. */
     readonly onDiskError: (error: DiskError) => void;
   }) {
-    const { environment, log, store, listener, outage } = options;
+    const { environment, log, store, listener, outageMonitor } = options;
     const { clock, disk } = environment;
     this.#environment = environment;
     const limits = { ...WARNING_LIMITS, monotonicMs: () => clock.monotonicMs() };
@@ -111,11 +111,11 @@ export class RaftClient {
     const reportWriteFailure = (file: QuorumFile, reason: string): void => {
       listener.onWriteFailure(reason);
       // Metadata cannot change without the only voter, so it can safely wait for disk space.
-      if (!this.machine.isOnlyVoter) outage.recordFailure(file, reason);
+      if (!this.machine.isOnlyVoter) outageMonitor.recordFailure(file, reason);
     };
     this.#raftLog = new RaftLog(log, clock, {
       onWritten: () => {
-        outage.recordSuccess('log');
+        outageMonitor.recordSuccess('log');
         this.#notifyProgress();
       },
       onFlushed: (ticket) => this.dispatch((nowMs) => this.machine.onFlushed(ticket, nowMs)),
@@ -135,20 +135,20 @@ export class RaftClient {
       clock,
       path: quorumStatePath(log),
       onPersisted: (ticket) => {
-        outage.recordSuccess('quorum-state');
+        outageMonitor.recordSuccess('quorum-state');
         this.dispatch((nowMs) => this.machine.onElectionPersisted(ticket, nowMs));
       },
-      onError: (error, isShortage) =>
-        isShortage ? reportWriteFailure('quorum-state', error.message) : options.onDiskError(error),
+      onError: (error, isTransient) =>
+        isTransient ? reportWriteFailure('quorum-state', error.message) : options.onDiskError(error),
     });
     this.#downloader = new SnapshotDownloader(
       environment,
       store,
       (frozen) => {
-        if (frozen !== null) outage.recordSuccess('log');
+        if (frozen !== null) outageMonitor.recordSuccess('log');
         this.dispatch((nowMs) => this.machine.onSnapshotFrozen(frozen, nowMs));
       },
-      (error) => outage.recordFailure('log', error.message),
+      (error) => outageMonitor.recordFailure('log', error.message),
     );
     this.machine = new RaftMachine(options.raft, options.initialState, clock.monotonicMs());
   }
@@ -209,7 +209,7 @@ export class RaftClient {
   }
 
   /** Notifies the machine of newly written snapshots and of changes to the log start offset. */
-  snapshotsChanged(): void {
+  onSnapshotsChanged(): void {
     const { machine } = this;
     this.dispatch((nowMs) => {
       // A snapshot beyond the high watermark was fetched, and the machine decides whether to install it.

@@ -6,13 +6,13 @@ import { RaftLog } from './raft-log.ts';
 import { expectErrors } from '../../test/harness/error-guard.ts';
 
 /** Makes every write complete asynchronously. */
-const DEFERRED: DiskLatency = { ...SSD_LATENCY, inlineAppends: 0 };
+const ASYNC_WRITE_LATENCY: DiskLatency = { ...SSD_LATENCY, inlineAppends: 0 };
 
 /** Opens a `RaftLog` on a disk with latency and records its callbacks. */
 function openRaftLog(seed: number, latency: DiskLatency = SSD_LATENCY) {
   const harness = new LogHarness({ seed, disk: { latency } }).open();
   const log = harness.log();
-  harness.whenIdle(log);
+  harness.waitUntilIdle(log);
   const failures: number[] = [];
   const flushed: number[] = [];
   const raftLog = new RaftLog(log, harness.clock, {
@@ -49,9 +49,12 @@ test('appends queued after a truncation are kept, even if the truncation waits f
 test('an append that fails before a truncation does not leave a gap', () => {
   expectErrors('log.append_failed');
   for (const truncationOffset of [1, 2]) {
-    const { harness, log, raftLog, append, offsetsAndEpochs, failures, flushed } = openRaftLog(1, DEFERRED);
+    const { harness, log, raftLog, append, offsetsAndEpochs, failures, flushed } = openRaftLog(
+      1,
+      ASYNC_WRITE_LATENCY,
+    );
     append(0, 1);
-    harness.whenIdle(log);
+    harness.waitUntilIdle(log);
     harness.disk.faults.add({ operation: 'append', code: 'ENOSPC', times: 1 });
     append(1, 1);
     append(2, 1);
@@ -66,9 +69,9 @@ test('an append that fails before a truncation does not leave a gap', () => {
 });
 
 test('records pending truncation are not readable', () => {
-  const { harness, log, raftLog, append } = openRaftLog(1, DEFERRED);
+  const { harness, log, raftLog, append } = openRaftLog(1, ASYNC_WRITE_LATENCY);
   for (const offset of [0, 1, 2]) append(offset, 1);
-  harness.whenIdle(log);
+  harness.waitUntilIdle(log);
   raftLog.flush(3, 1);
   harness.clock.step();
   raftLog.truncate(1);

@@ -170,13 +170,14 @@ export class RaftLog {
    * @returns true if a pending truncation would have removed the failed records anyway
    */
   #discardOrphanedAppends(endOffset: number): boolean {
-    const last = this.#queue.findLastIndex(
+    const coveringTruncationIndex = this.#queue.findLastIndex(
       (operation) => operation.type === 'truncate' && (operation.isReset || operation.endOffset <= endOffset),
     );
     this.#queue = this.#queue.filter(
-      (operation, i) => operation.type === 'truncate' || (last >= 0 && i > last),
+      (operation, i) =>
+        operation.type === 'truncate' || (coveringTruncationIndex >= 0 && i > coveringTruncationIndex),
     );
-    return last >= 0;
+    return coveringTruncationIndex >= 0;
   }
 
   #onTruncationComplete(error: DiskError | null): void {

@@ -152,7 +152,7 @@ export function buildRaftOptions(options: QuorumOptions, election: ElectionState
     quorum?.endpoints ??
     options.endpoints ??
     config.listeners.advertisedController.map(({ listenerName: name, host, port }) => ({ name, host, port }));
-  const self = {
+  const localVoter = {
     voterId: nodeId,
     voterDirectoryId: ZERO_UUID,
     endpoints,
@@ -167,7 +167,9 @@ export function buildRaftOptions(options: QuorumOptions, election: ElectionState
     autoJoin: config.get('controller.quorum.auto.join.enable'),
     endpoints,
     listenerName,
-    configuredVoters: new VoterSet(isImplicitOnlyVoter(options, election) ? [self] : (quorum?.voters ?? [])),
+    configuredVoters: new VoterSet(
+      isImplicitOnlyVoter(options, election) ? [localVoter] : (quorum?.voters ?? []),
+    ),
     bootstrapServers: quorum?.bootstrapServers ?? [],
     timeouts: {
       electionTimeoutMs: config.get('controller.quorum.election.timeout.ms'),

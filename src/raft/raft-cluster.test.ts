@@ -43,9 +43,9 @@ class Cluster {
   #scheduled: ScheduledEvent[] = [];
   #order = 0;
   #requestId = 0;
-  #value = 0;
+  #lastValue = 0;
   nowMs = 0;
-  dropChance = 0.1;
+  dropProbability = 0.1;
 
   constructor(seed: number, nodes: number, observers: number, isDynamic: boolean) {
     this.#random = new Random(seed, 4711);
@@ -99,9 +99,9 @@ class Cluster {
     else if (roll < 18) this.#blockedLinks.add(`${random.pick(ids)}-${random.pick(ids)}`);
     else if (roll < 24) this.#blockedLinks.clear();
     else if (roll < 100) this.#appendToRandomLeader();
-    else if (roll < 104) this.#onNode(random.pick(ids), (node) => void node.snapshot());
+    else if (roll < 104) this.#runOnNode(random.pick(ids), (node) => void node.snapshot());
     else if (roll < 106)
-      this.#onNode(random.pick(ids), (node) => node.machine.resign(node.machine.epoch, this.nowMs));
+      this.#runOnNode(random.pick(ids), (node) => node.machine.resign(node.machine.epoch, this.nowMs));
     else if (roll < 112 && this.#isDynamic) this.#changeVoters(random.pick(ids));
     else this.#advance();
   }
@@ -124,7 +124,7 @@ class Cluster {
   /** Removes all faults and restarts crashed nodes. */
   heal(): void {
     this.#blockedLinks.clear();
-    this.dropChance = 0;
+    this.dropProbability = 0;
     for (const id of this.#crashedDisks.keys()) this.start(id);
   }
 
@@ -134,7 +134,7 @@ class Cluster {
   }
 
   get leader(): HarnessNode | null {
-    const leaders = [...this.#nodes.values()].filter(({ isLeading }) => isLeading);
+    const leaders = [...this.#nodes.values()].filter(({ isLeader }) => isLeader);
     return (
       leaders.find(
         ({ machine }) => machine.epoch === Math.max(...leaders.map((node) => node.machine.epoch)),
@@ -147,12 +147,12 @@ class Cluster {
   }
 
   append(node: HarnessNode): void {
-    node.append(this.#random.between(1, 3), `value ${++this.#value} by ${node.nodeId}`);
+    node.append(this.#random.between(1, 3), `value ${++this.#lastValue} by ${node.nodeId}`);
     this.#afterEvent(node);
   }
 
   #appendToRandomLeader(): void {
-    const leaders = [...this.#nodes.values()].filter(({ isLeading }) => isLeading);
+    const leaders = [...this.#nodes.values()].filter(({ isLeader }) => isLeader);
     if (leaders.length > 0) this.append(this.#random.pick(leaders));
   }
 
@@ -203,10 +203,10 @@ class Cluster {
     }
     const due = [...this.#nodes.values()].filter(({ machine }) => machine.nextDeadlineMs <= this.nowMs);
     if (due.length === 0) return;
-    this.#onNode(random.pick(due).nodeId, (node) => node.machine.tick(this.nowMs));
+    this.#runOnNode(random.pick(due).nodeId, (node) => node.machine.tick(this.nowMs));
   }
 
-  #onNode(id: number, event: (node: HarnessNode) => void): void {
+  #runOnNode(id: number, event: (node: HarnessNode) => void): void {
     const node = this.#nodes.get(id);
     if (node === undefined) return;
     node.nowMs = this.nowMs;
@@ -221,11 +221,11 @@ class Cluster {
 
   #deliver(from: number, to: number, run: () => void): void {
     const random = this.#random;
-    if (this.#blockedLinks.has(`${from}-${to}`) || random.chance(this.dropChance)) return;
+    if (this.#blockedLinks.has(`${from}-${to}`) || random.chance(this.dropProbability)) return;
     const delayMs = random.chance(0.05) ? random.between(0, 3000) : random.between(0, 20);
     this.#schedule(delayMs, run);
     // Occasionally deliver a duplicate.
-    if (this.dropChance > 0 && random.chance(0.03)) this.#schedule(random.between(0, 3000), run);
+    if (this.dropProbability > 0 && random.chance(0.03)) this.#schedule(random.between(0, 3000), run);
   }
 
   #onEffect(node: HarnessNode, effect: RaftEffect): void {
@@ -242,7 +242,7 @@ class Cluster {
     const to = Number(effect.destination.host.slice('node'.length));
     this.#deliver(from.nodeId, to, () => {
       const node = this.#nodes.get(to);
-      if (node === undefined) return this.#fail(from, effect.correlationId);
+      if (node === undefined) return this.#failRequest(from, effect.correlationId);
       node.nowMs = this.nowMs;
       if (effect.apiKey === ApiKey.API_VERSIONS) {
         return this.#deliver(to, from.nodeId, () => {
@@ -256,7 +256,7 @@ class Cluster {
     });
   }
 
-  #fail(from: HarnessNode, correlationId: number): void {
+  #failRequest(from: HarnessNode, correlationId: number): void {
     if (this.#nodes.get(from.nodeId) !== from) return;
     from.machine.onRequestFailed(correlationId, ErrorCode.NETWORK_EXCEPTION, this.nowMs);
     this.#afterEvent(from);
@@ -277,11 +277,11 @@ class Cluster {
     this.#deliver(node.nodeId, from.nodeId, () => {
       if (this.#nodes.get(from.nodeId) !== from) return;
       from.nowMs = this.nowMs;
-      from.incoming.set(correlationId, batches);
-      if (snapshot !== null) from.incomingSnapshot = snapshot;
+      from.fetchedBatches.set(correlationId, batches);
+      if (snapshot !== null) from.fetchedSnapshot = snapshot;
       from.machine.onResponse(correlationId, roundTrip(effect.apiKey, 'response', body), batches, this.nowMs);
       this.#afterEvent(from);
-      from.incoming.delete(correlationId);
+      from.fetchedBatches.delete(correlationId);
     });
   }
 

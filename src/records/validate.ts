@@ -240,7 +240,7 @@ export class ProduceValidator {
     if (block !== null) return this.#validateBlock(block, 0, block.length);
     // The output exceeded the initial reservation. Release that before reserving the maximum, because
     // validators that wait while holding memory could deadlock.
-    if (error?.reason === 'bounded' && this.#maxOutputBytes < MAX_PRODUCED_BLOCK_BYTES) {
+    if (error?.reason === 'limit-exceeded' && this.#maxOutputBytes < MAX_PRODUCED_BLOCK_BYTES) {
       this.#shrinkReservation(0);
       return this.#decompress(MAX_PRODUCED_BLOCK_BYTES);
     }
@@ -249,7 +249,7 @@ export class ProduceValidator {
   };
 
   #rejectDecompression(error: ComputeError | null): void {
-    if (error?.reason === 'bounded') {
+    if (error?.reason === 'limit-exceeded') {
       this.#reject(
         ErrorCode.MESSAGE_TOO_LARGE,
         `The batch decompresses to more than ${MAX_PRODUCED_BLOCK_BYTES} bytes`,

@@ -44,7 +44,7 @@ export function nextCorruptionStep(
     if (log.isComplete) return 'done';
     return leader !== NO_LEADER && isr.some((id) => id !== localId) ? 'report' : 'serve';
   }
-  if (leader === NO_LEADER) return mayHaveToLead(log, localId, registration) ? 'restore' : 'wait';
+  if (leader === NO_LEADER) return shouldBecomeElectable(log, localId, registration) ? 'restore' : 'wait';
   if (log.isComplete) return isInSync ? 'restore' : 'wait';
   return isInSync ? 'report' : 'repair';
 }
@@ -57,7 +57,7 @@ export function isLost(directory: Uuid): boolean {
 /**
  * Whether the replica is eligible for a clean election and no other candidate is more likely to be complete.
  */
-function mayHaveToLead(
+function shouldBecomeElectable(
   { mayLackRecords }: CorruptLogState,
   localId: number,
   { isr, elr, lastKnownElr }: PartitionRegistration,

@@ -76,7 +76,7 @@ export class FetchReader {
       upperBoundOffset: Math.min(this.#bounds.upperBound(options.isolation), this.#withheldFrom),
       minOneBatch: options.minOneBatch,
       skipEmptyLastBatch: options.isolation !== 'log-end',
-      nonBlocking: options.withoutWaiting === true,
+      nonBlocking: options.nonBlocking === true,
     });
     if (read.errorCode !== ErrorCode.NONE) return failRead(result, read.errorCode);
     this.#fillOffsets(log, result);

@@ -36,7 +36,7 @@ export class FollowerRepair {
   readonly #repair: LogRepair;
   #corruptResponses = 0;
   #emptyResponses = 0;
-  #isEnded = false;
+  #isStopped = false;
 
   constructor(log: PartitionLog, task: RepairTask) {
     this.#log = log;
@@ -93,8 +93,8 @@ export class FollowerRepair {
   }
 
   /** Called when the leader epoch ends. Stops the step in progress as soon as possible. */
-  end(): void {
-    this.#isEnded = true;
+  stop(): void {
+    this.#isStopped = true;
     this.#repair.stop();
   }
 
@@ -107,7 +107,7 @@ export class FollowerRepair {
     const task = this.#task;
     const repair = this.#repair;
     task.verifiedOffset = Math.max(task.verifiedOffset, repair.verifiedOffset);
-    if (this.#isEnded) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
+    if (this.#isStopped) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
     if (errorCode === ErrorCode.CORRUPT_MESSAGE && ++this.#corruptResponses >= MAX_CORRUPT_RESPONSES) {
       this.#corruptResponses = 0;
       return repair.skipCorruptBatch((code, reason) => this.#completeStep(code, reason, done));

@@ -15,7 +15,7 @@ import { FakeReplicaHost } from './testing/fake-replica-host.ts';
 import { expectErrors } from '../../test/harness/error-guard.ts';
 
 const LEADER_EPOCH = 1000;
-const FETCH = { minOneBatch: true, isolation: 'log-end', currentLeaderEpoch: LEADER_EPOCH } as const;
+const FETCH_OPTIONS = { minOneBatch: true, isolation: 'log-end', currentLeaderEpoch: LEADER_EPOCH } as const;
 
 /** A leader log and a follower log that can be written independently. */
 class ReplicaPair {
@@ -60,7 +60,11 @@ class ReplicaPair {
       const { fetchOffset, lastFetchedEpoch, logStartOffset } = follower.position;
       const result = {} as PartitionRead;
       const replicaState = { replicaId: 2, brokerEpoch: 12, fetchOffset, logStartOffset };
-      leader.read(fetchOffset, { ...FETCH, maxBytes, lastFetchedEpoch, follower: replicaState }, result);
+      leader.read(
+        fetchOffset,
+        { ...FETCH_OPTIONS, maxBytes, lastFetchedEpoch, follower: replicaState },
+        result,
+      );
       let outcome: ErrorCode | null = null;
       const done = (errorCode: ErrorCode): void => {
         outcome = errorCode;
@@ -73,9 +77,9 @@ class ReplicaPair {
         const records = Buffer.alloc(result.lengthBytes);
         result.range?.read(records, 0, 0, records.length);
         result.range?.release();
-        const isEnd = records.length === 0 && result.divergingEpoch === null;
+        const isCaughtUp = records.length === 0 && result.divergingEpoch === null;
         follower.processResponse({ ...result, records }, 0, done);
-        if (isEnd) return fetches;
+        if (isCaughtUp) return fetches;
       }
       assert.ok(this.harness.clock.runUntilTrue(() => outcome !== null));
       assert.equal(errorName(outcome ?? ErrorCode.NONE), 'NONE');
@@ -93,21 +97,29 @@ test("a follower converges on the leader's log from any divergent history", () =
   const sizes = fc.constantFrom(80, 690, 700, 710, 30_000, 70_000);
   const writes = fc.array(fc.tuple(fc.nat(2), sizes), { maxLength: 6 });
   fc.assert(
-    fc.property(writes, writes, writes, fc.boolean(), (shared, leaderWrites, followerWrites, ledLast) => {
-      const pair = new ReplicaPair();
-      let epoch = 1;
-      for (const [step, size] of shared) pair.write('both', (epoch += step), size);
-      let nextEpoch = epoch;
-      for (const [step, size] of leaderWrites) pair.write('leader', (nextEpoch += step), size);
-      nextEpoch = epoch;
-      // Use distinct epochs, because each epoch has only one leader.
-      for (const [step, size] of followerWrites) pair.write('follower', (nextEpoch += step + 20), size);
-      // The follower was the last leader but wrote no records.
-      if (ledLast) pair.followerLog.assignEpoch(nextEpoch + 20, pair.followerLog.logEndOffset);
-      pair.catchUp(pair.becomeLeader());
-      assert.deepEqual(contentOf(pair.followerLog), contentOf(pair.leaderLog));
-      assert.equal(pair.followerLog.logEndOffset, pair.leaderLog.logEndOffset);
-    }),
+    fc.property(
+      writes,
+      writes,
+      writes,
+      fc.boolean(),
+      (shared, leaderWrites, followerWrites, wasLastLeader) => {
+        const pair = new ReplicaPair();
+        let epoch = 1;
+        for (const [epochIncrement, size] of shared) pair.write('both', (epoch += epochIncrement), size);
+        let nextEpoch = epoch;
+        for (const [epochIncrement, size] of leaderWrites)
+          pair.write('leader', (nextEpoch += epochIncrement), size);
+        nextEpoch = epoch;
+        // Use distinct epochs, because each epoch has only one leader.
+        for (const [epochIncrement, size] of followerWrites)
+          pair.write('follower', (nextEpoch += epochIncrement + 20), size);
+        // The follower was the last leader but wrote no records.
+        if (wasLastLeader) pair.followerLog.assignEpoch(nextEpoch + 20, pair.followerLog.logEndOffset);
+        pair.catchUp(pair.becomeLeader());
+        assert.deepEqual(contentOf(pair.followerLog), contentOf(pair.leaderLog));
+        assert.equal(pair.followerLog.logEndOffset, pair.leaderLog.logEndOffset);
+      },
+    ),
     { numRuns: 60 },
   );
 });
@@ -124,12 +136,12 @@ test('a follower does not truncate matching records above its high watermark', (
   const pair = new ReplicaPair();
   for (let i = 0; i < 20; i++) pair.write('both', 1, 300);
   assert.equal(pair.followerLog.highWatermark, 0);
-  let shortest = 20;
+  let minLogEndOffset = 20;
   pair.followerLog.onAppended(() => {
-    shortest = Math.min(shortest, pair.followerLog.logEndOffset);
+    minLogEndOffset = Math.min(minLogEndOffset, pair.followerLog.logEndOffset);
   });
   assert.equal(pair.catchUp(pair.becomeLeader()), 1);
-  assert.equal(shortest, 20);
+  assert.equal(minLogEndOffset, 20);
   assert.equal(pair.followerLog.highWatermark, 20);
 });
 
@@ -168,24 +180,30 @@ test('a leader rejects fetches from unknown replicas, with wrong broker or leade
   pair.write('both', 1, 300);
   const leader = pair.becomeLeader();
   const result = {} as PartitionRead;
-  const fetch = (
+  const fetchErrorName = (
     replicaState: { replicaId?: number; brokerEpoch?: number; fetchOffset?: number },
     epoch: number,
   ) => {
     const follower = { replicaId: 2, brokerEpoch: 12, fetchOffset: 1, logStartOffset: 0, ...replicaState };
-    const options = { ...FETCH, maxBytes: 1, lastFetchedEpoch: -1, follower, currentLeaderEpoch: epoch };
+    const options = {
+      ...FETCH_OPTIONS,
+      maxBytes: 1,
+      lastFetchedEpoch: -1,
+      follower,
+      currentLeaderEpoch: epoch,
+    };
     leader.read(follower.fetchOffset, options, result);
     result.range?.release();
     return errorName(result.errorCode);
   };
-  assert.equal(fetch({ replicaId: 3 }, LEADER_EPOCH), 'UNKNOWN_LEADER_EPOCH');
-  assert.equal(fetch({ replicaId: 3 }, -1), 'NOT_LEADER_OR_FOLLOWER');
-  assert.equal(fetch({ brokerEpoch: 11 }, LEADER_EPOCH), 'NOT_LEADER_OR_FOLLOWER');
-  assert.equal(fetch({}, LEADER_EPOCH - 1), 'FENCED_LEADER_EPOCH');
-  assert.equal(fetch({}, LEADER_EPOCH + 1), 'UNKNOWN_LEADER_EPOCH');
-  assert.equal(fetch({ fetchOffset: 2 }, LEADER_EPOCH), 'OFFSET_OUT_OF_RANGE');
+  assert.equal(fetchErrorName({ replicaId: 3 }, LEADER_EPOCH), 'UNKNOWN_LEADER_EPOCH');
+  assert.equal(fetchErrorName({ replicaId: 3 }, -1), 'NOT_LEADER_OR_FOLLOWER');
+  assert.equal(fetchErrorName({ brokerEpoch: 11 }, LEADER_EPOCH), 'NOT_LEADER_OR_FOLLOWER');
+  assert.equal(fetchErrorName({}, LEADER_EPOCH - 1), 'FENCED_LEADER_EPOCH');
+  assert.equal(fetchErrorName({}, LEADER_EPOCH + 1), 'UNKNOWN_LEADER_EPOCH');
+  assert.equal(fetchErrorName({ fetchOffset: 2 }, LEADER_EPOCH), 'OFFSET_OUT_OF_RANGE');
   assert.equal(pair.host.proposals.length, 0);
-  assert.equal(fetch({}, LEADER_EPOCH), 'NONE');
+  assert.equal(fetchErrorName({}, LEADER_EPOCH), 'NONE');
   assert.deepEqual(
     pair.host.proposals.map(({ isr }) => isr.map(({ brokerId }) => brokerId)),
     [[1, 2]],
@@ -240,7 +258,7 @@ test('a follower serves consumers up to its own high watermark and wakes them wh
   };
   const read = (fetchOffset: number, fields: Partial<PartitionReadOptions> = {}): string | number => {
     const result = {} as PartitionRead;
-    const options = { ...FETCH, currentLeaderEpoch: -1, lastFetchedEpoch: -1, maxBytes: 1_000_000 };
+    const options = { ...FETCH_OPTIONS, currentLeaderEpoch: -1, lastFetchedEpoch: -1, maxBytes: 1_000_000 };
     partition.read(
       fetchOffset,
       { ...options, isolation: 'high-watermark', anyReplica: true, ...fields },
@@ -288,7 +306,11 @@ test('an empty batch at the end of a segment is replicated, and skipped for cons
   const next = harness.append(followerLog, harness.batch(1, producer), { leaderEpoch: LEADER_EPOCH });
   assert.deepEqual([next.duplicate, next.baseOffset], [true, 1]);
   const result = {} as PartitionRead;
-  leader.read(1, { ...FETCH, isolation: 'high-watermark', maxBytes: 700, lastFetchedEpoch: -1 }, result);
+  leader.read(
+    1,
+    { ...FETCH_OPTIONS, isolation: 'high-watermark', maxBytes: 700, lastFetchedEpoch: -1 },
+    result,
+  );
   assert.equal(result.lengthBytes, 30_000);
   result.range?.release();
 });

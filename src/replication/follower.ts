@@ -99,7 +99,7 @@ export class Follower {
   end(done: () => void): void {
     if (!this.#ended) {
       this.#ended = true;
-      this.#repair?.end();
+      this.#repair?.stop();
       this.onEnded();
     }
     const finish = (): void => {

@@ -8,7 +8,7 @@ function assignment(isr: number[], replicas = isr, leaderEpoch = 3): Assignment 
   return { leaderId: 1, leaderEpoch, partitionEpoch: 0, replicas, isr };
 }
 
-function leader(fields: {
+function createLeaderState(fields: {
   isr: number[];
   replicas?: number[];
   localEndOffset?: number;
@@ -28,12 +28,12 @@ function leader(fields: {
 
 /** Simulates a follower fetch at `fetchOffset`. Returns whether the high watermark advanced. */
 function followerFetch(state: LeaderState, replicaId: number, fetchOffset: number): boolean {
-  const fetch = { replicaId, brokerEpoch: 10 + replicaId, fetchOffset, logStartOffset: 0 };
-  return state.onFollowerFetch(fetch, state.localEndOffset);
+  const request = { replicaId, brokerEpoch: 10 + replicaId, fetchOffset, logStartOffset: 0 };
+  return state.onFollowerFetch(request, state.localEndOffset);
 }
 
 test("the high watermark follows the leader's end offset if it is the only in-sync replica", () => {
-  const state = leader({ isr: [1], localEndOffset: 7 });
+  const state = createLeaderState({ isr: [1], localEndOffset: 7 });
   assert.equal(state.highWatermark, 7);
   assert.equal(state.onLocalEndAdvanced(9), true);
   assert.equal(state.highWatermark, 9);
@@ -41,7 +41,7 @@ test("the high watermark follows the leader's end offset if it is the only in-sy
 });
 
 test('the high watermark is the minimum end offset in the ISR', () => {
-  const state = leader({ isr: [1, 2, 3], localEndOffset: 10, highWatermark: 4 });
+  const state = createLeaderState({ isr: [1, 2, 3], localEndOffset: 10, highWatermark: 4 });
   assert.equal(state.highWatermark, 4);
   assert.equal(followerFetch(state, 2, 8), false);
   assert.equal(followerFetch(state, 3, 6), true);
@@ -52,14 +52,14 @@ test('the high watermark is the minimum end offset in the ISR', () => {
 });
 
 test('a replica that leaves the ISR no longer blocks the high watermark', () => {
-  const state = leader({ isr: [1, 2], replicas: [1, 2], localEndOffset: 10 });
+  const state = createLeaderState({ isr: [1, 2], replicas: [1, 2], localEndOffset: 10 });
   assert.equal(state.highWatermark, 0);
   assert.equal(state.updateAssignment(assignment([1], [1, 2])), true);
   assert.equal(state.highWatermark, 10);
 });
 
 test('the high watermark does not advance while the ISR is below min.insync.replicas', () => {
-  const state = leader({ isr: [1], replicas: [1, 2], minInsyncReplicas: 2, localEndOffset: 5 });
+  const state = createLeaderState({ isr: [1], replicas: [1, 2], minInsyncReplicas: 2, localEndOffset: 5 });
   assert.equal(state.hasMinIsr, false);
   assert.equal(state.onLocalEndAdvanced(8), false);
   assert.equal(state.highWatermark, 0);
@@ -68,13 +68,13 @@ test('the high watermark does not advance while the ISR is below min.insync.repl
 });
 
 test('min.insync.replicas is capped at the number of replicas', () => {
-  const state = leader({ isr: [1], minInsyncReplicas: 3 });
+  const state = createLeaderState({ isr: [1], minInsyncReplicas: 3 });
   assert.equal(state.effectiveMinInsyncReplicas, 1);
   assert.equal(state.hasMinIsr, true);
 });
 
 test('a checkpointed high watermark is capped at the log end offset', () => {
-  assert.equal(leader({ isr: [1, 2], localEndOffset: 5, highWatermark: 9 }).highWatermark, 5);
+  assert.equal(createLeaderState({ isr: [1, 2], localEndOffset: 5, highWatermark: 9 }).highWatermark, 5);
 });
 
 test("the high watermark never decreases or exceeds the leader's end offset", () => {
@@ -90,7 +90,7 @@ test("the high watermark never decreases or exceeds the leader's end offset", ()
   );
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
-      const state = leader({ isr: [1, 2, 3, 4], minInsyncReplicas: 2 });
+      const state = createLeaderState({ isr: [1, 2, 3, 4], minInsyncReplicas: 2 });
       let end = 0;
       let last = 0;
       for (const event of steps) {
@@ -110,7 +110,7 @@ test("the high watermark never decreases or exceeds the leader's end offset", ()
 
 test('a follower joins the ISR once it reaches the high watermark and the epoch start offset', () => {
   const host = new FakeReplicaHost();
-  const state = leader({ isr: [1], replicas: [1, 2], localEndOffset: 10, host });
+  const state = createLeaderState({ isr: [1], replicas: [1, 2], localEndOffset: 10, host });
   state.onLocalEndAdvanced(12);
   followerFetch(state, 2, 9);
   assert.equal(state.expandedIsr(2), null, 'below the epoch start offset');
@@ -128,7 +128,7 @@ test('a follower joins the ISR once it reaches the high watermark and the epoch 
 });
 
 test('the high watermark waits for replicas whose addition to or removal from the ISR is pending', () => {
-  const state = leader({ isr: [1], replicas: [1, 2, 3], localEndOffset: 5 });
+  const state = createLeaderState({ isr: [1], replicas: [1, 2, 3], localEndOffset: 5 });
   followerFetch(state, 2, 5);
   const isr = state.expandedIsr(2);
   assert.ok(isr !== null);
@@ -147,7 +147,7 @@ test('the high watermark waits for replicas whose addition to or removal from th
 
 test('a follower leaves the ISR if it has not caught up within replica.lag.time.max.ms', () => {
   const host = new FakeReplicaHost();
-  const state = leader({ isr: [1, 2, 3], localEndOffset: 0, host });
+  const state = createLeaderState({ isr: [1, 2, 3], localEndOffset: 0, host });
   state.onLocalEndAdvanced(10);
   host.timeMs = host.maxLagMs;
   followerFetch(state, 2, 10);
@@ -166,7 +166,7 @@ test('a follower leaves the ISR if it has not caught up within replica.lag.time.
 
 test('the high watermark stops waiting for a replica outside the ISR once it is fenced', () => {
   const host = new FakeReplicaHost();
-  const state = leader({ isr: [1], replicas: [1, 2], host });
+  const state = createLeaderState({ isr: [1], replicas: [1, 2], host });
   followerFetch(state, 2, 0);
   assert.equal(state.onLocalEndAdvanced(3), false);
   host.epochs.delete(2);
@@ -176,7 +176,7 @@ test('the high watermark stops waiting for a replica outside the ISR once it is 
 
 test('consumers may read from in-sync followers that have the offset', () => {
   const host = new FakeReplicaHost();
-  const state = leader({ isr: [1, 2, 3], replicas: [1, 2, 3, 4], localEndOffset: 10, host });
+  const state = createLeaderState({ isr: [1, 2, 3], replicas: [1, 2, 3, 4], localEndOffset: 10, host });
   assert.deepEqual(state.readReplicas(0), [], 'no follower has fetched yet');
   followerFetch(state, 2, 10);
   followerFetch(state, 3, 6);
@@ -192,7 +192,7 @@ test('consumers may read from in-sync followers that have the offset', () => {
 });
 
 test('repeated fetches of the same records trigger verification with exponential backoff', () => {
-  const state = leader({ isr: [1, 2], localEndOffset: 10 });
+  const state = createLeaderState({ isr: [1, 2], localEndOffset: 10 });
   const verifiedAt: number[] = [];
   for (let repeat = 0; repeat <= 40; repeat++) {
     if (state.onRecordsSent(2, 5)) verifiedAt.push(repeat);

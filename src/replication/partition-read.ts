@@ -18,7 +18,7 @@ export interface PartitionReadOptions {
   /** The epoch of the fetcher's last record, or -1 to skip the divergence check (docs/formats.md §25). */
   readonly lastFetchedEpoch: number;
   /** Whether to return `PartitionRead.cold` instead of blocking on the disk. */
-  readonly withoutWaiting?: boolean;
+  readonly nonBlocking?: boolean;
   /** Whether the consumer may also fetch from a follower (KIP-392). */
   readonly anyReplica?: boolean;
   /** The follower's state, set on the first read for its request. Null for consumers and for later reads. */

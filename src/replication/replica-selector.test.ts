@@ -10,7 +10,7 @@ const RACKS = new Map([
 ]);
 
 /** Selects a replica with broker 1 as the leader. Each follower is `[brokerId, endOffset, lagMs]`. */
-function choose(rack: string, followers: readonly (readonly [number, number, number])[]): number {
+function selectReplica(rack: string, followers: readonly (readonly [number, number, number])[]): number {
   const replicas: ReadReplica[] = followers.map(([brokerId, endOffset, lagMs]) => {
     return { brokerId, endOffset, lagMs };
   });
@@ -19,15 +19,15 @@ function choose(rack: string, followers: readonly (readonly [number, number, num
 
 test('the leader is selected if it is in the rack, the consumer has no rack, or no follower is in the rack', () => {
   const followers = [[2, 10, 0]] as const;
-  for (const rack of ['a', '', 'z']) assert.equal(choose(rack, followers), -1, rack);
-  assert.equal(choose('b', []), -1);
-  assert.equal(choose('b', followers), 2);
-  assert.equal(choose('b', [[9, 10, 0]]), -1, 'a broker without a rack');
+  for (const rack of ['a', '', 'z']) assert.equal(selectReplica(rack, followers), -1, rack);
+  assert.equal(selectReplica('b', []), -1);
+  assert.equal(selectReplica('b', followers), 2);
+  assert.equal(selectReplica('b', [[9, 10, 0]]), -1, 'a broker without a rack');
 });
 
 test('followers in a rack are ranked by end offset, then by lag, then by broker ID', () => {
   assert.equal(
-    choose('b', [
+    selectReplica('b', [
       [2, 10, 0],
       [3, 11, 500],
       [4, 9, 0],
@@ -35,7 +35,7 @@ test('followers in a rack are ranked by end offset, then by lag, then by broker 
     3,
   );
   assert.equal(
-    choose('b', [
+    selectReplica('b', [
       [2, 10, 5],
       [3, 10, 0],
       [4, 10, 7],
@@ -43,7 +43,7 @@ test('followers in a rack are ranked by end offset, then by lag, then by broker 
     3,
   );
   assert.equal(
-    choose('b', [
+    selectReplica('b', [
       [4, 10, 0],
       [2, 10, 0],
     ]),

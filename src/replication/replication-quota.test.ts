@@ -43,8 +43,8 @@ test('the average rate over a minute matches the limit', () => {
       } else waits++;
       nowMs += Math.max(waitMs, 1);
     }
-    const share = bytes / (bytesPerSecond * 60);
-    assert.ok(share > 0.9 && share < 1.25, `${bytesPerSecond} B/s: ${share}`);
+    const fractionOfLimit = bytes / (bytesPerSecond * 60);
+    assert.ok(fractionOfLimit > 0.9 && fractionOfLimit < 1.25, `${bytesPerSecond} B/s: ${fractionOfLimit}`);
     assert.ok(waits <= 120 + bytes / MB, 'at most two waits per second plus one per fetch');
   }
 });

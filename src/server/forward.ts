@@ -13,7 +13,7 @@ const MIN_TIMEOUT_MS = 1000;
 
 export interface ForwardServices {
   readonly channel: ControllerChannel;
-  readonly wheel: TimerWheel;
+  readonly timerWheel: TimerWheel;
 }
 
 /**
@@ -33,7 +33,7 @@ export function forward<K extends ControllerApiKey>(
   const complete: ControllerCallback<K> = (errorCode, response) => {
     if (isDone) return;
     isDone = true;
-    services.wheel.cancel(timer);
+    services.timerWheel.cancel(timer);
     try {
       done(errorCode, response);
     } catch (error) {
@@ -42,7 +42,7 @@ export function forward<K extends ControllerApiKey>(
   };
   const timer = new CallbackTimer(() => complete(ErrorCode.REQUEST_TIMED_OUT, null));
   const deadlineMs = deadlineOf(context, request);
-  services.wheel.schedule(timer, deadlineMs);
+  services.timerWheel.schedule(timer, deadlineMs);
   services.channel.forward(apiKey, apiVersion, request, forwardContextOf(context, deadlineMs), complete);
 }
 

@@ -53,12 +53,12 @@ const SETTINGS = {
 /** Starts a server with a Metadata handler and captures the connection limits of each listener. */
 function startServer(t: TestContext, prefer: 'addon' | 'portable') {
   const { clock, network } = createPorts({ prefer, debugPoison: true });
-  const all = Object.entries(SETTINGS).flatMap(([name, value]) =>
+  const listenerSettings = Object.entries(SETTINGS).flatMap(([name, value]) =>
     name === 'plain.sasl.jaas.config'
       ? ['sasl_plaintext', 'sasl_ssl'].map((listener) => [`listener.name.${listener}.${name}`, value])
       : [[name, value]],
   );
-  const settings = settingsFrom(Object.fromEntries(all) as Record<string, string>, 'test');
+  const settings = settingsFrom(Object.fromEntries(listenerSettings) as Record<string, string>, 'test');
   const config = new BrokerConfig(settings, { hostName: 'h', workingDirectory: '/' });
   const listenerLimits: ConnectionLimits[] = [];
   const listen = network.listen.bind(network);
@@ -70,7 +70,7 @@ function startServer(t: TestContext, prefer: 'addon' | 'portable') {
     config,
     network,
     securityPorts: nodeSecurityPorts,
-    wheel: new TimerWheel(clock),
+    timerWheel: new TimerWheel(clock),
     monotonicMs: () => clock.monotonicMs(),
     logger: nullLogger,
     counters: new Counters(),

@@ -33,7 +33,7 @@ export interface RequestServerOptions {
   readonly config: BrokerConfig;
   readonly network: Network;
   readonly securityPorts: SecurityPorts;
-  readonly wheel: TimerWheel;
+  readonly timerWheel: TimerWheel;
   readonly monotonicMs: () => number;
   readonly logger: Logger;
   readonly counters: Counters;
@@ -82,7 +82,7 @@ export class RequestServer {
     const deadlineMs = config.get('request.timeout.ms');
     this.table = new DispatchTable({ counters, monotonicMs, deadlineMs, config });
     for (const handler of saslApis()) this.table.add(handler);
-    this.faults = new FaultInjector({ table: this.table, wheel: options.wheel, monotonicMs });
+    this.faults = new FaultInjector({ table: this.table, timerWheel: options.timerWheel, monotonicMs });
     this.connectionConfigs = new ConnectionConfigs({
       config,
       network: options.network,
@@ -122,8 +122,8 @@ export class RequestServer {
     const bound: BoundListener[] = [];
     const { config } = this.#options;
     // Applied only if set explicitly: Kafka's default of 50 would reject bursts of new connections.
-    const isSet = config.isSet('socket.listen.backlog.size');
-    const backlogOption = isSet ? { backlog: config.get('socket.listen.backlog.size') } : {};
+    const isBacklogSet = config.isSet('socket.listen.backlog.size');
+    const backlogOption = isBacklogSet ? { backlog: config.get('socket.listen.backlog.size') } : {};
     // `addListener` configures every listener and returns true for those that use SASL.
     const saslEndpoints = endpoints.filter((endpoint) => this.#authenticator.addListener(endpoint));
     for (const endpoint of endpoints) {

@@ -9,7 +9,7 @@ const MAX_UNSENT_BYTES = 1 << 20;
 
 export interface ResponseSenderOptions {
   readonly network: Network;
-  readonly wheel: TimerWheel;
+  readonly timerWheel: TimerWheel;
   readonly monotonicMs: () => number;
   readonly counters: Counters;
   /** Returns the limits that apply to a listener's connections after SASL authentication. */
@@ -80,7 +80,7 @@ export class ResponseSender {
 
   /** Drops the outbox and the throttle timer of a closing connection. */
   discard(connection: Connection): void {
-    if (connection.muteTimer !== null) this.#options.wheel.cancel(connection.muteTimer);
+    if (connection.muteTimer !== null) this.#options.timerWheel.cancel(connection.muteTimer);
     connection.muteTimer = null;
     releaseParts(connection.outbox);
     connection.outbox = null;
@@ -98,8 +98,8 @@ export class ResponseSender {
       connection.muteTimer = null;
       this.#options.onUnblocked(connection);
     });
-    if (connection.muteTimer !== null) this.#options.wheel.cancel(connection.muteTimer);
+    if (connection.muteTimer !== null) this.#options.timerWheel.cancel(connection.muteTimer);
     connection.muteTimer = timer;
-    this.#options.wheel.schedule(timer, untilMs);
+    this.#options.timerWheel.schedule(timer, untilMs);
   }
 }

@@ -15,7 +15,7 @@ import {
 } from './helpers/malformed-batches.ts';
 import { BrokerHarness, batchOf } from './helpers/broker-harness.ts';
 import { Codec } from './helpers/protocol-constants.ts';
-import { testInWorlds } from './helpers/worlds.ts';
+import { testInEnvs } from './helpers/worlds.ts';
 
 interface TestCase {
   readonly name: string;
@@ -268,17 +268,18 @@ function timestampCases(validBatch: BatchFactory, nowMs: number): TestCase[] {
 }
 
 function policyCases(validBatch: BatchFactory, nowMs: number): TestCase[] {
-  const keys = (...present: boolean[]): Buffer =>
+  const recordsWithKeys = (...present: boolean[]): Buffer =>
     Buffer.concat(
       present.map((hasKey, i) =>
         hasKey ? rawRecord(0, i, 1, Buffer.from('k'), -1, 0) : rawRecord(0, i, -1, -1, 0),
       ),
     );
-  const keyed = (codec: CompressionCodec, ...present: boolean[]): Buffer =>
-    forgeBatch(keys(...present), { codec, count: present.length, timestampMs: nowMs });
+  const batchWithKeys = (codec: CompressionCodec, ...present: boolean[]): Buffer =>
+    forgeBatch(recordsWithKeys(...present), { codec, count: present.length, timestampMs: nowMs });
   // Builds a batch of exactly `bytes` bytes. The varint lengths of the record and its value each grow by one
   // byte.
-  const sized = (bytes: number): Buffer => validBatch(['v'.repeat(bytes - validBatch(['']).length - 2)]);
+  const batchOfSize = (bytes: number): Buffer =>
+    validBatch(['v'.repeat(bytes - validBatch(['']).length - 2)]);
   return [
     {
       name: 'zstd before version 7',
@@ -288,24 +289,24 @@ function policyCases(validBatch: BatchFactory, nowMs: number): TestCase[] {
     },
     { name: 'acks 2', code: ErrorCode.INVALID_REQUIRED_ACKS, acks: 2, bytes: validBatch() },
     { name: 'acks -2', code: ErrorCode.INVALID_REQUIRED_ACKS, acks: -2, bytes: validBatch() },
-    { name: 'a batch of exactly max.message.bytes', code: NONE, bytes: sized(MAX_MESSAGE_BYTES) },
+    { name: 'a batch of exactly max.message.bytes', code: NONE, bytes: batchOfSize(MAX_MESSAGE_BYTES) },
     {
       name: 'one byte over max.message.bytes',
       code: ErrorCode.MESSAGE_TOO_LARGE,
-      bytes: sized(MAX_MESSAGE_BYTES + 1),
+      bytes: batchOfSize(MAX_MESSAGE_BYTES + 1),
     },
-    { name: 'a batch of exactly the segment size', code: NONE, topic: 'segments', bytes: sized(500) },
+    { name: 'a batch of exactly the segment size', code: NONE, topic: 'segments', bytes: batchOfSize(500) },
     {
       name: 'one byte over the segment size',
       code: ErrorCode.RECORD_LIST_TOO_LARGE,
       topic: 'segments',
-      bytes: sized(501),
+      bytes: batchOfSize(501),
     },
     ...([Codec.NONE, Codec.GZIP, Codec.ZSTD] as const).map((codec) => ({
       name: `${CODEC_NAMES[codec]}: records without a key on a compacted topic`,
       code: INVALID_RECORD,
       topic: 'compacted',
-      bytes: keyed(codec, true, false, true, false),
+      bytes: batchWithKeys(codec, true, false, true, false),
       recordErrors: [1, 3],
     })),
     {
@@ -313,10 +314,15 @@ function policyCases(validBatch: BatchFactory, nowMs: number): TestCase[] {
       code: INVALID_RECORD,
       topic: 'compacted',
       version: 7,
-      bytes: keyed(Codec.NONE, false),
+      bytes: batchWithKeys(Codec.NONE, false),
       recordErrors: [],
     },
-    { name: 'only records with keys', code: NONE, topic: 'compacted', bytes: keyed(Codec.NONE, true, true) },
+    {
+      name: 'only records with keys',
+      code: NONE,
+      topic: 'compacted',
+      bytes: batchWithKeys(Codec.NONE, true, true),
+    },
   ];
 }
 
@@ -345,10 +351,10 @@ function topicCases(validBatch: BatchFactory): TestCase[] {
   ];
 }
 
-testInWorlds("every rejected batch gets Kafka's error code and leaves the log unchanged", async (world) => {
-  const harness = await BrokerHarness.open(world, { 'auto.create.topics.enable': 'false' });
+testInEnvs("every rejected batch gets Kafka's error code and leaves the log unchanged", async (env) => {
+  const harness = await BrokerHarness.open(env, { 'auto.create.topics.enable': 'false' });
   for (const [name, configs] of Object.entries(TOPICS)) await harness.createTopic(name, 1, configs);
-  const cases = allCases(world.wallMs());
+  const cases = allCases(env.wallMs());
   assert.equal(new Set(cases.map(({ name }) => name)).size, cases.length, 'case names are unique');
   const endOffsets = new Map<string, number>();
   for (const {
@@ -362,7 +368,7 @@ testInWorlds("every rejected batch gets Kafka's error code and leaves the log un
     recordErrors,
   } of cases) {
     const topicExists = topic in TOPICS;
-    const before = topicExists ? world.segmentBytes(`${topic}-0`) : null;
+    const before = topicExists ? env.segmentBytes(`${topic}-0`) : null;
     const result = await harness.produce(topic, bytes, { version, acks, clientId });
     assert.equal(errorName(result.errorCode), errorName(code), name);
     if (recordErrors !== undefined)
@@ -381,14 +387,14 @@ testInWorlds("every rejected batch gets Kafka's error code and leaves the log un
       assert.equal(result.baseOffset, -1, name);
       assert.equal(highWatermark, endOffset, `${name}: the high watermark is unchanged`);
       assert.ok(
-        world.segmentBytes(`${topic}-0`).equals(before as Buffer),
+        env.segmentBytes(`${topic}-0`).equals(before as Buffer),
         `${name}: the segment bytes are unchanged`,
       );
     }
     endOffsets.set(topic, highWatermark);
   }
   assert.deepEqual(
-    world.lines.filter(({ level }) => level === 'error' || level === 'warn').map(({ message }) => message),
+    env.lines.filter(({ level }) => level === 'error' || level === 'warn').map(({ message }) => message),
     [],
   );
 });

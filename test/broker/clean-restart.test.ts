@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { errorName } from '../../src/base/errors.ts';
 import { DeleteTopics, DescribeLogDirs } from './helpers/apis.ts';
 import { batchOf, BrokerHarness } from './helpers/broker-harness.ts';
-import { testInWorlds, virtualWorld } from './helpers/worlds.ts';
+import { testInEnvs, createVirtualEnv } from './helpers/worlds.ts';
 import { test } from 'node:test';
 
 const PARTITIONS = 300;
 
-testInWorlds('after a clean shutdown, every partition is available from the first request', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('after a clean shutdown, every partition is available from the first request', async (env) => {
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('many', PARTITIONS);
   const lastPartition = { partition: PARTITIONS - 1 };
   await harness.produce('many', batchOf(['before']), lastPartition);
@@ -17,30 +17,30 @@ testInWorlds('after a clean shutdown, every partition is available from the firs
   assert.equal(errorName(errorCode), 'NONE');
   assert.deepEqual(await harness.readAll('many', PARTITIONS - 1), ['before', 'after']);
   // DescribeLogDirs must also list the partitions that have not been accessed yet.
-  const { results } = await world.wait(harness.client.call(DescribeLogDirs, 4, { topics: null }));
+  const { results } = await env.wait(harness.client.call(DescribeLogDirs, 4, { topics: null }));
   assert.equal(results[0]?.topics.find(({ name }) => name === 'many')?.partitions.length, PARTITIONS);
   harness.broker.checkInvariants();
 });
 
 test('a topic deleted right after a clean restart leaves no files behind', async () => {
-  const world = virtualWorld();
-  const harness = await BrokerHarness.open(world);
+  const env = createVirtualEnv();
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('removed', PARTITIONS, { 'file.delete.delay.ms': '1000' });
   await harness.restart();
-  await world.wait(harness.client.call(DeleteTopics, 4, { topicNames: ['removed'], timeoutMs: 5000 }));
-  await world.advance(60_000);
-  const remaining = world.disk.list('/data').filter(({ name }) => name.startsWith('removed'));
+  await env.wait(harness.client.call(DeleteTopics, 4, { topicNames: ['removed'], timeoutMs: 5000 }));
+  await env.advance(60_000);
+  const remaining = env.disk.list('/data').filter(({ name }) => name.startsWith('removed'));
   assert.deepEqual(remaining, []);
-  await world.end();
+  await env.end();
 });
 
 test('shutting down right after a clean restart is also a clean shutdown', async () => {
-  const world = virtualWorld();
-  const harness = await BrokerHarness.open(world);
+  const env = createVirtualEnv();
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('many', PARTITIONS);
   await harness.produce('many', batchOf(['kept']), { partition: 7 });
   for (let i = 0; i < 3; i++) await harness.restart();
   assert.deepEqual(await harness.readAll('many', 7), ['kept']);
-  assert.equal(world.lines.filter(({ level }) => level === 'warn' || level === 'error').length, 0);
-  await world.end();
+  assert.equal(env.lines.filter(({ level }) => level === 'warn' || level === 'error').length, 0);
+  await env.end();
 });

@@ -3,15 +3,15 @@ import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { Fetch, ListOffsets } from './helpers/apis.ts';
 import { batchOf, BrokerHarness, recordsIn, valuesOf } from './helpers/broker-harness.ts';
-import { virtualWorld } from './helpers/worlds.ts';
+import { createVirtualEnv } from './helpers/worlds.ts';
 
 /** Runs a test against a topic with several segments, none of which is in the page cache. */
 async function withColdTopic(
-  run: (harness: BrokerHarness, world: ReturnType<typeof virtualWorld>) => Promise<void>,
+  run: (harness: BrokerHarness, env: ReturnType<typeof createVirtualEnv>) => Promise<void>,
 ) {
-  const world = virtualWorld();
+  const env = createVirtualEnv();
   try {
-    const harness = await BrokerHarness.open(world, {
+    const harness = await BrokerHarness.open(env, {
       'log.segment.bytes': '1048576',
       'log.index.interval.bytes': '100',
     });
@@ -19,18 +19,18 @@ async function withColdTopic(
     for (let i = 0; i < 60; i++)
       await harness.produce('old', batchOf([`${i} ${'x'.repeat(50_000)}`], {}, 1_767_225_600_000 + i * 1000));
     await harness.restart();
-    world.disk.evict();
-    await run(harness, world);
+    env.disk.evict();
+    await run(harness, env);
   } finally {
-    await world.end();
+    await env.end();
   }
 }
 
 test('a fetch of cold data waits for a background read', () =>
-  withColdTopic(async (harness, world) => {
-    const reader = await world.connect(harness.broker);
+  withColdTopic(async (harness, env) => {
+    const reader = await env.connect(harness.broker);
     const fetched = harness.sendFetch('old', 5, { maxWaitMs: 0, maxBytes: 60_000 }, reader);
-    const response = await world.wait(fetched);
+    const response = await env.wait(fetched);
     const values = valuesOf(recordsIn(response.responses[0]?.partitions[0]?.records ?? null, 5));
     assert.match(values[0] ?? '', /^5 x/);
     assert.ok(harness.broker.counters.coldLookups > 0, 'the fetch needed a disk read');
@@ -41,9 +41,9 @@ test('a fetch of cold data waits for a background read', () =>
   }));
 
 test('every offset in cold segments can be fetched', () =>
-  withColdTopic(async (harness, world) => {
+  withColdTopic(async (harness, env) => {
     for (let offset = 0; offset < 60; offset++) {
-      world.disk.evict();
+      env.disk.evict();
       const result = await harness.fetch('old', offset, { maxWaitMs: 0, maxBytes: 60_000 });
       assert.equal(result.errorCode, ErrorCode.NONE);
       assert.match(valuesOf(recordsIn(result.records, offset))[0] ?? '', new RegExp(`^${offset} x`));
@@ -51,21 +51,21 @@ test('every offset in cold segments can be fetched', () =>
   }));
 
 test('a fetch is dropped if its connection closes during the disk read', () =>
-  withColdTopic(async (harness, world) => {
-    const reader = await world.connect(harness.broker);
+  withColdTopic(async (harness, env) => {
+    const reader = await env.connect(harness.broker);
     void harness.sendFetch('old', 5, { maxWaitMs: 0 }, reader).catch(() => undefined);
-    await world.advance(0.2);
+    await env.advance(0.2);
     reader.close();
-    await world.advance(100);
+    await env.advance(100);
     assert.equal(harness.broker.counters.handlerFailures, 0);
     const result = await harness.fetch('old', 7, { maxWaitMs: 0, maxBytes: 60_000 });
     assert.match(valuesOf(recordsIn(result.records, 7))[0] ?? '', /^7 x/);
   }));
 
 test('ListOffsets finds a timestamp in cold segments', () =>
-  withColdTopic(async (harness, world) => {
+  withColdTopic(async (harness, env) => {
     for (const index of [0, 17, 42, 59]) {
-      world.disk.evict();
+      env.disk.evict();
       const pending = harness.client.call(ListOffsets, 7, {
         replicaId: -1,
         isolationLevel: 0,
@@ -82,23 +82,23 @@ test('ListOffsets finds a timestamp in cold segments', () =>
           },
         ],
       });
-      const response = await world.wait(pending);
+      const response = await env.wait(pending);
       assert.equal(response.topics[0]?.partitions[0]?.offset, index);
     }
   }));
 
 test('concurrent disk reads per client are limited, and all partitions are eventually served', async () => {
-  const world = virtualWorld();
+  const env = createVirtualEnv();
   try {
-    const harness = await BrokerHarness.open(world);
+    const harness = await BrokerHarness.open(env);
     const count = 200;
     await harness.createTopic('wide', count);
     for (let partition = 0; partition < count; partition++)
       await harness.produce('wide', batchOf([`${partition}`]), { partition });
     await harness.restart();
-    const peak = trackPeakWarmups(world.disk);
+    const peak = trackPeakPrefetches(env.disk);
 
-    world.disk.evict();
+    env.disk.evict();
     const pending = harness.client.call(ListOffsets, 7, {
       replicaId: -1,
       isolationLevel: 0,
@@ -113,17 +113,17 @@ test('concurrent disk reads per client are limited, and all partitions are event
         },
       ],
     });
-    const { topics } = await world.wait(pending);
+    const { topics } = await env.wait(pending);
     assert.ok(topics[0]?.partitions.every(({ errorCode, offset }) => errorCode === 0 && offset === 0));
     assert.equal(topics[0]?.partitions.length, count);
     // The limit is MAX_CONCURRENT_SEARCHES in the ListOffsets handler.
     assert.ok(peak() > 1 && peak() <= 16, `${peak()} concurrent lookups`);
 
-    world.disk.evict();
+    env.disk.evict();
     const remaining = new Set(Array.from({ length: count }, (_, partition) => partition));
     for (let fetches = 0; remaining.size > 0; fetches++) {
       assert.ok(fetches < 10, 'each fetch returns the data that the previous fetch loaded');
-      const response = await world.wait(
+      const response = await env.wait(
         harness.client.call(Fetch, 12, {
           maxWaitMs: 1000,
           minBytes: 1,
@@ -152,20 +152,20 @@ test('concurrent disk reads per client are limited, and all partitions are event
     }
     // The limit is MAX_COLD_PARTITIONS in the Fetch handler.
     assert.ok(peak() > 16 && peak() <= 64, `${peak()} concurrent partition reads`);
-    assert.equal(world.disk.blockingReads, 0);
+    assert.equal(env.disk.blockingReads, 0);
   } finally {
-    await world.end();
+    await env.end();
   }
 });
 
 /** Tracks concurrent `disk.prefetch` calls and returns a getter for the peak. */
-function trackPeakWarmups(disk: ReturnType<typeof virtualWorld>['disk']): () => number {
-  const warm = disk.prefetch.bind(disk);
+function trackPeakPrefetches(disk: ReturnType<typeof createVirtualEnv>['disk']): () => number {
+  const prefetch = disk.prefetch.bind(disk);
   let running = 0;
   let peak = 0;
   disk.prefetch = (file, done) => {
     peak = Math.max(peak, ++running);
-    warm(file, () => {
+    prefetch(file, () => {
       running--;
       done();
     });

@@ -5,7 +5,7 @@ import { ConfigOperationType } from '../../src/metadata/configs/config-alteratio
 import { isEvent } from '../harness/logged-events.ts';
 import { DescribeConfigs, IncrementalAlterConfigs } from './helpers/apis.ts';
 import { BrokerHarness } from './helpers/broker-harness.ts';
-import { testInWorlds } from './helpers/worlds.ts';
+import { testInEnvs } from './helpers/worlds.ts';
 
 const BROKER = 4;
 const TOPIC = 2;
@@ -22,7 +22,7 @@ async function alter(harness: BrokerHarness, ...changes: readonly Change[]): Pro
     ],
   }));
   const call = harness.client.call(IncrementalAlterConfigs, 1, { resources, validateOnly: false });
-  return (await harness.world.wait(call)).responses.map(({ errorCode }) => errorCode);
+  return (await harness.env.wait(call)).responses.map(({ errorCode }) => errorCode);
 }
 
 async function describe(
@@ -37,11 +37,11 @@ async function describe(
     includeSynonyms: true,
     includeDocumentation: true,
   });
-  return (await harness.world.wait(call)).results[0]?.configs ?? [];
+  return (await harness.env.wait(call)).results[0]?.configs ?? [];
 }
 
-testInWorlds('DescribeConfigs hides the values of sensitive and unknown configs', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('DescribeConfigs hides the values of sensitive and unknown configs', async (env) => {
+  const harness = await BrokerHarness.open(env);
   const secret = 'open-sesame';
   const names = ['listener.name.plaintext.ssl.keystore.password', 'some.plugin.password'] as const;
   const changesFor = (broker: string) => names.map((name): Change => [BROKER, broker, name, secret]);
@@ -60,8 +60,8 @@ testInWorlds('DescribeConfigs hides the values of sensitive and unknown configs'
   assert.equal(listenerPassword.configSource, ConfigSource.DYNAMIC_BROKER);
 });
 
-testInWorlds('broker.id is described with the value of node.id', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('broker.id is described with the value of node.id', async (env) => {
+  const harness = await BrokerHarness.open(env);
   const configs = await describe(harness, BROKER, '1', 'broker.id', 'node.id');
   assert.deepEqual(
     configs.map(({ value }) => value),
@@ -69,8 +69,8 @@ testInWorlds('broker.id is described with the value of node.id', async (world) =
   );
 });
 
-testInWorlds('invalid config changes are rejected, and results follow the request order', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('invalid config changes are rejected, and results follow the request order', async (env) => {
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('t', 1);
   assert.deepEqual(
     await alter(
@@ -97,14 +97,13 @@ testInWorlds('invalid config changes are rejected, and results follow the reques
   assert.equal(retention?.value, '5');
 });
 
-testInWorlds(
+testInEnvs(
   'a warning is logged when a dynamic min.insync.replicas overrides the static config',
-  async (world) => {
-    const warnings = () =>
-      world.lines.filter(isEvent('config.static_overridden')).map(({ fields }) => fields);
-    await world.wait((await world.start({ 'min.insync.replicas': '1' })).close());
+  async (env) => {
+    const warnings = () => env.lines.filter(isEvent('config.static_overridden')).map(({ fields }) => fields);
+    await env.wait((await env.start({ 'min.insync.replicas': '1' })).close());
     assert.deepEqual(warnings(), []);
-    await world.start({ 'min.insync.replicas': '2' });
+    await env.start({ 'min.insync.replicas': '2' });
     assert.deepEqual(warnings(), [
       {
         event: 'config.static_overridden',

@@ -4,7 +4,7 @@ import { ConfigResourceType } from '../../src/metadata/configs/configurations-im
 import type { Broker } from '../../src/node/broker.ts';
 import { ApiVersions, IncrementalAlterConfigs } from './helpers/apis.ts';
 import type { TestClient } from './helpers/test-client.ts';
-import { type TestWorld, testInWorlds } from './helpers/worlds.ts';
+import { type TestEnv, testInEnvs } from './helpers/worlds.ts';
 
 const API_VERSIONS_REQUEST = { clientSoftwareName: 'test', clientSoftwareVersion: '1' };
 
@@ -13,18 +13,18 @@ function sendRequest(client: TestClient): Promise<unknown> {
 }
 
 /** Whether a request on the connection gets a response within 200 ms. */
-async function isServed(world: TestWorld, client: TestClient): Promise<boolean> {
+async function isServed(env: TestEnv, client: TestClient): Promise<boolean> {
   let served = false;
   sendRequest(client).then(
     () => (served = true),
     () => {},
   );
-  for (let i = 0; i < 20 && !served; i++) await world.advance(10);
+  for (let i = 0; i < 20 && !served; i++) await env.advance(10);
   return served;
 }
 
 async function setClusterDefault(
-  world: TestWorld,
+  env: TestEnv,
   client: TestClient,
   name: string,
   value: string,
@@ -34,47 +34,47 @@ async function setClusterDefault(
     resourceName: '',
     configs: [{ name, configOperation: ConfigOperationType.SET, value }],
   };
-  const response = await world.wait(
+  const response = await env.wait(
     client.call(IncrementalAlterConfigs, 1, { resources: [resource], validateOnly: false }),
   );
   assert.equal(response.responses[0]?.errorCode, 0, response.responses[0]?.errorMessage ?? '');
 }
 
-const connect = (world: TestWorld, broker: Broker, count: number, listenerName?: string) =>
-  Promise.all(Array.from({ length: count }, () => world.connect(broker, listenerName)));
+const connect = (env: TestEnv, broker: Broker, count: number, listenerName?: string) =>
+  Promise.all(Array.from({ length: count }, () => env.connect(broker, listenerName)));
 
-testInWorlds(
+testInEnvs(
   'connections over max.connections.per.ip are closed, and the limit can be changed dynamically',
-  async (world) => {
-    const broker = await world.start({ 'max.connections.per.ip': '2' });
-    const [first, second] = (await connect(world, broker, 2)) as [TestClient, TestClient];
-    assert.ok((await isServed(world, first)) && (await isServed(world, second)));
-    const third = await world.connect(broker);
-    await world.wait(third.ended());
+  async (env) => {
+    const broker = await env.start({ 'max.connections.per.ip': '2' });
+    const [first, second] = (await connect(env, broker, 2)) as [TestClient, TestClient];
+    assert.ok((await isServed(env, first)) && (await isServed(env, second)));
+    const third = await env.connect(broker);
+    await env.wait(third.waitForClose());
     first.close();
-    await world.advance(50);
-    assert.ok(await isServed(world, await world.connect(broker)), 'closing a connection frees a slot');
-    await setClusterDefault(world, second, 'max.connections.per.ip', '3');
-    await world.advance(50);
-    assert.ok(await isServed(world, await world.connect(broker)), 'the new limit allows three connections');
-    await world.wait((await world.connect(broker)).ended());
+    await env.advance(50);
+    assert.ok(await isServed(env, await env.connect(broker)), 'closing a connection frees a slot');
+    await setClusterDefault(env, second, 'max.connections.per.ip', '3');
+    await env.advance(50);
+    assert.ok(await isServed(env, await env.connect(broker)), 'the new limit allows three connections');
+    await env.wait((await env.connect(broker)).waitForClose());
   },
 );
 
-testInWorlds('a per-host override takes precedence over max.connections.per.ip', async (world) => {
-  const broker = await world.start({
+testInEnvs('a per-host override takes precedence over max.connections.per.ip', async (env) => {
+  const broker = await env.start({
     'max.connections.per.ip': '1',
     'max.connections.per.ip.overrides': 'client:3, 127.0.0.1:3',
   });
-  for (const client of await connect(world, broker, 3)) assert.ok(await isServed(world, client));
-  await world.wait((await world.connect(broker)).ended());
+  for (const client of await connect(env, broker, 3)) assert.ok(await isServed(env, client));
+  await env.wait((await env.connect(broker)).waitForClose());
 });
 
-testInWorlds('connections over max.connections wait for a free slot', async (world) => {
-  const broker = await world.start({ 'max.connections': '2' });
-  const [first, second] = (await connect(world, broker, 2)) as [TestClient, TestClient];
-  assert.ok((await isServed(world, first)) && (await isServed(world, second)));
-  const waiting = await connect(world, broker, 3);
+testInEnvs('connections over max.connections wait for a free slot', async (env) => {
+  const broker = await env.start({ 'max.connections': '2' });
+  const [first, second] = (await connect(env, broker, 2)) as [TestClient, TestClient];
+  assert.ok((await isServed(env, first)) && (await isServed(env, second)));
+  const waiting = await connect(env, broker, 3);
   const served = [false, false, false];
   for (const [i, client] of waiting.entries()) {
     sendRequest(client).then(
@@ -82,50 +82,50 @@ testInWorlds('connections over max.connections wait for a free slot', async (wor
       () => {},
     );
   }
-  await world.advance(200);
+  await env.advance(200);
   assert.deepEqual(served, [false, false, false]);
   assert.ok(waiting.every((client) => client.closeReason === null));
   first.close();
-  await world.advance(200);
+  await env.advance(200);
   assert.equal(served.filter(Boolean).length, 1);
-  await setClusterDefault(world, second, 'max.connections', '5');
-  await world.advance(200);
+  await setClusterDefault(env, second, 'max.connections', '5');
+  await env.advance(200);
   assert.deepEqual(served, [true, true, true]);
 });
 
-testInWorlds(
+testInEnvs(
   'at max.connections, an inter-broker connection evicts the least recently used connection',
-  async (world) => {
-    const broker = await world.start({
+  async (env) => {
+    const broker = await env.start({
       listeners: 'PUBLIC://127.0.0.1:0,INTERNAL://127.0.0.1:0,CONTROLLER://127.0.0.1:0',
       'controller.listener.names': 'CONTROLLER',
       'inter.broker.listener.name': 'INTERNAL',
       'listener.security.protocol.map': 'PUBLIC:PLAINTEXT,INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT',
       'max.connections': '2',
     });
-    const idle = await world.connect(broker, 'PUBLIC');
-    assert.ok(await isServed(world, idle));
-    await world.advance(20);
-    const busy = await world.connect(broker, 'PUBLIC');
-    assert.ok(await isServed(world, busy));
-    assert.ok(await isServed(world, await world.connect(broker, 'INTERNAL')));
-    await world.wait(idle.ended());
-    assert.ok(await isServed(world, busy));
+    const idle = await env.connect(broker, 'PUBLIC');
+    assert.ok(await isServed(env, idle));
+    await env.advance(20);
+    const busy = await env.connect(broker, 'PUBLIC');
+    assert.ok(await isServed(env, busy));
+    assert.ok(await isServed(env, await env.connect(broker, 'INTERNAL')));
+    await env.wait(idle.waitForClose());
+    assert.ok(await isServed(env, busy));
   },
 );
 
-testInWorlds('connections over max.connection.creation.rate are delayed', async (world) => {
+testInEnvs('connections over max.connection.creation.rate are delayed', async (env) => {
   // The rate allows an initial burst of ten seconds' worth of connections; see `SampledRate`.
-  const broker = await world.start({ 'max.connection.creation.rate': '2' });
-  const clients = await connect(world, broker, 22);
+  const broker = await env.start({ 'max.connection.creation.rate': '2' });
+  const clients = await connect(env, broker, 22);
   let served = 0;
   for (const client of clients)
     sendRequest(client).then(
       () => served++,
       () => {},
     );
-  await world.advance(200);
+  await env.advance(200);
   assert.equal(served, 20);
-  await world.advance(1500);
+  await env.advance(1500);
   assert.equal(served, 22);
 });

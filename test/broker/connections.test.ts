@@ -50,7 +50,7 @@ function createQuotas(): ConnectionQuotas {
 function createFixture(maxRetainedBytes = 1 << 20) {
   const clock = new ManualClock();
   const network = new FakeNetwork();
-  const wheel = new TimerWheel(clock);
+  const timerWheel = new TimerWheel(clock);
   const counters = new Counters();
   const { logger, lines } = recordingLogger();
   const monotonicMs = () => clock.monotonicMs();
@@ -87,7 +87,7 @@ function createFixture(maxRetainedBytes = 1 << 20) {
   for (const handler of handlers) table.add(handler);
   const connections = new ConnectionManager({
     network,
-    wheel,
+    timerWheel,
     monotonicMs,
     dispatcher: table,
     counters,

@@ -14,18 +14,18 @@ import {
   UpdateFeatures,
 } from './helpers/apis.ts';
 import { UpgradeType } from './helpers/protocol-constants.ts';
-import { testInWorlds } from './helpers/worlds.ts';
+import { testInEnvs } from './helpers/worlds.ts';
 
 const SOFTWARE = { clientSoftwareName: 'test', clientSoftwareVersion: '1.0' };
 const FETCH_SNAPSHOT = { request: FetchSnapshotRequest, response: FetchSnapshotResponse };
 const LISTENERS = { listeners: 'PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0' };
 
-testInWorlds(
+testInEnvs(
   'a controller listener serves the controller APIs and describes the controller endpoints',
-  async (world) => {
-    const broker = await world.start(LISTENERS);
-    const client = await world.connect(broker, 'CONTROLLER');
-    const { apiKeys, errorCode } = await world.wait(client.call(ApiVersions, 4, SOFTWARE));
+  async (env) => {
+    const broker = await env.start(LISTENERS);
+    const client = await env.connect(broker, 'CONTROLLER');
+    const { apiKeys, errorCode } = await env.wait(client.call(ApiVersions, 4, SOFTWARE));
     assert.equal(errorCode, ErrorCode.NONE);
     const served = new Set(apiKeys.map(({ apiKey }) => apiKey));
     for (const apiKey of [
@@ -60,9 +60,9 @@ testInWorlds(
     for (const apiKey of [ApiKey.PRODUCE, ApiKey.METADATA, ApiKey.OFFSET_COMMIT])
       assert.ok(!served.has(apiKey), `API ${apiKey}`);
     const [address] = broker.controllerAddresses;
-    await world.advance(50);
+    await env.advance(50);
     const request = { includeClusterAuthorizedOperations: false, includeFencedBrokers: false };
-    const cluster = await world.wait(
+    const cluster = await env.wait(
       client.call(DescribeCluster, 2, { ...request, endpointType: EndpointType.CONTROLLER }),
     );
     assert.equal(cluster.errorCode, ErrorCode.NONE);
@@ -72,20 +72,20 @@ testInWorlds(
       cluster.brokers.map(({ brokerId, host, port }) => [brokerId, host, port]),
       [[broker.nodeId, '127.0.0.1', address?.port]],
     );
-    const mismatched = await world.wait(
+    const mismatched = await env.wait(
       client.call(DescribeCluster, 2, { ...request, endpointType: EndpointType.BROKER }),
     );
     assert.equal(mismatched.errorCode, ErrorCode.MISMATCHED_ENDPOINT_TYPE);
   },
 );
 
-testInWorlds('FetchSnapshot includes node endpoints only from v1', async (world) => {
-  const client = await world.connect(await world.start(LISTENERS), 'CONTROLLER');
+testInEnvs('FetchSnapshot includes node endpoints only from v1', async (env) => {
+  const client = await env.connect(await env.start(LISTENERS), 'CONTROLLER');
   const snapshotId = { endOffset: 7, epoch: 1 };
   const partitions = [{ partition: 0, currentLeaderEpoch: 1, snapshotId, position: 0 }];
   const topics = [{ name: '__cluster_metadata', partitions }];
   for (const version of [0, 1]) {
-    const response = await world.wait(
+    const response = await env.wait(
       client.call(FETCH_SNAPSHOT, version, { replicaId: 5, maxBytes: 1, topics }),
     );
     assert.equal(response.topics[0]?.partitions[0]?.errorCode, ErrorCode.SNAPSHOT_NOT_FOUND);
@@ -93,41 +93,41 @@ testInWorlds('FetchSnapshot includes node endpoints only from v1', async (world)
   }
 });
 
-testInWorlds('Metadata responses do not expose the controller listener', async (world) => {
-  const broker = await world.start(LISTENERS);
-  const client = await world.connect(broker);
-  const metadata = await world.wait(client.call(Metadata, 12, { topics: [], allowAutoTopicCreation: false }));
+testInEnvs('Metadata responses do not expose the controller listener', async (env) => {
+  const broker = await env.start(LISTENERS);
+  const client = await env.connect(broker);
+  const metadata = await env.wait(client.call(Metadata, 12, { topics: [], allowAutoTopicCreation: false }));
   assert.deepEqual(
     metadata.brokers.map(({ port }) => port),
     broker.addresses.map(({ port }) => port),
   );
 });
 
-testInWorlds(
+testInEnvs(
   'a controller registers on every startup and rejects an unsupported feature level',
-  async (world) => {
+  async (env) => {
     for (let starts = 1; starts <= 2; starts++) {
-      const broker = await world.start(LISTENERS);
-      const client = await world.connect(broker, 'CONTROLLER');
-      await world.advance(50);
+      const broker = await env.start(LISTENERS);
+      const client = await env.connect(broker, 'CONTROLLER');
+      await env.advance(50);
       const upgrade = { feature: 'group.version', maxVersionLevel: 99, upgradeType: UpgradeType.UPGRADE };
-      const rejected = await world.wait(
+      const rejected = await env.wait(
         client.call(UpdateFeatures, 2, { timeoutMs: 1_000, featureUpdates: [upgrade], validateOnly: false }),
       );
       assert.notEqual(rejected.errorCode, ErrorCode.NONE);
-      await world.wait(broker.close());
-      const log = world.segmentBytes('__cluster_metadata-0');
+      await env.wait(broker.close());
+      const log = env.segmentBytes('__cluster_metadata-0');
       // Each registration record contains the listener name, followed by the length-prefixed host.
       assert.equal(countOccurrences(log, Buffer.from('CONTROLLER\x0a127.0.0.1')), starts);
     }
   },
 );
 
-testInWorlds(
+testInEnvs(
   'an enveloped request is handled on behalf of its client, and an invalid envelope is rejected',
-  async (world) => {
-    const broker = await world.start(LISTENERS);
-    const client = await world.connect(broker, 'CONTROLLER');
+  async (env) => {
+    const broker = await env.start(LISTENERS);
+    const client = await env.connect(broker, 'CONTROLLER');
     const call = defineCall(CreateTopics.request, CreateTopics.response);
     const encodeCreateTopics = (names: readonly string[]) => {
       const topics = names.map((name) => ({
@@ -141,7 +141,7 @@ testInWorlds(
       return Buffer.concat(call.encode(7, 77, 'anna', body) as Buffer[]).subarray(4);
     };
     const send = (requestData: Buffer, overrides: object = {}) =>
-      world.wait(
+      env.wait(
         client.call(Envelope, 0, {
           requestData,
           requestPrincipal: encodePrincipal('User:anna'),

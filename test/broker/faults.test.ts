@@ -4,25 +4,25 @@ import { SSD_LATENCY } from '../../sim/virtual/disk.ts';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { InitProducerId } from './helpers/apis.ts';
 import { batchOf, BrokerHarness, recordsIn, valuesOf } from './helpers/broker-harness.ts';
-import { type VirtualTestWorld, virtualWorld } from './helpers/worlds.ts';
+import { type VirtualTestEnv, createVirtualEnv } from './helpers/worlds.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 
-function testWithDisk(title: string, run: (world: VirtualTestWorld) => Promise<void>): void {
+function testWithDisk(title: string, run: (env: VirtualTestEnv) => Promise<void>): void {
   test(title, { timeout: 60_000 }, async () => {
-    const world = virtualWorld();
-    await run(world);
-    await world.end();
+    const env = createVirtualEnv();
+    await run(env);
+    await env.end();
   });
 }
 
 testWithDisk(
   'a full disk rejects writes, stays readable, and accepts writes again once space is freed',
-  async (world) => {
+  async (env) => {
     expectErrors('log.append_failed');
-    const harness = await BrokerHarness.open(world);
+    const harness = await BrokerHarness.open(env);
     await harness.createTopic('t');
     await harness.produce('t', batchOf(['before']));
-    const clearFault = world.disk.faults.add({
+    const clearFault = env.disk.faults.add({
       operation: 'append',
       pathPrefix: '/data/t-0',
       code: 'ENOSPC',
@@ -40,19 +40,19 @@ testWithDisk(
   },
 );
 
-testWithDisk('a failed write neither loses acknowledged records nor reuses their offsets', async (world) => {
+testWithDisk('a failed write neither loses acknowledged records nor reuses their offsets', async (env) => {
   expectErrors('log.append_failed');
-  const harness = await BrokerHarness.open(world);
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('t');
   const acknowledged = new Map<number, string>();
   for (let round = 0; round < 20; round++) {
-    const clearFault = world.disk.faults.add({
+    const clearFault = env.disk.faults.add({
       operation: 'append',
       pathPrefix: '/data/t-0',
       probability: 0.5,
     });
     const values = Array.from({ length: 10 }, (_, i) => `${round}.${i}`);
-    const responses = await world.wait(
+    const responses = await env.wait(
       Promise.all(values.map((value) => harness.sendProduce('t', batchOf([value]), { acks: 1 }))),
     );
     clearFault();
@@ -71,37 +71,37 @@ testWithDisk('a failed write neither loses acknowledged records nor reuses their
 
 testWithDisk(
   'a failed flush takes the directory offline, fails pending requests and fails the health check',
-  async (world) => {
+  async (env) => {
     expectErrors('log_dir.failed', 'broker.log_dir_offline');
-    const harness = await BrokerHarness.open(world, {
+    const harness = await BrokerHarness.open(env, {
       'metadata.log.dir': '/metadata',
       'odradek.admin.port': '0',
     });
     await harness.createTopic('t', 1, { 'flush.messages': '1' });
     await harness.produce('t', batchOf(['before']));
-    const reader = await world.connect(harness.broker);
+    const reader = await env.connect(harness.broker);
     const waiting = harness.sendFetch('t', 1, { maxWaitMs: 30_000 }, reader);
-    world.disk.faults.add({ operation: 'flush', pathPrefix: '/data' });
-    const startMs = world.nowMs();
+    env.disk.faults.add({ operation: 'flush', pathPrefix: '/data' });
+    const startMs = env.nowMs();
     const rejected = await harness.produce('t', batchOf(['not durable']), { timeoutMs: 30_000 });
     assert.equal(rejected.errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
-    const response = await world.wait(waiting);
+    const response = await env.wait(waiting);
     assert.equal(response.responses[0]?.partitions[0]?.errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
-    assert.ok(world.nowMs() - startMs < 5000, 'requests fail without waiting for their timeout');
+    assert.ok(env.nowMs() - startMs < 5000, 'requests fail without waiting for their timeout');
     assert.equal(
       (await harness.produce('t', batchOf(['x']), { acks: 1 })).errorCode,
       ErrorCode.KAFKA_STORAGE_ERROR,
     );
-    assert.equal((await world.http(harness.broker, '/healthz')).status, 503);
-    world.disk.faults.clear();
-    world.kill();
-    await harness.startAgain({ 'metadata.log.dir': '/metadata' });
+    assert.equal((await env.http(harness.broker, '/healthz')).status, 503);
+    env.disk.faults.clear();
+    env.kill();
+    await harness.startNewBroker({ 'metadata.log.dir': '/metadata' });
     assert.equal((await harness.readAll('t'))[0], 'before');
   },
 );
 
-testWithDisk("acks=all waits for the flush regardless of the request's timeout", async (world) => {
-  const harness = await BrokerHarness.open(world);
+testWithDisk("acks=all waits for the flush regardless of the request's timeout", async (env) => {
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('t', 1, { 'flush.messages': '1' });
   for (const timeoutMs of [0, 1, -1, 0x7fffffff]) {
     const result = await harness.produce('t', batchOf([`${timeoutMs}`]), { timeoutMs });
@@ -111,45 +111,45 @@ testWithDisk("acks=all waits for the flush regardless of the request's timeout",
 });
 
 test('acks=all times out if the flush takes longer than request.timeout.ms', async () => {
-  const world = virtualWorld(1, { ...SSD_LATENCY, flushMs: [200, 220] });
-  const harness = await BrokerHarness.open(world);
+  const env = createVirtualEnv(1, { ...SSD_LATENCY, flushMs: [200, 220] });
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('t', 1, { 'flush.messages': '1' });
   await harness.restart({ 'request.timeout.ms': '50' });
   const result = await harness.produce('t', batchOf(['x']), { timeoutMs: 0 });
   assert.equal(result.errorCode, ErrorCode.REQUEST_TIMED_OUT);
-  await world.advance(1000);
+  await env.advance(1000);
   assert.deepEqual(await harness.readAll('t'), ['x']);
-  await world.end();
+  await env.end();
 });
 
-testWithDisk('records flushed before their acknowledgment survive a power loss', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testWithDisk('records flushed before their acknowledgment survive a power loss', async (env) => {
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('durable', 1, { 'flush.messages': '1' });
   const values: string[] = [];
   for (let i = 0; i < 50; i++) {
     assert.equal((await harness.produce('durable', batchOf([`${i}`]))).errorCode, ErrorCode.NONE);
     values.push(`${i}`);
   }
-  world.kill();
-  world.disk.crash('power');
-  await harness.startAgain();
+  env.kill();
+  env.disk.crash('power');
+  await harness.startNewBroker();
   assert.deepEqual(await harness.readAll('durable'), values);
 });
 
-testWithDisk('producer state survives a process kill', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testWithDisk('producer state survives a process kill', async (env) => {
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('t');
-  const { producerId } = await world.wait(
+  const { producerId } = await env.wait(
     harness.client.call(InitProducerId, 4, { transactionalId: null, transactionTimeoutMs: 0 }),
   );
   const send = (baseSequence: number) =>
     harness.produce(
       't',
-      batchOf([`${baseSequence}`], { producerId, producerEpoch: 0, baseSequence }, world.wallMs()),
+      batchOf([`${baseSequence}`], { producerId, producerEpoch: 0, baseSequence }, env.wallMs()),
     );
   for (let i = 0; i < 10; i++) assert.equal((await send(i)).baseOffset, i);
-  world.kill();
-  await harness.startAgain();
+  env.kill();
+  await harness.startNewBroker();
   assert.equal((await send(9)).baseOffset, 9);
   assert.equal((await send(10)).baseOffset, 10);
   assert.equal((await send(12)).errorCode, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER);
@@ -160,16 +160,16 @@ testWithDisk('producer state survives a process kill', async (world) => {
   );
 });
 
-testWithDisk('topic creation fails instead of hanging when the metadata log is unwritable', async (world) => {
+testWithDisk('topic creation fails instead of hanging when the metadata log is unwritable', async (env) => {
   expectErrors('log.append_failed');
-  const harness = await BrokerHarness.open(world, { 'metadata.log.dir': '/metadata' });
+  const harness = await BrokerHarness.open(env, { 'metadata.log.dir': '/metadata' });
   await harness.createTopic('t');
-  const clearFault = world.disk.faults.add({ operation: 'append', pathPrefix: '/metadata' });
+  const clearFault = env.disk.faults.add({ operation: 'append', pathPrefix: '/metadata' });
   const rejected = await harness.metadata(['new'], true);
   assert.notEqual(rejected.topics[0]?.errorCode, ErrorCode.NONE);
   assert.equal((await harness.produce('t', batchOf(['data still flows']))).errorCode, ErrorCode.NONE);
   clearFault();
-  await world.advance(15_000);
+  await env.advance(15_000);
   const created = await harness.metadata(['new'], true);
   assert.equal(created.topics[0]?.errorCode, ErrorCode.NONE);
 });

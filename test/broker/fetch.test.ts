@@ -5,18 +5,18 @@ import { IsolationLevel } from '../../src/client/list-offsets.ts';
 import { isEvent } from '../harness/logged-events.ts';
 import { DeleteTopics, Fetch } from './helpers/apis.ts';
 import { batchOf, BrokerHarness, recordsIn, valuesOf } from './helpers/broker-harness.ts';
-import { testInWorlds, virtualWorld } from './helpers/worlds.ts';
+import { testInEnvs, createVirtualEnv } from './helpers/worlds.ts';
 
 test('a response has records for at most 512 partitions, and the session serves the rest next', async () => {
-  const world = virtualWorld();
+  const env = createVirtualEnv();
   try {
-    const harness = await BrokerHarness.open(world);
+    const harness = await BrokerHarness.open(env);
     const count = 700;
     await harness.createTopic('wide', count);
     const produced = Array.from({ length: count }, (_, partition) =>
       harness.sendProduce('wide', batchOf([`${partition}`]), { partition }),
     );
-    await world.wait(Promise.all(produced));
+    await env.wait(Promise.all(produced));
     const remaining = new Set(Array.from({ length: count }, (_, partition) => partition));
     const limits = { maxWaitMs: 100, minBytes: 1, maxBytes: 1 << 20, isolationLevel: 0 };
     const fetch = async (sessionId: number, sessionEpoch: number, partitions: readonly number[]) => {
@@ -26,7 +26,7 @@ test('a response has records for at most 512 partitions, and the session serves 
         partitionMaxBytes: 1 << 20,
       }));
       const topics = requested.length === 0 ? [] : [{ topic: 'wide', partitions: requested }];
-      const response = await world.wait(
+      const response = await env.wait(
         harness.client.call(Fetch, 12, { ...limits, sessionId, sessionEpoch, topics }),
       );
       const withRecords = (response.responses[0]?.partitions ?? []).filter(
@@ -40,29 +40,29 @@ test('a response has records for at most 512 partitions, and the session serves 
     await fetch(first.sessionId, 1, []);
     assert.equal(remaining.size, 0);
   } finally {
-    await world.end();
+    await env.end();
   }
 });
 
-testInWorlds('a long poll completes as soon as a record arrives', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('a long poll completes as soon as a record arrives', async (env) => {
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('t');
-  const reader = await world.connect(harness.broker);
+  const reader = await env.connect(harness.broker);
   const fetched = harness.sendFetch('t', 0, { maxWaitMs: 20_000 }, reader);
-  await world.advance(150);
+  await env.advance(150);
   assert.equal(reader.receivedCorrelationIds.length, 0);
   await harness.produce('t', batchOf(['now']));
-  const response = await world.wait(fetched);
+  const response = await env.wait(fetched);
   assert.deepEqual(valuesOf(recordsIn(response.responses[0]?.partitions[0]?.records ?? null)), ['now']);
   assert.equal(harness.broker.counters.fetchesDelayed, 1);
 });
 
-testInWorlds('a long poll returns empty after max wait', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('a long poll returns empty after max wait', async (env) => {
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('t');
-  const startMs = world.nowMs();
+  const startMs = env.nowMs();
   const result = await harness.fetch('t', 0, { maxWaitMs: 300 });
-  const elapsedMs = world.nowMs() - startMs;
+  const elapsedMs = env.nowMs() - startMs;
   assert.equal(result.errorCode, ErrorCode.NONE);
   assert.equal(result.records?.length, 0);
   assert.ok(elapsedMs >= 299 && elapsedMs < 600, `took ${elapsedMs} ms`);
@@ -77,9 +77,9 @@ async function fetchTopics(
   requested: readonly { readonly topicId: string; readonly [field: string]: unknown }[],
   session: { readonly sessionId: number; readonly sessionEpoch: number },
 ) {
-  const { world, client } = harness;
-  const startMs = world.nowMs();
-  const response = await world.wait(
+  const { env, client } = harness;
+  const startMs = env.nowMs();
+  const response = await env.wait(
     client.call(Fetch, 16, {
       maxWaitMs: 400,
       minBytes: 1,
@@ -92,17 +92,17 @@ async function fetchTopics(
     }),
   );
   const errors = response.responses.map(({ topicId, partitions }) => [topicId, partitions[0]?.errorCode]);
-  return { sessionId: response.sessionId, waited: world.nowMs() - startMs >= 399, errors };
+  return { sessionId: response.sessionId, waited: env.nowMs() - startMs >= 399, errors };
 }
 
-testInWorlds('a deleted topic does not end the long poll for the other topics', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('a deleted topic does not end the long poll for the other topics', async (env) => {
+  const harness = await BrokerHarness.open(env);
   const deletedTopic = await harness.createTopic('gone');
   const idle = await harness.createTopic('idle');
   const inSession = (sessionId: number, sessionEpoch: number) => ({ sessionId, sessionEpoch });
   const both = [{ topicId: deletedTopic }, { topicId: idle }];
   const { sessionId } = await fetchTopics(harness, both, inSession(0, 0));
-  await world.wait(
+  await env.wait(
     harness.client.call(DeleteTopics, 6, { topics: [{ topicId: deletedTopic }], timeoutMs: 1000 }),
   );
   const deletedTopicErrors = [[deletedTopic, ErrorCode.UNKNOWN_TOPIC_ID]];
@@ -121,7 +121,7 @@ testInWorlds('a deleted topic does not end the long poll for the other topics', 
   const second = await fetchTopics(harness, [], inSession(first.sessionId, 1));
   assert.deepEqual(second, { sessionId: first.sessionId, waited: true, errors: deletedTopicErrors });
   // A new record still ends the wait, and the response includes both topics.
-  const reader = await world.connect(harness.broker);
+  const reader = await env.connect(harness.broker);
   const fetched = reader.call(Fetch, 12, {
     maxWaitMs: 20_000,
     minBytes: 1,
@@ -131,10 +131,10 @@ testInWorlds('a deleted topic does not end the long poll for the other topics', 
       partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1000 }],
     })),
   });
-  await world.advance(50);
+  await env.advance(50);
   assert.equal(reader.receivedCorrelationIds.length, 0);
   await harness.produce('idle', batchOf(['x']));
-  const results = (await world.wait(fetched)).responses.map(({ partitions }) => partitions[0]);
+  const results = (await env.wait(fetched)).responses.map(({ partitions }) => partitions[0]);
   assert.deepEqual(
     results.map((result) => [result?.errorCode, recordsIn(result?.records ?? null).length]),
     [
@@ -144,8 +144,8 @@ testInWorlds('a deleted topic does not end the long poll for the other topics', 
   );
 });
 
-testInWorlds('an error that the client can act on is returned immediately', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('an error that the client can act on is returned immediately', async (env) => {
+  const harness = await BrokerHarness.open(env);
   const topicId = await harness.createTopic('t');
   const idle = await harness.createTopic('idle');
   await harness.restart();
@@ -162,10 +162,10 @@ testInWorlds('an error that the client can act on is returned immediately', asyn
   }
 });
 
-testInWorlds('a long poll waits for minBytes across all its partitions', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('a long poll waits for minBytes across all its partitions', async (env) => {
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('t', 2);
-  const reader = await world.connect(harness.broker);
+  const reader = await env.connect(harness.broker);
   const batch = batchOf(['x'.repeat(100)]);
   const fetched = reader.call(Fetch, 12, {
     maxWaitMs: 20_000,
@@ -180,32 +180,32 @@ testInWorlds('a long poll waits for minBytes across all its partitions', async (
   });
   await harness.produce('t', batch);
   await harness.produce('t', batchOf(['x'.repeat(100)]), { partition: 1 });
-  await world.advance(50);
+  await env.advance(50);
   assert.equal(reader.receivedCorrelationIds.length, 0);
   await harness.produce('t', batchOf(['x'.repeat(100)]));
-  const response = await world.wait(fetched);
+  const response = await env.wait(fetched);
   const sizes = response.responses[0]?.partitions.map(({ records }) => records?.length);
   assert.deepEqual(sizes, [batch.length * 2, batch.length]);
 });
 
-testInWorlds('closing a connection cancels its delayed fetch', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('closing a connection cancels its delayed fetch', async (env) => {
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('t');
-  const reader = await world.connect(harness.broker);
+  const reader = await env.connect(harness.broker);
   const fetched = harness.sendFetch('t', 0, { maxWaitMs: 20_000 }, reader);
   fetched.catch(() => {});
-  await world.advance(50);
+  await env.advance(50);
   reader.close();
-  await world.advance(50);
+  await env.advance(50);
   assert.equal((await harness.produce('t', batchOf(['x']))).errorCode, ErrorCode.NONE);
   assert.equal(harness.broker.counters.handlerFailures, 0);
   harness.broker.checkInvariants();
 });
 
-testInWorlds(
+testInEnvs(
   'byte limits are enforced, except that the first batch is always returned in full',
-  async (world) => {
-    const harness = await BrokerHarness.open(world);
+  async (env) => {
+    const harness = await BrokerHarness.open(env);
     await harness.createTopic('t', 2);
     const value = 'v'.repeat(1000);
     const size = batchOf([value]).length;
@@ -213,7 +213,7 @@ testInWorlds(
       for (const partition of [0, 1]) await harness.produce('t', batchOf([value]), { partition });
     }
     const fetch = async (maxBytes: number, partitionMaxBytes: number) => {
-      const response = await world.wait(
+      const response = await env.wait(
         harness.client.call(Fetch, 12, {
           maxWaitMs: 0,
           minBytes: 1,
@@ -238,8 +238,8 @@ testInWorlds(
   },
 );
 
-testInWorlds('a fetch can start inside a batch and continue across segments', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('a fetch can start inside a batch and continue across segments', async (env) => {
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('t', 1, { 'segment.bytes': '1048576' });
   const expected: string[] = [];
   for (let i = 0; i < 30; i++) {
@@ -254,10 +254,10 @@ testInWorlds('a fetch can start inside a batch and continue across segments', as
   }
 });
 
-testInWorlds(
+testInEnvs(
   'unknown partitions, out-of-range offsets, wrong epochs and unknown topic IDs return errors',
-  async (world) => {
-    const harness = await BrokerHarness.open(world);
+  async (env) => {
+    const harness = await BrokerHarness.open(env);
     const topicId = await harness.createTopic('t');
     await harness.produce('t', batchOf(['a', 'b']));
     const errorCodeOf = async (offset: number, options = {}, topic = 't') =>
@@ -273,7 +273,7 @@ testInWorlds(
     );
     assert.equal(await errorCodeOf(0, { partitionFields: { currentLeaderEpoch: 0 } }), ErrorCode.NONE);
     const byId = async (id: string, version = 16) =>
-      world.wait(
+      env.wait(
         harness.client.call(Fetch, version, {
           maxWaitMs: 0,
           minBytes: 1,
@@ -294,51 +294,45 @@ testInWorlds(
   },
 );
 
-testInWorlds(
-  'a restart bumps the leader epoch, and a fenced fetch returns the current leader',
-  async (world) => {
-    const harness = await BrokerHarness.open(world);
-    const topicId = await harness.createTopic('t');
-    await harness.produce('t', batchOf(['a']));
-    const leaderEpoch = async () =>
-      (await harness.metadata(['t'])).topics[0]?.partitions[0]?.leaderEpoch ?? -1;
-    const before = await leaderEpoch();
-    await harness.restart();
-    const after = await leaderEpoch();
-    assert.ok(after > before, `epoch ${after} must be greater than ${before}`);
-    const fenced = await world.wait(
-      harness.client.call(Fetch, 16, {
-        maxWaitMs: 5000,
-        minBytes: 1,
-        sessionEpoch: -1,
-        topics: [
-          {
-            topicId,
-            partitions: [
-              { partition: 0, fetchOffset: 0, partitionMaxBytes: 1000, currentLeaderEpoch: before },
-            ],
-          },
-        ],
-      }),
-    );
-    const result = fenced.responses[0]?.partitions[0];
-    assert.equal(result?.errorCode, ErrorCode.FENCED_LEADER_EPOCH);
-    assert.deepEqual(
-      { leaderId: result?.currentLeader.leaderId, leaderEpoch: result?.currentLeader.leaderEpoch },
-      { leaderId: 1, leaderEpoch: after },
-    );
-    assert.equal(fenced.nodeEndpoints[0]?.nodeId, 1);
-    await harness.produce('t', batchOf(['b']));
-    const diverging = async (lastFetchedEpoch: number, offset: number) =>
-      (await harness.fetch('t', offset, { partitionFields: { lastFetchedEpoch } })).divergingEpoch;
-    assert.deepEqual((await diverging(before, 1)).epoch, -1);
-    assert.deepEqual((await diverging(before, 2)).epoch, before);
-    assert.deepEqual((await diverging(before, 2)).endOffset, 1);
-  },
-);
+testInEnvs('a restart bumps the leader epoch, and a fenced fetch returns the current leader', async (env) => {
+  const harness = await BrokerHarness.open(env);
+  const topicId = await harness.createTopic('t');
+  await harness.produce('t', batchOf(['a']));
+  const leaderEpoch = async () => (await harness.metadata(['t'])).topics[0]?.partitions[0]?.leaderEpoch ?? -1;
+  const before = await leaderEpoch();
+  await harness.restart();
+  const after = await leaderEpoch();
+  assert.ok(after > before, `epoch ${after} must be greater than ${before}`);
+  const fenced = await env.wait(
+    harness.client.call(Fetch, 16, {
+      maxWaitMs: 5000,
+      minBytes: 1,
+      sessionEpoch: -1,
+      topics: [
+        {
+          topicId,
+          partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1000, currentLeaderEpoch: before }],
+        },
+      ],
+    }),
+  );
+  const result = fenced.responses[0]?.partitions[0];
+  assert.equal(result?.errorCode, ErrorCode.FENCED_LEADER_EPOCH);
+  assert.deepEqual(
+    { leaderId: result?.currentLeader.leaderId, leaderEpoch: result?.currentLeader.leaderEpoch },
+    { leaderId: 1, leaderEpoch: after },
+  );
+  assert.equal(fenced.nodeEndpoints[0]?.nodeId, 1);
+  await harness.produce('t', batchOf(['b']));
+  const divergingEpochFor = async (lastFetchedEpoch: number, offset: number) =>
+    (await harness.fetch('t', offset, { partitionFields: { lastFetchedEpoch } })).divergingEpoch;
+  assert.deepEqual((await divergingEpochFor(before, 1)).epoch, -1);
+  assert.deepEqual((await divergingEpochFor(before, 2)).epoch, before);
+  assert.deepEqual((await divergingEpochFor(before, 2)).endOffset, 1);
+});
 
-testInWorlds('a fetch session returns incremental responses and is lost on restart', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('a fetch session returns incremental responses and is lost on restart', async (env) => {
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('t', 3);
   const fetchInSession = (
     sessionId: number,
@@ -346,7 +340,7 @@ testInWorlds('a fetch session returns incremental responses and is lost on resta
     partitions: number[] = [],
     fetchOffset = 0,
   ) =>
-    world.wait(
+    env.wait(
       harness.client.call(Fetch, 12, {
         maxWaitMs: 0,
         minBytes: 1,
@@ -384,59 +378,56 @@ testInWorlds('a fetch session returns incremental responses and is lost on resta
   assert.equal((await fetchInSession(first.sessionId, 4)).errorCode, ErrorCode.FETCH_SESSION_ID_NOT_FOUND);
 });
 
-testInWorlds(
-  'a fetch session keeps reporting UNKNOWN_TOPIC_ID after the topic is recreated',
-  async (world) => {
-    const harness = await BrokerHarness.open(world);
-    const topicId = await harness.createTopic('t');
-    const fetchInSession = (sessionId: number, sessionEpoch: number, id?: string) =>
-      world.wait(
-        harness.client.call(Fetch, 16, {
-          maxWaitMs: 0,
-          minBytes: 1,
-          sessionId,
-          sessionEpoch,
-          topics:
-            id === undefined
-              ? []
-              : [{ topicId: id, partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1000 }] }],
-        }),
-      );
-    const { sessionId } = await fetchInSession(0, 0, topicId);
-    const deleted = await world.wait(
-      harness.client.call(DeleteTopics, 6, { topics: [{ name: 't' }], timeoutMs: 1000 }),
+testInEnvs('a fetch session keeps reporting UNKNOWN_TOPIC_ID after the topic is recreated', async (env) => {
+  const harness = await BrokerHarness.open(env);
+  const topicId = await harness.createTopic('t');
+  const fetchInSession = (sessionId: number, sessionEpoch: number, id?: string) =>
+    env.wait(
+      harness.client.call(Fetch, 16, {
+        maxWaitMs: 0,
+        minBytes: 1,
+        sessionId,
+        sessionEpoch,
+        topics:
+          id === undefined
+            ? []
+            : [{ topicId: id, partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1000 }] }],
+      }),
     );
-    assert.equal(deleted.responses[0]?.errorCode, ErrorCode.NONE);
-    const afterDeletion = await fetchInSession(sessionId, 1);
-    assert.equal(afterDeletion.responses[0]?.partitions[0]?.errorCode, ErrorCode.UNKNOWN_TOPIC_ID);
-    const newId = await harness.createTopic('t');
-    assert.notEqual(newId, topicId);
-    await harness.produce('t', batchOf(['new']));
-    const afterRecreation = await fetchInSession(sessionId, 2);
-    assert.equal(afterRecreation.responses[0]?.partitions[0]?.errorCode, ErrorCode.UNKNOWN_TOPIC_ID);
-    assert.deepEqual(await harness.readAll('t'), ['new']);
-  },
-);
+  const { sessionId } = await fetchInSession(0, 0, topicId);
+  const deleted = await env.wait(
+    harness.client.call(DeleteTopics, 6, { topics: [{ name: 't' }], timeoutMs: 1000 }),
+  );
+  assert.equal(deleted.responses[0]?.errorCode, ErrorCode.NONE);
+  const afterDeletion = await fetchInSession(sessionId, 1);
+  assert.equal(afterDeletion.responses[0]?.partitions[0]?.errorCode, ErrorCode.UNKNOWN_TOPIC_ID);
+  const newId = await harness.createTopic('t');
+  assert.notEqual(newId, topicId);
+  await harness.produce('t', batchOf(['new']));
+  const afterRecreation = await fetchInSession(sessionId, 2);
+  assert.equal(afterRecreation.responses[0]?.partitions[0]?.errorCode, ErrorCode.UNKNOWN_TOPIC_ID);
+  assert.deepEqual(await harness.readAll('t'), ['new']);
+});
 
-testInWorlds('deleting a topic fails delayed fetches and later writes', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('deleting a topic fails delayed fetches and later writes', async (env) => {
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('t');
   await harness.produce('t', batchOf(['x']));
-  const reader = await world.connect(harness.broker);
+  const reader = await env.connect(harness.broker);
   const waiting = harness.sendFetch('t', 1, { maxWaitMs: 20_000 }, reader);
-  await world.advance(20);
-  await world.wait(harness.client.call(DeleteTopics, 4, { topicNames: ['t'], timeoutMs: 1000 }));
-  const response = await world.wait(waiting);
+  await env.advance(20);
+  await env.wait(harness.client.call(DeleteTopics, 4, { topicNames: ['t'], timeoutMs: 1000 }));
+  const response = await env.wait(waiting);
   assert.equal(response.responses[0]?.partitions[0]?.errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   const late = await harness.produce('t', batchOf(['y']));
   assert.equal(late.errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   harness.broker.checkInvariants();
 });
 
-testInWorlds('a follower fetch from a broker that is not a replica is rejected', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('a follower fetch from a broker that is not a replica is rejected', async (env) => {
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('t');
-  const response = await world.wait(
+  const response = await env.wait(
     harness.client.call(Fetch, 12, {
       replicaId: 5,
       maxWaitMs: 0,
@@ -448,24 +439,24 @@ testInWorlds('a follower fetch from a broker that is not a replica is rejected',
   assert.equal(response.responses[0]?.partitions[0]?.errorCode, ErrorCode.NOT_LEADER_OR_FOLLOWER);
 });
 
-testInWorlds('records become visible to consumers only below the high watermark', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('records become visible to consumers only below the high watermark', async (env) => {
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('t', 1, { 'flush.messages': '1' });
-  const reader = await world.connect(harness.broker);
+  const reader = await env.connect(harness.broker);
   let produced = 0;
   for (let i = 0; i < 20; i++) {
     const sent = harness.sendProduce('t', batchOf([`${i}`])).then(() => produced++);
-    const response = await world.wait(harness.sendFetch('t', i, { maxWaitMs: 10_000 }, reader));
+    const response = await env.wait(harness.sendFetch('t', i, { maxWaitMs: 10_000 }, reader));
     const result = response.responses[0]?.partitions[0];
     assert.equal(result?.highWatermark, i + 1);
     assert.deepEqual(valuesOf(recordsIn(result?.records ?? null, i)), [`${i}`]);
-    await world.wait(sent);
+    await env.wait(sent);
   }
   assert.equal(produced, 20);
 });
 
-testInWorlds('a read_committed fetch returns an empty list of aborted transactions', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('a read_committed fetch returns an empty list of aborted transactions', async (env) => {
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('t');
   await harness.produce('t', batchOf(['x']));
   const committed = await harness.fetch('t', 0, { isolationLevel: IsolationLevel.READ_COMMITTED });
@@ -481,17 +472,17 @@ testInWorlds('a read_committed fetch returns an empty list of aborted transactio
   }
 });
 
-testInWorlds('shutdown completes delayed fetches, and the next startup loads no logs', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('shutdown completes delayed fetches, and the next startup loads no logs', async (env) => {
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('t');
   const waiting = harness.sendFetch('t', 0, { maxWaitMs: 50_000 });
-  await world.advance(20);
-  const startMs = world.nowMs();
+  await env.advance(20);
+  const startMs = env.nowMs();
   const closing = harness.broker.close();
-  const response = await world.wait(waiting);
+  const response = await env.wait(waiting);
   assert.equal(response.responses[0]?.partitions[0]?.records?.length, 0);
-  await world.wait(closing);
-  assert.ok(world.nowMs() - startMs < 5000);
-  await harness.startAgain();
-  assert.equal(world.lines.some(isEvent('log.loaded')), false);
+  await env.wait(closing);
+  assert.ok(env.nowMs() - startMs < 5000);
+  await harness.startNewBroker();
+  assert.equal(env.lines.some(isEvent('log.loaded')), false);
 });

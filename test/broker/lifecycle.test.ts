@@ -45,7 +45,7 @@ class FakeController {
 
 function createFixture() {
   const clock = new ManualClock();
-  const wheel = new TimerWheel(clock);
+  const timerWheel = new TimerWheel(clock);
   const controller = new FakeController();
   let results: (BrokerError | null)[] = [];
   const lifecycle = new BrokerLifecycle({
@@ -61,7 +61,7 @@ function createFixture() {
     isQuorumDown: () => false,
     registrationTimeoutMs: 60_000,
     channel: controller,
-    wheel,
+    timerWheel,
     monotonicMs: () => clock.monotonicMs(),
     metadataOffset: () => 42,
     offlineDirectoryIds: () => [],

@@ -3,7 +3,7 @@ import { ErrorCode } from '../../src/base/errors.ts';
 import { IsolationLevel } from '../../src/client/list-offsets.ts';
 import { ListOffsets, OffsetForLeaderEpoch } from './helpers/apis.ts';
 import { batchOf, BrokerHarness } from './helpers/broker-harness.ts';
-import { testInWorlds } from './helpers/worlds.ts';
+import { testInEnvs } from './helpers/worlds.ts';
 
 const LATEST = -1;
 const EARLIEST = -2;
@@ -19,7 +19,7 @@ async function listOffset(
   options: { version?: number; partition?: number; epoch?: number; isolation?: number; topic?: string } = {},
 ) {
   const { version = 11, partition = 0, epoch = -1, isolation = 0, topic = 't' } = options;
-  const response = await harness.world.wait(
+  const response = await harness.env.wait(
     harness.client.call(ListOffsets, version, {
       replicaId: -1,
       ...(version >= 2 ? { isolationLevel: isolation } : {}),
@@ -42,8 +42,8 @@ async function listOffset(
   return { ...result, timestamp: Number(result.timestamp) };
 }
 
-testInWorlds('ListOffsets finds the latest and earliest offsets and offsets by timestamp', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('ListOffsets finds the latest and earliest offsets and offsets by timestamp', async (env) => {
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('t');
   assert.equal((await listOffset(harness, LATEST)).offset, 0);
   assert.equal((await listOffset(harness, EARLIEST)).offset, 0);
@@ -71,8 +71,8 @@ testInWorlds('ListOffsets finds the latest and earliest offsets and offsets by t
   assert.deepEqual(await lookUp(MAX_TIMESTAMP), [6, 5000]);
 });
 
-testInWorlds('each special timestamp requires the version that introduced it', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('each special timestamp requires the version that introduced it', async (env) => {
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('t');
   await harness.produce('t', batchOf(['a']));
   const cases: [timestamp: number, minVersion: number, offset: number][] = [
@@ -90,15 +90,15 @@ testInWorlds('each special timestamp requires the version that introduced it', a
   assert.equal((await listOffset(harness, -7)).errorCode, ErrorCode.UNSUPPORTED_VERSION);
 });
 
-testInWorlds('unknown partitions, wrong epochs and duplicate partitions are rejected', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('unknown partitions, wrong epochs and duplicate partitions are rejected', async (env) => {
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('t');
   const errorCodeOf = async (options: Parameters<typeof listOffset>[2]) =>
     (await listOffset(harness, LATEST, options)).errorCode;
   assert.equal(await errorCodeOf({ topic: 'unknown' }), ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   assert.equal(await errorCodeOf({ partition: 3 }), ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   assert.equal(await errorCodeOf({ epoch: 5 }), ErrorCode.UNKNOWN_LEADER_EPOCH);
-  const duplicate = await world.wait(
+  const duplicate = await env.wait(
     harness.client.call(ListOffsets, 5, {
       replicaId: -1,
       topics: [
@@ -112,8 +112,8 @@ testInWorlds('unknown partitions, wrong epochs and duplicate partitions are reje
   );
 });
 
-testInWorlds('OffsetForLeaderEpoch returns the end offset of each epoch', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('OffsetForLeaderEpoch returns the end offset of each epoch', async (env) => {
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('t');
   const epochs: number[] = [];
   for (let i = 0; i < 3; i++) {
@@ -122,7 +122,7 @@ testInWorlds('OffsetForLeaderEpoch returns the end offset of each epoch', async 
     if (i < 2) await harness.restart();
   }
   const endOffsetFor = async (leaderEpoch: number, currentLeaderEpoch = -1) => {
-    const response = await world.wait(
+    const response = await env.wait(
       harness.client.call(OffsetForLeaderEpoch, 4, {
         topics: [{ topic: 't', partitions: [{ partition: 0, leaderEpoch, currentLeaderEpoch }] }],
       }),

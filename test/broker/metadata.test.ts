@@ -4,16 +4,16 @@ import type { DescribeTopicPartitionsResponse } from '../../src/protocol/message
 import { AclOperation } from '../../src/security/authorizer.ts';
 import { CreateTopics, DeleteTopics, DescribeTopicPartitions, Metadata } from './helpers/apis.ts';
 import { batchOf, BrokerHarness } from './helpers/broker-harness.ts';
-import { testInWorlds } from './helpers/worlds.ts';
+import { testInEnvs } from './helpers/worlds.ts';
 
 const UNKNOWN_ID = 'AAAAAAAAAAAAAAAAAAAAAg';
 /** The value of an authorized operations field that was not requested. */
 const OPERATIONS_OMITTED = -(2 ** 31);
 
-testInWorlds(
+testInEnvs(
   'an unknown topic is auto-created if both client and broker allow it, and is usable immediately',
-  async (world) => {
-    const harness = await BrokerHarness.open(world, { 'num.partitions': '3' });
+  async (env) => {
+    const harness = await BrokerHarness.open(env, { 'num.partitions': '3' });
     const rejected = await harness.metadata(['t'], false);
     assert.equal(rejected.topics[0]?.errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
     const created = await harness.metadata(['t', 'u'], true);
@@ -34,9 +34,9 @@ testInWorlds(
   },
 );
 
-testInWorlds('__consumer_offsets is auto-created with its own settings', async (world) => {
+testInEnvs('__consumer_offsets is auto-created with its own settings', async (env) => {
   const settings = { 'offsets.topic.num.partitions': '7', 'num.partitions': '2' };
-  const harness = await BrokerHarness.open(world, settings);
+  const harness = await BrokerHarness.open(env, settings);
   const name = '__consumer_offsets';
   const created = await harness.metadata([name], true);
   assert.deepEqual(
@@ -47,30 +47,30 @@ testInWorlds('__consumer_offsets is auto-created with its own settings', async (
   assert.equal(written.errorCode, ErrorCode.INVALID_TOPIC_EXCEPTION);
 });
 
-testInWorlds(
+testInEnvs(
   'missing topics include authorized operations, and an invalid request returns no brokers',
-  async (world) => {
-    const harness = await BrokerHarness.open(world);
+  async (env) => {
+    const harness = await BrokerHarness.open(env);
     const topics = [{ name: 'missing' }, { name: 'not valid' }];
     const request = { topics, allowAutoTopicCreation: false, includeTopicAuthorizedOperations: true };
-    const missing = await world.wait(harness.client.call(Metadata, 9, request));
+    const missing = await env.wait(harness.client.call(Metadata, 9, request));
     for (const { topicAuthorizedOperations } of missing.topics) assert.ok(topicAuthorizedOperations > 0);
-    const described = await world.wait(
+    const described = await env.wait(
       harness.client.call(DescribeTopicPartitions, 0, { topics, responsePartitionLimit: 10 }),
     );
     for (const { topicAuthorizedOperations } of described.topics) assert.ok(topicAuthorizedOperations > 0);
-    const invalid = await world.wait(harness.client.call(Metadata, 10, { topics: [{ name: null }] }));
+    const invalid = await env.wait(harness.client.call(Metadata, 10, { topics: [{ name: null }] }));
     assert.equal(invalid.topics[0]?.errorCode, ErrorCode.INVALID_REQUEST);
     assert.deepEqual([invalid.brokers, invalid.clusterId, invalid.controllerId], [[], null, -1]);
   },
 );
 
-testInWorlds('concurrent requests that auto-create the same topic all succeed', async (world) => {
-  const harness = await BrokerHarness.open(world);
-  const other = await world.connect(harness.broker);
+testInEnvs('concurrent requests that auto-create the same topic all succeed', async (env) => {
+  const harness = await BrokerHarness.open(env);
+  const other = await env.connect(harness.broker);
   const requestMetadata = (client: typeof other) =>
     client.call(Metadata, 9, { topics: [{ name: 'same' }], allowAutoTopicCreation: true });
-  const responses = await world.wait(
+  const responses = await env.wait(
     Promise.all([requestMetadata(harness.client), requestMetadata(other), requestMetadata(other)]),
   );
   for (const { topics } of responses) {
@@ -79,8 +79,8 @@ testInWorlds('concurrent requests that auto-create the same topic all succeed', 
   }
 });
 
-testInWorlds('auto-creation rejects invalid topic names and skips __transaction_state', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('auto-creation rejects invalid topic names and skips __transaction_state', async (env) => {
+  const harness = await BrokerHarness.open(env);
   const response = await harness.metadata(
     ['bad name', '..', 'x'.repeat(250), '', '__transaction_state'],
     true,
@@ -98,8 +98,8 @@ testInWorlds('auto-creation rejects invalid topic names and skips __transaction_
   assert.equal(response.topics[4]?.isInternal, true);
 });
 
-testInWorlds('every Metadata version returns the brokers, cluster and topics', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('every Metadata version returns the brokers, cluster and topics', async (env) => {
+  const harness = await BrokerHarness.open(env);
   const topicId = await harness.createTopic('t', 2);
   for (let version = 0; version <= 13; version++) {
     const response = await harness.metadata(['t'], false, version);
@@ -128,8 +128,8 @@ testInWorlds('every Metadata version returns the brokers, cluster and topics', a
   }
 });
 
-testInWorlds('Metadata can request all topics, no topics, or topics by name or ID', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('Metadata can request all topics, no topics, or topics by name or ID', async (env) => {
+  const harness = await BrokerHarness.open(env);
   const ids = new Map<string, string>();
   for (const name of ['a', 'b', 'c']) ids.set(name, await harness.createTopic(name));
   const names = async (topics: Parameters<BrokerHarness['metadata']>[0], version: number) =>
@@ -138,7 +138,7 @@ testInWorlds('Metadata can request all topics, no topics, or topics by name or I
   assert.deepEqual(await names([], 12), []);
   assert.deepEqual(await names([], 0), ['a', 'b', 'c']);
   assert.deepEqual(await names(['b', 'b'], 12), ['b']);
-  const byId = await world.wait(
+  const byId = await env.wait(
     harness.client.call(Metadata, 12, {
       topics: [
         { topicId: ids.get('c'), name: null },
@@ -153,16 +153,16 @@ testInWorlds('Metadata can request all topics, no topics, or topics by name or I
       [null, ErrorCode.UNKNOWN_TOPIC_ID],
     ],
   );
-  const oldVersion = await world.wait(
+  const oldVersion = await env.wait(
     harness.client.call(Metadata, 10, { topics: [{ topicId: ids.get('c'), name: 'c' }] }),
   );
   assert.equal(oldVersion.topics[0]?.errorCode, ErrorCode.INVALID_REQUEST);
 });
 
-testInWorlds(
+testInEnvs(
   'a large response built incrementally matches a small one and keeps the response order',
-  async (world) => {
-    const harness = await BrokerHarness.open(world);
+  async (env) => {
+    const harness = await BrokerHarness.open(env);
     const topics = [
       { name: 'large', numPartitions: 1201, replicationFactor: 1, assignments: [], configs: [] },
       ...Array.from({ length: 150 }, (_, i) => ({
@@ -173,7 +173,7 @@ testInWorlds(
         configs: [],
       })),
     ];
-    await world.wait(harness.client.call(CreateTopics, 7, { topics, timeoutMs: 60_000 }));
+    await env.wait(harness.client.call(CreateTopics, 7, { topics, timeoutMs: 60_000 }));
     for (let version = 0; version <= 13; version++) {
       // Version 0 requests all topics with an empty array instead of null.
       const all = version === 0 ? [] : null;
@@ -186,7 +186,7 @@ testInWorlds(
         completionOrder.push('small');
         return response;
       });
-      const [large, small] = await world.wait(Promise.all([first, second]));
+      const [large, small] = await env.wait(Promise.all([first, second]));
       assert.deepEqual(completionOrder, ['large', 'small']);
       assert.equal(large.topics.length, 151);
       const indexes = large.topics
@@ -203,7 +203,7 @@ testInWorlds(
       assert.deepEqual({ ...large, topics: [] }, { ...small, topics: [] });
     }
     const named = [...topics, { name: 'none' }].map(({ name }) => ({ name }));
-    const mixed = await world.wait(
+    const mixed = await env.wait(
       harness.client.call(Metadata, 12, { topics: named, allowAutoTopicCreation: false }),
     );
     assert.deepEqual(
@@ -214,11 +214,11 @@ testInWorlds(
   },
 );
 
-testInWorlds('authorized operations are returned only when requested', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('authorized operations are returned only when requested', async (env) => {
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('t');
   const requestMetadata = (include: boolean) =>
-    world.wait(
+    env.wait(
       harness.client.call(Metadata, 9, {
         topics: [{ name: 't' }],
         includeClusterAuthorizedOperations: include,
@@ -233,15 +233,15 @@ testInWorlds('authorized operations are returned only when requested', async (wo
   assert.ok(included.clusterAuthorizedOperations & (1 << AclOperation.CREATE), 'create');
 });
 
-testInWorlds(
+testInEnvs(
   'topics survive a restart with their IDs, configs and records, and deleted topics stay deleted',
-  async (world) => {
-    const harness = await BrokerHarness.open(world);
+  async (env) => {
+    const harness = await BrokerHarness.open(env);
     const keptId = await harness.createTopic('kept', 2, { 'max.message.bytes': '1000' });
     await harness.createTopic('deleted');
     await harness.produce('kept', batchOf(['x']), { partition: 1 });
     await harness.produce('deleted', batchOf(['y']));
-    const deleted = await world.wait(
+    const deleted = await env.wait(
       harness.client.call(DeleteTopics, 5, { topicNames: ['deleted', 'unknown'], timeoutMs: 1000 }),
     );
     assert.deepEqual(deleted.responses.map(({ name, errorCode }) => `${name} ${errorCode}`).sort(), [
@@ -260,13 +260,13 @@ testInWorlds(
   },
 );
 
-testInWorlds(
+testInEnvs(
   'a topic with many partitions is usable as soon as CreateTopics returns, and is deleted completely',
-  async (world) => {
-    const harness = await BrokerHarness.open(world);
+  async (env) => {
+    const harness = await BrokerHarness.open(env);
     const count = 150;
     await harness.createTopic('many', count);
-    const results = await world.wait(
+    const results = await env.wait(
       Promise.all(
         Array.from({ length: count }, (_, partition) =>
           harness.sendProduce('many', batchOf([`${partition}`]), { partition, acks: 1 }),
@@ -276,15 +276,15 @@ testInWorlds(
     for (const response of results)
       assert.equal(response.responses[0]?.partitionResponses[0]?.errorCode, ErrorCode.NONE);
     assert.deepEqual(await harness.readAll('many', count - 1), [`${count - 1}`]);
-    await world.wait(harness.client.call(DeleteTopics, 4, { topicNames: ['many'], timeoutMs: 1000 }));
+    await env.wait(harness.client.call(DeleteTopics, 4, { topicNames: ['many'], timeoutMs: 1000 }));
     await harness.createTopic('many', 1);
     assert.deepEqual(await harness.readAll('many', 0), []);
     harness.broker.checkInvariants();
   },
 );
 
-testInWorlds('invalid CreateTopics requests return specific errors', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('invalid CreateTopics requests return specific errors', async (env) => {
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('t');
   const create = async (
     name: string,
@@ -292,7 +292,7 @@ testInWorlds('invalid CreateTopics requests return specific errors', async (worl
     replicationFactor: number,
     configs: [string, string][] = [],
   ) => {
-    const response = await world.wait(
+    const response = await env.wait(
       harness.client.call(CreateTopics, 5, {
         topics: [
           {
@@ -316,8 +316,8 @@ testInWorlds('invalid CreateTopics requests return specific errors', async (worl
   assert.equal(await create('u', 1, 1), ErrorCode.NONE);
 });
 
-testInWorlds('DescribeTopicPartitions paginates topics in name order', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('DescribeTopicPartitions paginates topics in name order', async (env) => {
+  const harness = await BrokerHarness.open(env);
   for (const [name, partitions] of [
     ['b', 3],
     ['a', 2],
@@ -327,7 +327,7 @@ testInWorlds('DescribeTopicPartitions paginates topics in name order', async (wo
   const pages: string[][] = [];
   let cursor: { topicName: string; partitionIndex: number } | null = null;
   do {
-    const response: DescribeTopicPartitionsResponse = await world.wait(
+    const response: DescribeTopicPartitionsResponse = await env.wait(
       harness.client.call(DescribeTopicPartitions, 0, { topics: [], responsePartitionLimit: 2, cursor }),
     );
     pages.push(
@@ -342,7 +342,7 @@ testInWorlds('DescribeTopicPartitions paginates topics in name order', async (wo
     ['b-0@1', 'b-1@1'],
     ['b-2@1', 'c-0@1'],
   ]);
-  const named = await world.wait(
+  const named = await env.wait(
     harness.client.call(DescribeTopicPartitions, 0, { topics: [{ name: 'zzz' }, { name: 'a' }] }),
   );
   assert.deepEqual(
@@ -354,10 +354,10 @@ testInWorlds('DescribeTopicPartitions paginates topics in name order', async (wo
   );
 });
 
-testInWorlds(
+testInEnvs(
   'topics created in bulk are usable as soon as CreateTopics returns and after a restart',
-  async (world) => {
-    const harness = await BrokerHarness.open(world);
+  async (env) => {
+    const harness = await BrokerHarness.open(env);
     const names = Array.from({ length: 90 }, (_, i) => `many-${i}`);
     const topics = names.map((name) => ({
       name,
@@ -366,7 +366,7 @@ testInWorlds(
       assignments: [],
       configs: [{ name: 'retention.ms', value: '1000000' }],
     }));
-    const created = await world.wait(harness.client.call(CreateTopics, 7, { topics }));
+    const created = await env.wait(harness.client.call(CreateTopics, 7, { topics }));
     for (const { errorCode } of created.topics) assert.equal(errorCode, ErrorCode.NONE);
     for (const topic of names) {
       assert.equal(
@@ -378,7 +378,7 @@ testInWorlds(
     for (const topic of names) {
       assert.equal((await harness.produce(topic, batchOf(['y']), { partition: 3 })).baseOffset, 1);
     }
-    const deletion = await world.wait(
+    const deletion = await env.wait(
       harness.client.call(DeleteTopics, 6, { topics: names.map((name) => ({ name })), timeoutMs: 10_000 }),
     );
     for (const { errorCode } of deletion.responses) assert.equal(errorCode, ErrorCode.NONE);

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { batchOf, BrokerHarness, recordsIn, valuesOf } from './helpers/broker-harness.ts';
-import { testInWorlds } from './helpers/worlds.ts';
+import { testInEnvs } from './helpers/worlds.ts';
 
-testInWorlds(
+testInEnvs(
   'a topic with preallocated segments can be written, rolled and read across restarts',
-  async (world) => {
-    const harness = await BrokerHarness.open(world);
+  async (env) => {
+    const harness = await BrokerHarness.open(env);
     const configs = { preallocate: 'true', 'internal.segment.bytes': '20000' };
     await harness.createTopic('t', 1, configs);
     const values = Array.from({ length: 60 }, (_, i) => `${i}`.repeat(500).slice(0, 1000));

@@ -21,7 +21,7 @@ import { buildCompressedBatch } from '../../src/records/builder.ts';
 import { openRecords, type RecordView } from '../../src/records/reader.ts';
 import { BrokerHarness, compute } from './helpers/broker-harness.ts';
 import { Codec } from './helpers/protocol-constants.ts';
-import { testInWorlds } from './helpers/worlds.ts';
+import { testInEnvs } from './helpers/worlds.ts';
 
 const SEED = Number(process.env['ODRADEK_SEED'] ?? 20_261_125);
 const BATCHES = rounds(6_000);
@@ -46,10 +46,10 @@ const EXPECTED_ERRORS: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
 ]);
 
-testInWorlds(
+testInEnvs(
   `${BATCHES} corrupted batches are either rejected or stored intact (seed ${SEED})`,
-  async (world) => {
-    const harness = await BrokerHarness.open(world);
+  async (env) => {
+    const harness = await BrokerHarness.open(env);
     for (const [name, configs] of Object.entries(TOPICS)) await harness.createTopic(name, 1, configs);
     const random = new Random(SEED);
     // Sizes of the accepted batches by topic and base offset.
@@ -60,7 +60,7 @@ testInWorlds(
     for (let sent = 0; sent < BATCHES; sent += IN_FLIGHT) {
       const calls = Array.from({ length: IN_FLIGHT }, async () => {
         const topic = random.pick(Object.keys(TOPICS));
-        const records = corrupt(random, validBatch(random, world.wallMs()));
+        const records = corrupt(random, validBatch(random, env.wallMs()));
         const { responses } = await harness.sendProduce(topic, records);
         const result = responses[0]?.partitionResponses[0];
         assert.ok(result !== undefined);
@@ -73,11 +73,11 @@ testInWorlds(
         assert.ok(EXPECTED_ERRORS.has(result.errorCode), `error ${result.errorCode}: ${result.errorMessage}`);
         assert.equal(result.baseOffset, -1);
       });
-      await world.wait(Promise.all(calls));
+      await env.wait(Promise.all(calls));
     }
     assert.ok(rejected > BATCHES / 3 && rejected < BATCHES, `${rejected} batches were rejected`);
     for (const [topic, offsets] of accepted) {
-      const baseOffsets = await validateLog(world.segmentBytes(`${topic}-0`));
+      const baseOffsets = await validateLog(env.segmentBytes(`${topic}-0`));
       assert.deepEqual(
         baseOffsets,
         [...offsets.keys()].sort((a, b) => a - b),

@@ -7,14 +7,14 @@ import { EndTxn, FindCoordinator, InitProducerId, ListOffsets, Metadata, Produce
 import { batchOf, BrokerHarness, compute, valuesOf, recordsIn } from './helpers/broker-harness.ts';
 import { patchBatch } from './helpers/malformed-batches.ts';
 import { KeyType } from './helpers/protocol-constants.ts';
-import { testInWorlds, virtualWorld } from './helpers/worlds.ts';
+import { testInEnvs, createVirtualEnv } from './helpers/worlds.ts';
 
 const NOW = 1_767_225_600_000;
 
-testInWorlds(
+testInEnvs(
   'an invalid batch is rejected without appending anything or closing the connection',
-  async (world) => {
-    const harness = await BrokerHarness.open(world);
+  async (env) => {
+    const harness = await BrokerHarness.open(env);
     await harness.createTopic('t', 1, { 'max.message.bytes': '2000' });
     const cases: [string, Buffer | null, number][] = [
       ['no records', null, ErrorCode.INVALID_RECORD],
@@ -75,8 +75,8 @@ function flipByte(batch: Buffer, position: number): Buffer {
   return batch;
 }
 
-testInWorlds('a compacted topic reports an error for each record without a key', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('a compacted topic reports an error for each record without a key', async (env) => {
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('c', 1, { 'cleanup.policy': 'compact' });
   const records = [Buffer.from('k'), null, Buffer.from('k'), null].map((key) => ({
     key,
@@ -92,8 +92,8 @@ testInWorlds('a compacted topic reports an error for each record without a key',
   assert.deepEqual(await harness.readAll('c'), []);
 });
 
-testInWorlds('unknown partitions, invalid acks and internal topics are rejected', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('unknown partitions, invalid acks and internal topics are rejected', async (env) => {
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('t');
   const errorCodeOf = async (topic: string, options: Parameters<BrokerHarness['produce']>[2] = {}) =>
     (await harness.produce(topic, batchOf(['x']), options)).errorCode;
@@ -106,11 +106,11 @@ testInWorlds('unknown partitions, invalid acks and internal topics are rejected'
   assert.deepEqual(await harness.readAll('t'), []);
 });
 
-testInWorlds('Produce v13 identifies topics by ID', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('Produce v13 identifies topics by ID', async (env) => {
+  const harness = await BrokerHarness.open(env);
   const topicId = await harness.createTopic('t');
   const produce = (id: string) =>
-    world.wait(
+    env.wait(
       harness.client.call(Produce, 13, {
         acks: -1,
         timeoutMs: 1000,
@@ -125,8 +125,8 @@ testInWorlds('Produce v13 identifies topics by ID', async (world) => {
   assert.deepEqual(await harness.readAll('t'), ['x']);
 });
 
-testInWorlds('every supported Produce version appends records', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('every supported Produce version appends records', async (env) => {
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('t');
   for (let version = 3; version <= 12; version++) {
     const result = await harness.produce('t', batchOf([`v${version}`]), { version });
@@ -135,8 +135,8 @@ testInWorlds('every supported Produce version appends records', async (world) =>
   }
 });
 
-testInWorlds('acks=0 gets no response, and an error closes the connection', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('acks=0 gets no response, and an error closes the connection', async (env) => {
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('t');
   const produceWithoutAcks = (topic: string, value: string) =>
     harness.client.sendOneWay(Produce.request, 9, {
@@ -151,19 +151,19 @@ testInWorlds('acks=0 gets no response, and an error closes the connection', asyn
   assert.equal(harness.client.receivedCorrelationIds.length, 2);
   assert.deepEqual(await harness.readAll('t'), ['one', 'two', 'three']);
   produceWithoutAcks('unknown', 'x');
-  await world.wait(harness.client.ended());
+  await env.wait(harness.client.waitForClose());
   assert.equal(harness.client.closeReason, 'peer');
 });
 
-testInWorlds('pipelined requests are appended and acknowledged in order', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('pipelined requests are appended and acknowledged in order', async (env) => {
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('t');
   const values = Array.from({ length: 100 }, (_, i) => `value ${i}`);
   const acks = [-1, 1];
   const pending = values.map((value, i) =>
     harness.sendProduce('t', batchOf([value]), { acks: acks[i % 2] as number, version: 9 }),
   );
-  const results = await world.wait(Promise.all(pending));
+  const results = await env.wait(Promise.all(pending));
   for (const [i, response] of results.entries()) {
     assert.equal(response.responses[0]?.partitionResponses[0]?.baseOffset, i);
   }
@@ -172,18 +172,18 @@ testInWorlds('pipelined requests are appended and acknowledged in order', async 
   assert.deepEqual(await harness.readAll('t'), values);
 });
 
-testInWorlds(
+testInEnvs(
   'a retried batch returns its original offset, while sequence gaps and stale epochs are rejected',
-  async (world) => {
-    const harness = await BrokerHarness.open(world);
+  async (env) => {
+    const harness = await BrokerHarness.open(env);
     await harness.createTopic('t');
-    const ids = await world.wait(
+    const ids = await env.wait(
       harness.client.call(InitProducerId, 4, { transactionalId: null, transactionTimeoutMs: 0 }),
     );
     assert.equal(ids.errorCode, ErrorCode.NONE);
     const { producerId } = ids;
     const send = (baseSequence: number, values: string[], producerEpoch = 0) =>
-      harness.produce('t', batchOf(values, { producerId, producerEpoch, baseSequence }, world.wallMs()));
+      harness.produce('t', batchOf(values, { producerId, producerEpoch, baseSequence }, env.wallMs()));
     assert.equal((await send(0, ['a', 'b'])).baseOffset, 0);
     assert.equal((await send(2, ['c'])).baseOffset, 2);
     const retried = await send(0, ['a', 'b']);
@@ -202,13 +202,13 @@ testInWorlds(
   },
 );
 
-testInWorlds('producer IDs are unique, even across restarts', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('producer IDs are unique, even across restarts', async (env) => {
+  const harness = await BrokerHarness.open(env);
   const ids = new Set<number>();
   const allocate = async (count: number) => {
     for (let i = 0; i < count; i++) {
       const version = i % 6;
-      const response = await world.wait(
+      const response = await env.wait(
         harness.client.call(InitProducerId, version, { transactionalId: null, transactionTimeoutMs: 0 }),
       );
       assert.equal(response.errorCode, ErrorCode.NONE);
@@ -218,29 +218,27 @@ testInWorlds('producer IDs are unique, even across restarts', async (world) => {
     }
   };
   // In virtual time, use up more than two blocks of 1,000 IDs.
-  await allocate(world.name === 'virtual' ? 2100 : 30);
+  await allocate(env.name === 'virtual' ? 2100 : 30);
   await harness.restart();
   await allocate(30);
 });
 
-testInWorlds('a transactional write is accepted only after the coordinator verifies it', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('a transactional write is accepted only after the coordinator verifies it', async (env) => {
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('t');
   const { client } = harness;
   const init = (transactionalId: string, transactionTimeoutMs = 1000) =>
-    world.wait(client.call(InitProducerId, 4, { transactionalId, transactionTimeoutMs }));
+    env.wait(client.call(InitProducerId, 4, { transactionalId, transactionTimeoutMs }));
   assert.equal((await init('')).errorCode, ErrorCode.INVALID_REQUEST);
   // There is no coordinator until FindCoordinator creates the transaction state topic.
   assert.equal((await init('tx')).errorCode, ErrorCode.NOT_COORDINATOR);
-  await world.wait(
-    client.call(FindCoordinator, 4, { keyType: KeyType.TRANSACTION, coordinatorKeys: ['tx'] }),
-  );
+  await env.wait(client.call(FindCoordinator, 4, { keyType: KeyType.TRANSACTION, coordinatorKeys: ['tx'] }));
   assert.equal((await init('tx', 900_001)).errorCode, ErrorCode.INVALID_TRANSACTION_TIMEOUT);
   const { errorCode, producerId, producerEpoch } = await init('tx');
   assert.deepEqual([errorCode, producerEpoch], [ErrorCode.NONE, 0]);
   const produce = async (version: number, transactionalId: string | null, epoch = producerEpoch) => {
     const batch = { producerId, producerEpoch: epoch, baseSequence: 0, transactional: true };
-    const response = await world.wait(
+    const response = await env.wait(
       client.call(Produce, version, {
         transactionalId,
         acks: -1,
@@ -258,13 +256,13 @@ testInWorlds('a transactional write is accepted only after the coordinator verif
   assert.deepEqual(await harness.readAll('t'), []);
   assert.equal(await produce(12, 'tx'), ErrorCode.NONE, 'the broker adds the partition');
   const end = { transactionalId: 'tx', producerId, producerEpoch, committed: true };
-  const ended = await world.wait(client.call(EndTxn, 5, end));
+  const ended = await env.wait(client.call(EndTxn, 5, end));
   assert.deepEqual([ended.errorCode, ended.producerId, ended.producerEpoch], [ErrorCode.NONE, producerId, 1]);
   assert.equal((await harness.readAll('t'))[0], 'x');
 });
 
-testInWorlds('LogAppendTime stamps batches with the broker time and returns it', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('LogAppendTime stamps batches with the broker time and returns it', async (env) => {
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('t', 1, { 'message.timestamp.type': 'LogAppendTime' });
   const result = await harness.produce('t', batchOf(['x'], {}, 1000));
   assert.ok(result.logAppendTimeMs > 1_700_000_000_000);
@@ -274,10 +272,10 @@ testInWorlds('LogAppendTime stamps batches with the broker time and returns it',
   assert.deepEqual(valuesOf(recordsIn(records)), ['x']);
 });
 
-testInWorlds(
+testInEnvs(
   'with flush.messages=1, a record acknowledged with acks=all is immediately readable',
-  async (world) => {
-    const harness = await BrokerHarness.open(world);
+  async (env) => {
+    const harness = await BrokerHarness.open(env);
     await harness.createTopic('t', 1, { 'flush.messages': '1' });
     const result = await harness.produce('t', batchOf(['x']));
     assert.equal(result.errorCode, ErrorCode.NONE);
@@ -286,8 +284,8 @@ testInWorlds(
   },
 );
 
-testInWorlds('min.insync.replicas is capped at the replication factor', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('min.insync.replicas is capped at the replication factor', async (env) => {
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('t', 1, { 'min.insync.replicas': '2' });
   assert.equal((await harness.produce('t', batchOf(['x']))).errorCode, ErrorCode.NONE);
 });
@@ -301,14 +299,14 @@ function wideRequest(count: number, baseSequence: number, acks = -1) {
   return { acks, timeoutMs: 20_000, topicData: [{ name: 'wide', partitionData }] };
 }
 
-testInWorlds('requests that span many partitions are appended in connection order', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('requests that span many partitions are appended in connection order', async (env) => {
+  const harness = await BrokerHarness.open(env);
   const count = 300;
   await harness.createTopic('wide', count);
   const sent = [0, 1, 2].map((sequence) =>
     harness.client.call(Produce, 9, wideRequest(count, sequence, sequence === 1 ? 1 : -1)),
   );
-  for (const [sequence, { responses }] of (await world.wait(Promise.all(sent))).entries()) {
+  for (const [sequence, { responses }] of (await env.wait(Promise.all(sent))).entries()) {
     const results = responses[0]?.partitionResponses ?? [];
     assert.equal(results.length, count);
     for (const { errorCode, baseOffset } of results)
@@ -319,9 +317,9 @@ testInWorlds('requests that span many partitions are appended in connection orde
 });
 
 test('a request that spans many partitions does not block other connections', async () => {
-  const world = virtualWorld();
-  const harness = await BrokerHarness.open(world);
-  const other = await world.connect(harness.broker);
+  const env = createVirtualEnv();
+  const harness = await BrokerHarness.open(env);
+  const other = await env.connect(harness.broker);
   const partitions = Array.from({ length: 1000 }, (_, partitionIndex) => ({
     partitionIndex,
     timestamp: -1n,
@@ -338,8 +336,8 @@ test('a request that spans many partitions does not block other connections', as
       send().then(() => completionOrder.push(name)),
       other.call(Metadata, 9, { topics: [] }).then(() => completionOrder.push('Metadata')),
     ];
-    await world.wait(Promise.all(sent));
+    await env.wait(Promise.all(sent));
     assert.deepEqual(completionOrder, ['Metadata', name]);
   }
-  await world.end();
+  await env.end();
 });

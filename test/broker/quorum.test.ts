@@ -10,7 +10,7 @@ import {
 } from './helpers/apis.ts';
 import { BrokerHarness } from './helpers/broker-harness.ts';
 import { UpgradeType } from './helpers/protocol-constants.ts';
-import { testInWorlds } from './helpers/worlds.ts';
+import { testInEnvs } from './helpers/worlds.ts';
 
 const OTHER_DIRECTORY = 'AAAAAAAAAAAAAAAAAAAAZw';
 const METADATA = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }];
@@ -20,7 +20,7 @@ const CONTROLLER = {
 };
 
 function describeQuorum(harness: BrokerHarness, version: number, topics = METADATA) {
-  return harness.world.wait(harness.client.call(DescribeQuorum, version, { topics }));
+  return harness.env.wait(harness.client.call(DescribeQuorum, version, { topics }));
 }
 
 function updateFeature(
@@ -32,17 +32,17 @@ function updateFeature(
 ) {
   const featureUpdates = [{ feature, maxVersionLevel, allowDowngrade: false, upgradeType }];
   const body = { timeoutMs: 5000, featureUpdates, validateOnly };
-  return harness.world.wait(harness.client.call(UpdateFeatures, 2, body));
+  return harness.env.wait(harness.client.call(UpdateFeatures, 2, body));
 }
 
 async function finalizedLevel(harness: BrokerHarness, feature: string): Promise<number> {
   const body = { clientSoftwareName: 'test', clientSoftwareVersion: '1' };
-  const { finalizedFeatures } = await harness.world.wait(harness.client.call(ApiVersions, 4, body));
+  const { finalizedFeatures } = await harness.env.wait(harness.client.call(ApiVersions, 4, body));
   return finalizedFeatures?.find(({ name }) => name === feature)?.maxVersionLevel ?? 0;
 }
 
-testInWorlds('every DescribeQuorum version reports the leader and its offsets', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('every DescribeQuorum version reports the leader and its offsets', async (env) => {
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('t');
   for (const version of [0, 1, 2]) {
     const { errorCode, topics, nodes } = await describeQuorum(harness, version);
@@ -60,7 +60,7 @@ testInWorlds('every DescribeQuorum version reports the leader and its offsets', 
     assert.equal(voter?.replicaId, 1);
     assert.ok((voter?.logEndOffset ?? 0) >= rest.highWatermark);
     if (version >= 1) {
-      assert.ok(Math.abs((voter?.lastFetchTimestamp ?? 0) - world.wallMs()) < 60_000);
+      assert.ok(Math.abs((voter?.lastFetchTimestamp ?? 0) - env.wallMs()) < 60_000);
       assert.equal(voter?.lastCaughtUpTimestamp, voter?.lastFetchTimestamp);
     }
     if (version >= 2)
@@ -71,8 +71,8 @@ testInWorlds('every DescribeQuorum version reports the leader and its offsets', 
   }
 });
 
-testInWorlds('DescribeQuorum rejects other topics and partitions', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('DescribeQuorum rejects other topics and partitions', async (env) => {
+  const harness = await BrokerHarness.open(env);
   for (const topics of [
     [{ topicName: 'other', partitions: [{ partitionIndex: 0 }] }],
     [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 1 }] }],
@@ -83,11 +83,11 @@ testInWorlds('DescribeQuorum rejects other topics and partitions', async (world)
   }
 });
 
-testInWorlds('upgrading kraft.version online enables voter changes and survives a restart', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('upgrading kraft.version online enables voter changes and survives a restart', async (env) => {
+  const harness = await BrokerHarness.open(env);
   const clusterId = harness.broker.clusterId;
   const remove = (voterId: number, voterDirectoryId: string) =>
-    world.wait(harness.client.call(RemoveRaftVoter, 0, { clusterId, voterId, voterDirectoryId }));
+    env.wait(harness.client.call(RemoveRaftVoter, 0, { clusterId, voterId, voterDirectoryId }));
   assert.equal((await remove(7, OTHER_DIRECTORY)).errorCode, ErrorCode.UNSUPPORTED_VERSION);
   assert.equal((await updateFeature(harness, 'kraft.version', 1, UpgradeType.UPGRADE, true)).errorCode, 0);
   assert.equal(await finalizedLevel(harness, 'kraft.version'), 0);
@@ -115,38 +115,35 @@ testInWorlds('upgrading kraft.version online enables voter changes and survives 
   assert.equal(voterAfterRestart?.replicaDirectoryId, directoryId);
 });
 
-testInWorlds(
-  "AddRaftVoter fails with Kafka's error codes for invalid or unreachable voters",
-  async (world) => {
-    const harness = await BrokerHarness.open(world, CONTROLLER);
-    const clusterId = harness.broker.clusterId;
-    const add = (
-      overrides: { clusterId?: string; voterId?: number; voterDirectoryId?: string; name?: string },
-      version = 1,
-    ) =>
-      world.wait(
-        harness.client.call(AddRaftVoter, version, {
-          clusterId: overrides.clusterId ?? clusterId,
-          timeoutMs: 1000,
-          voterId: overrides.voterId ?? 7,
-          voterDirectoryId: overrides.voterDirectoryId ?? OTHER_DIRECTORY,
-          listeners: [{ name: overrides.name ?? 'CONTROLLER', host: '127.0.0.1', port: 1 }],
-          ackWhenCommitted: true,
-        }),
-      );
-    assert.equal((await add({}, 0)).errorCode, ErrorCode.UNSUPPORTED_VERSION);
-    assert.equal((await updateFeature(harness, 'kraft.version', 1)).errorCode, 0);
-    assert.equal((await add({ clusterId: 'elsewhere' })).errorCode, ErrorCode.INCONSISTENT_CLUSTER_ID);
-    assert.equal((await add({ voterId: -1 })).errorCode, ErrorCode.INVALID_REQUEST);
-    assert.equal((await add({ name: 'OTHER' })).errorCode, ErrorCode.INVALID_REQUEST);
-    assert.equal((await add({ voterId: 1 })).errorCode, ErrorCode.DUPLICATE_VOTER);
-    assert.equal((await add({})).errorCode, ErrorCode.REQUEST_TIMED_OUT);
-    await harness.createTopic('still-here');
-  },
-);
+testInEnvs("AddRaftVoter fails with Kafka's error codes for invalid or unreachable voters", async (env) => {
+  const harness = await BrokerHarness.open(env, CONTROLLER);
+  const clusterId = harness.broker.clusterId;
+  const add = (
+    overrides: { clusterId?: string; voterId?: number; voterDirectoryId?: string; name?: string },
+    version = 1,
+  ) =>
+    env.wait(
+      harness.client.call(AddRaftVoter, version, {
+        clusterId: overrides.clusterId ?? clusterId,
+        timeoutMs: 1000,
+        voterId: overrides.voterId ?? 7,
+        voterDirectoryId: overrides.voterDirectoryId ?? OTHER_DIRECTORY,
+        listeners: [{ name: overrides.name ?? 'CONTROLLER', host: '127.0.0.1', port: 1 }],
+        ackWhenCommitted: true,
+      }),
+    );
+  assert.equal((await add({}, 0)).errorCode, ErrorCode.UNSUPPORTED_VERSION);
+  assert.equal((await updateFeature(harness, 'kraft.version', 1)).errorCode, 0);
+  assert.equal((await add({ clusterId: 'elsewhere' })).errorCode, ErrorCode.INCONSISTENT_CLUSTER_ID);
+  assert.equal((await add({ voterId: -1 })).errorCode, ErrorCode.INVALID_REQUEST);
+  assert.equal((await add({ name: 'OTHER' })).errorCode, ErrorCode.INVALID_REQUEST);
+  assert.equal((await add({ voterId: 1 })).errorCode, ErrorCode.DUPLICATE_VOTER);
+  assert.equal((await add({})).errorCode, ErrorCode.REQUEST_TIMED_OUT);
+  await harness.createTopic('still-here');
+});
 
-testInWorlds('features can be downgraded and upgraded online', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('features can be downgraded and upgraded online', async (env) => {
+  const harness = await BrokerHarness.open(env);
   assert.equal(await finalizedLevel(harness, 'metadata.version'), 29);
   assert.equal(
     (await updateFeature(harness, 'metadata.version', 28, UpgradeType.SAFE_DOWNGRADE)).errorCode,

@@ -8,7 +8,7 @@ import { buildControlBatch } from '../../src/records/control-records.ts';
 import { BatchView } from '../../src/records/batch.ts';
 import { DescribeProducers, Fetch, ListOffsets } from './helpers/apis.ts';
 import { batchOf, BrokerHarness, compute, recordsIn, valuesOf } from './helpers/broker-harness.ts';
-import { testInWorlds, virtualWorld } from './helpers/worlds.ts';
+import { testInEnvs, createVirtualEnv } from './helpers/worlds.ts';
 
 const READ_UNCOMMITTED = 0;
 const READ_COMMITTED = 1;
@@ -27,19 +27,19 @@ class TransactionHarness {
     const baseSequence = this.#sequences.get(producerId) ?? 0;
     this.#sequences.set(producerId, baseSequence + values.length);
     const producerFields = { producerId, producerEpoch: 0, baseSequence, transactional: true };
-    return this.#append(batchOf(values, producerFields, this.harness.world.wallMs()));
+    return this.#append(batchOf(values, producerFields, this.harness.env.wallMs()));
   }
 
   /** Produces a non-transactional record. */
   async writePlain(value: string): Promise<void> {
     const { harness } = this;
-    const { errorCode } = await harness.produce('t', batchOf([value], {}, harness.world.wallMs()));
+    const { errorCode } = await harness.produce('t', batchOf([value], {}, harness.env.wallMs()));
     assert.equal(errorCode, ErrorCode.NONE);
   }
 
   end(producerId: number, type: 'COMMIT' | 'ABORT'): Promise<AppendResult> {
     const records = [{ type, coordinatorEpoch: 3 }];
-    const marker = { records, timestampMs: this.harness.world.wallMs(), producerId, producerEpoch: 0 };
+    const marker = { records, timestampMs: this.harness.env.wallMs(), producerId, producerEpoch: 0 };
     return this.#append(buildControlBatch(marker, compute));
   }
 
@@ -53,10 +53,10 @@ class TransactionHarness {
       end: buffer.length,
       origin: 'coordinator',
       produceVersion: 0,
-      nowMs: harness.world.wallMs(),
+      nowMs: harness.env.wallMs(),
       acks: 1,
     } as const;
-    const outcome = await harness.world.wait(
+    const outcome = await harness.env.wait(
       new Promise<AppendResult>((resolve) => {
         assert.equal(partition.append(append, resolve), ErrorCode.NONE);
       }),
@@ -76,13 +76,13 @@ class TransactionHarness {
     const partitions = [{ partitionIndex: 0, timestamp: LATEST, currentLeaderEpoch: -1 }];
     const topics = [{ name: 't', partitions }];
     const request = { replicaId: -1, isolationLevel, topics };
-    const response = await this.harness.world.wait(this.harness.client.call(ListOffsets, 7, request));
+    const response = await this.harness.env.wait(this.harness.client.call(ListOffsets, 7, request));
     return response.topics[0]?.partitions[0]?.offset ?? -2;
   }
 
   async describeProducers(topic = 't', partition = 0) {
     const request = { topics: [{ name: topic, partitionIndexes: [partition] }] };
-    const response = await this.harness.world.wait(this.harness.client.call(DescribeProducers, 0, request));
+    const response = await this.harness.env.wait(this.harness.client.call(DescribeProducers, 0, request));
     const described = response.topics[0]?.partitions[0];
     assert.ok(described !== undefined);
     return described;
@@ -100,16 +100,16 @@ function dataValuesIn(bytes: Buffer | null, offset: number): string[] {
   return values;
 }
 
-async function open(world: Parameters<typeof BrokerHarness.open>[0]): Promise<TransactionHarness> {
-  const harness = await BrokerHarness.open(world);
+async function open(env: Parameters<typeof BrokerHarness.open>[0]): Promise<TransactionHarness> {
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('t');
   return new TransactionHarness(harness);
 }
 
-testInWorlds(
+testInEnvs(
   'READ_COMMITTED stops at the first open transaction and lists aborted transactions',
-  async (world) => {
-    const transactions = await open(world);
+  async (env) => {
+    const transactions = await open(env);
     await transactions.writePlain('0');
     await transactions.write(1, '1');
     await transactions.write(2, '2');
@@ -142,37 +142,37 @@ testInWorlds(
   },
 );
 
-testInWorlds(
+testInEnvs(
   "a READ_COMMITTED long poll is completed by the marker, not by the transaction's records",
-  async (world) => {
-    const transactions = await open(world);
+  async (env) => {
+    const transactions = await open(env);
     const { harness } = transactions;
     await transactions.write(1, 'a');
-    const reader = await world.connect(harness.broker);
+    const reader = await env.connect(harness.broker);
     const options = { maxWaitMs: 20_000, isolationLevel: READ_COMMITTED };
     const fetched = harness.sendFetch('t', 0, options, reader);
     await transactions.write(1, 'b');
     await transactions.writePlain('c');
-    await world.advance(50);
+    await env.advance(50);
     assert.equal(reader.receivedCorrelationIds.length, 0);
     await transactions.end(1, 'ABORT');
-    const response = (await world.wait(fetched)).responses[0]?.partitions[0];
+    const response = (await env.wait(fetched)).responses[0]?.partitions[0];
     assert.equal(response?.lastStableOffset, 4);
     assert.deepEqual(response?.abortedTransactions, [{ producerId: 1, firstOffset: 0 }]);
     assert.deepEqual(dataValuesIn(response?.records ?? null, 0), ['a', 'b', 'c']);
   },
 );
 
-testInWorlds(
+testInEnvs(
   'each response in a READ_COMMITTED fetch session lists its own aborted transactions',
-  async (world) => {
-    const transactions = await open(world);
+  async (env) => {
+    const transactions = await open(env);
     const { harness } = transactions;
     const session = async (sessionId: number, sessionEpoch: number, fetchOffset: number) => {
       const partitions = [{ partition: 0, fetchOffset, partitionMaxBytes: 1 << 20 }];
       const topics = [{ topic: 't', partitions }];
       const limits = { maxWaitMs: 0, minBytes: 1, maxBytes: 1 << 20, isolationLevel: READ_COMMITTED };
-      return world.wait(harness.client.call(Fetch, 12, { ...limits, sessionId, sessionEpoch, topics }));
+      return env.wait(harness.client.call(Fetch, 12, { ...limits, sessionId, sessionEpoch, topics }));
     };
     const { sessionId } = await session(0, 0, 0);
     await transactions.write(1, 'a');
@@ -187,8 +187,8 @@ testInWorlds(
   },
 );
 
-testInWorlds('open and aborted transactions survive a shutdown and a kill', async (world) => {
-  const transactions = await open(world);
+testInEnvs('open and aborted transactions survive a shutdown and a kill', async (env) => {
+  const transactions = await open(env);
   const { harness } = transactions;
   await transactions.write(1, 'aborted');
   await transactions.write(2, 'open');
@@ -215,24 +215,24 @@ testInWorlds('open and aborted transactions survive a shutdown and a kill', asyn
   await assertState();
   await harness.restart();
   await assertState();
-  if (world.kill !== undefined) {
-    world.kill();
-    await harness.startAgain();
+  if (env.kill !== undefined) {
+    env.kill();
+    await harness.startNewBroker();
     await assertState();
   }
   await transactions.end(2, 'COMMIT');
   assert.equal(await transactions.latestOffset(READ_COMMITTED), 5);
 });
 
-testInWorlds("DescribeProducers returns the partition's producer state", async (world) => {
-  const transactions = await open(world);
-  const startMs = world.wallMs();
+testInEnvs("DescribeProducers returns the partition's producer state", async (env) => {
+  const transactions = await open(env);
+  const startMs = env.wallMs();
   assert.deepEqual((await transactions.describeProducers()).activeProducers, []);
   await transactions.write(9, 'a', 'b', 'c');
   const { errorCode, activeProducers } = await transactions.describeProducers();
   assert.equal(errorCode, ErrorCode.NONE);
   const timestamps = activeProducers.map(({ lastTimestamp }) => Number(lastTimestamp));
-  assert.ok(timestamps.every((entry) => entry >= startMs && entry <= world.wallMs()));
+  assert.ok(timestamps.every((entry) => entry >= startMs && entry <= env.wallMs()));
   const [producer] = activeProducers;
   assert.deepEqual(activeProducers, [
     {
@@ -252,20 +252,20 @@ testInWorlds("DescribeProducers returns the partition's producer state", async (
 });
 
 test('the transaction index of a cold segment is read on a worker thread', async () => {
-  const world = virtualWorld();
+  const env = createVirtualEnv();
   try {
-    const harness = await BrokerHarness.open(world, { 'log.segment.bytes': '1048576' });
+    const harness = await BrokerHarness.open(env, { 'log.segment.bytes': '1048576' });
     await harness.createTopic('t');
     const transactions = new TransactionHarness(harness);
     await transactions.write(1, 'gone');
     await transactions.end(1, 'ABORT');
     for (let i = 0; i < 3; i++) await transactions.writePlain(`${i}${'x'.repeat(600_000)}`);
     await harness.restart();
-    world.disk.evict();
+    env.disk.evict();
     const { abortedTransactions } = await transactions.fetch(0, READ_COMMITTED);
     assert.deepEqual(abortedTransactions, [{ producerId: 1, firstOffset: 0 }]);
-    assert.equal(world.disk.blockingReads, 0);
+    assert.equal(env.disk.blockingReads, 0);
   } finally {
-    await world.end();
+    await env.end();
   }
 });

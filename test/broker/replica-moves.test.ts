@@ -11,7 +11,7 @@ import {
   IncrementalAlterConfigs,
 } from './helpers/apis.ts';
 import { batchOf, BrokerHarness } from './helpers/broker-harness.ts';
-import { type VirtualTestWorld, virtualWorld } from './helpers/worlds.ts';
+import { type VirtualTestEnv, createVirtualEnv } from './helpers/worlds.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 
 const isDirectoryOffline = isEvent(
@@ -24,16 +24,16 @@ const isDirectoryOffline = isEvent(
 const SETTINGS = { 'log.dirs': '/data/a,/data/b', 'metadata.log.dir': '/metadata' };
 const UNIQUE_ID = '0123456789abcdef0123456789abcdef';
 
-function testWithDisk(title: string, run: (world: VirtualTestWorld) => Promise<void>): void {
+function testWithDisk(title: string, run: (env: VirtualTestEnv) => Promise<void>): void {
   test(title, { timeout: 60_000 }, async () => {
-    const world = virtualWorld();
-    await run(world);
-    await world.end();
+    const env = createVirtualEnv();
+    await run(env);
+    await env.end();
   });
 }
 
 async function move(harness: BrokerHarness, path: string, topic = 't', partition = 0): Promise<ErrorCode> {
-  const response = await harness.world.wait(
+  const response = await harness.env.wait(
     harness.client.call(AlterReplicaLogDirs, 2, {
       dirs: [{ path, topics: [{ name: topic, partitions: [partition] }] }],
     }),
@@ -46,7 +46,7 @@ async function move(harness: BrokerHarness, path: string, topic = 't', partition
  * LAG`.
  */
 async function replicaLocations(harness: BrokerHarness): Promise<string[]> {
-  const { results } = await harness.world.wait(harness.client.call(DescribeLogDirs, 4, { topics: null }));
+  const { results } = await harness.env.wait(harness.client.call(DescribeLogDirs, 4, { topics: null }));
   return results.flatMap(({ logDir, topics }) =>
     topics.flatMap(({ partitions }) =>
       partitions.map(({ isFutureKey, offsetLag }) =>
@@ -62,8 +62,8 @@ async function produceValues(harness: BrokerHarness, count: number, from = 0): P
   return values;
 }
 
-function logNames(world: VirtualTestWorld, directory: string): string[] {
-  return world.disk
+function logNames(env: VirtualTestEnv, directory: string): string[] {
+  return env.disk
     .list(directory)
     .map(({ name }) => name)
     .filter((name) => name.startsWith('t-'));
@@ -73,83 +73,83 @@ function otherDirectory(directory: string | undefined): string {
   return directory === '/data/a' ? '/data/b' : '/data/a';
 }
 
-testWithDisk('a replica moves to another directory while it serves reads and writes', async (world) => {
-  const harness = await BrokerHarness.open(world, SETTINGS);
+testWithDisk('a replica moves to another directory while it serves reads and writes', async (env) => {
+  const harness = await BrokerHarness.open(env, SETTINGS);
   await harness.createTopic('t', 1, { 'segment.bytes': '1048576' });
   const values = await produceValues(harness, 800);
   const [from] = await replicaLocations(harness);
   const to = otherDirectory(from);
   assert.equal(await move(harness, to), ErrorCode.NONE);
   values.push(...(await produceValues(harness, 100, 800)));
-  await world.advance(2000);
+  await env.advance(2000);
   assert.deepEqual(await replicaLocations(harness), [to]);
   values.push(...(await produceValues(harness, 10, 900)));
   assert.deepEqual(await harness.readAll('t'), values);
   harness.broker.checkInvariants();
-  assert.deepEqual(logNames(world, to), ['t-0']);
+  assert.deepEqual(logNames(env, to), ['t-0']);
   assert.ok(
-    logNames(world, from as string).every((name) => name.endsWith('-delete')),
+    logNames(env, from as string).every((name) => name.endsWith('-delete')),
     'the original log is marked for deletion',
   );
   // Longer than the default file.delete.delay.ms.
-  await world.advance(70_000);
-  assert.deepEqual(logNames(world, from as string), []);
+  await env.advance(70_000);
+  assert.deepEqual(logNames(env, from as string), []);
   await harness.restart(SETTINGS);
   assert.deepEqual(await replicaLocations(harness), [to]);
   assert.deepEqual(await harness.readAll('t'), values);
   assert.equal((await harness.produce('t', batchOf(['more']))).baseOffset, 910);
 });
 
-testWithDisk('a move is throttled by its quota and can be canceled while throttled', async (world) => {
-  const harness = await BrokerHarness.open(world, SETTINGS);
+testWithDisk('a move is throttled by its quota and can be canceled while throttled', async (env) => {
+  const harness = await BrokerHarness.open(env, SETTINGS);
   await harness.createTopic('t', 1, { 'segment.bytes': '1048576' });
   const values = await produceValues(harness, 2000);
   const name = 'replica.alter.log.dirs.io.max.bytes.per.second';
   const setQuota = async (rate: string): Promise<void> => {
     const configs = [{ name, configOperation: ConfigOperationType.SET, value: rate }];
     const resources = [{ resourceType: ConfigResourceType.BROKER, resourceName: '', configs }];
-    await world.wait(harness.client.call(IncrementalAlterConfigs, 1, { resources, validateOnly: false }));
+    await env.wait(harness.client.call(IncrementalAlterConfigs, 1, { resources, validateOnly: false }));
   };
   // 4 MB at 400 KB/s.
   await setQuota('400000');
   const [from] = await replicaLocations(harness);
   const to = otherDirectory(from);
   assert.equal(await move(harness, to), ErrorCode.NONE);
-  await world.advance(7000);
+  await env.advance(7000);
   assert.equal((await replicaLocations(harness)).length, 2, 'the move is still in progress');
-  await world.advance(5000);
+  await env.advance(5000);
   assert.deepEqual(await replicaLocations(harness), [to]);
   assert.equal(await move(harness, from as string), ErrorCode.NONE);
-  await world.advance(1000);
+  await env.advance(1000);
   assert.equal(await move(harness, to), ErrorCode.NONE);
   assert.deepEqual(await replicaLocations(harness), [to]);
   await setQuota('100000000');
   assert.equal(await move(harness, from as string), ErrorCode.NONE);
-  await world.advance(2000);
+  await env.advance(2000);
   assert.deepEqual(await replicaLocations(harness), [from]);
   assert.deepEqual(await harness.readAll('t'), values);
 });
 
-testWithDisk('producer state survives a move', async (world) => {
-  const harness = await BrokerHarness.open(world, SETTINGS);
+testWithDisk('producer state survives a move', async (env) => {
+  const harness = await BrokerHarness.open(env, SETTINGS);
   await harness.createTopic('t');
   const batch = (sequence: number) =>
     batchOf([`${sequence}`], { producerId: 7, producerEpoch: 0, baseSequence: sequence });
   for (let i = 0; i < 3; i++) assert.equal((await harness.produce('t', batch(i))).baseOffset, i);
   const [from] = await replicaLocations(harness);
   assert.equal(await move(harness, otherDirectory(from)), ErrorCode.NONE);
-  await world.advance(1000);
+  await env.advance(1000);
   assert.deepEqual(await replicaLocations(harness), [otherDirectory(from)]);
   assert.equal((await harness.produce('t', batch(2))).baseOffset, 2, 'the retry is detected as a duplicate');
   assert.equal((await harness.produce('t', batch(3))).baseOffset, 3);
 });
 
-testWithDisk('moving a replica and immediately moving it back leaves one complete replica', async (world) => {
-  const harness = await BrokerHarness.open(world, SETTINGS);
+testWithDisk('moving a replica and immediately moving it back leaves one complete replica', async (env) => {
+  const harness = await BrokerHarness.open(env, SETTINGS);
   await harness.createTopic('t');
   const values = await produceValues(harness, 50);
   const [from] = await replicaLocations(harness);
-  const responses = await world.wait(
+  const responses = await env.wait(
     Promise.all(
       [otherDirectory(from), from as string].map((path) =>
         harness.client.call(AlterReplicaLogDirs, 2, {
@@ -159,25 +159,25 @@ testWithDisk('moving a replica and immediately moving it back leaves one complet
     ),
   );
   for (const { results } of responses) assert.equal(results[0]?.partitions[0]?.errorCode, ErrorCode.NONE);
-  await world.advance(3000);
+  await env.advance(3000);
   const locations = await replicaLocations(harness);
   assert.equal(locations.length, 1);
   assert.deepEqual(await harness.readAll('t'), values);
 });
 
-testWithDisk("invalid moves are rejected with Kafka's error codes", async (world) => {
+testWithDisk("invalid moves are rejected with Kafka's error codes", async (env) => {
   expectErrors('log_dir.failed', 'broker.log_dir_offline', 'replica.move_failed');
-  const harness = await BrokerHarness.open(world, SETTINGS);
+  const harness = await BrokerHarness.open(env, SETTINGS);
   await harness.createTopic('t');
   assert.equal(await move(harness, '/elsewhere'), ErrorCode.LOG_DIR_NOT_FOUND);
   assert.equal(await move(harness, '/data/a', 'none'), ErrorCode.REPLICA_NOT_AVAILABLE);
   // With this topic name, the name of the future replica's directory would be too long.
   assert.equal(await move(harness, '/data/a', 'n'.repeat(230)), ErrorCode.INVALID_TOPIC_EXCEPTION);
   const [current] = await replicaLocations(harness);
-  world.disk.faults.add({ operation: 'append', pathPrefix: `${otherDirectory(current)}/`, code: 'EIO' });
+  env.disk.faults.add({ operation: 'append', pathPrefix: `${otherDirectory(current)}/`, code: 'EIO' });
   await produceValues(harness, 3);
   assert.equal(await move(harness, otherDirectory(current)), ErrorCode.NONE);
-  await world.advance(2000);
+  await env.advance(2000);
   assert.deepEqual(
     await replicaLocations(harness),
     [current],
@@ -186,8 +186,8 @@ testWithDisk("invalid moves are rejected with Kafka's error codes", async (world
   assert.equal((await harness.readAll('t')).length, 3);
 });
 
-testWithDisk('a replica is created in the directory that was requested before it existed', async (world) => {
-  const harness = await BrokerHarness.open(world, SETTINGS);
+testWithDisk('a replica is created in the directory that was requested before it existed', async (env) => {
+  const harness = await BrokerHarness.open(env, SETTINGS);
   for (const [topic, path] of [
     ['one', '/data/b'],
     ['two', '/data/b'],
@@ -199,58 +199,58 @@ testWithDisk('a replica is created in the directory that was requested before it
   assert.deepEqual(await replicaLocations(harness), ['/data/b', '/data/b', '/data/b']);
 });
 
-testWithDisk('a move interrupted between its two renames is completed at startup', async (world) => {
-  const harness = await BrokerHarness.open(world, SETTINGS);
+testWithDisk('a move interrupted between its two renames is completed at startup', async (env) => {
+  const harness = await BrokerHarness.open(env, SETTINGS);
   await harness.createTopic('t');
   const values = await produceValues(harness, 20);
   const [from] = await replicaLocations(harness);
   const to = otherDirectory(from);
-  await world.wait(harness.broker.close());
-  world.disk.rename(`${from}/t-0`, `${to}/t-0.${UNIQUE_ID}-future`);
-  world.disk.makeDirectory(`${from}/t-0.${UNIQUE_ID}-delete`);
-  await harness.startAgain(SETTINGS);
+  await env.wait(harness.broker.close());
+  env.disk.rename(`${from}/t-0`, `${to}/t-0.${UNIQUE_ID}-future`);
+  env.disk.makeDirectory(`${from}/t-0.${UNIQUE_ID}-delete`);
+  await harness.startNewBroker(SETTINGS);
   assert.deepEqual(await replicaLocations(harness), [to]);
   assert.deepEqual(await harness.readAll('t'), values);
   assert.equal((await harness.produce('t', batchOf(['more']))).baseOffset, 20);
 });
 
-testWithDisk('an incomplete future replica is copied again after a restart', async (world) => {
-  const harness = await BrokerHarness.open(world, SETTINGS);
+testWithDisk('an incomplete future replica is copied again after a restart', async (env) => {
+  const harness = await BrokerHarness.open(env, SETTINGS);
   await harness.createTopic('t');
   const values = await produceValues(harness, 20);
   const [from] = await replicaLocations(harness);
   const to = otherDirectory(from);
-  await world.wait(harness.broker.close());
-  world.disk.makeDirectory(`${to}/t-0.${UNIQUE_ID}-future`);
-  await harness.startAgain(SETTINGS);
-  await world.advance(2000);
+  await env.wait(harness.broker.close());
+  env.disk.makeDirectory(`${to}/t-0.${UNIQUE_ID}-future`);
+  await harness.startNewBroker(SETTINGS);
+  await env.advance(2000);
   assert.deepEqual(await replicaLocations(harness), [to]);
   assert.deepEqual(await harness.readAll('t'), values);
 });
 
-testWithDisk('a topic deleted during a move leaves no files behind', async (world) => {
-  const harness = await BrokerHarness.open(world, SETTINGS);
+testWithDisk('a topic deleted during a move leaves no files behind', async (env) => {
+  const harness = await BrokerHarness.open(env, SETTINGS);
   await harness.createTopic('t');
   await produceValues(harness, 50);
   const [from] = await replicaLocations(harness);
   assert.equal(await move(harness, otherDirectory(from)), ErrorCode.NONE);
-  await world.wait(harness.client.call(DeleteTopics, 4, { topicNames: ['t'], timeoutMs: 1000 }));
-  await world.advance(80_000);
-  for (const directory of ['/data/a', '/data/b']) assert.deepEqual(logNames(world, directory), []);
+  await env.wait(harness.client.call(DeleteTopics, 4, { topicNames: ['t'], timeoutMs: 1000 }));
+  await env.advance(80_000);
+  for (const directory of ['/data/a', '/data/b']) assert.deepEqual(logNames(env, directory), []);
 });
 
-testWithDisk('a failed rename leaves the replica in its original directory', async (world) => {
+testWithDisk('a failed rename leaves the replica in its original directory', async (env) => {
   expectErrors('replica.move_failed', 'log_dir.failed', 'broker.log_dir_offline');
-  const harness = await BrokerHarness.open(world, SETTINGS);
+  const harness = await BrokerHarness.open(env, SETTINGS);
   await harness.createTopic('t');
   const values = await produceValues(harness, 20);
   const [from] = await replicaLocations(harness);
   const to = otherDirectory(from);
-  world.disk.faults.add({ operation: 'rename', pathPrefix: `${to}/t-0.`, code: 'EIO' });
+  env.disk.faults.add({ operation: 'rename', pathPrefix: `${to}/t-0.`, code: 'EIO' });
   assert.equal(await move(harness, to), ErrorCode.NONE);
-  await world.advance(2000);
+  await env.advance(2000);
   assert.deepEqual(await replicaLocations(harness), [from]);
-  assert.deepEqual(logNames(world, from as string), ['t-0']);
+  assert.deepEqual(logNames(env, from as string), ['t-0']);
   assert.deepEqual(await harness.readAll('t'), values);
   assert.equal((await harness.produce('t', batchOf(['more']))).baseOffset, 20);
 });
@@ -260,82 +260,79 @@ test('a crash at any point during a move loses no records, and the move complete
 }, async () => {
   for (const powerLoss of [false, true]) {
     for (let step = 0; step < 40; step++) {
-      const world = virtualWorld();
-      const harness = await BrokerHarness.open(world, SETTINGS);
+      const env = createVirtualEnv();
+      const harness = await BrokerHarness.open(env, SETTINGS);
       await harness.createTopic('t', 1, { 'flush.messages': '1' });
       const values = await produceValues(harness, 10);
       const [from] = await replicaLocations(harness);
       assert.equal(await move(harness, otherDirectory(from)), ErrorCode.NONE);
-      await world.advance(step / 2);
-      world.kill();
-      if (powerLoss) world.disk.crash('power');
-      await harness.startAgain(SETTINGS);
-      await world.advance(3000);
+      await env.advance(step / 2);
+      env.kill();
+      if (powerLoss) env.disk.crash('power');
+      await harness.startNewBroker(SETTINGS);
+      await env.advance(3000);
       const locations = await replicaLocations(harness);
       const description = `step ${step}, ${powerLoss ? 'power' : 'process'} crash`;
       assert.equal(locations.length, 1, description);
       assert.deepEqual(await harness.readAll('t'), values, description);
       assert.equal((await harness.produce('t', batchOf(['more']))).baseOffset, 10, description);
       if (!powerLoss) assert.deepEqual(locations, [otherDirectory(from)], description);
-      await world.end();
+      await env.end();
     }
   }
 });
 
 for (const operation of ['open', 'flushDirectory'] as const) {
-  testWithDisk(
-    `a move waits or fails safely when ${operation} runs out of file descriptors`,
-    async (world) => {
-      expectErrors('replica.move_failed');
-      const harness = await BrokerHarness.open(world, SETTINGS);
-      await harness.createTopic('t');
-      const values = await produceValues(harness, 20);
-      for (let round = 0; round < 12; round++) {
-        const [from] = await replicaLocations(harness);
-        const to = otherDirectory(from);
-        const code = round % 2 === 0 ? 'EMFILE' : 'ENFILE';
-        const clearFault = world.disk.faults.add({ operation, pathPrefix: '/data', code, probability: 0.2 });
-        await move(harness, to);
-        await world.advance(5000);
-        clearFault();
-        await world.advance(2000);
-        const [directory] = await replicaLocations(harness);
-        assert.ok(directory === from || directory === to, directory);
-        values.push(`round ${round}`);
-        const { errorCode } = await harness.produce('t', batchOf([`round ${round}`]));
-        assert.equal(errorCode, ErrorCode.NONE);
-        assert.deepEqual(await harness.readAll('t'), values);
-        harness.broker.checkInvariants();
-      }
-      assert.ok(!world.lines.some(isDirectoryOffline));
-    },
-  );
+  testWithDisk(`a move waits or fails safely when ${operation} runs out of file descriptors`, async (env) => {
+    expectErrors('replica.move_failed');
+    const harness = await BrokerHarness.open(env, SETTINGS);
+    await harness.createTopic('t');
+    const values = await produceValues(harness, 20);
+    for (let round = 0; round < 12; round++) {
+      const [from] = await replicaLocations(harness);
+      const to = otherDirectory(from);
+      const code = round % 2 === 0 ? 'EMFILE' : 'ENFILE';
+      const clearFault = env.disk.faults.add({ operation, pathPrefix: '/data', code, probability: 0.2 });
+      await move(harness, to);
+      await env.advance(5000);
+      clearFault();
+      await env.advance(2000);
+      const [directory] = await replicaLocations(harness);
+      assert.ok(directory === from || directory === to, directory);
+      values.push(`round ${round}`);
+      const { errorCode } = await harness.produce('t', batchOf([`round ${round}`]));
+      assert.equal(errorCode, ErrorCode.NONE);
+      assert.deepEqual(await harness.readAll('t'), values);
+      harness.broker.checkInvariants();
+    }
+    assert.ok(!env.lines.some(isDirectoryOffline));
+  });
 }
 
 test('a replica redirected at any point during a move ends up in the last requested directory', {
   timeout: 120_000,
 }, async () => {
   for (let step = 0; step < 90; step++) {
-    const world = virtualWorld();
-    const harness = await BrokerHarness.open(world, SETTINGS);
+    const env = createVirtualEnv();
+    const harness = await BrokerHarness.open(env, SETTINGS);
     await harness.createTopic('t');
     const values = await produceValues(harness, 10);
     const [from] = await replicaLocations(harness);
     assert.equal(await move(harness, otherDirectory(from)), ErrorCode.NONE);
     // Each delay is tested twice: moving the replica back, and moving it back and away again.
-    await world.advance((step >> 1) / 5);
+    await env.advance((step >> 1) / 5);
     const destinations = step % 2 === 0 ? [from] : [from, otherDirectory(from)];
     const responses = destinations.map((path) =>
       harness.client.call(AlterReplicaLogDirs, 2, {
         dirs: [{ path: path as string, topics: [{ name: 't', partitions: [0] }] }],
       }),
     );
-    for (const { results } of await world.wait(Promise.all(responses)))
+    for (const { results } of await env.wait(Promise.all(responses)))
       assert.equal(results[0]?.partitions[0]?.errorCode, ErrorCode.NONE);
-    await world.advance(3000);
+    await env.advance(3000);
     assert.deepEqual(await replicaLocations(harness), [destinations.at(-1)], `step ${step}`);
     assert.deepEqual(await harness.readAll('t'), values);
-    assert.ok(!world.lines.some(isDirectoryOffline));
-    await world.end();
+    assert.ok(!env.lines.some(isDirectoryOffline));
+    await env.end();
   }
 });

@@ -19,13 +19,13 @@ import {
   SaslHandshake,
 } from './helpers/apis.ts';
 import { batchOf, BrokerHarness } from './helpers/broker-harness.ts';
-import { testInWorlds } from './helpers/worlds.ts';
+import { testInEnvs } from './helpers/worlds.ts';
 
 const SOFTWARE = { clientSoftwareName: 'test', clientSoftwareVersion: '1.0' };
 
-testInWorlds('ApiVersions lists the supported APIs, versions and features', async (world) => {
-  const harness = await BrokerHarness.open(world);
-  const response = await world.wait(harness.client.call(ApiVersions, 4, SOFTWARE));
+testInEnvs('ApiVersions lists the supported APIs, versions and features', async (env) => {
+  const harness = await BrokerHarness.open(env);
+  const response = await env.wait(harness.client.call(ApiVersions, 4, SOFTWARE));
   assert.equal(response.errorCode, ErrorCode.NONE);
   const ranges = new Map(
     response.apiKeys.map(({ apiKey, minVersion, maxVersion }) => [apiKey, [minVersion, maxVersion]]),
@@ -49,31 +49,31 @@ testInWorlds('ApiVersions lists the supported APIs, versions and features', asyn
   );
   assert.equal(levels.get('metadata.version'), 29);
   assert.ok(response.supportedFeatures.some(({ minVersion }) => minVersion === 0));
-  const older = await world.wait(harness.client.call(ApiVersions, 3, SOFTWARE));
+  const older = await env.wait(harness.client.call(ApiVersions, 3, SOFTWARE));
   assert.ok(older.supportedFeatures.every(({ minVersion }) => minVersion > 0));
   for (const version of [0, 1, 2]) {
-    const plain = await world.wait(harness.client.call(ApiVersions, version, {}));
+    const plain = await env.wait(harness.client.call(ApiVersions, version, {}));
     assert.equal(plain.apiKeys.length, response.apiKeys.length);
   }
 });
 
-testInWorlds('SASL requests on a non-SASL listener return ILLEGAL_SASL_STATE', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('SASL requests on a non-SASL listener return ILLEGAL_SASL_STATE', async (env) => {
+  const harness = await BrokerHarness.open(env);
   for (const version of [0, 1]) {
-    const handshake = await world.wait(harness.client.call(SaslHandshake, version, { mechanism: 'PLAIN' }));
+    const handshake = await env.wait(harness.client.call(SaslHandshake, version, { mechanism: 'PLAIN' }));
     assert.deepEqual([handshake.errorCode, handshake.mechanisms], [ErrorCode.ILLEGAL_SASL_STATE, []]);
   }
   for (const version of [0, 1, 2]) {
     const authBytes = Buffer.from('\0user\0secret');
-    const response = await world.wait(harness.client.call(SaslAuthenticate, version, { authBytes }));
+    const response = await env.wait(harness.client.call(SaslAuthenticate, version, { authBytes }));
     assert.equal(response.errorCode, ErrorCode.ILLEGAL_SASL_STATE);
   }
 });
 
-testInWorlds('ApiVersions validates the client software name and version', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('ApiVersions validates the client software name and version', async (env) => {
+  const harness = await BrokerHarness.open(env);
   const errorCodeOf = async (clientSoftwareName: string, clientSoftwareVersion: string) =>
-    (await world.wait(harness.client.call(ApiVersions, 3, { clientSoftwareName, clientSoftwareVersion })))
+    (await env.wait(harness.client.call(ApiVersions, 3, { clientSoftwareName, clientSoftwareVersion })))
       .errorCode;
   assert.equal(await errorCodeOf('apache-kafka-java', '4.2.1'), ErrorCode.NONE);
   assert.equal(await errorCodeOf('-x', '1'), ErrorCode.INVALID_REQUEST);
@@ -81,27 +81,24 @@ testInWorlds('ApiVersions validates the client software name and version', async
   assert.equal(await errorCodeOf('x y', '1'), ErrorCode.INVALID_REQUEST);
 });
 
-testInWorlds(
-  'an unsupported ApiVersions version gets the same response bytes as from Kafka',
-  async (world) => {
-    const harness = await BrokerHarness.open(world);
-    const path = join(import.meta.dirname, '../../testdata/protocol/frames.jsonl');
-    const frames = readFileSync(path, 'utf8')
-      .trim()
-      .split('\n')
-      .map((line) => JSON.parse(line) as { case: string; requestHex: string; responseHex: string });
-    const vector = frames.find((frame) => frame.case === 'ApiVersions-unsupported-version');
-    assert.ok(vector);
-    const expected = Buffer.from(vector.responseHex, 'hex').subarray(4);
-    const response = harness.client.expectResponse(readCorrelationId(expected, 0, expected.length));
-    harness.client.sendRaw(Buffer.from(vector.requestHex, 'hex'));
-    assert.equal((await world.wait(response)).toString('hex'), expected.toString('hex'));
-    assert.equal((await world.wait(harness.client.call(ApiVersions, 4, SOFTWARE))).errorCode, ErrorCode.NONE);
-  },
-);
+testInEnvs('an unsupported ApiVersions version gets the same response bytes as from Kafka', async (env) => {
+  const harness = await BrokerHarness.open(env);
+  const path = join(import.meta.dirname, '../../testdata/protocol/frames.jsonl');
+  const frames = readFileSync(path, 'utf8')
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line) as { case: string; requestHex: string; responseHex: string });
+  const vector = frames.find((frame) => frame.case === 'ApiVersions-unsupported-version');
+  assert.ok(vector);
+  const expected = Buffer.from(vector.responseHex, 'hex').subarray(4);
+  const response = harness.client.expectResponse(readCorrelationId(expected, 0, expected.length));
+  harness.client.sendRaw(Buffer.from(vector.requestHex, 'hex'));
+  assert.equal((await env.wait(response)).toString('hex'), expected.toString('hex'));
+  assert.equal((await env.wait(harness.client.call(ApiVersions, 4, SOFTWARE))).errorCode, ErrorCode.NONE);
+});
 
-testInWorlds('a malformed frame closes only its own connection', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('a malformed frame closes only its own connection', async (env) => {
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('t');
   const withSizePrefix = (body: Buffer) => {
     const size = Buffer.alloc(4);
@@ -126,23 +123,23 @@ testInWorlds('a malformed frame closes only its own connection', async (world) =
     ],
   ];
   for (const [description, bytes] of cases) {
-    const badClient = await world.connect(harness.broker);
-    const before = world.lines.length;
+    const badClient = await env.connect(harness.broker);
+    const before = env.lines.length;
     badClient.sendRaw(bytes);
-    await world.wait(badClient.ended());
+    await env.wait(badClient.waitForClose());
     assert.ok(
       badClient.closeReason === 'peer' || badClient.closeReason === 'reset',
       `${description}: ${badClient.closeReason}`,
     );
-    await world.advance(5);
-    assert.equal(world.lines.slice(before).filter(({ level }) => level !== 'debug').length, 1, description);
+    await env.advance(5);
+    assert.equal(env.lines.slice(before).filter(({ level }) => level !== 'debug').length, 1, description);
   }
   assert.equal((await harness.produce('t', batchOf(['still here']))).errorCode, ErrorCode.NONE);
   assert.equal(harness.broker.counters.handlerFailures, 0);
 });
 
-testInWorlds('bytes after the end of a request are ignored and counted', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('bytes after the end of a request are ignored and counted', async (env) => {
+  const harness = await BrokerHarness.open(env);
   const codec = codecOf(Metadata.request, 0);
   const body = codec.encode({ topics: [] });
   // Metadata v0 with correlation ID 0x63 and an empty client ID.
@@ -151,14 +148,14 @@ testInWorlds('bytes after the end of a request are ignored and counted', async (
   frame.writeInt32BE(frame.length - 4);
   const response = harness.client.expectResponse(0x63);
   harness.client.sendRaw(frame);
-  await world.wait(response);
+  await env.wait(response);
   assert.equal(harness.broker.counters.trailingBytes, 8);
 });
 
-testInWorlds('each listener advertises its own address', async (world) => {
-  const host = world.name === 'virtual' ? 'broker' : '127.0.0.1';
-  const [plaintextPort, internalPort] = world.name === 'virtual' ? [9092, 9093] : [0, 0];
-  const harness = await BrokerHarness.open(world, {
+testInEnvs('each listener advertises its own address', async (env) => {
+  const host = env.name === 'virtual' ? 'broker' : '127.0.0.1';
+  const [plaintextPort, internalPort] = env.name === 'virtual' ? [9092, 9093] : [0, 0];
+  const harness = await BrokerHarness.open(env, {
     listeners: `PLAINTEXT://${host}:${plaintextPort},INTERNAL://${host}:${internalPort}`,
     'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT',
     'advertised.listeners': `PLAINTEXT://outside.example:19092,INTERNAL://${host}:0`,
@@ -166,18 +163,18 @@ testInWorlds('each listener advertises its own address', async (world) => {
   });
   const ports = new Map(harness.broker.addresses.map(({ listenerName, port }) => [listenerName, port]));
   const advertisedTo = async (client: BrokerHarness['client']) => {
-    const { brokers } = await world.wait(client.call(Metadata, 12, { topics: [] }));
+    const { brokers } = await env.wait(client.call(Metadata, 12, { topics: [] }));
     return brokers.map((broker) => `${broker.host}:${broker.port}`);
   };
   assert.deepEqual(await advertisedTo(harness.client), ['outside.example:19092']);
-  const internalClient = await world.connect(harness.broker, 'INTERNAL');
+  const internalClient = await env.connect(harness.broker, 'INTERNAL');
   assert.deepEqual(await advertisedTo(internalClient), [`${host}:${ports.get('INTERNAL')}`]);
 });
 
-testInWorlds("DescribeCluster returns the brokers on the client's listener", async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs("DescribeCluster returns the brokers on the client's listener", async (env) => {
+  const harness = await BrokerHarness.open(env);
   for (let version = 0; version <= 2; version++) {
-    const response = await world.wait(
+    const response = await env.wait(
       harness.client.call(DescribeCluster, version, { includeClusterAuthorizedOperations: true }),
     );
     assert.equal(response.clusterId, harness.broker.clusterId);
@@ -187,7 +184,7 @@ testInWorlds("DescribeCluster returns the brokers on the client's listener", asy
     );
     assert.ok(response.clusterAuthorizedOperations > 0);
   }
-  const controllers = await world.wait(
+  const controllers = await env.wait(
     harness.client.call(DescribeCluster, 1, {
       includeClusterAuthorizedOperations: false,
       endpointType: EndpointType.CONTROLLER,
@@ -202,78 +199,75 @@ testInWorlds("DescribeCluster returns the brokers on the client's listener", asy
   );
 });
 
-testInWorlds(
-  'topic and broker configs can be described and altered, and changes take effect',
-  async (world) => {
-    const harness = await BrokerHarness.open(world, { 'log.retention.hours': '5' });
-    await harness.createTopic('t', 1, { 'segment.bytes': '2000000' });
-    const describe = async (resourceType: number, resourceName: string, keys: string[] | null) => {
-      const response = await world.wait(
-        harness.client.call(DescribeConfigs, 4, {
-          resources: [{ resourceType, resourceName, configurationKeys: keys }],
-          includeSynonyms: true,
-          includeDocumentation: true,
-        }),
-      );
-      const [result] = response.results;
-      assert.ok(result);
-      return result;
-    };
-    const topic = await describe(ConfigResourceType.TOPIC, 't', [
-      'segment.bytes',
-      'retention.ms',
-      'max.message.bytes',
-    ]);
-    const values = topic.configs
-      .map(({ name, value, configSource }) => `${name} ${value} ${configSource}`)
-      .sort();
-    // As in Kafka, a static log.retention.hours is not reported as the source of retention.ms.
-    assert.deepEqual(values, [
-      `max.message.bytes 1048588 ${ConfigSource.DEFAULT}`,
-      `retention.ms 18000000 ${ConfigSource.DEFAULT}`,
-      `segment.bytes 2000000 ${ConfigSource.TOPIC}`,
-    ]);
-    assert.ok(topic.configs.every(({ documentation }) => (documentation?.length ?? 0) > 10));
-    assert.ok((await describe(ConfigResourceType.TOPIC, 't', null)).configs.length > 20);
-    const broker = await describe(ConfigResourceType.BROKER, '1', ['log.retention.hours', 'num.partitions']);
-    assert.deepEqual(
-      broker.configs.map(({ name, value, configSource }) => `${name} ${value} ${configSource}`).sort(),
-      [`log.retention.hours 5 ${ConfigSource.STATIC_BROKER}`, `num.partitions 1 ${ConfigSource.DEFAULT}`],
-    );
-    assert.equal(
-      (await describe(ConfigResourceType.TOPIC, 'unknown', null)).errorCode,
-      ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
-    );
-    assert.equal((await describe(ConfigResourceType.BROKER, '7', null)).errorCode, ErrorCode.INVALID_REQUEST);
-    const altered = await world.wait(
-      harness.client.call(IncrementalAlterConfigs, 1, {
-        resources: [
-          {
-            resourceType: ConfigResourceType.TOPIC,
-            resourceName: 't',
-            configs: [{ name: 'max.message.bytes', configOperation: ConfigOperationType.SET, value: '500' }],
-          },
-        ],
-        validateOnly: false,
+testInEnvs('topic and broker configs can be described and altered, and changes take effect', async (env) => {
+  const harness = await BrokerHarness.open(env, { 'log.retention.hours': '5' });
+  await harness.createTopic('t', 1, { 'segment.bytes': '2000000' });
+  const describe = async (resourceType: number, resourceName: string, keys: string[] | null) => {
+    const response = await env.wait(
+      harness.client.call(DescribeConfigs, 4, {
+        resources: [{ resourceType, resourceName, configurationKeys: keys }],
+        includeSynonyms: true,
+        includeDocumentation: true,
       }),
     );
-    assert.equal(altered.responses[0]?.errorCode, ErrorCode.NONE);
-    const tooLarge = await harness.produce('t', batchOf(['x'.repeat(600)]));
-    assert.equal(tooLarge.errorCode, ErrorCode.MESSAGE_TOO_LARGE);
-    await harness.restart();
-    assert.equal(
-      (await harness.produce('t', batchOf(['x'.repeat(600)]))).errorCode,
-      ErrorCode.MESSAGE_TOO_LARGE,
-    );
-  },
-);
+    const [result] = response.results;
+    assert.ok(result);
+    return result;
+  };
+  const topic = await describe(ConfigResourceType.TOPIC, 't', [
+    'segment.bytes',
+    'retention.ms',
+    'max.message.bytes',
+  ]);
+  const values = topic.configs
+    .map(({ name, value, configSource }) => `${name} ${value} ${configSource}`)
+    .sort();
+  // As in Kafka, a static log.retention.hours is not reported as the source of retention.ms.
+  assert.deepEqual(values, [
+    `max.message.bytes 1048588 ${ConfigSource.DEFAULT}`,
+    `retention.ms 18000000 ${ConfigSource.DEFAULT}`,
+    `segment.bytes 2000000 ${ConfigSource.TOPIC}`,
+  ]);
+  assert.ok(topic.configs.every(({ documentation }) => (documentation?.length ?? 0) > 10));
+  assert.ok((await describe(ConfigResourceType.TOPIC, 't', null)).configs.length > 20);
+  const broker = await describe(ConfigResourceType.BROKER, '1', ['log.retention.hours', 'num.partitions']);
+  assert.deepEqual(
+    broker.configs.map(({ name, value, configSource }) => `${name} ${value} ${configSource}`).sort(),
+    [`log.retention.hours 5 ${ConfigSource.STATIC_BROKER}`, `num.partitions 1 ${ConfigSource.DEFAULT}`],
+  );
+  assert.equal(
+    (await describe(ConfigResourceType.TOPIC, 'unknown', null)).errorCode,
+    ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  );
+  assert.equal((await describe(ConfigResourceType.BROKER, '7', null)).errorCode, ErrorCode.INVALID_REQUEST);
+  const altered = await env.wait(
+    harness.client.call(IncrementalAlterConfigs, 1, {
+      resources: [
+        {
+          resourceType: ConfigResourceType.TOPIC,
+          resourceName: 't',
+          configs: [{ name: 'max.message.bytes', configOperation: ConfigOperationType.SET, value: '500' }],
+        },
+      ],
+      validateOnly: false,
+    }),
+  );
+  assert.equal(altered.responses[0]?.errorCode, ErrorCode.NONE);
+  const tooLarge = await harness.produce('t', batchOf(['x'.repeat(600)]));
+  assert.equal(tooLarge.errorCode, ErrorCode.MESSAGE_TOO_LARGE);
+  await harness.restart();
+  assert.equal(
+    (await harness.produce('t', batchOf(['x'.repeat(600)]))).errorCode,
+    ErrorCode.MESSAGE_TOO_LARGE,
+  );
+});
 
-testInWorlds('a dynamic broker config applies to topics that do not override it', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('a dynamic broker config applies to topics that do not override it', async (env) => {
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('plain');
   await harness.createTopic('own', 1, { 'max.message.bytes': '1000' });
   const alter = (resourceName: string, value: string) =>
-    world.wait(
+    env.wait(
       harness.client.call(IncrementalAlterConfigs, 1, {
         resources: [
           {
@@ -289,7 +283,7 @@ testInWorlds('a dynamic broker config applies to topics that do not override it'
     (await harness.produce(topic, batchOf(['x'.repeat(length)]))).errorCode === ErrorCode.NONE;
   assert.equal((await alter('', '500')).responses[0]?.errorCode, ErrorCode.NONE);
   assert.deepEqual([await accepts('plain', 600), await accepts('own', 600)], [false, true]);
-  const described = await world.wait(
+  const described = await env.wait(
     harness.client.call(DescribeConfigs, 4, {
       resources: ['plain', 'own'].map((resourceName) => ({
         resourceType: ConfigResourceType.TOPIC,
@@ -310,26 +304,26 @@ testInWorlds('a dynamic broker config applies to topics that do not override it'
   assert.deepEqual([await accepts('plain', 600), await accepts('own', 1100)], [true, false]);
 });
 
-testInWorlds('the admin port serves health checks and metrics', async (world) => {
-  const harness = await BrokerHarness.open(world, { 'odradek.admin.port': '0' });
+testInEnvs('the admin port serves health checks and metrics', async (env) => {
+  const harness = await BrokerHarness.open(env, { 'odradek.admin.port': '0' });
   await harness.createTopic('t');
   await harness.produce('t', batchOf(['a', 'b']));
-  const health = await world.http(harness.broker, '/healthz');
+  const health = await env.http(harness.broker, '/healthz');
   assert.deepEqual([health.status, health.body], [200, 'ok\n']);
-  const metrics = await world.http(harness.broker, '/metrics');
+  const metrics = await env.http(harness.broker, '/metrics');
   assert.equal(metrics.status, 200);
   assert.match(metrics.contentType, /^text\/plain/);
   assert.match(metrics.body, /^odradek_appended_records_total 2$/m);
   assert.match(metrics.body, /^odradek_requests_total\{api="Produce"\} 1$/m);
   assert.match(metrics.body, /^odradek_leader_partitions 1$/m);
-  assert.match((await world.http(harness.broker, '/metrics')).body, /^odradek_appended_records_total 2$/m);
-  assert.equal((await world.http(harness.broker, '/other')).status, 404);
+  assert.match((await env.http(harness.broker, '/metrics')).body, /^odradek_appended_records_total 2$/m);
+  assert.equal((await env.http(harness.broker, '/other')).status, 404);
 });
 
-testInWorlds('renamed metrics are also exported under their released names', async (world) => {
-  const harness = await BrokerHarness.open(world, { 'odradek.admin.port': '0' });
+testInEnvs('renamed metrics are also exported under their released names', async (env) => {
+  const harness = await BrokerHarness.open(env, { 'odradek.admin.port': '0' });
   await harness.createTopic('t');
-  const { body } = await world.http(harness.broker, '/metrics');
+  const { body } = await env.http(harness.broker, '/metrics');
   const seriesOf = (name: string) => body.match(new RegExp(`(?<=^odradek_${name})[ {].*`, 'gm'));
   for (const [name, alias] of [
     ['responses_total', 'answers_total'],
@@ -343,12 +337,12 @@ testInWorlds('renamed metrics are also exported under their released names', asy
   }
 });
 
-testInWorlds('startup fails if the directory belongs to another node or cluster', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('startup fails if the directory belongs to another node or cluster', async (env) => {
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('t');
-  await world.wait(harness.broker.close());
-  await assert.rejects(world.start({ 'node.id': '2' }), { code: 'DIRECTORY_MISMATCH' });
-  await assert.rejects(world.start({ 'odradek.cluster.id': 'other' }), { code: 'DIRECTORY_MISMATCH' });
-  await harness.startAgain({ 'odradek.auto.format': 'false' });
+  await env.wait(harness.broker.close());
+  await assert.rejects(env.start({ 'node.id': '2' }), { code: 'DIRECTORY_MISMATCH' });
+  await assert.rejects(env.start({ 'odradek.cluster.id': 'other' }), { code: 'DIRECTORY_MISMATCH' });
+  await harness.startNewBroker({ 'odradek.auto.format': 'false' });
   assert.equal((await harness.metadata(['t'])).topics[0]?.errorCode, ErrorCode.NONE);
 });

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { ErrorCode, errorName } from '../../src/base/errors.ts';
 import { BrokerHarness, batchOf } from './helpers/broker-harness.ts';
-import { testInWorlds } from './helpers/worlds.ts';
+import { testInEnvs } from './helpers/worlds.ts';
 
 const { NONE, INVALID_PRODUCER_EPOCH, OUT_OF_ORDER_SEQUENCE_NUMBER } = ErrorCode;
 const MAX_SEQUENCE = 0x7fffffff;
@@ -43,32 +43,32 @@ const CASES: readonly (readonly [string, number, number, number, number, ErrorCo
   ['no producer ID', -1, -1, -1, 1, NONE, 16],
 ];
 
-testInWorlds('producer sequences are validated as in Kafka, before and after a restart', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('producer sequences are validated as in Kafka, before and after a restart', async (env) => {
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('t');
   for (const [name, producerId, producerEpoch, baseSequence, count, code, offset] of CASES) {
-    const before = world.segmentBytes('t-0');
+    const before = env.segmentBytes('t-0');
     const values = Array.from({ length: count }, () => 'v');
-    const records = batchOf(values, { producerId, producerEpoch, baseSequence }, world.wallMs());
+    const records = batchOf(values, { producerId, producerEpoch, baseSequence }, env.wallMs());
     const result = await harness.produce('t', records);
     assert.equal(errorName(result.errorCode), errorName(code), name);
     assert.equal(result.baseOffset, offset, name);
     // A retry of the last batch also ends at the log end offset, so its name is checked below.
-    const isNew = code === NONE && offset === (await harness.readAll('t')).length - count;
-    const addedBytes = world.segmentBytes('t-0').length - before.length;
+    const endsAtLogEnd = code === NONE && offset === (await harness.readAll('t')).length - count;
+    const addedBytes = env.segmentBytes('t-0').length - before.length;
     assert.equal(
       addedBytes > 0,
-      isNew && !name.endsWith('again'),
+      endsAtLogEnd && !name.endsWith('again'),
       `${name}: the log grew by ${addedBytes} bytes`,
     );
   }
   await harness.restart();
   // Returns the error, the base offset, and whether the log grew.
   const send = async (producerId: number, producerEpoch: number, baseSequence: number) => {
-    const before = world.segmentBytes('t-0').length;
-    const records = batchOf(['v'], { producerId, producerEpoch, baseSequence }, world.wallMs());
+    const before = env.segmentBytes('t-0').length;
+    const records = batchOf(['v'], { producerId, producerEpoch, baseSequence }, env.wallMs());
     const { errorCode, baseOffset } = await harness.produce('t', records);
-    return [errorName(errorCode), baseOffset, world.segmentBytes('t-0').length > before];
+    return [errorName(errorCode), baseOffset, env.segmentBytes('t-0').length > before];
   };
   assert.deepEqual(await send(1, 3, 0), ['NONE', 9, false]);
   assert.deepEqual(await send(1, 2, 0), ['INVALID_PRODUCER_EPOCH', -1, false]);

@@ -3,12 +3,12 @@ import { existsSync } from 'node:fs';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { Broker } from '../../src/index.ts';
 import { batchOf, BrokerHarness, recordsIn, valuesOf } from './helpers/broker-harness.ts';
-import { ALL_WORLDS, testInWorlds, type TestWorld } from './helpers/worlds.ts';
+import { ALL_ENVS, testInEnvs, type TestEnv } from './helpers/worlds.ts';
 
-testInWorlds('a record is written and read back, before and after a restart', writeAndRead, ALL_WORLDS);
+testInEnvs('a record is written and read back, before and after a restart', writeAndRead, ALL_ENVS);
 
-async function writeAndRead(world: TestWorld): Promise<void> {
-  const harness = await BrokerHarness.open(world);
+async function writeAndRead(env: TestEnv): Promise<void> {
+  const harness = await BrokerHarness.open(env);
   const { topics } = await harness.metadata(['greetings'], true);
   assert.equal(topics[0]?.errorCode, ErrorCode.NONE);
   assert.equal(topics[0]?.partitions[0]?.leaderId, 1);
@@ -24,10 +24,10 @@ async function writeAndRead(world: TestWorld): Promise<void> {
   assert.deepEqual(await harness.readAll('greetings'), ['hello', 'odradek', 'again']);
 }
 
-testInWorlds(
+testInEnvs(
   'acknowledged records survive a process kill',
-  async (world) => {
-    const harness = await BrokerHarness.open(world);
+  async (env) => {
+    const harness = await BrokerHarness.open(env);
     await harness.createTopic('t', 3);
     const written: string[][] = [[], [], []];
     for (let i = 0; i < 60; i++) {
@@ -36,8 +36,8 @@ testInWorlds(
       assert.equal((await harness.produce('t', batchOf(values), { partition })).errorCode, ErrorCode.NONE);
       written[partition]?.push(...values);
     }
-    world.kill?.();
-    await harness.startAgain();
+    env.kill?.();
+    await harness.startNewBroker();
     for (const partition of [0, 1, 2])
       assert.deepEqual(await harness.readAll('t', partition), written[partition]);
     harness.broker.checkInvariants();
@@ -45,21 +45,21 @@ testInWorlds(
   ['virtual'],
 );
 
-testInWorlds(
+testInEnvs(
   'a second broker on the same directory fails to start without affecting the first',
-  async (world) => {
-    const harness = await BrokerHarness.open(world);
-    await assert.rejects(world.start(), { code: 'DIRECTORY_LOCKED' });
+  async (env) => {
+    const harness = await BrokerHarness.open(env);
+    await assert.rejects(env.start(), { code: 'DIRECTORY_LOCKED' });
     await harness.createTopic('t');
     assert.equal((await harness.produce('t', batchOf(['x']))).errorCode, ErrorCode.NONE);
   },
   ['portable', 'addon'],
 );
 
-testInWorlds(
+testInEnvs(
   'two brokers in one process are independent',
-  async (world) => {
-    const harness = await BrokerHarness.open(world);
+  async (env) => {
+    const harness = await BrokerHarness.open(env);
     const other = await Broker.start();
     try {
       assert.notEqual(other.port, harness.broker.addresses[0]?.port);

@@ -17,7 +17,7 @@ import { temporaryDirectory } from '../harness/temporary.ts';
 import { testCa, certificateFor } from '../harness/security/tls.ts';
 import { eventually } from '../harness/wait.ts';
 import { IncrementalAlterConfigs } from './helpers/apis.ts';
-import { realWorld } from './helpers/worlds.ts';
+import { createRealEnv } from './helpers/worlds.ts';
 
 const HOST = '127.0.0.1';
 const POLLING = { timeoutMs: 30_000, intervalMs: 10 };
@@ -26,8 +26,8 @@ const [first, second] = [certificateFor('node'), certificateFor('node')];
 /** Starts a broker with PLAINTEXT and SSL listeners and a temporary directory for keystores. */
 async function open(t: TestContext, overrides: Readonly<Record<string, string>> = {}) {
   const directory = temporaryDirectory('tls-listeners');
-  const world = realWorld('addon');
-  t.after(() => world.end().finally(directory.remove));
+  const env = createRealEnv('addon');
+  t.after(() => env.end().finally(directory.remove));
   const write = (name: string, content: string): string => {
     writeFileSync(join(directory.path, name), content);
     return join(directory.path, name);
@@ -40,8 +40,8 @@ async function open(t: TestContext, overrides: Readonly<Record<string, string>> 
     'config.providers.file.class': 'org.apache.kafka.common.config.provider.FileConfigProvider',
     ...overrides,
   };
-  const broker = await world.start(settings);
-  const client = await world.connect(broker, 'PLAINTEXT');
+  const broker = await env.start(settings);
+  const client = await env.connect(broker, 'PLAINTEXT');
   const alter = async (changes: Readonly<Record<string, string>>) => {
     const configs = Object.entries(changes).map(([name, value]) => ({
       name: `listener.name.ssl.${name}`,
@@ -52,7 +52,7 @@ async function open(t: TestContext, overrides: Readonly<Record<string, string>> 
     const { responses } = await client.call(IncrementalAlterConfigs, 1, { resources, validateOnly: false });
     return responses[0] ?? assert.fail();
   };
-  return { world, settings, broker, write, alter };
+  return { world: env, settings, broker, write, alter };
 }
 
 function portOf({ addresses }: Broker): number {
@@ -107,7 +107,7 @@ test('an unusable keystore is rejected before the config is stored', async (t) =
 });
 
 test('a dynamic password can come from a config provider, and a missing dynamic keystore does not prevent startup', async (t) => {
-  const { world, settings, broker, write, alter } = await open(t);
+  const { world: env, settings, broker, write, alter } = await open(t);
   const key = createPrivateKey(second.key).export({
     type: 'pkcs8',
     format: 'pem',
@@ -119,12 +119,12 @@ test('a dynamic password can come from a config provider, and a missing dynamic 
   assert.equal((await alter({ 'ssl.keystore.location': path, 'ssl.key.password': password })).errorCode, 0);
   await eventually('the new certificate is presented', () => presentsCertificate(broker, second), POLLING);
   await broker.close();
-  const restarted = await world.start(settings);
+  const restarted = await env.start(settings);
   assert.ok(await presentsCertificate(restarted, second));
   await restarted.close();
   rmSync(path);
-  assert.ok(await presentsCertificate(await world.start(settings), first));
-  assert.ok(world.lines.some(isEvent('tls.dynamic_config_invalid')));
+  assert.ok(await presentsCertificate(await env.start(settings), first));
+  assert.ok(env.lines.some(isEvent('tls.dynamic_config_invalid')));
 });
 
 test('an error about a dynamic keystore or truststore does not reveal resolved config provider values', async (t) => {

@@ -3,21 +3,21 @@ import { test } from 'node:test';
 import { ErrorCode, errorName } from '../../src/base/errors.ts';
 import { CreateTopics, DeleteTopics } from './helpers/apis.ts';
 import { batchOf, BrokerHarness } from './helpers/broker-harness.ts';
-import { testInWorlds, virtualWorld } from './helpers/worlds.ts';
+import { testInEnvs, createVirtualEnv } from './helpers/worlds.ts';
 
 const WRITERS = 4;
 const ROUNDS = 40;
 
-testInWorlds(
+testInEnvs(
   'clients of a deleted topic get errors, while clients of other topics are unaffected',
-  async (world) => {
-    const harness = await BrokerHarness.open(world);
+  async (env) => {
+    const harness = await BrokerHarness.open(env);
     await harness.createTopic('removed', 2, { 'internal.segment.bytes': '3000' });
     await harness.createTopic('kept', 2, { 'internal.segment.bytes': '3000' });
     const codes = { removed: [] as string[], kept: [] as string[] };
     let deleted = false;
     const write = async (topic: 'removed' | 'kept', partition: number): Promise<void> => {
-      const client = await world.connect(harness.broker);
+      const client = await env.connect(harness.broker);
       // Writers of the removed topic continue until they get an error.
       let last = 'NONE';
       for (let i = 0; topic === 'kept' ? i < ROUNDS : last === 'NONE'; i++) {
@@ -27,7 +27,7 @@ testInWorlds(
       }
     };
     const read = async (topic: 'removed' | 'kept'): Promise<string[]> => {
-      const client = await world.connect(harness.broker);
+      const client = await env.connect(harness.broker);
       const errors: string[] = [];
       for (let offset = 0; topic === 'removed' || offset < ROUNDS * (WRITERS / 2); ) {
         const response = await harness.sendFetch(topic, offset, { maxWaitMs: 500 }, client);
@@ -51,12 +51,12 @@ testInWorlds(
       ...Array.from({ length: WRITERS }, (_, i) => write('removed', i % 2)),
       ...Array.from({ length: WRITERS }, (_, i) => write('kept', i % 2)),
     ]);
-    const [doomedFetchErrors, keptFetchErrors] = await world.wait(all);
+    const [removedFetchErrors, keptFetchErrors] = await env.wait(all);
     assert.ok(deleted);
     assert.deepEqual([...new Set(codes.kept)], ['NONE']);
     assert.deepEqual([...new Set(keptFetchErrors)], ['NONE']);
     assert.deepEqual([...new Set(codes.removed)], ['NONE', 'UNKNOWN_TOPIC_OR_PARTITION']);
-    assert.equal(doomedFetchErrors.at(-1), 'UNKNOWN_TOPIC_OR_PARTITION');
+    assert.equal(removedFetchErrors.at(-1), 'UNKNOWN_TOPIC_OR_PARTITION');
     assert.equal(codes.removed.at(-1), 'UNKNOWN_TOPIC_OR_PARTITION');
     assert.equal((await harness.readAll('kept')).length, ROUNDS * (WRITERS / 2));
     harness.broker.checkInvariants();
@@ -64,35 +64,35 @@ testInWorlds(
 );
 
 test('the files of a deleted topic remain for file.delete.delay.ms, even if the topic is recreated', async () => {
-  const world = virtualWorld();
-  const harness = await BrokerHarness.open(world);
+  const env = createVirtualEnv();
+  const harness = await BrokerHarness.open(env);
   const configs = { 'internal.segment.bytes': '300', 'file.delete.delay.ms': '5000' };
   await harness.createTopic('t', 1, configs);
   for (let i = 0; i < 10; i++) await harness.produce('t', batchOf(['v'.repeat(200)]));
   const listMatching = (prefix: string, suffix: string) =>
-    world.disk.list('/data').filter(({ name }) => name.startsWith(prefix) && name.endsWith(suffix));
-  await world.wait(harness.client.call(DeleteTopics, 4, { topicNames: ['t'], timeoutMs: 5000 }));
+    env.disk.list('/data').filter(({ name }) => name.startsWith(prefix) && name.endsWith(suffix));
+  await env.wait(harness.client.call(DeleteTopics, 4, { topicNames: ['t'], timeoutMs: 5000 }));
   await harness.createTopic('t', 1, configs);
   await harness.produce('t', batchOf(['new']));
-  await world.advance(4000);
+  await env.advance(4000);
   const [old] = listMatching('t-0.', '-delete');
   assert.ok(old);
   assert.equal(
-    world.disk.list(`/data/${old.name}`).filter(({ name }) => name.endsWith('.log')).length,
+    env.disk.list(`/data/${old.name}`).filter(({ name }) => name.endsWith('.log')).length,
     10,
     'all segments still exist',
   );
-  await world.advance(1500);
+  await env.advance(1500);
   assert.deepEqual(listMatching('t-0.', '-delete'), []);
   assert.deepEqual(await harness.readAll('t'), ['new']);
-  await world.end();
+  await env.end();
 });
 
 test('partition directories are created off the event loop, and a concurrent deletion leaves none behind', async () => {
-  const world = virtualWorld();
+  const env = createVirtualEnv();
   try {
-    const harness = await BrokerHarness.open(world);
-    const { disk } = world;
+    const harness = await BrokerHarness.open(env);
+    const { disk } = env;
     disk.makeDirectory = (path) => assert.fail(`${path} was created on the event loop`);
     await harness.createTopic('kept', 100);
     const create = (name: string) =>
@@ -100,18 +100,18 @@ test('partition directories are created off the event loop, and a concurrent del
         topics: [{ name, numPartitions: 100, replicationFactor: 1, assignments: [], configs: [] }],
       });
     // Both requests reach the controller before the first directory exists.
-    const remover = await world.connect(harness.broker);
+    const remover = await env.connect(harness.broker);
     const creating = create('removed');
     let deleted = false;
     while (!deleted) {
-      const response = await world.wait(
+      const response = await env.wait(
         remover.call(DeleteTopics, 4, { topicNames: ['removed'], timeoutMs: 5000 }),
       );
       deleted = response.responses[0]?.errorCode === ErrorCode.NONE;
     }
-    await world.wait(creating);
+    await env.wait(creating);
     // Longer than the default file.delete.delay.ms.
-    await world.advance(120_000);
+    await env.advance(120_000);
     const directories = disk.list('/data').filter(({ kind }) => kind === 'directory');
     assert.equal(directories.filter(({ name }) => name.startsWith('kept-')).length, 100);
     assert.deepEqual(
@@ -120,6 +120,6 @@ test('partition directories are created off the event loop, and a concurrent del
     );
     harness.broker.checkInvariants();
   } finally {
-    await world.end();
+    await env.end();
   }
 });

@@ -67,7 +67,7 @@ class Cluster {
   static async start(settings: Readonly<Record<string, string>> = {}): Promise<Cluster> {
     const cluster = new Cluster(settings);
     await cluster.machines.start();
-    await cluster.machines.expect(() => cluster.machines.findHealthProblem());
+    await cluster.machines.expectEventually(() => cluster.machines.findHealthProblem());
     return cluster;
   }
 

@@ -7,15 +7,15 @@ import { IsolationLevel } from '../../src/client/list-offsets.ts';
 import { DescribeProducers, DescribeTransactions, ListOffsets, ListTransactions } from './helpers/apis.ts';
 import { BrokerHarness } from './helpers/broker-harness.ts';
 import { TRANSACTION_V1, TRANSACTION_V2, TransactionalProducer } from './helpers/transactional-producer.ts';
-import { testInWorlds, virtualWorld } from './helpers/worlds.ts';
+import { testInEnvs, createVirtualEnv } from './helpers/worlds.ts';
 
-async function describe({ world, client }: BrokerHarness, ...transactionalIds: string[]) {
-  const response = await world.wait(client.call(DescribeTransactions, 0, { transactionalIds }));
+async function describe({ env, client }: BrokerHarness, ...transactionalIds: string[]) {
+  const response = await env.wait(client.call(DescribeTransactions, 0, { transactionalIds }));
   return response.transactionStates;
 }
 
 async function list(
-  { world, client }: BrokerHarness,
+  { env, client }: BrokerHarness,
   filters: { states?: string[]; producers?: number[]; minDurationMs?: number; pattern?: string } = {},
 ) {
   const { states = [], producers = [], minDurationMs = -1, pattern = null } = filters;
@@ -25,38 +25,37 @@ async function list(
     durationFilter: minDurationMs,
     transactionalIdPattern: pattern,
   };
-  const response = await world.wait(client.call(ListTransactions, 2, request));
+  const response = await env.wait(client.call(ListTransactions, 2, request));
   const summaries = response.transactionStates.map(
     ({ transactionalId, transactionState }) => `${transactionalId} ${transactionState}`,
   );
   return { ...response, summaries: summaries.sort() };
 }
 
-async function lastStableOffset({ world, client }: BrokerHarness, topic: string): Promise<number> {
+async function lastStableOffset({ env, client }: BrokerHarness, topic: string): Promise<number> {
   const topics = [{ name: topic, partitions: [{ partitionIndex: 0, timestamp: -1n }] }];
-  const response = await world.wait(
+  const response = await env.wait(
     client.call(ListOffsets, 7, { replicaId: -1, isolationLevel: IsolationLevel.READ_COMMITTED, topics }),
   );
   return response.topics[0]?.partitions[0]?.offset ?? -2;
 }
 
-testInWorlds('the coordinator lists and describes transactions', async (world) => {
-  const harness = await BrokerHarness.open(world);
+testInEnvs('the coordinator lists and describes transactions', async (env) => {
+  const harness = await BrokerHarness.open(env);
   for (const topic of ['a', 'b']) await harness.createTopic(topic);
   const open = await TransactionalProducer.open(harness, 'open-1', 30_000);
   const done = await TransactionalProducer.open(harness, 'done-1');
-  const startMs = world.wallMs();
+  const startMs = env.wallMs();
   for (const topic of ['a', 'b'])
-    assert.equal(await world.wait(open.write(topic, 'x', TRANSACTION_V2.produce)), ErrorCode.NONE);
-  assert.equal(await world.wait(done.write('a', 'y', TRANSACTION_V2.produce)), ErrorCode.NONE);
-  assert.equal(await world.wait(done.end(true, TRANSACTION_V2.endTxn)), ErrorCode.NONE);
-  while ((await describe(harness, 'done-1'))[0]?.transactionState !== 'CompleteCommit')
-    await world.advance(5);
+    assert.equal(await env.wait(open.write(topic, 'x', TRANSACTION_V2.produce)), ErrorCode.NONE);
+  assert.equal(await env.wait(done.write('a', 'y', TRANSACTION_V2.produce)), ErrorCode.NONE);
+  assert.equal(await env.wait(done.end(true, TRANSACTION_V2.endTxn)), ErrorCode.NONE);
+  while ((await describe(harness, 'done-1'))[0]?.transactionState !== 'CompleteCommit') await env.advance(5);
 
   const [described, unknown] = await describe(harness, 'open-1', 'nobody');
   assert.ok(described !== undefined);
   const { transactionStartTimeMs, topics, ...rest } = described;
-  assert.ok(Number(transactionStartTimeMs) >= startMs && Number(transactionStartTimeMs) <= world.wallMs());
+  assert.ok(Number(transactionStartTimeMs) >= startMs && Number(transactionStartTimeMs) <= env.wallMs());
   assert.deepEqual(
     [...topics].sort((one, other) => one.topic.localeCompare(other.topic)),
     [
@@ -84,21 +83,21 @@ testInWorlds('the coordinator lists and describes transactions', async (world) =
   assert.equal(errorName((await list(harness, { pattern: '(' })).errorCode), 'INVALID_REGULAR_EXPRESSION');
 });
 
-testInWorlds('an abandoned transaction is aborted when it times out', async (world) => {
-  const harness = await BrokerHarness.open(world, {
+testInEnvs('an abandoned transaction is aborted when it times out', async (env) => {
+  const harness = await BrokerHarness.open(env, {
     'transaction.abort.timed.out.transaction.cleanup.interval.ms': '100',
   });
   await harness.createTopic('a');
   const producer = await TransactionalProducer.open(harness, 'gone', 300);
-  assert.equal(await world.wait(producer.write('a', 'x', TRANSACTION_V2.produce)), ErrorCode.NONE);
+  assert.equal(await env.wait(producer.write('a', 'x', TRANSACTION_V2.produce)), ErrorCode.NONE);
   assert.equal(await lastStableOffset(harness, 'a'), 0);
-  const startMs = world.nowMs();
+  const startMs = env.nowMs();
   while ((await lastStableOffset(harness, 'a')) === 0) {
-    assert.ok(world.nowMs() - startMs < 20_000, 'the transaction is aborted in time');
-    await world.advance(50);
+    assert.ok(env.nowMs() - startMs < 20_000, 'the transaction is aborted in time');
+    await env.advance(50);
   }
   assert.equal(await lastStableOffset(harness, 'a'), 2, 'the record and its marker');
-  const late = await world.wait(producer.write('a', 'late', TRANSACTION_V2.produce));
+  const late = await env.wait(producer.write('a', 'late', TRANSACTION_V2.produce));
   assert.notEqual(late, ErrorCode.NONE, 'the producer is fenced');
   assert.equal((await harness.readAll('a')).includes('late'), false);
   const next = await TransactionalProducer.open(harness, 'gone');
@@ -110,58 +109,55 @@ test('a write that races with EndTxn is never appended after the marker', async 
   const outcomes = new Set<string>();
   const random = new Random(5);
   for (const protocol of [TRANSACTION_V1, TRANSACTION_V2]) {
-    const world = virtualWorld();
+    const env = createVirtualEnv();
     try {
-      const harness = await BrokerHarness.open(world);
-      const other = await world.connect(harness.broker);
+      const harness = await BrokerHarness.open(env);
+      const other = await env.connect(harness.broker);
       const producer = await TransactionalProducer.open(harness, 'racing');
-      world.internet.latencyMs = [0.05, 20];
+      env.internet.latencyMs = [0.05, 20];
       for (let round = 0; round < 60; round++) {
         const topic = `t${round}`;
         await harness.createTopic(topic);
         if (protocol === TRANSACTION_V1) {
           let code = await producer.addPartition(topic);
           while (code === ErrorCode.CONCURRENT_TRANSACTIONS) {
-            await world.advance(5);
+            await env.advance(5);
             code = await producer.addPartition(topic);
           }
           assert.equal(errorName(code), 'NONE');
         }
         const writing = producer.write(topic, 'x', protocol.produce);
-        await world.advance(random.below(40));
+        await env.advance(random.below(40));
         const ending = producer.end(true, protocol.endTxn, other);
-        const written = await world.wait(writing);
+        const written = await env.wait(writing);
         outcomes.add(`${errorName(written)}`);
-        const ended = await world.wait(ending);
+        const ended = await env.wait(ending);
         // EndTxn failed because it arrived before the transaction had started, so retry it.
-        if (ended !== ErrorCode.NONE) await world.wait(producer.end(true, protocol.endTxn));
-        await world.advance(200);
+        if (ended !== ErrorCode.NONE) await env.wait(producer.end(true, protocol.endTxn));
+        await env.advance(200);
         const request = { topics: [{ name: topic, partitionIndexes: [0] }] };
-        const response = await world.wait(harness.client.call(DescribeProducers, 0, request));
+        const response = await env.wait(harness.client.call(DescribeProducers, 0, request));
         for (const { currentTxnStartOffset } of response.topics[0]?.partitions[0]?.activeProducers ?? [])
           assert.equal(currentTxnStartOffset, -1, `${topic} has a hanging transaction`);
       }
     } finally {
-      await world.end();
+      await env.end();
     }
   }
   assert.ok(outcomes.size > 1, `both orderings occur: ${[...outcomes].join(' ')}`);
 });
 
-testInWorlds(
-  'a transaction can start immediately after the previous one in both protocols',
-  async (world) => {
-    const harness = await BrokerHarness.open(world);
-    await harness.createTopic('a');
-    for (const protocol of [TRANSACTION_V1, TRANSACTION_V2]) {
-      // A client can switch protocols only with a new epoch.
-      const producer = await TransactionalProducer.open(harness, 'quick');
-      for (let round = 0; round < 5; round++) {
-        if (protocol === TRANSACTION_V1)
-          assert.equal(errorName(await world.wait(producer.addPartition('a'))), 'NONE', `round ${round}`);
-        assert.equal(errorName(await world.wait(producer.write('a', 'x', protocol.produce))), 'NONE');
-        assert.equal(errorName(await world.wait(producer.end(true, protocol.endTxn))), 'NONE');
-      }
+testInEnvs('a transaction can start immediately after the previous one in both protocols', async (env) => {
+  const harness = await BrokerHarness.open(env);
+  await harness.createTopic('a');
+  for (const protocol of [TRANSACTION_V1, TRANSACTION_V2]) {
+    // A client can switch protocols only with a new epoch.
+    const producer = await TransactionalProducer.open(harness, 'quick');
+    for (let round = 0; round < 5; round++) {
+      if (protocol === TRANSACTION_V1)
+        assert.equal(errorName(await env.wait(producer.addPartition('a'))), 'NONE', `round ${round}`);
+      assert.equal(errorName(await env.wait(producer.write('a', 'x', protocol.produce))), 'NONE');
+      assert.equal(errorName(await env.wait(producer.end(true, protocol.endTxn))), 'NONE');
     }
-  },
-);
+  }
+});

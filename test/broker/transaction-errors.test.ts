@@ -30,7 +30,7 @@ import {
   produce,
   stateOf,
 } from './helpers/transaction-requests.ts';
-import { type VirtualTestWorld, virtualWorld } from './helpers/worlds.ts';
+import { type VirtualTestEnv, createVirtualEnv } from './helpers/worlds.ts';
 
 const OFFSETS = '__consumer_offsets';
 const LONG_NAME = 'z'.repeat(20_000);
@@ -45,7 +45,7 @@ const JOIN = {
 const SLOW_DISK = { appendMs: [5, 5], flushMs: [1, 1], flushDirectoryMs: [1, 1], inlineAppends: 0 } as const;
 
 interface Setup {
-  readonly world: VirtualTestWorld;
+  readonly env: VirtualTestEnv;
   readonly harness: BrokerHarness;
   readonly client: TestClient;
   /** A second connection. */
@@ -60,117 +60,117 @@ function brokerTest(
   settings: Record<string, string> = {},
 ): void {
   test(title, async () => {
-    const world = virtualWorld(1, SLOW_DISK);
+    const env = createVirtualEnv(1, SLOW_DISK);
     try {
       const partitions = { 'offsets.topic.num.partitions': '1', 'transaction.state.log.num.partitions': '1' };
-      const harness = await BrokerHarness.open(world, { ...partitions, ...settings });
+      const harness = await BrokerHarness.open(env, { ...partitions, ...settings });
       const { client } = harness;
       for (const topic of ['a', 'b']) await harness.createTopic(topic);
       for (const keyType of [KeyType.GROUP, KeyType.TRANSACTION])
-        await world.wait(client.call(FindCoordinator, 4, { keyType, coordinatorKeys: ['g'] }));
-      await world.advance(100);
-      const producer = await world.wait(initProducer(client, 'app'));
+        await env.wait(client.call(FindCoordinator, 4, { keyType, coordinatorKeys: ['g'] }));
+      await env.advance(100);
+      const producer = await env.wait(initProducer(client, 'app'));
       assert.equal(producer.error, 'NONE');
-      const other = await world.connect(harness.broker);
-      world.internet.latencyMs = [0.1, 0.1];
-      await run({ world, harness, client, other, producer });
+      const other = await env.connect(harness.broker);
+      env.internet.latencyMs = [0.1, 0.1];
+      await run({ env, harness, client, other, producer });
     } finally {
-      await world.end();
+      await env.end();
     }
   });
 }
 
 brokerTest(
   'a batch that arrives while the marker is being written is rejected',
-  async ({ world, client, other, producer }) => {
-    await world.wait(addPartitions(client, producer, [['a', 0]]));
-    assert.equal(await world.wait(produce(client, 9, producer, [{ topic: 'a', sequence: 0 }])), 'NONE');
-    assert.equal(await world.wait(endTxn(client, 3, producer, false)), 'NONE');
-    await world.advance(2);
+  async ({ env, client, other, producer }) => {
+    await env.wait(addPartitions(client, producer, [['a', 0]]));
+    assert.equal(await env.wait(produce(client, 9, producer, [{ topic: 'a', sequence: 0 }])), 'NONE');
+    assert.equal(await env.wait(endTxn(client, 3, producer, false)), 'NONE');
+    await env.advance(2);
     assert.equal(
-      await world.wait(produce(other, 9, producer, [{ topic: 'a', sequence: 1 }])),
+      await env.wait(produce(other, 9, producer, [{ topic: 'a', sequence: 1 }])),
       'INVALID_TXN_STATE',
     );
-    await world.advance(50);
-    assert.equal(await world.wait(countOpenTransactions(client, 'a')), 0);
+    await env.advance(50);
+    assert.equal(await env.wait(countOpenTransactions(client, 'a')), 0);
   },
 );
 
 brokerTest(
   'a marker that overtakes a verification invalidates it',
-  async ({ world, harness, client, other, producer }) => {
-    const admins = { a: await world.connect(harness.broker), b: await world.connect(harness.broker) };
-    await world.wait(
+  async ({ env, harness, client, other, producer }) => {
+    const admins = { a: await env.connect(harness.broker), b: await env.connect(harness.broker) };
+    await env.wait(
       addPartitions(client, producer, [
         ['a', 0],
         ['b', 0],
       ]),
     );
-    await world.wait(produce(client, 9, producer, [{ topic: 'a', sequence: 0 }]));
+    await env.wait(produce(client, 9, producer, [{ topic: 'a', sequence: 0 }]));
     // The verification of `b` queues behind this record for another transactional ID.
     const busy = initProducer(client, 'busy');
-    await world.advance(1);
+    await env.advance(1);
     const writing = produce(other, 9, producer, [
       { topic: 'a', sequence: 1 },
       { topic: 'b', sequence: 0 },
     ]);
-    await world.advance(1);
-    await world.wait(
+    await env.advance(1);
+    await env.wait(
       Promise.all([
         busy,
         writeAbortMarker(admins.a, producer, 'a'),
         writeAbortMarker(admins.b, producer, 'b'),
       ]),
     );
-    assert.equal(await world.wait(writing), 'INVALID_TXN_STATE INVALID_TXN_STATE');
+    assert.equal(await env.wait(writing), 'INVALID_TXN_STATE INVALID_TXN_STATE');
   },
 );
 
-brokerTest('a new transaction V2 producer must start at sequence 0', async ({ world, client, producer }) => {
-  const write = (sequence: number) => world.wait(produce(client, 12, producer, [{ topic: 'a', sequence }]));
+brokerTest('a new transaction V2 producer must start at sequence 0', async ({ env, client, producer }) => {
+  const write = (sequence: number) => env.wait(produce(client, 12, producer, [{ topic: 'a', sequence }]));
   assert.equal(await write(1), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
   assert.deepEqual([await write(0), await write(1)], ['NONE', 'NONE']);
 });
 
 brokerTest(
   'a batch that fails verification does not block the earlier batches of its producer',
-  async ({ world, client, producer }) => {
-    const write = (sequence: number) => world.wait(produce(client, 9, producer, [{ topic: 'a', sequence }]));
+  async ({ env, client, producer }) => {
+    const write = (sequence: number) => env.wait(produce(client, 9, producer, [{ topic: 'a', sequence }]));
     // Sequence 0 went to the previous leader, so this one sees sequence 1 first.
     assert.equal(await write(1), 'INVALID_TXN_STATE');
-    await world.wait(addPartitions(client, producer, [['a', 0]]));
+    await env.wait(addPartitions(client, producer, [['a', 0]]));
     assert.deepEqual([await write(0), await write(1)], ['NONE', 'NONE']);
   },
 );
 
 brokerTest(
   'a transactional batch without a producer ID is appended but opens no transaction',
-  async ({ world, client, producer }) => {
+  async ({ env, client, producer }) => {
     const anonymous = { ...producer, producerId: -1 };
-    assert.equal(await world.wait(produce(client, 12, anonymous, [{ topic: 'a', sequence: 0 }])), 'NONE');
-    assert.equal(await world.wait(countOpenTransactions(client, 'a')), 0);
+    assert.equal(await env.wait(produce(client, 12, anonymous, [{ topic: 'a', sequence: 0 }])), 'NONE');
+    assert.equal(await env.wait(countOpenTransactions(client, 'a')), 0);
   },
 );
 
-brokerTest('a Produce request with two producer IDs is rejected', async ({ world, client, producer }) => {
-  const second = await world.wait(initProducer(client, 'second'));
+brokerTest('a Produce request with two producer IDs is rejected', async ({ env, client, producer }) => {
+  const second = await env.wait(initProducer(client, 'second'));
   const writes = [
     { topic: 'a', sequence: 0, producer: second },
     { topic: 'b', sequence: 0 },
   ];
   assert.equal(
-    await world.wait(produce(client, 12, producer, writes)),
+    await env.wait(produce(client, 12, producer, writes)),
     'INVALID_PRODUCER_ID_MAPPING INVALID_PRODUCER_ID_MAPPING',
   );
-  assert.equal(await world.wait(countOpenTransactions(client, 'a')), 0);
+  assert.equal(await env.wait(countOpenTransactions(client, 'a')), 0);
 });
 
 brokerTest(
   'a topic listed twice in AddPartitionsToTxn keeps all its partitions',
-  async ({ world, harness, client, producer }) => {
+  async ({ env, harness, client, producer }) => {
     await harness.createTopic('c', 2);
     assert.equal(
-      await world.wait(
+      await env.wait(
         addPartitions(client, producer, [
           ['c', 0],
           ['c', 1],
@@ -178,16 +178,16 @@ brokerTest(
       ),
       'NONE',
     );
-    assert.equal(await world.wait(stateOf(client, producer)), 'Ongoing c-0 c-1');
+    assert.equal(await env.wait(stateOf(client, producer)), 'Ongoing c-0 c-1');
   },
 );
 
 brokerTest(
   'an offset commit from a fenced producer fails without affecting other clients',
-  async ({ world, harness, client, other, producer }) => {
-    assert.equal(await world.wait(commitOffsets(client, 5, producer, ['a'])), 'NONE');
-    await world.wait(writeAbortMarker(client, { ...producer, producerEpoch: 1 }, OFFSETS));
-    const third = await world.connect(harness.broker);
+  async ({ env, harness, client, other, producer }) => {
+    assert.equal(await env.wait(commitOffsets(client, 5, producer, ['a'])), 'NONE');
+    await env.wait(writeAbortMarker(client, { ...producer, producerEpoch: 1 }, OFFSETS));
+    const third = await env.connect(harness.broker);
     const partitions = [{ partitionIndex: 0, committedOffset: 1, committedMetadata: '' }];
     const commit = async (connection: TestClient): Promise<string> => {
       const response = await connection.call(OffsetCommit, 8, {
@@ -199,10 +199,10 @@ brokerTest(
     };
     // Both queue up while the first commit is being appended.
     const first = commit(other);
-    await world.advance(0.5);
+    await env.advance(0.5);
     const fenced = commitOffsets(client, 5, producer, ['a']);
-    await world.advance(2);
-    assert.deepEqual(await world.wait(Promise.all([first, fenced, commit(third)])), [
+    await env.advance(2);
+    assert.deepEqual(await env.wait(Promise.all([first, fenced, commit(third)])), [
       'NONE',
       'INVALID_PRODUCER_EPOCH',
       'NONE',
@@ -212,10 +212,10 @@ brokerTest(
 
 brokerTest(
   'an offset commit with a stale member epoch gets an abortable error',
-  async ({ world, client, producer }) => {
-    const { memberEpoch } = await world.wait(client.call(ConsumerGroupHeartbeat, 1, JOIN));
+  async ({ env, client, producer }) => {
+    const { memberEpoch } = await env.wait(client.call(ConsumerGroupHeartbeat, 1, JOIN));
     const commit = (generationId: number) =>
-      world.wait(commitOffsets(client, 5, { ...producer, memberId: 'm', generationId }, ['a']));
+      env.wait(commitOffsets(client, 5, { ...producer, memberId: 'm', generationId }, ['a']));
     assert.equal(await commit(memberEpoch - 1), 'ILLEGAL_GENERATION');
     assert.equal(await commit(memberEpoch), 'NONE');
   },
@@ -223,72 +223,72 @@ brokerTest(
 
 brokerTest(
   'offset commits and markers without a valid producer ID are rejected',
-  async ({ world, client, producer }) => {
+  async ({ env, client, producer }) => {
     const invalidProducer = { ...producer, producerId: -1, producerEpoch: -1 };
     assert.equal(
-      await world.wait(commitOffsets(client, 3, invalidProducer, ['a'])),
+      await env.wait(commitOffsets(client, 3, invalidProducer, ['a'])),
       'INVALID_PRODUCER_ID_MAPPING',
     );
     for (const topic of [OFFSETS, 'a'])
-      assert.equal(await world.wait(writeAbortMarker(client, invalidProducer, topic)), 'INVALID_REQUEST');
+      assert.equal(await env.wait(writeAbortMarker(client, invalidProducer, topic)), 'INVALID_REQUEST');
   },
   { 'transaction.partition.verification.enable': 'false' },
 );
 
 brokerTest(
   'transaction log failures are returned as coordinator errors, and the commit completes later',
-  async ({ world, client, producer }) => {
-    await world.wait(addPartitions(client, producer, [['a', 0]]));
+  async ({ env, client, producer }) => {
+    await env.wait(addPartitions(client, producer, [['a', 0]]));
     expectErrors(/ENOSPC/);
-    const clearFault = world.disk.faults.add({
+    const clearFault = env.disk.faults.add({
       pathPrefix: '/data/__transaction_state',
       operation: 'append',
       code: 'ENOSPC',
     });
-    assert.equal((await world.wait(initProducer(client, 'second'))).error, 'NOT_COORDINATOR');
-    assert.equal(await world.wait(addPartitions(client, producer, [['b', 0]])), 'NOT_COORDINATOR');
-    assert.equal(await world.wait(endTxn(client, 3, producer, true)), 'NOT_COORDINATOR');
+    assert.equal((await env.wait(initProducer(client, 'second'))).error, 'NOT_COORDINATOR');
+    assert.equal(await env.wait(addPartitions(client, producer, [['b', 0]])), 'NOT_COORDINATOR');
+    assert.equal(await env.wait(endTxn(client, 3, producer, true)), 'NOT_COORDINATOR');
     assert.equal(
-      await world.wait(produce(client, 12, producer, [{ topic: 'b', sequence: 0 }])),
+      await env.wait(produce(client, 12, producer, [{ topic: 'b', sequence: 0 }])),
       'NOT_ENOUGH_REPLICAS',
     );
     clearFault();
-    assert.equal(await world.wait(endTxn(client, 3, producer, true)), 'NONE');
-    const clearSecondFault = world.disk.faults.add({
+    assert.equal(await env.wait(endTxn(client, 3, producer, true)), 'NONE');
+    const clearSecondFault = env.disk.faults.add({
       pathPrefix: '/data/__transaction_state',
       operation: 'append',
       code: 'ENOSPC',
     });
-    await world.advance(500);
-    assert.equal(await world.wait(stateOf(client, producer)), 'PrepareCommit a-0');
+    await env.advance(500);
+    assert.equal(await env.wait(stateOf(client, producer)), 'PrepareCommit a-0');
     clearSecondFault();
-    await world.advance(5_000);
-    assert.equal(await world.wait(stateOf(client, producer)), 'CompleteCommit');
+    await env.advance(5_000);
+    assert.equal(await env.wait(stateOf(client, producer)), 'CompleteCommit');
   },
 );
 
 brokerTest(
   'offsets for a topic that is created while the request waits are not acknowledged',
-  async ({ world, harness, other, producer }) => {
+  async ({ env, harness, other, producer }) => {
     const committing = commitOffsets(other, 5, producer, ['a', 'late']);
-    await world.advance(0.5);
+    await env.advance(0.5);
     await harness.createTopic('late');
-    assert.equal(await world.wait(committing), 'NONE UNKNOWN_TOPIC_OR_PARTITION');
+    assert.equal(await env.wait(committing), 'NONE UNKNOWN_TOPIC_OR_PARTITION');
   },
   { 'group.coordinator.append.linger.ms': '1000' },
 );
 
 test('DeleteGroups with 150,000 names gets a result for each', async () => {
-  const world = virtualWorld();
+  const env = createVirtualEnv();
   try {
-    const { client } = await BrokerHarness.open(world);
+    const { client } = await BrokerHarness.open(env);
     const groupsNames = Array.from({ length: 150_000 }, (_, i) => String(i));
     const api = { request: DeleteGroupsRequest, response: DeleteGroupsResponse };
-    const { results } = await world.wait(client.call(api, 2, { groupsNames }));
+    const { results } = await env.wait(client.call(api, 2, { groupsNames }));
     assert.equal(results.length, groupsNames.length);
     assert.equal(errorName(results[0]?.errorCode ?? -1), 'NOT_COORDINATOR');
   } finally {
-    await world.end();
+    await env.end();
   }
 });
 
@@ -313,26 +313,26 @@ async function callWithInvalidName<Q extends MessageSpec, R extends MessageSpec>
 
 brokerTest(
   'a name that fits in a request but not in a record fails only that request',
-  async ({ world, client }) => {
+  async ({ env, client }) => {
     const initialized = callWithInvalidName(client, InitProducerId, 4, {
       transactionalId: LONG_NAME,
       transactionTimeoutMs: 1_000,
     });
-    assert.equal(errorName((await world.wait(initialized)).errorCode), 'UNKNOWN_SERVER_ERROR');
+    assert.equal(errorName((await env.wait(initialized)).errorCode), 'UNKNOWN_SERVER_ERROR');
     const joined = callWithInvalidName(client, ConsumerGroupHeartbeat, 1, { ...JOIN, groupId: LONG_NAME });
-    assert.equal(errorName((await world.wait(joined)).errorCode), 'INVALID_GROUP_ID');
-    assert.equal((await world.wait(initProducer(client, 'second'))).error, 'NONE');
+    assert.equal(errorName((await env.wait(joined)).errorCode), 'INVALID_GROUP_ID');
+    assert.equal((await env.wait(initProducer(client, 'second'))).error, 'NONE');
   },
 );
 
-brokerTest('partition verification can be toggled dynamically', async ({ world, client, producer }) => {
+brokerTest('partition verification can be toggled dynamically', async ({ env, client, producer }) => {
   const writeWith = async (value: string, topic: string) => {
     const configs = [
       { name: 'transaction.partition.verification.enable', configOperation: ConfigOperationType.SET, value },
     ];
     const resources = [{ resourceType: ConfigResourceType.BROKER, resourceName: '', configs }];
-    await world.wait(client.call(IncrementalAlterConfigs, 1, { resources, validateOnly: false }));
-    return await world.wait(produce(client, 9, producer, [{ topic, sequence: 0 }]));
+    await env.wait(client.call(IncrementalAlterConfigs, 1, { resources, validateOnly: false }));
+    return await env.wait(produce(client, 9, producer, [{ topic, sequence: 0 }]));
   };
   assert.equal(await writeWith('false', 'a'), 'NONE');
   assert.equal(await writeWith('true', 'b'), 'INVALID_TXN_STATE');

@@ -65,17 +65,17 @@ export class FaultSchedule {
     const endMs = performance.now() + durationMs;
     await this.#recover();
     logs.check();
-    let mayStorm = false;
+    let canStorm = false;
     while (performance.now() < endMs && history.violations.length === 0) {
       const random = this.#random.fork();
-      const fault = this.#draw();
+      const fault = this.#drawFault();
       // A fault that also affects a peer always starts a storm, because the availability bounds do not cover
       // it.
       const isStorm: boolean =
-        fault.affectsPeer ?? (mayStorm && !fault.losesData && random.chance(STORM_CHANCE));
-      mayStorm = !isStorm;
+        fault.affectsPeer ?? (canStorm && !fault.losesData && random.chance(STORM_CHANCE));
+      canStorm = !isStorm;
       this.#injected.clear();
-      await (isStorm ? this.#storm(fault, random) : this.#checkedRound(fault, random));
+      await (isStorm ? this.#runStorm(fault, random) : this.#runCheckedRound(fault, random));
       logs.check((id) => ({
         hasBrokenStorage: this.#hasBrokenStorage(id),
         mayHaveLostQuorum: isStorm || this.#injected.has(id) || !this.#keepsMajority(this.#injected.keys()),
@@ -83,13 +83,13 @@ export class FaultSchedule {
     }
   }
 
-  async #checkedRound(first: Fault, random: Random): Promise<void> {
+  async #runCheckedRound(first: Fault, random: Random): Promise<void> {
     const { testbed, history, probes, timeouts } = this.#context;
     const victims = await this.#chooseVictims(first, random);
     // Availability is not guaranteed without a majority of the controllers.
     const isChecked = this.#keepsMajority(victims.keys());
     const startedMs = Date.now();
-    const isPending = (): boolean =>
+    const isRecoveryPending = (): boolean =>
       probes.outages.some(({ replicas, currentMs }) => {
         const allowedMs = allowedOutageMs(replicas, victims, timeouts);
         return Number.isFinite(allowedMs) && currentMs > RECOVERED_MS && currentMs <= allowedMs;
@@ -98,7 +98,7 @@ export class FaultSchedule {
     // Keep the fault active until the partitions recover, so that the repair is not what ends the outage.
     await Promise.all(
       [...victims].map(([id, fault]) =>
-        this.#inject(fault, id, random.fork(), () => isChecked && isPending()),
+        this.#inject(fault, id, random.fork(), () => isChecked && isRecoveryPending()),
       ),
     );
     await this.#recover();
@@ -121,13 +121,16 @@ export class FaultSchedule {
   async #chooseVictims(first: Fault, random: Random): Promise<Map<number, Fault>> {
     const { testbed } = this.#context;
     const candidates = this.#candidates(first);
-    const active = await testbed.withAdmin(describeQuorum).then(
+    const activeControllerId = await testbed.withAdmin(describeQuorum).then(
       ({ leaderId }) => leaderId,
       () => -1,
     );
     const anyNode = random.pick(candidates);
-    const id = random.chance(ACTIVE_CONTROLLER_CHANCE) && candidates.includes(active) ? active : anyNode;
-    this.#print(`the active controller is node ${active}`);
+    const id =
+      random.chance(ACTIVE_CONTROLLER_CHANCE) && candidates.includes(activeControllerId)
+        ? activeControllerId
+        : anyNode;
+    this.#print(`the active controller is node ${activeControllerId}`);
     const victims = new Map([[id, first]]);
     if (first.losesData || !random.chance(SECOND_VICTIM_CHANCE)) return victims;
     // Faults on a controller and a broker can delay each other's recovery, which the bounds do not cover.
@@ -138,7 +141,7 @@ export class FaultSchedule {
     return victims;
   }
 
-  async #storm(first: Fault, random: Random): Promise<void> {
+  async #runStorm(first: Fault, random: Random): Promise<void> {
     const running = new Map<number, Promise<void>>();
     const faults = this.#faults.filter(({ losesData }) => !losesData);
     this.#print('storm');
@@ -216,7 +219,7 @@ export class FaultSchedule {
     }
   }
 
-  #draw(): Fault {
+  #drawFault(): Fault {
     if (this.#remainingFaults.length === 0)
       this.#remainingFaults = this.#faults.flatMap((fault) =>
         Array.from({ length: fault.weight }, () => fault),

@@ -59,10 +59,10 @@ export class GroupReaders {
       const topics = [...new Set(this.#context.partitions.map(({ topic }) => topic))];
       const options = { bootstrap: this.#context.bootstrap, groupId: GROUP, topics, ...TIMEOUTS };
       const member = new GroupMember(this.#context.ports, options);
-      const untilMs = performance.now() + random.between(LIFETIME_MS.min, LIFETIME_MS.max);
+      const leaveAtMs = performance.now() + random.between(LIFETIME_MS.min, LIFETIME_MS.max);
       try {
-        while (!this.#isStopped && performance.now() < untilMs)
-          await this.#readGeneration(member, `${actor}.${incarnation}`, untilMs);
+        while (!this.#isStopped && performance.now() < leaveAtMs)
+          await this.#readGeneration(member, `${actor}.${incarnation}`, leaveAtMs);
         await member.leave();
       } catch (error) {
         // The member is replaced, and its successor redoes any work that failed or has an unknown outcome.
@@ -74,18 +74,18 @@ export class GroupReaders {
   }
 
   /** Joins the group and consumes from the committed offsets until the next rebalance. */
-  async #readGeneration(member: GroupMember, actor: string, untilMs: number): Promise<void> {
+  async #readGeneration(member: GroupMember, actor: string, leaveAtMs: number): Promise<void> {
     const assigned = await member.join();
     const committed = await this.#fetchCommitted(actor);
     if (committed === null) return;
     const reader = new PartitionReader(this.#context);
     try {
       reader.assign(assigned.map((item) => ({ ...item, offset: committed.get(nameOf(item)) ?? 0 })));
-      let commitMs = performance.now() + COMMIT_EVERY_MS;
-      while (!member.mustRejoin && !this.#isStopped && performance.now() < untilMs) {
+      let nextCommitMs = performance.now() + COMMIT_EVERY_MS;
+      while (!member.mustRejoin && !this.#isStopped && performance.now() < leaveAtMs) {
         await reader.poll();
-        if (performance.now() < commitMs) continue;
-        commitMs = performance.now() + COMMIT_EVERY_MS;
+        if (performance.now() < nextCommitMs) continue;
+        nextCommitMs = performance.now() + COMMIT_EVERY_MS;
         await this.#commit(member, actor, assigned, reader);
       }
     } finally {
@@ -106,7 +106,7 @@ export class GroupReaders {
     const request = this.#recordRequest(
       'commit',
       actor,
-      new Map(offsets.map((item) => [nameOf(item), textOf(item.offset)])),
+      new Map(offsets.map((item) => [nameOf(item), offsetToString(item.offset)])),
     );
     try {
       // A rejection is inconclusive: an earlier attempt that got no response may have succeeded.
@@ -127,7 +127,7 @@ export class GroupReaders {
       this.#recordResponse(
         request,
         'accepted',
-        new Map(names.map((name) => [name, textOf(fetched.get(name))])),
+        new Map(names.map((name) => [name, offsetToString(fetched.get(name))])),
       );
       return fetched;
     } catch (error) {
@@ -177,8 +177,8 @@ export class GroupReaders {
   }
 }
 
-function textOf(offset: number): string;
-function textOf(offset: number | undefined): string | null;
-function textOf(offset: number | undefined): string | null {
+function offsetToString(offset: number): string;
+function offsetToString(offset: number | undefined): string | null;
+function offsetToString(offset: number | undefined): string | null {
   return offset === undefined ? null : String(offset);
 }

@@ -21,7 +21,7 @@ const MAX_VIOLATIONS = 20;
 export class History {
   readonly #checkers: readonly Checker[];
   /** Whether each producer is idempotent, by producer number. */
-  readonly #producers: boolean[] = [];
+  readonly #isIdempotent: boolean[] = [];
   /** Keys of records that were acknowledged without an offset, by partition. */
   readonly #ackedWithoutOffset = new Map<PartitionName, Set<string>>();
   readonly #violations: Violation[] = [];
@@ -40,7 +40,7 @@ export class History {
       new ConsumedRecordsChecker(),
       new OffsetConsistencyChecker(),
       new ProducerOrderChecker(),
-      new IdempotenceChecker((producer) => this.#producers[producer] === true),
+      new IdempotenceChecker((producer) => this.#isIdempotent[producer] === true),
       new ValidReadsChecker(),
       new PartitionIsolationChecker(),
       new CommittedOffsetsChecker(null),
@@ -71,7 +71,7 @@ export class History {
 
   /** Registers a producer and returns its number. */
   addProducer(isIdempotent: boolean): number {
-    return this.#producers.push(isIdempotent) - 1;
+    return this.#isIdempotent.push(isIdempotent) - 1;
   }
 
   /** Whether any record of the producer has been consumed. */
@@ -93,7 +93,7 @@ export class History {
     }
     if (event.kind === 'group-response' && event.request.api === 'commit' && event.outcome === 'accepted')
       this.#commitCount++;
-    for (const checker of this.#checkers) this.#collectViolation(() => checker.on(event));
+    for (const checker of this.#checkers) this.#collectViolation(() => checker.onEvent(event));
     if (event.kind === 'audit')
       this.#collectViolation(() =>
         this.#checkAckedWithoutOffset(

@@ -58,13 +58,13 @@ export interface LoadPlan {
    * Rate multiplier for the built-in producers and the rereader. Values below 1 leave more CPU time to the
    * nodes.
    */
-  readonly pace?: number;
+  readonly rateMultiplier?: number;
 }
 
 /** The producers and consumers of a run. */
 export class Load {
   readonly partitions: readonly LoadedPartition[];
-  readonly clock = new AckTimer();
+  readonly ackTimer = new AckTimer();
   readonly #context: ReaderContext;
   readonly #closePorts: () => Promise<void>;
   readonly #producers: readonly BuiltInProducer[];
@@ -77,7 +77,11 @@ export class Load {
     testbed: Testbed,
     history: History,
     partitions: readonly LoadedPartition[],
-    { clients, random, pace }: Omit<LoadPlan, 'pace'> & { readonly pace: number },
+    {
+      clients,
+      random,
+      rateMultiplier,
+    }: Omit<LoadPlan, 'rateMultiplier'> & { readonly rateMultiplier: number },
   ) {
     const bootstrap = testbed.cluster.bootstrap.split(',');
     const { ports, close } = realPorts();
@@ -86,13 +90,18 @@ export class Load {
     this.#context = { ports, bootstrap, history, partitions, epochsRead: new Map() };
     this.#producers = PRODUCERS.map(
       (plan) =>
-        new BuiltInProducer({ ...plan, everyMs: plan.everyMs / pace }, this.#context, history, this.clock),
+        new BuiltInProducer(
+          { ...plan, everyMs: plan.everyMs / rateMultiplier },
+          this.#context,
+          history,
+          this.ackTimer,
+        ),
     );
     this.#thirdParty = clients.map(
       (client) => new ThirdPartyProducer(client, testbed.cluster.bootstrap, client.name, history),
     );
     this.#tailingReader = new TailingReader(this.#context);
-    this.#rereader = new Rereader(this.#context, this.#tailingReader, random.fork(), pace);
+    this.#rereader = new Rereader(this.#context, this.#tailingReader, random.fork(), rateMultiplier);
     this.#group = new GroupReaders(this.#context, GROUP_MEMBERS, random.fork());
   }
 
@@ -100,7 +109,7 @@ export class Load {
   static async start(
     testbed: Testbed,
     history: History,
-    { clients, random, pace = 1 }: LoadPlan,
+    { clients, random, rateMultiplier = 1 }: LoadPlan,
   ): Promise<Load> {
     const topics = [...TOPICS, ...clients.map(({ name }) => ({ name, partitions: 1, configs: {} }))];
     const { replicationFactor } = testbed.plan;
@@ -119,7 +128,7 @@ export class Load {
         mix: clients.find((client) => client.name === name)?.mix ?? MIXED,
       })),
     );
-    return new Load(testbed, history, partitions, { clients, random, pace });
+    return new Load(testbed, history, partitions, { clients, random, rateMultiplier });
   }
 
   /** Stops producing, waits for in-flight records to be acknowledged, then rereads every partition. */

@@ -10,7 +10,7 @@ import {
   writeSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { system } from './system.ts';
+import { runSystemCommand } from './system.ts';
 
 /** The image is a sparse file, so it uses no disk space until it is written. */
 const SIZE_BYTES = 32 * 1024 ** 3;
@@ -37,8 +37,8 @@ export class NodeDisk {
     mkdirSync(path, { recursive: true });
     writeFileSync(image, '');
     truncateSync(image, SIZE_BYTES);
-    system('mkfs.ext4', ['-q', '-m', '0', image]);
-    system('mount', ['-o', 'loop', image, path]);
+    runSystemCommand('mkfs.ext4', ['-q', '-m', '0', image]);
+    runSystemCommand('mount', ['-o', 'loop', image, path]);
     rmSync(join(path, 'lost+found'), { recursive: true });
     return new NodeDisk(path);
   }
@@ -65,7 +65,7 @@ export class NodeDisk {
 
   /** Not needed in a mount namespace that is destroyed at the end of the run. */
   unmount(): void {
-    system('umount', ['--lazy', this.path]);
+    runSystemCommand('umount', ['--lazy', this.path]);
   }
 
   #ballast(name: string): string {

@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { ApiKey } from '../../src/protocol/api-keys.ts';
-import { system } from './system.ts';
+import { runSystemCommand } from './system.ts';
 
 /** Where `ip netns` stores named namespaces. */
 const NETNS_DIRECTORY = '/run/netns';
@@ -41,7 +41,7 @@ export class NodeNetwork {
   static create(ids: readonly number[], directory: string): NodeNetwork {
     const network = new NodeNetwork(ids, directory);
     mkdirSync(NETNS_DIRECTORY, { recursive: true });
-    system('mount', ['-t', 'tmpfs', 'tmpfs', NETNS_DIRECTORY]);
+    runSystemCommand('mount', ['-t', 'tmpfs', 'tmpfs', NETNS_DIRECTORY]);
     ip('link set lo up');
     ip(`link add ${BRIDGE} type bridge`);
     ip(`addr add ${CLIENT_ADDRESS}/24 dev ${BRIDGE}`);
@@ -58,8 +58,8 @@ export class NodeNetwork {
     for (const id of [null, ...ids]) network.#writeHosts(id, 'w');
     const resolver = join(directory, 'resolv.conf');
     writeFileSync(resolver, `nameserver ${SILENT_RESOLVER}\noptions timeout:5 attempts:2\n`);
-    system('mount', ['--bind', resolver, '/etc/resolv.conf']);
-    system('mount', ['--bind', network.#hostsFile(null), '/etc/hosts']);
+    runSystemCommand('mount', ['--bind', resolver, '/etc/resolv.conf']);
+    runSystemCommand('mount', ['--bind', network.#hostsFile(null), '/etc/hosts']);
     return network;
   }
 
@@ -104,7 +104,7 @@ export class NodeNetwork {
 
   /** Matches all traffic to and from the given nodes. */
   trafficWith(ids: readonly number[]): DropRules {
-    const peers = this.#setOf(ids);
+    const peers = this.#addressSet(ids);
     return { input: [`ip saddr ${peers}`], output: [`ip daddr ${peers}`] };
   }
 
@@ -115,7 +115,7 @@ export class NodeNetwork {
 
   /** Matches the connections that a node opens to its peers (outbound) or accepts from them (inbound). */
   connections(id: number, direction: 'outbound' | 'inbound'): DropRules {
-    const peers = this.#setOf(this.#ids.filter((other) => other !== id));
+    const peers = this.#addressSet(this.#ids.filter((other) => other !== id));
     const [received, sent] = direction === 'outbound' ? ['sport', 'dport'] : ['dport', 'sport'];
     return {
       input: [`ip saddr ${peers} tcp ${received} ${LISTENER_PORTS}`],
@@ -143,12 +143,12 @@ export class NodeNetwork {
     };
   }
 
-  #setOf(ids: readonly number[]): string {
+  #addressSet(ids: readonly number[]): string {
     return `{ ${ids.map((id) => this.addressOf(id)).join(', ')} }`;
   }
 
   #run(id: number, ...command: readonly string[]): string {
-    return system('nsenter', [`--net=${NETNS_DIRECTORY}/node${id}`, ...command]);
+    return runSystemCommand('nsenter', [`--net=${NETNS_DIRECTORY}/node${id}`, ...command]);
   }
 
   /** @param reader null for the clients */
@@ -168,5 +168,5 @@ export class NodeNetwork {
 }
 
 function ip(commandLine: string): void {
-  system('ip', commandLine.split(' '));
+  runSystemCommand('ip', commandLine.split(' '));
 }

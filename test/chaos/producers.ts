@@ -42,23 +42,23 @@ export class AckTimer {
 export class BuiltInProducer {
   readonly #plan: ProducerPlan;
   readonly #history: History;
-  readonly #clock: AckTimer;
-  readonly #number: number;
+  readonly #ackTimer: AckTimer;
+  readonly #producerNumber: number;
   readonly #producer: Producer;
   readonly #timer: NodeJS.Timeout;
-  #next = 0;
+  #nextRecordNumber = 0;
   #inFlight = 0;
 
   constructor(
     plan: ProducerPlan,
     { ports, bootstrap }: { readonly ports: ClientPorts; readonly bootstrap: readonly string[] },
     history: History,
-    clock: AckTimer,
+    ackTimer: AckTimer,
   ) {
     this.#plan = plan;
     this.#history = history;
-    this.#clock = clock;
-    this.#number = history.addProducer(plan.isIdempotent);
+    this.#ackTimer = ackTimer;
+    this.#producerNumber = history.addProducer(plan.isIdempotent);
     this.#producer = new Producer(ports, {
       bootstrap,
       idempotent: plan.isIdempotent,
@@ -73,7 +73,7 @@ export class BuiltInProducer {
 
   /** Display name for messages. */
   get name(): string {
-    return `producer ${this.#number} in ${this.#plan.topic}-${this.#plan.partition}`;
+    return `producer ${this.#producerNumber} in ${this.#plan.topic}-${this.#plan.partition}`;
   }
 
   /** Number of records that have neither been acknowledged nor failed. */
@@ -95,7 +95,7 @@ export class BuiltInProducer {
     const { topic, partition, burst } = this.#plan;
     if (this.#inFlight >= burst) return;
     for (let i = 0; i < burst; i++) {
-      const record = { producer: this.#number, number: this.#next++ };
+      const record = { producer: this.#producerNumber, number: this.#nextRecordNumber++ };
       const sentMs = performance.now();
       this.#inFlight++;
       const value = sizedValue(record.number, MIXED);
@@ -111,7 +111,7 @@ export class BuiltInProducer {
           this.#history.emit({ kind: 'abandoned', partition: name, record });
           return;
         }
-        this.#clock.onAcknowledged(sentMs);
+        this.#ackTimer.onAcknowledged(sentMs);
         // A duplicate whose batch is no longer in the broker's producer state is acknowledged without an
         // offset.
         if (offset < 0) this.#history.acknowledgedWithoutOffset(name, record);

@@ -121,7 +121,7 @@ export class PartitionReader {
           detail: `expected offset ${expected}, got ${view.offset}`,
         });
       this.#expectedOffsets.set(name, view.offset + 1);
-      const record = identityOf(view, loaded.mix);
+      const record = parseRecordIdentity(view, loaded.mix);
       if (record === null) {
         const detail = `the record at offset ${view.offset} is corrupt`;
         history.emit({ kind: 'invalid-read', partition: name, detail });
@@ -131,7 +131,7 @@ export class PartitionReader {
   }
 }
 
-function identityOf({ key, value }: RecordView, mix: SizeMix): RecordIdentity | null {
+function parseRecordIdentity({ key, value }: RecordView, mix: SizeMix): RecordIdentity | null {
   const record = key === null ? null : parseRecordKey(key.toString());
   return record !== null && parseSizedValue(value, mix) === record.number ? record : null;
 }
@@ -196,8 +196,8 @@ export class Rereader {
   #isStopped = false;
 
   /** @param rateMultiplier values below 1 lengthen the pauses */
-  constructor(context: ReaderContext, tailingReader: TailingReader, random: Random, pace: number) {
-    this.#done = this.#run(context, tailingReader, random, REREAD_PAUSE_MS / pace);
+  constructor(context: ReaderContext, tailingReader: TailingReader, random: Random, rateMultiplier: number) {
+    this.#done = this.#run(context, tailingReader, random, REREAD_PAUSE_MS / rateMultiplier);
   }
 
   async stop(): Promise<void> {

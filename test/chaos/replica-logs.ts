@@ -38,10 +38,12 @@ export function compareReplicas(
     batchCount += first.batches.length;
     for (const { id, batches } of others) {
       const length = Math.max(batches.length, first.batches.length);
-      const at = Array.from({ length }, (_, i) => i).find((i) => batches[i] !== first.batches[i]);
-      if (at === undefined) continue;
-      const difference = `"${first.batches[at]}" on node ${first.id} and "${batches[at]}" on node ${id}`;
-      history.report('all replicas are equal', `${name}, batch ${at}: ${difference}`);
+      const firstDifference = Array.from({ length }, (_, i) => i).find(
+        (i) => batches[i] !== first.batches[i],
+      );
+      if (firstDifference === undefined) continue;
+      const difference = `"${first.batches[firstDifference]}" on node ${first.id} and "${batches[firstDifference]}" on node ${id}`;
+      history.report('all replicas are equal', `${name}, batch ${firstDifference}: ${difference}`);
     }
   }
   return batchCount;
@@ -79,9 +81,10 @@ export function* readBatches(
   const segments = readdirSync(path).filter((name) => /^\d{20}\.log$/.test(name));
   for (const segment of segments.sort()) {
     const bytes = readFileSync(join(path, segment));
-    for (let at = 0; at + BATCH_HEADER_BYTES <= bytes.length; at += view.sizeBytes) {
-      view.at(bytes, at);
-      const isValid = at + view.sizeBytes <= bytes.length && isCrcValid(compute, bytes, at, view.sizeBytes);
+    for (let position = 0; position + BATCH_HEADER_BYTES <= bytes.length; position += view.sizeBytes) {
+      view.at(bytes, position);
+      const isValid =
+        position + view.sizeBytes <= bytes.length && isCrcValid(compute, bytes, position, view.sizeBytes);
       yield { view, isValid };
       if (!isValid) break;
     }

@@ -177,7 +177,7 @@ export class Testbed {
   }
 
   /** Wraps a program so that it runs in the node's network namespace. */
-  onNode(program: NodeProgram, id: number): NodeProgram {
+  inNamespaceOf(program: NodeProgram, id: number): NodeProgram {
     return inNamespace(program, this.network, id);
   }
 
@@ -212,10 +212,10 @@ export class Testbed {
    * every broker, because one that was partitioned away still reports stale state.
    */
   async unhealthyPartitions(): Promise<string[] | null> {
-    const views = await Promise.all(
+    const reports = await Promise.all(
       this.cluster.bootstrap.split(',').map((address) => this.#unhealthyPartitionsAt(address)),
     );
-    return views.includes(null) ? null : [...new Set(views.flatMap((view) => view ?? []))];
+    return reports.includes(null) ? null : [...new Set(reports.flatMap((view) => view ?? []))];
   }
 
   async #unhealthyPartitionsAt(address: string): Promise<string[] | null> {

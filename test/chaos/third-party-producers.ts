@@ -157,27 +157,27 @@ export class ThirdPartyProducer {
     const { command, args, mix, sendsImmediately } = this.#client;
     const producer = this.#history.addProducer(true);
     const keyOf = (record: number) => `${recordKey({ producer, number: record })}${SEPARATOR}`;
-    const lines = new LineProducer(command, args(this.#bootstrap, this.#topic), mix, { keyOf });
-    this.#current = lines;
+    const lineProducer = new LineProducer(command, args(this.#bootstrap, this.#topic), mix, { keyOf });
+    this.#current = lineProducer;
     let failure: unknown = null;
     try {
       // Wait for the first record. Without producer state, the broker could accept the second batch and then
       // reject the first.
-      await lines.feed(1);
-      while (sendsImmediately && !this.#history.hasSeen(producer) && !lines.hasFailed)
+      await lineProducer.feed(1);
+      while (sendsImmediately && !this.#history.hasSeen(producer) && !lineProducer.hasFailed)
         await sleep(POLL_INTERVAL_MS);
       for (let i = 0; i < FEED.times && !this.#isDraining; i++) {
-        await lines.feed(FEED.records);
+        await lineProducer.feed(FEED.records);
         await sleep(FEED.everyMs);
       }
-      await lines.finish();
+      await lineProducer.finish();
     } catch (error) {
       failure = error;
     }
     this.#current = null;
     if (this.#isClosed) return;
     const partition = `${this.#topic}-0`;
-    for (let i = 0; i < lines.count; i++) {
+    for (let i = 0; i < lineProducer.count; i++) {
       const record = { producer, number: i };
       if (failure === null) this.#history.acknowledgedWithoutOffset(partition, record);
       else this.#history.emit({ kind: 'abandoned', partition, record });

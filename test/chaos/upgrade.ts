@@ -20,7 +20,7 @@ export async function rollingUpgrade(
 ): Promise<void> {
   const { cluster, ids } = testbed;
   const pauseMs = durationMs / (ids.length + 1);
-  const work = async (): Promise<void> => {
+  const runStep = async (): Promise<void> => {
     const versions = cluster.nodes.map((node) => `${node.id}: ${node.program.name}`).join(', ');
     console.log(`running with ${versions}`);
     await sleep(pauseMs);
@@ -31,8 +31,8 @@ export async function rollingUpgrade(
         history.report('mixed versions interoperate', `topic ${name}: ${error.message}`),
       );
   };
-  await work();
-  await rollingRestartWith(testbed, program, history, work);
+  await runStep();
+  await rollingRestartWith(testbed, program, history, runStep);
 }
 
 /**
@@ -43,15 +43,15 @@ export async function rollingRestartWith(
   testbed: Testbed,
   program: NodeProgram,
   history: History,
-  work: () => Promise<void>,
+  afterEachNode: () => Promise<void>,
 ): Promise<void> {
   for (const node of testbed.cluster.nodes) {
     const { code, signal } = await node.process.stop(STOP_TIMEOUT_MS);
     if (!CLEAN_EXIT_CODES.includes(code))
       history.report('nodes shut down cleanly', `node ${node.id} exited with ${signal ?? `code ${code}`}`);
-    node.changeProgram(testbed.onNode(program, node.id));
+    node.changeProgram(testbed.inNamespaceOf(program, node.id));
     await node.process.start();
     await testbed.waitUntilInSync(IN_SYNC_TIMEOUT_MS);
-    await work();
+    await afterEachNode();
   }
 }

@@ -18,7 +18,7 @@ const WAIT = { timeoutMs: 20_000, intervalMs: 25 };
  * Starts a broker on a new pseudo-terminal, then closes the terminal. Returns null if `script` is not
  * installed.
  */
-async function closeTerminal(t: TestContext, prefix: string) {
+async function startAndCloseTerminal(t: TestContext, prefix: string) {
   const script = toolOrSkip(t, 'script');
   if (script === null) return null;
   const port = await freePort();
@@ -38,17 +38,17 @@ async function closeTerminal(t: TestContext, prefix: string) {
   t.after(() => existsSync(`/proc/${pid}`) && process.kill(pid, 'SIGKILL'));
   await eventually('the broker responds', () => isResponsive(port), WAIT);
   terminal.kill('SIGKILL');
-  const isClean = () => existsSync(`${directory}/.kafka_cleanshutdown`);
-  return { pid, port, isClean };
+  const hasShutDownCleanly = () => existsSync(`${directory}/.kafka_cleanshutdown`);
+  return { pid, port, hasShutDownCleanly };
 }
 
 test('a broker shuts down cleanly when its terminal is closed', async (t) => {
-  const broker = await closeTerminal(t, '');
-  if (broker !== null) await eventually('a clean shutdown', broker.isClean, WAIT);
+  const broker = await startAndCloseTerminal(t, '');
+  if (broker !== null) await eventually('a clean shutdown', broker.hasShutDownCleanly, WAIT);
 });
 
 test('a broker started with nohup outlives its terminal', async (t) => {
-  const broker = await closeTerminal(t, 'nohup');
+  const broker = await startAndCloseTerminal(t, 'nohup');
   if (broker === null) return;
   await sleep(1000);
   assert.equal(await isResponsive(broker.port), true);
@@ -56,5 +56,5 @@ test('a broker started with nohup outlives its terminal', async (t) => {
   await sleep(500);
   assert.equal(await isResponsive(broker.port), true);
   process.kill(broker.pid, 'SIGTERM');
-  await eventually('a clean shutdown', broker.isClean, WAIT);
+  await eventually('a clean shutdown', broker.hasShutDownCleanly, WAIT);
 });

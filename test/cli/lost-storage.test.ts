@@ -8,7 +8,7 @@ import { expectErrors } from '../harness/error-guard.ts';
 import { prepareOdradek } from '../harness/brokers/odradek-broker.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 
-const END_TIMEOUT_MS = 20_000;
+const EXIT_TIMEOUT_MS = 20_000;
 
 expectErrors(/(?:find|access) \S+: ENOENT/);
 
@@ -19,7 +19,7 @@ test('the process logs the reason and exits with status 1 when its data director
   t.after(() => broker.process.dispose());
   await broker.process.start();
   rmSync(broker.dataDirectory, { recursive: true });
-  assert.deepEqual(await broker.process.waitForExit(END_TIMEOUT_MS), { code: 1, signal: null });
+  assert.deepEqual(await broker.process.waitForExit(EXIT_TIMEOUT_MS), { code: 1, signal: null });
   assert.match(broker.process.lines.join('\n'), /All log directories have failed.*"node\.storage_failed"/);
 });
 
@@ -36,7 +36,7 @@ test('the broker survives losing one of two log directories, but not the metadat
   await assert.rejects(broker.process.waitForExit(1500), /did not exit within/);
   await broker.process.start();
   rmSync(metadata as string, { recursive: true });
-  assert.deepEqual(await broker.process.waitForExit(END_TIMEOUT_MS), { code: 1, signal: null });
+  assert.deepEqual(await broker.process.waitForExit(EXIT_TIMEOUT_MS), { code: 1, signal: null });
   assert.match(broker.process.lines.join('\n'), /The metadata log directory has failed/);
 });
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { Broker, type Cluster } from '../../src/index.ts';
 import { Cli } from '../harness/clients/cli.ts';
-import { untilHolds } from '../harness/wait.ts';
+import { retryUntilPasses } from '../harness/wait.ts';
 
 const LEADER_RATE = 'leader.replication.throttled.rate';
 
@@ -29,7 +29,7 @@ async function throttleOf(cli: Cli, kind: string, name: string): Promise<string>
 test('reassign cancels nothing in a dry run, waits for an earlier reassignment, and preserves manual throttles', async (t) => {
   const { cli } = await start(t);
   await cli.text(['configs', 'alter', 'broker', '3', '-c', `${LEADER_RATE}=70000000`]);
-  await untilHolds(async () => assert.equal(await throttleOf(cli, 'broker', '3'), 'leader 70000000'));
+  await retryUntilPasses(async () => assert.equal(await throttleOf(cli, 'broker', '3'), 'leader 70000000'));
   assert.match(
     (await cli.call(['topics', 'reassign', '--status'])).stderr,
     /this command did not set\. Use --remove-throttle/,
@@ -47,21 +47,21 @@ test('reassign cancels nothing in a dry run, waits for an earlier reassignment, 
   // reassignment completes.
   await cli.text(['topics', 'reassign', '--all', '--away-from', '3', '--throttle', '2000000']);
   assert.deepEqual(await cli.json(['topics', 'reassign', '--status']), []);
-  await untilHolds(async () => assert.equal(await throttleOf(cli, 'broker', '3'), 'leader 70000000'));
-  await untilHolds(async () => assert.equal(await throttleOf(cli, 'broker', '2'), ''));
-  await untilHolds(async () => assert.equal(await throttleOf(cli, 'topic', 'orders'), ''));
+  await retryUntilPasses(async () => assert.equal(await throttleOf(cli, 'broker', '3'), 'leader 70000000'));
+  await retryUntilPasses(async () => assert.equal(await throttleOf(cli, 'broker', '2'), ''));
+  await retryUntilPasses(async () => assert.equal(await throttleOf(cli, 'topic', 'orders'), ''));
 
   const remove = ['topics', 'reassign', '--remove-throttle'];
   assert.match((await cli.failure([...remove, '--brokers', '2'])).stderr, /applies to the whole cluster/);
   assert.equal(await cli.text([...remove, '--dry-run']), 'Would remove the throttle from broker 3.\n');
   assert.equal(await cli.text(remove), 'Removed the throttle from broker 3.\n');
-  await untilHolds(async () => assert.equal(await throttleOf(cli, 'broker', '3'), ''));
+  await retryUntilPasses(async () => assert.equal(await throttleOf(cli, 'broker', '3'), ''));
 });
 
 test('unregistering the broker with the only replica of a partition requires --force', async (t) => {
   const { cluster, cli } = await start(t);
   await cluster.nodes[2]?.stop();
-  await untilHolds(async () => {
+  await retryUntilPasses(async () => {
     const { code, stderr } = await cli.failure(['cluster', 'unregister', '3']);
     assert.match(stderr, /broker 3 may have the only complete replica of orders:0/);
     assert.equal(code, 1);
@@ -85,7 +85,7 @@ test('reassign fails if the reassignment it is waiting for is canceled', async (
   const pendingResult = cli.failure(reassignArgs);
   // Without --dry-run, --status removes a throttle that is set but whose reassignment is not yet submitted.
   const status = ['topics', 'reassign', '--status', '--dry-run'];
-  await untilHolds(async () => assert.match(await cli.text(status), /^orders/m));
+  await retryUntilPasses(async () => assert.match(await cli.text(status), /^orders/m));
   await cli.text(['topics', 'reassign', '--cancel']);
   const { code, stderr } = await pendingResult;
   assert.match(stderr, /the reassignment of orders:0 was canceled or replaced/);

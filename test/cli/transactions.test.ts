@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { BrokerHarness } from '../broker/helpers/broker-harness.ts';
 import { TRANSACTION_V2, TransactionalProducer } from '../broker/helpers/transactional-producer.ts';
-import { realWorld } from '../broker/helpers/worlds.ts';
+import { createRealEnv } from '../broker/helpers/worlds.ts';
 import { Cli } from '../harness/clients/cli.ts';
 
 /**
@@ -14,9 +14,9 @@ import { Cli } from '../harness/clients/cli.ts';
 const UNVERIFIED_PRODUCE = 11;
 
 test('odradek transactions lists and describes transactions, and finds and aborts hanging ones', async (t) => {
-  const world = realWorld('portable');
-  t.after(() => world.end());
-  const harness = await BrokerHarness.open(world, {
+  const env = createRealEnv('portable');
+  t.after(() => env.end());
+  const harness = await BrokerHarness.open(env, {
     'transaction.partition.verification.enable': 'false',
     'odradek.admin.port': '0',
   });
@@ -48,7 +48,7 @@ test('odradek transactions lists and describes transactions, and finds and abort
   assert.deepEqual([invalidState.code, unknown.code], [2, 1]);
   assert.match(unknown.stderr, /unknown-id/);
 
-  const { body: metrics } = await world.http(harness.broker, '/metrics');
+  const { body: metrics } = await env.http(harness.broker, '/metrics');
   assert.match(metrics, /^odradek_transactional_ids 2$/m);
   assert.match(metrics, /^odradek_open_transactions 1$/m);
   assert.match(metrics, /^odradek_partitions_with_late_transactions_count 0$/m);

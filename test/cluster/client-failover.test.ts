@@ -8,7 +8,7 @@ import { cliOf, rollingKill, prepareCluster, REPLICATED } from './odradek-cluste
 
 const PARTITIONS = 6;
 /** Maximum number of records in flight, which amounts to several batches per partition. */
-const WINDOW = 600;
+const MAX_IN_FLIGHT = 600;
 const TOPIC = 'lines';
 
 /**
@@ -25,14 +25,14 @@ function valueAt(partition: number, offset: number): string {
  */
 async function write(producer: Producer, isStopped: () => boolean): Promise<number> {
   const sent: Promise<void>[] = [];
-  while (!isStopped() || sent.length < 10 * WINDOW) {
+  while (!isStopped() || sent.length < 10 * MAX_IN_FLIGHT) {
     const partition = sent.length % PARTITIONS;
     const expected = Math.floor(sent.length / PARTITIONS);
     const record = producer.send({ topic: TOPIC, partition, value: valueAt(partition, expected) });
     sent.push(
       record.then(({ offset }) => assert.equal(offset, expected, `offset in partition ${partition}`)),
     );
-    await sent[sent.length - WINDOW];
+    await sent[sent.length - MAX_IN_FLIGHT];
   }
   await Promise.all(sent);
   return sent.length;

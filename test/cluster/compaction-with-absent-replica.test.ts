@@ -31,7 +31,7 @@ test('every replica keeps a tombstone until all assigned replicas have it', asyn
   await compact();
   assert.deepEqual([1, 2].map(offsetsOn), [[1], [1]]);
   await cluster.startNode(3);
-  await cluster.until('the replica is in sync', () => cluster.partition('t').isr.length === 3);
+  await cluster.waitUntil('the replica is in sync', () => cluster.partition('t').isr.length === 3);
   await compact();
   assert.deepEqual([1, 2, 3].map(offsetsOn), [[], [], []]);
 });

@@ -85,7 +85,7 @@ async function sumMetric(cluster: NodeCluster, name: string): Promise<number> {
 }
 
 /** Makes the node the partition's leader, retrying until it is in sync and can be elected. */
-async function makeLeader(cluster: NodeCluster, id: number): Promise<void> {
+async function moveLeadershipTo(cluster: NodeCluster, id: number): Promise<void> {
   const { ports, close } = realPorts();
   const admin = new Admin(ports, { bootstrap: [cluster.node(id).process.bootstrap] });
   const replicas = [id, ...[1, 2, 3].filter((other) => other !== id)];
@@ -110,7 +110,7 @@ test('corruption at different offsets of every replica is repaired under load, a
   for (const offset of [3, 11]) corruptBatch(cluster, 2, { topic: TOPIC, offset });
   corruptBatch(cluster, 3, { topic: TOPIC, offset: 6 });
   for (const id of [1, 2, 3]) {
-    await makeLeader(cluster, id);
+    await moveLeadershipTo(cluster, id);
     await eventually(
       'no replica is still corrupt',
       async () => {
@@ -136,7 +136,7 @@ test('a replica whose log was truncated after a clean shutdown stays out of the 
   const lines = Array.from({ length: 50 }, (_, i) => `${i} ${'x'.repeat(i * 100)}`);
   for (const half of [lines.slice(0, 25), lines.slice(25)])
     await cliOf(cluster, 1).text(['produce', TOPIC], { input: `${half.join('\n')}\n` });
-  await makeLeader(cluster, 3);
+  await moveLeadershipTo(cluster, 3);
   await cluster.node(3).process.stop();
   const last = segmentsOf(cluster, 3, TOPIC).at(-1) ?? '';
   truncateSync(last, statSync(last).size - 10);
@@ -149,7 +149,7 @@ test('a replica whose log was truncated after a clean shutdown stays out of the 
     CLUSTER_WAIT,
   );
   assert.equal(await sumMetric(cluster, 'corrupt_replicas_total'), 1);
-  await makeLeader(cluster, 3);
+  await moveLeadershipTo(cluster, 3);
   const read = await cliOf(cluster, 3).text(['consume', TOPIC]);
   assert.deepEqual(read.trimEnd().split('\n'), lines);
 });

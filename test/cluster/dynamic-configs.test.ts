@@ -31,7 +31,7 @@ test('changing num.replica.fetchers redistributes partitions over the new number
    * Changes the config under load, then infers the number of fetchers from the rate of idle fetches, each of
    * which waits 500 ms.
    */
-  const fetchersWith = async (fetchers: number): Promise<number> => {
+  const measureFetchersAfterSetting = async (fetchers: number): Promise<number> => {
     const changes = [
       { name: 'num.replica.fetchers', operation: ConfigOperation.SET, value: String(fetchers) },
     ];
@@ -43,7 +43,7 @@ test('changing num.replica.fetchers redistributes partitions over the new number
     // In 10 s, each idle fetcher sends 20 fetches.
     return Math.round((counters.fetchesDelayed - before) / 20);
   };
-  for (const fetchers of [2, 4, 2, 1]) assert.equal(await fetchersWith(fetchers), fetchers);
+  for (const fetchers of [2, 4, 2, 1]) assert.equal(await measureFetchersAfterSetting(fetchers), fetchers);
   for (const partition of PARTITIONS)
     assert.equal(follower.partition('t', partition)?.log?.logEndOffset, rounds);
   assert.equal(follower.counters.failedReplicaFetches, 0);

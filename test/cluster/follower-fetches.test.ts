@@ -25,7 +25,7 @@ interface FetchOptions {
   readonly rack?: string;
   readonly maxWaitMs?: number;
   readonly leaderEpoch?: number;
-  readonly committed?: boolean;
+  readonly readCommitted?: boolean;
 }
 
 /** Three nodes in different racks with a single-partition topic and a connection to each node. */
@@ -72,11 +72,11 @@ class RackCluster {
   }
 
   async fetch(nodeId: number, fetchOffset: number, options: FetchOptions = {}): Promise<PartitionResponse> {
-    const { version = 12, rack = '', maxWaitMs = 0, leaderEpoch = -1, committed = false } = options;
+    const { version = 12, rack = '', maxWaitMs = 0, leaderEpoch = -1, readCommitted = false } = options;
     const response = await this.#client(nodeId).call(Fetch, version, {
       maxWaitMs,
       minBytes: 1,
-      isolationLevel: committed ? 1 : 0,
+      isolationLevel: readCommitted ? 1 : 0,
       ...(version >= 11 ? { rackId: rack } : {}),
       topics: [
         {
@@ -132,40 +132,46 @@ function valuesOf({ records }: PartitionResponse): string[] {
   return recordsIn(records).map(({ value }) => String(value).slice(0, 20));
 }
 
-async function checkRedirect(racks: RackCluster): Promise<void> {
-  const { leader, followers } = racks;
+async function checkRedirect(rackCluster: RackCluster): Promise<void> {
+  const { leader, followers } = rackCluster;
   const sizes = [1, 3_000, 70_000, 900_000];
-  for (const size of sizes) await racks.write([`${size} ${'x'.repeat(size)}`]);
-  await racks.write(['aborted'], 'abort');
-  await racks.write(Array.from({ length: 300 }, (_, i) => `${i} ${'y'.repeat(i * 10)}`));
-  const end = await racks.waitForStableOffset();
+  for (const size of sizes) await rackCluster.write([`${size} ${'x'.repeat(size)}`]);
+  await rackCluster.write(['aborted'], 'abort');
+  await rackCluster.write(Array.from({ length: 300 }, (_, i) => `${i} ${'y'.repeat(i * 10)}`));
+  const end = await rackCluster.waitForStableOffset();
 
   for (const follower of followers) {
-    const redirect = await racks.fetch(leader, 0, { rack: RACKS[follower] ?? '', maxWaitMs: LONG_WAIT_MS });
+    const redirect = await rackCluster.fetch(leader, 0, {
+      rack: RACKS[follower] ?? '',
+      maxWaitMs: LONG_WAIT_MS,
+    });
     assert.equal(redirect.preferredReadReplica, follower);
     assert.equal(redirect.records?.length, 0);
     assert.equal(redirect.highWatermark, end);
-    for (const committed of [false, true]) {
-      const fromFollower = await racks.fetch(follower, 0, { rack: RACKS[follower] ?? '', committed });
-      const fromLeader = await racks.fetch(leader, 0, { committed });
+    for (const readCommitted of [false, true]) {
+      const fromFollower = await rackCluster.fetch(follower, 0, {
+        rack: RACKS[follower] ?? '',
+        readCommitted,
+      });
+      const fromLeader = await rackCluster.fetch(leader, 0, { readCommitted });
       assert.equal(fromFollower.preferredReadReplica, -1);
       assert.equal(valuesOf(fromFollower).length, valuesOf(fromLeader).length);
       assert.deepEqual(fromFollower, fromLeader);
-      assert.equal(fromFollower.abortedTransactions?.length ?? 0, committed ? 1 : 0);
+      assert.equal(fromFollower.abortedTransactions?.length ?? 0, readCommitted ? 1 : 0);
     }
   }
   // The leader serves the fetch itself if the rack is its own, is empty, or has no replica.
   for (const rack of [RACKS[leader] ?? '', '', 'z'])
-    assert.ok(((await racks.fetch(leader, 0, { rack })).records?.length ?? 0) > 0, `rack ${rack}`);
+    assert.ok(((await rackCluster.fetch(leader, 0, { rack })).records?.length ?? 0) > 0, `rack ${rack}`);
 }
 
-async function checkRejections(racks: RackCluster): Promise<void> {
-  const { leader, followers } = racks;
-  await racks.write(['one', 'two']);
-  const end = await racks.waitForStableOffset();
+async function checkRejections(rackCluster: RackCluster): Promise<void> {
+  const { leader, followers } = rackCluster;
+  await rackCluster.write(['one', 'two']);
+  const end = await rackCluster.waitForStableOffset();
   const [follower = 0] = followers;
   const errorOf = async (id: number, offset: number, options: FetchOptions = {}) =>
-    errorName((await racks.fetch(id, offset, options)).errorCode);
+    errorName((await rackCluster.fetch(id, offset, options)).errorCode);
 
   // Fetch version 11 is the first that may be served by a follower.
   assert.equal(await errorOf(follower, end, { version: 11 }), 'NONE');
@@ -176,45 +182,45 @@ async function checkRejections(racks: RackCluster): Promise<void> {
   // No follower has this offset either, so the leader returns the error instead of redirecting.
   assert.equal(await errorOf(leader, end + 1, { rack: RACKS[follower] ?? '' }), 'OFFSET_OUT_OF_RANGE');
   assert.equal(await errorOf(follower, end, { leaderEpoch: 99 }), 'UNKNOWN_LEADER_EPOCH');
-  assert.equal(await racks.listOffsetsError(follower), 'NOT_LEADER_OR_FOLLOWER');
+  assert.equal(await rackCluster.listOffsetsError(follower), 'NOT_LEADER_OR_FOLLOWER');
 
   // DeleteRecords completes only after every live follower has advanced its log start offset.
-  await cliOf(racks.cluster, leader).text(['topics', 'trim', `${TOPIC}:0`, '--offset', '1', '--yes']);
+  await cliOf(rackCluster.cluster, leader).text(['topics', 'trim', `${TOPIC}:0`, '--offset', '1', '--yes']);
   for (const id of [leader, ...followers]) {
     assert.equal(await errorOf(id, 0), 'OFFSET_OUT_OF_RANGE', `node ${id}`);
-    const { errorCode, logStartOffset } = await racks.fetch(id, 1);
+    const { errorCode, logStartOffset } = await rackCluster.fetch(id, 1);
     assert.deepEqual([errorName(errorCode), logStartOffset], ['NONE', 1], `node ${id}`);
   }
 }
 
-async function checkDelayedFetch(racks: RackCluster): Promise<void> {
-  const { followers } = racks;
-  await racks.write(['first']);
-  let next = await racks.waitForStableOffset();
+async function checkDelayedFetch(rackCluster: RackCluster): Promise<void> {
+  const { followers } = rackCluster;
+  await rackCluster.write(['first']);
+  let next = await rackCluster.waitForStableOffset();
   for (let round = 0; round < 20; round++) {
     const waiting = followers.map((id) =>
-      racks.fetch(id, next, { maxWaitMs: LONG_WAIT_MS / 4, committed: round % 2 === 0 }),
+      rackCluster.fetch(id, next, { maxWaitMs: LONG_WAIT_MS / 4, readCommitted: round % 2 === 0 }),
     );
-    await racks.write([`${round} ${'x'.repeat(round * 40_000)}`]);
+    await rackCluster.write([`${round} ${'x'.repeat(round * 40_000)}`]);
     for (const response of await Promise.all(waiting))
       assert.equal(valuesOf(response)[0]?.split(' ')[0], `${round}`);
-    next = await racks.waitForStableOffset();
+    next = await rackCluster.waitForStableOffset();
   }
 }
 
 test('consumers fetch from followers', async (t) => {
   // With a long fetch wait, followers see a new high watermark in time only if the leader propagates it
   // immediately.
-  const racks = await RackCluster.start(t, { 'replica.fetch.wait.max.ms': String(LONG_WAIT_MS) });
+  const rackCluster = await RackCluster.start(t, { 'replica.fetch.wait.max.ms': String(LONG_WAIT_MS) });
   await t.test(
     'the leader redirects a consumer to the follower in its rack, which returns the same data',
-    () => checkRedirect(racks),
+    () => checkRedirect(rackCluster),
   );
   await t.test('a delayed fetch on a follower completes as soon as records are committed', () =>
-    checkDelayedFetch(racks),
+    checkDelayedFetch(rackCluster),
   );
   await t.test(
     'a follower rejects unknown or deleted offsets, unknown epochs, old Fetch versions and ListOffsets',
-    () => checkRejections(racks),
+    () => checkRejections(rackCluster),
   );
 });

@@ -11,7 +11,7 @@ import { isEvent } from '../harness/logged-events.ts';
 import { ODRADEK_PROGRAM } from '../harness/brokers/odradek-broker.ts';
 import { run } from '../harness/run.ts';
 import { freePort, temporaryDirectory } from '../harness/temporary.ts';
-import { eventually, untilHolds } from '../harness/wait.ts';
+import { eventually, retryUntilPasses } from '../harness/wait.ts';
 
 const CLUSTER_ID = '4L6g3nShT-eMCtK--X86sw';
 
@@ -76,7 +76,7 @@ test('controllers formatted as initial voters elect one leader, and a broker fol
   for (const { id, format } of nodes) await (id === 4 ? format() : format('-I', voters));
   await Promise.all(nodes.map((node) => node.process.start()));
   await nodes[3]?.cli.text(['topics', 'create', 'orders']);
-  await untilHolds(async () => {
+  await retryUntilPasses(async () => {
     const descriptions = await Promise.all(nodes.map(({ cli }) => cli.json(['cluster'])));
     const leaders = descriptions.map(
       (description) => (description as { readonly controllerId: number }).controllerId,
@@ -84,7 +84,7 @@ test('controllers formatted as initial voters elect one leader, and a broker fol
     assert.equal(new Set(leaders).size, 1, leaders.join());
   });
   for (const { cli } of nodes)
-    await untilHolds(async () => assert.match(await cli.text(['topics', 'list']), /orders/));
+    await retryUntilPasses(async () => assert.match(await cli.text(['topics', 'list']), /orders/));
 });
 
 test('a controller formatted with --no-initial-controllers does not bootstrap a separate cluster', async (t) => {

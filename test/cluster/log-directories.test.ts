@@ -37,7 +37,7 @@ test('a failed directory moves leadership only for its own partitions, and is re
   const cluster = await startWithDirectories(t);
   await checkReplicaPlacement(cluster);
   await cluster.cli(1).text(['topics', 'create', 'orders', '--partitions', String(PARTITIONS)]);
-  await cluster.untilAssignmentsMatch('orders', IDS);
+  await cluster.waitUntilAssignmentsMatch('orders', IDS);
   const before = await cluster.partitions('orders');
   const load = new AcknowledgedLoad({
     bootstrap: cluster.nodes.bootstrap,
@@ -70,8 +70,8 @@ test('a failed directory moves leadership only for its own partitions, and is re
   await cluster.nodes.node(2).process.kill();
   await cluster.nodes.format([2]);
   await cluster.nodes.start([2]);
-  await cluster.untilAllInSync('orders');
-  await cluster.untilAssignmentsMatch('orders', IDS);
+  await cluster.waitUntilAllInSync('orders');
+  await cluster.waitUntilAssignmentsMatch('orders', IDS);
   await load.waitForMore(10);
 
   await removeDirectory(cluster);
@@ -100,10 +100,10 @@ test('the controller learns directory assignments once metadata.version supports
     );
   await cluster.nodes.start();
   await cluster.cli(2).text(['topics', 'create', 'orders', '-p', '4', '-r', '2']);
-  await cluster.untilAllInSync('orders');
+  await cluster.waitUntilAllInSync('orders');
   assert.ok(cluster.assignedDirectories(2, 'orders').every((name) => name !== 'a' && name !== 'b'));
   await cluster.cli(2).text(['cluster', 'upgrade', 'metadata.version=29']);
-  await cluster.untilAssignmentsMatch('orders', [2, 3]);
+  await cluster.waitUntilAssignmentsMatch('orders', [2, 3]);
 });
 
 /**
@@ -155,7 +155,7 @@ async function removeDirectory(cluster: DirectoryCluster): Promise<void> {
   await cluster.nodes.node(3).process.kill();
   cluster.useDirectories(3, ['b']);
   await cluster.nodes.start([3]);
-  await cluster.untilAllInSync('orders');
+  await cluster.waitUntilAllInSync('orders');
   await eventually(
     'all replicas are assigned to the remaining directory',
     () => cluster.assignedDirectories(3, 'orders').every((name) => name === 'b'),

@@ -75,10 +75,10 @@ test('leaders and followers move between directories under load and across leade
     await load.waitForMore(5);
     await cluster.nodes.start([killedId]);
     for (const { id, partition, to } of moves) await waitForMove(cluster, id, partition, to);
-    await cluster.untilAllInSync('orders');
+    await cluster.waitUntilAllInSync('orders');
     await cluster.cli(other).text(['topics', 'elect-leaders', 'orders']);
   }
-  await cluster.untilAssignmentsMatch('orders', IDS);
+  await cluster.waitUntilAssignmentsMatch('orders', IDS);
   t.diagnostic(`${await load.finish()} records`);
 });
 
@@ -114,8 +114,8 @@ test('a broker killed at any step of a move ends up with the complete replica in
       await load.waitForMore(5);
       await cluster.nodes.start([id]);
       await waitForMove(cluster, id, 0, to);
-      await cluster.untilAllInSync('orders');
-      await cluster.untilAssignmentsMatch('orders', [id]);
+      await cluster.waitUntilAllInSync('orders');
+      await cluster.waitUntilAssignmentsMatch('orders', [id]);
     }
   }
   t.diagnostic(`${await load.finish()} records`);
@@ -145,7 +145,7 @@ test('reassigning a replica to another broker during a move leaves no directorie
       () => remainingLogs(from).length === 0,
       CLUSTER_WAIT,
     );
-    await cluster.untilAssignmentsMatch('orders', brokers.split(',').map(Number));
+    await cluster.waitUntilAssignmentsMatch('orders', brokers.split(',').map(Number));
   }
   t.diagnostic(`${await load.finish()} records`);
 });

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeCluster } from '../harness/cluster/node-cluster.ts';
 import { eventOf, isEvent } from '../harness/logged-events.ts';
-import { eventually, untilHolds } from '../harness/wait.ts';
+import { eventually, retryUntilPasses } from '../harness/wait.ts';
 import { cliOf, metricsOf, prepareCluster } from './odradek-cluster.ts';
 
 interface ClusterDescription {
@@ -13,7 +13,7 @@ interface ClusterDescription {
 
 /** Waits until the broker lists exactly these topics. Its metadata may lag behind that of other brokers. */
 async function waitForTopics(cluster: NodeCluster, id: number, expected: readonly string[]): Promise<void> {
-  await untilHolds(async () => {
+  await retryUntilPasses(async () => {
     const topics = (await cliOf(cluster, id).json(['topics', 'list'])) as { readonly name: string }[];
     assert.deepEqual(topics.map(({ name }) => name).sort(), expected);
   });
@@ -76,7 +76,7 @@ test('broker-only nodes follow a controller-only node', async (t) => {
     { timeoutMs: 10_000, intervalMs: 100 },
   );
   const afterFencing = { fenced_broker_count: '1', offline_partitions_count: '3' };
-  await untilHolds(async () =>
+  await retryUntilPasses(async () =>
     assert.deepEqual(await metricsOf(cluster, 1, names), {
       ...afterFencing,
       timed_out_broker_heartbeat_count: '1',

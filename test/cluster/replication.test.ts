@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { NodeCluster } from '../harness/cluster/node-cluster.ts';
-import { eventually, untilHolds } from '../harness/wait.ts';
+import { eventually, retryUntilPasses } from '../harness/wait.ts';
 import {
   waitForIsr,
   cliOf,
@@ -93,7 +93,7 @@ test('metrics report under-replicated partitions, replicated bytes and leader el
   const lines = Array.from({ length: 500 }, (_, i) => `${i} ${'x'.repeat(i)}`);
   await cli.text(['produce', 'two'], { input: `${lines.join('\n')}\n` });
 
-  const healthy = await untilHolds(async () => {
+  const healthy = await retryUntilPasses(async () => {
     const metrics = await sumMetrics(cluster, [1, 2, 3]);
     assert.equal(metrics.leader_partitions, 9);
     assert.equal(metrics.replica_fetcher_max_lag, 0);
@@ -126,7 +126,7 @@ test('metrics report under-replicated partitions, replicated bytes and leader el
   await cluster.start([3]);
   await waitForIsr(cluster, 1, 'two');
   await waitForIsr(cluster, 1, 'three');
-  await untilHolds(async () => {
+  await retryUntilPasses(async () => {
     const recovered = await sumMetrics(cluster, [1, 2]);
     assert.equal(recovered.under_replicated_partitions, 0);
     assert.equal(recovered.isr_expands_total, 9);

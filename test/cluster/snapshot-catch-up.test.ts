@@ -20,7 +20,7 @@ function metadataLogStartOffset(cluster: NodeCluster, id: number): number {
   return Math.min(...files.filter((name) => name.endsWith('.log')).map((name) => Number.parseInt(name, 10)));
 }
 
-function logsOf(cluster: NodeCluster, id: number): string[] {
+function partitionDirectoriesOf(cluster: NodeCluster, id: number): string[] {
   return readdirSync(cluster.node(id).dataDirectory).filter((name) =>
     /^(deleted|recreated|kept)-\d+$/.test(name),
   );
@@ -37,7 +37,7 @@ test('a returning broker handles topics that were deleted or recreated on other 
     await cli.text(['produce', topic], { input: `${oldValues.join('\n')}\n` });
   }
   // Three topics with six partitions each, spread over two brokers.
-  await eventually('node 3 has created its logs', () => logsOf(cluster, 3).length === 9, {
+  await eventually('node 3 has created its logs', () => partitionDirectoriesOf(cluster, 3).length === 9, {
     timeoutMs: 15_000,
   });
   await cluster.node(3).process.kill();
@@ -68,8 +68,12 @@ test('a returning broker handles topics that were deleted or recreated on other 
     [...oldValues].sort(),
   );
   assert.match((await restarted.failure(['consume', 'deleted'])).stderr, /deleted/);
-  await eventually('the logs of deleted topics are removed', () => logsOf(cluster, 3).length === 3, {
-    timeoutMs: 10_000,
-  });
-  assert.ok(logsOf(cluster, 3).every((name) => name.startsWith('kept-')));
+  await eventually(
+    'the logs of deleted topics are removed',
+    () => partitionDirectoriesOf(cluster, 3).length === 3,
+    {
+      timeoutMs: 10_000,
+    },
+  );
+  assert.ok(partitionDirectoriesOf(cluster, 3).every((name) => name.startsWith('kept-')));
 });

@@ -44,7 +44,7 @@ async function write(cli: Cli, topic: string, bytes: number): Promise<string[]> 
 }
 
 /** Creates a topic on the given brokers with broker 1 as its leader. */
-async function createOn(cli: Cli, topic: string, brokers: string): Promise<void> {
+async function createTopicOn(cli: Cli, topic: string, brokers: string): Promise<void> {
   await eventually(
     'three brokers are registered',
     () => cli.text(['topics', 'create', topic, '-r', '3']),
@@ -88,11 +88,11 @@ async function isInSync(cluster: NodeCluster, topic: string, count: number): Pro
 test('an exhausted quota does not block in-sync replicas or consumers, and raising it resumes replication', async (t) => {
   const cluster = await startCluster(t);
   const cli = cliOf(cluster, 1);
-  await createOn(cli, 'live', '1,3');
+  await createTopicOn(cli, 'live', '1,3');
   for (const { role } of ROLES) {
     const throttled = `${role}.replication.throttled.replicas=*`;
     const topic = `moves-${role}`;
-    await createOn(cli, topic, '1');
+    await createTopicOn(cli, topic, '1');
     await write(cli, topic, 16 * MB);
     await setRate(cli, role, 1);
     for (const name of [topic, 'live']) await cli.text(['topics', 'alter', name, '-c', throttled]);
@@ -120,9 +120,9 @@ test('throttled replicas are replicated at the configured rate', async (t) => {
   const cluster = await startCluster(t);
   const cli = cliOf(cluster, 1);
   const bytes = 24 * MB;
-  await createOn(cli, 'orders', '1');
+  await createTopicOn(cli, 'orders', '1');
   await write(cli, 'orders', bytes);
-  const copyRate = async (): Promise<number> => {
+  const measureReplicationRate = async (): Promise<number> => {
     const startMs = performance.now();
     await cli.text(['topics', 'reassign', 'orders', '--brokers', '1,3', '-r', '2', '--no-wait']);
     await eventually('the replica is in sync', () => isInSync(cluster, 'orders', 2), WAIT);
@@ -131,12 +131,12 @@ test('throttled replicas are replicated at the configured rate', async (t) => {
     await sleep(100);
     return rate;
   };
-  const unthrottledRate = await copyRate();
+  const unthrottledRate = await measureReplicationRate();
   for (const { role, broker } of ROLES) {
     const quota = Math.min(3 * MB, Math.round(unthrottledRate / 2));
     await setRate(cli, role, quota);
     await cli.text(['topics', 'alter', 'orders', '-c', `${role}.replication.throttled.replicas=0:${broker}`]);
-    const rate = await copyRate();
+    const rate = await measureReplicationRate();
     t.diagnostic(
       `${role}: ${(rate / MB).toFixed(1)} of ${quota / MB} MB/s, ${(unthrottledRate / MB).toFixed(1)} MB/s unthrottled`,
     );

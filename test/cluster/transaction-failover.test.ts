@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { ClientError } from '../../src/client/client-error.ts';
 import { Producer } from '../../src/client/producer/producer.ts';
 import { realPorts } from '../harness/clients/real-ports.ts';
-import { untilHolds } from '../harness/wait.ts';
+import { retryUntilPasses } from '../harness/wait.ts';
 import { cliOf, rollingKill, prepareCluster, REPLICATED } from './odradek-cluster.ts';
 
 const TOPIC = 'rounds';
@@ -61,7 +61,7 @@ test('transactions stay atomic while nodes are killed', async (t) => {
     for (let partition = 0; partition < PARTITIONS; partition++) {
       const args = ['consume', TOPIC, '-p', String(partition), '--isolation', 'read_committed'];
       // The EndTxn response is sent before the markers have reached all partitions.
-      await untilHolds(async () => {
+      await retryUntilPasses(async () => {
         const values = (await cliOf(cluster, 1).text(args)).split('\n').slice(0, -1);
         assert.deepEqual(values.map(Number), committed);
       });

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cli } from '../harness/clients/cli.ts';
-import { untilRegistered } from '../harness/cluster/elections.ts';
+import { waitUntilRegistered } from '../harness/cluster/elections.ts';
 import { eventOf, isEvent } from '../harness/logged-events.ts';
 import { prepareOdradek } from '../harness/brokers/odradek-broker.ts';
 import type { NodeCluster } from '../harness/cluster/node-cluster.ts';
@@ -68,7 +68,7 @@ test('a development node can grow into a three-node cluster and keep its records
   const [, clusterId = ''] = /^cluster\.id=(.*)$/m.exec(meta) ?? [];
   for (const id of [2, 3]) await cluster.node(id).format(clusterId, { voters: 'unknown' });
   await cluster.start([2, 3]);
-  await untilRegistered(cliOf(cluster, 1), [2, 3]);
+  await waitUntilRegistered(cliOf(cluster, 1), [2, 3]);
   await cliOf(cluster, 1).text(['cluster', 'add-controller', '2', '3']);
   assert.deepEqual(await votersOf(cluster), [1, 2, 3]);
   assert.equal(await cliOf(cluster, 3).text(['consume', 'orders']), input);

@@ -9,8 +9,8 @@ import { nodeNetworkFactory } from './support/node-network-world.ts';
 
 withAddon('network', (binding) => {
   const factory = nodeNetworkFactory({
-    makeNetwork: () => new AddonNetwork({ binding, poison: true }),
-    makeOperations: () => new AddonFileOperations(binding),
+    createNetwork: () => new AddonNetwork({ binding, poison: true }),
+    createOperations: () => new AddonFileOperations(binding),
   });
   networkFramesSuite('addon', factory);
   networkFlowSuite('addon', factory);

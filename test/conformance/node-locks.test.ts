@@ -12,7 +12,7 @@ const IMPLEMENTATIONS = ['addon', 'portable'] as const;
 const addonUnavailableReason = loadAddon().reason;
 const hasPython = spawnSync('python3', ['-c', 'import fcntl']).status === 0;
 // Takes the same kind of lock as Java's FileLock and holds it until stdin is closed.
-const PYTHON = `
+const PYTHON_LOCK_SCRIPT = `
 import fcntl, sys
 lock = open(sys.argv[1], 'r+')
 fcntl.lockf(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
@@ -58,7 +58,7 @@ for (const contender of IMPLEMENTATIONS) {
     (context) =>
       withLockPath(context, async (path) => {
         fs.writeFileSync(path, '');
-        const child = await waitForLock(context, spawn('python3', ['-c', PYTHON, path]));
+        const child = await waitForLock(context, spawn('python3', ['-c', PYTHON_LOCK_SCRIPT, path]));
         const { disk } = createPorts({ prefer: contender });
         assert.throws(() => disk.lock(path), lockedBy(child));
         child.stdin?.end();
@@ -68,11 +68,14 @@ for (const contender of IMPLEMENTATIONS) {
           code: 'ELOCKED',
           message: new RegExp(`this process \\(PID ${process.pid}\\)`),
         });
-        const second = spawnSync('python3', ['-c', PYTHON, path], { encoding: 'utf8', input: '' });
+        const second = spawnSync('python3', ['-c', PYTHON_LOCK_SCRIPT, path], {
+          encoding: 'utf8',
+          input: '',
+        });
         assert.notEqual(second.status, 0);
         assert.match(second.stderr, /BlockingIOError|Resource temporarily unavailable/);
         lock.release();
-        assert.equal(spawnSync('python3', ['-c', PYTHON, path], { input: '' }).status, 0);
+        assert.equal(spawnSync('python3', ['-c', PYTHON_LOCK_SCRIPT, path], { input: '' }).status, 0);
       }),
   );
 }

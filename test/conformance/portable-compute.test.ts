@@ -1,8 +1,8 @@
 import { PortableCompute } from '../../src/io/node/portable/compute.ts';
 import { computeSuite } from './suites/compute.ts';
-import { realWorld } from './support/real-world.ts';
+import { createRealEnv } from './support/real-world.ts';
 import { recordWalkSuite } from './suites/record-walk.ts';
 
-const makeWorld = () => ({ ...realWorld(), compute: new PortableCompute() });
-computeSuite('portable', makeWorld);
-recordWalkSuite('portable', makeWorld);
+const createEnv = () => ({ ...createRealEnv(), compute: new PortableCompute() });
+computeSuite('portable', createEnv);
+recordWalkSuite('portable', createEnv);

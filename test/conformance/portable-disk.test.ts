@@ -4,10 +4,10 @@ import { diskDirectoriesSuite } from './suites/disk-directories.ts';
 import { diskFilesSuite } from './suites/disk-files.ts';
 import { diskLeasesSuite } from './suites/disk-leases.ts';
 import { nodeDiskFactory } from './support/node-disk-world.ts';
-import { realWorld } from './support/real-world.ts';
+import { createRealEnv } from './support/real-world.ts';
 
 const factory = nodeDiskFactory(() => new PortableFileOperations());
-clockSuite('node', realWorld);
+clockSuite('node', createRealEnv);
 diskFilesSuite('portable', factory);
 diskDirectoriesSuite('portable', factory);
 diskLeasesSuite('portable', factory);

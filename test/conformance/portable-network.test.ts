@@ -7,8 +7,8 @@ import { networkSendSuite } from './suites/network-send.ts';
 import { nodeNetworkFactory } from './support/node-network-world.ts';
 
 const factory = nodeNetworkFactory({
-  makeNetwork: (clock) => new PortableNetwork({ clock, debugPoison: true }),
-  makeOperations: () => new PortableFileOperations(),
+  createNetwork: (clock) => new PortableNetwork({ clock, debugPoison: true }),
+  createOperations: () => new PortableFileOperations(),
 });
 networkFramesSuite('portable', factory);
 networkFlowSuite('portable', factory);

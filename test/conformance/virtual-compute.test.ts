@@ -1,11 +1,11 @@
 import { VirtualCompute } from '../../sim/virtual/compute.ts';
 import { computeSuite } from './suites/compute.ts';
 import { recordWalkSuite } from './suites/record-walk.ts';
-import { virtualWorld } from './support/virtual-world.ts';
+import { createVirtualEnv } from './support/virtual-world.ts';
 
-const makeWorld = () => {
-  const world = virtualWorld();
-  return { ...world, compute: new VirtualCompute(world.clock) };
+const createEnv = () => {
+  const env = createVirtualEnv();
+  return { ...env, compute: new VirtualCompute(env.clock) };
 };
-computeSuite('virtual', makeWorld);
-recordWalkSuite('virtual', makeWorld);
+computeSuite('virtual', createEnv);
+recordWalkSuite('virtual', createEnv);

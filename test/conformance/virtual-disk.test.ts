@@ -3,9 +3,9 @@ import { diskDirectoriesSuite } from './suites/disk-directories.ts';
 import { diskFilesSuite } from './suites/disk-files.ts';
 import { diskLeasesSuite } from './suites/disk-leases.ts';
 import { virtualDiskFactory } from './support/virtual-disk-world.ts';
-import { virtualWorld } from './support/virtual-world.ts';
+import { createVirtualEnv } from './support/virtual-world.ts';
 
-clockSuite('virtual', virtualWorld);
+clockSuite('virtual', createVirtualEnv);
 for (const latency of ['inline', 'ssd'] as const) {
   const factory = virtualDiskFactory(latency);
   const name = `virtual (${latency})`;

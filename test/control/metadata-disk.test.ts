@@ -27,13 +27,13 @@ for (const [role, topology] of Object.entries(TOPOLOGIES)) {
   test(`${role} refetches the metadata after a brief ENOSPC, with backoff`, async () => {
     const cluster = await VirtualNodes.start(topology);
     const [follower, peer] = await followerAndPeer(cluster);
-    const freeSpace = fillMetadataDisk(follower);
+    const clearFault = fillMetadataDisk(follower);
     await cluster.createTopic('late', [peer.id]);
     const eventsBefore = cluster.clock.eventsRun;
     await cluster.advance(3000);
     assert.ok(cluster.clock.eventsRun - eventsBefore < 3000, 'the follower does not spin');
-    freeSpace();
-    await cluster.until(() => follower.image.topics.byName('late') !== undefined, 1000);
+    clearFault();
+    await cluster.waitUntil(() => follower.image.topics.byName('late') !== undefined, 1000);
     await cluster.advance(20_000);
     assert.equal(follower.failure, null);
   });
@@ -44,12 +44,12 @@ for (const [role, topology] of Object.entries(TOPOLOGIES)) {
     await cluster.createTopic('t', [follower.id, peer.id]);
     const client = await cluster.connect(follower.id);
     fillMetadataDisk(follower);
-    await cluster.until(() => follower.failure !== null, 11_000);
+    await cluster.waitUntil(() => follower.failure !== null, 11_000);
     assert.match(follower.failure?.message ?? '', /metadata log in \/data has not been writable/);
     assert.equal(await cluster.wait(produce(client, 't', 1)), ErrorCode.NETWORK_EXCEPTION);
     assert.equal((await follower.http('/healthz')).status, 503);
     assert.ok((await cluster.timed(follower.stop())) < 1000);
-    await cluster.until(() => peer.image.topics.byName('t')?.partition(0)?.leader === peer.id, 4000);
+    await cluster.waitUntil(() => peer.image.topics.byName('t')?.partition(0)?.leader === peer.id, 4000);
   });
 
   test(`${role} stops serving when its metadata log goes offline`, async () => {
@@ -58,7 +58,7 @@ for (const [role, topology] of Object.entries(TOPOLOGIES)) {
     await cluster.createTopic('t', [follower.id]);
     const client = await cluster.connect(follower.id);
     follower.disk.faults.add({ operation: 'flush', pathPrefix: METADATA_LOG_DIRECTORY });
-    await cluster.until(() => follower.failure !== null, 2000);
+    await cluster.waitUntil(() => follower.failure !== null, 2000);
     assert.equal(await cluster.wait(produce(client, 't', 1)), ErrorCode.NETWORK_EXCEPTION);
   });
 }
@@ -77,16 +77,16 @@ test('a node stops serving when a snapshot that it needs does not fit on its dis
   const matches = (path: string): boolean => path.endsWith('.part');
   follower.disk.faults.add({ operation: 'append', matches, code: 'ENOSPC' });
   follower.thaw();
-  await cluster.until(() => follower.failure !== null, 2000);
+  await cluster.waitUntil(() => follower.failure !== null, 2000);
   assert.match(follower.failure?.message ?? '', /metadata log in \/data has not been writable/);
 });
 
 test('the only voter survives a full metadata disk and resumes when space is freed', async () => {
   const cluster = await VirtualNodes.start({ brokers: [1], controllers: [9] });
   const controller = cluster.node(9);
-  const freeSpace = fillMetadataDisk(controller);
+  const clearFault = fillMetadataDisk(controller);
   await cluster.advance(30_000);
-  freeSpace();
+  clearFault();
   await cluster.createTopic('t', [1]);
   assert.equal(controller.failure, null);
 });

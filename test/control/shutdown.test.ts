@@ -14,17 +14,17 @@ function leaderSeenBy({ image }: VirtualNode): number | undefined {
 test('leadership moves immediately even though an acks=all write is pending', async () => {
   const cluster = await VirtualNodes.start({ brokers: [1, 2], controllers: [9] });
   await cluster.createTopic('t', [1, 2]);
-  const [toOld, toNew] = [await cluster.connect(1), await cluster.connect(2)];
-  assert.equal(await cluster.wait(produce(toOld, 't')), ErrorCode.NONE);
+  const [oldLeaderClient, newLeaderClient] = [await cluster.connect(1), await cluster.connect(2)];
+  assert.equal(await cluster.wait(produce(oldLeaderClient, 't')), ErrorCode.NONE);
   cluster.node(2).freeze();
-  const waiting = produce(toOld, 't');
+  const pendingProduce = produce(oldLeaderClient, 't');
   await cluster.advance(50);
   const stopped = cluster.node(1).stop();
   await cluster.advance(50);
   cluster.node(2).thaw();
-  await cluster.until(() => leaderSeenBy(cluster.node(2)) === 2, 200);
-  assert.equal(await cluster.wait(produce(toNew, 't')), ErrorCode.NONE);
-  assert.notEqual(await waiting, ErrorCode.NETWORK_EXCEPTION);
+  await cluster.waitUntil(() => leaderSeenBy(cluster.node(2)) === 2, 200);
+  assert.equal(await cluster.wait(produce(newLeaderClient, 't')), ErrorCode.NONE);
+  assert.notEqual(await pendingProduce, ErrorCode.NETWORK_EXCEPTION);
   assert.ok((await cluster.timed(stopped)) < 500);
 });
 
@@ -33,12 +33,12 @@ test('without controlled shutdown, a broker stops while still the leader and is 
   const cluster = await VirtualNodes.start({ brokers: [1, 2], controllers: [9], settings });
   await cluster.createTopic('t', [1, 2]);
   await cluster.wait(cluster.node(1).stop());
-  await cluster.until(() => leaderSeenBy(cluster.node(2)) === 2, 12_000);
+  await cluster.waitUntil(() => leaderSeenBy(cluster.node(2)) === 2, 12_000);
   assert.ok(cluster.node(9).images.every((image) => image.cluster.broker(1)?.inControlledShutdown !== true));
-  assert.deepEqual(cluster.node(1).logged('warn'), []);
+  assert.deepEqual(cluster.node(1).loggedEvents('warn'), []);
 
   await cluster.wait(cluster.node(1).start());
-  await cluster.until(() => cluster.node(9).image.topics.byName('t')?.partition(0)?.isr.length === 2);
+  await cluster.waitUntil(() => cluster.node(9).image.topics.byName('t')?.partition(0)?.isr.length === 2);
   cluster.node(9).freeze();
   assert.ok((await cluster.timed(cluster.node(2).stop())) < 500, 'shutdown does not wait for the controller');
 });
@@ -53,7 +53,7 @@ test('a single node restarts promptly without controlled shutdown', async () => 
     'the node does not wait for its old session to expire',
   );
   assert.equal(await cluster.wait(produce(await cluster.connect(1), 't')), ErrorCode.NONE);
-  assert.deepEqual(cluster.node(1).logged('warn'), []);
+  assert.deepEqual(cluster.node(1).loggedEvents('warn'), []);
 });
 
 test('the active controller shuts down within a second and hands over to a successor', async () => {
@@ -63,7 +63,7 @@ test('the active controller shuts down within a second and hands over to a succe
   await cluster.createTopic('t', [active.id, ...others]);
   assert.ok((await cluster.timed(active.stop())) < 1000);
   assert.ok((await cluster.timed(cluster.createTopic('next', others))) < 300);
-  assert.deepEqual(active.logged('warn'), []);
+  assert.deepEqual(active.loggedEvents('warn'), []);
 });
 
 test('controlled shutdown completes after a frozen broker is fenced', async () => {
@@ -71,7 +71,7 @@ test('controlled shutdown completes after a frozen broker is fenced', async () =
   await cluster.createTopic('t', [1, 2]);
   cluster.node(3).freeze();
   assert.ok((await cluster.timed(cluster.node(1).stop())) < 10_000);
-  assert.deepEqual(cluster.node(1).logged('warn'), []);
+  assert.deepEqual(cluster.node(1).loggedEvents('warn'), []);
   assert.equal(cluster.node(9).image.cluster.isUnfenced(1), false);
 });
 

@@ -46,7 +46,7 @@ test('writes resume within 7 s when the leader of a partition is the frozen acti
   await cluster.createTopic('t', [active.id, first.id, second.id]);
   const client = await cluster.connect(first.id);
   active.freeze();
-  await cluster.until(() => first.image.topics.byName('t')?.partition(0)?.leader === first.id, 7000);
+  await cluster.waitUntil(() => first.image.topics.byName('t')?.partition(0)?.leader === first.id, 7000);
   assert.ok((await cluster.timed(produce(client, 't'))) < 500);
 });
 
@@ -85,10 +85,10 @@ for (const seed of [1, 2, 3])
     const cluster = await VirtualNodes.start({ brokers: [1, 2, 3, 4, 5, 6], controllers: [7, 8, 9], seed });
     const active = await cluster.activeController();
     const epoch = active.image.provenance.epoch;
-    const follows = ({ image }: VirtualNode): boolean => image.provenance.epoch > epoch;
+    const hasNewEpoch = ({ image }: VirtualNode): boolean => image.provenance.epoch > epoch;
     active.freeze();
-    await cluster.until(() => cluster.nodes.some(follows));
-    await cluster.until(() => cluster.nodes.every((node) => node === active || follows(node)), 300);
+    await cluster.waitUntil(() => cluster.nodes.some(hasNewEpoch));
+    await cluster.waitUntil(() => cluster.nodes.every((node) => node === active || hasNewEpoch(node)), 300);
   });
 
 test('a request that cannot be re-encoded fails without retries on every broker', async () => {
@@ -106,6 +106,6 @@ test('a request that cannot be re-encoded fails without retries on every broker'
     const response = client.expectResponse(99);
     client.sendRaw(frame);
     assert.ok((await cluster.timed(response)) < 100);
-    assert.ok(node.logged('warn').includes('broker.controller_request_failed'));
+    assert.ok(node.loggedEvents('warn').includes('broker.controller_request_failed'));
   }
 });

@@ -137,7 +137,7 @@ export class VirtualNode {
   }
 
   /** Returns the event codes logged at this level. */
-  logged(level: string): unknown[] {
+  loggedEvents(level: string): unknown[] {
     return this.lines.filter((line) => line.level === level).map(eventOf);
   }
 
@@ -181,7 +181,7 @@ export class VirtualNodes {
   static async start(topology: Topology): Promise<VirtualNodes> {
     const cluster = new VirtualNodes(topology);
     await cluster.wait(Promise.all(cluster.nodes.map((node) => node.start())));
-    await cluster.until(() =>
+    await cluster.waitUntil(() =>
       cluster.nodes.every(({ image }) => topology.brokers.every((id) => image.cluster.isUnfenced(id))),
     );
     return cluster;
@@ -205,7 +205,7 @@ export class VirtualNodes {
   }
 
   /** Waits for the condition and returns the elapsed virtual time in milliseconds. */
-  async until(condition: () => boolean, limitMs = 60_000): Promise<number> {
+  async waitUntil(condition: () => boolean, limitMs = 60_000): Promise<number> {
     const startMs = this.clock.monotonicMs();
     assert.ok(
       await this.clock.driveUntilTrue(condition, limitMs),

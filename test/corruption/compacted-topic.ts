@@ -45,11 +45,11 @@ export class CompactedTopic implements Dataset {
 
   async check(harness: BrokerHarness, allowsBadHeader: boolean): Promise<Outcome> {
     const seen = new Set<string>();
-    const known = new Set(this.#written.values());
+    const writtenTexts = new Set(this.#written.values());
     const outcome = await readTopic(harness, this.topic, {}, (view, bytes, position) => {
       for (const { offset, key, value } of recordsIn(bytes.subarray(position, position + view.sizeBytes))) {
         const text = `${String(key)}=${String(value)}`;
-        if (allowsBadHeader) assert.ok(known.has(text), `${text} was never written`);
+        if (allowsBadHeader) assert.ok(writtenTexts.has(text), `${text} was never written`);
         else
           assert.equal(
             text,

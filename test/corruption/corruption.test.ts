@@ -4,13 +4,13 @@ import { Random } from '../../src/base/random.ts';
 import { BrokerHarness } from '../broker/helpers/broker-harness.ts';
 import { isEvent } from '../harness/logged-events.ts';
 import { rounds, SEED as DEFAULT_SEED } from '../harness/rounds.ts';
-import { virtualWorld } from '../broker/helpers/worlds.ts';
+import { createVirtualEnv } from '../broker/helpers/worlds.ts';
 import { type Corruption, formatCorruption, type DirectoryImage, randomCorruptions } from './corruptions.ts';
 import { corruptBatchField, corruptCommittedOffset, corruptLastEntry } from './targeted-corruptions.ts';
 import { GroupOffsets, LAST_COMMIT } from './group-offsets.ts';
 import type { Outcome } from './dataset.ts';
 import { PlainTopic } from './plain-topic.ts';
-import { DATA, SHUTDOWN_MODES, type ShutdownMode, makeSample, type Sample, SETTINGS } from './sample.ts';
+import { DATA, SHUTDOWN_MODES, type ShutdownMode, createSample, type Sample, SETTINGS } from './sample.ts';
 import { restore, verifyStartup } from './verify-startup.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 
@@ -36,7 +36,7 @@ suite('with one corrupt file, the broker serves the valid data or fails to start
   for (const mode of SHUTDOWN_MODES) {
     test(`random corruptions after a ${mode}`, async (t) => {
       t.diagnostic(`ODRADEK_DAMAGE_SEED=${SEED}`);
-      const sample = await makeSample(mode);
+      const sample = await createSample(mode);
       const failures: string[] = [];
       for (const corruption of randomCorruptions(sample.image, CASES, new Random(SEED))) {
         await verifyStartup(sample, corruption).catch((error: Error) =>
@@ -52,7 +52,7 @@ suite('with one corrupt segment of very large batches, the broker serves the val
   for (const mode of SHUTDOWN_MODES) {
     test(`random corruptions after a ${mode}`, async (t) => {
       t.diagnostic(`ODRADEK_DAMAGE_SEED=${SEED}`);
-      const sample = await makeSample(mode, [PlainTopic.large()]);
+      const sample = await createSample(mode, [PlainTopic.large()]);
       const logs = new Map([...sample.image].filter(([path]) => /\/large-0\/.*\.log$/.test(path)));
       const failures: string[] = [];
       for (const corruption of randomCorruptions(logs, LARGE_CASES, new Random(SEED))) {
@@ -76,7 +76,7 @@ const TARGETED_CASES: readonly {
     title: 'an offset index entry that ends a range too early does not hide a later aborted transaction',
     mode: 'late crash',
     corrupt: (image) => ({
-      path: firstOf(image, 'transactional', '.index'),
+      path: firstFileOf(image, 'transactional', '.index'),
       kind: 'bit',
       position: 4,
       bit: 4,
@@ -176,7 +176,7 @@ const TARGETED_CASES: readonly {
 suite('targeted corruptions', () => {
   const samples = new Map<ShutdownMode, Promise<Sample>>();
   const sampleOf = (mode: ShutdownMode): Promise<Sample> => {
-    const sample = samples.get(mode) ?? makeSample(mode);
+    const sample = samples.get(mode) ?? createSample(mode);
     samples.set(mode, sample);
     return sample;
   };
@@ -189,20 +189,20 @@ suite('targeted corruptions', () => {
 });
 
 test('groups resume from the remaining data after a corrupt offsets segment is deleted', async () => {
-  const { image, datasets } = await makeSample('clean stop');
+  const { image, datasets } = await createSample('clean stop');
   const groups = datasets.find((content) => content instanceof GroupOffsets) as GroupOffsets;
   const { path } = corruptCommittedOffset(image, LAST_COMMIT);
-  const world = virtualWorld();
-  await restore(world, new Map([...image].filter(([name]) => name !== path)));
-  const harness = await BrokerHarness.open(world, SETTINGS);
+  const env = createVirtualEnv();
+  await restore(env, new Map([...image].filter(([name]) => name !== path)));
+  const harness = await BrokerHarness.open(env, SETTINGS);
   assert.equal(await groups.check(harness), 'incomplete');
-  assert.ok(!world.lines.some(isEvent('coordinator.load_failed')));
+  assert.ok(!env.lines.some(isEvent('coordinator.load_failed')));
   await groups.write(harness, 1);
   assert.equal(await groups.check(harness), 'complete');
-  await world.end();
+  await env.end();
 });
 
-function firstOf(image: DirectoryImage, topic: string, suffix: string): string {
+function firstFileOf(image: DirectoryImage, topic: string, suffix: string): string {
   return [...image.keys()].find((path) => path.includes(`/${topic}-0/`) && path.endsWith(suffix)) ?? '';
 }
 

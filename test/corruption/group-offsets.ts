@@ -20,7 +20,7 @@ const COMMIT_EVERY_MS = 400;
 const MAX_TRIES = 20;
 const RETRY_MS = 50;
 /** Errors returned by a coordinator that is loading or unavailable. */
-const LOADING: ReadonlySet<number> = new Set([
+const LOADING_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
   ErrorCode.COORDINATOR_NOT_AVAILABLE,
   ErrorCode.NOT_COORDINATOR,
@@ -37,15 +37,15 @@ export class GroupOffsets implements Dataset {
   readonly #committed = new Map<string, number[]>(GROUPS.map((group) => [group, []]));
 
   async write(harness: BrokerHarness, half: number): Promise<void> {
-    const { world, client } = harness;
+    const { env, client } = harness;
     // The first FindCoordinator creates `__consumer_offsets`.
-    await world.wait(client.call(FIND, 4, { keyType: 0, coordinatorKeys: [...GROUPS] }));
+    await env.wait(client.call(FIND, 4, { keyType: 0, coordinatorKeys: [...GROUPS] }));
     for (let n = half * COMMITS; n < (half + 1) * COMMITS; n++) {
       for (const [i, group] of GROUPS.entries()) await this.#commit(harness, group, 1000 * (i + 1) + n);
-      await world.advance(COMMIT_EVERY_MS);
+      await env.advance(COMMIT_EVERY_MS);
     }
     // Join a separate group, so that the log also contains group metadata records.
-    const joined = await world.wait(
+    const joined = await env.wait(
       client.call(BEAT, 1, {
         groupId: 'members',
         memberId: `m${half}`,
@@ -61,7 +61,7 @@ export class GroupOffsets implements Dataset {
   async #commit(harness: BrokerHarness, group: string, committedOffset: number): Promise<void> {
     const partitions = [{ partitionIndex: 0, committedOffset, committedMetadata: '' }];
     for (let tries = 0; ; tries++) {
-      const response = await harness.world.wait(
+      const response = await harness.env.wait(
         harness.client.call(COMMIT, 8, {
           groupId: group,
           memberId: '',
@@ -70,8 +70,11 @@ export class GroupOffsets implements Dataset {
       );
       const errorCode = response.topics[0]?.partitions[0]?.errorCode ?? -1;
       if (errorCode === ErrorCode.NONE) break;
-      assert.ok(LOADING.has(errorCode) && tries < MAX_TRIES, `commit ${committedOffset}: error ${errorCode}`);
-      await harness.world.advance(RETRY_MS);
+      assert.ok(
+        LOADING_ERRORS.has(errorCode) && tries < MAX_TRIES,
+        `commit ${committedOffset}: error ${errorCode}`,
+      );
+      await harness.env.advance(RETRY_MS);
     }
     this.#committed.get(group)?.push(committedOffset);
   }
@@ -79,7 +82,7 @@ export class GroupOffsets implements Dataset {
   async check(harness: BrokerHarness): Promise<Outcome> {
     let outcome: Outcome = 'complete';
     for (const [group, offsets] of this.#committed) {
-      const fetched = await offsetOf(harness, group);
+      const fetched = await fetchCommittedOffset(harness, group);
       if (fetched === offsets.at(-1)) continue;
       assert.ok(
         fetched < 0 || offsets.includes(fetched),
@@ -92,9 +95,9 @@ export class GroupOffsets implements Dataset {
 }
 
 /** Returns the group's committed offset, or -1 if there is none or the coordinator is unavailable. */
-async function offsetOf(harness: BrokerHarness, groupId: string): Promise<number> {
+async function fetchCommittedOffset(harness: BrokerHarness, groupId: string): Promise<number> {
   for (let tries = 0; tries < MAX_TRIES; tries++) {
-    const response = await harness.world.wait(
+    const response = await harness.env.wait(
       harness.client.call(FETCH, 8, {
         groups: [{ groupId, topics: [{ name: 'plain', partitionIndexes: [0] }] }],
         requireStable: true,
@@ -102,8 +105,8 @@ async function offsetOf(harness: BrokerHarness, groupId: string): Promise<number
     );
     const [group] = response.groups;
     if (group?.errorCode === ErrorCode.NONE) return Number(group.topics[0]?.partitions[0]?.committedOffset);
-    assert.ok(LOADING.has(group?.errorCode ?? -1), `offsets of ${groupId}: error ${group?.errorCode}`);
-    await harness.world.advance(RETRY_MS);
+    assert.ok(LOADING_ERRORS.has(group?.errorCode ?? -1), `offsets of ${groupId}: error ${group?.errorCode}`);
+    await harness.env.advance(RETRY_MS);
   }
   return -1;
 }

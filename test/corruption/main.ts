@@ -6,7 +6,7 @@ import process from 'node:process';
 import { parseArgs } from 'node:util';
 import { Random } from '../../src/base/random.ts';
 import { formatCorruption, allCorruptions, parseCorruption } from './corruptions.ts';
-import { SHUTDOWN_MODES, type ShutdownMode, makeSample } from './sample.ts';
+import { SHUTDOWN_MODES, type ShutdownMode, createSample } from './sample.ts';
 import { verifyStartup } from './verify-startup.ts';
 
 const HELP = `npm run corruption -- [options]
@@ -45,7 +45,7 @@ function parsePart(text: string): readonly [index: number, total: number] {
 /** Runs this process's share of the corruptions for one shutdown mode and returns the number of failures. */
 async function run(mode: ShutdownMode, deadlineMs: number): Promise<number> {
   const [index, total] = parsePart(values.part);
-  const sample = await makeSample(mode);
+  const sample = await createSample(mode);
   const outcomes = new Map<string, number>();
   const count = (outcome: string): number => {
     const times = (outcomes.get(outcome) ?? 0) + 1;

@@ -129,7 +129,7 @@ export class PlainTopic implements Dataset {
       );
       assert.equal(new BatchView().at(records, 0).baseOffset, baseOffset);
       const partitions = [{ partitionIndex: 0, currentLeaderEpoch: -1, timestamp: timestampMs }];
-      const response = await harness.world.wait(
+      const response = await harness.env.wait(
         harness.client.call(ListOffsets, 5, {
           replicaId: -1,
           isolationLevel: 0,

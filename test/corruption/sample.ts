@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import type { VirtualDisk } from '../../sim/virtual/disk.ts';
 import { BrokerHarness } from '../broker/helpers/broker-harness.ts';
-import { virtualWorld } from '../broker/helpers/worlds.ts';
+import { createVirtualEnv } from '../broker/helpers/worlds.ts';
 import { CompactedTopic } from './compacted-topic.ts';
 import type { Dataset } from './dataset.ts';
 import type { DirectoryImage } from './corruptions.ts';
@@ -49,27 +49,27 @@ function defaultDatasets(): Dataset[] {
 }
 
 /** Writes the datasets in two halves with a restart in between, then ends the broker in the given mode. */
-export async function makeSample(
+export async function createSample(
   mode: ShutdownMode,
   datasets: readonly Dataset[] = defaultDatasets(),
 ): Promise<Sample> {
-  const world = virtualWorld(5 + SHUTDOWN_MODES.indexOf(mode));
+  const env = createVirtualEnv(5 + SHUTDOWN_MODES.indexOf(mode));
   // For an early crash, delay the background tasks so that no recovery point is checkpointed.
   const settings = { ...WRITE_SETTINGS, 'log.initial.task.delay.ms': mode === 'crash' ? '3600000' : '500' };
-  const harness = await BrokerHarness.open(world, settings);
+  const harness = await BrokerHarness.open(env, settings);
   for (const half of [0, 1]) {
     for (const dataset of datasets) await dataset.write(harness, half);
-    await world.advance(10_000);
+    await env.advance(10_000);
     if (half === 1) break;
     if (mode === 'crash') {
-      world.kill();
-      await harness.startAgain(settings);
+      env.kill();
+      await harness.startNewBroker(settings);
     } else await harness.restart(settings);
   }
-  if (mode === 'clean stop') await world.wait(harness.broker.close());
-  else world.kill();
+  if (mode === 'clean stop') await env.wait(harness.broker.close());
+  else env.kill();
   const image = new Map<string, Buffer>();
-  collect(world.disk, DATA, image);
+  collectFiles(env.disk, DATA, image);
   const points = recoveryPoints(image);
   assert.equal(
     points.size > 0,
@@ -96,9 +96,9 @@ function recoveryPoints(image: DirectoryImage): Map<string, number> {
   );
 }
 
-function collect(disk: VirtualDisk, path: string, image: Map<string, Buffer>): void {
+function collectFiles(disk: VirtualDisk, path: string, image: Map<string, Buffer>): void {
   for (const { name, kind } of disk.list(path)) {
-    if (kind === 'directory') collect(disk, `${path}/${name}`, image);
+    if (kind === 'directory') collectFiles(disk, `${path}/${name}`, image);
     else image.set(`${path}/${name}`, disk.readFile(`${path}/${name}`));
   }
 }

@@ -18,10 +18,10 @@ export function corruptBatchField(
   const view = new BatchView();
   for (const [path, content] of image) {
     if (!path.startsWith(`${DATA}/${topic}-0/`) || !path.endsWith('.log')) continue;
-    for (let at = 0; at < content.length; at += view.sizeBytes) {
-      view.at(content, at);
+    for (let batchStart = 0; batchStart < content.length; batchStart += view.sizeBytes) {
+      view.at(content, batchStart);
       if (view.baseOffset > offset || view.lastOffset < offset) continue;
-      const start = at + (part === 'records' ? BatchField.recordCount + 4 : BatchField[part]);
+      const start = batchStart + (part === 'records' ? BatchField.recordCount + 4 : BatchField[part]);
       return { path, kind: 'inverted', bit: 0, ...change, position: start + (change.byte ?? 0) };
     }
   }

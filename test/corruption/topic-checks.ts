@@ -18,7 +18,7 @@ const RETRY_MS = 100;
 /** Key of the records written after the broker has started on the corrupt directory. */
 const POST_RECOVERY_KEY = Buffer.from('afterwards');
 /** Errors for a partition that the broker does not serve. */
-const NOT_SERVED: ReadonlySet<number> = new Set([
+const NOT_SERVED_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   ErrorCode.NOT_LEADER_OR_FOLLOWER,
   ErrorCode.KAFKA_STORAGE_ERROR,
@@ -49,17 +49,17 @@ export async function readTopic(
   let first = await harness.fetch(topic, 0, options);
   // A lazy log is recovered on first access, and clients retry until that completes.
   for (let tries = 0; first.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER && tries < MAX_TRIES; tries++) {
-    await harness.world.advance(RETRY_MS);
+    await harness.env.advance(RETRY_MS);
     first = await harness.fetch(topic, 0, options);
   }
-  if (NOT_SERVED.has(first.errorCode)) return 'incomplete';
+  if (NOT_SERVED_ERRORS.has(first.errorCode)) return 'incomplete';
   let next = Math.max(0, Number(first.logStartOffset));
   const view = new BatchView();
   for (let fetches = 0; fetches < MAX_FETCHES; fetches++) {
     const data = await harness.fetch(topic, next, options);
     const { errorCode, records } = data;
     const end = options.isolationLevel === 1 ? data.lastStableOffset : data.highWatermark;
-    if (NOT_SERVED.has(errorCode)) return 'incomplete';
+    if (NOT_SERVED_ERRORS.has(errorCode)) return 'incomplete';
     if (errorCode !== ErrorCode.NONE) return 'detectable';
     if (records === null || records.length === 0) return next < end ? 'detectable' : 'complete';
     let position = 0;
@@ -82,10 +82,10 @@ export async function readTopic(
 
 /** Checks that the log still accepts a record and returns it at the acknowledged offset. */
 export async function assertWritable(harness: BrokerHarness, topic: string): Promise<void> {
-  const timestampMs = harness.world.wallMs();
+  const timestampMs = harness.env.wallMs();
   const records = [{ key: POST_RECOVERY_KEY, value: Buffer.from(`at ${timestampMs}`), timestampMs }];
   const { errorCode, baseOffset } = await harness.produce(topic, buildBatch({ records }, compute));
-  if (NOT_SERVED.has(errorCode)) return;
+  if (NOT_SERVED_ERRORS.has(errorCode)) return;
   assert.equal(errorCode, ErrorCode.NONE, `${topic} rejected a write after recovery`);
   const data = await harness.fetch(topic, Number(baseOffset));
   const [record] = recordsIn(data.records, Number(baseOffset));

@@ -32,8 +32,8 @@ export class Transactions implements Dataset {
     for (let i = half * TRANSACTIONS; i < (half + 1) * TRANSACTIONS; i++) {
       const timestampMs = START_MS + i * 1000;
       const value = `${typeOf(i)} ${i} xxxxxxxx`;
-      const from = { producerId: producerOf(i), producerEpoch: 0, baseSequence: Math.floor(i / 2) };
-      await this.#append(harness, batchOf([value], { ...from, transactional: true }, timestampMs));
+      const producer = { producerId: producerOf(i), producerEpoch: 0, baseSequence: Math.floor(i / 2) };
+      await this.#append(harness, batchOf([value], { ...producer, transactional: true }, timestampMs));
       // Each marker follows the start of the other producer's next transaction, so one transaction stays open
       // across the restart.
       if (i > 0) await this.#appendMarker(harness, i - 1, timestampMs);
@@ -53,14 +53,17 @@ export class Transactions implements Dataset {
   async #append(harness: BrokerHarness, buffer: Buffer): Promise<void> {
     const partition = harness.broker.partition(this.topic, 0);
     assert.ok(partition !== null);
-    const nowMs = harness.world.wallMs();
-    const from = { origin: 'coordinator', produceVersion: 0, nowMs, acks: 1 } as const;
-    await harness.world.wait(
+    const nowMs = harness.env.wallMs();
+    const appendOptions = { origin: 'coordinator', produceVersion: 0, nowMs, acks: 1 } as const;
+    await harness.env.wait(
       new Promise<void>((resolve) => {
-        const code = partition.append({ buffer, start: 0, end: buffer.length, ...from }, (outcome) => {
-          assert.equal(outcome.errorCode, ErrorCode.NONE);
-          resolve();
-        });
+        const code = partition.append(
+          { buffer, start: 0, end: buffer.length, ...appendOptions },
+          (outcome) => {
+            assert.equal(outcome.errorCode, ErrorCode.NONE);
+            resolve();
+          },
+        );
         assert.equal(code, ErrorCode.NONE);
       }),
     );

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { BrokerError } from '../../src/base/broker-error.ts';
 import { BATCH_HEADER_BYTES, BATCH_OVERHEAD_BYTES, BatchField } from '../../src/records/batch.ts';
 import { BrokerHarness } from '../broker/helpers/broker-harness.ts';
-import { type LoggedLine, type VirtualTestWorld, virtualWorld } from '../broker/helpers/worlds.ts';
+import { type LoggedLine, type VirtualTestEnv, createVirtualEnv } from '../broker/helpers/worlds.ts';
 import { isEvent } from '../harness/logged-events.ts';
 import { applyCorruption, type Corruption, type DirectoryImage } from './corruptions.ts';
 import { assertWritable } from './topic-checks.ts';
@@ -30,37 +30,37 @@ const UNCOVERED_BYTES = 17;
  * without naming the file, or has not finished its repairs by the second startup
  */
 export async function verifyStartup(sample: Sample, corruption: Corruption): Promise<Outcome | 'rejected'> {
-  const world = virtualWorld(9);
+  const env = createVirtualEnv(9);
   const content = sample.image.get(corruption.path) as Buffer;
-  await restore(world, new Map([...sample.image, [corruption.path, applyCorruption(content, corruption)]]));
+  await restore(env, new Map([...sample.image, [corruption.path, applyCorruption(content, corruption)]]));
   let harness: BrokerHarness;
   try {
-    harness = await BrokerHarness.open(world, SETTINGS);
+    harness = await BrokerHarness.open(env, SETTINGS);
   } catch (error) {
-    checkStartupError(error, corruption, world.lines);
+    checkStartupError(error, corruption, env.lines);
     return 'rejected';
   }
   const outcome = await readAll(harness, sample, corruption);
   // A different but well-formed directory id is accepted, and the replicas then appear to belong to another
   // directory.
   if (outcome === 'incomplete' && !corruption.path.endsWith('/meta.properties'))
-    assert.ok(world.lines.some(isWarningOrError), 'data loss must be logged as a warning or error');
+    assert.ok(env.lines.some(isWarningOrError), 'data loss must be logged as a warning or error');
   for (const { topic } of affectedDatasets(sample, corruption)) {
     // Clients cannot write to internal topics.
     if (!topic.startsWith('__')) await assertWritable(harness, topic);
   }
   harness.broker.checkInvariants();
-  await world.wait(harness.broker.close());
-  const before = world.lines.length;
-  await harness.startAgain(SETTINGS);
+  await env.wait(harness.broker.close());
+  const before = env.lines.length;
+  await harness.startNewBroker(SETTINGS);
   const secondOutcome = await readAll(harness, sample, corruption);
   // After a directory id change, the replicas must first be reassigned to the new directory.
   if (!corruption.path.endsWith('/meta.properties'))
     assert.equal(secondOutcome, outcome, 'the second startup must serve the same data as the first');
-  const warnings = world.lines.slice(before).filter((line) => isWarningOrError(line) && !isRecurring(line));
+  const warnings = env.lines.slice(before).filter((line) => isWarningOrError(line) && !isRecurring(line));
   assert.deepEqual(warnings.map(lineText), [], 'the second startup must not log new warnings or errors');
   harness.broker.checkInvariants();
-  world.kill();
+  env.kill();
   return outcome;
 }
 
@@ -78,10 +78,10 @@ async function readAll(harness: BrokerHarness, sample: Sample, corruption: Corru
   let outcome: Outcome = 'complete';
   for (const dataset of affectedDatasets(sample, corruption)) {
     const isAffected = corruption.path.includes(`/${dataset.topic}-0/`);
-    const mayHaveBadHeader = sample.isTrusted(corruption.path) || dataset.isCompacted;
+    const canHaveBadHeader = sample.isTrusted(corruption.path) || dataset.isCompacted;
     const result = await dataset.check(
       harness,
-      isAffected && mayHaveBadHeader && isOutsideCrc(sample, corruption),
+      isAffected && canHaveBadHeader && isOutsideCrc(sample, corruption),
     );
     if (result === 'detectable')
       assert.ok(
@@ -115,14 +115,14 @@ function isOutsideCrc(sample: Sample, { path, kind, position }: Corruption): boo
 }
 
 /** Writes the image to the virtual disk, as if left behind by a broker process that has exited. */
-export async function restore(world: VirtualTestWorld, image: DirectoryImage): Promise<void> {
+export async function restore(env: VirtualTestEnv, image: DirectoryImage): Promise<void> {
   for (const [path, content] of image) {
-    world.disk.makeDirectory(path.slice(0, path.lastIndexOf('/')));
-    const file = world.disk.open(path, 'create');
+    env.disk.makeDirectory(path.slice(0, path.lastIndexOf('/')));
+    const file = env.disk.open(path, 'create');
     if (content.length > 0) file.append([content], (error) => assert.equal(error, null));
   }
-  await world.advance(1000);
-  world.disk.crash('process');
+  await env.advance(1000);
+  env.disk.crash('process');
 }
 
 function isWarningOrError({ level }: LoggedLine): boolean {

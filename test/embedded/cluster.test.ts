@@ -84,14 +84,14 @@ test('a node killed under load keeps every acknowledged record without duplicate
   for (const [round, node] of cluster.nodes.entries()) {
     const partition = await partitionLedBy(cluster, 'orders', node);
     let acknowledged = 0;
-    const halfway = Promise.withResolvers<void>();
+    const underLoad = Promise.withResolvers<void>();
     const writing = generateValues(2_000, round * 10_000).map(async (value) => {
       await cluster.produce('orders', { value, partition });
-      if (++acknowledged === 200) halfway.resolve();
+      if (++acknowledged === 200) underLoad.resolve();
       return value;
     });
     const settled = Promise.allSettled(writing);
-    await halfway.promise;
+    await underLoad.promise;
     await node.kill();
     const before = acknowledged;
     await node.start();

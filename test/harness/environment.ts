@@ -9,7 +9,7 @@ export const ROOT_DIRECTORY = join(import.meta.dirname, '..', '..');
 export const IN_CI = process.env['CI'] === 'true' || process.env['CI'] === '1';
 
 /** Number of records sent through each client. Set `ODRADEK_RECORDS=1000000` for a full run. */
-export const RECORD_COUNT = positiveInteger('ODRADEK_RECORDS', 20_000);
+export const RECORD_COUNT = positiveIntegerFromEnv('ODRADEK_RECORDS', 20_000);
 
 /** Timeout for a step that transfers `RECORD_COUNT` records: one minute plus 0.5 ms per record. */
 export const STEP_TIMEOUT_MS = 60_000 + Math.ceil(RECORD_COUNT / 2);
@@ -48,7 +48,7 @@ export function skipOrFail(t: TestContext, reason: string): void {
   t.skip(reason);
 }
 
-function positiveInteger(name: string, defaultValue: number): number {
+function positiveIntegerFromEnv(name: string, defaultValue: number): number {
   const text = process.env[name];
   if (text === undefined || text === '') return defaultValue;
   const value = Number(text);

@@ -87,8 +87,8 @@ test('strace output is summed per system call, including failed and interrupted 
       '+++ exited with 0 +++',
     ].join('\n'),
   );
-  assert.deepEqual(totals.get('sendfile'), { calls: 2, bytes: 1_000, failed: 1 });
-  assert.deepEqual(totals.get('writev'), { calls: 1, bytes: 64, failed: 0 });
+  assert.deepEqual(totals.get('sendfile'), { succeeded: 2, bytes: 1_000, failed: 1 });
+  assert.deepEqual(totals.get('writev'), { succeeded: 1, bytes: 64, failed: 0 });
 });
 
 test('a raw connection splits its input into frames and detects a close', async (t) => {
@@ -111,7 +111,7 @@ test('a raw connection splits its input into frames and detects a close', async 
   assert.equal((await connection.readFrame(20_000)).toString(), 'first');
   assert.equal((await connection.readFrame(20_000)).toString(), 'second');
   await assert.rejects(connection.readFrame(20_000), /connection ended/);
-  assert.ok(await connection.waitClosed(20_000));
+  assert.ok(await connection.waitForClose(20_000));
 });
 
 test('reserved ports are consecutive and never handed out twice', async () => {

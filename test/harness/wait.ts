@@ -57,7 +57,7 @@ export async function eventually<T>(
  * Retries `check` until it stops throwing and returns its result. Use it for assertions about state that
  * propagates asynchronously. On timeout, rethrows the last error.
  */
-export async function untilHolds<T>(
+export async function retryUntilPasses<T>(
   check: () => T | Promise<T>,
   options: WaitOptions = { timeoutMs: 15_000, intervalMs: 100 },
 ): Promise<T> {

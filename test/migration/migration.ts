@@ -35,9 +35,9 @@ export interface MigrationPlan {
   /** Additional third-party producers. */
   readonly clients?: readonly ThirdPartyClient[];
   /** Rate multiplier for the built-in producers and the rereader. Defaults to 1. */
-  readonly pace?: number;
+  readonly rateMultiplier?: number;
   /** The program of three spare nodes (4 to 6), which are not started initially. Implies a dynamic quorum. */
-  readonly successor?: NodeProgram;
+  readonly spareProgram?: NodeProgram;
 }
 
 /**
@@ -45,7 +45,7 @@ export interface MigrationPlan {
  * run transactions.
  */
 export class Migration {
-  readonly arena: Testbed;
+  readonly testbed: Testbed;
   readonly #t: TestContext;
   readonly #startedMs = performance.now();
   readonly #history: History;
@@ -53,10 +53,10 @@ export class Migration {
   readonly #accounts: AccountLoad;
   readonly #transactions: TransactionLoad;
 
-  private constructor(t: TestContext, arena: Testbed, history: History, load: Load, random: Random) {
+  private constructor(t: TestContext, testbed: Testbed, history: History, load: Load, random: Random) {
     const { ports, close } = realPorts();
-    const bootstrap = arena.cluster.bootstrap.split(',');
-    this.arena = arena;
+    const bootstrap = testbed.cluster.bootstrap.split(',');
+    this.testbed = testbed;
     this.#t = t;
     this.#history = history;
     this.#load = load;
@@ -76,10 +76,10 @@ export class Migration {
    */
   static async start(
     t: TestContext,
-    { program, successor, clients = [], pace = 1 }: MigrationPlan,
+    { program, spareProgram, clients = [], rateMultiplier = 1 }: MigrationPlan,
   ): Promise<Migration> {
     const directory = temporaryDirectory('migration');
-    const arena = await Testbed.start({
+    const testbed = await Testbed.start({
       nodes: NODES,
       // Has no effect here, because `program` determines what the nodes run.
       target: 'kafka',
@@ -89,25 +89,25 @@ export class Migration {
       directory: directory.path,
       isolated: false,
       settings: SETTINGS,
-      ...(successor === undefined
+      ...(spareProgram === undefined
         ? {}
-        : { voters: 'standalone', spares: Array.from({ length: NODES }, () => successor) }),
+        : { voters: 'standalone', spares: Array.from({ length: NODES }, () => spareProgram) }),
     });
     t.after(async () => {
-      await arena.close();
+      await testbed.close();
       directory.remove();
     });
     const topics = [ACCOUNTS, TRANSACTIONS].map(({ partitions: numPartitions, ...rest }) => ({
       ...rest,
       numPartitions,
     }));
-    for (const { error } of await arena.withAdmin((admin) => admin.createTopics(topics)))
+    for (const { error } of await testbed.withAdmin((admin) => admin.createTopics(topics)))
       if (error !== null) throw error;
     const history = new History();
     const random = new Random(NODES);
-    const load = await Load.start(arena, history, { clients, random: random.fork(), pace });
-    const migration = new Migration(t, arena, history, load, random);
-    await migration.untilClientsProgress();
+    const load = await Load.start(testbed, history, { clients, random: random.fork(), rateMultiplier });
+    const migration = new Migration(t, testbed, history, load, random);
+    await migration.waitForClientProgress();
     migration.logProgress('all clients are running');
     return migration;
   }
@@ -120,9 +120,9 @@ export class Migration {
     program: NodeProgram,
     afterEachNode: () => Promise<void> = () => Promise.resolve(),
   ): Promise<void> {
-    await rollingRestartWith(this.arena, program, this.#history, async () => {
+    await rollingRestartWith(this.testbed, program, this.#history, async () => {
       await this.electPreferredLeaders();
-      await this.untilClientsProgress();
+      await this.waitForClientProgress();
       this.logProgress('node replaced and in sync');
       await afterEachNode();
     });
@@ -130,11 +130,11 @@ export class Migration {
 
   /** Kills a node and restarts it after the clients have made progress without it. */
   async kill(id: number): Promise<void> {
-    const { process } = this.arena.cluster.node(id);
+    const { process } = this.testbed.cluster.node(id);
     await process.kill();
-    await this.untilClientsProgress();
+    await this.waitForClientProgress();
     await process.start();
-    await this.arena.waitUntilInSync(IN_SYNC_TIMEOUT_MS);
+    await this.testbed.waitUntilInSync(IN_SYNC_TIMEOUT_MS);
     await this.electPreferredLeaders();
     this.logProgress(`node ${id} was killed and restarted`);
   }
@@ -148,11 +148,11 @@ export class Migration {
         partitions.every(({ leader, replicas }) => leader === replicas[0]),
       );
     };
-    await eventually('all preferred replicas are leaders', () => this.arena.withAdmin(arePreferred), WAIT);
+    await eventually('all preferred replicas are leaders', () => this.testbed.withAdmin(arePreferred), WAIT);
   }
 
   /** Waits until the producers, transactional producers and consumers have all made progress. */
-  async untilClientsProgress(): Promise<void> {
+  async waitForClientProgress(): Promise<void> {
     const records = this.#history.acknowledgedCount + MIN_PROGRESS.records;
     const transactions = this.#transactions.committedCount + MIN_PROGRESS.transactions;
     const commits = this.#history.commitCount;
@@ -175,20 +175,20 @@ export class Migration {
     await this.#accounts.finish();
     await this.#load.finish();
     this.#assertNoViolations();
-    await this.arena.waitUntilInSync(IN_SYNC_TIMEOUT_MS);
+    await this.testbed.waitUntilInSync(IN_SYNC_TIMEOUT_MS);
     this.logProgress('all records verified');
-    const nodes = this.arena.cluster.nodes.filter(({ process }) => process.running);
+    const nodes = this.testbed.cluster.nodes.filter(({ process }) => process.running);
     // Kafka's controlled shutdown waits for minutes once the quorum is gone, so ignore timeouts.
     await Promise.all(nodes.map(({ process }) => process.stop(STOP_TIMEOUT_MS).catch(() => undefined)));
     // Kafka adds this suffix to logs that it believes do not belong on the node.
     const strays = nodes.flatMap(({ id }) =>
-      readdirSync(this.arena.dataDirectoryOf(id)).filter((name) => name.endsWith('-stray')),
+      readdirSync(this.testbed.dataDirectoryOf(id)).filter((name) => name.endsWith('-stray')),
     );
     assert.deepEqual(strays, []);
     const replicaLocations = {
       ids: nodes.map(({ id }) => id),
-      replicationFactor: this.arena.plan.replicationFactor,
-      dataDirectoryOf: (id: number) => this.arena.dataDirectoryOf(id),
+      replicationFactor: this.testbed.plan.replicationFactor,
+      dataDirectoryOf: (id: number) => this.testbed.dataDirectoryOf(id),
     };
     const transactionPartitions = Array.from({ length: TRANSACTIONS.partitions }, (_, partition) => ({
       topic: TRANSACTIONS.name,
@@ -218,11 +218,11 @@ export class Migration {
   /** Reports the progress of the migration as a test diagnostic. */
   logProgress(step: string): void {
     const seconds = ((performance.now() - this.#startedMs) / 1000).toFixed(0);
-    const programs = this.arena.cluster.nodes
+    const programs = this.testbed.cluster.nodes
       .filter(({ process }) => process.running)
       .map(({ id, program }) => `${id} ${program.name}`)
       .join(', ');
-    const { longestGapMs } = this.#load.clock;
+    const { longestGapMs } = this.#load.ackTimer;
     const gap = `longest time without an accepted write ${(longestGapMs / 1000).toFixed(1)} s`;
     const totals = `${this.#history.acknowledgedCount} records acknowledged, ${this.#transactions.summary}`;
     this.#t.diagnostic(`${seconds} s, ${programs}: ${step}; ${totals}; ${gap}`);

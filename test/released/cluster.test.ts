@@ -5,7 +5,7 @@ import { Producer } from '../../src/client/producer/producer.ts';
 import { ODRADEK_NODE } from '../harness/cluster/node-program.ts';
 import { type ScramCredentials, scramSecurity } from '../harness/cluster/sasl-listeners.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
-import { untilHolds } from '../harness/wait.ts';
+import { retryUntilPasses } from '../harness/wait.ts';
 import { ANNA, BERT, LEDGER, type ReleasedCluster, SecuredCluster } from './cluster-content.ts';
 import { FORMATS, unpackDirectories } from './fixtures.ts';
 
@@ -21,7 +21,7 @@ for (const { format, commit } of FORMATS.slice(1))
 
     await t.test('clients read the same content as from the released version', async () => {
       // A new leader exposes its records once the followers have fetched.
-      await untilHolds(async () => assert.deepEqual(await cluster.read(), content));
+      await retryUntilPasses(async () => assert.deepEqual(await cluster.read(), content));
     });
 
     await t.test('a new producer aborts the open transaction and commits its own', async () => {
@@ -31,7 +31,7 @@ for (const { format, commit } of FORMATS.slice(1))
         await producer.send({ topic: LEDGER.name, partition, key: 'new', value: 'new' });
       await producer.commit();
       const expected = keysOf(content.committed).map((keys) => [...keys, 'blocked', 'new']);
-      await untilHolds(async () =>
+      await retryUntilPasses(async () =>
         assert.deepEqual(keysOf(await cluster.records('read_committed')), expected),
       );
     });

@@ -16,7 +16,7 @@ import { setScramPassword } from '../../src/client/admin/scram-users.ts';
 import { odradekProgram } from '../harness/cluster/node-program.ts';
 import { type ScramCredentials, scramSecurity } from '../harness/cluster/sasl-listeners.ts';
 import { run } from '../harness/run.ts';
-import { eventually, untilHolds } from '../harness/wait.ts';
+import { eventually, retryUntilPasses } from '../harness/wait.ts';
 import { ANNA, BERT, LEDGER, LEDGER_GROUP, type ReleasedCluster, SecuredCluster } from './cluster-content.ts';
 
 const TIMEOUT_MS = 60_000;
@@ -67,7 +67,7 @@ export async function writeCluster(checkout: string, root: string): Promise<Rele
     await cluster.waitForIsrSize(2);
     await writeTransactions(cluster, 'late');
     await leaveTransactionOpen(cluster);
-    const content = await untilHolds(async () => {
+    const content = await retryUntilPasses(async () => {
       const read = await cluster.read();
       assert.doesNotMatch(Object.values(read.transactions).join(), /Prepare/);
       return read;

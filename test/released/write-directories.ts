@@ -206,18 +206,18 @@ class Writer {
   async joinGroups(): Promise<void> {
     const { Consumer, GroupProtocols } = this.#kafka;
     const options = { clientId: 'member', bootstrapBrokers: [this.#bootstrap], autocommit: false as const };
-    const classic = new Consumer({
+    const classicMember = new Consumer({
       ...options,
       groupId: 'classic-group',
       sessionTimeout: SESSION_TIMEOUT_MS,
       rebalanceTimeout: SESSION_TIMEOUT_MS,
     });
-    const modern = new Consumer({
+    const consumerProtocolMember = new Consumer({
       ...options,
       groupId: 'consumer-group',
       groupProtocol: GroupProtocols.CONSUMER,
     });
-    this.#members = [classic, modern];
+    this.#members = [classicMember, consumerProtocolMember];
     for (const member of this.#members) {
       await member.consume({ topics: ['segments', 'deleted-records'], mode: 'latest' });
       await eventually('the member has partitions', () => (member.assignments?.length ?? 0) > 0, {

@@ -17,7 +17,7 @@ const REQUESTS_PER_API = 25;
 const RESPONSE_WAIT_MS = 50;
 const SETTLE_MS = 200;
 // Time allowed for pending timers to fire before a restart.
-const TIMERS_MS = 15_000;
+const TIMER_DRAIN_MS = 15_000;
 /** State changes that can legitimately make the cluster unusable for the next API. */
 const CLUSTER_STATE =
   /^(Register|Feature|ClientQuota|AccessControl|ConfigRecord \{"resourceType":4)|^Partition __|^ConfigRecord.*"__/;
@@ -125,7 +125,7 @@ async function sendMutations(
 
 /** Lets pending timers fire, then checks that both nodes can restart from the data that was written. */
 async function restartAndStop({ cluster }: ClusterFixture): Promise<void> {
-  await cluster.advance(TIMERS_MS);
+  await cluster.advance(TIMER_DRAIN_MS);
   await cluster.stop();
   for (const nodeId of NODES) await cluster.startNode(nodeId);
   await cluster.advance(SETTLE_MS);

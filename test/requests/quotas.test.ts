@@ -7,7 +7,7 @@ import {
 } from '../../src/protocol/messages/alter-client-quotas.ts';
 import { Fetch } from '../broker/helpers/apis.ts';
 import { batchOf, BrokerHarness } from '../broker/helpers/broker-harness.ts';
-import { virtualWorld } from '../broker/helpers/worlds.ts';
+import { createVirtualEnv } from '../broker/helpers/worlds.ts';
 import { NODES, VirtualCluster } from './virtual-cluster.ts';
 
 const AlterClientQuotas = { request: AlterClientQuotasRequest, response: AlterClientQuotasResponse };
@@ -17,8 +17,8 @@ function quota(entityType: string, entityName: string, key: string, value: numbe
 }
 
 test('a fetch response holds at most one quota window of records, but at least one batch', async () => {
-  const world = virtualWorld();
-  const harness = await BrokerHarness.open(world);
+  const env = createVirtualEnv();
+  const harness = await BrokerHarness.open(env);
   await harness.createTopic('t', 1);
   const batch = batchOf(['x'.repeat(930)]);
   for (let i = 0; i < 30; i++) await harness.produce('t', batch);
@@ -26,20 +26,20 @@ test('a fetch response holds at most one quota window of records, but at least o
     quota('client-id', 'slow', 'consumer_byte_rate', batch.length),
     quota('client-id', 'slowest', 'consumer_byte_rate', 1),
   ];
-  await world.wait(harness.client.call(AlterClientQuotas, 1, { entries, validateOnly: false }));
+  await env.wait(harness.client.call(AlterClientQuotas, 1, { entries, validateOnly: false }));
   const fetchedBatches = async (clientId: string): Promise<number> => {
     const topics = [
       { topic: 't', partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1 << 20 }] },
     ];
     const request = { maxWaitMs: 0, minBytes: 1, maxBytes: 1 << 20, topics };
-    const { responses } = await world.wait(harness.client.call(Fetch, 12, request, clientId));
+    const { responses } = await env.wait(harness.client.call(Fetch, 12, request, clientId));
     return Math.floor((responses[0]?.partitions[0]?.records?.length ?? 0) / batch.length);
   };
   assert.equal(await fetchedBatches('unlimited'), 30);
   // The quota is one batch per second, and the quota window is 10 seconds.
   assert.equal(await fetchedBatches('slow'), 10);
   assert.equal(await fetchedBatches('slowest'), 1);
-  await world.end();
+  await env.end();
 });
 
 test('a quota for a host that does not resolve is rejected, but can be removed', async () => {

@@ -48,7 +48,7 @@ import {
 import { batchOf, BrokerHarness, compute } from '../broker/helpers/broker-harness.ts';
 import { KeyType, PermissionType } from '../broker/helpers/protocol-constants.ts';
 import { TestClient } from '../broker/helpers/test-client.ts';
-import { virtualWorld } from '../broker/helpers/worlds.ts';
+import { createVirtualEnv } from '../broker/helpers/worlds.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 import { isEvent } from '../harness/logged-events.ts';
 
@@ -57,7 +57,7 @@ const TOPIC = 2;
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
 
 test('a dynamic config cannot make the broker read a file, fetch a URL or load code', async () => {
-  const harness = await BrokerHarness.open(virtualWorld(), {
+  const harness = await BrokerHarness.open(createVirtualEnv(), {
     'ssl.keystore.location': '/etc/odradek/node.pem',
     'ssl.truststore.location': '/etc/odradek/ca.pem',
   });
@@ -85,10 +85,10 @@ test('a dynamic config cannot make the broker read a file, fetch a URL or load c
     const configs = [{ name, configOperation: ConfigOperationType.SET, value }];
     const resources = [{ resourceType, resourceName, configs }];
     const call = harness.client.call(IncrementalAlterConfigs, 1, { resources, validateOnly: false });
-    const [response] = (await harness.world.wait(call)).responses;
+    const [response] = (await harness.env.wait(call)).responses;
     assert.notEqual(response?.errorCode, ErrorCode.NONE, `${name}=${value}`);
   }
-  await harness.world.end();
+  await harness.env.end();
 });
 
 test('passwords and SCRAM proofs are compared in constant time', () => {
@@ -119,19 +119,19 @@ test('passwords and SCRAM proofs are compared in constant time', () => {
 test('super user names must match exactly', () => {
   const config = { superUsers: new Set(['User:root']), allowEveryoneIfNoAcl: false };
   const authorizer = new StandardAuthorizer(config, { image: MetadataImage.EMPTY });
-  const mayAlter = (principal: string) => {
+  const canAlter = (principal: string) => {
     const connection = { principal, peerHost: '127.0.0.1', listener: 'PLAINTEXT' };
     return authorizer.permits({ clientId: '', connection }, AclOperation.ALTER, ResourceType.CLUSTER, 'x');
   };
-  assert.ok(mayAlter('User:root'));
+  assert.ok(canAlter('User:root'));
   // Lookalikes: a Cyrillic o, a full-width letter, a combining accent, a zero-width space, and so on.
   const lookalikes = ['r\u043eot', '\uff52oot', 'root\u0301', '\u200broot', 'Root', 'root ', 'CN=root', '*'];
-  for (const name of lookalikes) assert.ok(!mayAlter(`User:${name}`), JSON.stringify(name));
+  for (const name of lookalikes) assert.ok(!canAlter(`User:${name}`), JSON.stringify(name));
 });
 
 test('a token-authenticated client cannot create a token through a forwarded request', async () => {
-  const world = virtualWorld();
-  const broker = await world.start({
+  const env = createVirtualEnv();
+  const broker = await env.start({
     listeners: 'PLAINTEXT://broker:9092,CONTROLLER://broker:9093',
     'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT',
     'sasl.mechanism.controller.protocol': 'PLAIN',
@@ -139,9 +139,9 @@ test('a token-authenticated client cannot create a token through a forwarded req
     'listener.name.controller.plain.sasl.jaas.config': `${PLAIN} username="node" password="p" user_node="p";`,
     'delegation.token.secret.key': 'key',
   });
-  const node = await world.connect(broker, 'CONTROLLER');
-  await world.wait(node.call(SaslHandshake, 1, { mechanism: 'PLAIN' }));
-  const authenticated = await world.wait(
+  const node = await env.connect(broker, 'CONTROLLER');
+  await env.wait(node.call(SaslHandshake, 1, { mechanism: 'PLAIN' }));
+  const authenticated = await env.wait(
     node.call(SaslAuthenticate, 2, { authBytes: Buffer.from('\0node\0p') }),
   );
   assert.equal(authenticated.errorCode, ErrorCode.NONE);
@@ -152,24 +152,24 @@ test('a token-authenticated client cannot create a token through a forwarded req
   const errorCodeFor = async (isTokenAuthenticated: boolean): Promise<number | undefined> => {
     const requestPrincipal = encodePrincipal('User:anna', isTokenAuthenticated);
     const envelope = { requestData, requestPrincipal, clientHostAddress: encodeAddress('10.0.0.1') };
-    const { responseData } = await world.wait(node.call(Envelope, 0, envelope));
+    const { responseData } = await env.wait(node.call(Envelope, 0, envelope));
     return responseData === null
       ? undefined
       : create.decode(3, responseData, 0, responseData.length).errorCode;
   };
   assert.equal(await errorCodeFor(false), ErrorCode.NONE);
   assert.equal(await errorCodeFor(true), ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);
-  await world.end();
+  await env.end();
 });
 
 test('an out-of-range producer ID is rejected without crashing the broker', async () => {
-  const harness = await BrokerHarness.open(virtualWorld());
+  const harness = await BrokerHarness.open(createVirtualEnv());
   await harness.createTopic('spools');
   const init = { transactionalId: 'tx', transactionTimeoutMs: 60_000, producerId: -1, producerEpoch: -1 };
-  await harness.world.wait(
+  await harness.env.wait(
     harness.client.call(FindCoordinator, 4, { keyType: KeyType.TRANSACTION, coordinatorKeys: ['tx'] }),
   );
-  await harness.world.wait(harness.client.call(InitProducerId, 4, init));
+  await harness.env.wait(harness.client.call(InitProducerId, 4, init));
   // After a restart, the broker must first connect to the coordinator.
   await harness.restart();
   const records = batchOf(['one'], { producerId: 1, producerEpoch: 0, baseSequence: 0, transactional: true });
@@ -177,31 +177,31 @@ test('an out-of-range producer ID is rejected without crashing the broker', asyn
   const topicData = [{ name: 'spools', partitionData: [{ index: 0, records }] }];
   for (const version of [11, 12]) {
     const body = { transactionalId: 'tx', acks: -1, timeoutMs: 5_000, topicData };
-    const { responses } = await harness.world.wait(harness.client.call(Produce, version, body));
+    const { responses } = await harness.env.wait(harness.client.call(Produce, version, body));
     assert.notEqual(responses[0]?.partitionResponses[0]?.errorCode, ErrorCode.NONE);
   }
-  await harness.world.end();
+  await harness.env.end();
 });
 
 test('only administrators can write an unloadable coordinator record, and it does not crash the broker', async () => {
   expectErrors('replica.corrupt', 'coordinator.load_failed', 'replica.unrepairable');
-  const world = virtualWorld();
+  const env = createVirtualEnv();
   const settings = {
     'authorizer.class.name': STANDARD_AUTHORIZER,
     'allow.everyone.if.no.acl.found': 'true',
     'offsets.topic.num.partitions': '1',
   };
-  const broker = await world.start(settings);
+  const broker = await env.start(settings);
   const connectFrom = async (host: string, { addresses }: Broker): Promise<TestClient> => {
     const port = addresses[0]?.port ?? 0;
-    const client = new TestClient(world.internet.host(host), { host: 'broker', port });
-    await world.wait(client.open());
+    const client = new TestClient(env.internet.host(host), { host: 'broker', port });
+    await env.wait(client.open());
     return client;
   };
   const trusted = await connectFrom('trusted-host', broker);
   const untrusted = await connectFrom('untrusted-host', broker);
   const findRequest = { keyType: KeyType.GROUP, coordinatorKeys: ['readers'] };
-  await world.wait(trusted.call(FindCoordinator, 4, findRequest));
+  await env.wait(trusted.call(FindCoordinator, 4, findRequest));
   const acl = {
     resourceType: ResourceType.CLUSTER,
     resourceName: 'kafka-cluster',
@@ -211,7 +211,7 @@ test('only administrators can write an unloadable coordinator record, and it doe
     permissionType: PermissionType.ALLOW,
   };
   const creations = ['trusted-host', 'broker'].map((host) => ({ ...acl, host }));
-  await world.wait(
+  await env.wait(
     trusted.call({ request: CreateAclsRequest, response: CreateAclsResponse }, 3, { creations }),
   );
 
@@ -229,22 +229,22 @@ test('only administrators can write an unloadable coordinator record, and it doe
     },
   );
   const records = buildBatch(
-    { records: [{ ...encodeCoordinatorRecord(record), timestampMs: world.wallMs() }] },
+    { records: [{ ...encodeCoordinatorRecord(record), timestampMs: env.wallMs() }] },
     compute,
   );
   const topicData = [{ name: '__consumer_offsets', partitionData: [{ index: 0, records }] }];
   const errorCodeFor = async (client: TestClient): Promise<number | undefined> => {
     const body = { acks: -1, timeoutMs: 5_000, topicData };
-    const { responses } = await world.wait(client.call(Produce, 12, body, '__admin_client'));
+    const { responses } = await env.wait(client.call(Produce, 12, body, '__admin_client'));
     return responses[0]?.partitionResponses[0]?.errorCode;
   };
   assert.equal(await errorCodeFor(untrusted), ErrorCode.INVALID_TOPIC_EXCEPTION);
   assert.equal(await errorCodeFor(trusted), ErrorCode.NONE);
-  await world.wait(broker.close());
-  const reconnected = await connectFrom('other-host', await world.start(settings));
-  await world.advance(1_000);
-  assert.ok(world.lines.some(isEvent('coordinator.load_failed')));
-  const { topics } = await world.wait(reconnected.call(Metadata, 12, { topics: null }));
+  await env.wait(broker.close());
+  const reconnected = await connectFrom('other-host', await env.start(settings));
+  await env.advance(1_000);
+  assert.ok(env.lines.some(isEvent('coordinator.load_failed')));
+  const { topics } = await env.wait(reconnected.call(Metadata, 12, { topics: null }));
   assert.equal(topics.length, 1, 'the broker still serves requests');
-  await world.end();
+  await env.end();
 });

@@ -26,7 +26,7 @@ expectErrors(
 const FAILOVER_MS = 2000;
 
 /** Starts a cluster with topic `t` on `replicas` and one committed record. */
-async function withTopic(replicas: number[], minInsyncReplicas: number, features = {}) {
+async function startWithTopic(replicas: number[], minInsyncReplicas: number, features = {}) {
   const cluster = await VirtualBrokers.start({}, features);
   await cluster.createTopic('t', [replicas], { 'min.insync.replicas': String(minInsyncReplicas) });
   const producer = cluster.producer();
@@ -35,7 +35,10 @@ async function withTopic(replicas: number[], minInsyncReplicas: number, features
   const isLost = (id: number): boolean => directoryOf(cluster.partition('t'), id) === LOST_DIRECTORY;
   const isr = (): number[] => cluster.partition('t').isr.toSorted((a, b) => a - b);
   const waitForRecovery = (): Promise<void> =>
-    cluster.until('all replicas are back', () => isr().length === replicas.length && !replicas.some(isLost));
+    cluster.waitUntil(
+      'all replicas are back',
+      () => isr().length === replicas.length && !replicas.some(isLost),
+    );
   return { cluster, send, isLost, isr, waitForRecovery };
 }
 
@@ -47,10 +50,10 @@ function failWrites(cluster: VirtualBrokers, id: number, code = 'ENOSPC'): () =>
 }
 
 test('a leader whose partition directory is removed gives up leadership and loses no record', async () => {
-  const { cluster, send, isr, waitForRecovery } = await withTopic([1, 2, 3], 1);
+  const { cluster, send, isr, waitForRecovery } = await startWithTopic([1, 2, 3], 1);
   cluster.disk(1).removeTree(`${LOG_DIR}/t-0`);
   await cluster.wait(send());
-  await cluster.until('another replica leads', () => cluster.partition('t').leader === 2, 10_000);
+  await cluster.waitUntil('another replica leads', () => cluster.partition('t').leader === 2, 10_000);
   await cluster.runFor(50_000);
   assert.deepEqual(isr(), [2, 3]);
   assert.equal((await cluster.wait(send(), FAILOVER_MS)).offset, 2);
@@ -61,10 +64,10 @@ test('a leader whose partition directory is removed gives up leadership and lose
 });
 
 test('a replica whose log went offline is not an eligible leader after a graceful restart', async () => {
-  const { cluster, send, isLost, waitForRecovery } = await withTopic([1, 2], 2);
+  const { cluster, send, isLost, waitForRecovery } = await startWithTopic([1, 2], 2);
   cluster.disk(1).removeTree(`${LOG_DIR}/t-0`);
   await cluster.wait(send());
-  await cluster.until('the replica is lost', () => isLost(1), 10_000);
+  await cluster.waitUntil('the replica is lost', () => isLost(1), 10_000);
   assert.deepEqual(cluster.partition('t').elr, [1]);
   await cluster.stopNode(2);
   await cluster.stopNode(1);
@@ -77,12 +80,16 @@ test('a replica whose log went offline is not an eligible leader after a gracefu
 });
 
 test('a sole replica whose log went offline becomes leader again after a restart', async () => {
-  const { cluster, send } = await withTopic([1], 1);
+  const { cluster, send } = await startWithTopic([1], 1);
   const clearFault = cluster
     .disk(1)
     .faults.add({ operation: ['append', 'rollback'], pathPrefix: `${LOG_DIR}/t-0` });
   const sending = send();
-  await cluster.until('the partition is offline', () => cluster.partition('t').leader === NO_LEADER, 2000);
+  await cluster.waitUntil(
+    'the partition is offline',
+    () => cluster.partition('t').leader === NO_LEADER,
+    2000,
+  );
   clearFault();
   await cluster.stopNode(1);
   await cluster.startNode(1);
@@ -90,11 +97,11 @@ test('a sole replica whose log went offline becomes leader again after a restart
 });
 
 test('before metadata.version 3.7-IV2 an offline log fails its directory and keeps the ISR', async () => {
-  const { cluster, send, isr } = await withTopic([1, 2, 3], 1, { 'metadata.version': 14 });
+  const { cluster, send, isr } = await startWithTopic([1, 2, 3], 1, { 'metadata.version': 14 });
   const { directory } = cluster.broker(1).partition('t', 0)?.log ?? assert.fail('no log');
   cluster.disk(1).removeTree(`${LOG_DIR}/t-0`);
   await cluster.wait(send());
-  await cluster.until('the directory is offline', () => directory.offline, 10_000);
+  await cluster.waitUntil('the directory is offline', () => directory.offline, 10_000);
   assert.deepEqual(isr(), [1, 2, 3]);
 });
 
@@ -104,7 +111,7 @@ for (const code of ['ENOSPC', 'EIO'])
     ['follower', 3],
   ] as const)
     test(`a ${role} whose writes fail with ${code} leaves the ISR and rejoins automatically`, async () => {
-      const { cluster, send, isr, isLost, waitForRecovery } = await withTopic([1, 2, 3], 2);
+      const { cluster, send, isr, isLost, waitForRecovery } = await startWithTopic([1, 2, 3], 2);
       const clearFault = failWrites(cluster, id, code);
       assert.equal((await cluster.wait(send(), FAILOVER_MS)).offset, 1);
       const { partitionEpoch } = cluster.partition('t');
@@ -118,10 +125,10 @@ for (const code of ['ENOSPC', 'EIO'])
     });
 
 test('a follower that cannot write does not rejoin the ISR while the high watermark is stalled', async () => {
-  const { cluster, send, isr, waitForRecovery } = await withTopic([1, 2], 2);
+  const { cluster, send, isr, waitForRecovery } = await startWithTopic([1, 2], 2);
   const clearFault = failWrites(cluster, 2);
   const sending = send();
-  await cluster.until('the follower has left the ISR', () => isr().length === 1, FAILOVER_MS);
+  await cluster.waitUntil('the follower has left the ISR', () => isr().length === 1, FAILOVER_MS);
   const { partitionEpoch } = cluster.partition('t');
   await cluster.runFor(10_000);
   assert.equal(cluster.partition('t').partitionEpoch, partitionEpoch);
@@ -131,7 +138,7 @@ test('a follower that cannot write does not rejoin the ISR while the high waterm
 });
 
 test('when every disk is full, one replica stays leader until the first replica with space takes over', async () => {
-  const { cluster, send, isr } = await withTopic([1, 2, 3], 1);
+  const { cluster, send, isr } = await startWithTopic([1, 2, 3], 1);
   const clearFaults = new Map([1, 2, 3].map((id) => [id, failWrites(cluster, id)]));
   const sending = send();
   await cluster.runFor(3000);
@@ -145,7 +152,7 @@ test('when every disk is full, one replica stays leader until the first replica 
 });
 
 test('an in-sync replica is not eligible for leadership until its disk has free space', async () => {
-  const { cluster, send, isr, isLost, waitForRecovery } = await withTopic([1, 2, 3], 2);
+  const { cluster, send, isr, isLost, waitForRecovery } = await startWithTopic([1, 2, 3], 2);
   const disk = cluster.disk(1);
   disk.faults.add({ operation: 'append', pathPrefix: `${LOG_DIR}/t-0`, code: 'ENOSPC', times: 1 });
   disk.freeBytes = () => 1024 * 1024;
@@ -162,7 +169,7 @@ test('a new partition is led by a broker that has space to create it', async () 
   await cluster.createTopic('t', [[1, 2, 3]]);
   await cluster.wait(cluster.producer().send({ topic: 't', partition: 0, value: 'value' }), FAILOVER_MS);
   clearFault();
-  await cluster.until(
+  await cluster.waitUntil(
     'the replica is back',
     () => !cluster.partition('t').directories.includes(LOST_DIRECTORY),
   );
@@ -170,18 +177,18 @@ test('a new partition is led by a broker that has space to create it', async () 
 });
 
 test('deleting a topic whose partition directory is gone leaves the log directory online', async () => {
-  const { cluster, send, isLost } = await withTopic([1, 2], 1);
+  const { cluster, send, isLost } = await startWithTopic([1, 2], 1);
   const { directory } = cluster.broker(1).partition('t', 0)?.log ?? assert.fail('no log');
   cluster.disk(1).removeTree(`${LOG_DIR}/t-0`);
   await cluster.wait(send());
-  await cluster.until('the replica is lost', () => isLost(1), 10_000);
+  await cluster.waitUntil('the replica is lost', () => isLost(1), 10_000);
   await cluster.wait(cluster.admin.deleteTopics(['t']));
   await cluster.runFor(1000);
   assert.equal(directory.offline, false);
 });
 
 test('a follower that cannot write still deletes the records that its leader has deleted', async () => {
-  const { cluster, send } = await withTopic([1, 2], 1);
+  const { cluster, send } = await startWithTopic([1, 2], 1);
   cluster.disk(2).faults.add({ operation: 'append', pathPrefix: `${LOG_DIR}/t-0`, code: 'ENOSPC' });
   await cluster.wait(send());
   const [deleted] = await cluster.wait(
@@ -193,7 +200,7 @@ test('a follower that cannot write still deletes the records that its leader has
 });
 
 test('a leader that runs out of file descriptors while loading its log gives up leadership', async () => {
-  const { cluster, isLost, waitForRecovery } = await withTopic([1, 2], 2);
+  const { cluster, isLost, waitForRecovery } = await startWithTopic([1, 2], 2);
   await cluster.stopNode(2);
   await cluster.stopNode(1);
   const clearFault = cluster
@@ -201,7 +208,7 @@ test('a leader that runs out of file descriptors while loading its log gives up 
     .faults.add({ operation: 'open', pathPrefix: `${LOG_DIR}/t-0`, code: 'EMFILE' });
   await cluster.startNode(1);
   await cluster.startNode(2);
-  await cluster.until('the other replica leads', () => cluster.partition('t').leader === 2, 5000);
+  await cluster.waitUntil('the other replica leads', () => cluster.partition('t').leader === 2, 5000);
   assert.ok(isLost(1));
   clearFault();
   await waitForRecovery();
@@ -238,7 +245,7 @@ for (const topic of ['__transaction_state', '__consumer_offsets'])
   });
 
 test('a replica that gave up leadership and is deleted while its broker is down is not an eligible leader', async () => {
-  const { cluster, send, isLost, waitForRecovery } = await withTopic([1, 2], 2);
+  const { cluster, send, isLost, waitForRecovery } = await startWithTopic([1, 2], 2);
   cluster.disk(1).faults.add({ operation: 'append', pathPrefix: `${LOG_DIR}/t-0`, code: 'ENOSPC', times: 1 });
   await cluster.wait(send());
   await cluster.stopNode(1);
@@ -281,7 +288,7 @@ async function registerAsKafka(cluster: VirtualBrokers): Promise<void> {
 }
 
 test('with an Apache Kafka controller, a lost replica waits for registered eligible leaders', async () => {
-  const { cluster, send, isLost } = await withTopic([1, 2], 1);
+  const { cluster, send, isLost } = await startWithTopic([1, 2], 1);
   await registerAsKafka(cluster);
   failWrites(cluster, 1);
   await cluster.wait(send(), FAILOVER_MS);
@@ -289,11 +296,11 @@ test('with an Apache Kafka controller, a lost replica waits for registered eligi
   await cluster.runFor(5000);
   assert.ok(isLost(1));
   await cluster.wait(unregisterBroker(cluster.admin, 2));
-  await cluster.until('an unclean election is possible', () => !isLost(1), 5000);
+  await cluster.waitUntil('an unclean election is possible', () => !isLost(1), 5000);
 });
 
 test('with an Apache Kafka controller, only a leader reports its replica as lost, so the ISR cannot become empty', async () => {
-  const { cluster, send, isr, isLost } = await withTopic([1, 2, 3], 2);
+  const { cluster, send, isr, isLost } = await startWithTopic([1, 2, 3], 2);
   await registerAsKafka(cluster);
   failWrites(cluster, 3);
   await cluster.wait(send());

@@ -49,7 +49,10 @@ async function commitAsKafka(cluster: VirtualBrokers, records: readonly Metadata
   const written = new Promise((done) => disk.replaceFile(path, Buffer.concat([content, batch]), done));
   assert.equal(await cluster.wait(written), null);
   await cluster.startNode(CONTROLLER_ID);
-  await cluster.until('the records are committed', () => cluster.image.provenance.offset >= last.endOffset);
+  await cluster.waitUntil(
+    'the records are committed',
+    () => cluster.image.provenance.offset >= last.endOffset,
+  );
 }
 
 function filesOf(disk: VirtualDisk): Record<string, string> {
@@ -111,7 +114,7 @@ test('a new replica of a tiered topic is reported as lost and not created', asyn
     ENABLE_TIERING,
     metadataRecord('PartitionRecord', partition, 2),
   ]);
-  await cluster.until('the partition has no leader', () => cluster.partition('t').leader < 0);
+  await cluster.waitUntil('the partition has no leader', () => cluster.partition('t').leader < 0);
   assert.equal(cluster.disk(1).exists(PARTITION_DIR), false);
 });
 
@@ -120,5 +123,5 @@ test('a hosted replica goes offline when tiered storage is enabled for its topic
   await cluster.createTopic('t', [[1, 3]]);
   await cluster.wait(cluster.producer().send({ topic: 't', value: 'value' }));
   await commitAsKafka(cluster, [ENABLE_TIERING]);
-  await cluster.until('the partition has no leader', () => cluster.partition('t').leader < 0);
+  await cluster.waitUntil('the partition has no leader', () => cluster.partition('t').leader < 0);
 });

@@ -38,7 +38,7 @@ test('a follower that catches up on many partitions causes no extra reads on the
     };
   }
   await cluster.startNode(2);
-  await cluster.until('all partitions are in sync', () =>
+  await cluster.waitUntil('all partitions are in sync', () =>
     partitions.every((index) => cluster.partition('t', index).isr.length === 2),
   );
   const sizeBytes = logs.reduce((sum, log) => sum + log.sizeBytes, 0);
@@ -57,10 +57,10 @@ test('a leader with an unreadable segment gives up leadership and is repaired fr
     .disk(1)
     .faults.add({ operation: 'read', pathPrefix: `${log.path}/${FIRST_SEGMENT}` });
   await cluster.startNode(3);
-  await cluster.until('the segment is replaced', () => log.corruption.repairCount === 1, 10_000);
+  await cluster.waitUntil('the segment is replaced', () => log.corruption.repairCount === 1, 10_000);
   clearFault();
   assert.equal(cluster.partition('t').leader, 2);
-  await cluster.until('all replicas are back in sync', () => {
+  await cluster.waitUntil('all replicas are back in sync', () => {
     const { isr, directories } = cluster.partition('t');
     return isr.length === 3 && !directories.includes(LOST_DIRECTORY);
   });
@@ -84,27 +84,27 @@ test('an unreadable segment that cannot be repaired does not stall the other par
     .disk(1)
     .faults.add({ operation: 'read', pathPrefix: `${LOG_DIR}/t-0/${FIRST_SEGMENT}` });
   await cluster.startNode(2);
-  await cluster.until(
+  await cluster.waitUntil(
     'the readable partition is in sync',
     () => cluster.partition('t', 1).isr.length === 2,
     10_000,
   );
   assert.equal(cluster.broker(1).counters.corruptReplicas, 1);
   clearFault();
-  await cluster.until(
+  await cluster.waitUntil(
     'the other partition is in sync',
     () => cluster.broker(2).partition('t', 0)?.log?.logEndOffset === 1,
   );
 });
 
 /** Starts a cluster with one `__consumer_offsets` partition. */
-async function withGroupCoordinator(replicas: number) {
+async function startWithGroupCoordinator(replicas: number) {
   const cluster = await VirtualBrokers.start({
     'offsets.topic.num.partitions': '1',
     'offsets.topic.replication.factor': String(replicas),
   });
   await cluster.wait(cluster.admin.request(FIND_COORDINATOR, () => ({ coordinatorKeys: ['g'] })));
-  await cluster.until(
+  await cluster.waitUntil(
     'the topic exists',
     () => cluster.image.topics.byName('__consumer_offsets') !== undefined,
   );
@@ -129,7 +129,7 @@ async function withGroupCoordinator(replicas: number) {
 }
 
 test('a coordinator load that hits a read error succeeds once the log is readable again', async () => {
-  const { cluster, leader, fetchOffsets, append } = await withGroupCoordinator(1);
+  const { cluster, leader, fetchOffsets, append } = await startWithGroupCoordinator(1);
   const tombstoneOfGroupX = Buffer.from([0, 2, 0, 1, 0x78]);
   await append(tombstoneOfGroupX);
   const id = leader();
@@ -156,7 +156,7 @@ test('a coordinator load that hits a read error succeeds once the log is readabl
 });
 
 test('a valid batch that no coordinator can decode is not treated as disk corruption', async () => {
-  const { cluster, leader, append } = await withGroupCoordinator(3);
+  const { cluster, leader, append } = await startWithGroupCoordinator(3);
   const truncatedKey = Buffer.from([0, 2, 0, 9]);
   await append(truncatedKey);
   await cluster.stopNode(leader());

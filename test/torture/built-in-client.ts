@@ -13,14 +13,21 @@ const TOPICS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
 
 const IDEMPOTENT = { acks: -1, idempotent: true } as const;
 const PLANS: readonly WriterPlan[] = [
-  { topic: 'plain', partition: 0, ...IDEMPOTENT, compression: Codec.NONE, window: 400, batchBytes: 16_384 },
+  {
+    topic: 'plain',
+    partition: 0,
+    ...IDEMPOTENT,
+    compression: Codec.NONE,
+    maxInFlight: 400,
+    batchBytes: 16_384,
+  },
   {
     topic: 'plain',
     partition: 1,
     acks: 1,
     idempotent: false,
     compression: Codec.NONE,
-    window: 400,
+    maxInFlight: 400,
     batchBytes: 300_000,
   },
   {
@@ -28,7 +35,7 @@ const PLANS: readonly WriterPlan[] = [
     partition: 2,
     ...IDEMPOTENT,
     compression: Codec.ZSTD,
-    window: 400,
+    maxInFlight: 400,
     batchBytes: 1_000_000,
   },
   {
@@ -36,7 +43,7 @@ const PLANS: readonly WriterPlan[] = [
     partition: 0,
     ...IDEMPOTENT,
     compression: Codec.NONE,
-    window: 500,
+    maxInFlight: 500,
     batchBytes: 1_000_000,
   },
   {
@@ -45,7 +52,7 @@ const PLANS: readonly WriterPlan[] = [
     acks: -1,
     idempotent: false,
     compression: Codec.GZIP,
-    window: 100,
+    maxInFlight: 100,
     batchBytes: 16_384,
   },
 ];
@@ -63,12 +70,12 @@ export async function killUnderBuiltInClient(
   for (const [topic, configs] of Object.entries(TOPICS))
     await withClient(port, (client) => createTopics(client, [topic], configs));
   const writers = PLANS.map((plan) => new Writer(plan, bootstrap));
-  const verified = new Map<Writer, number>();
+  const verifiedEnds = new Map<Writer, number>();
   const verifyAll = async (): Promise<void> => {
     for (const writer of writers) {
       if (writer.failure !== null)
         throw new Error(`delivery to ${writer.plan.topic} failed`, { cause: writer.failure });
-      verified.set(writer, await writer.verify(bootstrap, verified.get(writer) ?? 0));
+      verifiedEnds.set(writer, await writer.verify(bootstrap, verifiedEnds.get(writer) ?? 0));
     }
   };
   const total = (): number => writers.reduce((sum, { acknowledgedCount }) => sum + acknowledgedCount, 0);
@@ -81,8 +88,8 @@ export async function killUnderBuiltInClient(
   }
   await Promise.all(writers.map((writer) => writer.stop()));
   // Verify every log once more from the beginning.
-  verified.clear();
+  verifiedEnds.clear();
   await verifyAll();
-  const records = [...verified.values()].reduce((sum, end) => sum + end, 0);
+  const records = [...verifiedEnds.values()].reduce((sum, end) => sum + end, 0);
   return `verified all ${total()} acknowledged records (${records} in the logs)`;
 }

@@ -14,7 +14,7 @@ const DELIVERY_FAILURE = /Delivery failed|Error when sending message/;
  * `sizedValue`.
  */
 export class LineProducer {
-  readonly #command: string;
+  readonly #description: string;
   readonly #child: ChildProcess;
   readonly #mix: SizeMix;
   readonly #exit: Promise<number | null>;
@@ -34,7 +34,7 @@ export class LineProducer {
     options: { readonly firstNumber?: number; readonly keyOf?: (number: number) => string } = {},
   ) {
     // For error messages. The last arguments suffice; a JVM's command line is very long.
-    this.#command = [command, ...args.slice(-6)].join(' ');
+    this.#description = [command, ...args.slice(-6)].join(' ');
     this.#mix = mix;
     this.#nextNumber = options.firstNumber ?? 0;
     this.#keyOf = options.keyOf ?? null;
@@ -103,7 +103,7 @@ export class LineProducer {
   }
 
   #error(problem: string): Error {
-    return new Error(`${this.#command} ${problem} (code ${this.#child.exitCode}):\n${this.#output}`);
+    return new Error(`${this.#description} ${problem} (code ${this.#child.exitCode}):\n${this.#output}`);
   }
 }
 

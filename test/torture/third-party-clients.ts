@@ -117,12 +117,12 @@ export async function killUnderJava(broker: CrashingBroker, kills: number, rando
       log.topic,
       ...propertyArgs,
     ]);
-    return { log, lines: new LineProducer(tools.java, args, MIXED) };
+    return { log, lineProducer: new LineProducer(tools.java, args, MIXED) };
   });
   try {
     for (let kill = 1; kill <= kills; kill++) {
       const feedAll = (): Promise<void[]> =>
-        Promise.all(producers.map(({ lines }) => lines.feed(JAVA_RECORDS_PER_KILL)));
+        Promise.all(producers.map(({ lineProducer }) => lineProducer.feed(JAVA_RECORDS_PER_KILL)));
       await feedAll();
       let fed: Promise<unknown> = Promise.resolve();
       // Records that accumulate while the broker is down produce the largest batches.
@@ -130,14 +130,14 @@ export async function killUnderJava(broker: CrashingBroker, kills: number, rando
       await fed;
       for (const { log } of producers) await log.verify(bootstrap);
       if (kill % 10 === 0)
-        console.log(`${kill} kills, ${producers[0]?.lines.count} records verified per producer`);
+        console.log(`${kill} kills, ${producers[0]?.lineProducer.count} records verified per producer`);
     }
-    await Promise.all(producers.map(({ lines }) => lines.finish()));
-    for (const { log, lines } of producers) await log.verifyAll(bootstrap, lines.count);
+    await Promise.all(producers.map(({ lineProducer }) => lineProducer.finish()));
+    for (const { log, lineProducer } of producers) await log.verifyAll(bootstrap, lineProducer.count);
   } finally {
-    for (const { lines } of producers) lines.dispose();
+    for (const { lineProducer } of producers) lineProducer.dispose();
   }
-  const count = producers.reduce((sum, { lines }) => sum + lines.count, 0);
+  const count = producers.reduce((sum, { lineProducer }) => sum + lineProducer.count, 0);
   return (
     `verified ${count} records from Java producers with batch sizes of ` +
     `${JAVA_BATCH_BYTES.join(', ')} bytes, in order and without duplicates`

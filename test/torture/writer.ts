@@ -12,7 +12,7 @@ export interface WriterPlan {
   readonly idempotent: boolean;
   readonly compression: CompressionCodec;
   /** Maximum number of records in flight. */
-  readonly window: number;
+  readonly maxInFlight: number;
   /** Size at which a batch is closed. A larger record gets its own batch. */
   readonly batchBytes: number;
 }
@@ -30,7 +30,7 @@ export class Writer {
   #nextNumber = 0;
   #inFlight = 0;
   #stopped = false;
-  #drained: (() => void) | null = null;
+  #onDrained: (() => void) | null = null;
 
   constructor(plan: WriterPlan, bootstrap: string) {
     this.plan = plan;
@@ -53,8 +53,8 @@ export class Writer {
   }
 
   #fillWindow(): void {
-    const { topic, partition, window } = this.plan;
-    while (!this.#stopped && this.failure === null && this.#inFlight < window) {
+    const { topic, partition, maxInFlight } = this.plan;
+    while (!this.#stopped && this.failure === null && this.#inFlight < maxInFlight) {
       const number = this.#nextNumber++;
       this.#inFlight++;
       this.#producer.produce({ topic, partition, value: sizedValue(number, MIXED) }, (error, offset) => {
@@ -66,7 +66,7 @@ export class Writer {
           // A duplicate of a batch that the broker no longer caches is acknowledged without an offset.
           if (offset >= 0) this.acknowledged.set(offset, number);
         }
-        if (this.#inFlight === 0) this.#drained?.();
+        if (this.#inFlight === 0) this.#onDrained?.();
         this.#fillWindow();
       });
     }
@@ -75,7 +75,7 @@ export class Writer {
   /** Stops producing and waits for all in-flight records. */
   async stop(): Promise<void> {
     this.#stopped = true;
-    if (this.#inFlight > 0) await new Promise<void>((resolve) => (this.#drained = resolve));
+    if (this.#inFlight > 0) await new Promise<void>((resolve) => (this.#onDrained = resolve));
     this.#producer.close();
     await this.#ports.close();
   }

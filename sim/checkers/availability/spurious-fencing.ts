@@ -13,7 +13,7 @@ export class SpuriousFencingChecker implements Checker {
     this.#brokers = brokers;
   }
 
-  on(event: SimulationEvent): void {
+  onEvent(event: SimulationEvent): void {
     if (event.kind === 'all-healthy') this.#unhealthy = [];
     if (event.kind === 'fault-injected') this.#unhealthy = event.unhealthy;
     // Skip old images: a node that is catching up replays the fencing caused by earlier faults.

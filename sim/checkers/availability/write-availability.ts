@@ -13,7 +13,7 @@ export class WriteAvailabilityChecker implements Checker {
   readonly invariant = 'a partition with enough healthy replicas accepts writes in time';
   #fault: Extract<SimulationEvent, { kind: 'fault-injected' }> | null = null;
 
-  on(event: SimulationEvent): void {
+  onEvent(event: SimulationEvent): void {
     if (event.kind === 'all-healthy') this.#fault = null;
     if (event.kind === 'fault-injected') this.#fault = event;
     if (event.kind !== 'write-pending') return;

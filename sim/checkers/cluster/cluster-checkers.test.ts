@@ -78,7 +78,7 @@ const activated = (node: string, epoch: number): SimulationEvent => ({
 });
 
 function assertHolds(checker: Checker, ...events: SimulationEvent[]): void {
-  for (const event of events) checker.on(event);
+  for (const event of events) checker.onEvent(event);
 }
 
 /** Asserts that the last event, and no earlier one, causes a violation. */
@@ -86,7 +86,7 @@ function assertViolated(checker: Checker, ...events: SimulationEvent[]): void {
   const last = events.pop();
   assertHolds(checker, ...events);
   assert.throws(
-    () => last !== undefined && checker.on(last),
+    () => last !== undefined && checker.onEvent(last),
     (error: Error) => error instanceof Violation && error.invariant === checker.invariant,
   );
 }

@@ -7,7 +7,7 @@ export class FencedLeaderChecker implements Checker {
   readonly invariant = 'a fenced broker is not a partition leader';
   #newestOffset = -1;
 
-  on(event: SimulationEvent): void {
+  onEvent(event: SimulationEvent): void {
     if (event.kind !== 'image') return;
     const { image, node } = event;
     // Older images were already checked on another node, and a single broker is exempt.

@@ -10,7 +10,7 @@ export class ImageConsistencyChecker implements Checker {
   readonly invariant = 'metadata images at the same offset are equal';
   readonly #byOffset = new Map<number, { readonly node: string; readonly content: string }>();
 
-  on(event: SimulationEvent): void {
+  onEvent(event: SimulationEvent): void {
     if (event.kind !== 'image') return;
     const { image, node } = event;
     const { offset } = image.provenance;

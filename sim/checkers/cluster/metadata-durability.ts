@@ -24,7 +24,7 @@ export class MetadataDurabilityChecker implements Checker {
   readonly #checkedOffsets = new Set<number>();
   #latestImage: MetadataImage | null = null;
 
-  on(event: SimulationEvent): void {
+  onEvent(event: SimulationEvent): void {
     if (event.kind === 'change-request' && event.change.type === 'delete')
       this.#deletionRequested.add(event.change.topicId);
     else if (event.kind === 'change-acknowledged') this.#onAcknowledged(event.change);

@@ -20,7 +20,7 @@ export class MetadataFreshnessChecker implements Checker {
     this.#staleMs = staleMs;
   }
 
-  on(event: SimulationEvent): void {
+  onEvent(event: SimulationEvent): void {
     if (event.kind === 'node-starting') {
       const { node, atMs } = event;
       this.#offsets.set(node, -1);

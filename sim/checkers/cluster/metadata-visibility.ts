@@ -14,7 +14,7 @@ export class MetadataVisibilityChecker implements Checker {
   readonly #deletionRequested = new Set<string>();
   #isHealed = false;
 
-  on(event: SimulationEvent): void {
+  onEvent(event: SimulationEvent): void {
     if (event.kind === 'healed') this.#isHealed = true;
     else if (event.kind === 'image') this.#images.set(event.node, event.image);
     else if (event.kind === 'change-request' && event.change.type === 'delete')

@@ -6,7 +6,7 @@ export class SingleControllerChecker implements Checker {
   readonly invariant = 'an epoch has at most one active controller';
   readonly #byEpoch = new Map<number, string>();
 
-  on(event: SimulationEvent): void {
+  onEvent(event: SimulationEvent): void {
     if (event.kind !== 'controller-activated') return;
     const { node, epoch } = event;
     const other = this.#byEpoch.get(epoch);

@@ -34,7 +34,7 @@ export class CommittedOffsetsChecker implements Checker {
     this.#retentionMs = retentionMs;
   }
 
-  on(event: SimulationEvent): void {
+  onEvent(event: SimulationEvent): void {
     if (event.kind === 'group-request') this.#onRequest(event.request);
     if (event.kind === 'group-response') this.#onResponse(event);
   }

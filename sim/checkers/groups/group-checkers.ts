@@ -22,7 +22,7 @@ export function groupCheckers({ retentionMs, onAccepted }: GroupCheckerOptions):
     {
       // Not a real invariant. This checker only feeds the run's statistics.
       invariant: 'accepted requests are counted',
-      on: (event) => {
+      onEvent: (event) => {
         if (event.kind === 'group-response' && event.outcome === 'accepted') onAccepted(event.request.api);
       },
     },

@@ -32,7 +32,7 @@ export class GroupGenerationChecker implements Checker {
     this.#groupsExpire = groupsExpire;
   }
 
-  on(event: SimulationEvent): void {
+  onEvent(event: SimulationEvent): void {
     if (event.kind === 'group-request' && event.request.api === 'consumer-heartbeat')
       this.#stateOf(event.request).hasConsumerMembers = true;
     if (event.kind === 'group-request' && event.request.api === 'join')

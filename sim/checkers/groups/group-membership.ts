@@ -26,7 +26,7 @@ export class GroupMembershipChecker implements Checker {
 
   #startedSeq = 0;
 
-  on(event: SimulationEvent): void {
+  onEvent(event: SimulationEvent): void {
     if (event.kind === 'broker-started') {
       this.#startedSeq = event.seq;
       this.#formerMembers.clear();

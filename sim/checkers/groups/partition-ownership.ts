@@ -38,7 +38,7 @@ export class PartitionOwnershipChecker implements Checker {
     this.#groupsExpire = groupsExpire;
   }
 
-  on(event: SimulationEvent): void {
+  onEvent(event: SimulationEvent): void {
     if (event.kind === 'revoked') this.#revoke(event.group, event.actor, event.partitions);
     if (event.kind === 'group-request') {
       if (event.request.api === 'consumer-heartbeat') this.#consumerProtocolGroups.add(event.request.group);
@@ -78,7 +78,7 @@ export class PartitionOwnershipChecker implements Checker {
       if (current !== undefined && current.generation > generation) continue;
       if (this.#isGuaranteedMember(current, atMs))
         this.#check(owner, current, `${partition} in group ${group}`);
-      if (this.#mayBeEvicted(request)) this.#owners.delete(key);
+      if (this.#isPossiblyEvicted(request)) this.#owners.delete(key);
       else this.#owners.set(key, owner);
     }
   }
@@ -89,7 +89,7 @@ export class PartitionOwnershipChecker implements Checker {
   }
 
   /** Whether the member may have been removed while its response was in flight. */
-  #mayBeEvicted(request: GroupRequest): boolean {
+  #isPossiblyEvicted(request: GroupRequest): boolean {
     return [...this.#evictionsOf(request)].some(
       ([actor, seq]) => actor !== request.actor && seq > request.seq,
     );

@@ -20,7 +20,7 @@ export class AcknowledgedRecordsChecker implements Checker {
   readonly invariant = 'acknowledged records are not lost';
   readonly #acknowledged = new Map<PartitionName, Map<number, Acknowledgement>>();
 
-  on(event: SimulationEvent): void {
+  onEvent(event: SimulationEvent): void {
     if (event.kind === 'acknowledged') this.#acknowledgedIn(event.partition).set(event.offset, event);
     if (event.kind === 'truncated') this.#onTruncation(event.partition, event.end, event.cause);
     if (event.kind === 'audit') {

@@ -14,7 +14,7 @@ export class ConsumedRecordsChecker implements Checker {
   readonly invariant = 'consumed records are not lost';
   readonly #consumed = new Map<PartitionName, Map<number, RecordIdentity>>();
 
-  on(event: SimulationEvent): void {
+  onEvent(event: SimulationEvent): void {
     if (event.kind === 'observed') this.#consumedFrom(event.partition).set(event.offset, event.record);
     if (event.kind === 'truncated') {
       const consumed = this.#consumedFrom(event.partition);

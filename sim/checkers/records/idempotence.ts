@@ -20,7 +20,7 @@ export class IdempotenceChecker implements Checker {
     this.#isIdempotent = isIdempotent;
   }
 
-  on(event: SimulationEvent): void {
+  onEvent(event: SimulationEvent): void {
     if (event.kind === 'acknowledged' || event.kind === 'observed')
       this.#checkRecord(event.partition, event.offset, event.record);
     if (event.kind === 'audit')

@@ -23,7 +23,7 @@ export class LogStartOffsetChecker implements Checker {
     this.#hasRetention = hasRetention;
   }
 
-  on(event: SimulationEvent): void {
+  onEvent(event: SimulationEvent): void {
     if (event.kind === 'delete-requested') this.#historyOf(event.partition).requested.add(event.offset);
     if (event.kind === 'deleted') {
       this.#check(event.partition, event.lowWatermark, event.atMs);

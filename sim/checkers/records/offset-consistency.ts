@@ -14,7 +14,7 @@ export class OffsetConsistencyChecker implements Checker {
   readonly invariant = 'the record at an offset never changes';
   readonly #seen = new Map<PartitionName, Map<number, { readonly key: string; readonly durable: boolean }>>();
 
-  on(event: SimulationEvent): void {
+  onEvent(event: SimulationEvent): void {
     if (event.kind === 'acknowledged' || event.kind === 'observed')
       this.#checkRecord(event.partition, event.offset, event.record, event.durable);
     if (event.kind === 'audit')

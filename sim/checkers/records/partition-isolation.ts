@@ -14,7 +14,7 @@ export class PartitionIsolationChecker implements Checker {
   readonly invariant = 'a record appears in only one partition';
   readonly #partitionByKey = new Map<string, PartitionName>();
 
-  on(event: SimulationEvent): void {
+  onEvent(event: SimulationEvent): void {
     if (event.kind === 'acknowledged' || event.kind === 'observed')
       this.#checkRecord(event.partition, event.record);
     if (event.kind === 'audit')

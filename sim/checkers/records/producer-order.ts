@@ -11,7 +11,7 @@ export class ProducerOrderChecker implements Checker {
 
   readonly #abandoned = new Set<string>();
 
-  on(event: SimulationEvent): void {
+  onEvent(event: SimulationEvent): void {
     if (event.kind === 'abandoned') this.#abandoned.add(`${event.partition} ${recordKey(event.record)}`);
     if (event.kind !== 'audit') return;
     const lastNumbers = new Map<number, number>();

@@ -43,7 +43,7 @@ const audit = (...numbers: number[]): SimulationEvent => ({
 });
 
 function assertHolds(checker: Checker, ...events: SimulationEvent[]): void {
-  for (const event of events) checker.on(event);
+  for (const event of events) checker.onEvent(event);
 }
 
 function assertViolated(checker: Checker, ...events: SimulationEvent[]): void {

@@ -8,7 +8,7 @@ import { type Checker, Violation } from '../checker.ts';
 export class ValidReadsChecker implements Checker {
   readonly invariant = 'fetched batches are valid';
 
-  on(event: SimulationEvent): void {
+  onEvent(event: SimulationEvent): void {
     if (event.kind === 'invalid-read')
       throw new Violation(this.invariant, `${event.partition}: ${event.detail}`);
   }

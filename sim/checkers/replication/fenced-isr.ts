@@ -7,15 +7,15 @@ import { type Checker, Violation } from '../checker.ts';
  */
 export class FencedIsrChecker implements Checker {
   readonly invariant = 'a fenced broker is not in the ISR';
-  readonly #mayKeepLast: boolean;
+  readonly #isLastMemberExempt: boolean;
 
   /** @param hasElr whether eligible leader replicas are enabled */
   constructor(hasElr: boolean) {
-    this.#mayKeepLast = !hasElr;
+    this.#isLastMemberExempt = !hasElr;
   }
 
-  on(event: SimulationEvent): void {
-    if (event.kind !== 'replicas' || (this.#mayKeepLast && event.isr.length === 1)) return;
+  onEvent(event: SimulationEvent): void {
+    if (event.kind !== 'replicas' || (this.#isLastMemberExempt && event.isr.length === 1)) return;
     const fenced = event.replicas.find(({ node, isFenced }) => isFenced && event.isr.includes(node));
     if (fenced === undefined) return;
     throw new Violation(

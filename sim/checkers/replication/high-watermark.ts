@@ -6,7 +6,7 @@ import { endOffsetOf } from './replica-comparator.ts';
 export class HighWatermarkChecker implements Checker {
   readonly invariant = 'every in-sync replica has all records below the high watermark';
 
-  on(event: SimulationEvent): void {
+  onEvent(event: SimulationEvent): void {
     if (event.kind !== 'replicas') return;
     const { partition, leaderEpoch, isr, replicas } = event;
     // Ignore leaders of earlier epochs, whose ISR differs from the one in the metadata.

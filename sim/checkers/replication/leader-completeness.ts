@@ -14,7 +14,7 @@ export class LeaderCompletenessChecker implements Checker {
     { committed: LogBatch[]; leaderComparator: ReplicaComparator; candidateComparator: ReplicaComparator }
   >();
 
-  on(event: SimulationEvent): void {
+  onEvent(event: SimulationEvent): void {
     if (event.kind !== 'replicas') return;
     const { partition, isr, elr, replicas } = event;
     let state = this.#partitions.get(partition);

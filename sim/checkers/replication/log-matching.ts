@@ -11,7 +11,7 @@ export class LogMatchingChecker implements Checker {
   readonly invariant = 'replicas have the same records below their high watermarks';
   readonly #partitions = new Map<PartitionName, { committed: LogBatch[]; comparator: ReplicaComparator }>();
 
-  on(event: SimulationEvent): void {
+  onEvent(event: SimulationEvent): void {
     if (event.kind !== 'replicas') return;
     const { partition, replicas } = event;
     let state = this.#partitions.get(partition);

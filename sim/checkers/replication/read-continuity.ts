@@ -8,7 +8,7 @@ import { type Checker, Violation } from '../checker.ts';
 export class ReadContinuityChecker implements Checker {
   readonly invariant = 'consumers neither repeat nor skip records';
 
-  on(event: SimulationEvent): void {
+  onEvent(event: SimulationEvent): void {
     if (event.kind !== 'sequential-read') return;
     const { reader, partition, position, first, end, count } = event;
     if (first === position && end - first === count) return;

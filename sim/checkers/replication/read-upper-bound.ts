@@ -5,7 +5,7 @@ import { type Checker, Violation } from '../checker.ts';
 export class ReadUpperBoundChecker implements Checker {
   readonly invariant = 'consumers never read past the high watermark';
 
-  on(event: SimulationEvent): void {
+  onEvent(event: SimulationEvent): void {
     if (event.kind !== 'sequential-read') return;
     const { reader, partition, end, highWatermark } = event;
     if (end <= highWatermark) return;

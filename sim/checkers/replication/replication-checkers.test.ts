@@ -50,7 +50,7 @@ function replicas(
 const AS_LEADER = { leadershipEpoch: 1 } as const;
 
 function assertHolds(checker: Checker, ...events: readonly SimulationEvent[]): void {
-  for (const event of events) checker.on(event);
+  for (const event of events) checker.onEvent(event);
 }
 
 /** Asserts that the last event, and no earlier one, causes a violation. */
@@ -163,7 +163,7 @@ suite('replication checkers', () => {
         { kind: 'acknowledged', partition, offset: 0, record, durable: true },
         { kind: 'audit', partition, start: 0, records: [] },
       ];
-      for (const event of events) for (const checker of checkers) checker.on(event);
+      for (const event of events) for (const checker of checkers) checker.onEvent(event);
     };
     loseRecord('other-0');
     assert.throws(() => loseRecord('kept-0'), Violation);

@@ -49,8 +49,8 @@ export function replicationCheckers(options: ReplicationCheckerOptions): Checker
 function filterPartitions(isSelected: (partition: PartitionName) => boolean, checker: Checker): Checker {
   return {
     invariant: checker.invariant,
-    on(event: SimulationEvent) {
-      if (!('partition' in event) || isSelected(event.partition)) checker.on(event);
+    onEvent(event: SimulationEvent) {
+      if (!('partition' in event) || isSelected(event.partition)) checker.onEvent(event);
     },
   };
 }

@@ -16,7 +16,7 @@ export class ReadCommittedChecker implements Checker {
   readonly #transactionByRecord = new Map<string, number>();
   readonly #rejected = new Set<number>();
 
-  on(event: SimulationEvent): void {
+  onEvent(event: SimulationEvent): void {
     if (event.kind === 'commit-request')
       for (const { partition, key } of event.transaction.records)
         this.#transactionByRecord.set(`${partition} ${key}`, event.transaction.id);

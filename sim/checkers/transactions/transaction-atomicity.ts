@@ -12,7 +12,7 @@ export class TransactionAtomicityChecker implements Checker {
   readonly #committed = new Set<number>();
   readonly #auditedRecords = new Set<string>();
 
-  on(event: SimulationEvent): void {
+  onEvent(event: SimulationEvent): void {
     if (event.kind === 'commit-request') this.#transactions.set(event.transaction.id, event.transaction);
     if (event.kind === 'commit-response' && event.isCommitted) this.#committed.add(event.id);
     if (event.kind === 'audit')

@@ -36,7 +36,7 @@ function offsetsAudited(...groups: [string, number][]): SimulationEvent {
 }
 
 function assertHolds(checker: Checker, ...events: readonly SimulationEvent[]): void {
-  for (const event of events) checker.on(event);
+  for (const event of events) checker.onEvent(event);
 }
 
 /** Asserts that the last event, and no earlier one, causes a violation. */

@@ -13,16 +13,17 @@ export class DurableOnMajority implements Invariant {
     this.#cluster = cluster;
   }
 
-  committed(node: SimNode, offset: number): void {
-    const { member } = node;
-    if (member === null || !member.isLeading) return;
-    const last = member.view.batchAt(offset - 1);
-    if (last === null) return;
-    const { voters } = member.machine;
-    const durableVoters = voters?.voters.filter((voter) => this.#isDurableOn(voter, last)) ?? [];
+  onCommitted(node: SimNode, offset: number): void {
+    const { simProcess } = node;
+    if (simProcess === null || !simProcess.isLeader) return;
+    const lastCommittedBatch = simProcess.localLog.batchAt(offset - 1);
+    if (lastCommittedBatch === null) return;
+    const { voters } = simProcess.machine;
+    const durableVoters =
+      voters?.voters.filter((voter) => this.#isDurableOn(voter, lastCommittedBatch)) ?? [];
     if (durableVoters.length >= (voters?.majority ?? 0)) return;
     const detail =
-      `node ${node.id} committed ${describeBatch(last)}, which is durable only on ` +
+      `node ${node.id} committed ${describeBatch(lastCommittedBatch)}, which is durable only on ` +
       `${durableVoters.map(({ voterId }) => voterId).join(', ')} of ${voters?.toString()}`;
     throw new RaftViolation(this, detail, [node.id, ...(voters?.ids ?? [])]);
   }

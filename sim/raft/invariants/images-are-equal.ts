@@ -10,7 +10,7 @@ export class ImagesAreEqual implements Invariant {
     this.#cluster = cluster;
   }
 
-  published(node: SimNode, offset: number, image: number): void {
+  onPublished(node: SimNode, offset: number, image: number): void {
     const state = this.#cluster.committed.at(offset);
     if (state?.image === image) return;
     throw new RaftViolation(

@@ -14,13 +14,13 @@ export class LeaderCompleteness implements Invariant {
     this.#cluster = cluster;
   }
 
-  becameLeader(node: SimNode, epoch: number): void {
-    const view = node.member?.view;
-    if (view === undefined) return;
+  onBecameLeader(node: SimNode, epoch: number): void {
+    const localLog = node.simProcess?.localLog;
+    if (localLog === undefined) return;
     const { committed } = this.#cluster;
     const { log } = committed;
-    for (const batch of log.batches.slice(log.indexAfter(view.startOffset))) {
-      const leaderBatch = view.batchAt(batch.baseOffset);
+    for (const batch of log.batches.slice(log.indexAfter(localLog.startOffset))) {
+      const leaderBatch = localLog.batchAt(batch.baseOffset);
       // The voters that elected this leader need not have seen entries committed in a later epoch.
       if (leaderBatch === batch || (committed.at(batch.endOffset)?.commitEpoch ?? 0) >= epoch) continue;
       throw new RaftViolation(

@@ -6,11 +6,11 @@ import { type Invariant, RaftViolation } from './invariant.ts';
 export class LeaderNeverLoadsSnapshot implements Invariant {
   readonly invariant = 'a leader never loads a snapshot';
 
-  installingSnapshot(node: SimNode, { id }: Snapshot): void {
-    const { member } = node;
-    if (member === null) return;
-    const { role } = member.machine;
-    if (role === 'follower' && !member.isLeading) return;
+  onInstallingSnapshot(node: SimNode, { id }: Snapshot): void {
+    const { simProcess } = node;
+    if (simProcess === null) return;
+    const { role } = simProcess.machine;
+    if (role === 'follower' && !simProcess.isLeader) return;
     throw new RaftViolation(
       this,
       `node ${node.id} loaded snapshot ${id.endOffset}-${id.epoch} in role ${role}`,

@@ -16,32 +16,32 @@ export class LogsMatch implements Invariant {
     this.#cluster = cluster;
   }
 
-  started(node: SimNode): void {
-    const { member } = node;
-    if (member !== null) this.#check(node, member, member.machine.highWatermark);
+  onStarted(node: SimNode): void {
+    const { simProcess } = node;
+    if (simProcess !== null) this.#check(node, simProcess, simProcess.machine.highWatermark);
   }
 
-  committed(node: SimNode, offset: number): void {
-    const { member } = node;
-    if (member !== null) this.#check(node, member, offset);
+  onCommitted(node: SimNode, offset: number): void {
+    const { simProcess } = node;
+    if (simProcess !== null) this.#check(node, simProcess, offset);
   }
 
-  fetched(node: SimNode, batch: Batch): void {
-    const endOffset = node.member?.view.endOffset ?? 0;
+  onFetched(node: SimNode, batch: Batch): void {
+    const endOffset = node.simProcess?.localLog.endOffset ?? 0;
     if (batch.baseOffset === endOffset) return;
     const detail = `node ${node.id} appended ${describeBatch(batch)} to a log that ends at ${endOffset}`;
     throw new RaftViolation(this, detail, [node.id]);
   }
 
   /** A follower drops committed records that it could not write. They are checked again when refetched. */
-  writeFailed({ member }: SimNode, endOffset: number): void {
-    if (member !== null)
-      this.#verifiedOffsets.set(member, Math.min(this.#verifiedOffsets.get(member) ?? 0, endOffset));
+  onWriteFailed({ simProcess }: SimNode, endOffset: number): void {
+    if (simProcess !== null)
+      this.#verifiedOffsets.set(simProcess, Math.min(this.#verifiedOffsets.get(simProcess) ?? 0, endOffset));
   }
 
-  truncating(node: SimNode, endOffset: number): void {
-    const { member } = node;
-    const verifiedOffset = (member && this.#verifiedOffsets.get(member)) ?? 0;
+  onTruncating(node: SimNode, endOffset: number): void {
+    const { simProcess } = node;
+    const verifiedOffset = (simProcess && this.#verifiedOffsets.get(simProcess)) ?? 0;
     if (endOffset >= verifiedOffset) return;
     throw new RaftViolation(
       this,
@@ -50,15 +50,15 @@ export class LogsMatch implements Invariant {
     );
   }
 
-  #check(node: SimNode, member: SimProcess, offset: number): void {
-    const { view } = member;
+  #check(node: SimNode, simProcess: SimProcess, offset: number): void {
+    const { localLog } = simProcess;
     const { committed } = this.#cluster;
-    const from = Math.max(this.#verifiedOffsets.get(member) ?? 0, view.startOffset);
-    for (let i = view.indexAfter(from); i < view.batches.length; i++) {
-      const batch = view.batches[i] as Batch;
+    const from = Math.max(this.#verifiedOffsets.get(simProcess) ?? 0, localLog.startOffset);
+    for (let i = localLog.indexAfter(from); i < localLog.batches.length; i++) {
+      const batch = localLog.batches[i] as Batch;
       if (batch.endOffset > offset) break;
       // The first node to commit a batch extends the reference log.
-      if (batch.baseOffset === committed.endOffset) committed.add(batch, member.machine.epoch);
+      if (batch.baseOffset === committed.endOffset) committed.add(batch, simProcess.machine.epoch);
       const expected = committed.log.batchAt(batch.baseOffset);
       if (expected === batch) continue;
       const detail =
@@ -66,6 +66,6 @@ export class LogsMatch implements Invariant {
         `${describeBatch(expected)}`;
       throw new RaftViolation(this, detail, [node.id]);
     }
-    this.#verifiedOffsets.set(member, Math.max(offset, from));
+    this.#verifiedOffsets.set(simProcess, Math.max(offset, from));
   }
 }

@@ -11,9 +11,9 @@ export class MonotonicProgress implements Invariant {
   readonly #last = new WeakMap<SimProcess, { epoch: number; highWatermark: number }>();
   readonly #sentEpochs = new Map<Uuid, number>();
 
-  started(node: SimNode): void {
+  onStarted(node: SimNode): void {
     const sentEpoch = this.#sentEpochs.get(node.disk.directoryId) ?? 0;
-    const epoch = node.member?.machine.epoch ?? 0;
+    const epoch = node.simProcess?.machine.epoch ?? 0;
     if (epoch < sentEpoch)
       throw new RaftViolation(
         this,
@@ -22,7 +22,7 @@ export class MonotonicProgress implements Invariant {
       );
   }
 
-  epochSent(node: SimNode, epoch: number): void {
+  onEpochSent(node: SimNode, epoch: number): void {
     const { directoryId } = node.disk;
     if (epoch > (this.#sentEpochs.get(directoryId) ?? 0)) this.#sentEpochs.set(directoryId, epoch);
   }
@@ -30,19 +30,19 @@ export class MonotonicProgress implements Invariant {
   /**
    * After a failed write, a follower's high watermark may drop to the end of the records it actually wrote.
    */
-  writeFailed({ member }: SimNode, endOffset: number): void {
-    const last = member && this.#last.get(member);
-    if (last && member.machine.role !== 'leader')
+  onWriteFailed({ simProcess }: SimNode, endOffset: number): void {
+    const last = simProcess && this.#last.get(simProcess);
+    if (last && simProcess.machine.role !== 'leader')
       last.highWatermark = Math.min(last.highWatermark, endOffset);
   }
 
   afterEvent(node: SimNode): void {
-    const { member } = node;
-    if (member === null) return;
-    const { epoch, highWatermark } = member.machine;
-    const last = this.#last.get(member);
+    const { simProcess } = node;
+    if (simProcess === null) return;
+    const { epoch, highWatermark } = simProcess.machine;
+    const last = this.#last.get(simProcess);
     if (last === undefined) {
-      this.#last.set(member, { epoch, highWatermark });
+      this.#last.set(simProcess, { epoch, highWatermark });
       return;
     }
     if (epoch < last.epoch)

@@ -13,16 +13,16 @@ export class NoPreVoteWithLiveLeader implements Invariant {
     this.#cluster = cluster;
   }
 
-  voted(node: SimNode, vote: CastVote): void {
-    const { member } = node;
-    if (!vote.preVote || member === null) return;
-    const { role, epoch, leaderId } = member.machine;
-    const leader = this.#cluster.nodes.get(leaderId)?.member;
+  onVote(node: SimNode, vote: CastVote): void {
+    const { simProcess } = node;
+    if (!vote.preVote || simProcess === null) return;
+    const { role, epoch, leaderId } = simProcess.machine;
+    const leader = this.#cluster.nodes.get(leaderId)?.simProcess;
     const hasLiveLeader =
-      leader?.isLeading === true &&
+      leader?.isLeader === true &&
       leader.machine.epoch === epoch &&
-      member.leaderContact.epoch === epoch &&
-      member.localMs - member.leaderContact.atMs < member.options.timeouts.fetchTimeoutMs;
+      simProcess.leaderContact.epoch === epoch &&
+      simProcess.localMs - simProcess.leaderContact.atMs < simProcess.options.timeouts.fetchTimeoutMs;
     const mustReject = role === 'leader' || (role === 'follower' && hasLiveLeader);
     if (!mustReject) return;
     throw new RaftViolation(

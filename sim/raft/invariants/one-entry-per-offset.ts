@@ -8,7 +8,7 @@ export class OneEntryPerOffset implements Invariant {
   /** Keyed by epoch, then by base offset. */
   readonly #fetched = new Map<number, Map<number, Batch>>();
 
-  fetched(node: SimNode, batch: Batch): void {
+  onFetched(node: SimNode, batch: Batch): void {
     let epochBatches = this.#fetched.get(batch.epoch);
     if (epochBatches === undefined) {
       epochBatches = new Map();

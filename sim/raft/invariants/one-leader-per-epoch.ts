@@ -6,7 +6,7 @@ export class OneLeaderPerEpoch implements Invariant {
   readonly invariant = 'an epoch has at most one leader';
   readonly #leaders = new Map<number, number>();
 
-  becameLeader(node: SimNode, epoch: number): void {
+  onBecameLeader(node: SimNode, epoch: number): void {
     const other = this.#leaders.get(epoch);
     // A candidate that crashes before persisting its victory may win the same epoch again, because no other
     // node saw the first win. `OneEntryPerOffset` checks that this is safe.
@@ -19,7 +19,7 @@ export class OneLeaderPerEpoch implements Invariant {
   }
 
   afterEvent(node: SimNode): void {
-    const machine = node.member?.machine;
+    const machine = node.simProcess?.machine;
     if (machine?.role !== 'leader' || this.#leaders.get(machine.epoch) === node.id) return;
     throw new RaftViolation(
       this,

@@ -10,7 +10,7 @@ export class OneVotePerEpoch implements Invariant {
   readonly invariant = 'a vote is cast once per epoch and survives a restart';
   readonly #last = new Map<Uuid, CastVote>();
 
-  voted(node: SimNode, vote: CastVote): void {
+  onVote(node: SimNode, vote: CastVote): void {
     // Pre-votes are not binding and are not persisted.
     if (vote.preVote) return;
     const { directoryId } = node.disk;
@@ -24,7 +24,7 @@ export class OneVotePerEpoch implements Invariant {
     if (last === undefined || vote.epoch > last.epoch) this.#last.set(directoryId, vote);
   }
 
-  started(node: SimNode): void {
+  onStarted(node: SimNode): void {
     const last = this.#last.get(node.disk.directoryId);
     const { election } = node.disk;
     if (last === undefined) return;

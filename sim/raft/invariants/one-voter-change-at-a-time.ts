@@ -15,19 +15,19 @@ export class OneVoterChangeAtATime implements Invariant {
     this.#cluster = cluster;
   }
 
-  appended(node: SimNode, batch: Batch): void {
-    const { member } = node;
+  onAppended(node: SimNode, batch: Batch): void {
+    const { simProcess } = node;
     const entry = batch.controlRecords.find(({ record }) => record.type === 'KRAFT_VOTERS');
-    if (member === null || entry?.record.type !== 'KRAFT_VOTERS') return;
+    if (simProcess === null || entry?.record.type !== 'KRAFT_VOTERS') return;
     const next = new VoterSet(entry.record.voters);
-    const { voters, baseOffset } = this.#previousVoterSet(member.view.batches, batch);
+    const { voters, baseOffset } = this.#previousVoterSet(simProcess.localLog.batches, batch);
     if (voters === null || sameMembers(voters, next)) return;
     const change = `${voters.toString()} to ${next.toString()}`;
     if (!voters.hasOverlappingMajority(next))
       throw new RaftViolation(this, `node ${node.id} changed the voter set from ${change}`, [node.id]);
     // Read the high watermark from the machine, because a commit in this same event has not been reported
     // yet.
-    const highWatermark = member.machine.highWatermark;
+    const highWatermark = simProcess.machine.highWatermark;
     if (baseOffset < highWatermark) return;
     throw new RaftViolation(
       this,

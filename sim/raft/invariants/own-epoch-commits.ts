@@ -9,11 +9,11 @@ import { type Invariant, RaftViolation } from './invariant.ts';
 export class OwnEpochCommits implements Invariant {
   readonly invariant = 'a leader commits earlier epochs only through an entry of its current epoch';
 
-  committed(node: SimNode, offset: number): void {
-    const { member } = node;
-    if (member === null || !member.isLeading) return;
-    const last = member.view.batchAt(offset - 1);
-    const { epoch } = member.machine;
+  onCommitted(node: SimNode, offset: number): void {
+    const { simProcess } = node;
+    if (simProcess === null || !simProcess.isLeader) return;
+    const last = simProcess.localLog.batchAt(offset - 1);
+    const { epoch } = simProcess.machine;
     if (last === null || last.epoch === epoch) return;
     throw new RaftViolation(
       this,

@@ -14,11 +14,11 @@ export class SnapshotMatchesReplay implements Invariant {
     this.#cluster = cluster;
   }
 
-  snapshotWritten(node: SimNode, snapshot: Snapshot): void {
+  onSnapshotWritten(node: SimNode, snapshot: Snapshot): void {
     this.#check(node, snapshot);
   }
 
-  installingSnapshot(node: SimNode, snapshot: Snapshot): void {
+  onInstallingSnapshot(node: SimNode, snapshot: Snapshot): void {
     this.#check(node, snapshot);
   }
 

@@ -165,28 +165,28 @@ test('a timeline can roll back to any retained snapshot', () => {
     fc.property(fc.array(step, { maxLength: 120 }), (steps) => {
       const timeline = new Timeline();
       const map = timeline.createMap<Key, number>();
-      const cell = timeline.createValue(0);
-      let model = { map: new Map<Key, number>(), cell: 0 };
+      const counter = timeline.createValue(0);
+      let model = { map: new Map<Key, number>(), counter: 0 };
       let retained: { position: number; model: typeof model }[] = [];
       let position = 0;
       for (const step of steps) {
         if (step.kind === 'set') {
           map.set(step.key, step.value);
           model.map.set(step.key, step.value);
-          model.cell = cell.value += 1;
+          model.counter = counter.value += 1;
         } else if (step.kind === 'delete') {
           assert.equal(map.delete(step.key), model.map.delete(step.key));
         } else if (step.kind === 'snapshot') {
           position += 1 + step.skip;
           timeline.snapshot(position);
-          retained.push({ position, model: { map: new Map(model.map), cell: model.cell } });
+          retained.push({ position, model: { map: new Map(model.map), counter: model.counter } });
         } else if (retained.length > 0) {
           const index = step.pick % retained.length;
           const target = retained[index] as (typeof retained)[number];
           if (step.kind === 'rollback') {
             timeline.rollbackTo(target.position);
             retained = retained.slice(0, index + 1);
-            model = { map: new Map(target.model.map), cell: target.model.cell };
+            model = { map: new Map(target.model.map), counter: target.model.counter };
           } else {
             timeline.releaseBelow(target.position);
             retained = retained.slice(index);
@@ -195,7 +195,7 @@ test('a timeline can roll back to any retained snapshot', () => {
         assert.equal(timeline.snapshotCount, retained.length);
         assert.equal(timeline.newestPosition, retained.at(-1)?.position ?? null);
         assert.deepEqual(sorted(map.view()), sorted(model.map));
-        assert.equal(cell.value, model.cell);
+        assert.equal(counter.value, model.counter);
         for (const { position } of retained) assert.ok(timeline.hasSnapshot(position));
       }
     }),

@@ -6,7 +6,7 @@ import { isEvent } from '../../../test/harness/logged-events.ts';
 import { STANDARD_AUTHORIZER } from '../../config/authorizer-config.ts';
 import { ApiKey, apiByKey } from '../../protocol/api-keys.ts';
 import { TestClient } from '../../../test/broker/helpers/test-client.ts';
-import { virtualWorld } from '../../../test/broker/helpers/worlds.ts';
+import { createVirtualEnv } from '../../../test/broker/helpers/worlds.ts';
 import {
   ACL_CASES,
   type AclRequest,
@@ -48,18 +48,18 @@ const NO_AUTHORIZATION_ERROR: ReadonlySet<string> = new Set([
 
 /** Starts a broker with one topic and three clients whose permissions are set by host-based ACLs. */
 async function setUp() {
-  const world = virtualWorld();
-  const broker = await world.start(SETTINGS);
+  const env = createVirtualEnv();
+  const broker = await env.start(SETTINGS);
   const port = portOf(broker);
   const connectFrom = async (host: string): Promise<TestClient> => {
-    const client = new TestClient(world.internet.host(host), { host: 'broker', port });
-    await world.wait(client.open());
+    const client = new TestClient(env.internet.host(host), { host: 'broker', port });
+    await env.wait(client.open());
     return client;
   };
   const send = async (client: TestClient, [apiKey, version, body]: AclRequest): Promise<object> => {
     const api = apiByKey(apiKey);
     assert.ok(api !== null);
-    return await world.wait(client.call(api, version, body));
+    return await env.wait(client.call(api, version, body));
   };
   const [allowed, viewer, unauthorized] = [
     await connectFrom('trusted'),
@@ -86,11 +86,11 @@ async function setUp() {
     group: 'group-a',
     transaction: 'transaction-a',
   };
-  return { world, broker, send, allowed, viewer, unauthorized, existing };
+  return { world: env, broker, send, allowed, viewer, unauthorized, existing };
 }
 
 test('every API denies unauthorized clients without revealing which resource names exist', async () => {
-  const { world, send, allowed, viewer, unauthorized, existing } = await setUp();
+  const { world: env, send, allowed, viewer, unauthorized, existing } = await setUp();
   const { apiKeys } = (await send(allowed, [
     ApiKey.API_VERSIONS,
     3,
@@ -124,11 +124,11 @@ test('every API denies unauthorized clients without revealing which resource nam
     const allowedResponse = normalizeResponse(await send(allowed, request(existing)), existing);
     assert.doesNotMatch(allowedResponse, /AUTHORIZATION_FAILED/, name);
   }
-  await world.end();
+  await env.end();
 });
 
 test('an unauthorized client cannot fetch as a follower or add partitions to a transaction', async () => {
-  const { world, send, unauthorized, allowed, existing } = await setUp();
+  const { world: env, send, unauthorized, allowed, existing } = await setUp();
   const response = JSON.stringify(await send(unauthorized, request('Fetch by a follower', existing)));
   // 29 is TOPIC_AUTHORIZATION_FAILED.
   assert.match(response, /"errorCode":29/);
@@ -141,33 +141,33 @@ test('an unauthorized client cannot fetch as a follower or add partitions to a t
   await send(unauthorized, request('Produce in a transaction', existing));
   const described = JSON.stringify(await send(allowed, request('DescribeTransactions', existing)));
   assert.match(described, /"topics":\[\]/);
-  await world.end();
+  await env.end();
 });
 
 test('a restarted broker loads its ACLs before serving the first client', async () => {
-  const { world, broker, unauthorized, send, existing } = await setUp();
+  const { world: env, broker, unauthorized, send, existing } = await setUp();
   const deniedResponse = await send(unauthorized, request('ListOffsets', existing));
   assert.match(normalizeResponse(deniedResponse, existing), /TOPIC_AUTHORIZATION_FAILED/);
-  await world.wait(broker.close());
-  const restarted = await world.start(SETTINGS);
-  const client = new TestClient(world.internet.host('untrusted-2'), {
+  await env.wait(broker.close());
+  const restarted = await env.start(SETTINGS);
+  const client = new TestClient(env.internet.host('untrusted-2'), {
     host: 'broker',
     port: portOf(restarted),
   });
-  await world.wait(client.open());
+  await env.wait(client.open());
   assert.deepEqual(await send(client, request('ListOffsets', existing)), deniedResponse);
-  await world.end();
+  await env.end();
 });
 
 test('the audit log records topic creation and deletion authorized at the cluster level', async () => {
-  const world = virtualWorld();
-  const broker = await world.start({ ...SETTINGS, 'super.users': 'User:ANONYMOUS' });
-  const client = await world.connect(broker);
+  const env = createVirtualEnv();
+  const broker = await env.start({ ...SETTINGS, 'super.users': 'User:ANONYMOUS' });
+  const client = await env.connect(broker);
   const topicDefaults = { numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] };
   const send = async ([apiKey, version, body]: AclRequest): Promise<object> => {
     const api = apiByKey(apiKey);
     assert.ok(api !== null);
-    return await world.wait(client.call(api, version, body));
+    return await env.wait(client.call(api, version, body));
   };
   await send([ApiKey.CREATE_TOPICS, 7, { topics: [{ name: 'a', ...topicDefaults }], timeoutMs: 1_000 }]);
   await send([
@@ -175,7 +175,7 @@ test('the audit log records topic creation and deletion authorized at the cluste
     6,
     { topics: [{ name: 'a', topicId: 'AAAAAAAAAAAAAAAAAAAAAA' }], timeoutMs: 1_000 },
   ]);
-  const decisions = world.lines.filter(isEvent('acl.decision'));
+  const decisions = env.lines.filter(isEvent('acl.decision'));
   assert.deepEqual(
     decisions.map(({ fields }) => [fields['request'], fields['result'], fields['principal']]),
     [
@@ -183,7 +183,7 @@ test('the audit log records topic creation and deletion authorized at the cluste
       ['DeleteTopics', 'allowed', 'User:ANONYMOUS'],
     ],
   );
-  await world.end();
+  await env.end();
 });
 
 function portOf({ addresses }: { readonly addresses: readonly { readonly port: number }[] }): number {

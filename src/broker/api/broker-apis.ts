@@ -149,7 +149,7 @@ function clusterApis(services: Services, options: BrokerApisOptions): ApiHandler
   return [
     apiVersionsApi({
       handlers: options.servedHandlers,
-      image: () => services.view.image,
+      image: () => services.metadataCache.image,
       kraftVersion: () => quorum.level,
     }),
     describeClusterApi(describeBrokers(services)),

@@ -34,11 +34,11 @@ export interface Services {
   readonly clock: Clock;
   readonly network: Pick<Network, 'resolveHost'>;
   readonly securityPorts: SecurityPorts;
-  readonly wheel: TimerWheel;
-  readonly wakes: WakeQueue;
-  readonly view: MetadataCache;
+  readonly timerWheel: TimerWheel;
+  readonly wakeQueue: WakeQueue;
+  readonly metadataCache: MetadataCache;
   readonly partitions: Partitions;
-  readonly sessions: FetchSessionCache;
+  readonly fetchSessions: FetchSessionCache;
   /** Null if fetching from followers is disabled. */
   readonly replicaSelector: ReadReplicaSelector | null;
   readonly channel: ControllerChannel;

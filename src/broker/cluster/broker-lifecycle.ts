@@ -53,7 +53,7 @@ export interface BrokerLifecycleOptions {
   /** `initial.broker.registration.timeout.ms`. */
   readonly registrationTimeoutMs: number;
   readonly channel: Pick<ControllerChannel, 'register' | 'heartbeat'>;
-  readonly wheel: TimerWheel;
+  readonly timerWheel: TimerWheel;
   readonly monotonicMs: () => number;
   /** Offset of the last metadata record applied on this node. */
   readonly metadataOffset: () => number;
@@ -79,10 +79,10 @@ export class BrokerLifecycle implements MetadataPublisher {
   #lastHeartbeatMs = Number.NEGATIVE_INFINITY;
   /** After heartbeats resume, the local metadata is considered stale until this time. */
   #catchingUpUntilMs = Number.NEGATIVE_INFINITY;
-  #isRefreshing = false;
+  #isReregistering = false;
   /** Error from the last registration or heartbeat. */
   #lastError: ErrorCode = ErrorCode.NONE;
-  #onActive: ((error: BrokerError | null) => void) | null = null;
+  #onStartupComplete: ((error: BrokerError | null) => void) | null = null;
   #onShutdown: ((isComplete: boolean) => void) | null = null;
 
   constructor(options: BrokerLifecycleOptions) {
@@ -127,7 +127,7 @@ export class BrokerLifecycle implements MetadataPublisher {
    * with a `REGISTRATION_FAILED` error.
    */
   start(done: (error: BrokerError | null) => void): void {
-    this.#onActive = done;
+    this.#onStartupComplete = done;
     this.#registrationDeadlineMs = this.#options.monotonicMs() + this.#options.registrationTimeoutMs;
     this.#register();
   }
@@ -145,7 +145,7 @@ export class BrokerLifecycle implements MetadataPublisher {
     this.#state = 'shutting-down';
     this.#onShutdown = done;
     this.#shutdownStartMs = this.#options.monotonicMs();
-    this.#options.wheel.cancel(this.#timer);
+    this.#options.timerWheel.cancel(this.#timer);
     this.#tick();
   }
 
@@ -157,7 +157,7 @@ export class BrokerLifecycle implements MetadataPublisher {
   /** Sends the next heartbeat immediately instead of waiting for the interval. */
   heartbeatNow(): void {
     if (this.#state !== 'registered' && this.#state !== 'active') return;
-    this.#options.wheel.cancel(this.#timer);
+    this.#options.timerWheel.cancel(this.#timer);
     this.#heartbeat();
   }
 
@@ -168,7 +168,7 @@ export class BrokerLifecycle implements MetadataPublisher {
 
   #end(isComplete: boolean): void {
     this.#state = 'stopped';
-    this.#options.wheel.cancel(this.#timer);
+    this.#options.timerWheel.cancel(this.#timer);
     const done = this.#onShutdown;
     this.#onShutdown = null;
     done?.(isComplete);
@@ -190,7 +190,7 @@ export class BrokerLifecycle implements MetadataPublisher {
    */
   #refreshRegistration(image: MetadataImage): void {
     const { brokerId, incarnationId, channel, logger } = this.#options;
-    if (this.#isRefreshing || (this.#state !== 'registered' && this.#state !== 'active')) return;
+    if (this.#isReregistering || (this.#state !== 'registered' && this.#state !== 'active')) return;
     const registration = image.cluster.broker(brokerId);
     if (
       registration === undefined ||
@@ -199,9 +199,9 @@ export class BrokerLifecycle implements MetadataPublisher {
     )
       return;
     if (!hasDirectoryAssignment(image.features.metadataVersion)) return;
-    this.#isRefreshing = true;
+    this.#isReregistering = true;
     channel.register(this.#registration(), (errorCode, response) => {
-      this.#isRefreshing = false;
+      this.#isReregistering = false;
       const code = response?.errorCode ?? errorCode;
       if (code !== ErrorCode.NONE)
         logger.warn(
@@ -248,7 +248,7 @@ export class BrokerLifecycle implements MetadataPublisher {
   }
 
   #onRegistrationFailed(code: ErrorCode): void {
-    const { wheel, monotonicMs, logger } = this.#options;
+    const { timerWheel, monotonicMs, logger } = this.#options;
     const nowMs = monotonicMs();
     // These errors are transient: a previous incarnation's session may expire, or a controller may become
     // available.
@@ -270,7 +270,7 @@ export class BrokerLifecycle implements MetadataPublisher {
           reason,
         });
       this.#lastError = code;
-      wheel.schedule(this.#timer, nowMs + RETRY_MS);
+      timerWheel.schedule(this.#timer, nowMs + RETRY_MS);
       return;
     }
     this.#state = 'stopped';
@@ -348,7 +348,7 @@ export class BrokerLifecycle implements MetadataPublisher {
       this.#lastError = ErrorCode.NONE;
       // Heartbeats have resumed after a gap, during which the controller may have moved this broker's
       // partitions.
-      if (this.#onActive === null && !this.#hasRecentHeartbeat)
+      if (this.#onStartupComplete === null && !this.#hasRecentHeartbeat)
         this.#catchingUpUntilMs = this.#options.monotonicMs() + this.#options.heartbeatIntervalMs;
       this.#lastHeartbeatMs = sentMs;
       this.#reportedOfflineDirs = request.offlineLogDirs;
@@ -376,17 +376,17 @@ export class BrokerLifecycle implements MetadataPublisher {
     this.#state = 'active';
     // Measured from the send time so that slow responses do not stretch the interval.
     const delayMs = this.#hasPendingUpdate ? Math.min(RETRY_MS, heartbeatIntervalMs) : heartbeatIntervalMs;
-    this.#options.wheel.schedule(this.#timer, this.#lastHeartbeatMs + delayMs);
+    this.#options.timerWheel.schedule(this.#timer, this.#lastHeartbeatMs + delayMs);
     this.#completeStartup(null);
   }
 
   #completeStartup(error: BrokerError | null): void {
-    const done = this.#onActive;
-    this.#onActive = null;
+    const done = this.#onStartupComplete;
+    this.#onStartupComplete = null;
     done?.(error);
   }
 
   #scheduleTick(delayMs: number): void {
-    this.#options.wheel.schedule(this.#timer, this.#options.monotonicMs() + delayMs);
+    this.#options.timerWheel.schedule(this.#timer, this.#options.monotonicMs() + delayMs);
   }
 }

@@ -118,7 +118,9 @@ const CALLS: Readonly<Record<ControllerApiKey, Call<object, object>>> = {
   [ApiKey.ASSIGN_REPLICAS_TO_DIRS]: defineCall(AssignReplicasToDirsRequest, AssignReplicasToDirsResponse),
 };
 const DESCRIBE_QUORUM = defineCall(DescribeQuorumRequest, DescribeQuorumResponse);
-const METADATA_LOG = { topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }] };
+const DESCRIBE_METADATA_LOG_REQUEST = {
+  topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }],
+};
 
 /** These requests are never retried; the broker sends a new one with its current state instead. */
 const SESSION_APIS: ReadonlySet<ControllerApiKey> = new Set([
@@ -158,7 +160,7 @@ export interface ControllerLinkOptions {
    * Calls `callback` once the local metadata includes every record below `endOffset`. Null on a node that
    * serves no clients.
    */
-  readonly whenPublished: ((endOffset: number, callback: () => void) => void) | null;
+  readonly oncePublished: ((endOffset: number, callback: () => void) => void) | null;
 }
 
 /** A channel to the active controller, whether it is in this process or remote. */
@@ -175,15 +177,15 @@ export class ControllerLink extends RequestChannel {
     done: ControllerCallback<K>,
   ): void {
     const { connections, local, handlers, clock, logger } = this.#options;
-    const isSession = SESSION_APIS.has(apiKey);
-    const requests = isSession
+    const isSessionApi = SESSION_APIS.has(apiKey);
+    const sender = isSessionApi
       ? connections.heartbeats
       : context === null
         ? connections.internal
         : connections.forwarding;
     type Response = ControllerApis[K]['response'];
     const call = CALLS[apiKey] as Call<ControllerApis[K]['request'], Response>;
-    requests.send<ControllerApis[K]['request'], Response>(
+    sender.send<ControllerApis[K]['request'], Response>(
       {
         call: context === null ? call : (wrapInEnvelope(call, apiVersion, context) as typeof call),
         apiVersion,
@@ -198,7 +200,7 @@ export class ControllerLink extends RequestChannel {
           else
             forwardLocally({ handlers, clock, logger }, { call, apiVersion, body, client: context }, respond);
         },
-        isRetriable: !isSession,
+        isRetriable: !isSessionApi,
         deadlineMs: context?.deadlineMs,
       },
       (errorCode, response, source) => {
@@ -206,7 +208,7 @@ export class ControllerLink extends RequestChannel {
         // immediately.
         const needsCatchUp = context !== null || apiKey === ApiKey.CREATE_TOPICS;
         if (!needsCatchUp || response === null) done(errorCode, response);
-        else this.#catchUp(requests, source, () => done(errorCode, response));
+        else this.#catchUp(sender, source, () => done(errorCode, response));
       },
     );
   }
@@ -216,9 +218,9 @@ export class ControllerLink extends RequestChannel {
    * use it immediately. The response carries no offset, so this waits for the quorum's high watermark, which
    * is past the change.
    */
-  #catchUp(requests: ControllerRequestSender, source: ControllerLocation, done: () => void): void {
-    const { clock, whenPublished } = this.#options;
-    if (whenPublished === null || source === null || source === 'local') return done();
+  #catchUp(sender: ControllerRequestSender, source: ControllerLocation, done: () => void): void {
+    const { clock, oncePublished } = this.#options;
+    if (oncePublished === null || source === null || source === 'local') return done();
     let isDone = false;
     const finish = (): void => {
       if (isDone) return;
@@ -229,11 +231,11 @@ export class ControllerLink extends RequestChannel {
     const timer = clock.schedule(clock.monotonicMs() + CATCH_UP_MS, finish);
     const poll = (): void => {
       if (isDone) return;
-      this.#describeQuorum(requests, (response) => {
+      this.#describeQuorum(sender, (response) => {
         const partition = response?.topics[0]?.partitions[0];
         // Catching up is best effort, so an error only ends the wait.
         if (isDone || partition?.errorCode !== ErrorCode.NONE) finish();
-        else if (partition.highWatermark >= 0) whenPublished(partition.highWatermark, finish);
+        else if (partition.highWatermark >= 0) oncePublished(partition.highWatermark, finish);
         // A new leader has no high watermark until it has committed a record in its own epoch.
         else clock.schedule(clock.monotonicMs() + CATCH_UP_RETRY_MS, poll);
       });
@@ -243,18 +245,20 @@ export class ControllerLink extends RequestChannel {
 
   /** Queries the current quorum leader, which may be this node. Any leader has all committed records. */
   #describeQuorum(
-    requests: ControllerRequestSender,
+    sender: ControllerRequestSender,
     done: (response: DescribeQuorumResponse | null) => void,
   ): void {
     const apiVersion = DESCRIBE_QUORUM.maxVersion;
-    requests.send(
+    sender.send(
       {
         call: DESCRIBE_QUORUM,
         apiVersion,
-        body: METADATA_LOG,
+        body: DESCRIBE_METADATA_LOG_REQUEST,
         sendLocally: (respond) =>
-          this.#options.describeLocalQuorum(apiVersion, METADATA_LOG, (errorCode, response) =>
-            respond(errorCode, response as DescribeQuorumResponse | null),
+          this.#options.describeLocalQuorum(
+            apiVersion,
+            DESCRIBE_METADATA_LOG_REQUEST,
+            (errorCode, response) => respond(errorCode, response as DescribeQuorumResponse | null),
           ),
         isRetriable: true,
       },

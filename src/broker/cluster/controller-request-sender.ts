@@ -29,7 +29,7 @@ export interface ControllerRequestSenderOptions {
   /**
    * Must not be shared. Their request timeout bounds a single attempt and closes the connection on expiry.
    */
-  readonly links: PeerConnections;
+  readonly peerConnections: PeerConnections;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Total timeout across all attempts for a request that has no deadline. */
@@ -60,7 +60,7 @@ export interface OutboundControllerRequest<Request, Response> {
 interface PendingRequest {
   /** Completes the request with an error. */
   readonly fail: (errorCode: ErrorCode) => void;
-  retry: TimerHandle | null;
+  retryTimer: TimerHandle | null;
 }
 
 /**
@@ -88,10 +88,13 @@ export class ControllerRequestSender {
     const complete: ControllerResponseCallback<Response> = (errorCode, response, location) => {
       if (!this.#pending.delete(pending)) return;
       clock.cancel(timer);
-      if (pending.retry !== null) clock.cancel(pending.retry);
+      if (pending.retryTimer !== null) clock.cancel(pending.retryTimer);
       done(errorCode, response, location);
     };
-    const pending: PendingRequest = { fail: (errorCode) => complete(errorCode, null, null), retry: null };
+    const pending: PendingRequest = {
+      fail: (errorCode) => complete(errorCode, null, null),
+      retryTimer: null,
+    };
     const timer = clock.schedule(request.deadlineMs ?? clock.monotonicMs() + timeoutMs, () => {
       // Disconnect so that the next request does not queue behind this one.
       if (!request.isRetriable) this.#disconnect();
@@ -110,14 +113,14 @@ export class ControllerRequestSender {
 
   /** Closes the connection and fails all requests with NOT_CONTROLLER. */
   close(): void {
-    const { clock, links } = this.#options;
+    const { clock, peerConnections } = this.#options;
     this.#closed = true;
-    links.close();
+    peerConnections.close();
     for (const { fail } of this.#pending) clock.defer(() => fail(ErrorCode.NOT_CONTROLLER));
   }
 
   #disconnect(): void {
-    if (this.#target !== null) this.#options.links.disconnect(this.#target);
+    if (this.#target !== null) this.#options.peerConnections.disconnect(this.#target);
     this.#target = null;
   }
 
@@ -126,27 +129,34 @@ export class ControllerRequestSender {
     pending: PendingRequest,
     complete: ControllerResponseCallback<Response>,
   ): void {
-    const { clock, leader, links } = this.#options;
+    const { clock, leader, peerConnections } = this.#options;
     const location = leader();
-    const settle = (errorCode: ErrorCode, response: Response | null): void => {
+    const onAttemptComplete = (errorCode: ErrorCode, response: Response | null): void => {
       if (!this.#pending.has(pending)) return;
       const isNotController = errorCode === ErrorCode.NOT_CONTROLLER || isNotControllerResponse(response);
       if (!isNotController || !request.isRetriable || this.#closed) complete(errorCode, response, location);
       else {
         const nextMs = clock.monotonicMs() + RETRY_MS;
-        pending.retry = clock.schedule(nextMs, () => this.#attempt(request, pending, complete));
+        pending.retryTimer = clock.schedule(nextMs, () => this.#attempt(request, pending, complete));
       }
     };
-    pending.retry = null;
+    pending.retryTimer = null;
     this.checkLeaderChange();
-    if (location === null) return clock.defer(() => settle(ErrorCode.NOT_CONTROLLER, null));
-    if (location === 'local') return request.sendLocally(settle);
+    if (location === null) return clock.defer(() => onAttemptComplete(ErrorCode.NOT_CONTROLLER, null));
+    if (location === 'local') return request.sendLocally(onAttemptComplete);
     this.#target = location;
-    return links.send(location, request.call, request.body, { maxVersion: request.apiVersion }, (outcome) => {
-      if (outcome instanceof ClientError) settle(this.#errorCodeOf(outcome, request.call.name), null);
-      else if (outcome instanceof EnvelopeRejection) settle(outcome.errorCode, null);
-      else settle(ErrorCode.NONE, outcome);
-    });
+    return peerConnections.send(
+      location,
+      request.call,
+      request.body,
+      { maxVersion: request.apiVersion },
+      (outcome) => {
+        if (outcome instanceof ClientError)
+          onAttemptComplete(this.#errorCodeOf(outcome, request.call.name), null);
+        else if (outcome instanceof EnvelopeRejection) onAttemptComplete(outcome.errorCode, null);
+        else onAttemptComplete(ErrorCode.NONE, outcome);
+      },
+    );
   }
 
   #errorCodeOf({ reason, message }: ClientError, api: string): ErrorCode {

@@ -33,12 +33,12 @@ export class IneffectiveConfigWarner implements MetadataPublisher {
 
   #check(name: string): void {
     if (this.#warned.has(name)) return;
-    const base = name.replace(LISTENER_PREFIX, '');
+    const baseName = name.replace(LISTENER_PREFIX, '');
     const isStatic =
-      RESTART_REQUIRED_CONFIGS.has(base) || brokerConfigDefinition(name)?.updateMode === 'read-only';
+      RESTART_REQUIRED_CONFIGS.has(baseName) || brokerConfigDefinition(name)?.updateMode === 'read-only';
     const reason = isStatic
       ? "it can only be set in this node's static configuration"
-      : ignoredReason('broker', base);
+      : ignoredReason('broker', baseName);
     if (reason === null) return;
     this.#warned.add(name);
     this.#logger.warn('Ignoring a dynamic broker config that is set in the cluster metadata', {

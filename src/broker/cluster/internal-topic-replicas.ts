@@ -32,13 +32,13 @@ export class InternalTopicReplicationWarner implements MetadataPublisher {
   }
 
   #check(topic: string, setting: InternalReplicationFactor, image: MetadataImage): void {
-    const first = image.topics.byName(topic)?.partition(0);
-    if (first?.leader !== this.#config.nodeId || this.#warned.has(topic)) return;
+    const firstPartition = image.topics.byName(topic)?.partition(0);
+    if (firstPartition?.leader !== this.#config.nodeId || this.#warned.has(topic)) return;
     // The only controller of a cluster cannot know at startup whether more brokers will join, so it defaults
     // to one replica. Compare with the multi-node default in that case.
     const isSingleNodeDefault = this.#config.isFromProfile(setting) && this.#config.get(setting) === 1;
     const configured = isSingleNodeDefault ? CLUSTER_REPLICATION_FACTOR : this.#config.get(setting);
-    const replicas = first.replicas.length;
+    const replicas = firstPartition.replicas.length;
     if (replicas >= configured || replicas >= image.cluster.brokers.size) return;
     this.#warned.add(topic);
     if (isSingleNodeDefault) {

@@ -7,20 +7,20 @@ const NO_NODES: readonly ReachableNode[] = [];
  * broker (KIP-951).
  */
 export class LeaderHints {
-  readonly #view: MetadataCache;
+  readonly #metadataCache: MetadataCache;
   readonly #listener: string;
   /** Allocated lazily because few responses contain hints. */
   #nodes: Map<number, ReachableNode> | null = null;
 
-  constructor(view: MetadataCache, listener: string) {
-    this.#view = view;
+  constructor(metadataCache: MetadataCache, listener: string) {
+    this.#metadataCache = metadataCache;
     this.#listener = listener;
   }
 
   /** Returns the partition's current leader and adds its endpoint to `nodes`. */
-  of(topic: string, partition: number): LeaderHint {
-    const hint = this.#view.leader(topic, partition);
-    const node = this.#view.node(hint.leaderId, this.#listener);
+  hintFor(topic: string, partition: number): LeaderHint {
+    const hint = this.#metadataCache.leader(topic, partition);
+    const node = this.#metadataCache.node(hint.leaderId, this.#listener);
     if (node !== null) (this.#nodes ??= new Map()).set(node.nodeId, node);
     return hint;
   }

@@ -39,7 +39,7 @@ export class MetadataCache implements MetadataPublisher {
   }
 
   /** Calls `callback` once this node has applied all metadata below `endOffset`. */
-  whenPublished(endOffset: number, callback: () => void): void {
+  oncePublished(endOffset: number, callback: () => void): void {
     this.wait(() => {
       if (this.#image.provenance.offset + 1 < endOffset) return false;
       callback();

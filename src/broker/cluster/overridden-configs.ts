@@ -56,8 +56,8 @@ export class OverriddenConfigWarner implements MetadataPublisher {
    */
   #checkTransactionLog({ topics, configs }: MetadataImage): void {
     const configured = this.#config.get(TRANSACTION_MIN_ISR);
-    const first = topics.byName(TRANSACTION_STATE_TOPIC)?.partition(0);
-    if (first === undefined || first.replicas.length < configured) return;
+    const firstPartition = topics.byName(TRANSACTION_STATE_TOPIC)?.partition(0);
+    if (firstPartition === undefined || firstPartition.replicas.length < configured) return;
     const stored = configs.of(ConfigResourceType.TOPIC, TRANSACTION_STATE_TOPIC);
     if (!stored.has('min.insync.replicas')) return;
     const { value, text } = topicConfigValue(this.#config, stored, 'min.insync.replicas');

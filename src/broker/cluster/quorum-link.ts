@@ -25,12 +25,12 @@ const CALLS: Readonly<Record<ClientQuorumApiKey, Call<object, object>>> = {
 
 /** A broker's channel to the quorum. Client requests are forwarded to the quorum leader in an Envelope. */
 export class QuorumLink implements QuorumChannel {
-  readonly #requests: ControllerRequestSender;
+  readonly #sender: ControllerRequestSender;
   readonly #local: QuorumChannel;
 
   /** @param local the quorum member in this process. */
-  constructor(requests: ControllerRequestSender, local: QuorumChannel) {
-    this.#requests = requests;
+  constructor(sender: ControllerRequestSender, local: QuorumChannel) {
+    this.#sender = sender;
     this.#local = local;
   }
 
@@ -50,7 +50,7 @@ export class QuorumLink implements QuorumChannel {
     client: ForwardContext,
   ): void {
     const call = CALLS[apiKey] as Call<ClientQuorumApis[K]['request'], ClientQuorumApis[K]['response']>;
-    this.#requests.send(
+    this.#sender.send(
       {
         call: wrapInEnvelope(call, apiVersion, client) as typeof call,
         apiVersion,

@@ -23,7 +23,7 @@ export interface TopicCreationServices extends ForwardServices {
   readonly counters: Counters;
   readonly logger: Logger;
   /** The local replicas. `done` is called once they reflect the latest metadata. */
-  readonly partitions: { whenSettled(done: () => void): void };
+  readonly partitions: { onceSettled(done: () => void): void };
 }
 
 export interface NewTopicSettings {
@@ -110,7 +110,7 @@ export function createInternalTopic(
         why: errorMessage,
       });
     }
-    partitions.whenSettled(done);
+    partitions.onceSettled(done);
   };
   channel.createTopics(request, onResponse);
 }

@@ -19,7 +19,7 @@ import { CoordinatorHost } from './coordinator-host.ts';
 import { InternalPartition } from './testing/internal-partition.ts';
 
 /** A minimal coordinator that stores one offset per topic. */
-class Offsets implements Coordinator {
+class OffsetCoordinator implements Coordinator {
   readonly context: ShardContext;
   readonly values: TimelineMap<string, number>;
 
@@ -48,17 +48,17 @@ function offsetRecord(topic: string, offset: number): CoordinatorRecord {
 
 /** Hosts an `OffsetCoordinator` on the internal partition. */
 class HostFixture extends InternalPartition {
-  readonly host: CoordinatorHost<Offsets>;
+  readonly host: CoordinatorHost<OffsetCoordinator>;
   readonly outcomes: string[] = [];
 
   constructor() {
     super();
     const { compute, random } = this.harness;
-    this.host = new CoordinatorHost<Offsets>({
+    this.host = new CoordinatorHost<OffsetCoordinator>({
       ...this.services,
       topic: GROUP_METADATA_TOPIC,
       types: GROUP_RECORD_TYPES,
-      create: (context) => new Offsets(context),
+      create: (context) => new OffsetCoordinator(context),
       lingerMs: 0,
       writeTimeoutMs: 5_000,
       loadBufferBytes: 1_000,
@@ -130,7 +130,7 @@ test('a write that is unreplicated when leadership is lost is not acknowledged, 
 test('a coordinator is loaded when leadership starts later than the metadata change', () => {
   const fixture = new HostFixture();
   fixture.electLeader(2);
-  const [follower] = fixture.rules.followers;
+  const [follower] = fixture.replicaHost.followers;
   assert.ok(follower);
   const records = fixture.harness.batch([
     { ...encodeCoordinatorRecord(offsetRecord('a', 1)), timestampMs: 0 },

@@ -13,7 +13,7 @@ import { HostedShard, type ShardHostOptions } from './hosted-shard.ts';
 export interface CoordinatorHostOptions<C extends Coordinator> extends ShardHostOptions<C> {
   /** Name of the internal topic. */
   readonly topic: string;
-  readonly view: MetadataCache;
+  readonly metadataCache: MetadataCache;
   readonly partitions: Partitions;
 }
 
@@ -35,7 +35,7 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
   constructor(options: CoordinatorHostOptions<C>) {
     this.#options = options;
     // Runs now and after every metadata update until the host is closed.
-    options.view.wait(() => {
+    options.metadataCache.wait(() => {
       if (!this.#closed) this.#syncWithMetadata();
       return this.#closed;
     });
@@ -43,7 +43,7 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
 
   /** Number of partitions that keys are hashed to; 0 until the topic exists. */
   get partitionCount(): number {
-    return this.#partitionCount.of(this.#options.view.image.topics.byName(this.#options.topic));
+    return this.#partitionCount.of(this.#options.metadataCache.image.topics.byName(this.#options.topic));
   }
 
   /** Yields the coordinators that have finished loading. */

@@ -15,7 +15,7 @@ test('without a recent heartbeat, a coordinator confirms its leadership by repli
     compute,
     random,
     hasRecentHeartbeat: () => hasRecentHeartbeat,
-    assignmentWork: undefined,
+    assignmentStepSize: undefined,
   });
   fixture.publishTopic();
   fixture.electLeader(1);

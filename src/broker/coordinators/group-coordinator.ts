@@ -24,7 +24,7 @@ const MAX_GROUP_ID_BYTES = 0x7fff;
 /** Broker services shared by all coordinators. */
 export type GroupCoordinatorServices = Pick<
   CoordinatorHostOptions<GroupShard>,
-  'clock' | 'wheel' | 'wakes' | 'logger' | 'view' | 'partitions'
+  'clock' | 'timerWheel' | 'wakeQueue' | 'logger' | 'metadataCache' | 'partitions'
 >;
 
 export interface GroupCoordinatorOptions {
@@ -34,7 +34,7 @@ export interface GroupCoordinatorOptions {
   /** Returns false once leadership may have moved to another broker without this broker knowing. */
   readonly hasRecentHeartbeat: () => boolean;
   /** See `ConsumerGroupConfig`. */
-  readonly assignmentWork: number | undefined;
+  readonly assignmentStepSize: number | undefined;
 }
 
 /** Routes group operations to the shard that owns the group. */
@@ -42,17 +42,17 @@ export class GroupCoordinator implements MetadataPublisher {
   readonly #host: CoordinatorHost<GroupShard>;
   /** Names of the assignors that consumer groups may choose from. */
   readonly assignors: readonly string[];
-  readonly #view: MetadataCache;
+  readonly #metadataCache: MetadataCache;
   readonly #isConsumerProtocolConfigured: boolean;
   readonly #hasRecentHeartbeat: () => boolean;
 
   constructor(
     services: GroupCoordinatorServices,
-    { config, compute, random, hasRecentHeartbeat, assignmentWork }: GroupCoordinatorOptions,
+    { config, compute, random, hasRecentHeartbeat, assignmentStepSize }: GroupCoordinatorOptions,
   ) {
-    const groupConfig = groupConfigOf(config, assignmentWork);
+    const groupConfig = groupConfigOf(config, assignmentStepSize);
     this.assignors = groupConfig.consumer.assignors;
-    this.#view = services.view;
+    this.#metadataCache = services.metadataCache;
     this.#hasRecentHeartbeat = hasRecentHeartbeat;
     this.#isConsumerProtocolConfigured = config
       .get('group.coordinator.rebalance.protocols')
@@ -61,7 +61,7 @@ export class GroupCoordinator implements MetadataPublisher {
       ...services,
       topic: GROUP_METADATA_TOPIC,
       types: GROUP_RECORD_TYPES,
-      create: (context) => new GroupShard(context, groupConfig, () => services.view.image),
+      create: (context) => new GroupShard(context, groupConfig, () => services.metadataCache.image),
       lingerMs: config.get('group.coordinator.append.linger.ms'),
       writeTimeoutMs: config.get('offsets.commit.timeout.ms'),
       loadBufferBytes: config.get('offsets.load.buffer.size'),
@@ -73,7 +73,9 @@ export class GroupCoordinator implements MetadataPublisher {
 
   /** Whether both `group.version` and `group.coordinator.rebalance.protocols` allow consumer groups. */
   get isConsumerProtocolEnabled(): boolean {
-    return this.#isConsumerProtocolConfigured && this.#view.image.features.level('group.version') >= 1;
+    return (
+      this.#isConsumerProtocolConfigured && this.#metadataCache.image.features.level('group.version') >= 1
+    );
   }
 
   /** Returns the `__consumer_offsets` partition that owns a group, or -1 if the topic does not exist yet. */
@@ -190,7 +192,7 @@ export class GroupCoordinator implements MetadataPublisher {
   }
 }
 
-function groupConfigOf(config: BrokerConfig, assignmentWork: number | undefined): GroupConfig {
+function groupConfigOf(config: BrokerConfig, assignmentStepSize: number | undefined): GroupConfig {
   return {
     offsetMetadataMaxLength: config.get('offset.metadata.max.bytes'),
     offsetsRetentionMs: config.get('offsets.retention.minutes') * MINUTE_MS,
@@ -199,7 +201,7 @@ function groupConfigOf(config: BrokerConfig, assignmentWork: number | undefined)
     maxSessionTimeoutMs: config.get('group.max.session.timeout.ms'),
     maxGroupSize: config.get('group.max.size'),
     initialRebalanceDelayMs: config.get('group.initial.rebalance.delay.ms'),
-    consumer: { ...consumerConfigOf(config), assignmentWork },
+    consumer: { ...consumerConfigOf(config), assignmentStepSize },
   };
 }
 

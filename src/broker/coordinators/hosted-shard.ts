@@ -29,8 +29,8 @@ export interface ShardHostOptions<C extends Coordinator> {
   readonly compression: CompressionCodec;
   readonly clock: Clock;
   readonly compute: Compute;
-  readonly wheel: TimerWheel;
-  readonly wakes: WakeQueue;
+  readonly timerWheel: TimerWheel;
+  readonly wakeQueue: WakeQueue;
   readonly random: Random;
   readonly logger: Logger;
 }
@@ -69,7 +69,7 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
         maxBatchBytes: () => partition.log?.config.maxMessageBytes ?? 0,
         lingerMs: options.lingerMs,
         writeTimeoutMs: options.writeTimeoutMs,
-        onWork: () => options.wakes.wake(this),
+        onWork: () => options.wakeQueue.wake(this),
         onError: (error) =>
           options.logger.error(
             'Coordinator operation failed with an unexpected error; please report this as a bug',
@@ -97,12 +97,12 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
   /** Unloads the shard and fails its pending operations with `NOT_COORDINATOR`. */
   close(): void {
     this.#link.unlink();
-    this.#options.wheel.cancel(this.#timer);
+    this.#options.timerWheel.cancel(this.#timer);
     this.shard.close(ErrorCode.NOT_COORDINATOR);
   }
 
   onProgress(): void {
-    this.#options.wakes.wake(this);
+    this.#options.wakeQueue.wake(this);
   }
 
   /** Forwards the high watermark, appends the pending batch and schedules the next deadline. */
@@ -267,10 +267,10 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
       this.#reload();
       return;
     }
-    this.#options.wakes.wake(this);
+    this.#options.wakeQueue.wake(this);
   }
 
-  #onAppendFailed(errorCode: ErrorCode, why: string | null): void {
+  #onAppendFailed(errorCode: ErrorCode, reason: string | null): void {
     const { topic, partition } = this.partition;
     this.#options.logger.warn(
       'Failed to write to coordinator partition; rolling back the unwritten changes and failing their requests',
@@ -280,24 +280,24 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
         partition,
         errorCode,
         error: errorName(errorCode),
-        why,
+        why: reason,
       },
     );
     this.shard.appendFailed(errorCode, this.now());
-    this.#options.wakes.wake(this);
+    this.#options.wakeQueue.wake(this);
   }
 
   /** Deadlines usually move later, so an earlier timer is kept and rescheduled when it fires. */
   #armTimer(): void {
-    const { wheel } = this.#options;
+    const { timerWheel } = this.#options;
     const deadlineMs = this.shard.nextDeadlineMs();
     if (deadlineMs === null) return;
     if (this.#timer.scheduled && this.#timer.tick <= Math.ceil(deadlineMs)) return;
-    wheel.schedule(this.#timer, deadlineMs);
+    timerWheel.schedule(this.#timer, deadlineMs);
   }
 
   #tick(): void {
     this.shard.tick(this.now());
-    this.#options.wakes.wake(this);
+    this.#options.wakeQueue.wake(this);
   }
 }

@@ -30,12 +30,12 @@ test('a marker is sent even when queued after more than a full request of cancel
   const network = new VirtualInternet({ clock, random: new Random(1) }).host('coordinator');
   const contacted = new Set<number>();
   const sender = new MarkerSender({
-    view: metadata.services.view,
+    metadataCache: metadata.services.metadataCache,
     addressOf: (brokerId) => {
       contacted.add(brokerId);
       return { host: 'leader', port: 9092 };
     },
-    links: new PeerConnections({
+    peerConnections: new PeerConnections({
       network,
       clock,
       clientId: 'test',

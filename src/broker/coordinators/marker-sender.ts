@@ -32,7 +32,7 @@ const FENCING_ERRORS: ReadonlySet<number> = new Set([
  * Errors expected after a leader change or with a lagging follower. Other errors are also retried, but
  * logged.
  */
-const RETRIABLE_ERRORS: ReadonlySet<number> = new Set([
+const EXPECTED_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   ErrorCode.NOT_LEADER_OR_FOLLOWER,
   ErrorCode.NOT_ENOUGH_REPLICAS,
@@ -72,10 +72,10 @@ interface BrokerQueue {
 }
 
 export interface MarkerSenderOptions {
-  readonly view: MetadataCache;
+  readonly metadataCache: MetadataCache;
   readonly addressOf: (brokerId: number) => PeerAddress | null;
   /** Dedicated connections. Their request timeout bounds each WriteTxnMarkers request. */
-  readonly links: PeerConnections;
+  readonly peerConnections: PeerConnections;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Called when all markers of a transaction have been written. */
@@ -95,7 +95,7 @@ export class MarkerSender {
   constructor(options: MarkerSenderOptions) {
     this.#options = options;
     // Runs now and after every metadata update until the sender is closed.
-    options.view.wait(() => {
+    options.metadataCache.wait(() => {
       this.#rerouteMovedMarkers();
       return this.#closed;
     });
@@ -124,7 +124,7 @@ export class MarkerSender {
         this.#route({ transaction, topic, partition });
       }
     // Release the initial count.
-    this.#onMarkerWritten(transaction);
+    this.#decrementRemaining(transaction);
   }
 
   /**
@@ -146,7 +146,7 @@ export class MarkerSender {
     this.#transactions.delete(transaction);
   }
 
-  #onMarkerWritten(transaction: PendingTransaction): void {
+  #decrementRemaining(transaction: PendingTransaction): void {
     if (--transaction.remainingMarkers > 0 || transaction.cancelled) return;
     this.#transactions.delete(transaction);
     this.#options.clock.defer(() => {
@@ -155,13 +155,13 @@ export class MarkerSender {
   }
 
   #route(pending: PendingMarker): void {
-    const { view, clock } = this.#options;
+    const { metadataCache, clock } = this.#options;
     if (pending.transaction.cancelled || this.#closed) return undefined;
     // A partition can join a transaction only if the coordinator's metadata has it, so an unknown partition
     // has been deleted.
-    if (!view.hasPartition(pending.topic, pending.partition))
-      return this.#onMarkerWritten(pending.transaction);
-    const { leaderId } = view.leader(pending.topic, pending.partition);
+    if (!metadataCache.hasPartition(pending.topic, pending.partition))
+      return this.#decrementRemaining(pending.transaction);
+    const { leaderId } = metadataCache.leader(pending.topic, pending.partition);
     if (leaderId < 0) return this.#retry([pending]);
     const queue = this.#queues.get(leaderId) ?? { pending: [], inFlight: null };
     this.#queues.set(leaderId, queue);
@@ -188,7 +188,7 @@ export class MarkerSender {
     const request: InFlightRequest = { address, pending: queue.pending.splice(0, MAX_MARKERS_PER_REQUEST) };
     queue.inFlight = request;
     const markers = toMarkerEntries(request.pending);
-    return this.#options.links.send(address, WRITE_TXN_MARKERS, { markers }, {}, (outcome) => {
+    return this.#options.peerConnections.send(address, WRITE_TXN_MARKERS, { markers }, {}, (outcome) => {
       // The request was abandoned and its markers were rerouted.
       if (queue.inFlight !== request) return;
       queue.inFlight = null;
@@ -203,15 +203,16 @@ export class MarkerSender {
    * Other markers stay in flight, because a duplicate marker could end the producer's next transaction.
    */
   #rerouteMovedMarkers(): void {
-    const { view, addressOf, links } = this.#options;
+    const { metadataCache, addressOf, peerConnections } = this.#options;
     const moved: PendingMarker[] = [];
     for (const [brokerId, queue] of this.#queues) {
       const request = queue.inFlight;
       if (request === null) continue;
-      const isReachable = isSameAddress(request.address, addressOf(brokerId));
+      const hasSameAddress = isSameAddress(request.address, addressOf(brokerId));
       const retainUnmoved = (pending: readonly PendingMarker[]): PendingMarker[] =>
         pending.filter((marker) => {
-          const isUnmoved = isReachable && view.leader(marker.topic, marker.partition).leaderId === brokerId;
+          const isUnmoved =
+            hasSameAddress && metadataCache.leader(marker.topic, marker.partition).leaderId === brokerId;
           if (!isUnmoved) moved.push(marker);
           return isUnmoved;
         });
@@ -220,7 +221,7 @@ export class MarkerSender {
       if (request.pending.length > 0) continue;
       // Abandon the request. Disconnect, or the next request would wait behind its response.
       queue.inFlight = null;
-      links.disconnect(request.address);
+      peerConnections.disconnect(request.address);
       this.#sendNext(brokerId, queue);
     }
     for (const pending of moved) this.#route(pending);
@@ -237,10 +238,10 @@ export class MarkerSender {
       const { transaction, topic, partition } = marker;
       const code =
         codes.get(`${transaction.ended.producerId}:${topic}-${partition}`) ?? ErrorCode.UNKNOWN_SERVER_ERROR;
-      if (code === ErrorCode.NONE) this.#onMarkerWritten(transaction);
+      if (code === ErrorCode.NONE) this.#decrementRemaining(transaction);
       else if (FENCING_ERRORS.has(code)) this.#onFenced(transaction, code);
       else {
-        if (!RETRIABLE_ERRORS.has(code)) this.#warn(marker, code);
+        if (!EXPECTED_ERRORS.has(code)) this.#warn(marker, code);
         toRetry.push(marker);
       }
     }

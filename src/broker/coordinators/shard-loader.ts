@@ -57,14 +57,16 @@ function* loadBatch<C extends Coordinator>(
   progress: LoadProgress,
   { buffer, position, file }: ShardLogReader,
 ): Steps<void> {
-  const view = new BatchView().at(buffer, position);
+  const batchView = new BatchView().at(buffer, position);
   const block = yield* openRecordBlock(file, compute, buffer, position);
-  const producerId = view.isTransactional ? view.producerId : -1;
+  const producerId = batchView.isTransactional ? batchView.producerId : -1;
   let count = 0;
-  for (const record of decodeOrThrow(file, () => readBlock(view, block.buffer, block.start, block.end))) {
+  for (const record of decodeOrThrow(file, () =>
+    readBlock(batchView, block.buffer, block.start, block.end),
+  )) {
     if (shard.state !== 'loading') return;
     progress.records++;
-    if (view.isControl) replayMarker(shard, file, view.producerId, record);
+    if (batchView.isControl) replayMarker(shard, file, batchView.producerId, record);
     else if (record.key !== null) {
       const { key, value, offset } = record;
       const decoded = decodeOrThrow(file, () => types.decode(key, value));

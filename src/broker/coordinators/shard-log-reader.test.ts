@@ -9,7 +9,7 @@ test('a log whose last records were removed by compaction is read to its end', (
   for (let i = 0; i < 2; i++) {
     harness.produce(harness.log(), harness.batch(1));
     runSteps(harness.clock, harness.log().sealActive(), assert.ifError);
-    harness.whenIdle(harness.log());
+    harness.waitUntilIdle(harness.log());
   }
   harness.close();
   // Delete the segment that contains offset 1, as if compaction had removed its only record.

@@ -22,7 +22,7 @@ export class ShardLogReader {
   readonly #log: PartitionLog;
   readonly #compute: Compute;
   readonly #readBytes: number;
-  readonly #view = new BatchView();
+  readonly #batchView = new BatchView();
   #nextPosition = 0;
   #segment: Segment | null = null;
   /** Position in the segment at which `buffer` starts. */
@@ -43,16 +43,16 @@ export class ShardLogReader {
   next(): boolean {
     const log = this.#log;
     if (this.offset >= log.logEndOffset) return false;
-    const view = this.#view;
+    const batchView = this.#batchView;
     const isFirstInBuffer = !this.#hasCompleteBatch();
     if (isFirstInBuffer && !this.#read(Math.max(this.offset, log.logStartOffset))) {
       this.offset = log.logEndOffset;
       return false;
     }
     this.position = this.#nextPosition;
-    if (!this.#hasCompleteBatch() || view.sizeBytes < BATCH_HEADER_BYTES)
+    if (!this.#hasCompleteBatch() || batchView.sizeBytes < BATCH_HEADER_BYTES)
       throw this.#invalidBatch('is incomplete');
-    const { baseOffset, endOffset, sizeBytes } = view;
+    const { baseOffset, endOffset, sizeBytes } = batchView;
     // A read may start in the middle of a batch, so only the first batch in the buffer may begin before
     // `offset`.
     const isInRange = endOffset > this.offset && endOffset <= log.logEndOffset;
@@ -70,7 +70,7 @@ export class ShardLogReader {
     const remainingBytes = this.buffer.length - this.#nextPosition;
     return (
       remainingBytes >= BATCH_HEADER_BYTES &&
-      this.#view.at(this.buffer, this.#nextPosition).sizeBytes <= remainingBytes
+      this.#batchView.at(this.buffer, this.#nextPosition).sizeBytes <= remainingBytes
     );
   }
 

@@ -29,7 +29,7 @@ const COMPLETION_RETRY_MS = 100;
 /** Broker services shared by all coordinators. */
 export type TransactionCoordinatorServices = Pick<
   CoordinatorHostOptions<TransactionShard>,
-  'clock' | 'wheel' | 'wakes' | 'logger' | 'view' | 'partitions'
+  'clock' | 'timerWheel' | 'wakeQueue' | 'logger' | 'metadataCache' | 'partitions'
 >;
 
 export interface TransactionCoordinatorOptions {
@@ -38,7 +38,7 @@ export interface TransactionCoordinatorOptions {
   readonly random: Random;
   readonly producerIds: ProducerIdManager;
   /** Dedicated connections for markers, whose responses wait for replication. */
-  readonly links: PeerConnections;
+  readonly peerConnections: PeerConnections;
   readonly addressOf: (brokerId: number) => PeerAddress | null;
 }
 
@@ -55,7 +55,7 @@ export interface TransactionCounts {
 /** Routes transaction operations to the shard that owns the transactional id. */
 export class TransactionCoordinator {
   readonly #host: CoordinatorHost<TransactionShard>;
-  readonly #view: MetadataCache;
+  readonly #metadataCache: MetadataCache;
   readonly #clock: Clock;
   readonly #producerIds: ProducerIdManager;
   readonly #markers: MarkerSender;
@@ -63,13 +63,13 @@ export class TransactionCoordinator {
 
   constructor(services: TransactionCoordinatorServices, options: TransactionCoordinatorOptions) {
     const { config, compute, random, producerIds } = options;
-    this.#view = services.view;
+    this.#metadataCache = services.metadataCache;
     this.#clock = services.clock;
     this.#producerIds = producerIds;
     this.#completionWaiters = new TransactionCompletionWaiters(services.clock);
     this.#markers = new MarkerSender({
       ...services,
-      links: options.links,
+      peerConnections: options.peerConnections,
       addressOf: options.addressOf,
       onWritten: (statePartition, ended) => this.#complete(statePartition, ended),
     });
@@ -119,7 +119,7 @@ export class TransactionCoordinator {
 
   /** The finalized `transaction.version`. */
   get version(): number {
-    return this.#view.image.features.level('transaction.version');
+    return this.#metadataCache.image.features.level('transaction.version');
   }
 
   /**
@@ -143,7 +143,7 @@ export class TransactionCoordinator {
   }
 
   #hasOtherReplicas(partition: number): boolean {
-    const state = this.#view.image.topics.byName(TRANSACTION_STATE_TOPIC)?.partitions.get(partition);
+    const state = this.#metadataCache.image.topics.byName(TRANSACTION_STATE_TOPIC)?.partitions.get(partition);
     return state?.replicas.length !== 1;
   }
 

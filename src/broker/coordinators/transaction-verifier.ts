@@ -46,17 +46,17 @@ export interface VerificationRequest {
 }
 
 export interface TransactionVerifierOptions {
-  readonly view: MetadataCache;
+  readonly metadataCache: MetadataCache;
   /** See `TransactionCoordinator.partitionFor`. */
   readonly partitionFor: (transactionalId: string) => number;
   readonly addressOf: (brokerId: number) => PeerAddress | null;
   /** Dedicated connections. */
-  readonly links: PeerConnections;
+  readonly peerConnections: PeerConnections;
   /** `request.timeout.ms`. */
   readonly requestTimeoutMs: number;
   readonly clock: Clock;
   /** Maximum backoff between retries (`add.partitions.to.txn.retry.backoff.ms`). */
-  readonly retryMs: number;
+  readonly maxBackoffMs: number;
   /** Maximum total time spent retrying (`add.partitions.to.txn.retry.backoff.max.ms`). */
   readonly maxRetryMs: number;
 }
@@ -96,7 +96,7 @@ export class TransactionVerifier {
   constructor(options: TransactionVerifierOptions) {
     this.#options = options;
     // Runs after every metadata update; returning false keeps the callback registered.
-    options.view.wait(() => {
+    options.metadataCache.wait(() => {
       this.#resendToNewCoordinators();
       return false;
     });
@@ -113,13 +113,13 @@ export class TransactionVerifier {
   }
 
   #coordinatorOf({ transactionalId }: VerificationRequest): PeerAddress | null {
-    const { view, partitionFor, addressOf } = this.#options;
-    const { leaderId } = view.leader(TRANSACTION_STATE_TOPIC, partitionFor(transactionalId));
+    const { metadataCache, partitionFor, addressOf } = this.#options;
+    const { leaderId } = metadataCache.leader(TRANSACTION_STATE_TOPIC, partitionFor(transactionalId));
     return leaderId < 0 ? null : addressOf(leaderId);
   }
 
   #send(verification: VerificationRequest, retry: RetryState, done: Attempt['done']): void {
-    const { links, clock, requestTimeoutMs } = this.#options;
+    const { peerConnections, clock, requestTimeoutMs } = this.#options;
     const { transactionalId, producer, topics, addsPartitions } = verification;
     const address = this.#coordinatorOf(verification);
     if (address === null) return clock.defer(() => done(UNAVAILABLE));
@@ -138,7 +138,7 @@ export class TransactionVerifier {
     };
     const attempt: Attempt = { verification, retry, done, address };
     this.#inFlight.add(attempt);
-    return links.send(
+    return peerConnections.send(
       address,
       { ...ADD_PARTITIONS_TO_TXN, minVersion: MIN_INTER_BROKER_VERSION },
       request,
@@ -153,10 +153,10 @@ export class TransactionVerifier {
   }
 
   #onResponse({ verification, retry, done }: Attempt, response: Response): void {
-    const { clock, retryMs } = this.#options;
+    const { clock, maxBackoffMs } = this.#options;
     const codes = errorCodesByPartition(response);
     const { backoffMs, deadlineMs } = retry;
-    const nextMs = clock.monotonicMs() + Math.min(backoffMs, retryMs);
+    const nextMs = clock.monotonicMs() + Math.min(backoffMs, maxBackoffMs);
     // The markers of the previous transaction are still being written.
     if (nextMs < deadlineMs && [...codes.values()].includes(ErrorCode.CONCURRENT_TRANSACTIONS)) {
       clock.schedule(nextMs, () => this.#send(verification, { backoffMs: backoffMs * 2, deadlineMs }, done));
@@ -177,7 +177,7 @@ export class TransactionVerifier {
       stale.some((staleAddress) => isSameAddress(staleAddress, address)),
     );
     for (const attempt of moved) this.#inFlight.delete(attempt);
-    for (const address of stale) this.#options.links.disconnect(address);
+    for (const address of stale) this.#options.peerConnections.disconnect(address);
     for (const { verification, retry, done } of moved) this.#send(verification, retry, done);
   }
 }

@@ -107,8 +107,10 @@ export class PartitionWorkQueue {
   /** Prepares the next run of consecutive assignments. Returns false if the queue must wait for the disk. */
   #prepareBatch(): boolean {
     const batch = this.#work.slice(this.#nextIndex, this.#nextIndex + MAX_PREPARED);
-    const firstOther = batch.findIndex(({ kind }) => kind !== 'assign');
-    const assignments = (firstOther < 0 ? batch : batch.slice(0, firstOther)) as readonly Assignment[];
+    const firstNonAssignment = batch.findIndex(({ kind }) => kind !== 'assign');
+    const assignments = (
+      firstNonAssignment < 0 ? batch : batch.slice(0, firstNonAssignment)
+    ) as readonly Assignment[];
     // Work other than assignments needs no preparation and forms a batch of one.
     this.#preparedEnd = this.#nextIndex + Math.max(assignments.length, 1);
     // The extra count keeps synchronous completions from resuming the queue.

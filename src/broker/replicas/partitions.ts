@@ -13,7 +13,7 @@ import { PartitionWorker, type PartitionWorkerOptions } from './partition-worker
 import { isSmallDelta, ReplicaDeltaApplier, type ReplicaDeltaOptions } from './replica-delta-applier.ts';
 
 export interface PartitionsOptions extends ReplicaDeltaOptions, PartitionWorkerOptions {
-  readonly view: MetadataCache;
+  readonly metadataCache: MetadataCache;
 }
 
 /**
@@ -36,7 +36,7 @@ export class Partitions implements MetadataPublisher {
     this.#queue = new PartitionWorkQueue(options.clock, {
       prepare: (work, done) => this.#worker.prepare(work, done),
       execute: (work) => this.#worker.execute(work),
-      onPause: () => options.view.notifyWaiters(),
+      onPause: () => options.metadataCache.notifyWaiters(),
     });
     this.#worker = new PartitionWorker(
       options,
@@ -63,7 +63,7 @@ export class Partitions implements MetadataPublisher {
 
   /** Returns the error code for a partition that `find` did not return. */
   missingPartitionError(topic: string, partition: number): ErrorCode {
-    return this.#options.view.hasPartition(topic, partition)
+    return this.#options.metadataCache.hasPartition(topic, partition)
       ? ErrorCode.NOT_LEADER_OR_FOLLOWER
       : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
   }
@@ -92,8 +92,8 @@ export class Partitions implements MetadataPublisher {
   }
 
   /** Calls `callback` once `settled` is true, synchronously if it already is. */
-  whenSettled(callback: () => void): void {
-    this.#options.view.wait(() => {
+  onceSettled(callback: () => void): void {
+    this.#options.metadataCache.wait(() => {
       if (!this.settled) return false;
       callback();
       return true;

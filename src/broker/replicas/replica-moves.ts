@@ -21,7 +21,7 @@ const MAX_NAME_LENGTH = 255;
  * Length of the longest suffix of a future log's directory name: `-2147483647.`, 32 hex digits and `-future`.
  */
 const FUTURE_SUFFIX_LENGTH = 51;
-const UNREADABLE = 'KAFKA_STORAGE_ERROR: cannot read the source log';
+const UNREADABLE_SOURCE_ERROR = 'KAFKA_STORAGE_ERROR: cannot read the source log';
 
 export interface ReplicaMovesOptions {
   readonly logs: LogManager;
@@ -205,7 +205,7 @@ export class ReplicaMoves {
       minOneBatch: true,
     });
     const buffer = read.range === null ? null : readAndRelease(read.range);
-    if (buffer === null) return done(UNREADABLE);
+    if (buffer === null) return done(UNREADABLE_SOURCE_ERROR);
     const previousEndOffset = future.logEndOffset;
     this.#options.quota.record(buffer.length, this.#options.clock.monotonicMs());
     return future.append(
@@ -234,9 +234,9 @@ export class ReplicaMoves {
   #finish(move: Move): void {
     const { partition, log, future } = move;
     move.isFinishing = true;
-    partition.replaceLog((exchange) => {
+    partition.replaceLog((swapLog) => {
       const done = (replacement: PartitionLog | null): void => {
-        exchange(replacement);
+        swapLog(replacement);
         this.#options.clock.defer(() => this.#startNextMove(move));
       };
       const copyRest = (): void => {
@@ -336,7 +336,7 @@ function maybeTruncateFuture({ log, future }: Move, done: StepCallback): boolean
   const onTruncated = (error: DiskError | null): void => done(error?.message ?? null);
   const startOffset = truncatedTo > future.logStartOffset ? null : firstBatchOffset(log);
   if (truncatedTo > future.logStartOffset) future.truncateTo(truncatedTo, onTruncated);
-  else if (startOffset === null) done(UNREADABLE);
+  else if (startOffset === null) done(UNREADABLE_SOURCE_ERROR);
   else future.truncateFullyAndStartAt(startOffset, onTruncated);
   return true;
 }

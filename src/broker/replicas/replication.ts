@@ -23,7 +23,7 @@ import { ReplicationQuotas } from './replication-quotas.ts';
 
 export interface ReplicationOptions {
   readonly config: BrokerConfig;
-  readonly view: MetadataCache;
+  readonly metadataCache: MetadataCache;
   readonly logs: LogManager;
   readonly channel: ControllerChannel;
   /** Returns the id of the active controller, or -1 if it is unknown. */
@@ -56,7 +56,7 @@ export class Replication implements MetadataPublisher {
   #timer: TimerHandle | null = null;
 
   constructor(options: ReplicationOptions) {
-    const { config, view, clock } = options;
+    const { config, metadataCache, clock } = options;
     const brokerId = config.nodeId;
     this.#options = options;
     this.quotas = new ReplicationQuotas(config);
@@ -65,13 +65,13 @@ export class Replication implements MetadataPublisher {
     this.health = new ReplicaHealth({
       ...options,
       brokerId,
-      image: () => view.image,
+      image: () => metadataCache.image,
       assign: (assignment) => assignments.assign(assignment),
     });
     this.#fetchers = new ReplicaFetchers({
       ...options,
       brokerId,
-      addressOf: (id) => view.node(id, config.listeners.interBrokerName ?? ''),
+      addressOf: (id) => metadataCache.node(id, config.listeners.interBrokerName ?? ''),
       quota: this.quotas.follower,
       limits: {
         maxWaitMs: config.get('replica.fetch.wait.max.ms'),
@@ -83,12 +83,12 @@ export class Replication implements MetadataPublisher {
       },
     });
     this.#configs = new DynamicBrokerConfigs(config);
-    this.#resizeFetchers(view.image);
+    this.#resizeFetchers(metadataCache.image);
     this.host = {
       maxLagMs: config.get('replica.lag.time.max.ms'),
       nowMs: () => clock.monotonicMs(),
       eligibleEpoch: (id) => {
-        const broker = view.image.cluster.broker(id);
+        const broker = metadataCache.image.cluster.broker(id);
         return broker === undefined || broker.fenced || broker.inControlledShutdown ? -1 : broker.epoch;
       },
       proposeIsr: (proposal) => this.#alterPartitionSender.propose(this.#withMetrics(proposal)),
@@ -144,9 +144,9 @@ export class Replication implements MetadataPublisher {
 
   /** Wraps a proposal so that its result updates the ISR expand and shrink counters. */
   #withMetrics(proposal: IsrProposal): IsrProposal {
-    const { counters, view } = this.#options;
+    const { counters, metadataCache } = this.#options;
     const { topicId, partition, onResult } = proposal;
-    const previousIsrSize = view.image.topics.byId(topicId)?.partition(partition)?.isr.length ?? 0;
+    const previousIsrSize = metadataCache.image.topics.byId(topicId)?.partition(partition)?.isr.length ?? 0;
     return {
       ...proposal,
       onResult: (result) => {

@@ -15,7 +15,7 @@ export interface TopicSettings {
 }
 
 /** Maximum number of cached topics. Only topics with config overrides are cached. */
-const MAX_CACHED = 10_000;
+const MAX_CACHED_TOPICS = 10_000;
 
 /** Caches the effective settings of topics: their overrides on top of the effective broker config. */
 export class TopicSettingsCache {
@@ -35,14 +35,14 @@ export class TopicSettingsCache {
   }
 
   /** Returns the settings of a topic as of `image`. */
-  of(topic: string, image: MetadataImage): TopicSettings {
+  settingsFor(topic: string, image: MetadataImage): TopicSettings {
     this.#updateBrokerConfig(effectiveBrokerConfig(this.#configs, image.configs));
     const entries = image.configs.of(ConfigResourceType.TOPIC, topic);
     if (entries.size === 0) return this.#defaults;
     const cached = this.#byTopic.get(topic);
     // Images are immutable, so the same entries object means that the configs are unchanged.
     if (cached?.entries === entries) return cached.settings;
-    if (this.#byTopic.size >= MAX_CACHED) this.#byTopic.clear();
+    if (this.#byTopic.size >= MAX_CACHED_TOPICS) this.#byTopic.clear();
     const settings = resolve(this.#config, new Map(entries));
     this.#byTopic.set(topic, { entries, settings });
     return settings;

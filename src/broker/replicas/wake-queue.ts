@@ -19,7 +19,7 @@ const MAX_WAKES_PER_ITERATION = 100;
  */
 export class WakeQueue {
   readonly #scheduleIteration: () => void;
-  readonly #inIteration: () => boolean;
+  readonly #isInIteration: () => boolean;
   #woken: DelayedOperation[] = [];
   #isScheduled = false;
   /** Operations run since the queue was last empty or `startIteration` was called. */
@@ -29,16 +29,16 @@ export class WakeQueue {
    * @param scheduleIteration arranges for `startIteration` and `run` to be called in a later iteration
    * @param isInIteration whether `run` will be called anyway at the end of the current iteration
    */
-  constructor(scheduleIteration: () => void, inIteration: () => boolean) {
+  constructor(scheduleIteration: () => void, isInIteration: () => boolean) {
     this.#scheduleIteration = scheduleIteration;
-    this.#inIteration = inIteration;
+    this.#isInIteration = isInIteration;
   }
 
   wake(operation: DelayedOperation): void {
     if (operation.wakePending) return;
     operation.wakePending = true;
     this.#woken.push(operation);
-    if (this.#isScheduled || this.#inIteration()) return;
+    if (this.#isScheduled || this.#isInIteration()) return;
     this.#isScheduled = true;
     this.#scheduleIteration();
   }

@@ -21,7 +21,7 @@ const RESOURCE_TYPES: Readonly<Record<string, number>> = {
 };
 const CLUSTER_KIND = 'cluster';
 // The only name that Kafka accepts for the cluster resource.
-const CLUSTER_NAME = 'kafka-cluster';
+const CLUSTER_RESOURCE_NAME = 'kafka-cluster';
 
 /** Options that define or filter ACLs. */
 export interface AclFlags extends ConnectionFlags {
@@ -55,7 +55,7 @@ export function parseAclResources(
   if (name !== CLUSTER_KIND) return { resourceType, names };
   if (names.length > 0)
     throw new UsageError('the cluster resource does not take a name; omit the argument after "cluster"');
-  return { resourceType, names: [CLUSTER_NAME] };
+  return { resourceType, names: [CLUSTER_RESOURCE_NAME] };
 }
 
 /** Adds the `User:` prefix unless the name already includes a principal type. */

@@ -78,10 +78,10 @@ export class CertificateDirectory {
    * @throws BrokerError if a file cannot be read or written
    */
   ensureValid(names: readonly string[], requirements: CertificateRequirements): void {
-    const existing = this.#readCa();
-    const caCertificate = existing === null ? null : parseCertificate(existing.certificate);
+    const existingCa = this.#readCa();
+    const caCertificate = existingCa === null ? null : parseCertificate(existingCa.certificate);
     const needsNewCa = caCertificate === null || expiresSoon(caCertificate, requirements);
-    const ca = existing === null || needsNewCa ? this.#createCa(VALIDITY_DAYS.ca) : existing;
+    const ca = existingCa === null || needsNewCa ? this.#createCa(VALIDITY_DAYS.ca) : existingCa;
     const missing = names.filter((name) => this.#read(this.pemPath(name)) === null);
     const toRenew = this.#listIssued().filter(({ certificate }) =>
       needsRenewal(certificate, ca, requirements),

@@ -33,10 +33,10 @@ export async function completeLine(
   const prefix = words.pop() ?? '';
   const [name] = words;
   // A line that does not begin with a command name runs the default command, `start`.
-  const loaded = name === undefined || name.startsWith('-') ? null : await load(name);
-  if (loaded === null && name !== undefined && !name.startsWith('-')) return [];
-  const parser = new PartialCommandParser(loaded ?? start);
-  for (const word of loaded === null ? words : words.slice(1)) parser.consume(word);
+  const namedCommand = name === undefined || name.startsWith('-') ? null : await load(name);
+  if (namedCommand === null && name !== undefined && !name.startsWith('-')) return [];
+  const parser = new PartialCommandParser(namedCommand ?? start);
+  for (const word of namedCommand === null ? words : words.slice(1)) parser.consume(word);
   const candidates = await parser.complete(prefix, values);
   if (candidates === null) return null;
   const commandNames = name === undefined && !prefix.startsWith('-') ? commands : [];

@@ -111,10 +111,10 @@ function formatValue({ value, isSensitive }: DescribedConfig): string {
 /** Formats the value that this config overrides, with its source and, if different, its name. */
 function formatOverriddenValue({ name, source, isSensitive, synonyms }: DescribedConfig): string {
   // Synonyms are listed in order of precedence.
-  const next = synonyms.find((synonym) => synonym.source !== source);
-  if (next === undefined || isSensitive || !next.value) return '';
-  const setting = next.name === name ? next.value : `${next.name}=${next.value}`;
-  return `${setting} (${formatConfigSource(next.source)})`;
+  const overridden = synonyms.find((synonym) => synonym.source !== source);
+  if (overridden === undefined || isSensitive || !overridden.value) return '';
+  const setting = overridden.name === name ? overridden.value : `${overridden.name}=${overridden.value}`;
+  return `${setting} (${formatConfigSource(overridden.source)})`;
 }
 
 function toJson({ type, name, configs }: ResourceConfigs) {

@@ -9,7 +9,7 @@ import { assignRanges, hasReachedEnd, type ConsumeContext, pollAndPrint } from '
 const COMMIT_INTERVAL_MS = 1000;
 
 /** Metadata refresh interval, which bounds how long it takes to discover a newly created topic. */
-const TOPICS_MAX_AGE_MS = 5000;
+const METADATA_MAX_AGE_MS = 5000;
 
 export interface GroupConsumeOptions {
   readonly groupId: string;
@@ -35,7 +35,7 @@ export async function consumeInGroup(
     groupId,
     topics,
     sessionTimeoutMs,
-    metadataMaxAgeMs: TOPICS_MAX_AGE_MS,
+    metadataMaxAgeMs: METADATA_MAX_AGE_MS,
   });
   const groups = new GroupAdmin(ports, options);
   try {

@@ -3,7 +3,7 @@ import { Command, Option } from 'commander';
 import { collectValues } from '../command-options.ts';
 import type { FormatFlags } from './flags.ts';
 
-const EXAMPLES = `
+const HELP = `
 Format every node with the same cluster ID, and choose the initial voters in one of three ways:
   controller.quorum.voters  Static quorum. List the voters in every node's config and omit -s, -I and -N.
   --initial-controllers     Dynamic quorum. Pass the same list on every node.
@@ -69,7 +69,7 @@ export function formatCommand(): Command {
     .option('-g, --ignore-formatted', 'skip directories that are already formatted instead of failing')
     .option('--set <name=value>', 'override a config from the properties file (repeatable)', collectValues)
     .allowExcessArguments(false)
-    .addHelpText('after', EXAMPLES)
+    .addHelpText('after', HELP)
     .action(async (flags: FormatFlags) => {
       const { format } = await import('./format.ts');
       await format(flags);

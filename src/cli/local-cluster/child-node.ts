@@ -29,7 +29,7 @@ export class ChildNode {
    * Runs the node like the top-level `serve`, but also reports readiness to the parent and accepts its
    * shutdown requests. If the parent dies, the node exits immediately and recovers on its next startup.
    */
-  async serve(service: Omit<Service, 'human'>, system: ServeSystem): Promise<void> {
+  async serve(service: Omit<Service, 'isHumanReadable'>, system: ServeSystem): Promise<void> {
     this.#onParentExit = () => {
       service.logger.error('Parent process exited; stopping immediately', { event: 'node.parent_exited' });
       system.exit(EXIT_FAILURE);
@@ -39,7 +39,7 @@ export class ChildNode {
       return this.#broker;
     };
     await serve(
-      { ...service, human: false, startBroker },
+      { ...service, isHumanReadable: false, startBroker },
       {
         ...system,
         err: (line) => system.err(line.replace(/^odradek:/, `odradek: node ${this.#nodeId}:`)),

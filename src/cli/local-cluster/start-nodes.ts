@@ -63,7 +63,7 @@ export async function startNodes(flags: StartFlags, count: string): Promise<void
     prefer: shared.get('odradek.io') === 'portable' ? 'portable' : 'addon',
     background: true,
   });
-  const { logger, human } = createProcessLogger(shared, ports.clock);
+  const { logger, isHumanReadable } = createProcessLogger(shared, ports.clock);
   const configs = nodes.map(({ config }) => config);
   const layout = { ports, directory, nodes: configs, clusterId: shared.clusterId };
   // The directory lock is held until the process exits.
@@ -95,7 +95,7 @@ export async function startNodes(flags: StartFlags, count: string): Promise<void
           },
         ),
       );
-      if (!human) return;
+      if (!isHumanReadable) return;
       const out = lineSink('stdout');
       const lines = instructions?.lines ?? [`  Connect Kafka clients to ${addresses.join()}`];
       lines.forEach(out);
@@ -137,9 +137,9 @@ function startNode(
     args: ['start', '--member', '--config', settingsFile(directory, nodeId)],
     environment: nodeEnvironment(environment()),
     onMessage,
-    onExit(end) {
+    onExit(exitStatus) {
       if (disk.exists(file)) disk.remove(file);
-      onExit(end);
+      onExit(exitStatus);
     },
   });
   disk.replaceFile(file, Buffer.from(`${program.pid}\n`), (error) => {
@@ -166,12 +166,12 @@ async function planNodes(flags: StartFlags, count: string): Promise<ClusterPlan>
   const settings = secureMode?.settings ?? baseSettings;
   const shared = await resolveConfig(settings);
   if (flags.check === true && shared.pluginProblems.length > 0) throw configError(shared.pluginProblems);
-  const ports = await freePorts(freePortCount(shared, nodeCount));
+  const tcpPorts = await freePorts(freePortCount(shared, nodeCount));
   const nodeSettingsList = localNodeSettings({
     settings,
     config: shared,
     nodeCount,
-    freePorts: ports,
+    freePorts: tcpPorts,
     racks: flags.racks?.split(',') ?? [],
     origin: `--nodes ${nodeCount}`,
   });

@@ -22,7 +22,7 @@ export interface NodeSpec {
 /** Callbacks for a child process. */
 export interface NodeEvents {
   readonly onMessage: (message: string) => void;
-  readonly onExit: (end: ExitStatus) => void;
+  readonly onExit: (exitStatus: ExitStatus) => void;
 }
 
 /** Process-level operations that the supervisor depends on. */
@@ -70,7 +70,7 @@ export class NodeSupervisor {
     for (const node of nodes) {
       const nodeProcess = this.#system.startNode(node, {
         onMessage: (message) => this.#handleMessage(child, message),
-        onExit: (end) => this.#handleExit(child, end),
+        onExit: (exitStatus) => this.#handleExit(child, exitStatus),
       });
       const child: SupervisedNode = { node, nodeProcess, state: 'starting', onLeft: () => undefined };
       this.#children.push(child);

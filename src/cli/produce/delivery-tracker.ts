@@ -82,10 +82,10 @@ export class DeliveryTracker {
     this.#warnInvalidUtf8();
     if (session.json) this.#printJsonSummary({ interrupted: true });
     const status = this.#committed === null ? 'acknowledged' : 'committed';
-    const written = `${pluralize(this.written, 'record')} written to ${printable(this.#topic, MAX_TOPIC_NAME_LENGTH)} and ${status}`;
+    const writtenText = `${pluralize(this.written, 'record')} written to ${printable(this.#topic, MAX_TOPIC_NAME_LENGTH)} and ${status}`;
     const failed = this.#failed === 0 ? '' : `, ${this.#failed} failed`;
     const pending = inFlight === 0 ? '' : `, ${inFlight} still in flight`;
-    session.note(`odradek: interrupted; ${written}${failed}${pending}`);
+    session.note(`odradek: interrupted; ${writtenText}${failed}${pending}`);
   }
 
   /** Builds the error for invalid input, including how many records were written before it. */

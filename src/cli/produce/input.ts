@@ -21,7 +21,7 @@ export class InputError extends Error {
 interface InputOptions {
   readonly format: InputFormat;
   readonly template: RecordTemplate;
-  readonly abort: AbortSignal;
+  readonly abortSignal: AbortSignal;
 }
 
 type RecordHandler = (records: Iterable<InputRecord>) => void | Promise<void>;
@@ -67,9 +67,9 @@ export class Input {
    * @throws InputError
    */
   async validate(maxBatchBytes: number | null): Promise<void> {
-    const chunks = this.#source.preview?.(this.#options.abort);
+    const chunks = this.#source.preview?.(this.#options.abortSignal);
     if (chunks === undefined) return;
-    let lines = 0;
+    let lineCount = 0;
     let hasCrLineEndings = false;
     await this.#scan(chunks, true, (records) => {
       showProgress(`Validating input${this.progressSuffix}`);
@@ -82,7 +82,7 @@ export class Input {
         if (maxBatchBytes !== null && minBatchBytes(record) > maxBatchBytes)
           throw new InvalidLineError(recordTooLargeMessage(maxBatchBytes));
         // A file with CR line endings is read as a single line, so the flag is cleared by any second line.
-        hasCrLineEndings = lines++ === 0 && (record.value?.includes('\r') ?? false);
+        hasCrLineEndings = lineCount++ === 0 && (record.value?.includes('\r') ?? false);
       }
     });
     const { kind, raw } = this.#options.format;
@@ -96,7 +96,7 @@ export class Input {
 
   /** Passes the records to `onRecords`, one input chunk at a time. @throws InputError */
   async read(onRecords: RecordHandler): Promise<void> {
-    this.#complete = await this.#scan(this.#source.read(this.#options.abort), false, onRecords);
+    this.#complete = await this.#scan(this.#source.read(this.#options.abortSignal), false, onRecords);
   }
 
   /** @returns false if reading was aborted */
@@ -105,7 +105,7 @@ export class Input {
     beforeWriting: boolean,
     onRecords: RecordHandler,
   ): Promise<boolean> {
-    const { abort, format, template } = this.#options;
+    const { abortSignal, format, template } = this.#options;
     const reader = new RecordReader(format, template);
     this.#readBytes = 0;
     try {
@@ -118,7 +118,7 @@ export class Input {
     } catch (error) {
       if (error instanceof InvalidLineError)
         throw new InputError(`${reader.location} ${error.message}`, beforeWriting);
-      if (abort.aborted) return false;
+      if (abortSignal.aborted) return false;
       throw this.#wrapReadError(error);
     }
   }

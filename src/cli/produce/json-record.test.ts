@@ -27,10 +27,10 @@ const bytes = fc.option(
     fc.constantFrom('', '\uFEFF', '"\\', '\r\n', '\0', '{"value":"{}"}').map((text) => Buffer.from(text)),
   ),
 );
-const plain = { noNullPrototype: true } as const;
+const PLAIN_OBJECTS = { noNullPrototype: true } as const;
 const header = fc.record(
   { key: fc.oneof(fc.constantFrom('', 'a', 'value'), fc.string({ unit: 'grapheme' })), value: bytes },
-  plain,
+  PLAIN_OBJECTS,
 );
 const record = fc.record(
   {
@@ -40,15 +40,15 @@ const record = fc.record(
     value: bytes,
     headers: fc.array(header, { maxLength: 5 }),
   },
-  plain,
+  PLAIN_OBJECTS,
 );
 
 test('records round-trip through consume --json and produce --json', () => {
   fc.assert(
-    fc.property(record, fc.nat(2_147_483_647), (view, partition) => {
-      const line = formatJsonLine({ topic: 'from', partition, record: view });
+    fc.property(record, fc.nat(2_147_483_647), (consumed, partition) => {
+      const line = formatJsonLine({ topic: 'from', partition, record: consumed });
       assert.equal(line.indexOf('\n'), line.length - 1, 'a record must be exactly one line');
-      const { key, value, headers, timestampMs } = view;
+      const { key, value, headers, timestampMs } = consumed;
       const expected = { topic: 'to', key, value, headers, timestampMs };
       assert.deepEqual(read(line), { ...expected, partition });
       assert.deepEqual(read(line, { repartition: true }), expected);

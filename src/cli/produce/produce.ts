@@ -58,10 +58,10 @@ export async function produce(topic: string, flags: ProduceFlags): Promise<void>
     compression: parseChoice('--compression', flags.compression, CODECS),
     lingerMs: parseDurationMs('--linger', flags.linger),
   };
-  const transactionMs = parseTransactionDurationMs(flags);
+  const transactionDurationMs = parseTransactionDurationMs(flags);
   await withSession(flags, async (session) => {
     const maxBatchBytes = await fetchMaxBatchBytes(session, topic);
-    const tracker = new DeliveryTracker(session, topic, maxBatchBytes, transactionMs !== null);
+    const tracker = new DeliveryTracker(session, topic, maxBatchBytes, transactionDurationMs !== null);
     const { ports, bootstrap, security, timeoutMs } = session;
     const producer = new Producer(ports, {
       bootstrap,
@@ -73,18 +73,18 @@ export async function produce(topic: string, flags: ProduceFlags): Promise<void>
       batchBytes: Math.max(1, Math.min(BATCH_BYTES, (maxBatchBytes ?? BATCH_BYTES) - BATCH_HEADER_BYTES)),
       ...options,
       ...(flags.transactionalId === undefined ? {} : { transactionalId: flags.transactionalId }),
-      transactionTimeoutMs: Math.max(MIN_TRANSACTION_TIMEOUT_MS, (transactionMs ?? 0) + timeoutMs),
+      transactionTimeoutMs: Math.max(MIN_TRANSACTION_TIMEOUT_MS, (transactionDurationMs ?? 0) + timeoutMs),
     });
     const transactions =
-      transactionMs === null
+      transactionDurationMs === null
         ? null
-        : new TransactionBatcher(producer, ports.clock, transactionMs, () => tracker.onCommitted());
+        : new TransactionBatcher(producer, ports.clock, transactionDurationMs, () => tracker.onCommitted());
     const shutdown = new ShutdownSignal(() => tracker.interrupted(producer.outstandingCount));
-    const abort =
+    const abortSignal =
       transactions === null
         ? shutdown.abortSignal
         : AbortSignal.any([shutdown.abortSignal, transactions.failureSignal]);
-    const input = new Input(flags.file ?? null, { format, template, abort });
+    const input = new Input(flags.file ?? null, { format, template, abortSignal });
     let inputError: InputError | null = null;
     let transactionError: Error | null = null;
     try {
@@ -148,11 +148,11 @@ function parseTransactionDurationMs({
     );
   if (ACKS[acks] !== -1)
     throw new UsageError(`--transactional-id requires --acks all, but --acks is ${acks}`);
-  const durationInMs = parseDurationMs(
+  const durationMs = parseDurationMs(
     '--transaction-duration',
     transactionDuration ?? DEFAULT_TRANSACTION_DURATION,
   );
-  if (durationInMs > 0) return durationInMs;
+  if (durationMs > 0) return durationMs;
   throw new UsageError(
     `invalid --transaction-duration "${transactionDuration}": expected a positive duration such as 10s`,
   );

@@ -81,7 +81,9 @@ export class Utf8Converter {
     const { encoding } = this.#decoder;
     try {
       const text = this.#decoder.decode(chunk, { stream });
-      return Buffer.from(encoding === 'windows-1252' ? text.replace(/[\x80-\x9f]/g, windows1252) : text);
+      return Buffer.from(
+        encoding === 'windows-1252' ? text.replace(/[\x80-\x9f]/g, mapWindows1252Character) : text,
+      );
     } catch {
       throw new InvalidLineError(
         `is not valid ${encoding} (the invalid bytes may be slightly further on); use --encoding to ` +
@@ -91,7 +93,7 @@ export class Utf8Converter {
   }
 }
 
-function windows1252(character: string): string {
+function mapWindows1252Character(character: string): string {
   return WINDOWS_1252[character.charCodeAt(0) - 0x80] ?? character;
 }
 

@@ -26,10 +26,10 @@ export async function checkConfig(
     ...options.warnings,
     ...(await openListenerWarnings(config)),
   ]);
-  const loadTls = (side: TlsEndpoint<TlsSettings>, isServer: boolean): void => {
+  const loadTls = (endpointTls: TlsEndpoint<TlsSettings>, isServer: boolean): void => {
     if (options.createsCertificates) return;
     const { identity } = new ReloadingContext({
-      settings: () => side.settings(),
+      settings: () => endpointTls.settings(),
       report: (_level, message, details) => warnings.add(`${message} (${Object.values(details).join(', ')})`),
     }).current;
     if (isServer && identity === null)

@@ -7,19 +7,19 @@ import { isTerminal, lineSink, supportsColor } from '../../io/process/process.ts
 export interface ProcessLogger {
   readonly logger: Logger;
   /** Whether the log format is human-readable rather than JSON. */
-  readonly human: boolean;
+  readonly isHumanReadable: boolean;
 }
 
 /** Creates the logger with the configured format and level. */
 export function createProcessLogger(config: BrokerConfig, clock: Clock): ProcessLogger {
   const format = config.get('odradek.log.format');
-  const human = format === 'human' || (format === 'auto' && isTerminal('stdout'));
+  const isHumanReadable = format === 'human' || (format === 'auto' && isTerminal('stdout'));
   const logger = createLogger({
     sink: lineSink('stdout'),
     wallMs: () => clock.wallMs(),
-    format: human ? 'human' : 'json',
+    format: isHumanReadable ? 'human' : 'json',
     color: supportsColor('stdout'),
     level: config.get('odradek.log.level') as LogLevel,
   });
-  return { logger, human };
+  return { logger, isHumanReadable };
 }

@@ -41,11 +41,11 @@ export class SecureMode {
 
   /** @throws UsageError if a listener does not require authentication */
   checkListeners(config: BrokerConfig): void {
-    const [open] = unauthenticatedListeners(config);
-    if (open !== undefined)
+    const [unauthenticated] = unauthenticatedListeners(config);
+    if (unauthenticated !== undefined)
       throw new UsageError(
-        `--secure requires authentication on every listener, but ${open.endpoint} allows anonymous ` +
-          `clients; ${open.remedy}`,
+        `--secure requires authentication on every listener, but ${unauthenticated.endpoint} allows anonymous ` +
+          `clients; ${unauthenticated.remedy}`,
       );
   }
 

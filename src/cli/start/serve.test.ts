@@ -7,7 +7,7 @@ import type { TerminationSignal } from '../../io/process/process.ts';
 import { type RunningBroker, serve } from './serve.ts';
 
 /** Runs `serve` with a fake process and a fake broker. The test controls signals, startup and shutdown. */
-function setup(overrides: Record<string, string> = {}, human = true) {
+function setup(overrides: Record<string, string> = {}, isHumanReadable = true) {
   const lines: string[] = [];
   const errors: string[] = [];
   const exits: number[] = [];
@@ -17,7 +17,7 @@ function setup(overrides: Record<string, string> = {}, human = true) {
   const closed = Promise.withResolvers<void>();
   const storageFailure = Promise.withResolvers<Error>();
   let closeCount = 0;
-  let ready = 0;
+  let readyCount = 0;
   let uptimeMs = 123.4;
   const broker: RunningBroker = {
     addresses: [{ listenerName: 'PLAINTEXT', host: '127.0.0.1', port: 40000 }],
@@ -32,7 +32,7 @@ function setup(overrides: Record<string, string> = {}, human = true) {
       config: developmentConfig(overrides, { hostName: 'h', workingDirectory: '/w' }),
       // The slice removes the timestamp.
       logger: createLogger({ sink: (line) => lines.push(line.slice(25)), wallMs: () => 0, format: 'human' }),
-      human,
+      isHumanReadable,
       startBroker: () => started.promise,
     },
     {
@@ -42,7 +42,7 @@ function setup(overrides: Record<string, string> = {}, human = true) {
       onUncaught: (handler) => (onError = handler),
       exit: (code) => exits.push(code),
       uptimeMs: () => uptimeMs,
-      notifyReady: () => void ready++,
+      notifyReady: () => void readyCount++,
     },
   );
   return {
@@ -51,7 +51,7 @@ function setup(overrides: Record<string, string> = {}, human = true) {
     exits,
     served,
     closeCount: () => closeCount,
-    ready: () => ready,
+    readyCount: () => readyCount,
     signal: (signal: TerminationSignal) => onSignal(signal),
     advanceTime: (durationMs: number) => {
       uptimeMs += durationMs;
@@ -69,46 +69,46 @@ function setup(overrides: Record<string, string> = {}, human = true) {
 const flushEventLoop = () => new Promise<void>((resolve) => setImmediate(resolve));
 
 test('logs the Ready line and prints two hints in human-readable mode', async () => {
-  const process = setup();
-  assert.equal(process.ready(), 0);
-  process.started();
-  await process.served;
-  assert.equal(process.ready(), 1);
-  assert.deepEqual(process.lines.slice(1), [
+  const harness = setup();
+  assert.equal(harness.readyCount(), 0);
+  harness.started();
+  await harness.served;
+  assert.equal(harness.readyCount(), 1);
+  assert.deepEqual(harness.lines.slice(1), [
     'INFO  Ready connectTo=127.0.0.1:9092 data=/w/odradek-data startMs=123 event=node.ready',
     '  Connect Kafka clients to 127.0.0.1:9092, for example: echo hello | kcat -b 127.0.0.1:9092 -P -t greetings',
     '  Data directory: /w/odradek-data. Press Ctrl-C to stop, or run "odradek --help" for options.',
   ]);
-  assert.deepEqual(process.exits, []);
+  assert.deepEqual(harness.exits, []);
 });
 
 test('reports the bound ports for port 0 and prints no hints in JSON mode', async () => {
-  const process = setup({ listeners: 'PLAINTEXT://127.0.0.1:0', 'odradek.admin.port': '0' }, false);
-  process.started();
-  await process.served;
-  assert.deepEqual(process.lines.slice(1), [
+  const harness = setup({ listeners: 'PLAINTEXT://127.0.0.1:0', 'odradek.admin.port': '0' }, false);
+  harness.started();
+  await harness.served;
+  assert.deepEqual(harness.lines.slice(1), [
     'INFO  Ready connectTo=127.0.0.1:40000 admin=127.0.0.1:40001 data=/w/odradek-data startMs=123 event=node.ready',
   ]);
 });
 
 test('warns about unknown settings before startup', async () => {
-  const process = setup({ 'num.partition': '1' }, false);
-  process.started();
-  await process.served;
-  assert.match(process.lines[1] ?? '', /^WARN  Unknown setting num.partition .*num.partitions/);
+  const harness = setup({ 'num.partition': '1' }, false);
+  harness.started();
+  await harness.served;
+  assert.match(harness.lines[1] ?? '', /^WARN  Unknown setting num.partition .*num.partitions/);
 });
 
 test('the first signal closes the broker and exits with code 0', async () => {
-  const process = setup();
-  process.started();
-  await process.served;
-  process.signal('SIGTERM');
+  const harness = setup();
+  harness.started();
+  await harness.served;
+  harness.signal('SIGTERM');
   await flushEventLoop();
-  assert.deepEqual([process.closeCount(), process.exits], [1, []]);
-  process.closed();
+  assert.deepEqual([harness.closeCount(), harness.exits], [1, []]);
+  harness.closed();
   await flushEventLoop();
-  assert.deepEqual(process.exits, [0]);
-  assert.match(process.lines.at(-1) ?? '', /^INFO .* event=node\.stopped$/);
+  assert.deepEqual(harness.exits, [0]);
+  assert.match(harness.lines.at(-1) ?? '', /^INFO .* event=node\.stopped$/);
 });
 
 test('a second signal exits immediately with 128 plus the signal number', async () => {
@@ -116,74 +116,74 @@ test('a second signal exits immediately with 128 plus the signal number', async 
     ['SIGINT', 130],
     ['SIGTERM', 143],
   ] as const) {
-    const process = setup();
-    process.started();
-    await process.served;
-    process.signal('SIGTERM');
-    process.advanceTime(20);
-    process.signal('SIGTERM');
+    const harness = setup();
+    harness.started();
+    await harness.served;
+    harness.signal('SIGTERM');
+    harness.advanceTime(20);
+    harness.signal('SIGTERM');
     assert.deepEqual(
-      [process.closeCount(), process.exits],
+      [harness.closeCount(), harness.exits],
       [1, []],
       'a duplicate signal sent to the process group must be ignored',
     );
-    process.advanceTime(1000);
-    process.signal(signal);
-    assert.deepEqual([process.closeCount(), process.exits], [1, [code]]);
+    harness.advanceTime(1000);
+    harness.signal(signal);
+    assert.deepEqual([harness.closeCount(), harness.exits], [1, [code]]);
   }
 });
 
 test('a signal during startup closes the broker once startup completes', async () => {
-  const process = setup();
-  process.signal('SIGINT');
-  process.started();
+  const harness = setup();
+  harness.signal('SIGINT');
+  harness.started();
   await flushEventLoop();
-  assert.equal(process.closeCount(), 1);
-  process.closed();
-  await process.served;
-  assert.deepEqual(process.exits, [0]);
-  assert.ok(!process.lines.some((line) => line.includes('Ready')));
+  assert.equal(harness.closeCount(), 1);
+  harness.closed();
+  await harness.served;
+  assert.deepEqual(harness.exits, [0]);
+  assert.ok(!harness.lines.some((line) => line.includes('Ready')));
 });
 
 test('a startup failure prints the error and exits with code 1', async () => {
-  const process = setup();
-  process.startFailed(new BrokerError('DIRECTORY_LOCKED', 'Directory /w is locked'));
-  await process.served;
-  assert.deepEqual(process.errors, [
+  const harness = setup();
+  harness.startFailed(new BrokerError('DIRECTORY_LOCKED', 'Directory /w is locked'));
+  await harness.served;
+  assert.deepEqual(harness.errors, [
     'odradek: Directory /w is locked; use --data-dir to choose a different directory',
   ]);
-  assert.deepEqual(process.exits, [1]);
+  assert.deepEqual(harness.exits, [1]);
 });
 
 test('a shutdown failure exits with code 1', async () => {
-  const process = setup();
-  process.started();
-  await process.served;
-  process.signal('SIGTERM');
-  process.closeFailed(new BrokerError('DISK', 'Disk full'));
+  const harness = setup();
+  harness.started();
+  await harness.served;
+  harness.signal('SIGTERM');
+  harness.closeFailed(new BrokerError('DISK', 'Disk full'));
   await flushEventLoop();
-  assert.deepEqual(process.exits, [1]);
-  assert.match(process.lines.at(-1) ?? '', /^ERROR .* error="Disk full" event=node\.shutdown_failed$/);
+  assert.deepEqual(harness.exits, [1]);
+  assert.match(harness.lines.at(-1) ?? '', /^ERROR .* error="Disk full" event=node\.shutdown_failed$/);
 });
 
 test('an uncaught error is logged and exits with code 1 without closing the broker', async () => {
-  const process = setup();
-  process.started();
-  await process.served;
-  process.uncaught(new TypeError('x'));
-  assert.deepEqual([process.closeCount(), process.exits], [0, [1]]);
-  assert.match(process.lines.at(-1) ?? '', /^ERROR .*TypeError: x.* event=node\.uncaught_error$/);
+  const harness = setup();
+  harness.started();
+  await harness.served;
+  harness.uncaught(new TypeError('x'));
+  assert.deepEqual([harness.closeCount(), harness.exits], [0, [1]]);
+  assert.match(harness.lines.at(-1) ?? '', /^ERROR .*TypeError: x.* event=node\.uncaught_error$/);
 });
 
 test('a storage failure is logged and exits with code 1', async () => {
-  const process = setup();
-  process.started();
-  await process.served;
-  process.storageLost(new BrokerError('STORAGE_LOST', 'All log directories have failed (/w/a)'));
+  const harness = setup();
+  harness.started();
+  await harness.served;
+  harness.storageLost(new BrokerError('STORAGE_LOST', 'All log directories have failed (/w/a)'));
   await flushEventLoop();
-  assert.deepEqual(process.exits, [1]);
+  assert.deepEqual(harness.exits, [1]);
   assert.match(
-    process.lines.at(-1) ?? '',
+    harness.lines.at(-1) ?? '',
     /^ERROR .*All log directories have failed.* event=node\.storage_failed$/,
   );
 });

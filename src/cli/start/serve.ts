@@ -54,7 +54,7 @@ export interface Service {
   readonly config: BrokerConfig;
   readonly logger: Logger;
   /** Whether logs are human-readable. If so, connection hints are printed once the broker is ready. */
-  readonly human: boolean;
+  readonly isHumanReadable: boolean;
   /** @param signal aborts a startup that is waiting for other nodes */
   readonly startBroker: (signal: AbortSignal) => Promise<RunningBroker>;
   /** Set only with `--secure`. */
@@ -154,7 +154,7 @@ function announceReady(service: Service, system: ServeSystem, broker: RunningBro
       error,
     }),
   );
-  if (!service.human) return;
+  if (!service.isHumanReadable) return;
   const [address] = addresses;
   // A dedicated controller has no client address.
   if (address === undefined) return;

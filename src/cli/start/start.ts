@@ -72,8 +72,8 @@ export async function start(flags: StartFlags): Promise<void> {
     return await startWithPorts(ports, { config, logger, signal });
   };
   const system = { out, err, onTerminationSignal, onUncaught, exit, uptimeMs, notifyReady };
-  const { human } = output;
-  if (childNode === null) await serve({ config, logger, human, startBroker, secureMode }, system);
+  const { isHumanReadable } = output;
+  if (childNode === null) await serve({ config, logger, isHumanReadable, startBroker, secureMode }, system);
   else await childNode.serve({ config, logger, startBroker }, system);
 }
 

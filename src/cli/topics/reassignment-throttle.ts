@@ -19,9 +19,9 @@ export async function startThrottle(
   bytesPerSecond: number,
 ): Promise<ThrottleJournal> {
   const journal = await ThrottleJournal.open(session);
-  const copies = await listReplicaMoves(session.admin, plan);
-  if (copies.length === 0) return journal;
-  const { changed, unchanged } = await planThrottle(session.admin, copies, bytesPerSecond, journal.configs);
+  const moves = await listReplicaMoves(session.admin, plan);
+  if (moves.length === 0) return journal;
+  const { changed, unchanged } = await planThrottle(session.admin, moves, bytesPerSecond, journal.configs);
   // Save the journal first, so that the throttle can be reverted even if this command is killed.
   journal.save([...unchanged, ...changed]);
   await applyThrottle(session.admin, changed);

@@ -29,10 +29,10 @@ export interface PlannedTrim extends TopicPartition {
 
 /** @throws UsageError unless exactly one target option is set */
 export function parseTrimTarget({ offset, before, all, fromFile }: TrimTargetFlags): TrimTarget {
-  const specified = [offset, before, all === true ? '' : undefined, fromFile].filter(
+  const specifiedOptions = [offset, before, all === true ? '' : undefined, fromFile].filter(
     (value) => value !== undefined,
   );
-  if (specified.length !== 1)
+  if (specifiedOptions.length !== 1)
     throw new UsageError('specify exactly one of --offset, --before, --all or --from-file');
   if (offset !== undefined)
     return { kind: 'offset', offset: parseInteger('--offset', offset, 0, Number.MAX_SAFE_INTEGER) };

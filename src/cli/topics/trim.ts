@@ -52,9 +52,9 @@ export async function trimTopics(args: readonly string[], flags: TrimFlags): Pro
  * offsets.
  */
 function describeDeletion(trims: readonly PlannedTrim[]): string {
-  const offsets = trims.reduce((sum, { first, offset }) => sum + offset - first, 0);
+  const offsetCount = trims.reduce((sum, { first, offset }) => sum + offset - first, 0);
   const topics = [...new Set(trims.map(({ topic }) => topic))].join(', ');
-  return `up to ${pluralize(offsets, 'record')} from ${pluralize(trims.length, 'partition')} of ${topics}`;
+  return `up to ${pluralize(offsetCount, 'record')} from ${pluralize(trims.length, 'partition')} of ${topics}`;
 }
 
 /** Deletes records in batches of partitions, checking for a signal between requests. */
@@ -86,7 +86,11 @@ function withHint(error: ClientError): ClientError {
   return new ClientError(reason, `${error.message}: ${hint}`, { errorCode });
 }
 
-function printPlan(session: Session, trims: readonly (TopicPartition & PlannedTrim)[], column: string): void {
+function printPlan(
+  session: Session,
+  trims: readonly (TopicPartition & PlannedTrim)[],
+  countHeader: string,
+): void {
   if (session.json) {
     session.out(JSON.stringify(trims, null, 2));
     return;
@@ -99,6 +103,6 @@ function printPlan(session: Session, trims: readonly (TopicPartition & PlannedTr
     end,
     offset - first,
   ]);
-  const header = ['TOPIC', 'PARTITION', 'EARLIEST', 'NEW EARLIEST', 'LATEST', column];
+  const header = ['TOPIC', 'PARTITION', 'EARLIEST', 'NEW EARLIEST', 'LATEST', countHeader];
   for (const line of formatTable(header, rows)) session.out(line);
 }

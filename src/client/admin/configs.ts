@@ -63,7 +63,7 @@ export interface ConfigChange {
 }
 
 export interface ResourceChanges extends ConfigResource {
-  readonly throttleChanges: readonly ConfigChange[];
+  readonly changes: readonly ConfigChange[];
 }
 
 export interface AlterConfigsResult extends ConfigResource {
@@ -117,12 +117,12 @@ export async function describeConfigs(
 export async function alterConfigs(
   admin: Admin,
   resources: readonly ConfigResource[],
-  throttleChanges: readonly ConfigChange[],
+  changes: readonly ConfigChange[],
   options: { readonly validateOnly?: boolean } = {},
 ): Promise<AlterConfigsResult[]> {
   return await alterConfigsPerResource(
     admin,
-    resources.map((resource) => ({ ...resource, throttleChanges })),
+    resources.map((resource) => ({ ...resource, changes })),
     options,
   );
 }
@@ -135,10 +135,10 @@ export async function alterConfigsPerResource(
 ): Promise<AlterConfigsResult[]> {
   return await sendByTarget(resources, async (target, group) => {
     const request = {
-      resources: group.map(({ type, name, throttleChanges }) => ({
+      resources: group.map(({ type, name, changes }) => ({
         resourceType: type,
         resourceName: name,
-        configs: throttleChanges.map((change) => ({
+        configs: changes.map((change) => ({
           name: change.name,
           configOperation: change.operation,
           value: change.value,

@@ -115,9 +115,9 @@ function requirePartition<P extends { readonly errorCode: ErrorCode }>(
 
 /** Yields only complete batches, since a Fetch response may end with a partial one. */
 function* splitBatches(bytes: Buffer): Generator<Buffer> {
-  const view = new BatchView();
+  const batchView = new BatchView();
   for (let position = 0; bytes.length - position >= BATCH_HEADER_BYTES; ) {
-    const { sizeBytes } = view.at(bytes, position);
+    const { sizeBytes } = batchView.at(bytes, position);
     if (sizeBytes < BATCH_HEADER_BYTES || position + sizeBytes > bytes.length) return;
     yield bytes.subarray(position, position + sizeBytes);
     position += sizeBytes;

@@ -10,8 +10,11 @@ import {
 import type { TopicPartition } from '../consumer-protocol.ts';
 import { listOngoingReassignments } from './reassignments.ts';
 
-const RATE_CONFIGS = ['leader.replication.throttled.rate', 'follower.replication.throttled.rate'] as const;
-const REPLICA_CONFIGS = [
+const THROTTLED_RATE_CONFIGS = [
+  'leader.replication.throttled.rate',
+  'follower.replication.throttled.rate',
+] as const;
+const THROTTLED_REPLICAS_CONFIGS = [
   'leader.replication.throttled.replicas',
   'follower.replication.throttled.replicas',
 ] as const;
@@ -86,12 +89,12 @@ export async function planThrottle(
     ...[...Map.groupBy(moves, ({ topic }) => topic)].flatMap(([topic, topicMoves]) => {
       const resource = { type: ResourceType.TOPIC, name: topic };
       return [
-        { resource, name: REPLICA_CONFIGS[0], value: formatThrottledReplicas(topicMoves, 'from') },
-        { resource, name: REPLICA_CONFIGS[1], value: formatThrottledReplicas(topicMoves, 'to') },
+        { resource, name: THROTTLED_REPLICAS_CONFIGS[0], value: formatThrottledReplicas(topicMoves, 'from') },
+        { resource, name: THROTTLED_REPLICAS_CONFIGS[1], value: formatThrottledReplicas(topicMoves, 'to') },
       ];
     }),
     ...brokers.flatMap((resource) =>
-      RATE_CONFIGS.map((name) => ({ resource, name, value: String(bytesPerSecond) })),
+      THROTTLED_RATE_CONFIGS.map((name) => ({ resource, name, value: String(bytesPerSecond) })),
     ),
   ];
   const current = await describeOverrides(admin, resourcesOf(desired));
@@ -208,7 +211,11 @@ async function describeOverrides(
   const byTarget = Map.groupBy(resources, ({ type, name }) => (type === ResourceType.BROKER ? name : 'any'));
   const responses = [...byTarget].map(async ([target, group]) => {
     try {
-      return await describeConfigs(admin, group, target === 'any' ? REPLICA_CONFIGS : RATE_CONFIGS);
+      return await describeConfigs(
+        admin,
+        group,
+        target === 'any' ? THROTTLED_REPLICAS_CONFIGS : THROTTLED_RATE_CONFIGS,
+      );
     } catch (error) {
       const isUnreachable =
         error instanceof ClientError && error.reason !== 'BROKER_ANSWER' && error.retriable;
@@ -238,7 +245,7 @@ async function setConfigs<Config extends ConfigKey>(
   const byResource = Map.groupBy(configs, ({ resource }) => resourceKey(resource));
   const resources = resourcesOf(configs).map((resource) => ({
     ...resource,
-    throttleChanges: (byResource.get(resourceKey(resource)) ?? []).map((config) => {
+    changes: (byResource.get(resourceKey(resource)) ?? []).map((config) => {
       const value = valueOf(config);
       return {
         name: config.name,
@@ -251,7 +258,7 @@ async function setConfigs<Config extends ConfigKey>(
 }
 
 function throttleConfigNames({ type }: ConfigResource): readonly string[] {
-  return type === ResourceType.TOPIC ? REPLICA_CONFIGS : RATE_CONFIGS;
+  return type === ResourceType.TOPIC ? THROTTLED_REPLICAS_CONFIGS : THROTTLED_RATE_CONFIGS;
 }
 
 function resourcesOf(configs: readonly ConfigKey[]): ConfigResource[] {

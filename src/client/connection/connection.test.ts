@@ -10,12 +10,15 @@ import { INIT_PRODUCER_ID, METADATA, PRODUCE } from '../apis.ts';
 import { ClientError } from '../client-error.ts';
 import { Connection } from './connection.ts';
 
-function connect(world: ClientFixture, port = MOCK_PORT): { connection: Connection; closed: ClientError[] } {
+function connect(
+  fixture: ClientFixture,
+  port = MOCK_PORT,
+): { connection: Connection; closed: ClientError[] } {
   const closed: ClientError[] = [];
   const connection = new Connection(
     {
-      network: world.network,
-      clock: world.clock,
+      network: fixture.network,
+      clock: fixture.clock,
       host: 'model',
       port,
       clientId: 'test',
@@ -32,8 +35,8 @@ function connect(world: ClientFixture, port = MOCK_PORT): { connection: Connecti
 const initProducerId = () => ({ transactionalId: null, transactionTimeoutMs: 1 });
 
 test('queues requests until version negotiation completes and matches each response to its request', () => {
-  const world = createClientFixture();
-  const { connection } = connect(world);
+  const fixture = createClientFixture();
+  const { connection } = connect(fixture);
   const ids: number[] = [];
   for (let i = 0; i < 4; i++) {
     connection.send(INIT_PRODUCER_ID, initProducerId, {}, (response) => {
@@ -42,18 +45,18 @@ test('queues requests until version negotiation completes and matches each respo
     });
   }
   assert.equal(connection.pendingRequestCount, 4);
-  world.clock.runUntilIdle();
+  fixture.clock.runUntilIdle();
   assert.deepEqual(ids, [100, 101, 102, 103]);
   assert.deepEqual(
-    world.broker.requests.map(({ apiKey }) => apiKey),
+    fixture.broker.requests.map(({ apiKey }) => apiKey),
     [ApiKey.API_VERSIONS, ...Array<number>(4).fill(ApiKey.INIT_PRODUCER_ID)],
   );
   assert.equal(connection.pendingRequestCount, 0);
 });
 
 test('uses the highest common version unless the request sets a lower maximum', () => {
-  const world = createClientFixture({ [ApiKey.METADATA]: 9 });
-  const { connection } = connect(world);
+  const fixture = createClientFixture({ [ApiKey.METADATA]: 9 });
+  const { connection } = connect(fixture);
   const versions: number[] = [];
   const buildRequest = (version: number) => {
     versions.push(version);
@@ -61,28 +64,28 @@ test('uses the highest common version unless the request sets a lower maximum', 
   };
   connection.send(METADATA, buildRequest, {}, () => undefined);
   connection.send(METADATA, buildRequest, { maxVersion: 4 }, () => undefined);
-  world.clock.runUntilIdle();
+  fixture.clock.runUntilIdle();
   assert.deepEqual(versions, [9, 4]);
   assert.deepEqual(
-    world.broker.requests.slice(1).map(({ apiVersion }) => apiVersion),
+    fixture.broker.requests.slice(1).map(({ apiVersion }) => apiVersion),
     [9, 4],
   );
 });
 
 test('retries ApiVersions with a lower version if the broker does not support the latest', () => {
-  const world = createClientFixture({ [ApiKey.API_VERSIONS]: 2 });
-  const { connection } = connect(world);
-  world.clock.runUntilIdle();
+  const fixture = createClientFixture({ [ApiKey.API_VERSIONS]: 2 });
+  const { connection } = connect(fixture);
+  fixture.clock.runUntilIdle();
   assert.deepEqual(
-    world.broker.requests.map(({ apiVersion }) => apiVersion),
+    fixture.broker.requests.map(({ apiVersion }) => apiVersion),
     [4, 2],
   );
   assert.ok(connection.ready);
 });
 
 test('an API with no common version fails only that request', () => {
-  const world = createClientFixture({ [ApiKey.METADATA]: -1 });
-  const { connection } = connect(world);
+  const fixture = createClientFixture({ [ApiKey.METADATA]: -1 });
+  const { connection } = connect(fixture);
   const results: unknown[] = [];
   connection.send(
     METADATA,
@@ -91,21 +94,21 @@ test('an API with no common version fails only that request', () => {
     (result) => results.push(result),
   );
   connection.send(INIT_PRODUCER_ID, initProducerId, {}, (result) => results.push(result));
-  world.clock.runUntilIdle();
+  fixture.clock.runUntilIdle();
   assert.ok(results[0] instanceof ClientError && results[0].reason === 'VERSION_UNSUPPORTED');
   assert.match(results[0].message, /versions 0..-1 of Metadata/);
   assert.ok(!(results[1] instanceof ClientError));
 });
 
 test('an encoding error fails only that request, whether or not it was queued', () => {
-  const world = createClientFixture();
-  const { connection } = connect(world);
+  const fixture = createClientFixture();
+  const { connection } = connect(fixture);
   const results: unknown[] = [];
   const invalidRequest = () => ({ transactionalId: null, transactionTimeoutMs: 2 ** 40 });
   for (let i = 0; i < 2; i++) {
     connection.send(INIT_PRODUCER_ID, invalidRequest, {}, (result) => results.push(result));
     connection.send(INIT_PRODUCER_ID, initProducerId, {}, (result) => results.push(result));
-    world.clock.runUntilIdle();
+    fixture.clock.runUntilIdle();
   }
   assert.deepEqual(
     results.map((result) => result instanceof ClientError && result.reason),
@@ -114,9 +117,9 @@ test('an encoding error fails only that request, whether or not it was queued', 
 });
 
 test('a request timeout closes the connection and fails all pending requests', () => {
-  const world = createClientFixture();
-  const { connection, closed } = connect(world);
-  world.broker.injectFault = ({ apiKey }) => (apiKey === ApiKey.API_VERSIONS ? null : 'silence');
+  const fixture = createClientFixture();
+  const { connection, closed } = connect(fixture);
+  fixture.broker.injectFault = ({ apiKey }) => (apiKey === ApiKey.API_VERSIONS ? null : 'silence');
   const results: unknown[] = [];
   connection.send(INIT_PRODUCER_ID, initProducerId, { timeoutMs: 300 }, (result) => results.push(result));
   connection.send(
@@ -125,29 +128,29 @@ test('a request timeout closes the connection and fails all pending requests', (
     {},
     (result) => results.push(result),
   );
-  world.clock.runUntilTrue(() => closed.length > 0);
-  assert.equal(Math.round(world.clock.monotonicMs()), 300);
+  fixture.clock.runUntilTrue(() => closed.length > 0);
+  assert.equal(Math.round(fixture.clock.monotonicMs()), 300);
   for (const result of results)
     assert.ok(result instanceof ClientError && result.reason === 'REQUEST_TIMEOUT');
   assert.equal(results.length, 2);
   assert.ok(connection.closed);
-  world.clock.runUntilIdle();
+  fixture.clock.runUntilIdle();
   assert.equal(closed.length, 1);
 });
 
 test('distinguishes a disconnect, a failed connection attempt and a malformed response', () => {
-  const world = createClientFixture();
-  const disconnected = connect(world);
-  world.broker.injectFault = ({ apiKey }) => (apiKey === ApiKey.INIT_PRODUCER_ID ? 'lose-request' : null);
+  const fixture = createClientFixture();
+  const disconnected = connect(fixture);
+  fixture.broker.injectFault = ({ apiKey }) => (apiKey === ApiKey.INIT_PRODUCER_ID ? 'lose-request' : null);
   let result: unknown;
   disconnected.connection.send(INIT_PRODUCER_ID, initProducerId, {}, (received) => {
     result = received;
   });
-  world.clock.runUntilIdle();
+  fixture.clock.runUntilIdle();
   assert.ok(result instanceof ClientError && result.reason === 'CONNECTION_CLOSED' && result.retriable);
 
-  const unreachable = connect(world, 1);
-  world.clock.runUntilIdle();
+  const unreachable = connect(fixture, 1);
+  fixture.clock.runUntilIdle();
   assert.equal(unreachable.closed[0]?.reason, 'CONNECT_FAILED');
   unreachable.connection.send(
     METADATA,
@@ -160,22 +163,22 @@ test('distinguishes a disconnect, a failed connection attempt and a malformed re
   assert.ok(result instanceof ClientError && result.reason === 'CONNECTION_CLOSED');
 
   // Responds with the correct correlation ID followed by garbage.
-  world.network.setHost(2, ({ frame }) => Buffer.concat([frame.subarray(4, 8), Buffer.alloc(3, 0xff)]));
-  const malformed = connect(world, 2);
-  world.clock.runUntilIdle();
+  fixture.network.setHost(2, ({ frame }) => Buffer.concat([frame.subarray(4, 8), Buffer.alloc(3, 0xff)]));
+  const malformed = connect(fixture, 2);
+  fixture.clock.runUntilIdle();
   assert.equal(malformed.closed[0]?.reason, 'MALFORMED_RESPONSE');
 
   // Responds with correlation ID 0x0909, which is 2313.
-  world.network.setHost(3, () => Buffer.from([0, 0, 9, 9, 0, 0]));
-  const mismatched = connect(world, 3);
-  world.clock.runUntilIdle();
+  fixture.network.setHost(3, () => Buffer.from([0, 0, 9, 9, 0, 0]));
+  const mismatched = connect(fixture, 3);
+  fixture.clock.runUntilIdle();
   assert.match(mismatched.closed[0]?.message ?? '', /correlation ID 2313/);
 });
 
 test('a request that expects no response completes once it is sent', () => {
-  const world = createClientFixture();
-  world.broker.createTopic('t', 1);
-  const { connection } = connect(world);
+  const fixture = createClientFixture();
+  fixture.broker.createTopic('t', 1);
+  const { connection } = connect(fixture);
   let result: unknown = 'pending';
   connection.send(
     PRODUCE,
@@ -186,14 +189,14 @@ test('a request that expects no response completes once it is sent', () => {
     },
   );
   assert.equal(result, 'pending');
-  world.clock.runUntilIdle();
+  fixture.clock.runUntilIdle();
   assert.equal(result, undefined);
-  assert.equal(world.broker.requests.at(-1)?.apiKey, ApiKey.PRODUCE);
+  assert.equal(fixture.broker.requests.at(-1)?.apiKey, ApiKey.PRODUCE);
 });
 
 test('close fails each pending request once and then calls onClosed', () => {
-  const world = createClientFixture();
-  const { connection, closed } = connect(world);
+  const fixture = createClientFixture();
+  const { connection, closed } = connect(fixture);
   const order: string[] = [];
   connection.send(
     METADATA,
@@ -209,6 +212,6 @@ test('close fails each pending request once and then calls onClosed', () => {
   connection.close(new ClientError('CLOSED', 'closed by the test'));
   assert.deepEqual(order, ['request']);
   assert.equal(closed.length, 1);
-  world.clock.runUntilIdle();
+  fixture.clock.runUntilIdle();
   assert.equal(closed.length, 1);
 });

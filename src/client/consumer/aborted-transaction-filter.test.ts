@@ -38,9 +38,9 @@ test("skips exactly the batches between an aborted transaction's first offset an
     markerBatch('ABORT', 2, 9),
     dataBatch(2, 10),
   ];
-  const kept = batches.filter((view) => !filter.shouldSkip(view));
+  const kept = batches.filter((batch) => !filter.shouldSkip(batch));
   assert.deepEqual(
-    kept.filter((view) => !view.isControl).map((view) => view.baseOffset),
+    kept.filter((batch) => !batch.isControl).map((batch) => batch.baseOffset),
     [0, 2, 4, 6, 10],
   );
 });

@@ -84,7 +84,7 @@ interface PartitionState {
   /** End of the retry backoff, on the monotonic clock. */
   retryAtMs: number;
   /** Whether an offset lookup, a fetch or decoding is in progress. */
-  busy: boolean;
+  isBusy: boolean;
   /** Prefetched records that are waiting for `poll`. */
   chunk: FetchedRecords | null;
   /** The value of `position` once `chunk` has been returned. */
@@ -149,7 +149,7 @@ export class Consumer {
           highWatermark: -1,
           source: new ReadSource(this.#options.metadataMaxAgeMs),
           retryAtMs: 0,
-          busy: false,
+          isBusy: false,
           chunk: null,
           nextOffset: -1,
         };
@@ -276,7 +276,7 @@ export class Consumer {
   #resetOffsets(nowMs: number): void {
     const unresolved = this.#readyPartitions(nowMs).filter(({ fetchOffset }) => fetchOffset < 0);
     if (unresolved.length === 0) return;
-    for (const state of unresolved) state.busy = true;
+    for (const state of unresolved) state.isBusy = true;
     const queries = unresolved.map(({ topic, partition, resetStrategy }) => ({
       topic,
       partition,
@@ -284,7 +284,7 @@ export class Consumer {
     }));
     const onOffsets = (results: readonly OffsetLookupResult[]): void => {
       for (const [i, state] of unresolved.entries()) {
-        state.busy = false;
+        state.isBusy = false;
         const result = results[i];
         if (result === undefined || !this.#isAssigned(state)) continue;
         if (result.error === null) {
@@ -317,7 +317,7 @@ export class Consumer {
    */
   #readyPartitions(nowMs: number): PartitionState[] {
     return [...this.#partitions.values()].filter((state) => {
-      if (state.busy || state.chunk !== null || nowMs < state.retryAtMs) return false;
+      if (state.isBusy || state.chunk !== null || nowMs < state.retryAtMs) return false;
       if (this.#nodeOf(state, nowMs) >= 0) return true;
       this.#staleTopics.add(state.topic);
       return false;
@@ -369,13 +369,13 @@ export class Consumer {
     };
     this.#fetching.add(node);
     for (const state of states) {
-      state.busy = true;
+      state.isBusy = true;
       state.fetchEpoch = this.#cluster.metadata.leaderEpoch(state.topic, state.partition);
       state.source.onFetch(nowMs);
     }
     this.#cluster.send(node, FETCH, buildRequest, options, (response) => {
       this.#fetching.delete(node);
-      for (const state of states) state.busy = false;
+      for (const state of states) state.isBusy = false;
       if (!this.#closed) this.#onFetchResponse(activeSession, states, response);
       this.#scheduleRun();
     });
@@ -437,7 +437,7 @@ export class Consumer {
       return;
     }
     if (response.records === null || response.records.length === 0) return;
-    state.busy = true;
+    state.isBusy = true;
     const request = {
       bytes: response.records,
       fetchOffset: state.fetchOffset,
@@ -446,7 +446,7 @@ export class Consumer {
       compute: this.#cluster.ports.compute,
     };
     decodeFetched(request, (result) => {
-      state.busy = false;
+      state.isBusy = false;
       this.#scheduleRun();
       if (result instanceof ClientError) {
         this.#onError(state, result);

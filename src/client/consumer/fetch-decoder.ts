@@ -48,7 +48,7 @@ export function decodeFetched(
 class FetchDecoder {
   readonly #request: DecodeRequest;
   readonly #done: (result: DecodedRecords | ClientError) => void;
-  readonly #view = new BatchView();
+  readonly #batch = new BatchView();
   readonly #filter: AbortedTransactionFilter | null;
   #records: RecordView[] = [];
   #position = 0;
@@ -88,10 +88,10 @@ class FetchDecoder {
       // Brokers always send the first batch in full, so only a later one may be partial.
       return this.#position === 0 && bytes.length > 0 ? 'the first batch is incomplete' : null;
     }
-    const view = this.#view.at(bytes, this.#position);
-    if (view.magic !== CURRENT_MAGIC) return `a batch has unsupported magic ${view.magic}`;
-    if (isCrcValid(compute, bytes, this.#position, view.sizeBytes)) return null;
-    return `the batch at offset ${view.baseOffset} has an invalid CRC`;
+    const batch = this.#batch.at(bytes, this.#position);
+    if (batch.magic !== CURRENT_MAGIC) return `a batch has unsupported magic ${batch.magic}`;
+    if (isCrcValid(compute, bytes, this.#position, batch.sizeBytes)) return null;
+    return `the batch at offset ${batch.baseOffset} has an invalid CRC`;
   }
 
   /**
@@ -100,15 +100,15 @@ class FetchDecoder {
    */
   #decodeBatch(): boolean {
     const { bytes, fetchOffset, compute, partitionName } = this.#request;
-    const view = this.#view.at(bytes, this.#position);
+    const batch = this.#batch.at(bytes, this.#position);
     const start = this.#position;
-    this.#position += view.sizeBytes;
+    this.#position += batch.sizeBytes;
     // The filter must see every batch, including those before the fetch offset.
-    const isAborted = this.#filter?.shouldSkip(view) ?? false;
-    if (view.endOffset <= fetchOffset) return true;
-    this.#nextOffset = view.endOffset;
-    this.#lastEpoch = view.partitionLeaderEpoch;
-    if (isAborted || view.isControl || view.recordCount === 0) return true;
+    const isAborted = this.#filter?.shouldSkip(batch) ?? false;
+    if (batch.endOffset <= fetchOffset) return true;
+    this.#nextOffset = batch.endOffset;
+    this.#lastEpoch = batch.partitionLeaderEpoch;
+    if (isAborted || batch.isControl || batch.recordCount === 0) return true;
 
     // If the callback runs synchronously, the caller's loop continues, which keeps the stack from growing.
     // Otherwise the callback restarts the loop.

@@ -7,7 +7,7 @@ const RECORD = { key: null, value: Buffer.from('v'), timestampMs: 0 };
 
 type Batch = ProducerBatch<Error>;
 
-function newQueue(limits = LIMITS): PartitionQueue<Error> {
+function createQueue(limits = LIMITS): PartitionQueue<Error> {
   return new PartitionQueue<Error>('t', 0, limits);
 }
 
@@ -28,14 +28,14 @@ function send(queue: PartitionQueue<Error>, nowMs = 100): Batch {
 
 /** Returns a queue whose first batch, of `count` records, has already been acknowledged. */
 function queueAfterFirstBatch(count: number): PartitionQueue<Error> {
-  const queue = newQueue();
+  const queue = createQueue();
   fill(queue, count);
   queue.complete(send(queue));
   return queue;
 }
 
 test('closes a batch when the next record does not fit, and lingers on an open batch', () => {
-  const queue = newQueue();
+  const queue = createQueue();
   assert.equal(
     queue.append(RECORD, 60, 0, () => undefined),
     false,
@@ -65,7 +65,7 @@ test('assigns consecutive sequences on first send and limits the batches in flig
 });
 
 test('sends nothing else while the first batch of a producer ID is in flight', () => {
-  const queue = newQueue();
+  const queue = createQueue();
   for (let i = 0; i < 3; i++) fill(queue, 5);
   const first = send(queue);
   assert.equal(queue.peekSendable(100, false), null);
@@ -101,7 +101,7 @@ test('a retried batch keeps its sequence and is not overtaken', () => {
 });
 
 test('a retried batch waits for its backoff', () => {
-  const queue = newQueue();
+  const queue = createQueue();
   fill(queue, 2);
   queue.requeue(send(queue), 500, false);
   assert.equal(queue.peekSendable(499, false), null);
@@ -123,7 +123,7 @@ test('renumbers and rebuilds the batches after a permanently rejected one', () =
 });
 
 test('reuses the sequence of a batch that is dropped before it is sent', () => {
-  const queue = newQueue();
+  const queue = createQueue();
   fill(queue, 5);
   fill(queue, 5);
   const head = queue.peekSendable(0, false) as Batch;
@@ -133,7 +133,7 @@ test('reuses the sequence of a batch that is dropped before it is sent', () => {
 });
 
 test('does not reuse the sequence of a dropped batch with an unknown outcome until sequences are reset', () => {
-  const queue = newQueue();
+  const queue = createQueue();
   fill(queue, 5);
   fill(queue, 5);
   const a = send(queue);

@@ -1,7 +1,7 @@
 import type { Random } from '../../base/random.ts';
 
 const SEED = 0x9747b28c;
-const M = 0x5bd1e995;
+const MULTIPLIER = 0x5bd1e995;
 
 /**
  * The murmur2 variant that Kafka clients use to hash keys. Returns a signed 32-bit integer. See
@@ -11,17 +11,17 @@ export function murmur2(data: Buffer): number {
   const alignedBytes = data.length & ~3;
   let hash = SEED ^ data.length;
   for (let i = 0; i < alignedBytes; i += 4) {
-    let k = Math.imul(data.readInt32LE(i), M);
+    let k = Math.imul(data.readInt32LE(i), MULTIPLIER);
     k ^= k >>> 24;
-    hash = Math.imul(hash, M) ^ Math.imul(k, M);
+    hash = Math.imul(hash, MULTIPLIER) ^ Math.imul(k, MULTIPLIER);
   }
   const tailBytes = data.length - alignedBytes;
   if (tailBytes > 0) {
     hash ^= data.readUIntLE(alignedBytes, tailBytes);
-    hash = Math.imul(hash, M);
+    hash = Math.imul(hash, MULTIPLIER);
   }
   hash ^= hash >>> 13;
-  hash = Math.imul(hash, M);
+  hash = Math.imul(hash, MULTIPLIER);
   return hash ^ (hash >>> 15);
 }
 

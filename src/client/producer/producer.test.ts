@@ -17,14 +17,14 @@ import { readRecords } from '../../records/reader.ts';
 import type { ClientError } from '../client-error.ts';
 import { Producer, type ProducerOptions } from './producer.ts';
 
-function newProducer(world: ClientFixture, options: Partial<ProducerOptions> = {}): Producer {
-  return new Producer(world.ports, { bootstrap: MOCK_BOOTSTRAP, ...options });
+function createProducer(fixture: ClientFixture, options: Partial<ProducerOptions> = {}): Producer {
+  return new Producer(fixture.ports, { bootstrap: MOCK_BOOTSTRAP, ...options });
 }
 
 /** Returns the values in a partition of the mock broker, checking that their offsets are contiguous. */
-function valuesIn(world: ClientFixture, topic = 't', partition = 0): string[] {
+function valuesIn(fixture: ClientFixture, topic = 't', partition = 0): string[] {
   const values: string[] = [];
-  for (const batch of world.broker.batches(topic, partition)) {
+  for (const batch of fixture.broker.batches(topic, partition)) {
     assert.equal(new BatchView().at(batch, 0).baseOffset, values.length);
     for (const record of readRecords(batch, 0)) values.push(String(record.value));
   }
@@ -50,39 +50,39 @@ function produceNumbers(producer: Producer, count: number, topic = 't'): Deliver
 const numbers = (count: number) => Array.from({ length: count }, (_, i) => String(i));
 
 /** Applies the scripted faults, in order, to the next requests of an API. */
-function injectFaults(world: ClientFixture, apiKey: number, script: InjectedFault[]): void {
-  world.broker.injectFault = (request) => (request.apiKey === apiKey ? (script.shift() ?? null) : null);
+function injectFaults(fixture: ClientFixture, apiKey: number, script: InjectedFault[]): void {
+  fixture.broker.injectFault = (request) => (request.apiKey === apiKey ? (script.shift() ?? null) : null);
 }
 
 test("sends records in order in batches and reports each record's offset", () => {
-  const world = createClientFixture();
-  const producer = newProducer(world, { batchBytes: 300 });
+  const fixture = createClientFixture();
+  const producer = createProducer(fixture, { batchBytes: 300 });
   const results = produceNumbers(producer, 100);
-  world.clock.runUntilTrue(() => producer.outstandingCount === 0);
-  assert.deepEqual(valuesIn(world), numbers(100));
+  fixture.clock.runUntilTrue(() => producer.outstandingCount === 0);
+  assert.deepEqual(valuesIn(fixture), numbers(100));
   assert.deepEqual(
     results.map(({ offset }) => offset),
     numbers(100).map(Number),
   );
-  assert.ok(world.broker.batches('t', 0).length < 20);
+  assert.ok(fixture.broker.batches('t', 0).length < 20);
   assert.equal(producer.availableBytes, 64 * 1024 * 1024);
 });
 
 test('partitions by key and preserves headers and timestamps', () => {
-  const world = createClientFixture();
-  world.broker.createTopic('t', 10);
-  const producer = newProducer(world);
+  const fixture = createClientFixture();
+  fixture.broker.createTopic('t', 10);
+  const producer = createProducer(fixture);
   const headers = [{ key: 'h', value: Buffer.from('x') }];
   producer.produce({ topic: 't', key: 'abc', value: null, headers, timestampMs: 42 }, () => undefined);
   producer.produce({ topic: 't', key: 'a', value: 'one' }, () => undefined);
-  world.clock.runUntilTrue(() => producer.outstandingCount === 0);
-  const [record] = readRecords(world.broker.batches('t', 7)[0] as Buffer, 0);
+  fixture.clock.runUntilTrue(() => producer.outstandingCount === 0);
+  const [record] = readRecords(fixture.broker.batches('t', 7)[0] as Buffer, 0);
   assert.deepEqual(
     { key: String(record?.key), value: record?.value, timestampMs: record?.timestampMs },
     { key: 'abc', value: null, timestampMs: 42 },
   );
   assert.deepEqual(record?.headers, headers);
-  assert.deepEqual(valuesIn(world, 't', 4), ['one']);
+  assert.deepEqual(valuesIn(fixture, 't', 4), ['one']);
 });
 
 test('an idempotent producer never loses, duplicates or reorders records when requests or responses are lost', () => {
@@ -101,12 +101,12 @@ test('an idempotent producer never loses, duplicates or reorders records when re
   });
   fc.assert(
     fc.property(scenario, ({ script, maxInFlight, batchBytes }) => {
-      const world = createClientFixture();
-      const producer = newProducer(world, { maxInFlight, batchBytes, lingerMs: 1 });
-      injectFaults(world, ApiKey.PRODUCE, [...script]);
+      const fixture = createClientFixture();
+      const producer = createProducer(fixture, { maxInFlight, batchBytes, lingerMs: 1 });
+      injectFaults(fixture, ApiKey.PRODUCE, [...script]);
       const results = produceNumbers(producer, 60);
-      assert.ok(world.clock.runUntilTrue(() => producer.outstandingCount === 0, 100_000));
-      assert.deepEqual(valuesIn(world), numbers(60));
+      assert.ok(fixture.clock.runUntilTrue(() => producer.outstandingCount === 0, 100_000));
+      assert.deepEqual(valuesIn(fixture), numbers(60));
       for (const [i, { error, offset }] of results.entries()) {
         assert.equal(error, null);
         assert.equal(offset, i);
@@ -139,67 +139,67 @@ test('an idempotent producer never loses, duplicates or reorders records when re
 });
 
 test('a permanently rejected batch fails alone, and later batches are written without a sequence gap', () => {
-  const world = createClientFixture();
-  const producer = newProducer(world, { batchBytes: 100 });
-  injectFaults(world, ApiKey.PRODUCE, [null, { errorCode: ErrorCode.MESSAGE_TOO_LARGE }]);
+  const fixture = createClientFixture();
+  const producer = createProducer(fixture, { batchBytes: 100 });
+  injectFaults(fixture, ApiKey.PRODUCE, [null, { errorCode: ErrorCode.MESSAGE_TOO_LARGE }]);
   const results = produceNumbers(producer, 60);
-  world.clock.runUntilTrue(() => producer.outstandingCount === 0);
+  fixture.clock.runUntilTrue(() => producer.outstandingCount === 0);
   const failed = results.flatMap(({ error }, i) => (error === null ? [] : [String(i)]));
   assert.ok(failed.length > 0 && failed.length < 10);
   assert.equal(results.find(({ error }) => error !== null)?.error?.errorCode, ErrorCode.MESSAGE_TOO_LARGE);
   assert.deepEqual(
-    valuesIn(world),
+    valuesIn(fixture),
     numbers(60).filter((number) => !failed.includes(number)),
   );
   assert.equal(producer.producerId, 100, 'the producer ID is unchanged');
 });
 
 test('fails records after the delivery timeout and gets a new producer ID before sending more', () => {
-  const world = createClientFixture();
-  const producer = newProducer(world, { deliveryTimeoutMs: 2_000, requestTimeoutMs: 500 });
-  world.broker.injectFault = ({ apiKey }) => (apiKey === ApiKey.PRODUCE ? 'lose-response' : null);
+  const fixture = createClientFixture();
+  const producer = createProducer(fixture, { deliveryTimeoutMs: 2_000, requestTimeoutMs: 500 });
+  fixture.broker.injectFault = ({ apiKey }) => (apiKey === ApiKey.PRODUCE ? 'lose-response' : null);
   const results = produceNumbers(producer, 5);
-  world.clock.runUntilTrue(() => producer.outstandingCount === 0);
+  fixture.clock.runUntilTrue(() => producer.outstandingCount === 0);
   assert.deepEqual(
     results.map(({ error }) => error?.reason),
     Array(5).fill('DELIVERY_TIMEOUT'),
   );
-  world.broker.injectFault = () => null;
+  fixture.broker.injectFault = () => null;
   const later = produceNumbers(producer, 3);
-  world.clock.runUntilTrue(() => producer.outstandingCount === 0);
+  fixture.clock.runUntilTrue(() => producer.outstandingCount === 0);
   assert.deepEqual(
     later.map(({ error }) => error),
     [null, null, null],
   );
   assert.equal(producer.producerId, 101);
   // The timed-out records were in fact appended, exactly once.
-  assert.deepEqual(valuesIn(world), [...numbers(5), ...numbers(3)]);
+  assert.deepEqual(valuesIn(fixture), [...numbers(5), ...numbers(3)]);
 });
 
 test('keeps producing after a timed-out batch was appended by a deposed leader', () => {
-  const world = createClientFixture();
-  const producer = newProducer(world, { deliveryTimeoutMs: 2_000 });
+  const fixture = createClientFixture();
+  const producer = createProducer(fixture, { deliveryTimeoutMs: 2_000 });
   const deposedLeaderFault = { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, isAppended: true };
-  world.broker.injectFault = ({ apiKey }) => (apiKey === ApiKey.PRODUCE ? deposedLeaderFault : null);
+  fixture.broker.injectFault = ({ apiKey }) => (apiKey === ApiKey.PRODUCE ? deposedLeaderFault : null);
   const results = produceNumbers(producer, 5);
-  world.clock.runUntilTrue(() => producer.outstandingCount === 0);
+  fixture.clock.runUntilTrue(() => producer.outstandingCount === 0);
   assert.ok(results.every(({ error }) => error?.reason === 'DELIVERY_TIMEOUT'));
-  world.broker.injectFault = () => null;
+  fixture.broker.injectFault = () => null;
   const later = produceNumbers(producer, 5);
-  world.clock.runUntilTrue(() => producer.outstandingCount === 0);
+  fixture.clock.runUntilTrue(() => producer.outstandingCount === 0);
   assert.deepEqual(
     later.map(({ offset }) => offset),
     [5, 6, 7, 8, 9],
   );
-  assert.deepEqual(valuesIn(world), [...numbers(5), ...numbers(5)]);
+  assert.deepEqual(valuesIn(fixture), [...numbers(5), ...numbers(5)]);
 });
 
 test('UNKNOWN_PRODUCER_ID fails the batch, and the remaining batches use a new producer ID', () => {
-  const world = createClientFixture();
-  const producer = newProducer(world, { batchBytes: 100 });
-  injectFaults(world, ApiKey.PRODUCE, [{ errorCode: ErrorCode.UNKNOWN_PRODUCER_ID }]);
+  const fixture = createClientFixture();
+  const producer = createProducer(fixture, { batchBytes: 100 });
+  injectFaults(fixture, ApiKey.PRODUCE, [{ errorCode: ErrorCode.UNKNOWN_PRODUCER_ID }]);
   const results = produceNumbers(producer, 30);
-  world.clock.runUntilTrue(() => producer.outstandingCount === 0);
+  fixture.clock.runUntilTrue(() => producer.outstandingCount === 0);
   const failed = results.flatMap(({ error }, i) => (error === null ? [] : [i]));
   assert.deepEqual(
     failed,
@@ -207,78 +207,82 @@ test('UNKNOWN_PRODUCER_ID fails the batch, and the remaining batches use a new p
     'the first batch failed',
   );
   assert.ok(failed.length > 0 && failed.length < 10);
-  assert.deepEqual(valuesIn(world), numbers(30).slice(failed.length));
+  assert.deepEqual(valuesIn(fixture), numbers(30).slice(failed.length));
   assert.equal(producer.producerId, 101);
 });
 
 test('reconnects after a broker outage', () => {
-  const world = createClientFixture();
-  world.network.setHost(MOCK_PORT, null);
-  const producer = newProducer(world);
+  const fixture = createClientFixture();
+  fixture.network.setHost(MOCK_PORT, null);
+  const producer = createProducer(fixture);
   const results = produceNumbers(producer, 10);
-  world.clock.runFor(5_000);
+  fixture.clock.runFor(5_000);
   assert.equal(producer.outstandingCount, 10);
-  world.network.setHost(MOCK_PORT, world.broker.host);
-  world.clock.runUntilTrue(() => producer.outstandingCount === 0);
-  assert.deepEqual(valuesIn(world), numbers(10));
+  fixture.network.setHost(MOCK_PORT, fixture.broker.host);
+  fixture.clock.runUntilTrue(() => producer.outstandingCount === 0);
+  assert.deepEqual(valuesIn(fixture), numbers(10));
   assert.ok(results.every(({ error }) => error === null));
 });
 
 test('refreshes metadata until a leaderless partition has a leader', () => {
-  const world = createClientFixture();
-  world.broker.hasLeaders = false;
-  const producer = newProducer(world, { lingerMs: 500 });
+  const fixture = createClientFixture();
+  fixture.broker.hasLeaders = false;
+  const producer = createProducer(fixture, { lingerMs: 500 });
   produceNumbers(producer, 10);
-  world.clock.runFor(1_000);
-  world.broker.hasLeaders = true;
-  world.clock.runFor(1_000);
+  fixture.clock.runFor(1_000);
+  fixture.broker.hasLeaders = true;
+  fixture.clock.runFor(1_000);
   assert.equal(producer.outstandingCount, 0);
-  assert.deepEqual(valuesIn(world), numbers(10));
+  assert.deepEqual(valuesIn(fixture), numbers(10));
 });
 
 test('with acks=0 the producer awaits no response and requests no producer ID', () => {
-  const world = createClientFixture();
-  const producer = newProducer(world, { acks: 0 });
+  const fixture = createClientFixture();
+  const producer = createProducer(fixture, { acks: 0 });
   const results = produceNumbers(producer, 10);
-  world.clock.runUntilIdle();
+  fixture.clock.runUntilIdle();
   assert.deepEqual(
     results.map(({ offset, error }) => [offset, error]),
     Array(10).fill([-1, null]),
   );
-  assert.deepEqual(valuesIn(world), numbers(10));
-  assert.ok(!world.broker.requests.some(({ apiKey }) => apiKey === ApiKey.INIT_PRODUCER_ID));
+  assert.deepEqual(valuesIn(fixture), numbers(10));
+  assert.ok(!fixture.broker.requests.some(({ apiKey }) => apiKey === ApiKey.INIT_PRODUCER_ID));
 });
 
 test('with acks=0 the producer refreshes metadata when the leader disconnects', () => {
-  const world = createClientFixture();
-  const producer = newProducer(world, { acks: 0 });
+  const fixture = createClientFixture();
+  const producer = createProducer(fixture, { acks: 0 });
   produceNumbers(producer, 1);
-  world.clock.runFor(1_000);
+  fixture.clock.runFor(1_000);
   const lookups = (): number =>
-    world.broker.requests.filter(({ apiKey }) => apiKey === ApiKey.METADATA).length;
+    fixture.broker.requests.filter(({ apiKey }) => apiKey === ApiKey.METADATA).length;
   const before = lookups();
-  injectFaults(world, ApiKey.PRODUCE, ['lose-request']);
+  injectFaults(fixture, ApiKey.PRODUCE, ['lose-request']);
   produceNumbers(producer, 1);
-  world.clock.runFor(1_000);
+  fixture.clock.runFor(1_000);
   assert.equal(lookups(), before + 1);
   produceNumbers(producer, 1);
-  world.clock.runFor(1_000);
-  assert.equal(valuesIn(world).length, 2);
+  fixture.clock.runFor(1_000);
+  assert.equal(valuesIn(fixture).length, 2);
 });
 
 test('without idempotence, a single in-flight request preserves order across retries', () => {
-  const world = createClientFixture();
-  const producer = newProducer(world, { acks: 1, batchBytes: 100 });
-  injectFaults(world, ApiKey.PRODUCE, [null, { errorCode: ErrorCode.LEADER_NOT_AVAILABLE }, 'lose-request']);
+  const fixture = createClientFixture();
+  const producer = createProducer(fixture, { acks: 1, batchBytes: 100 });
+  injectFaults(fixture, ApiKey.PRODUCE, [
+    null,
+    { errorCode: ErrorCode.LEADER_NOT_AVAILABLE },
+    'lose-request',
+  ]);
   produceNumbers(producer, 40);
-  world.clock.runUntilTrue(() => producer.outstandingCount === 0);
-  assert.deepEqual(valuesIn(world), numbers(40));
+  fixture.clock.runUntilTrue(() => producer.outstandingCount === 0);
+  assert.deepEqual(valuesIn(fixture), numbers(40));
 });
 
 test('fails a record for an unknown topic, an unknown partition or a full buffer', () => {
-  const world = createClientFixture();
-  world.broker.createTopic('t', 2);
-  const producer = newProducer(world, {
+  const fixture = createClientFixture();
+  fixture.broker.createTopic('t', 2);
+  const producer = createProducer(fixture, {
     allowAutoCreateTopics: false,
     maxBufferedBytes: 200,
     deliveryTimeoutMs: 1_000,
@@ -288,35 +292,35 @@ test('fails a record for an unknown topic, an unknown partition or a full buffer
   producer.produce({ topic: 't', partition: 0, value: 'fits' }, recordReason);
   producer.produce({ topic: 't', partition: 0, value: Buffer.alloc(200) }, recordReason);
   assert.deepEqual(reasons, [], 'callbacks must be asynchronous');
-  world.clock.runUntilTrue(() => producer.outstandingCount === 0);
+  fixture.clock.runUntilTrue(() => producer.outstandingCount === 0);
   assert.deepEqual(reasons, ['BUFFER_FULL', 'none']);
   producer.produce({ topic: 't', partition: 2, value: 'x' }, recordReason);
-  world.clock.runUntilTrue(() => producer.outstandingCount === 0);
+  fixture.clock.runUntilTrue(() => producer.outstandingCount === 0);
   producer.produce({ topic: 'absent', value: 'x' }, recordReason);
-  world.clock.runUntilTrue(() => producer.outstandingCount === 0);
+  fixture.clock.runUntilTrue(() => producer.outstandingCount === 0);
   assert.deepEqual(reasons.slice(2), ['BROKER_ANSWER', 'DELIVERY_TIMEOUT']);
 });
 
 test('flush skips the linger time, and close fails outstanding records', async () => {
-  const world = createClientFixture();
-  const producer = newProducer(world, { lingerMs: 60_000 });
+  const fixture = createClientFixture();
+  const producer = createProducer(fixture, { lingerMs: 60_000 });
   const results = produceNumbers(producer, 3);
-  await world.clock.drive(producer.flushed());
-  assert.ok(world.clock.monotonicMs() < 1_000);
+  await fixture.clock.drive(producer.flushed());
+  assert.ok(fixture.clock.monotonicMs() < 1_000);
   assert.ok(results.every(({ error }) => error === null));
 
   const sent = producer.send({ topic: 't', value: 'x' });
-  world.clock.runFor(10);
+  fixture.clock.runFor(10);
   producer.close();
   await assert.rejects(sent, { reason: 'CLOSED' });
-  await assert.rejects(world.clock.drive(producer.send({ topic: 't', value: 'y' })), { reason: 'CLOSED' });
-  world.clock.runUntilIdle();
+  await assert.rejects(fixture.clock.drive(producer.send({ topic: 't', value: 'y' })), { reason: 'CLOSED' });
+  fixture.clock.runUntilIdle();
 });
 
 test('closing the producer from a delivery callback invokes no callback twice', () => {
-  const world = createClientFixture();
-  world.broker.createTopic('t', 3);
-  const producer = newProducer(world);
+  const fixture = createClientFixture();
+  fixture.broker.createTopic('t', 3);
+  const producer = createProducer(fixture);
   let calls = 0;
   for (let i = 0; i < 30; i++) {
     producer.produce({ topic: 't', partition: i % 3, value: String(i) }, () => {
@@ -324,22 +328,22 @@ test('closing the producer from a delivery callback invokes no callback twice', 
       producer.close();
     });
   }
-  world.clock.runUntilIdle();
+  fixture.clock.runUntilIdle();
   assert.equal(calls, 30);
 });
 
 test('combines batches for several partitions into one request', () => {
-  const world = createClientFixture();
-  world.broker.createTopic('t', 3);
-  const producer = newProducer(world);
+  const fixture = createClientFixture();
+  fixture.broker.createTopic('t', 3);
+  const producer = createProducer(fixture);
   for (let i = 0; i < 30; i++)
     producer.produce({ topic: 't', partition: i % 3, value: String(i) }, () => undefined);
-  world.clock.runUntilTrue(() => producer.outstandingCount === 0);
-  const requests = world.broker.requests.filter(({ apiKey }) => apiKey === ApiKey.PRODUCE);
+  fixture.clock.runUntilTrue(() => producer.outstandingCount === 0);
+  const requests = fixture.broker.requests.filter(({ apiKey }) => apiKey === ApiKey.PRODUCE);
   assert.equal(requests.length, 1);
   const request = requests[0]?.body as ProduceRequest;
   assert.equal(request.topicData[0]?.partitionData.length, 3);
-  const init = world.broker.requests.find(({ apiKey }) => apiKey === ApiKey.INIT_PRODUCER_ID)
+  const init = fixture.broker.requests.find(({ apiKey }) => apiKey === ApiKey.INIT_PRODUCER_ID)
     ?.body as InitProducerIdRequest;
   assert.equal(init.transactionalId, null);
 });

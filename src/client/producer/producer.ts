@@ -109,10 +109,10 @@ export class Producer {
   /** End of the backoff for metadata and producer ID requests, on the monotonic clock. */
   #backoffUntilMs = 0;
   #bufferedBytes = 0;
-  #outstanding = 0;
+  #outstandingCount = 0;
   #flushWaiters: (() => void)[] = [];
   #timer: TimerHandle | null = null;
-  #timerMs = Number.POSITIVE_INFINITY;
+  #timerDeadlineMs = Number.POSITIVE_INFINITY;
   #runScheduled = false;
   #closed = false;
 
@@ -166,7 +166,7 @@ export class Producer {
 
   /** The number of records that have not yet been acknowledged or failed. */
   get outstandingCount(): number {
-    return this.#outstanding;
+    return this.#outstandingCount;
   }
 
   /** The buffer space left before `produce` rejects records. */
@@ -192,7 +192,7 @@ export class Producer {
       return;
     }
     this.#bufferedBytes += sizeBytes;
-    this.#outstanding++;
+    this.#outstandingCount++;
     const createdMs = this.#cluster.ports.clock.monotonicMs();
     const pending: PendingRecord = { record, input, sizeBytes, createdMs, done };
     const topic = this.#cluster.metadata.topic(record.topic);
@@ -224,7 +224,7 @@ export class Producer {
 
   /** Sends all batches without lingering and calls `done` once no records are outstanding. */
   flush(done: () => void): void {
-    if (this.#outstanding === 0) {
+    if (this.#outstandingCount === 0) {
       this.#cluster.ports.clock.defer(done);
       return;
     }
@@ -319,7 +319,8 @@ export class Producer {
     const rejection = this.#transactions?.rejection ?? null;
     if (rejection !== null) return rejection;
     // An empty buffer accepts a record of any size, which could otherwise never be sent.
-    if (this.#outstanding === 0 || this.#bufferedBytes + sizeBytes <= this.#maxBufferedBytes) return null;
+    if (this.#outstandingCount === 0 || this.#bufferedBytes + sizeBytes <= this.#maxBufferedBytes)
+      return null;
     const message = `the producer buffer is full: ${this.#bufferedBytes} bytes are awaiting acknowledgment`;
     const error = new ClientError('BUFFER_FULL', message);
     this.#transactions?.onRecordFailed(error);
@@ -364,7 +365,7 @@ export class Producer {
     { offset, timestampMs, partition } = { offset: -1, timestampMs: -1, partition: -1 },
   ): void {
     this.#bufferedBytes -= sizeBytes;
-    this.#outstanding--;
+    this.#outstandingCount--;
     if (error !== null) this.#transactions?.onRecordFailed(error);
     done(error, offset, timestampMs, partition);
   }
@@ -400,7 +401,7 @@ export class Producer {
     this.#dropIfAborted();
     if (this.#queues.size > 0) this.#maybeRequestProducerId(nowMs);
     if (this.#identity.usable) this.#sender.sendReadyBatches(this.#queues.values(), nowMs);
-    if (this.#outstanding === 0) for (const done of this.#flushWaiters.splice(0)) done();
+    if (this.#outstandingCount === 0) for (const done of this.#flushWaiters.splice(0)) done();
     this.#armTimer(nowMs);
   }
 
@@ -532,10 +533,10 @@ export class Producer {
     if (this.#staleTopics.size > 0 && !this.#refreshing) nextMs = Math.min(nextMs, this.#backoffUntilMs);
     if (!this.#identity.usable && this.#backoffUntilMs > nowMs)
       nextMs = Math.min(nextMs, this.#backoffUntilMs);
-    if (nextMs === this.#timerMs && this.#timer !== null) return;
+    if (nextMs === this.#timerDeadlineMs && this.#timer !== null) return;
     if (this.#timer !== null) this.#cluster.ports.clock.cancel(this.#timer);
     this.#timer = null;
-    this.#timerMs = nextMs;
+    this.#timerDeadlineMs = nextMs;
     if (nextMs === Number.POSITIVE_INFINITY) return;
     this.#timer = this.#cluster.ports.clock.schedule(nextMs, () => {
       this.#timer = null;

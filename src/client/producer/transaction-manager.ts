@@ -94,13 +94,13 @@ export class TransactionManager {
   /** Whether the next transaction must first obtain a new producer ID or epoch. */
   #needsInitProducerId = true;
   /** Whether the coordinator may have started the open transaction. */
-  #mayBeStarted = false;
+  #isPossiblyStarted = false;
   /** Whether the coordinator has confirmed that it started the transaction. */
   #isStarted = false;
   /** The `topic-partition` keys already added to the transaction. Used only with protocol V1. */
   readonly #partitions = new Set<string>();
   readonly #partitionsToAdd = new Map<string, { readonly topic: string; readonly partition: number }>();
-  #isAdding = false;
+  #isAddingPartitions = false;
   /** Requests that must complete before the transaction can end. */
   readonly #pendingRequests = new Set<Promise<unknown>>();
 
@@ -216,14 +216,14 @@ export class TransactionManager {
    */
   ensurePartitionAdded(topic: string, partition: number): boolean {
     if (this.#isV2) {
-      this.#mayBeStarted = true;
+      this.#isPossiblyStarted = true;
       return true;
     }
     const key = `${topic}-${partition}`;
     if (this.#partitions.has(key)) return true;
     this.#partitionsToAdd.set(key, { topic, partition });
-    if (!this.#isAdding) {
-      this.#isAdding = true;
+    if (!this.#isAddingPartitions) {
+      this.#isAddingPartitions = true;
       // Defer the request so that it covers all partitions found in this event loop iteration.
       const added = new Promise<void>((resolve) => {
         this.#cluster.ports.clock.defer(() => {
@@ -302,7 +302,7 @@ export class TransactionManager {
   async #addPartitions(): Promise<void> {
     const partitions = [...this.#partitionsToAdd];
     this.#partitionsToAdd.clear();
-    this.#mayBeStarted = true;
+    this.#isPossiblyStarted = true;
     const topics = Map.groupBy(partitions, ([, { topic }]) => topic);
     const { producerId, producerEpoch } = this.#identity;
     try {
@@ -333,7 +333,7 @@ export class TransactionManager {
       if (!(error instanceof ClientError)) throw error;
       this.#fail(error);
     } finally {
-      this.#isAdding = false;
+      this.#isAddingPartitions = false;
       this.#callbacks.scheduleRun();
     }
   }
@@ -352,7 +352,7 @@ export class TransactionManager {
         committedMetadata: '',
       })),
     }));
-    this.#mayBeStarted = true;
+    this.#isPossiblyStarted = true;
     try {
       if (!this.#isV2) {
         const added = await this.#coordinators.send(transactionalId, {
@@ -381,7 +381,7 @@ export class TransactionManager {
 
   async #endTransaction(committed: boolean): Promise<void> {
     // If nothing was sent, the coordinator does not know about the transaction and EndTxn is skipped.
-    if (this.#mayBeStarted) {
+    if (this.#isPossiblyStarted) {
       const { transactionalId } = this;
       const { producerId, producerEpoch } = this.#identity;
       try {
@@ -404,7 +404,7 @@ export class TransactionManager {
     }
     this.#state = 'idle';
     this.#abortableError = null;
-    this.#mayBeStarted = false;
+    this.#isPossiblyStarted = false;
     this.#isStarted = false;
     this.#partitions.clear();
     this.#partitionsToAdd.clear();

@@ -7,8 +7,10 @@ import { formatEndpoint } from '../endpoints.ts';
 import { loadSettings } from './load-settings.ts';
 
 const DOCKERFILE = readFileSync(new URL('../../../Dockerfile', import.meta.url), 'utf8');
-const IMAGE = Object.fromEntries([...DOCKERFILE.matchAll(/^ENV (\w+)=(.*)$/gm)].map(([, k, v]) => [k, v]));
-const NODE = 'process.roles=broker,controller\nnode.id=1\ncontroller.listener.names=CONTROLLER\n';
+const IMAGE_ENVIRONMENT = Object.fromEntries(
+  [...DOCKERFILE.matchAll(/^ENV (\w+)=(.*)$/gm)].map(([, k, v]) => [k, v]),
+);
+const NODE_PROPERTIES = 'process.roles=broker,controller\nnode.id=1\ncontroller.listener.names=CONTROLLER\n';
 const SECRETS: Readonly<Record<string, string>> = { '/etc/kafka/secrets/store_creds': 'abcdefgh\n' };
 
 /** @param formatted the directories that have a `meta.properties` */
@@ -17,7 +19,7 @@ function imageConfig(
   file?: string,
   formatted: readonly string[] = [],
 ): BrokerConfig {
-  const environment = { ...IMAGE, ...variables };
+  const environment = { ...IMAGE_ENVIRONMENT, ...variables };
   const settings = loadSettings({
     file: file === undefined ? null : { name: 'server.properties', content: Buffer.from(file) },
     environment,
@@ -46,7 +48,10 @@ test('the image works on a published port without any settings', () => {
 });
 
 test('a mounted file overrides every default of the image', () => {
-  const config = imageConfig({}, `${NODE}listeners=SASL_SSL://:9092\nlog.dir=/data\nodradek.admin.port=-1`);
+  const config = imageConfig(
+    {},
+    `${NODE_PROPERTIES}listeners=SASL_SSL://:9092\nlog.dir=/data\nodradek.admin.port=-1`,
+  );
   assert.equal(describeEndpoints(config), 'SASL_SSL://:9092 as SASL_SSL://container-1:9092');
   assert.deepEqual(config.logDirs, ['/data']);
   assert.equal(config.admin, null);
@@ -81,8 +86,8 @@ test('a dedicated controller gets no broker listener from the image', () => {
 });
 
 test('with a mounted file, the image formats storage only if a cluster id is set', () => {
-  assert.equal(imageConfig({}, NODE).get('odradek.auto.format'), false);
-  assert.equal(imageConfig({ CLUSTER_ID: 'c' }, NODE).get('odradek.auto.format'), true);
+  assert.equal(imageConfig({}, NODE_PROPERTIES).get('odradek.auto.format'), false);
+  assert.equal(imageConfig({ CLUSTER_ID: 'c' }, NODE_PROPERTIES).get('odradek.auto.format'), true);
 });
 
 test("the FILENAME and CREDENTIALS variables of Kafka's image name files in /etc/kafka/secrets", () => {
@@ -105,7 +110,7 @@ test("the FILENAME and CREDENTIALS variables of Kafka's image name files in /etc
 
 test('existing data in the volume is kept in use if older images ignored the configured directories', () => {
   const volume = '/var/lib/odradek';
-  const file = `${NODE}log.dirs=/data`;
+  const file = `${NODE_PROPERTIES}log.dirs=/data`;
   for (const config of [
     imageConfig({}, file, [volume]),
     imageConfig({ KAFKA_LOG_DIR: '/data' }, undefined, [volume]),
@@ -121,6 +126,9 @@ test('existing data in the volume is kept in use if older images ignored the con
 
 test("a file mounted at the path used by Kafka's image is read only inside the image", () => {
   const sources = { readFile: () => Buffer.alloc(0), kindOf: () => 'file' as const };
-  assert.equal(mountedConfigFile({ ...sources, environment: IMAGE }), '/mnt/shared/config/server.properties');
+  assert.equal(
+    mountedConfigFile({ ...sources, environment: IMAGE_ENVIRONMENT }),
+    '/mnt/shared/config/server.properties',
+  );
   assert.equal(mountedConfigFile({ ...sources, environment: {} }), undefined);
 });

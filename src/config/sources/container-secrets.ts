@@ -26,7 +26,7 @@ export function secretSettings(
   explicit: Settings,
   fromFile: Settings,
 ): Settings {
-  const mayUseTls = PROTOCOL_SETTINGS.some((name) =>
+  const mentionsTls = PROTOCOL_SETTINGS.some((name) =>
     /SSL/i.test((explicit.get(name) ?? fromFile.get(name))?.text ?? ''),
   );
   const settings = new Map<string, Setting>();
@@ -38,7 +38,7 @@ export function secretSettings(
       const text = name.endsWith('.location') ? path : decodePropertiesFile(readFile(path)).trim();
       settings.set(name, { text, origin: variable, isFromEnvironment: true });
     } catch (error) {
-      if (mayUseTls) throw configError([`Cannot read ${path} (${variable}): ${(error as Error).message}`]);
+      if (mentionsTls) throw configError([`Cannot read ${path} (${variable}): ${(error as Error).message}`]);
     }
   }
   return settings;

@@ -49,7 +49,7 @@ const SERVICE_ADDRESS = /^(tcp|udp|sctp):\/\//;
  * Set from the first non-empty variable in `CLUSTER_ID_VARIABLES`. As in Kafka's images, that id is used only
  * for formatting; an already formatted directory keeps its own.
  */
-const CLUSTER_ID = 'odradek.cluster.id';
+const CLUSTER_ID_CONFIG = 'odradek.cluster.id';
 const CLUSTER_ID_VARIABLES = ['KAFKA_CLUSTER_ID', 'KAFKA_KRAFT_CLUSTER_ID', 'CLUSTER_ID'];
 
 /**
@@ -74,11 +74,11 @@ export function environmentSettings(variables: Readonly<Record<string, string | 
       : settingName(variable.slice(PREFIX.length));
     if (name !== '') addSetting(settings, name, { text, origin: variable, isFromEnvironment: true });
   }
-  const clusterId = CLUSTER_ID_VARIABLES.find((variable) => variables[variable]);
-  if (clusterId !== undefined && !settings.has(CLUSTER_ID))
-    settings.set(CLUSTER_ID, {
-      text: variables[clusterId] ?? '',
-      origin: clusterId,
+  const clusterIdVariable = CLUSTER_ID_VARIABLES.find((variable) => variables[variable]);
+  if (clusterIdVariable !== undefined && !settings.has(CLUSTER_ID_CONFIG))
+    settings.set(CLUSTER_ID_CONFIG, {
+      text: variables[clusterIdVariable] ?? '',
+      origin: clusterIdVariable,
       isFromEnvironment: true,
     });
   return settings;

@@ -4,7 +4,7 @@ import { decodePropertiesFile } from './properties.ts';
 import type { ProviderSources } from './providers.ts';
 import { configError } from '../settings.ts';
 
-const PROPERTY = 'java.security.auth.login.config';
+const JAAS_FILE_PROPERTY = 'java.security.auth.login.config';
 
 /** A JAAS file. As in Java, it is not read until a section is needed. */
 export interface JaasFile {
@@ -24,7 +24,7 @@ export function jaasFileOf({ environment, readFile }: ProviderSources): JaasFile
   ))
     properties.set(name, value.replace(/^["']|["']$/g, ''));
   // The value may be a URL. A second equals sign tells Java to read no other file.
-  const path = properties.get(PROPERTY)?.replace(/^=?(file:(\/\/)?)?/, '');
+  const path = properties.get(JAAS_FILE_PROPERTY)?.replace(/^=?(file:(\/\/)?)?/, '');
   if (!path) return null;
   // As in Java, `${name}` in an option value refers to a system property.
   const expand = (value: string): string =>

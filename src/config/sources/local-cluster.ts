@@ -126,16 +126,16 @@ export function localNodeSettings(options: LocalClusterOptions): Settings[] {
       `there are ${racks.length} racks for ${nodeCount} nodes; allowed: at most one rack per node`,
     );
   if (problems.length > 0) throw configError(problems);
-  const free = [...options.freePorts];
-  const used = new Set<number>();
+  const freePorts = [...options.freePorts];
+  const usedPorts = new Set<number>();
   const assignPort = (basePort: number, index: number): number => {
-    const port = basePort === 0 ? (free.shift() ?? 0) : basePort + index;
-    if (port > MAX_PORT || used.has(port))
+    const port = basePort === 0 ? (freePorts.shift() ?? 0) : basePort + index;
+    if (port > MAX_PORT || usedPorts.has(port))
       throw configError([
         `cannot assign ports to ${nodeCount} nodes starting at listener port ${basePort}: ${port} is ` +
           `${port > MAX_PORT ? 'out of range' : 'used by another listener'}`,
       ]);
-    used.add(port);
+    usedPorts.add(port);
     return port;
   };
   const indexes = Array.from({ length: nodeCount }, (_, index) => index);

@@ -179,7 +179,7 @@ function environmentProvider(...[parameters, sources, fail]: Parameters<Provider
 
 /** `FileConfigProvider`: reads keys from a properties file. */
 function fileProvider(...[parameters, sources, fail]: Parameters<ProviderFactory>): Provider {
-  const isAllowed = allowedPaths(parameters, sources, fail);
+  const isAllowed = createPathFilter(parameters, sources, fail);
   const files = new Map<string, ReadonlyMap<string, string>>();
   const read = (path: string) => {
     const text = decodePropertiesFile(readOrFail(path, sources, fail));
@@ -195,7 +195,7 @@ function fileProvider(...[parameters, sources, fail]: Parameters<ProviderFactory
 
 /** `DirectoryConfigProvider`: reads the entire file named by the key, as with mounted Kubernetes secrets. */
 function directoryProvider(...[parameters, sources, fail]: Parameters<ProviderFactory>): Provider {
-  const isAllowed = allowedPaths(parameters, sources, fail);
+  const isAllowed = createPathFilter(parameters, sources, fail);
   return (path, key) => {
     // A key with a slash is rejected because it could escape the directory.
     const file = posix.join(path, key);
@@ -208,7 +208,7 @@ function directoryProvider(...[parameters, sources, fail]: Parameters<ProviderFa
  * Returns a predicate for `allowed.paths`, a list of existing absolute paths. A path must be at or below one
  * of them. An empty list allows every path.
  */
-function allowedPaths(
+function createPathFilter(
   ...[parameters, sources, fail]: Parameters<ProviderFactory>
 ): (path: string) => boolean {
   const text = parameters.get('allowed.paths') ?? '';

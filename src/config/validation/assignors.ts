@@ -1,19 +1,19 @@
 import type { ConfigReader } from '../config-reader.ts';
 import { nearestName } from './nearest-name.ts';
 
-const PACKAGE = 'org.apache.kafka.coordinator.group.assignor';
+const JAVA_PACKAGE = 'org.apache.kafka.coordinator.group.assignor';
 
 /** The built-in assignors, keyed by both names that Kafka accepts: the short name and the class name. */
 export const SERVER_ASSIGNORS = {
   'group.consumer.assignors': new Map([
     ['uniform', 'uniform'],
     ['range', 'range'],
-    [`${PACKAGE}.UniformAssignor`, 'uniform'],
-    [`${PACKAGE}.RangeAssignor`, 'range'],
+    [`${JAVA_PACKAGE}.UniformAssignor`, 'uniform'],
+    [`${JAVA_PACKAGE}.RangeAssignor`, 'range'],
   ]),
   'group.share.assignors': new Map([
     ['simple', 'simple'],
-    [`${PACKAGE}.SimpleAssignor`, 'simple'],
+    [`${JAVA_PACKAGE}.SimpleAssignor`, 'simple'],
   ]),
 } as const;
 

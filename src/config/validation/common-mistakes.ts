@@ -145,13 +145,13 @@ export function suspiciousValueWarning(
 ): string | null {
   if (definition.type !== 'STRING' && definition.type !== 'LIST') return null;
   const text = setting.text.trim();
-  const subject = QUOTED.test(text)
+  const suspiciousPart = QUOTED.test(text)
     ? 'the quotation marks are'
     : COMMENTED.test(text)
       ? 'the text after # is'
       : null;
-  if (subject === null) return null;
-  return `${name} = "${displayValue(setting)}" (${setting.origin}): ${subject} part of the value, as in Kafka`;
+  if (suspiciousPart === null) return null;
+  return `${name} = "${displayValue(setting)}" (${setting.origin}): ${suspiciousPart} part of the value, as in Kafka`;
 }
 
 /**

@@ -60,11 +60,11 @@ export function checkConstraints(config: ConfigReader, report: ReportProblem): v
 }
 
 function checkLogTimes(config: ConfigReader, report: ReportProblem): void {
-  const retention = (['log.retention.ms', 'log.retention.minutes', 'log.retention.hours'] as const).find(
-    (name) => config.get(name) !== null,
-  );
-  if (retention !== undefined && config.get(retention) === 0)
-    report(retention, 'allowed: 1 or more, or -1 to keep records forever');
+  const retentionConfig = (
+    ['log.retention.ms', 'log.retention.minutes', 'log.retention.hours'] as const
+  ).find((name) => config.get(name) !== null);
+  if (retentionConfig !== undefined && config.get(retentionConfig) === 0)
+    report(retentionConfig, 'allowed: 1 or more, or -1 to keep records forever');
   if ((config.get('log.roll.ms') ?? 1) < 1) report('log.roll.ms', 'allowed: 1 or more');
   if ((config.get('log.roll.jitter.ms') ?? 0) < 0) report('log.roll.jitter.ms', 'allowed: 0 or more');
 }

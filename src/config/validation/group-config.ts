@@ -20,10 +20,10 @@ export function validateGroupConfigs(
   const values = new Map<string, unknown>();
   for (const [name, definition] of Object.entries<GroupConfigDefinition>(dynamicGroupConfigs)) {
     const text = entries.get(name);
-    const checked = text === undefined ? null : parseConfigValue(definition, text);
-    if (checked !== null && checked.typed === null)
-      return `Invalid value ${text} for configuration ${name}; ${checked.problem}`;
-    values.set(name, (checked?.typed ?? defaultOf(definition))?.value);
+    const parsed = text === undefined ? null : parseConfigValue(definition, text);
+    if (parsed !== null && parsed.typed === null)
+      return `Invalid value ${text} for configuration ${name}; ${parsed.problem}`;
+    values.set(name, (parsed?.typed ?? defaultOf(definition))?.value);
   }
   for (const [name, { serverMin, serverMax }] of Object.entries<GroupConfigDefinition>(dynamicGroupConfigs)) {
     const value = values.get(name);

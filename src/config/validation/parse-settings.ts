@@ -21,12 +21,12 @@ export interface ParsedSettings {
 }
 
 /** Provider settings are consumed before values are parsed. */
-const PROVIDERS = 'config.providers';
+const PROVIDERS_CONFIG = 'config.providers';
 
 /** Prefixes of plugin-specific settings. Each prefix can be changed by `setting`. */
-const PLUGIN_PREFIXES: readonly { readonly fallback: string; readonly setting: string }[] = [
-  { fallback: 'rlmm.config.', setting: 'remote.log.metadata.manager.impl.prefix' },
-  { fallback: 'rsm.config.', setting: 'remote.log.storage.manager.impl.prefix' },
+const PLUGIN_PREFIXES: readonly { readonly defaultPrefix: string; readonly setting: string }[] = [
+  { defaultPrefix: 'rlmm.config.', setting: 'remote.log.metadata.manager.impl.prefix' },
+  { defaultPrefix: 'rsm.config.', setting: 'remote.log.storage.manager.impl.prefix' },
 ];
 
 const LISTENER_PREFIX = 'listener.name.';
@@ -95,10 +95,10 @@ const AUTHORIZER_SETTINGS: ReadonlySet<string> = new Set(Object.values(Authorize
 
 /** Whether the setting belongs to a config provider, the authorizer or a plugin. */
 function isPluginSetting(name: string, settings: Settings): boolean {
-  if (name === PROVIDERS || name.startsWith(`${PROVIDERS}.`)) return true;
+  if (name === PROVIDERS_CONFIG || name.startsWith(`${PROVIDERS_CONFIG}.`)) return true;
   if (AUTHORIZER_SETTINGS.has(name)) return true;
-  return PLUGIN_PREFIXES.some(({ fallback, setting }) =>
-    name.startsWith(settings.get(setting)?.text || fallback),
+  return PLUGIN_PREFIXES.some(({ defaultPrefix, setting }) =>
+    name.startsWith(settings.get(setting)?.text || defaultPrefix),
   );
 }
 

@@ -6,7 +6,7 @@ import { brokerConfigByName } from '../tables/broker.ts';
 import type { ConfigReader } from '../config-reader.ts';
 import { formatProblem, type Settings } from '../settings.ts';
 
-const OPT_OUT = 'odradek.ignored.plugins';
+const IGNORED_PLUGINS_CONFIG = 'odradek.ignored.plugins';
 const PRINCIPAL_BUILDER = 'principal.builder.class';
 const CALLBACK_HANDLER = 'sasl.server.callback.handler.class';
 
@@ -43,7 +43,7 @@ export function missingPlugins(
       if (isBuiltIn(plugin, setting.text.trim())) continue;
       const problem =
         `Odradek does not load Java classes, so ${consequence}. Remove the setting, or ignore it with ` +
-        `${OPT_OUT}=${plugin}`;
+        `${IGNORED_PLUGINS_CONFIG}=${plugin}`;
       const isFatal = plugin === PRINCIPAL_BUILDER && config.get('authorizer.class.name') !== '';
       missing.push({ message: formatProblem(name, setting, problem), isFatal });
     }

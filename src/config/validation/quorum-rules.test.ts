@@ -53,7 +53,7 @@ test('a node whose quorum settings refer only to itself starts', async () => {
   assert.deepEqual(await check(`${servers('kafka.example.com:9093')}${advertised}`), []);
 });
 
-const OBSERVER = `
+const BROKER_ONLY = `
 process.roles=broker
 node.id=1
 listeners=PLAINTEXT://:9092
@@ -75,8 +75,8 @@ test('without a cluster id, startup does not format a cluster member and suggest
     [servers('localhost:9094'), 'controller.quorum.bootstrap.servers', initialControllersHint],
     [servers('unresolvable:9093'), 'controller.quorum.bootstrap.servers', initialControllersHint],
     [`${COMBINED}controller.quorum.voters=1@a:9093,2@b:9093\n`, 'controller.quorum.voters', clusterIdHint],
-    [`${OBSERVER}controller.quorum.bootstrap.servers=a:9093\n`, 'process.roles', clusterIdHint],
-    [`${OBSERVER}controller.quorum.voters=2@b:9093\n`, 'controller.quorum.voters', clusterIdHint],
+    [`${BROKER_ONLY}controller.quorum.bootstrap.servers=a:9093\n`, 'process.roles', clusterIdHint],
+    [`${BROKER_ONLY}controller.quorum.voters=2@b:9093\n`, 'controller.quorum.voters', clusterIdHint],
   ] as const) {
     const isExpectedError = ({ code, message }: Error & { code: string }): boolean => {
       assert.equal(code, 'CONFIG_INVALID');
@@ -103,7 +103,7 @@ test('with a cluster id, startup formats static voters and brokers but not a con
     [],
   );
   assert.deepEqual(
-    await check(`${OBSERVER}controller.quorum.bootstrap.servers=a:9093\n${formatSettings}`),
+    await check(`${BROKER_ONLY}controller.quorum.bootstrap.servers=a:9093\n${formatSettings}`),
     [],
   );
   await assert.rejects(check(servers('kafka-1:9093,kafka-2:9093') + formatSettings), /--initial-controllers/);
@@ -115,8 +115,8 @@ test('inconsistent voters and roles are rejected', async () => {
       `${COMBINED}controller.quorum.voters=2@b:9093`,
       /node 1 has the controller role and must be one of the voters/,
     ],
-    [`${OBSERVER}controller.quorum.voters=1@b:9093`, /^process.roles .* must have the controller role/],
-    [OBSERVER, /^process.roles .*set controller.quorum.bootstrap.servers/],
+    [`${BROKER_ONLY}controller.quorum.voters=1@b:9093`, /^process.roles .* must have the controller role/],
+    [BROKER_ONLY, /^process.roles .*set controller.quorum.bootstrap.servers/],
     [
       `${COMBINED.replace(',CONTROLLER://:9093', '')}controller.quorum.voters=1@a:9093,2@b:9093`,
       /^controller.listener.names .*cannot reach this node/,
@@ -132,7 +132,10 @@ test('a node with a single-node cluster starts with a warning when its settings 
     assert.deepEqual(await check(servers('unresolvable:9093') + formatSettings, 'sole-voter'), []);
   }
   // No warning once the node is reconfigured as a broker only or as one of several static voters.
-  assert.deepEqual(await check(`${OBSERVER}controller.quorum.bootstrap.servers=a:9093\n`, 'sole-voter'), []);
+  assert.deepEqual(
+    await check(`${BROKER_ONLY}controller.quorum.bootstrap.servers=a:9093\n`, 'sole-voter'),
+    [],
+  );
   assert.deepEqual(await check(`${COMBINED}controller.quorum.voters=1@a:9093,2@b:9093\n`, 'sole-voter'), []);
 });
 

@@ -9,8 +9,8 @@ import { formatAddress, isWildcard } from '../endpoints.ts';
 import type { QuorumServer, QuorumVoter } from '../quorum-voters.ts';
 import { configError } from '../settings.ts';
 
-const VOTERS = 'controller.quorum.voters';
-const SERVERS = 'controller.quorum.bootstrap.servers';
+const VOTERS_CONFIG = 'controller.quorum.voters';
+const BOOTSTRAP_SERVERS_CONFIG = 'controller.quorum.bootstrap.servers';
 
 /** Returns the inconsistent quorum settings as pairs of config name and problem. */
 export function quorumProblems(
@@ -24,13 +24,16 @@ export function quorumProblems(
   const others = voters.filter((voter) => voter.nodeId !== nodeId);
   const problems: (readonly [BrokerConfigName, string])[] = [];
   if (isController && voters.length > 0 && !isVoter)
-    problems.push([VOTERS, `node ${nodeId} has the controller role and must be one of the voters`]);
+    problems.push([VOTERS_CONFIG, `node ${nodeId} has the controller role and must be one of the voters`]);
   if (!isController && isVoter)
-    problems.push(['process.roles', `node ${nodeId} is in ${VOTERS} and must have the controller role`]);
-  if (!isController && voters.length === 0 && config.get(SERVERS).length === 0)
     problems.push([
       'process.roles',
-      `a node without the controller role needs the addresses of the controllers: set ${SERVERS}`,
+      `node ${nodeId} is in ${VOTERS_CONFIG} and must have the controller role`,
+    ]);
+  if (!isController && voters.length === 0 && config.get(BOOTSTRAP_SERVERS_CONFIG).length === 0)
+    problems.push([
+      'process.roles',
+      `a node without the controller role needs the addresses of the controllers: set ${BOOTSTRAP_SERVERS_CONFIG}`,
     ]);
   if (!isController && config.get('controller.listener.names').length === 0)
     problems.push([
@@ -118,7 +121,7 @@ async function otherControllers(
   hostInfo: QuorumHostInfo,
 ): Promise<readonly [BrokerConfigName, string] | null> {
   const voters = config.quorumVoters.filter(({ nodeId }) => nodeId !== config.nodeId);
-  if (voters.length > 0) return [VOTERS, 'it names other controllers'];
+  if (voters.length > 0) return [VOTERS_CONFIG, 'it names other controllers'];
   if (!config.isController) return ['process.roles', 'the controllers run on other nodes'];
   // This node is the only static voter.
   if (config.quorumVoters.length > 0) return null;
@@ -134,7 +137,7 @@ async function otherControllers(
     }
   }
   if (others.length === 0) return null;
-  return [SERVERS, `${others.join(', ')} is not a controller listener of this node`];
+  return [BOOTSTRAP_SERVERS_CONFIG, `${others.join(', ')} is not a controller listener of this node`];
 }
 
 /** Explains how to format a cluster member. */
@@ -143,7 +146,7 @@ function formatHint({ isController, quorumVoters }: QuorumSettings): string {
   const needsVoters = isController && quorumVoters.length === 0;
   return (
     'a cluster member is formatted at startup only with ' +
-    `${needsVoters ? `${VOTERS} and ` : ''}CLUSTER_ID. Otherwise format it with ` +
+    `${needsVoters ? `${VOTERS_CONFIG} and ` : ''}CLUSTER_ID. Otherwise format it with ` +
     `"${command}${needsVoters ? ' --initial-controllers VOTERS' : ''}", where ` +
     `${needsVoters ? 'both values are' : 'ID is'} the same on all nodes`
   );

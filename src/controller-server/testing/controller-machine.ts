@@ -65,10 +65,10 @@ export class ControllerMachine {
   readonly disk: VirtualDisk;
   readonly random: Random;
   readonly config: BrokerConfig;
-  driver: QuorumController | null = null;
+  controller: QuorumController | null = null;
   directory: LogDirectory | null = null;
   subscriber = new RecordingSubscriber();
-  #host: HostClock;
+  #hostClock: HostClock;
 
   constructor(options: { seed?: number; disk?: VirtualDiskOptions; configs?: Record<string, string> } = {}) {
     this.random = new Random(options.seed ?? 1);
@@ -76,7 +76,7 @@ export class ControllerMachine {
     this.disk = new VirtualDisk({ clock: this.clock, random, latency: SSD_LATENCY, ...options.disk });
     const hostInfo = { hostName: 'localhost', workingDirectory: '/' };
     this.config = developmentConfig(options.configs ?? {}, hostInfo);
-    this.#host = this.clock.forHost();
+    this.#hostClock = this.clock.forHost();
   }
 
   /** Directory of the metadata log. */
@@ -86,11 +86,11 @@ export class ControllerMachine {
 
   /** Starts a controller and runs until it is the leader. Returns the startup error, or null. */
   tryStart(): BrokerError | null {
-    this.#host.stop();
-    this.#host = this.clock.forHost();
+    this.#hostClock.stop();
+    this.#hostClock = this.clock.forHost();
     this.subscriber = new RecordingSubscriber();
     const environment = {
-      clock: this.#host,
+      clock: this.#hostClock,
       disk: this.disk,
       compute,
       logger: nullLogger,
@@ -100,17 +100,17 @@ export class ControllerMachine {
     let outcome: BrokerError | null | undefined;
     openLogDirectories(
       environment,
-      { paths, nodeId: this.config.nodeId, clusterId: 'odradek-harness-cluster', formatBlank: true },
+      { paths, nodeId: this.config.nodeId, clusterId: 'odradek-harness-cluster', formatIfBlank: true },
       (error, [directory]) => {
         if (directory === undefined) {
           outcome = error;
           return;
         }
         this.directory = directory;
-        QuorumController.open({ environment, config: this.config, directory }, (failure, driver) => {
+        QuorumController.open({ environment, config: this.config, directory }, (failure, controller) => {
           outcome = failure;
-          this.driver = driver;
-          driver?.subscribe(this.subscriber);
+          this.controller = controller;
+          controller?.subscribe(this.subscriber);
         });
       },
     );
@@ -126,24 +126,24 @@ export class ControllerMachine {
   start(): QuorumController {
     const failure = this.tryStart();
     if (failure !== null) throw failure;
-    return this.driver as QuorumController;
+    return this.controller as QuorumController;
   }
 
   /** Shuts down cleanly. */
   stop(): void {
     let closed = false;
-    this.driver?.close(() => {
+    this.controller?.close(() => {
       closed = true;
     });
     assert.ok(this.clock.runUntilTrue(() => closed));
     this.directory?.release();
-    this.driver = null;
+    this.controller = null;
   }
 
   /** Writes the snapshot that precedes a clean shutdown. */
   writeFinalSnapshot(): void {
     let done = false;
-    this.driver?.writeFinalSnapshot(() => {
+    this.controller?.writeFinalSnapshot(() => {
       done = true;
     });
     assert.ok(this.clock.runUntilTrue(() => done));
@@ -151,9 +151,9 @@ export class ControllerMachine {
 
   /** Simulates a power failure or a process crash. */
   crash(kind: 'power' | 'process'): void {
-    this.#host.stop();
+    this.#hostClock.stop();
     this.disk.crash(kind);
-    this.driver = null;
+    this.controller = null;
   }
 
   /** Sends a request. The returned outcome is filled in when the response arrives. */
@@ -164,7 +164,7 @@ export class ControllerMachine {
   ): RequestOutcome<ControllerApis[K]['response']> {
     const outcome: RequestOutcome<ControllerApis[K]['response']> = { errorCode: null, response: null };
     let inCall = true;
-    this.driver?.forward(apiKey, apiVersion, body, ANONYMOUS, (errorCode, response) => {
+    this.controller?.forward(apiKey, apiVersion, body, ANONYMOUS, (errorCode, response) => {
       assert.ok(!inCall, 'the callback must not be called synchronously');
       assert.equal(outcome.errorCode, null, 'the callback must be called only once');
       outcome.errorCode = errorCode;

@@ -37,15 +37,15 @@ const UNREACHABLE: RaftSendResult = { body: null, errorCode: ErrorCode.NETWORK_E
 
 export interface Member {
   readonly disk: VirtualDisk;
-  host: HostClock;
+  hostClock: HostClock;
   /** Whether the member is running. Its controller may still be opening. */
   isUp: boolean;
-  driver: QuorumController | null;
+  controller: QuorumController | null;
   directory: LogDirectory | null;
   image: MetadataImage | null;
   /** The first image published since the member last started. */
   firstImage: MetadataImage | null;
-  handle: ((request: PeerRequest, done: PeerResponseCallback) => void) | null;
+  requestHandler: ((request: PeerRequest, done: PeerResponseCallback) => void) | null;
 }
 
 /** Simulates a busy event loop: deferred callbacks run late, but in order. */
@@ -88,13 +88,13 @@ export class QuorumHarness {
       const disk = new VirtualDisk({ clock: this.clock, random, latency: SSD_LATENCY });
       this.members.set(id, {
         disk,
-        host: this.clock.forHost(),
+        hostClock: this.clock.forHost(),
         isUp: false,
-        driver: null,
+        controller: null,
         directory: null,
         image: null,
         firstImage: null,
-        handle: null,
+        requestHandler: null,
       });
       this.start(id);
     }
@@ -106,9 +106,9 @@ export class QuorumHarness {
     if (member.isUp) return;
     member.isUp = true;
     member.firstImage = null;
-    member.host = new BusyClock(this.clock, () => this.loopDelayMs.get(id) ?? 0);
-    const { host, disk } = member;
-    const environment = { clock: host, disk, compute, logger: nullLogger, random: this.#random.fork() };
+    member.hostClock = new BusyClock(this.clock, () => this.loopDelayMs.get(id) ?? 0);
+    const { hostClock, disk } = member;
+    const environment = { clock: hostClock, disk, compute, logger: nullLogger, random: this.#random.fork() };
     const hostInfo = { hostName: 'localhost', workingDirectory: '/' };
     const config = developmentConfig({ 'node.id': `${id}`, ...this.#configs }, hostInfo);
     const voters = Array.from({ length: this.#voters }, (_, i) => ({
@@ -120,7 +120,7 @@ export class QuorumHarness {
         send: (request: OutboundRequest, done: (reply: RaftSendResult) => void) =>
           this.#send(id, request, done),
         serve: (handle: (request: PeerRequest, done: PeerResponseCallback) => void) => {
-          member.handle = handle;
+          member.requestHandler = handle;
         },
         isFailing: () => false,
       },
@@ -130,14 +130,14 @@ export class QuorumHarness {
       bootstrapServers: [],
       canBecomeVoter: id <= this.#voters,
     };
-    const identity = { nodeId: id, clusterId: 'odradek-harness-cluster', formatBlank: true };
+    const identity = { nodeId: id, clusterId: 'odradek-harness-cluster', formatIfBlank: true };
     openLogDirectories(environment, { paths: [config.metadataLogDir], ...identity }, (error, [directory]) => {
       if (directory === undefined) throw error ?? new Error('failed to open the log directory');
       member.directory = directory;
-      QuorumController.open({ environment, config, directory, quorum }, (failure, driver) => {
-        if (driver === null) throw failure ?? new Error('failed to open the controller');
-        member.driver = driver;
-        driver.subscribe({
+      QuorumController.open({ environment, config, directory, quorum }, (failure, controller) => {
+        if (controller === null) throw failure ?? new Error('failed to open the controller');
+        member.controller = controller;
+        controller.subscribe({
           onMetadata: (_delta, image) => {
             member.image = image;
             member.firstImage ??= image;
@@ -149,11 +149,11 @@ export class QuorumHarness {
 
   crash(id: number): void {
     const member = this.members.get(id) as Member;
-    member.host.stop();
+    member.hostClock.stop();
     member.disk.crash('power');
     member.isUp = false;
-    member.driver = null;
-    member.handle = null;
+    member.controller = null;
+    member.requestHandler = null;
   }
 
   /** Shuts a member down cleanly and returns the elapsed time in ms. */
@@ -161,27 +161,31 @@ export class QuorumHarness {
     const member = this.members.get(id) as Member;
     const startedMs = this.clock.monotonicMs();
     let isClosed = false;
-    member.driver?.close(() => {
+    member.controller?.close(() => {
       isClosed = true;
     });
     assert.ok(this.clock.runUntilTrue(() => isClosed, 60_000));
     member.directory?.release();
-    member.host.stop();
+    member.hostClock.stop();
     member.isUp = false;
-    member.driver = null;
-    member.handle = null;
+    member.controller = null;
+    member.requestHandler = null;
     return this.clock.monotonicMs() - startedMs;
   }
 
   get leader(): QuorumController | null {
-    const leading = [...this.members.values()].flatMap(({ driver }) =>
-      driver?.state === 'leading' ? [driver] : [],
+    const leading = [...this.members.values()].flatMap(({ controller }) =>
+      controller?.state === 'leading' ? [controller] : [],
     );
     return leading.sort((a, b) => b.epoch - a.epoch)[0] ?? null;
   }
 
   leaderId(): number {
-    return [...this.members].find(([, { driver }]) => driver !== null && driver === this.leader)?.[0] ?? -1;
+    return (
+      [...this.members].find(
+        ([, { controller }]) => controller !== null && controller === this.leader,
+      )?.[0] ?? -1
+    );
   }
 
   /** Registers and unfences broker 1, so that topics can be created. */
@@ -241,7 +245,7 @@ export class QuorumHarness {
     const hasConverged = (): boolean => {
       const { leader } = this;
       if (leader === null) return false;
-      const drivers = [...this.members.values()].flatMap(({ driver }) => driver ?? []);
+      const drivers = [...this.members.values()].flatMap(({ controller }) => controller ?? []);
       return (
         drivers.length === this.members.size &&
         drivers.every(({ committedEndOffset }) => committedEndOffset === leader.image.provenance.offset + 1)
@@ -252,25 +256,25 @@ export class QuorumHarness {
       contentOf(image as MetadataImage),
     );
     for (const other of others) assert.deepEqual(other, first);
-    for (const { driver } of this.members.values()) driver?.checkInvariants();
+    for (const { controller } of this.members.values()) controller?.checkInvariants();
   }
 
   #send(from: number, request: OutboundRequest, done: (reply: RaftSendResult) => void): void {
     const to = Number(request.destination.host.slice('node'.length));
     const sender = this.members.get(from) as Member;
-    const { handle } = sender;
+    const { requestHandler } = sender;
     const afterNetworkDelay = (callback: () => void): void => {
       this.clock.schedule(this.clock.monotonicMs() + this.#random.below(5), callback);
     };
     const reply = (raftReply: RaftSendResult): void =>
       afterNetworkDelay(() => {
-        if (sender.handle === handle) done(raftReply);
+        if (sender.requestHandler === requestHandler) done(raftReply);
       });
     afterNetworkDelay(() => {
       const target = this.members.get(to);
       if (
         target === undefined ||
-        target.handle === null ||
+        target.requestHandler === null ||
         this.isolated.has(from) ||
         this.isolated.has(to)
       ) {
@@ -283,7 +287,7 @@ export class QuorumHarness {
         apiVersion: versionOf(apiKey),
         body: roundTrip(apiKey, 'request', request.body),
       };
-      return target.handle(peer, (body) => {
+      return target.requestHandler(peer, (body) => {
         if (body === null || this.isolated.has(from) || this.isolated.has(to)) return reply(UNREACHABLE);
         return reply({ body: roundTrip(apiKey, 'response', body) });
       });

@@ -230,19 +230,19 @@ export function replaceIncarnation(
   const partitions = [...isrPartitions, ...index.withElrMember(brokerId)];
   if (!wasClean)
     return leaderAndIsrUpdates(context, distinct(partitions), { ...NO_BROKER_CHANGE, unclean: brokerId });
-  const mayBeEmpty = ({ topicId, partitionId }: TopicIdPartition): boolean => {
+  const isInMissingDirectory = ({ topicId, partitionId }: TopicIdPartition): boolean => {
     const partition = image.topics.partition(topicId, partitionId) as PartitionRegistration;
     const directoryId = directoryOf(partition, brokerId);
     return !isOnlineDirectory(directoryId, broker.logDirs) && !isReservedDirectory(directoryId);
   };
   return [
-    ...leaderAndIsrUpdates(context, distinct(partitions.filter(mayBeEmpty)), {
+    ...leaderAndIsrUpdates(context, distinct(partitions.filter(isInMissingDirectory)), {
       ...NO_BROKER_CHANGE,
       unclean: brokerId,
     }),
     ...leaderAndIsrUpdates(
       context,
-      isrPartitions.filter((topicPartition) => !mayBeEmpty(topicPartition)),
+      isrPartitions.filter((topicPartition) => !isInMissingDirectory(topicPartition)),
       { ...NO_BROKER_CHANGE, removed: brokerId },
     ),
   ];

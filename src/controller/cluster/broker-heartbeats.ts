@@ -10,7 +10,7 @@ interface HeartbeatState {
   /** Monotonic time at which the connection was lost; null while the broker is presumed connected. */
   disconnectedAtMs: number | null;
   /** False if this incarnation is known to have exited, even though its session has not expired. */
-  readonly mayBeAlive: boolean;
+  readonly isPossiblyAlive: boolean;
   /** Last metadata offset that the broker reported as applied; -1 before its first heartbeat. */
   metadataOffset: number;
   /** Offset of the last leadership change written for controlled shutdown; -1 if not shutting down. */
@@ -48,8 +48,11 @@ export class BrokerHeartbeats {
   reset(image: MetadataImage, nowMs: number, deadBrokerId: number | null): void {
     this.#states = new Map();
     for (const broker of image.cluster.brokers.values()) {
-      const mayBeAlive = broker.id !== deadBrokerId;
-      this.#states.set(broker.id, newHeartbeatState(broker.epoch, broker.fenced ? null : nowMs, mayBeAlive));
+      const isPossiblyAlive = broker.id !== deadBrokerId;
+      this.#states.set(
+        broker.id,
+        newHeartbeatState(broker.epoch, broker.fenced ? null : nowMs, isPossiblyAlive),
+      );
     }
   }
 
@@ -82,7 +85,12 @@ export class BrokerHeartbeats {
 
   hasValidSession(brokerId: number, epoch: number, nowMs: number): boolean {
     const state = this.#states.get(brokerId);
-    if (state === undefined || state.epoch !== epoch || state.lastContactMs === null || !state.mayBeAlive) {
+    if (
+      state === undefined ||
+      state.epoch !== epoch ||
+      state.lastContactMs === null ||
+      !state.isPossiblyAlive
+    ) {
       return false;
     }
     return nowMs < this.#expiryMs(state, state.lastContactMs);
@@ -199,12 +207,16 @@ export class BrokerHeartbeats {
   }
 }
 
-function newHeartbeatState(epoch: number, lastContactMs: number | null, mayBeAlive: boolean): HeartbeatState {
+function newHeartbeatState(
+  epoch: number,
+  lastContactMs: number | null,
+  isPossiblyAlive: boolean,
+): HeartbeatState {
   return {
     epoch,
     lastContactMs,
     disconnectedAtMs: null,
-    mayBeAlive,
+    isPossiblyAlive,
     metadataOffset: -1,
     controlledShutdownOffset: -1,
     pendingTransition: 'none',

@@ -37,7 +37,7 @@ export function registerBroker(
   apiVersion: number,
   nowMs: number,
 ): ControllerResult<ControllerApis[typeof ApiKey.BROKER_REGISTRATION]['response']> {
-  const errorCode = registrationError(context, request, nowMs);
+  const errorCode = validateRegistration(context, request, nowMs);
   if (errorCode !== ErrorCode.NONE) {
     return { records: [], response: { throttleTimeMs: 0, errorCode, brokerEpoch: -1 } };
   }
@@ -233,7 +233,7 @@ function transition(
   }
 }
 
-function registrationError(
+function validateRegistration(
   context: ControllerContext,
   request: RegistrationRequest,
   nowMs: number,

@@ -47,7 +47,7 @@ function partitionEpoch({ controller }: ControllerHarness): number {
   return controller.image.topics.byName('a')?.partition(0)?.partitionEpoch ?? -1;
 }
 
-function withTopic(): ControllerHarness {
+function harnessWithTopic(): ControllerHarness {
   const harness = new ControllerHarness();
   for (const id of [1, 2]) harness.startBroker(id);
   harness.createTopic('a', [[1, 2]]);
@@ -55,7 +55,7 @@ function withTopic(): ControllerHarness {
 }
 
 test('IncrementalAlterConfigs supports SET, DELETE, APPEND and SUBTRACT', () => {
-  const harness = withTopic();
+  const harness = harnessWithTopic();
   const value = (name: string) => harness.controller.image.configs.of(TOPIC, 'a').get(name);
   assert.deepEqual(alter(harness, TOPIC, 'a', ['retention.ms', SET, '5']).records, [
     'ConfigRecord v0 resourceType=2 resourceName="a" name="retention.ms" value="5"',
@@ -77,7 +77,7 @@ test('IncrementalAlterConfigs supports SET, DELETE, APPEND and SUBTRACT', () => 
 });
 
 test('invalid config alterations are rejected', () => {
-  const harness = withTopic();
+  const harness = harnessWithTopic();
   assert.equal(
     alter(harness, TOPIC, 'b', ['retention.ms', SET, '5']).code,
     ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
@@ -121,14 +121,14 @@ test('invalid config alterations are rejected', () => {
 });
 
 test('listeners cannot be updated dynamically', () => {
-  const harness = withTopic();
+  const harness = harnessWithTopic();
   const rejected = alter(harness, BROKER, '1', ['listeners', SET, 'PLAINTEXT://:1']);
   assert.deepEqual([rejected.code, rejected.records], [ErrorCode.INVALID_REQUEST, []]);
   assert.match(rejected.message ?? '', /Cannot update listeners dynamically/);
 });
 
 test('AlterConfigs replaces all configs of the resource', () => {
-  const harness = withTopic();
+  const harness = harnessWithTopic();
   alter(harness, TOPIC, 'a', ['retention.ms', SET, '5'], ['segment.ms', SET, '6']);
   const configs = [{ name: 'segment.ms', value: '7' }];
   const resources = [{ resourceType: TOPIC, resourceName: 'a', configs }];
@@ -138,7 +138,7 @@ test('AlterConfigs replaces all configs of the resource', () => {
 });
 
 test('changing min.insync.replicas clears the ELR', () => {
-  const harness = withTopic();
+  const harness = harnessWithTopic();
   assert.deepEqual(alter(harness, TOPIC, 'a', ['min.insync.replicas', SET, '2']).records, [
     'ConfigRecord v0 resourceType=2 resourceName="a" name="min.insync.replicas" value="2"',
   ]);
@@ -161,7 +161,7 @@ test('replaying a ClearElrRecord changes the partition epoch in the same way as 
     { features: ADVERTISED_FEATURES.map(({ name }) => name), bump: 0 },
   ];
   for (const { features, bump } of cases) {
-    const harness = withTopic();
+    const harness = harnessWithTopic();
     harness.send(ApiKey.CONTROLLER_REGISTRATION, {
       controllerId: 9,
       incarnationId: ZERO_UUID,
@@ -180,7 +180,7 @@ test('replaying a ClearElrRecord changes the partition epoch in the same way as 
 });
 
 test('a value too long for a record is rejected, including one produced by APPEND', () => {
-  const harness = withTopic();
+  const harness = harnessWithTopic();
   const name = 'follower.replication.throttled.replicas';
   // Build "0:1,1:1,..." with exactly the maximum length of a string in a record.
   let replicas = '0:1';
@@ -194,7 +194,7 @@ test('a value too long for a record is rejected, including one produced by APPEN
 });
 
 test('with ELR enabled, min.insync.replicas cannot be removed from the cluster or set per broker', () => {
-  const harness = withTopic();
+  const harness = harnessWithTopic();
   const name = 'min.insync.replicas';
   assert.equal(alter(harness, BROKER, '1', [name, SET, '2']).code, ErrorCode.INVALID_CONFIG);
   assert.equal(alter(harness, BROKER, '1', [name, DELETE, null]).code, ErrorCode.INVALID_CONFIG);
@@ -224,7 +224,7 @@ test('with ELR enabled, min.insync.replicas cannot be removed from the cluster o
 });
 
 test('client metrics configs are validated', () => {
-  const harness = withTopic();
+  const harness = harnessWithTopic();
   const code = (name: string, value: string) => alter(harness, CLIENT_METRICS, 'm', [name, SET, value]).code;
   assert.equal(code('interval.ms', '99'), ErrorCode.INVALID_REQUEST);
   assert.equal(code('interval.ms', '3600001'), ErrorCode.INVALID_REQUEST);

@@ -187,8 +187,8 @@ test('with unclean election enabled, another replica takes over from the last in
 });
 
 test('a replica whose directory is missing after a clean shutdown is not elected while another replica has all records', () => {
-  const replaced = ['replacedxxxxxxxxxxxxxA'];
-  for (const logDirs of [replaced, undefined]) {
+  const replacementDirs = ['replacedxxxxxxxxxxxxxA'];
+  for (const logDirs of [replacementDirs, undefined]) {
     const harness = cluster({ 'min.insync.replicas': '2' });
     const previousBrokerEpoch = harness.controller.image.cluster.broker(1)?.epoch ?? -1;
     for (const id of [3, 2]) harness.heartbeat(id, { wantFence: true });

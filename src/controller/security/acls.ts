@@ -19,7 +19,7 @@ import type { ApiKey } from '../../protocol/api-keys.ts';
 const MAX_CHANGES = 10_000;
 
 /** Resource type code of the cluster, which has a single fixed resource name. */
-const CLUSTER = 4;
+const CLUSTER_RESOURCE_TYPE = 4;
 const CLUSTER_NAME = 'kafka-cluster';
 
 type Creation = ControllerApis[typeof ApiKey.CREATE_ACLS]['request']['creations'][number];
@@ -82,7 +82,7 @@ export function deleteAcls(
 /** Returns an error message if the ACL is invalid, or null. */
 function validateCreation(creation: Creation): string | null {
   const { resourceType, resourceName, resourcePatternType, operation, permissionType, principal } = creation;
-  if (resourceType === CLUSTER && resourceName !== CLUSTER_NAME)
+  if (resourceType === CLUSTER_RESOURCE_TYPE && resourceName !== CLUSTER_NAME)
     return `The only valid name for the CLUSTER resource is ${CLUSTER_NAME}`;
   if (resourceName === '') return 'Invalid empty resource name';
   if (!isConcrete(resourceType, MAX_RESOURCE_TYPE)) return `Invalid resourceType ${resourceType}`;

@@ -57,8 +57,8 @@ test("renewal extends a token's expiry up to its maximum lifetime", () => {
   );
   assert.deepEqual(renew(harness, -1), [ErrorCode.NONE, nowMs + HOUR_MS]);
   assert.deepEqual(renew(harness, 5000, { requester: 'User:ben' }), [ErrorCode.NONE, nowMs + 5000]);
-  const long = { renewLifetimeMs: 100 * HOUR_MS };
-  assert.deepEqual(renew(harness, 50 * HOUR_MS, long), [ErrorCode.NONE, nowMs + 10 * HOUR_MS]);
+  const longRenewal = { renewLifetimeMs: 100 * HOUR_MS };
+  assert.deepEqual(renew(harness, 50 * HOUR_MS, longRenewal), [ErrorCode.NONE, nowMs + 10 * HOUR_MS]);
   assert.deepEqual(expire(harness, 7), [ErrorCode.NONE, nowMs + 7]);
   assert.deepEqual(expire(harness, -1), [ErrorCode.NONE, nowMs]);
   assert.equal(tokenCount(harness), 0);
@@ -69,9 +69,9 @@ test('requests are rejected for other principals, for expired tokens, and when n
   assert.equal(create(harness, { isEnabled: false }).errorCode, ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED);
   create(harness);
   assert.deepEqual(renew(harness, -1, { tokenId: '' }), [ErrorCode.DELEGATION_TOKEN_NOT_FOUND, 0]);
-  const other = { requester: 'User:carla' };
-  assert.deepEqual(renew(harness, -1, other), [ErrorCode.DELEGATION_TOKEN_OWNER_MISMATCH, 0]);
-  assert.deepEqual(expire(harness, -1, other), [ErrorCode.DELEGATION_TOKEN_OWNER_MISMATCH, 0]);
+  const otherUser = { requester: 'User:carla' };
+  assert.deepEqual(renew(harness, -1, otherUser), [ErrorCode.DELEGATION_TOKEN_OWNER_MISMATCH, 0]);
+  assert.deepEqual(expire(harness, -1, otherUser), [ErrorCode.DELEGATION_TOKEN_OWNER_MISMATCH, 0]);
   const later = { nowMs: harness.nowMs + 2 * HOUR_MS };
   assert.deepEqual(renew(harness, -1, later), [ErrorCode.DELEGATION_TOKEN_EXPIRED, 0]);
   assert.deepEqual(expire(harness, 1, later), [ErrorCode.DELEGATION_TOKEN_EXPIRED, 0]);

@@ -18,7 +18,7 @@ function upsertion(
 }
 
 /** Sends the request and returns the number of records written and the error code for each user. */
-function codes(
+function alterCredentials(
   harness: ControllerHarness,
   request: Parameters<typeof harness.send<typeof ApiKey.ALTER_USER_SCRAM_CREDENTIALS>>[1],
 ) {
@@ -31,12 +31,12 @@ function codes(
 
 test('credentials are set and removed, and removing a missing credential fails', () => {
   const harness = new ControllerHarness();
-  assert.deepEqual(codes(harness, { deletions: [], upsertions: [upsertion('anna'), upsertion('ben')] }), [
-    2,
-    { anna: ErrorCode.NONE, ben: ErrorCode.NONE },
-  ]);
   assert.deepEqual(
-    codes(harness, {
+    alterCredentials(harness, { deletions: [], upsertions: [upsertion('anna'), upsertion('ben')] }),
+    [2, { anna: ErrorCode.NONE, ben: ErrorCode.NONE }],
+  );
+  assert.deepEqual(
+    alterCredentials(harness, {
       deletions: [
         { name: 'anna', mechanism: SCRAM_SHA_256 },
         { name: 'ben', mechanism: SCRAM_SHA_512 },
@@ -51,7 +51,7 @@ test('credentials are set and removed, and removing a missing credential fails',
 test('each user is validated independently, with the same error codes as Kafka', () => {
   const harness = new ControllerHarness();
   assert.deepEqual(
-    codes(harness, {
+    alterCredentials(harness, {
       deletions: [{ name: 'firstErrorWins', mechanism: UNKNOWN_MECHANISM }],
       upsertions: [
         upsertion('tooFewIterations', { iterations: 4095 }),

@@ -32,7 +32,7 @@ export function alterScramCredentials(
   const { features, scram } = state.image;
   const isSupported = hasScramCredentials(features.metadataVersion);
   const outcomes = new Map<string, MetadataRecord | ApiError>();
-  const add = (name: string, mechanism: number, outcome: () => MetadataRecord | ApiError): void => {
+  const addOutcome = (name: string, mechanism: number, outcome: () => MetadataRecord | ApiError): void => {
     const previous = outcomes.get(name);
     // A user's first error is the one reported. A second operation after a valid one fails as a duplicate.
     if (previous !== undefined && 'errorCode' in previous) return;
@@ -45,13 +45,13 @@ export function alterScramCredentials(
     );
   };
   for (const { name, mechanism } of deletions)
-    add(name, mechanism, () =>
+    addOutcome(name, mechanism, () =>
       scram.records.get(scramKey({ name, mechanism })) === undefined
         ? apiError(ErrorCode.RESOURCE_NOT_FOUND, 'Attempt to delete a user credential that does not exist')
         : metadataRecord('RemoveUserScramCredentialRecord', { name, mechanism }),
     );
   for (const upsertion of upsertions)
-    add(upsertion.name, upsertion.mechanism, () => upsertionRecord(upsertion));
+    addOutcome(upsertion.name, upsertion.mechanism, () => upsertionRecord(upsertion));
   const results = [...outcomes].map(([user, outcome]) => ({
     user,
     ...('errorCode' in outcome ? outcome : apiError(ErrorCode.NONE)),

@@ -127,9 +127,9 @@ export class ControllerHarness {
    * the last known leader, and ` recovering` is appended after an unclean election.
    */
   partition(topic: string, partitionId: number): string {
-    const found = this.controller.image.topics.byName(topic)?.partition(partitionId);
-    assert(found !== undefined, `unknown partition ${topic}-${partitionId}`);
-    const { leader, leaderEpoch, isr, elr, lastKnownElr, leaderRecoveryState } = found;
+    const registered = this.controller.image.topics.byName(topic)?.partition(partitionId);
+    assert(registered !== undefined, `unknown partition ${topic}-${partitionId}`);
+    const { leader, leaderEpoch, isr, elr, lastKnownElr, leaderRecoveryState } = registered;
     const lists = `isr=[${isr.join()}] elr=[${elr.join()}] last=[${lastKnownElr.join()}]`;
     return `${leader} e${leaderEpoch} ${lists}${leaderRecoveryState === RECOVERING ? ' recovering' : ''}`;
   }

@@ -22,24 +22,29 @@ test('every partition has distinct replicas and an unfenced leader, and spans as
     maxLength: 12,
   });
   fc.assert(
-    fc.property(cluster, fc.integer({ min: 1, max: 12 }), fc.nat(), (shape, replicationFactor, seed) => {
-      const usable = shape.map((broker, id) => ({ id, ...broker }));
-      const result = finishSteps(placeReplicas(usable, 20, replicationFactor, new Random(seed)));
-      const unfenced = usable.filter((broker) => !broker.fenced);
-      if (unfenced.length === 0 || replicationFactor > usable.length) {
-        assert.ok('errorCode' in result);
-        assert.equal(result.errorCode, ErrorCode.INVALID_REPLICATION_FACTOR);
-        return;
-      }
-      assert.ok(!('errorCode' in result));
-      const rackOf = (id: number) => usable[id]?.rack;
-      for (const replicas of result) {
-        assert.equal(new Set(replicas).size, replicationFactor);
-        assert.equal(usable[replicas[0] as number]?.fenced, false);
-        const racks = new Set(usable.map(({ rack }) => rack)).size;
-        assert.equal(new Set(replicas.map(rackOf)).size, Math.min(racks, replicationFactor));
-      }
-    }),
+    fc.property(
+      cluster,
+      fc.integer({ min: 1, max: 12 }),
+      fc.nat(),
+      (brokerSpecs, replicationFactor, seed) => {
+        const usable = brokerSpecs.map((broker, id) => ({ id, ...broker }));
+        const result = finishSteps(placeReplicas(usable, 20, replicationFactor, new Random(seed)));
+        const unfenced = usable.filter((broker) => !broker.fenced);
+        if (unfenced.length === 0 || replicationFactor > usable.length) {
+          assert.ok('errorCode' in result);
+          assert.equal(result.errorCode, ErrorCode.INVALID_REPLICATION_FACTOR);
+          return;
+        }
+        assert.ok(!('errorCode' in result));
+        const rackOf = (id: number) => usable[id]?.rack;
+        for (const replicas of result) {
+          assert.equal(new Set(replicas).size, replicationFactor);
+          assert.equal(usable[replicas[0] as number]?.fenced, false);
+          const racks = new Set(usable.map(({ rack }) => rack)).size;
+          assert.equal(new Set(replicas.map(rackOf)).size, Math.min(racks, replicationFactor));
+        }
+      },
+    ),
   );
 });
 

@@ -42,7 +42,7 @@ class Consumer {
   /**
    * Time until which the last successful heartbeat guarantees membership, provided that no fault is injected.
    */
-  memberUntilMs = 0;
+  membershipGuaranteedUntilMs = 0;
   #members: readonly string[] = [];
   /** Used to ignore responses to requests from an earlier incarnation. */
   #incarnation = 0;
@@ -61,14 +61,14 @@ class Consumer {
   }
 
   /** Drops the connection and any pending request. */
-  disconnected(): void {
+  onDisconnected(): void {
     this.#incarnation++;
     if (this.waiting && this.next !== 'heartbeat') this.next = 'join';
     this.waiting = false;
   }
 
   #reset(memberId: string): void {
-    this.memberUntilMs = 0;
+    this.membershipGuaranteedUntilMs = 0;
     this.memberId = memberId;
     this.owned = [];
     this.next = 'join';
@@ -89,7 +89,7 @@ class Consumer {
   }
 
   #join(): void {
-    this.memberUntilMs = 0;
+    this.membershipGuaranteedUntilMs = 0;
     this.waiting = true;
     this.owned = [];
     const incarnation = this.#incarnation;
@@ -185,9 +185,12 @@ class Consumer {
         this.waiting = false;
         const outcome = response?.errorCode ?? errorCode;
         if (outcome === ErrorCode.NONE)
-          this.memberUntilMs = sentMs + Math.min(SESSION_TIMEOUT_MS, REBALANCE_TIMEOUT_MS);
+          this.membershipGuaranteedUntilMs = sentMs + Math.min(SESSION_TIMEOUT_MS, REBALANCE_TIMEOUT_MS);
         if (outcome === ErrorCode.UNKNOWN_MEMBER_ID || outcome === ErrorCode.ILLEGAL_GENERATION)
-          assert.ok(sentMs >= this.memberUntilMs, 'a member must not be removed before its timeout');
+          assert.ok(
+            sentMs >= this.membershipGuaranteedUntilMs,
+            'a member must not be removed before its timeout',
+          );
         this.#onError(outcome);
       },
     );
@@ -296,17 +299,17 @@ class Model {
         break;
       case 'appendMode':
         harness.appendMode = action.mode;
-        this.#voidMembershipGuarantees();
+        this.#clearMembershipGuarantees();
         harness.settle();
         if (action.mode === 'commit') harness.commit();
         break;
       case 'restart':
         harness.restart({ graceful: action.graceful });
-        for (const consumer of this.consumers) consumer.disconnected();
+        for (const consumer of this.consumers) consumer.onDisconnected();
         // Generations that never reached the log may be reused with different members.
         this.#memberships.clear();
         this.#lastGeneration = this.#group()?.generationId ?? 0;
-        this.#voidMembershipGuarantees();
+        this.#clearMembershipGuarantees();
         break;
       case 'commit':
         this.#commit(this.consumers[action.client] as Consumer, 0);
@@ -341,8 +344,8 @@ class Model {
   }
 
   /** A failed write or a restart may undo a consumer's membership. */
-  #voidMembershipGuarantees(): void {
-    for (const consumer of this.consumers) consumer.memberUntilMs = 0;
+  #clearMembershipGuarantees(): void {
+    for (const consumer of this.consumers) consumer.membershipGuaranteedUntilMs = 0;
   }
 
   #commit(consumer: Consumer, generationLag: number): void {

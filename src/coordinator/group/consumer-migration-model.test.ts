@@ -34,7 +34,7 @@ interface Member {
   leave(): void;
   /** Restarts without leaving the group. */
   crash(): void;
-  disconnected(): void;
+  onDisconnected(): void;
 }
 
 /** A member that uses the consumer protocol. */
@@ -68,7 +68,7 @@ class ConsumerProtocolMember implements Member {
     this.#reset();
   }
 
-  disconnected(): void {
+  onDisconnected(): void {
     this.#waiting = false;
   }
 
@@ -111,7 +111,7 @@ class ConsumerProtocolMember implements Member {
     const clientInfo = {
       clientId: this.#name,
       clientHost: 'h',
-      mayDescribe: (topics: readonly string[]) => topics,
+      filterAuthorizedTopics: (topics: readonly string[]) => topics,
     };
     this.#harness.write(
       (shard) => shard.consumerHeartbeat(clientInfo, request),
@@ -159,7 +159,7 @@ class ClassicConsumer implements Member {
     this.#rejoin('');
   }
 
-  disconnected(): void {
+  onDisconnected(): void {
     this.#incarnation++;
     if (this.#waiting && this.#next !== 'heartbeat') this.#next = 'join';
     this.#waiting = false;
@@ -308,8 +308,8 @@ class Model {
   readonly members: readonly Member[];
 
   /** @param assignmentStepSize partitions and members processed per assignment step */
-  constructor(seed: number, assignmentWork: number) {
-    const consumer = { ...TEST_CONFIG.consumer, assignmentWork };
+  constructor(seed: number, assignmentStepSize: number) {
+    const consumer = { ...TEST_CONFIG.consumer, assignmentStepSize };
     this.harness = new GroupHarness({ initialRebalanceDelayMs: 100, consumer }, { seed });
     this.harness.metadata = metadataOf({ t: PARTITIONS.length });
     this.members = [
@@ -339,7 +339,7 @@ class Model {
         break;
       case 'restart':
         harness.restart({ graceful: action.graceful });
-        for (const member of this.members) member.disconnected();
+        for (const member of this.members) member.onDisconnected();
         break;
       default:
         this.#runMemberAction(this.members[action.client] as Member, action.kind);
@@ -422,11 +422,11 @@ const action: fc.Arbitrary<Action> = fc.oneof(
   { weight: 1, arbitrary: fc.record({ kind: fc.constant('restart' as const), graceful: fc.boolean() }) },
 );
 
-function checkModels(assignmentWork: number): void {
+function checkModels(assignmentStepSize: number): void {
   fc.assert(
     fc.property(fc.integer(), fc.array(action, { minLength: 30, maxLength: 150 }), (seed, actions) => {
-      const model = new Model(seed, assignmentWork);
-      for (const each of actions) model.run(each);
+      const model = new Model(seed, assignmentStepSize);
+      for (const nextAction of actions) model.run(nextAction);
       model.settle();
     }),
     { numRuns: rounds(300) },
@@ -453,7 +453,7 @@ test('a member still expires if its join is uncommitted and its leave is rolled 
     { kind: 'advance', ms: 11_000 },
     { kind: 'appendMode', mode: 'fail' },
   ];
-  for (const each of actions) model.run(each);
+  for (const nextAction of actions) model.run(nextAction);
   assert.ok(model.group instanceof ConsumerGroup);
   assert.equal(model.group.members.size, 3, 'the rollback restores the member');
   model.settle();
@@ -474,7 +474,7 @@ test('a classic member still expires if its session times out during an upgrade 
     { kind: 'appendMode', mode: 'fail' },
     { kind: 'leave', client: 2 },
   ];
-  for (const each of actions) model.run(each);
+  for (const nextAction of actions) model.run(nextAction);
   assert.equal(model.group?.type, 'classic', 'the rollback restores the classic group');
   model.settle();
 });

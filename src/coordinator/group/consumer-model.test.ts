@@ -79,7 +79,7 @@ class Consumer {
   }
 
   /** Drops the connection. The next heartbeat is a full request. */
-  disconnected(): void {
+  onDisconnected(): void {
     this.#waiting = false;
     this.#needsFullRequest = true;
   }
@@ -174,7 +174,7 @@ class Consumer {
     const clientInfo = {
       clientId: this.#name,
       clientHost: 'h',
-      mayDescribe: (topics: readonly string[]) => topics,
+      filterAuthorizedTopics: (topics: readonly string[]) => topics,
     };
     this.#harness.write((shard) => shard.consumerHeartbeat(clientInfo, { ...fields, ...identity }), done);
   }
@@ -228,14 +228,14 @@ class Model {
   readonly #committed = new Map<string, { acknowledged: number; attempted: Set<number> }>();
   readonly #epochs = new Map<string, number>();
   #nextOffset = 1;
-  #version = 1;
+  #metadataVersion = 1;
   #groupEpoch = 0;
 
   /** @param assignmentStepSize partitions and members processed per assignment step */
-  constructor(seed: number, assignmentWork: number) {
-    const consumer = { ...TEST_CONFIG.consumer, assignmentWork };
+  constructor(seed: number, assignmentStepSize: number) {
+    const consumer = { ...TEST_CONFIG.consumer, assignmentStepSize };
     this.harness = new GroupHarness({ consumer }, { seed });
-    this.harness.metadata = metadataOf(TOPIC_LAYOUTS[0] ?? {}, this.#version);
+    this.harness.metadata = metadataOf(TOPIC_LAYOUTS[0] ?? {}, this.#metadataVersion);
     this.consumers = Array.from({ length: CLIENTS }, (_, i) => new Consumer(this.harness, i));
   }
 
@@ -259,7 +259,7 @@ class Model {
         break;
       case 'restart':
         harness.restart({ graceful: action.graceful });
-        for (const consumer of this.consumers) consumer.disconnected();
+        for (const consumer of this.consumers) consumer.onDisconnected();
         // Epochs that never reached the log may be reused.
         this.#epochs.clear();
         this.#groupEpoch = 0;
@@ -277,9 +277,9 @@ class Model {
   }
 
   #setTopics(choice: number): void {
-    this.#version++;
-    this.harness.metadata = metadataOf(TOPIC_LAYOUTS[choice] ?? {}, this.#version);
-    this.harness.shard.coordinator.onTopicsChanged(this.#version);
+    this.#metadataVersion++;
+    this.harness.metadata = metadataOf(TOPIC_LAYOUTS[choice] ?? {}, this.#metadataVersion);
+    this.harness.shard.coordinator.onTopicsChanged(this.#metadataVersion);
   }
 
   #commit(consumer: Consumer): void {
@@ -404,11 +404,11 @@ class Model {
 }
 
 const client = fc.integer({ min: 0, max: CLIENTS - 1 });
-const of = <K extends string>(kind: K) => fc.constant(kind);
+const constantKind = <K extends string>(kind: K) => fc.constant(kind);
 const action: fc.Arbitrary<Action> = fc.oneof(
-  { weight: 12, arbitrary: fc.record({ kind: of('step'), client }) },
+  { weight: 12, arbitrary: fc.record({ kind: constantKind('step'), client }) },
   { weight: 14, arbitrary: fc.constant({ kind: 'round' as const }) },
-  { weight: 4, arbitrary: fc.record({ kind: of('commit'), client }) },
+  { weight: 4, arbitrary: fc.record({ kind: constantKind('commit'), client }) },
   {
     weight: 2,
     arbitrary: fc.record({
@@ -418,28 +418,34 @@ const action: fc.Arbitrary<Action> = fc.oneof(
   },
   {
     weight: 2,
-    arbitrary: fc.record({ kind: of('subscribe'), client, choice: fc.integer({ min: 0, max: 3 }) }),
+    arbitrary: fc.record({ kind: constantKind('subscribe'), client, choice: fc.integer({ min: 0, max: 3 }) }),
   },
-  { weight: 2, arbitrary: fc.record({ kind: of('setTopics'), choice: fc.integer({ min: 0, max: 3 }) }) },
+  {
+    weight: 2,
+    arbitrary: fc.record({ kind: constantKind('setTopics'), choice: fc.integer({ min: 0, max: 3 }) }),
+  },
   {
     weight: 4,
-    arbitrary: fc.record({ kind: of('advance'), ms: fc.constantFrom(1, 1_000, 11_000, 21_000, 46_000) }),
+    arbitrary: fc.record({
+      kind: constantKind('advance'),
+      ms: fc.constantFrom(1, 1_000, 11_000, 21_000, 46_000),
+    }),
   },
   {
     weight: 1,
     arbitrary: fc.record({
-      kind: of('appendMode'),
+      kind: constantKind('appendMode'),
       mode: fc.constantFrom<AppendMode>('commit', 'write', 'fail', 'hold'),
     }),
   },
-  { weight: 1, arbitrary: fc.record({ kind: of('restart'), graceful: fc.boolean() }) },
+  { weight: 1, arbitrary: fc.record({ kind: constantKind('restart'), graceful: fc.boolean() }) },
 );
 
-function checkModels(assignmentWork: number): void {
+function checkModels(assignmentStepSize: number): void {
   fc.assert(
     fc.property(fc.integer(), fc.array(action, { minLength: 30, maxLength: 150 }), (seed, actions) => {
-      const model = new Model(seed, assignmentWork);
-      for (const each of actions) model.run(each);
+      const model = new Model(seed, assignmentStepSize);
+      for (const nextAction of actions) model.run(nextAction);
       model.settle();
     }),
     { numRuns: rounds(300) },

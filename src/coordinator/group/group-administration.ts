@@ -15,7 +15,7 @@ export type DescribedGroup = InputOf<typeof DescribeGroupsResponse>['groups'][nu
 
 const FIRST_VERSION_WITH_GROUP_ID_NOT_FOUND = 6;
 /** Number of groups scanned between yields. */
-const GROUPS_PER_SLICE = 512;
+const GROUPS_PER_STEP = 512;
 
 /**
  * Lists the shard's groups that match the filters, from a snapshot of the committed state. An empty filter
@@ -37,7 +37,7 @@ function* list(groups: Iterable<[string, Group]>, matches: (group: Group) => boo
   const listed: ListedGroup[] = [];
   let scanned = 0;
   for (const [groupId, group] of groups) {
-    if (++scanned % GROUPS_PER_SLICE === 0) yield;
+    if (++scanned % GROUPS_PER_STEP === 0) yield;
     if (!matches(group)) continue;
     listed.push({
       groupId,

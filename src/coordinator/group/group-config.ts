@@ -37,7 +37,7 @@ export interface ConsumerGroupConfig {
    * Partitions and members processed per step of an incremental assignment. Defaults to
    * `GROUP_LIMITS.assignmentStepSize`; tests set it lower.
    */
-  readonly assignmentWork?: number | undefined;
+  readonly assignmentStepSize?: number | undefined;
 }
 
 /**
@@ -63,7 +63,7 @@ export const GROUP_LIMITS = {
   regexLength: 4096,
   regexProgramSize: 4000,
   /** Partitions and members processed per step of an incremental assignment, about a millisecond of work. */
-  assignmentWork: 2_000,
+  assignmentStepSize: 2_000,
   /** Topics that a regex may match, so that the result fits in one record. */
   regexTopics: 10_000,
 } as const;

@@ -48,9 +48,9 @@ export class GroupDeletion {
     const { groups } = this.#state;
     const records: CoordinatorRecord[] = [];
     const results: DeletedGroup[] = [];
-    let done = 0;
-    for (; done < groupIds.length && records.length < RECORDS_PER_STEP; done++) {
-      const groupId = groupIds[done] as string;
+    let processedCount = 0;
+    for (; processedCount < groupIds.length && records.length < RECORDS_PER_STEP; processedCount++) {
+      const groupId = groupIds[processedCount] as string;
       const group = groups.get(groupId);
       // A partially deleted group may have expired in the meantime, which counts as a successful deletion.
       const missingGroupError = this.isLocked(groupId) ? ErrorCode.NONE : ErrorCode.GROUP_ID_NOT_FOUND;
@@ -65,7 +65,7 @@ export class GroupDeletion {
       this.#unlock(groupId);
       results.push({ groupId, errorCode });
     }
-    const remaining = groupIds.slice(done);
+    const remaining = groupIds.slice(processedCount);
     return {
       ...nonAtomicWriteResult(records, { results, remaining }),
       onSettled: (errorCode) => {

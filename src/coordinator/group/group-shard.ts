@@ -45,7 +45,7 @@ import {
   offsetFromRecord,
   offsetTombstone,
 } from './group-records.ts';
-import { type GroupState, newGroupState } from './group-state.ts';
+import { type GroupState, createGroupState } from './group-state.ts';
 import { commitOffsets, type OffsetCommitResponseData } from './offsets/offset-commit.ts';
 import { DeletedTopicCleaner } from './offsets/deleted-topic-cleaner.ts';
 import { deleteOffsets, type OffsetDeleteResponseData } from './offsets/offset-delete.ts';
@@ -76,7 +76,7 @@ export class GroupShard implements Coordinator {
 
   /** @param metadata returns the latest metadata image */
   constructor(context: ShardContext, config: GroupConfig, metadata: () => MetadataImage) {
-    this.state = newGroupState(context, config, metadata);
+    this.state = createGroupState(context, config, metadata);
     this.#classic = new ClassicGroups(this.state);
     this.#consumer = new ConsumerGroups(this.state, this.#classic);
     this.#expiry = new OffsetExpiry(this.state);

@@ -16,7 +16,7 @@ export interface GroupState {
   readonly offsets: OffsetStore;
 }
 
-export function newGroupState(
+export function createGroupState(
   context: ShardContext,
   config: GroupConfig,
   metadata: () => MetadataImage,

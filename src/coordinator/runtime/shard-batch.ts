@@ -44,7 +44,7 @@ export class ShardBatch {
   readonly marker: TransactionMarker | null;
   sizeBytes = BATCH_HEADER_BYTES;
   #pending: PendingOperation[] = [];
-  #settledUpTo = 0;
+  #settledCount = 0;
 
   constructor(init: {
     baseOffset: number;
@@ -76,13 +76,13 @@ export class ShardBatch {
 
   /** Deadline of the oldest pending operation; null if there is none. */
   get firstDeadlineMs(): number | null {
-    return this.#pending[this.#settledUpTo]?.deadlineMs ?? null;
+    return this.#pending[this.#settledCount]?.deadlineMs ?? null;
   }
 
   /** Fails the operations whose deadline has passed. */
   expire(nowMs: number): void {
     while ((this.firstDeadlineMs ?? Number.POSITIVE_INFINITY) <= nowMs) {
-      this.#pending[this.#settledUpTo++]?.settle(ErrorCode.REQUEST_TIMED_OUT);
+      this.#pending[this.#settledCount++]?.settle(ErrorCode.REQUEST_TIMED_OUT);
     }
   }
 
@@ -92,9 +92,9 @@ export class ShardBatch {
    */
   settle(errorCode: ErrorCode, readOnlyErrorCode: ErrorCode = errorCode): void {
     const pending = this.#pending;
-    const from = this.#settledUpTo;
+    const from = this.#settledCount;
     this.#pending = [];
-    this.#settledUpTo = 0;
+    this.#settledCount = 0;
     for (let i = from; i < pending.length; i++) {
       const operation = pending[i] as PendingOperation;
       operation.settle(operation.hasRecords ? errorCode : readOnlyErrorCode);

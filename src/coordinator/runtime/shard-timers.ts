@@ -31,16 +31,16 @@ class ManualClock implements WheelClock {
 /** A shard's timers, on a timer wheel that advances only when the caller supplies the time. */
 export class ShardTimers {
   readonly #clock = new ManualClock();
-  readonly #wheel: TimerWheel;
+  readonly #timerWheel: TimerWheel;
 
   constructor(nowMs: number) {
     this.#clock.nowMs = nowMs;
-    this.#wheel = new TimerWheel(this.#clock);
+    this.#timerWheel = new TimerWheel(this.#clock);
   }
 
   /** Number of running timers. */
   get size(): number {
-    return this.#wheel.size;
+    return this.#timerWheel.size;
   }
 
   /**
@@ -53,11 +53,11 @@ export class ShardTimers {
 
   /** Schedules or reschedules a timer, `delayMs` after the most recently set time. */
   schedule(timer: Timer, delayMs: number): void {
-    this.#wheel.schedule(timer, this.#clock.nowMs + delayMs);
+    this.#timerWheel.schedule(timer, this.#clock.nowMs + delayMs);
   }
 
   cancel(timer: Timer): void {
-    this.#wheel.cancel(timer);
+    this.#timerWheel.cancel(timer);
   }
 
   /** Sets the time without firing timers. */
@@ -73,6 +73,6 @@ export class ShardTimers {
 
   /** Drops all timers. */
   close(): void {
-    this.#wheel.close();
+    this.#timerWheel.close();
   }
 }

@@ -425,9 +425,9 @@ test('the coordinator sees loaded records as committed, and they are never rolle
 test('non-atomic records are split across as many batches as needed', () => {
   const { shard, outcomes, values } = createActiveFixture();
   const records = Array.from({ length: 20 }, (_, i) => setRecord('a', i, 'x'.repeat(300)));
-  const put = (toWrite: readonly CoordinatorRecord[], toResult: typeof writeResult): void =>
+  const put = (toWrite: readonly CoordinatorRecord[], createResult: typeof writeResult): void =>
     shard.write(
-      () => toResult(toWrite, 0),
+      () => createResult(toWrite, 0),
       NOW,
       (errorCode) => outcomes.push(`${toWrite.length}:${errorCode}`),
     );

@@ -52,9 +52,9 @@ export function validateEndTxnWithEpochBump(
     producerEpoch === 0;
   // Accept the previous epoch only if an EndTxn caused the bump. Under the old protocol it belongs to a
   // fenced producer, which would otherwise learn the current epoch and keep writing.
-  const isBumped =
+  const isRetryAfterBump =
     transaction.version >= FIRST_VERSION_WITH_EPOCH_BUMP && producerEpoch === producer.producerEpoch + 1;
-  const isRetry = isRetryAfterRotation || isBumped;
+  const isRetry = isRetryAfterRotation || isRetryAfterBump;
   if (transaction.producerId !== producer.producerId && !isRetryAfterRotation)
     return ErrorCode.INVALID_PRODUCER_ID_MAPPING;
   if (state === TransactionState.ONGOING) return isCurrent ? 'end' : ErrorCode.PRODUCER_FENCED;

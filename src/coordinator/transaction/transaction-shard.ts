@@ -278,9 +278,9 @@ export class TransactionShard implements Coordinator {
       return this.#respondAfterLeadershipCheck({ errorCode: ErrorCode.NONE, producerId, producerEpoch });
     }
     if (decision !== 'end') return this.#producerError(decision);
-    const needsId = bumpsEpoch && isExhausted(current.producerEpoch);
-    if (needsId && newProducerId === null) return responseResult(NEEDS_PRODUCER_ID);
-    const nextProducerId = needsId ? (newProducerId as number) : NONE;
+    const needsNewProducerId = bumpsEpoch && isExhausted(current.producerEpoch);
+    if (needsNewProducerId && newProducerId === null) return responseResult(NEEDS_PRODUCER_ID);
+    const nextProducerId = needsNewProducerId ? (newProducerId as number) : NONE;
     const ended = this.#prepareEnd(current, isCommitted, { version, nextProducerId, bumpsEpoch });
     const next = completeTransaction(ended);
     const response = bumpsEpoch ? next : { producerId: NONE, producerEpoch: NONE };

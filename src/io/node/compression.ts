@@ -69,7 +69,8 @@ export function decompress(
   if (input.length <= INLINE_INPUT_BYTES) {
     const limitBytes = Math.min(maxOutputBytes, INLINE_OUTPUT_BYTES);
     const result = catchComputeError(() => codec.zlib.decompressSync(input, limitBytes, INLINE_FRAMES));
-    if (!(result instanceof ComputeError) || result.reason !== 'bounded') return complete(result, done);
+    if (!(result instanceof ComputeError) || result.reason !== 'limit-exceeded')
+      return complete(result, done);
   }
   runLargeJob(done, (finish) => codec.zlib.decompress(input, maxOutputBytes, finish));
 }

@@ -17,8 +17,8 @@ import type { Network } from '../network.ts';
 import { createPorts } from './ports.ts';
 import { PortableFileOperations } from './portable/file-operations.ts';
 
-function factoryOf(makeNetwork: () => Network): NetworkFactory {
-  return nodeNetworkFactory({ makeNetwork, makeOperations: () => new PortableFileOperations() });
+function factoryOf(createNetwork: () => Network): NetworkFactory {
+  return nodeNetworkFactory({ createNetwork, createOperations: () => new PortableFileOperations() });
 }
 
 const portsOptions = { debugPoison: true };
@@ -33,58 +33,63 @@ const LARGE = { maxFrameBytes: 2_000_000 };
 
 for (const [name, factory] of Object.entries(FACTORIES)) {
   test(`${name} network: a new frame size limit applies from the next frame`, (context) =>
-    withNetwork(context, factory, async (world) => {
-      const { server, serverId, clientId } = await connectPair(world, { serverLimits: limits(SMALL) });
-      const send = (...frames: Buffer[]) => world.client.send(clientId, [framed(...frames)]);
+    withNetwork(context, factory, async (fixture) => {
+      const { server, serverId, clientId } = await connectPair(fixture, { serverLimits: limits(SMALL) });
+      const send = (...frames: Buffer[]) => fixture.client.send(clientId, [framed(...frames)]);
       send(pattern(1000));
-      await world.until(() => server.frames.length === 1, 'a small frame');
-      server.withoutCallbacks(() => world.server.setLimits?.(serverId, limits(LARGE)));
+      await fixture.waitUntil(() => server.frames.length === 1, 'a small frame');
+      server.withoutCallbacks(() => fixture.server.setLimits?.(serverId, limits(LARGE)));
       send(pattern(2_000_000));
-      await world.until(() => server.frames.length === 2, 'a large frame');
+      await fixture.waitUntil(() => server.frames.length === 2, 'a large frame');
       assert.ok(server.received[1]?.equals(pattern(2_000_000)));
-      server.withoutCallbacks(() => world.server.setLimits?.(serverId, limits(SMALL)));
-      world.client.send(clientId, [sizePrefix(1001)]);
-      await world.until(() => server.closed.size === 1, 'the connection to close');
+      server.withoutCallbacks(() => fixture.server.setLimits?.(serverId, limits(SMALL)));
+      fixture.client.send(clientId, [sizePrefix(1001)]);
+      await fixture.waitUntil(() => server.closed.size === 1, 'the connection to close');
       assert.match(server.closed.get(serverId)?.detail ?? '', /size 1001 .* range of 0 to 1000 bytes/);
       assert.equal(server.closed.get(serverId)?.reason, 'frame-size');
     }));
 
   test(`${name} network: held memory moves to the new budget`, (context) =>
-    withNetwork(context, factory, async (world) => {
+    withNetwork(context, factory, async (fixture) => {
       const [first, next] = [limits(), limits()];
-      const { server, serverId, clientId } = await connectPair(world, { serverLimits: first });
+      const { server, serverId, clientId } = await connectPair(fixture, { serverLimits: first });
       const frame = pattern(500_000);
-      world.client.send(clientId, [sizePrefix(frame.length), frame.subarray(0, 100_000)]);
-      await world.until(() => first.budget.usedBytes >= 100_000, 'the first bytes');
-      server.withoutCallbacks(() => world.server.setLimits?.(serverId, next));
-      await world.until(() => next.budget.usedBytes >= 100_000, 'the bytes to move to the new budget');
+      fixture.client.send(clientId, [sizePrefix(frame.length), frame.subarray(0, 100_000)]);
+      await fixture.waitUntil(() => first.budget.usedBytes >= 100_000, 'the first bytes');
+      server.withoutCallbacks(() => fixture.server.setLimits?.(serverId, next));
+      await fixture.waitUntil(() => next.budget.usedBytes >= 100_000, 'the bytes to move to the new budget');
       assert.equal(first.budget.usedBytes, 0);
-      world.client.send(clientId, [frame.subarray(100_000)]);
-      await world.until(() => server.frames.length === 1, 'the frame');
+      fixture.client.send(clientId, [frame.subarray(100_000)]);
+      await fixture.waitUntil(() => server.frames.length === 1, 'the frame');
       assert.ok(server.received[0]?.equals(frame));
-      await world.until(() => next.budget.usedBytes === 0, 'the memory to be released');
+      await fixture.waitUntil(() => next.budget.usedBytes === 0, 'the memory to be released');
     }));
 
   test(`${name} network: a connection that is waiting for memory resumes when given a new budget`, (context) =>
-    withNetwork(context, factory, async (world) => {
+    withNetwork(context, factory, async (fixture) => {
       const tightLimits = limits({ budget: { maxBytes: 1000, usedBytes: 0 } });
-      const { server, client, clientId, listener } = await connectPair(world, { serverLimits: tightLimits });
-      const target = { host: world.host, port: listener.port, limits: limits(), handler: client };
+      const { server, client, clientId, listener } = await connectPair(fixture, {
+        serverLimits: tightLimits,
+      });
+      const target = { host: fixture.host, port: listener.port, limits: limits(), handler: client };
       const frame = pattern(500_000);
       const partialFrame = [sizePrefix(frame.length), frame.subarray(0, 200_000)];
       // The first connection starts within the budget; the second is then exempt from it.
-      world.client.send(clientId, partialFrame);
-      await world.until(() => tightLimits.budget.usedBytes >= 200_000, 'the first connection to hold memory');
-      world.client.send(world.client.connect(target), partialFrame);
-      await world.until(() => server.opened.size === 2, 'the second connection');
-      await world.advance(20);
-      world.client.send(world.client.connect(target), [framed(frame)]);
-      await world.until(() => server.opened.size === 3, 'the third connection');
-      await world.advance(20);
+      fixture.client.send(clientId, partialFrame);
+      await fixture.waitUntil(
+        () => tightLimits.budget.usedBytes >= 200_000,
+        'the first connection to hold memory',
+      );
+      fixture.client.send(fixture.client.connect(target), partialFrame);
+      await fixture.waitUntil(() => server.opened.size === 2, 'the second connection');
+      await fixture.advance(20);
+      fixture.client.send(fixture.client.connect(target), [framed(frame)]);
+      await fixture.waitUntil(() => server.opened.size === 3, 'the third connection');
+      await fixture.advance(20);
       assert.equal(server.frames.length, 0, 'the third connection is waiting for memory');
       const third = [...server.opened.keys()][2] ?? 0;
-      server.withoutCallbacks(() => world.server.setLimits?.(third, limits()));
-      await world.until(() => server.frames.length === 1, "the third connection's frame");
+      server.withoutCallbacks(() => fixture.server.setLimits?.(third, limits()));
+      await fixture.waitUntil(() => server.frames.length === 1, "the third connection's frame");
       assert.equal(server.frames[0]?.connection, third);
       assert.ok(server.received[0]?.equals(frame));
     }));

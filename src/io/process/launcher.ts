@@ -52,13 +52,13 @@ function run(path: string): void {
   // disabled.
   const cacheDir = getCompileCacheDir();
   const brokerCachePath = cacheDir === undefined ? null : `${cacheDir}/${NAME_PREFIX}${ODRADEK_PROGRAM_ID}`;
-  const commandCachePath = brokerCachePath === null ? null : `${brokerCachePath}-called`;
-  const code = readCodeCache(fs, brokerCachePath) ?? readCodeCache(fs, commandCachePath);
+  const cliCachePath = brokerCachePath === null ? null : `${brokerCachePath}-called`;
+  const code = readCodeCache(fs, brokerCachePath) ?? readCodeCache(fs, cliCachePath);
   const script = new vm.Script(fs.readFileSync(path, 'latin1'), { filename: path, cachedData: code?.bytes });
   const loadedPath = script.cachedDataRejected === false ? code?.path : null;
   // Other commands compile only part of the startup code, so they use a separate cache file until a broker
   // saves the full one.
-  let target = loadedPath === null ? commandCachePath : null;
+  let target = loadedPath === null ? cliCachePath : null;
   const save = (): void => {
     if (target !== null && cacheDir !== undefined) {
       writeCodeCache(fs, target, script);

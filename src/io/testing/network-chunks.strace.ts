@@ -15,12 +15,12 @@ const server = new Recorder();
 const { port } = network.listen({ host: '127.0.0.1', port: 0, limits: limits(), handler: server });
 const large = pattern(1 << 20, 5);
 const bytes = Buffer.concat([framed(large), framed('small')]);
-server.whenOpen = (connection) => network.setCredits(connection, 100);
+server.onOpenHook = (connection) => network.setCredits(connection, 100);
 const client = net.connect(port, '127.0.0.1', () => {
   client.setNoDelay(true);
   sendChunk(0);
 });
-server.whenFrame = () => {
+server.onFrameHook = () => {
   if (server.frames.length < 2) return;
   const [first, second] = server.frames;
   if (first?.bytes.equals(large) !== true || second?.bytes.toString() !== 'small')

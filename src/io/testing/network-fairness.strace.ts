@@ -12,8 +12,8 @@ const LARGE_REQUEST = 'large';
 const SMALL_REQUEST = 'small';
 
 const { file, network, port, server, client, shutdown } = await serveFile(RANGE_BYTES);
-server.whenOpen = (connection) => network.setCredits(connection, 1_000_000);
-server.whenFrame = (connection) => {
+server.onOpenHook = (connection) => network.setCredits(connection, 1_000_000);
+server.onFrameHook = (connection) => {
   const isLarge = String(server.frames.at(-1)?.bytes) === LARGE_REQUEST;
   const prefix = Buffer.alloc(4);
   prefix.writeInt32BE(isLarge ? RANGE_BYTES : 4);
@@ -22,8 +22,8 @@ server.whenFrame = (connection) => {
 const connect = (): ConnectionId =>
   network.connect({ host: '127.0.0.1', port, limits: limits(), handler: client });
 const smallClient = connect();
-client.whenOpen = (connection) => network.setCredits(connection, 1_000_000);
-client.whenFrame = (connection) => {
+client.onOpenHook = (connection) => network.setCredits(connection, 1_000_000);
+client.onFrameHook = (connection) => {
   if (connection === smallClient) network.send(smallClient, [framed(SMALL_REQUEST)]);
   else shutdown();
 };

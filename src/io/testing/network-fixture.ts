@@ -33,13 +33,13 @@ export class Recorder implements NetworkHandler {
   readonly drained: ConnectionId[] = [];
   /** Number of frames in each `onFrames` call. */
   readonly wakeups: number[] = [];
-  whenOpen: (connection: ConnectionId) => void = () => {};
-  whenFrame: (connection: ConnectionId, frames: FrameTable, i: number) => void = () => {};
+  onOpenHook: (connection: ConnectionId) => void = () => {};
+  onFrameHook: (connection: ConnectionId, frames: FrameTable, i: number) => void = () => {};
 
   onOpen(connection: ConnectionId, peer: { host: string; port: number }): void {
     this.opened.push(connection);
     this.peers.push(`${peer.host}:${peer.port}`);
-    this.whenOpen(connection);
+    this.onOpenHook(connection);
   }
 
   onFrames(frames: FrameTable): void {
@@ -48,7 +48,7 @@ export class Recorder implements NetworkHandler {
       const connection = frames.connection(i);
       const bytes = Buffer.from(frames.buffer(i).subarray(frames.start(i), frames.end(i)));
       this.frames.push({ connection, bytes });
-      this.whenFrame(connection, frames, i);
+      this.onFrameHook(connection, frames, i);
     }
   }
 

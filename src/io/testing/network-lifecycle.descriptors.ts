@@ -10,8 +10,8 @@ const { binding } = loadAddon();
 if (binding === null) throw new Error('addon unavailable');
 const network = new AddonNetwork({ binding });
 const handler = new Recorder();
-handler.whenOpen = (connection) => network.setCredits(connection, 10);
-handler.whenFrame = (connection) => network.send(connection, [framed('response')]);
+handler.onOpenHook = (connection) => network.setCredits(connection, 10);
+handler.onFrameHook = (connection) => network.send(connection, [framed('response')]);
 const { port } = network.listen({ host: '127.0.0.1', port: 0, limits: limits(), handler });
 console.log(port);
 process.stdin.on('data', () => {

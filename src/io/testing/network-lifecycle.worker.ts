@@ -15,8 +15,8 @@ const { binding } = loadAddon();
 if (binding === null) throw new Error('addon unavailable');
 const network = new AddonNetwork({ binding });
 const handler = new Recorder();
-handler.whenOpen = (connection) => network.setCredits(connection, 10);
-handler.whenFrame = (connection) => {
+handler.onOpenHook = (connection) => network.setCredits(connection, 10);
+handler.onFrameHook = (connection) => {
   network.send(connection, [framed('response'), pattern(4_000_000)]);
   if (workerData === 'exit') process.exit(0);
 };

@@ -13,8 +13,8 @@ const SMALL_REQUEST = 'small';
 
 const { file, network, port, server, client, shutdown } = await serveFile(RANGE_BYTES);
 const requests: { readonly connection: ConnectionId; readonly payload: string }[] = [];
-server.whenOpen = (connection) => network.setCredits(connection, 100);
-server.whenFrame = (connection) => {
+server.onOpenHook = (connection) => network.setCredits(connection, 100);
+server.onFrameHook = (connection) => {
   requests.push({ connection, payload: String(server.frames.at(-1)?.bytes) });
   if (requests.length < 2) return;
   // Queue the large response first.
@@ -29,8 +29,8 @@ server.whenFrame = (connection) => {
     );
   }
 };
-client.whenOpen = (connection) => network.setCredits(connection, 100);
-client.whenFrame = () => {
+client.onOpenHook = (connection) => network.setCredits(connection, 100);
+client.onFrameHook = () => {
   if (client.frames.length < 2) return;
   shutdown();
 };

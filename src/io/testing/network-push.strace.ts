@@ -16,9 +16,9 @@ const respond = (): void => {
   const body = isRange ? [file.lease(0, RANGE_BYTES), Buffer.from('end')] : [Buffer.from('done')];
   network.send(server.opened[0] as number, [prefix, ...body]);
 };
-client.whenOpen = (connection) => network.setCredits(connection, 100);
-server.whenOpen = respond;
-client.whenFrame = () => {
+client.onOpenHook = (connection) => network.setCredits(connection, 100);
+server.onOpenHook = respond;
+client.onFrameHook = () => {
   if (client.frames.length <= RANGES) respond();
   else shutdown();
 };

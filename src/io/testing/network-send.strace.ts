@@ -6,15 +6,15 @@ import { limits } from './network-fixture.ts';
 import { serveFile } from './strace-fixture.ts';
 
 const { file, network, port, server, client, shutdown } = await serveFile(1 << 20);
-client.whenOpen = (connection) => network.setCredits(connection, 100);
-server.whenOpen = (connection) => {
+client.onOpenHook = (connection) => network.setCredits(connection, 100);
+server.onOpenHook = (connection) => {
   for (const lengthBytes of [...Array.from({ length: 10 }, () => 4096), 1 << 20, 1 << 20, 1 << 20, 1 << 20]) {
     const prefix = Buffer.alloc(4);
     prefix.writeInt32BE(lengthBytes);
     network.send(connection, [prefix, file.lease(0, lengthBytes)]);
   }
 };
-client.whenFrame = () => {
+client.onFrameHook = () => {
   if (client.frames.length < 14) return;
   shutdown();
 };

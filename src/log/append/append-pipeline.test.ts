@@ -51,7 +51,7 @@ suite('append pipeline', () => {
       errorName(log.read(1, { maxBytes: 100, upperBoundOffset: 10, minOneBatch: true }).errorCode),
       'OFFSET_OUT_OF_RANGE',
     );
-    harness.whenIdle(log);
+    harness.waitUntilIdle(log);
     assert.equal(sent.outcome?.endOffset, 2);
     assert.equal(readAll(log).length, 2);
   });
@@ -82,7 +82,7 @@ suite('append pipeline', () => {
     harness.manager?.uncork();
     assert.equal(writes(), 1);
     for (let i = 0; i < 10; i++) sent.push(send(harness, log, harness.batch(1)));
-    harness.whenIdle(log);
+    harness.waitUntilIdle(log);
     assert.equal(writes(), 2);
     assert.deepEqual(
       sent.map((append) => append.outcome?.baseOffset),
@@ -161,7 +161,7 @@ suite('append pipeline', () => {
     const pathPrefix = log.segments[0]?.file.path ?? '';
     const clearFault = harness.disk.faults.add({ operation: 'append', pathPrefix, code: 'ENOSPC', times: 1 });
     const sent = Array.from({ length: 5 }, () => send(harness, log, harness.batch(2)));
-    harness.whenIdle(log);
+    harness.waitUntilIdle(log);
     clearFault();
     for (const append of sent) assert.equal(errorName(append.outcome?.errorCode ?? 0), 'KAFKA_STORAGE_ERROR');
     assert.equal(log.logEndOffset, 2);

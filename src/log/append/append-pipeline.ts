@@ -54,7 +54,7 @@ export interface AppendHost {
    * Applies a written batch to the indexes, leader epochs, producer state, tail cache and log end offset.
    * @param hasReservation false for replicated batches, which have no producer state reservation
    */
-  publishBatch(segment: Segment, batch: BatchView, reserved: boolean): void;
+  publishBatch(segment: Segment, batch: BatchView, hasReservation: boolean): void;
   /** Called after a group of appends has been published. */
   onPublished(): void;
   /** Called when the in-memory state of the log may be inconsistent. */
@@ -421,9 +421,9 @@ export class AppendPipeline implements GatedPipeline {
     const group = this.#inFlight;
     const view = this.#view;
     for (const entry of group) {
-      const reserved = entry.request.origin !== 'replica';
+      const hasReservation = entry.request.origin !== 'replica';
       for (let position = entry.start; position < entry.end; position += view.sizeBytes) {
-        this.#host.publishBatch(segment, view.at(entry.buffer, position), reserved);
+        this.#host.publishBatch(segment, view.at(entry.buffer, position), hasReservation);
       }
       assert(this.#host.logEndOffset === entry.endOffset, 'an append must end at its reserved end offset');
       view.release();

@@ -9,7 +9,7 @@ import type { AppendHost } from './append-pipeline.ts';
 import type { PendingAppend } from './pending-append.ts';
 import type { LogCore } from '../log-core.ts';
 import type { LogFlusher } from '../flush/log-flusher.ts';
-import { type RollParams, MAX_RELATIVE, shouldRoll } from '../segment/roll-policy.ts';
+import { type RollParams, MAX_INDEX_VALUE, shouldRoll } from '../segment/roll-policy.ts';
 import { createSegment, type Segment } from '../segment/segment.ts';
 import { isReadOnly, isResourceExhausted } from '../disk-errors.ts';
 
@@ -55,13 +55,13 @@ export class LogWriter implements AppendHost {
     if (!shouldRoll(segments.active, rollParamsOf(entry), config, scanner)) return segments.active;
     // Start the new segment at the log end offset if possible, so that recovery can distinguish a lost tail
     // from compaction.
-    const fitsIndex = entry.endOffset - 1 - offsets.end <= MAX_RELATIVE;
+    const fitsIndex = entry.endOffset - 1 - offsets.end <= MAX_INDEX_VALUE;
     return this.roll(fitsIndex ? offsets.end : entry.baseOffset, entry.request.nowMs);
   }
 
   hasRoom(segment: Segment, pendingBytes: number, entry: PendingAppend): boolean {
     const { config, scanner } = this.#core;
-    const limitBytes = Math.min(config.segmentBytes, MAX_RELATIVE);
+    const limitBytes = Math.min(config.segmentBytes, MAX_INDEX_VALUE);
     if (segment.sizeBytes + pendingBytes + entry.sizeBytes > limitBytes) return false;
     return !shouldRoll(segment, rollParamsOf(entry), config, scanner);
   }
@@ -115,7 +115,7 @@ export class LogWriter implements AppendHost {
     const { config, logger } = this.#core;
     if (!config.preallocate) return;
     try {
-      segment.preallocate(Math.min(config.segmentBytes, MAX_RELATIVE));
+      segment.preallocate(Math.min(config.segmentBytes, MAX_INDEX_VALUE));
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       logger.warn('Failed to preallocate segment; it will grow on demand', {
@@ -140,7 +140,7 @@ export class LogWriter implements AppendHost {
     });
   };
 
-  publishBatch(segment: Segment, batch: BatchView, reserved: boolean): void {
+  publishBatch(segment: Segment, batch: BatchView, hasReservation: boolean): void {
     if (batch.magic !== CURRENT_MAGIC) return this.#publishLegacy(segment, batch);
     const { offsets, config, tail, epochs } = this.#core;
     const { baseOffset, endOffset, sizeBytes } = batch;
@@ -160,7 +160,7 @@ export class LogWriter implements AppendHost {
     this.#core.positionCache.onAppended(segment, baseOffset, position, sizeBytes);
     if (batch.partitionLeaderEpoch !== epochs.latestEpoch)
       epochs.assign(batch.partitionLeaderEpoch, baseOffset);
-    if (batch.hasProducerId) this.#publishProducer(segment, batch, reserved);
+    if (batch.hasProducerId) this.#publishProducer(segment, batch, hasReservation);
     // A follower copies its leader's gaps. Record them, so that recovery does not mistake them for
     // corruption.
     if (baseOffset > offsets.end && !config.cleanupPolicy.includes('compact'))
@@ -183,10 +183,10 @@ export class LogWriter implements AppendHost {
     offsets.end = lastOffset + 1;
   }
 
-  #publishProducer(segment: Segment, batch: BatchView, reserved: boolean): void {
+  #publishProducer(segment: Segment, batch: BatchView, hasReservation: boolean): void {
     const { producers } = this.#core;
     const marker = readTransactionMarker(batch);
-    const aborted = reserved ? producers.publish(batch, marker) : producers.apply(batch, marker);
+    const aborted = hasReservation ? producers.publish(batch, marker) : producers.apply(batch, marker);
     if (aborted !== null) segment.addAborted(aborted);
   }
 

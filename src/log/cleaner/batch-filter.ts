@@ -68,13 +68,13 @@ export function* decompressRecords(
   compute: Compute,
 ): Steps<{ readonly buffer: Buffer; readonly start: number; readonly end: number }> {
   const { buffer, start, codec, sizeBytes } = batch;
-  const from = start + BATCH_HEADER_BYTES;
+  const recordsStart = start + BATCH_HEADER_BYTES;
   const end = start + sizeBytes;
   if (!isCrcValid(compute, buffer, start, sizeBytes)) throw corruptBatchError(batch, 'invalid CRC');
-  if (codec === 0) return { buffer, start: from, end };
+  if (codec === 0) return { buffer, start: recordsStart, end };
   if (!isKnownCodec(codec)) throw corruptBatchError(batch, `unknown compression codec ${codec}`);
   const block = yield* awaitBytes((done) =>
-    compute.decompress(codec, buffer, from, end, BLOCK_BUDGET_BYTES, done),
+    compute.decompress(codec, buffer, recordsStart, end, BLOCK_BUDGET_BYTES, done),
   );
   if (block instanceof Error) throw corruptBatchError(batch, block.message);
   return { buffer: block, start: 0, end: block.length };
@@ -144,35 +144,35 @@ function* selectRecords(batch: BatchView, rules: FilterRules, compute: Compute):
   const cursor = new RecordCursor().reset(block.buffer, block.start, block.end);
   const parts: Buffer[] = [];
   // The current run of adjacent retained records is `[runStart, runEnd)`.
-  let from = -1;
-  let to = -1;
-  let read = 0;
+  let runStart = -1;
+  let runEnd = -1;
+  let recordsRead = 0;
   let count = 0;
   let hasTombstone = false;
   let maxDelta = Number.NEGATIVE_INFINITY;
-  let isWide = false;
+  let hasWideDelta = false;
   while (cursor.next()) {
     if (rules.shouldRetain(cursor, baseOffset + cursor.offsetDelta, horizonMs)) {
       count++;
       if (cursor.valueStart < 0) hasTombstone = true;
-      if (cursor.wideTimestampDelta !== null) isWide = true;
+      if (cursor.wideTimestampDelta !== null) hasWideDelta = true;
       if (cursor.timestampDelta > maxDelta) maxDelta = cursor.timestampDelta;
-      if (to !== cursor.recordStart) {
-        if (from >= 0) parts.push(block.buffer.subarray(from, to));
-        from = cursor.recordStart;
+      if (runEnd !== cursor.recordStart) {
+        if (runStart >= 0) parts.push(block.buffer.subarray(runStart, runEnd));
+        runStart = cursor.recordStart;
       }
-      to = cursor.recordEnd;
+      runEnd = cursor.recordEnd;
     }
-    if (++read % RECORDS_PER_STEP === 0) yield;
+    if (++recordsRead % RECORDS_PER_STEP === 0) yield;
   }
-  if (cursor.corrupt || read !== recordCount) throw corruptBatchError(batch, 'malformed records');
-  if (from >= 0) parts.push(block.buffer.subarray(from, to));
+  if (cursor.corrupt || recordsRead !== recordCount) throw corruptBatchError(batch, 'malformed records');
+  if (runStart >= 0) parts.push(block.buffer.subarray(runStart, runEnd));
   const base = batch.buffer.readBigInt64BE(batch.start + BatchField.baseTimestamp);
   return {
     parts,
     count,
     hasTombstone,
-    maxTimestamp: count === 0 || isWide ? null : base + BigInt(maxDelta),
+    maxTimestamp: count === 0 || hasWideDelta ? null : base + BigInt(maxDelta),
   };
 }
 
@@ -192,7 +192,7 @@ function* shiftTimestamps(block: Buffer, shift: bigint): Steps<Buffer<ArrayBuffe
   // A varlong takes at most 10 bytes.
   const scratch = Buffer.alloc(10);
   let position = 0;
-  let read = 0;
+  let recordsRead = 0;
   while (cursor.next()) {
     const delta = (cursor.wideTimestampDelta ?? BigInt(cursor.timestampDelta)) + shift;
     const remainingBytes = cursor.recordEnd - cursor.offsetDeltaStart;
@@ -204,7 +204,7 @@ function* shiftTimestamps(block: Buffer, shift: bigint): Steps<Buffer<ArrayBuffe
     out[position++] = attributesOf(cursor);
     position += scratch.copy(out, position, 0, deltaBytes);
     position += block.copy(out, position, cursor.offsetDeltaStart, cursor.recordEnd);
-    if (++read % RECORDS_PER_STEP === 0) yield;
+    if (++recordsRead % RECORDS_PER_STEP === 0) yield;
   }
   return out.subarray(0, position);
 }

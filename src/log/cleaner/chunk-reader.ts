@@ -31,25 +31,25 @@ export class ChunkReader {
   magic = CURRENT_MAGIC;
   readonly #disk: Disk;
   readonly #defaultBuffer: Buffer;
-  readonly #check: () => void;
+  readonly #checkUsable: () => void;
   #file: DiskFile | null = null;
   /** File position of the start of the chunk. */
   #position = 0;
   /** File position at which reading stops. */
   #end = 0;
   /** Position of the next batch in `buffer`. */
-  #next = 0;
-  #filled = 0;
+  #nextStart = 0;
+  #filledBytes = 0;
 
   /**
    * @param bufferBytes the chunk size; a larger batch is read into a separate buffer
    * @param checkUsable called before each file access; throws if the file must no longer be used
    */
-  constructor(disk: Disk, bufferBytes: number, check: () => void) {
+  constructor(disk: Disk, bufferBytes: number, checkUsable: () => void) {
     this.#disk = disk;
     this.#defaultBuffer = Buffer.allocUnsafeSlow(Math.max(bufferBytes, BATCH_HEADER_BYTES));
     this.buffer = this.#defaultBuffer;
-    this.#check = check;
+    this.#checkUsable = checkUsable;
   }
 
   /** Starts reading `[position, end)` of `file`. `position` must be a batch boundary. */
@@ -57,13 +57,13 @@ export class ChunkReader {
     this.#file = file;
     this.#position = position;
     this.#end = end;
-    this.#next = 0;
-    this.#filled = 0;
+    this.#nextStart = 0;
+    this.#filledBytes = 0;
   }
 
   /** Bytes read by the last `fill`. */
   get filledBytes(): number {
-    return this.#filled;
+    return this.#filledBytes;
   }
 
   /**
@@ -71,19 +71,19 @@ export class ChunkReader {
    * @throws DiskError, UncleanableLogError, or any error from `checkUsable`
    */
   *fill(): Steps<boolean> {
-    this.#position += this.#next;
-    this.#next = 0;
-    this.#filled = 0;
+    this.#position += this.#nextStart;
+    this.#nextStart = 0;
+    this.#filledBytes = 0;
     const available = this.#end - this.#position;
     if (available === 0) return false;
     this.buffer = this.#defaultBuffer;
     yield* this.#read(Math.min(available, this.#defaultBuffer.length));
-    const sizeBytes = this.#filled < HEADER_BYTES_TO_MAGIC ? 0 : this.#sizeAt(0);
+    const sizeBytes = this.#filledBytes < HEADER_BYTES_TO_MAGIC ? 0 : this.#sizeAt(0);
     if (sizeBytes === 0 || sizeBytes > available) throw this.#corruptBatchError();
-    if (sizeBytes > this.#filled) {
+    if (sizeBytes > this.#filledBytes) {
       this.buffer = Buffer.allocUnsafeSlow(sizeBytes);
       yield* this.#read(sizeBytes);
-      if (this.#filled < sizeBytes) throw this.#corruptBatchError();
+      if (this.#filledBytes < sizeBytes) throw this.#corruptBatchError();
     }
     return true;
   }
@@ -93,15 +93,15 @@ export class ChunkReader {
    * UncleanableLogError
    */
   next(): boolean {
-    const start = this.#next;
-    if (this.#filled - start < HEADER_BYTES_TO_MAGIC) return false;
+    const start = this.#nextStart;
+    if (this.#filledBytes - start < HEADER_BYTES_TO_MAGIC) return false;
     const sizeBytes = this.#sizeAt(start);
     if (sizeBytes === 0) throw this.#corruptBatchError();
-    if (start + sizeBytes > this.#filled) return false;
+    if (start + sizeBytes > this.#filledBytes) return false;
     this.start = start;
     this.sizeBytes = sizeBytes;
     this.magic = this.buffer.readInt8(start + BatchField.magic);
-    this.#next = start + sizeBytes;
+    this.#nextStart = start + sizeBytes;
     this.view.at(this.buffer, start);
     return true;
   }
@@ -117,10 +117,10 @@ export class ChunkReader {
   *#read(lengthBytes: number): Steps<void> {
     const file = this.#file as DiskFile;
     for (let attempt = 0; ; attempt++) {
-      this.#check();
+      this.#checkUsable();
       const read = (): number => file.read(this.#position, this.buffer, 0, lengthBytes);
       try {
-        this.#filled = attempt < MAX_COLD_READS ? this.#disk.nonBlocking(read) : read();
+        this.#filledBytes = attempt < MAX_COLD_READS ? this.#disk.nonBlocking(read) : read();
         return;
       } catch (error) {
         if (!(error instanceof ColdRead)) throw error;
@@ -130,7 +130,7 @@ export class ChunkReader {
   }
 
   #corruptBatchError(): UncleanableLogError {
-    const position = this.#position + this.#next;
+    const position = this.#position + this.#nextStart;
     return new UncleanableLogError(
       `Incomplete or malformed batch at position ${position} of ${this.#file?.path}`,
     );

@@ -19,8 +19,8 @@ export class CleanedTransactions {
    */
   #upcoming: AbortedTransaction[] = [];
   #next = 0;
-  readonly #aborted = new Map<number, OngoingAbortedTransaction>();
-  readonly #committed = new Set<number>();
+  readonly #ongoingAborted = new Map<number, OngoingAbortedTransaction>();
+  readonly #ongoingCommitted = new Set<number>();
   readonly #onRetained: (aborted: AbortedTransaction) => void;
 
   /**
@@ -42,9 +42,9 @@ export class CleanedTransactions {
     this.#advanceTo(batch.lastOffset);
     if (!batch.isTransactional) return false;
     const { producerId } = batch;
-    const ongoing = this.#aborted.get(producerId);
+    const ongoing = this.#ongoingAborted.get(producerId);
     if (ongoing === undefined) {
-      this.#committed.add(producerId);
+      this.#ongoingCommitted.add(producerId);
       return false;
     }
     ongoing.isSeen = true;
@@ -63,9 +63,9 @@ export class CleanedTransactions {
     if (marker === null) return false;
     const { producerId } = batch;
     // The producer is in the set only if a batch of the committed transaction is still in the log.
-    if (marker.type === 'COMMIT') return !this.#committed.delete(producerId);
-    const ongoing = this.#aborted.get(producerId);
-    this.#aborted.delete(producerId);
+    if (marker.type === 'COMMIT') return !this.#ongoingCommitted.delete(producerId);
+    const ongoing = this.#ongoingAborted.get(producerId);
+    this.#ongoingAborted.delete(producerId);
     // No batch of the aborted transaction was seen, so it can also be dropped from the transaction index.
     if (ongoing?.isSeen !== true) return true;
     this.#onRetained(ongoing.aborted);
@@ -79,8 +79,8 @@ export class CleanedTransactions {
       next !== undefined && next.firstOffset <= offset;
       next = this.#upcoming[++this.#next]
     ) {
-      if (!this.#aborted.has(next.producerId))
-        this.#aborted.set(next.producerId, { aborted: next, isSeen: false });
+      if (!this.#ongoingAborted.has(next.producerId))
+        this.#ongoingAborted.set(next.producerId, { aborted: next, isSeen: false });
     }
   }
 }

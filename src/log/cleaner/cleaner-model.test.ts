@@ -114,7 +114,7 @@ class ModelRun {
       timestampMs,
       producerId: transactional ? producer.id : -1,
     }));
-    this.#history.write(baseOffset, written, transactional);
+    this.#history.recordBatch(baseOffset, written, transactional);
   }
 
   produce(): void {
@@ -126,7 +126,7 @@ class ModelRun {
   }
 
   endTransaction(): void {
-    const producerId = this.#history.openTransaction();
+    const producerId = this.#history.findOpenTransaction();
     if (producerId === null) return;
     const aborted = this.random.below(2) === 0;
     const marker = buildControlBatch(

@@ -112,19 +112,19 @@ export class CleaningPass {
     stats.onMapCompleted(this.#map.utilization, this.#core.resources.environment.clock.monotonicMs());
     // Rewrite every segment that starts below the end of the map, but never the active segment.
     const count = segments.floor(endOffset - 1) + 1;
-    const cleaned = segments.all().slice(0, Math.min(count, segments.count - 1));
-    const groups = groupSegments(cleaned, {
+    const toClean = segments.all().slice(0, Math.min(count, segments.count - 1));
+    const groups = groupSegments(toClean, {
       segmentBytes: config.segmentBytes,
       indexBytes: config.indexSizeMaxBytes,
-      endOffset: segments.at(cleaned.length)?.baseOffset ?? endOffset,
+      endOffset: segments.at(toClean.length)?.baseOffset ?? endOffset,
     });
     let output: CleanedSegment | null = null;
-    const tracker = new CleanedTransactions((aborted) => output?.segment.addAborted(aborted));
+    const transactions = new CleanedTransactions((aborted) => output?.segment.addAborted(aborted));
     for (const group of groups) {
       this.#checkNotAborted();
       output = new CleanedSegment(this.#core, group as [Segment, ...Segment[]]);
       try {
-        yield* this.#cleanGroup(group, output, tracker);
+        yield* this.#cleanGroup(group, output, transactions);
       } catch (error) {
         this.#discard(output.segment);
         throw error;

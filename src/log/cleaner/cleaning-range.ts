@@ -32,32 +32,32 @@ export function needsCleaning(range: CleaningRange, minRatio: number): boolean {
 export function cleaningRange(core: LogCore, nowMs: number): CleaningRange {
   const { segments, offsets, config, lastStableOffset } = core;
   const all = segments.all();
-  const isValid = offsets.cleaned >= offsets.start && offsets.cleaned <= offsets.end;
-  const firstDirtyOffset = isValid ? offsets.cleaned : offsets.start;
-  const firstDirty = Math.max(segments.floor(firstDirtyOffset), 0);
-  let end = Math.min(segments.count - 1, Math.max(segments.floor(lastStableOffset), 0));
+  const isCheckpointInRange = offsets.cleaned >= offsets.start && offsets.cleaned <= offsets.end;
+  const firstDirtyOffset = isCheckpointInRange ? offsets.cleaned : offsets.start;
+  const firstDirtyIndex = Math.max(segments.floor(firstDirtyOffset), 0);
+  let endIndex = Math.min(segments.count - 1, Math.max(segments.floor(lastStableOffset), 0));
   // Stop at the first segment that has a record newer than `min.compaction.lag.ms`.
-  for (let i = firstDirty; i < end; i++) {
+  for (let i = firstDirtyIndex; i < endIndex; i++) {
     if (
       config.minCompactionLagMs > 0 &&
       largestTimestamp(all[i] as Segment) > nowMs - config.minCompactionLagMs
     )
-      end = i;
+      endIndex = i;
   }
   let cleanBytes = 0;
   let cleanableBytes = 0;
   for (let i = 0; i < segments.count; i++) {
     const { baseOffset, sizeBytes } = all[i] as Segment;
     if (baseOffset < firstDirtyOffset) cleanBytes += sizeBytes;
-    if (i >= firstDirty && i < end) cleanableBytes += sizeBytes;
+    if (i >= firstDirtyIndex && i < endIndex) cleanableBytes += sizeBytes;
   }
-  const firstUncleanableOffset = Math.max((all[end] as Segment).baseOffset, firstDirtyOffset);
+  const firstUncleanableOffset = Math.max((all[endIndex] as Segment).baseOffset, firstDirtyOffset);
   return {
     firstDirtyOffset,
     firstUncleanableOffset,
     cleanBytes,
     cleanableBytes: firstUncleanableOffset > firstDirtyOffset ? cleanableBytes : 0,
-    overdueMs: overdueMs(core, firstDirty, nowMs),
+    overdueMs: overdueMs(core, firstDirtyIndex, nowMs),
   };
 }
 
@@ -66,11 +66,11 @@ function largestTimestamp(segment: Segment): number {
 }
 
 /** See `CleaningRange.overdueMs`. A segment's age is that of its first batch. */
-function overdueMs({ segments, config, scanner }: LogCore, firstDirty: number, nowMs: number): number {
+function overdueMs({ segments, config, scanner }: LogCore, firstDirtyIndex: number, nowMs: number): number {
   const deadlineMs = nowMs - config.maxCompactionLagMs;
   if (deadlineMs < 0) return 0;
   let overdue = 0;
-  for (let i = firstDirty; i < segments.count - 1; i++) {
+  for (let i = firstDirtyIndex; i < segments.count - 1; i++) {
     const firstTimestampMs = (segments.at(i) as Segment).firstBatchTimestamp(scanner);
     if (firstTimestampMs > 0) overdue = Math.max(overdue, deadlineMs - firstTimestampMs);
   }

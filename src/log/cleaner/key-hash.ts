@@ -41,7 +41,7 @@ export class KeyHash {
   #initialize(): void {
     const key = this.#key;
     const v = this.#v;
-    for (let i = 0; i < 8; i++) v[i] = (key[i & 3] as number) ^ (INITIAL[i] as number);
+    for (let i = 0; i < 8; i++) v[i] = (key[i & 3] as number) ^ (INITIAL_STATE[i] as number);
     v[2] = (v[2] as number) ^ 0xee;
   }
 
@@ -62,7 +62,7 @@ export class KeyHash {
 }
 
 /** SipHash's initialization constants: "somepseudorandomlygeneratedbytes" in ASCII. */
-const INITIAL = new Int32Array([
+const INITIAL_STATE = new Int32Array([
   0x70736575, 0x736f6d65, 0x6e646f6d, 0x646f7261, 0x6e657261, 0x6c796765, 0x79746573, 0x74656462,
 ]);
 

@@ -50,7 +50,7 @@ export const DEFAULT_CLEANER_SETTINGS: CleanerSettings = {
 export interface CleanableLogs {
   all(): Iterable<PartitionLog>;
   /** Returns false if the log must be skipped, such as while it is being moved to another directory. */
-  mayClean(log: PartitionLog): boolean;
+  canClean(log: PartitionLog): boolean;
   /** Called after a pass, to checkpoint its progress. */
   onCleaned(log: PartitionLog): void;
 }
@@ -99,7 +99,7 @@ export class LogCleaner {
   readonly #retries = new WeakMap<PartitionLog, { readonly atMs: number; readonly backoffMs: number }>();
   readonly #timers = new Set<TimerHandle>();
   /** Number of cleaners that are currently running rather than backing off. */
-  #running = 0;
+  #runningCount = 0;
   #onStopped: (() => void) | null = null;
   #isStarted = false;
   #isStopped = false;
@@ -146,7 +146,11 @@ export class LogCleaner {
 
   /** Schedules cleaners until the configured number are running or backing off. */
   #scheduleCleaners(): void {
-    while (this.#isStarted && !this.#isStopped && this.#running + this.#timers.size < this.#settings.threads)
+    while (
+      this.#isStarted &&
+      !this.#isStopped &&
+      this.#runningCount + this.#timers.size < this.#settings.threads
+    )
       this.#scheduleAfterBackoff();
   }
 
@@ -155,7 +159,7 @@ export class LogCleaner {
     this.#isStopped = true;
     for (const timer of this.#timers) this.#environment.clock.cancel(timer);
     this.#timers.clear();
-    if (this.#running === 0) done();
+    if (this.#runningCount === 0) done();
     else this.#onStopped = done;
   }
 
@@ -190,10 +194,10 @@ export class LogCleaner {
   }
 
   #run(steps: Steps<void>, done: (error: unknown) => void): void {
-    this.#running++;
+    this.#runningCount++;
     runSteps(this.#environment.clock, steps, (error) => {
-      this.#running--;
-      if (this.#onStopped !== null && this.#running === 0) this.#onStopped();
+      this.#runningCount--;
+      if (this.#onStopped !== null && this.#runningCount === 0) this.#onStopped();
       this.#scheduleCleaners();
       done(error);
     });
@@ -234,7 +238,7 @@ export class LogCleaner {
 
   /** The loop of one cleaner. Ends when no log is due, on shutdown, or when `threads` has been lowered. */
   *#cleanAll(): Steps<void> {
-    while (this.#running <= this.#settings.threads) {
+    while (this.#runningCount <= this.#settings.threads) {
       const candidate = yield* this.#findDirtiestLog();
       if (candidate === null || this.#isStopped) return;
       this.#inProgress.add(candidate.log);
@@ -284,7 +288,7 @@ export class LogCleaner {
       !this.#inProgress.has(log) &&
       !this.#uncleanable.has(log) &&
       (this.#retries.get(log)?.atMs ?? 0) <= this.#environment.clock.monotonicMs() &&
-      this.#logs.mayClean(log)
+      this.#logs.canClean(log)
     );
   }
 
@@ -311,7 +315,7 @@ export class LogCleaner {
         bufferBytes: Math.min(Math.floor(ioBufferBytes / threads / 2), MAX_BUFFER_BYTES),
         throttle: this.#throttle,
         stats,
-        isStopped: () => this.#isStopped || !this.#logs.mayClean(log),
+        isStopped: () => this.#isStopped || !this.#logs.canClean(log),
       });
       const tookMs = clock.monotonicMs() - stats.startedMs;
       this.#lastPass = [stats, tookMs];

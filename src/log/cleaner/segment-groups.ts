@@ -1,5 +1,5 @@
 import { OFFSET_ENTRY_BYTES } from '../index/offset-index.ts';
-import { MAX_RELATIVE } from '../segment/roll-policy.ts';
+import { MAX_INDEX_VALUE } from '../segment/roll-policy.ts';
 import type { Segment } from '../segment/segment.ts';
 import { TIME_ENTRY_BYTES } from '../index/time-index.ts';
 
@@ -19,7 +19,7 @@ export function groupSegments(segments: readonly Segment[], limits: GroupLimits)
   let offsetIndexBytes = 0;
   let timeIndexBytes = 0;
   for (const [i, segment] of segments.entries()) {
-    const end = segments[i + 1]?.baseOffset ?? limits.endOffset;
+    const endOffset = segments[i + 1]?.baseOffset ?? limits.endOffset;
     sizeBytes += segment.sizeBytes;
     offsetIndexBytes += segment.offsetIndex.count * OFFSET_ENTRY_BYTES;
     timeIndexBytes += segment.timeIndex.count * TIME_ENTRY_BYTES;
@@ -27,7 +27,7 @@ export function groupSegments(segments: readonly Segment[], limits: GroupLimits)
       sizeBytes <= limits.segmentBytes &&
       offsetIndexBytes <= limits.indexBytes &&
       timeIndexBytes <= limits.indexBytes &&
-      end - 1 - (group[0]?.baseOffset ?? segment.baseOffset) <= MAX_RELATIVE;
+      endOffset - 1 - (group[0]?.baseOffset ?? segment.baseOffset) <= MAX_INDEX_VALUE;
     if (group.length > 0 && !fits) {
       groups.push(group);
       group = [];

@@ -29,16 +29,21 @@ interface CheckpointKind {
   readonly field: keyof CheckpointedOffsets;
 }
 
-const RECOVERY_POINTS: CheckpointKind = { file: RECOVERY_POINT_FILE, field: 'recoveryPoint' };
-const LOG_STARTS: CheckpointKind = { file: LOG_START_FILE, field: 'logStartOffset' };
-const HIGH_WATERMARKS: CheckpointKind = { file: HIGH_WATERMARK_FILE, field: 'highWatermark' };
-const CLEANED: CheckpointKind = { file: CLEANER_FILE, field: 'cleaned' };
-const ALL_CHECKPOINTS = [RECOVERY_POINTS, LOG_STARTS, HIGH_WATERMARKS, CLEANED];
+const RECOVERY_POINT_CHECKPOINT: CheckpointKind = { file: RECOVERY_POINT_FILE, field: 'recoveryPoint' };
+const LOG_START_CHECKPOINT: CheckpointKind = { file: LOG_START_FILE, field: 'logStartOffset' };
+const HIGH_WATERMARK_CHECKPOINT: CheckpointKind = { file: HIGH_WATERMARK_FILE, field: 'highWatermark' };
+const CLEANER_CHECKPOINT: CheckpointKind = { file: CLEANER_FILE, field: 'cleaned' };
+const ALL_CHECKPOINTS = [
+  RECOVERY_POINT_CHECKPOINT,
+  LOG_START_CHECKPOINT,
+  HIGH_WATERMARK_CHECKPOINT,
+  CLEANER_CHECKPOINT,
+];
 const KINDS = {
-  recoveryPoints: RECOVERY_POINTS,
-  logStarts: LOG_STARTS,
-  highWatermarks: HIGH_WATERMARKS,
-  cleaned: CLEANED,
+  recoveryPoints: RECOVERY_POINT_CHECKPOINT,
+  logStarts: LOG_START_CHECKPOINT,
+  highWatermarks: HIGH_WATERMARK_CHECKPOINT,
+  cleaned: CLEANER_CHECKPOINT,
 };
 
 interface Job {
@@ -97,7 +102,7 @@ export class DirectoryCheckpoints {
     this.#environment.clock.defer(() => {
       const waiters = this.#logStartWaiters.splice(0);
       this.#enqueue({
-        files: [LOG_STARTS],
+        files: [LOG_START_CHECKPOINT],
         completesResets: false,
         done: (error) => waiters.forEach((waiter) => waiter(error)),
       });
@@ -223,7 +228,7 @@ export class DirectoryCheckpoints {
     const logs = this.#logs();
     for (let i = 0; i < logs.length; i++) {
       const log = logs[i] as PartitionLog;
-      const offset = log.offsets.checkpointable[field];
+      const offset = log.offsets.safeToCheckpoint[field];
       if (needsEntry(log, field, offset)) {
         entries.push({ topic: log.topic, partition: log.partition, offset });
         // Until the write completes, a restart may find either the old or the new value.

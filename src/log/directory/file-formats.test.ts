@@ -164,10 +164,10 @@ suite('files written by Kafka', () => {
       ],
     );
     const ours = TimeIndex.create(disk, '/ours', 1000);
-    ours.maybeAppend(index.highAt(0), index.lowAt(0), 1005);
+    ours.maybeAppend(index.timestampHighAt(0), index.timestampLowAt(0), 1005);
     // Ignored, because the timestamp has not increased.
-    ours.maybeAppend(index.highAt(0), index.lowAt(0), 1050);
-    ours.maybeAppend(index.highAt(1), index.lowAt(1), 1100);
+    ours.maybeAppend(index.timestampHighAt(0), index.timestampLowAt(0), 1050);
+    ours.maybeAppend(index.timestampHighAt(1), index.timestampLowAt(1), 1100);
     ours.table.persist((error) => assert.equal(error, null));
     assert.deepEqual(disk.readFile('/ours'), bytes);
   });

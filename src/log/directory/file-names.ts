@@ -97,15 +97,15 @@ export function futureDirectoryName(topic: string, partition: number, random: Ra
 /** Returns null if `name` is not a partition directory name. */
 export function parsePartitionDirectory(name: string): PartitionDirectory | null {
   // Fast path: most names end with the partition number.
-  const marked = /\d$/.test(name) ? null : /^(.+)\.[0-9a-f]{32}-(delete|stray|future)$/.exec(name);
-  const plain = marked?.[1] ?? name;
-  const dash = plain.lastIndexOf('-');
-  const digits = plain.slice(dash + 1);
+  const suffixMatch = /\d$/.test(name) ? null : /^(.+)\.[0-9a-f]{32}-(delete|stray|future)$/.exec(name);
+  const baseName = suffixMatch?.[1] ?? name;
+  const dash = baseName.lastIndexOf('-');
+  const digits = baseName.slice(dash + 1);
   // The partition number must fit an int32.
   if (dash <= 0 || !/^\d{1,10}$/.test(digits) || Number(digits) > 0x7fffffff) return null;
   return {
-    topic: plain.slice(0, dash),
+    topic: baseName.slice(0, dash),
     partition: Number(digits),
-    state: (marked?.[2] as 'delete' | 'stray' | 'future' | undefined) ?? 'live',
+    state: (suffixMatch?.[2] as 'delete' | 'stray' | 'future' | undefined) ?? 'live',
   };
 }

@@ -34,7 +34,7 @@ export class LogDirectory {
    * Whether an individual log has gone offline. The shutdown is then treated as unclean, so that the log is
    * recovered and the controller does not assume that it has every committed record.
    */
-  hasBrokenLog = false;
+  hasFailedLog = false;
   readonly #lock: DiskLock;
   #offlineCause: Error | null = null;
   readonly #listeners = new Set<(cause: Error) => void>();

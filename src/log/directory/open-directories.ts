@@ -34,7 +34,7 @@ export interface OpenDirectoriesOptions {
   /** The ID for a new cluster. Random by default. */
   readonly newClusterId?: string | null;
   /** Whether to format unformatted directories (development profile) instead of rejecting them. */
-  readonly formatBlank: boolean;
+  readonly formatIfBlank: boolean;
   /**
    * The only directory whose failure is fatal; others are opened offline after a disk error. If omitted, any
    * failure is fatal.
@@ -95,7 +95,7 @@ function* openAll(
   const clusterId = checkOwnership(metas, options) ?? options.newClusterId ?? randomUuid(random);
   const directories: LogDirectory[] = [];
   for (const [path, meta] of metas) {
-    if (meta === null && !options.formatBlank) throw notFormattedError(path, 'it has no meta.properties');
+    if (meta === null && !options.formatIfBlank) throw notFormattedError(path, 'it has no meta.properties');
     const directoryId = meta?.directoryId ?? randomUuid(random);
     if (meta?.directoryId === null)
       environment.logger.warn('meta.properties has no directory.id; generating one', {
@@ -113,7 +113,7 @@ function* openAll(
         if (error !== null) throw error;
       }
       const marker = yield* consumeCleanShutdownMarker(environment, path);
-      const isRebooted = !marker.hadCleanShutdown && mayHaveLostWrites(disk, path);
+      const wasRebooted = !marker.hadCleanShutdown && mayHaveLostWrites(disk, path);
       // After a crash, the previous boot ID must be kept until the logs are recovered.
       if (meta === null || marker.hadCleanShutdown) yield* recordBootId(environment, path);
       const properties: DirectoryProperties = {
@@ -121,7 +121,7 @@ function* openAll(
         directoryId,
         clusterId,
         ...marker,
-        mayHaveLostWrites: isRebooted,
+        mayHaveLostWrites: wasRebooted,
       };
       const directory = new LogDirectory(properties, locks.get(path) as DiskLock);
       directory.listing = new DirectoryListing(disk, path);

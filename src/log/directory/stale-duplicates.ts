@@ -47,7 +47,7 @@ export function* renameStaleDuplicates(
   }
   for (const duplicates of byName.values()) {
     if (duplicates.length === 1) continue;
-    resolve(environment, duplicates, topicIdOf((duplicates[0] as Duplicate).topic));
+    resolveDuplicates(environment, duplicates, topicIdOf((duplicates[0] as Duplicate).topic));
     yield;
   }
 }
@@ -56,16 +56,16 @@ export function* renameStaleDuplicates(
  * Renames the duplicates that belong to a deleted topic, and then empty ones without a topic ID until one log
  * remains.
  */
-function resolve(
+function resolveDuplicates(
   environment: LogEnvironment,
   duplicates: readonly Duplicate[],
   topicId: Uuid | undefined,
 ): void {
   const { disk } = environment;
   const remaining = new Set(duplicates);
-  const unused: Duplicate[] = [];
+  const emptyDuplicates: Duplicate[] = [];
   const markStray = (duplicate: Duplicate): void => {
-    tryFileOperation(duplicate.directory, () => rename(environment, duplicate));
+    tryFileOperation(duplicate.directory, () => renameToStray(environment, duplicate));
     remaining.delete(duplicate);
   };
   for (const duplicate of duplicates) {
@@ -76,10 +76,10 @@ function resolve(
       const isEmpty = disk
         .list(duplicate.path)
         .every((entry) => !entry.name.endsWith(LOG_SUFFIX) || entry.sizeBytes === 0);
-      if (id === ZERO_UUID && isEmpty) unused.push(duplicate);
+      if (id === ZERO_UUID && isEmpty) emptyDuplicates.push(duplicate);
     });
   }
-  for (const duplicate of unused) if (remaining.size > 1) markStray(duplicate);
+  for (const duplicate of emptyDuplicates) if (remaining.size > 1) markStray(duplicate);
 }
 
 /** Returns `ZERO_UUID` if `partition.metadata` is missing or corrupt. @throws DiskError */
@@ -94,7 +94,7 @@ function readTopicId({ disk }: LogEnvironment, { path }: Duplicate): Uuid {
 }
 
 /** @throws DiskError */
-function rename(
+function renameToStray(
   { disk, logger, random }: LogEnvironment,
   { topic, partition, directory, path }: Duplicate,
 ): void {

@@ -6,11 +6,11 @@ import type { DiskCallback, DiskError } from '../../io/disk.ts';
  * truncated or closed while any is running.
  */
 export class BackgroundWork {
-  #running = 0;
+  #inFlightCount = 0;
   #idleCallbacks: (() => void)[] = [];
 
   get isIdle(): boolean {
-    return this.#running === 0;
+    return this.#inFlightCount === 0;
   }
 
   /** Whether a `whenIdle` callback is waiting. */
@@ -28,14 +28,14 @@ export class BackgroundWork {
   }
 
   begin(): void {
-    this.#running++;
+    this.#inFlightCount++;
   }
 
   end(): void {
-    assert(this.#running > 0, 'end requires a matching begin');
-    this.#running--;
+    assert(this.#inFlightCount > 0, 'end requires a matching begin');
+    this.#inFlightCount--;
     // A callback may start new work, in which case the remaining callbacks keep waiting.
-    while (this.#running === 0) {
+    while (this.#inFlightCount === 0) {
       const callback = this.#idleCallbacks.shift();
       if (callback === undefined) return;
       callback();

@@ -10,7 +10,7 @@ export class FlushTimer {
   readonly #clock: Clock;
   readonly #deadlines = new Map<Flushable, number>();
   #timer: TimerHandle | null = null;
-  #timerMs = Number.POSITIVE_INFINITY;
+  #armedDeadlineMs = Number.POSITIVE_INFINITY;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -21,7 +21,7 @@ export class FlushTimer {
     const deadlineMs = this.#clock.monotonicMs() + delayMs;
     if ((this.#deadlines.get(log) ?? Number.POSITIVE_INFINITY) <= deadlineMs) return;
     this.#deadlines.set(log, deadlineMs);
-    if (deadlineMs < this.#timerMs) this.#arm(deadlineMs);
+    if (deadlineMs < this.#armedDeadlineMs) this.#arm(deadlineMs);
   }
 
   cancel(log: Flushable): void {
@@ -31,19 +31,19 @@ export class FlushTimer {
 
   #arm(deadlineMs: number): void {
     this.#disarm();
-    this.#timerMs = deadlineMs;
+    this.#armedDeadlineMs = deadlineMs;
     this.#timer = this.#clock.schedule(deadlineMs, () => this.#fire());
   }
 
   #disarm(): void {
     if (this.#timer !== null) this.#clock.cancel(this.#timer);
     this.#timer = null;
-    this.#timerMs = Number.POSITIVE_INFINITY;
+    this.#armedDeadlineMs = Number.POSITIVE_INFINITY;
   }
 
   #fire(): void {
     this.#timer = null;
-    this.#timerMs = Number.POSITIVE_INFINITY;
+    this.#armedDeadlineMs = Number.POSITIVE_INFINITY;
     const nowMs = this.#clock.monotonicMs();
     const due: Flushable[] = [];
     let nextMs = Number.POSITIVE_INFINITY;

@@ -13,7 +13,7 @@ test('with flush.messages=1, only flushed records are acknowledged and appends s
   const harness = new LogHarness({ disk: SLOW_FLUSHES, config: { flushMessages: 1 } }).open();
   const log = harness.log();
   harness.produce(log, harness.batch(1));
-  harness.whenIdle(log);
+  harness.waitUntilIdle(log);
   let flushes = 0;
   const file = log.segments[0]?.file ?? assert.fail();
   const flush = file.flush.bind(file);
@@ -25,7 +25,7 @@ test('with flush.messages=1, only flushed records are acknowledged and appends s
   log.onFlushed(() => ends.push(log.flushedEndOffset));
   for (let i = 0; i < 10; i++) harness.produce(log, harness.batch(1));
   assert.deepEqual([log.logEndOffset, log.acknowledgedEndOffset], [11, 1]);
-  harness.whenIdle(log);
+  harness.waitUntilIdle(log);
   assert.deepEqual([log.logEndOffset, log.acknowledgedEndOffset], [11, 11]);
   assert.deepEqual(ends, [2, 11]);
   assert.equal(flushes, 2);
@@ -149,7 +149,7 @@ test('a long chain of flushes started from flush callbacks does not overflow the
 });
 
 test('a flush also makes the directory entry of a new segment durable', () => {
-  const harness = new LogHarness({ config: { segmentBytes: 300 }, disk: { entryLoss: 1 } }).open();
+  const harness = new LogHarness({ config: { segmentBytes: 300 }, disk: { entryLossProbability: 1 } }).open();
   const log = harness.log();
   harness.produce(log, harness.batch(harness.records(1, 150)));
   harness.flush(log);

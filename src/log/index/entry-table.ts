@@ -49,10 +49,10 @@ export class EntryTable implements SpillableTable {
   /** The entries from `#tailFirst` on. Null if the tail was never loaded or has been released. */
   #tail: Buffer | null;
   /** Index of the first entry in the tail. Never exceeds `#persistedCount`. */
-  #first = 0;
+  #tailFirst = 0;
   #file: DiskFile | null = null;
   /** Number of leading entries that are up to date in the file. */
-  #persisted = 0;
+  #persistedCount = 0;
   #persisting = false;
   /** Size of the tail being spilled, or 0 if no spill is in progress. */
   #spillingBytes = 0;
@@ -103,8 +103,8 @@ export class EntryTable implements SpillableTable {
     const table = new EntryTable(disk, path, entryBytes, null);
     assert(sizeBytes % entryBytes === 0, `the size of ${path} must be a multiple of the entry size`);
     table.count = sizeBytes / entryBytes;
-    table.#persisted = table.count;
-    table.#first = table.count;
+    table.#persistedCount = table.count;
+    table.#tailFirst = table.count;
     return table;
   }
 
@@ -146,12 +146,12 @@ export class EntryTable implements SpillableTable {
 
   /** Whether all entries are in memory. */
   get inMemory(): boolean {
-    return this.#tail !== null && this.#first === 0;
+    return this.#tail !== null && this.#tailFirst === 0;
   }
 
   /** Whether all entries have been written to the file. */
   get isPersisted(): boolean {
-    return this.#persisted === this.count && !this.#persisting;
+    return this.#persistedCount === this.count && !this.#persisting;
   }
 
   /**
@@ -159,9 +159,9 @@ export class EntryTable implements SpillableTable {
    */
   locate(index: number): number {
     assert(index >= 0 && index < this.count, 'the entry index must be in range');
-    if (index >= this.#first) {
+    if (index >= this.#tailFirst) {
       this.#located = this.#tail as Buffer;
-      return (index - this.#first) * this.entryBytes;
+      return (index - this.#tailFirst) * this.entryBytes;
     }
     let page = this.#currentPage;
     if (page === null || index < page.first || index >= page.end) page = this.#loadPage(index);
@@ -171,7 +171,7 @@ export class EntryTable implements SpillableTable {
 
   /** Index of the first entry in the tail. Entries from here on need no disk read. */
   get tailFirst(): number {
-    return this.#first;
+    return this.#tailFirst;
   }
 
   /** Index of the first entry in the current page. */
@@ -181,7 +181,7 @@ export class EntryTable implements SpillableTable {
 
   /** Exclusive end of the current page. At most `pageFirst` if the page is empty. */
   get pageEnd(): number {
-    return this.#currentPage === null ? 0 : Math.min(this.#currentPage.end, this.#first);
+    return this.#currentPage === null ? 0 : Math.min(this.#currentPage.end, this.#tailFirst);
   }
 
   /** Returns the buffer that the result of the last `locate` or `grow` points into. */
@@ -191,9 +191,9 @@ export class EntryTable implements SpillableTable {
 
   /** Adds an entry and returns its position in `bytes()`. The caller must fill it in immediately. */
   grow(): number {
-    if ((this.count - this.#first) * this.entryBytes === (this.#tail?.length ?? 0)) this.#makeRoom();
+    if ((this.count - this.#tailFirst) * this.entryBytes === (this.#tail?.length ?? 0)) this.#makeRoom();
     const tail = this.#tail as Buffer;
-    const position = (this.count - this.#first) * this.entryBytes;
+    const position = (this.count - this.#tailFirst) * this.entryBytes;
     this.count++;
     this.#located = tail;
     return position;
@@ -203,12 +203,12 @@ export class EntryTable implements SpillableTable {
     const length = this.#tail?.length ?? 0;
     const memory = this.#memory;
     if (memory !== null) {
-      if (this.count - this.#first >= MAX_TAIL_ENTRIES) this.spill();
+      if (this.count - this.#tailFirst >= MAX_TAIL_ENTRIES) this.spill();
       memory.makeRoom(Math.max(length, INITIAL_CAPACITY * this.entryBytes));
     }
     // Either call above may have spilled this tail.
-    const used = (this.count - this.#first) * this.entryBytes;
-    if (used === (this.#tail?.length ?? 0)) this.#resize(this.#first, Math.max(used * 2, 1));
+    const used = (this.count - this.#tailFirst) * this.entryBytes;
+    if (used === (this.#tail?.length ?? 0)) this.#resize(this.#tailFirst, Math.max(used * 2, 1));
   }
 
   /** Reallocates the tail to start at entry `first`, with a capacity of at least `bytes`. */
@@ -217,8 +217,8 @@ export class EntryTable implements SpillableTable {
     while (length < bytes) length *= 2;
     // Avoid Node's buffer pool, where a small buffer pins a whole slab.
     const resized = Buffer.allocUnsafeSlow(length);
-    const start = (first - this.#first) * this.entryBytes;
-    this.#tail?.copy(resized, 0, start, (this.count - this.#first) * this.entryBytes);
+    const start = (first - this.#tailFirst) * this.entryBytes;
+    this.#tail?.copy(resized, 0, start, (this.count - this.#tailFirst) * this.entryBytes);
     this.#setTail(first, resized);
   }
 
@@ -226,7 +226,7 @@ export class EntryTable implements SpillableTable {
     const oldBytes = this.#tail?.length ?? 0;
     const newBytes = tail?.length ?? 0;
     this.#tail = tail;
-    this.#first = first;
+    this.#tailFirst = first;
     this.#located = EMPTY_BUFFER;
     if (oldBytes !== newBytes) this.#reportTailSize(oldBytes, newBytes);
   }
@@ -241,7 +241,7 @@ export class EntryTable implements SpillableTable {
    */
   truncate(count: number): void {
     if (count >= this.count) return;
-    if (count <= this.#first && this.#first > 0) {
+    if (count <= this.#tailFirst && this.#tailFirst > 0) {
       // The entire tail is dropped. Load the new last entry, because the next append is compared with it.
       const last = count === 0 ? null : this.#copyOf(count - 1);
       this.#setTail(Math.max(count - 1, 0), last ?? (this.#tail === null ? null : EMPTY_BUFFER));
@@ -252,7 +252,7 @@ export class EntryTable implements SpillableTable {
       this.#tail = copy;
     }
     this.count = count;
-    this.#persisted = Math.min(this.#persisted, count);
+    this.#persistedCount = Math.min(this.#persistedCount, count);
     for (const page of this.#pages) page.end = Math.min(page.end, count);
     this.#truncationCount++;
   }
@@ -269,7 +269,7 @@ export class EntryTable implements SpillableTable {
    * @throws DiskError
    */
   loadLastEntry(): void {
-    if (this.count === 0 || this.#first < this.count) return;
+    if (this.count === 0 || this.#tailFirst < this.count) return;
     this.#setTail(this.count - 1, this.#copyOf(this.count - 1));
   }
 
@@ -305,7 +305,7 @@ export class EntryTable implements SpillableTable {
   /** Drops the persisted entries from the tail, except for the last entry. */
   #shrinkTail(): void {
     if (this.#tail === null) return;
-    const first = Math.max(Math.min(this.#persisted, this.count - 1), this.#first);
+    const first = Math.max(Math.min(this.#persistedCount, this.count - 1), this.#tailFirst);
     const bytes = (this.count - first) * this.entryBytes;
     // If nothing can be freed yet, register the tail as a spill candidate again.
     if (this.#persisting || bytes > this.#tail.length / 2)
@@ -362,7 +362,7 @@ export class EntryTable implements SpillableTable {
       this.#persisting = false;
       if (error === null) {
         assert(this.count === count, 'an index must not change while its file is replaced');
-        this.#persisted = count;
+        this.#persistedCount = count;
       }
       done(error);
     });
@@ -394,12 +394,12 @@ export class EntryTable implements SpillableTable {
     const file = this.#open('open-or-create');
     const end = this.count;
     const truncationCount = this.#truncationCount;
-    const sizeBytes = this.#persisted * this.entryBytes;
+    const sizeBytes = this.#persistedCount * this.entryBytes;
     if (file.sizeBytes !== sizeBytes) file.truncate(sizeBytes);
-    if (end === this.#persisted) return this.#completeWaiters(null);
-    const start = (this.#persisted - this.#first) * this.entryBytes;
+    if (end === this.#persistedCount) return this.#completeWaiters(null);
+    const start = (this.#persistedCount - this.#tailFirst) * this.entryBytes;
     // No copy is needed: only a truncation modifies existing entries, and it switches to a new buffer.
-    const part = (this.#tail as Buffer).subarray(start, (end - this.#first) * this.entryBytes);
+    const part = (this.#tail as Buffer).subarray(start, (end - this.#tailFirst) * this.entryBytes);
     this.#persisting = true;
     return file.append([part], (error) => {
       this.#persisting = false;
@@ -409,8 +409,8 @@ export class EntryTable implements SpillableTable {
         return this.#completeWaiters(error);
       }
       // A truncation during the write leaves stale entries in the file, which the next write removes.
-      if (this.#truncationCount === truncationCount) this.#persisted = end;
-      if (this.#persisted === this.count && this.#truncationCount === truncationCount)
+      if (this.#truncationCount === truncationCount) this.#persistedCount = end;
+      if (this.#persistedCount === this.count && this.#truncationCount === truncationCount)
         return this.#completeWaiters(null);
       // The table changed during the write. Write again before completing the waiters.
       return this.persist(() => {});
@@ -445,7 +445,7 @@ export class EntryTable implements SpillableTable {
 
   #readPage(page: Page, index: number): void {
     const first = index - (index % PAGE_ENTRIES);
-    const end = Math.min(first + PAGE_ENTRIES, this.#first);
+    const end = Math.min(first + PAGE_ENTRIES, this.#tailFirst);
     const lengthBytes = (end - first) * this.entryBytes;
     // Invalidate the page first, in case the read fails.
     page.end = 0;

@@ -197,7 +197,7 @@ test('the indexes of many large logs share one memory limit and still find every
     }
   }
   for (const log of logs) {
-    harness.whenIdle(log);
+    harness.waitUntilIdle(log);
     for (const segment of log.segments) entries += segment.offsetIndex.count + segment.timeIndex.count;
     assert.equal(readAll(log).length, 120);
   }
@@ -218,7 +218,7 @@ test('a promoted future log writes its indexes to its new directory', () => {
   assert.ok(other !== undefined);
   const future = manager.futures.create(log, other, 0);
   for (const subject of [log, future]) {
-    harness.whenIdle(subject);
+    harness.waitUntilIdle(subject);
     harness.flush(subject);
   }
   let moved = false;

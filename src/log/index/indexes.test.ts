@@ -92,7 +92,7 @@ test('the time index distinguishes timestamps above 2^53', () => {
   index.maybeAppend(0x7fffffff, 0xfffffff0, 6);
   index.maybeAppend(0x7fffffff, 0xfffffff1, 7);
   assert.equal(index.count, 2);
-  assert.equal(index.lowAt(1), 0xfffffff1);
+  assert.equal(index.timestampLowAt(1), 0xfffffff1);
 });
 
 test('records without a timestamp add no time index entry', () => {

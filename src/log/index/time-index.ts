@@ -40,7 +40,8 @@ export class TimeIndex {
     try {
       // The last entry must not precede the base offset or have a lower timestamp than the first entry.
       isValid ||=
-        index.offsetAt(last) >= baseOffset && index.compareAt(0, index.highAt(last), index.lowAt(last)) <= 0;
+        index.offsetAt(last) >= baseOffset &&
+        index.compareAt(0, index.timestampHighAt(last), index.timestampLowAt(last)) <= 0;
     } finally {
       if (!isValid) index.table.close();
     }
@@ -52,12 +53,12 @@ export class TimeIndex {
   }
 
   /** Timestamps are handled as two 32-bit halves, because a double cannot represent every int64. */
-  highAt(i: number): number {
+  timestampHighAt(i: number): number {
     const at = this.table.locate(i);
     return this.table.bytes().readInt32BE(at);
   }
 
-  lowAt(i: number): number {
+  timestampLowAt(i: number): number {
     const at = this.table.locate(i);
     return this.table.bytes().readUInt32BE(at + 4);
   }

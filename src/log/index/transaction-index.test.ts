@@ -166,7 +166,7 @@ suite('transaction index', () => {
     log.highWatermark = log.logEndOffset;
     const second = log.segments[1] ?? assert.fail('expected more than one segment');
     log.advanceLogStart(second.baseOffset);
-    harness.whenIdle(log);
+    harness.waitUntilIdle(log);
     harness.clock.runFor(10);
     assert.ok(txnIndexFiles(harness).includes('00000000000000000000.txnindex.deleted'));
     harness.clock.runFor(2000);

@@ -186,7 +186,7 @@ export class TransactionIndex {
    * @throws DiskError
    */
   collect(fetchOffset: number, upperBoundOffset: number, into: AbortedTransaction[]): boolean {
-    for (let i = this.#firstEndingAt(fetchOffset); i < this.count; i++) {
+    for (let i = this.#firstEndingAtOrAbove(fetchOffset); i < this.count; i++) {
       const aborted = this.at(i);
       if (aborted.firstOffset < upperBoundOffset) into.push(aborted);
       if (aborted.lastStableOffset >= upperBoundOffset) return true;
@@ -196,7 +196,7 @@ export class TransactionIndex {
 
   /** Drops the transactions whose markers are at or above `offset`. @throws DiskError */
   truncateTo(offset: number): void {
-    const remaining = this.#firstEndingAt(offset);
+    const remaining = this.#firstEndingAtOrAbove(offset);
     if (remaining < this.count) this.#checksum = null;
     this.#table?.truncate(remaining);
     // If the index is now empty and was never written, avoid creating an empty file.
@@ -264,7 +264,7 @@ export class TransactionIndex {
   }
 
   /** Returns the first entry whose marker is at or above `offset`. @throws DiskError */
-  #firstEndingAt(offset: number): number {
+  #firstEndingAtOrAbove(offset: number): number {
     let low = 0;
     let high = this.count;
     while (low < high) {
@@ -287,8 +287,8 @@ export class TransactionIndex {
       const entry = this.at(i);
       const isOrdered = entry.lastOffset > lastOffset && entry.lastStableOffset >= lastStableOffset;
       const isWellFormed = entry.producerId >= 0 && entry.firstOffset < entry.lastOffset;
-      const isUnstable = entry.firstOffset >= lastStableOffset;
-      if (this.#version(i) !== VERSION || !isOrdered || !isWellFormed || !isUnstable) return false;
+      const startsAtOrAboveStable = entry.firstOffset >= lastStableOffset;
+      if (this.#version(i) !== VERSION || !isOrdered || !isWellFormed || !startsAtOrAboveStable) return false;
       ({ lastOffset, lastStableOffset } = entry);
     }
     return true;

@@ -106,10 +106,10 @@ export class LogFactory {
       return log;
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      const isFailed = !isResourceExhausted(error);
-      if (isFailed) directory.fail(error);
+      const isDirectoryFailure = !isResourceExhausted(error);
+      if (isDirectoryFailure) directory.fail(error);
       // Nothing was created in the failed directory, so retrying in another cannot produce a duplicate log.
-      if (isFailed && !isCreated && this.#chooseDirectory(name, directoryId) !== null)
+      if (isDirectoryFailure && !isCreated && this.#chooseDirectory(name, directoryId) !== null)
         return this.create(id, config, directoryId);
       throw new BrokerError('DISK_FAILED', `Failed to create the log for ${name}: ${error.message}`, {
         cause: error,

@@ -24,13 +24,13 @@ export interface LogMaintenanceOptions {
 export class LogMaintenance {
   readonly #environment: LogEnvironment;
   readonly #registry: LogRegistry;
-  readonly #timers: MaintenanceScheduler;
+  readonly #scheduler: MaintenanceScheduler;
 
   constructor(environment: LogEnvironment, registry: LogRegistry, options: LogMaintenanceOptions) {
     this.#environment = environment;
     this.#registry = registry;
     // The defaults are Kafka's.
-    this.#timers = new MaintenanceScheduler(environment.clock, {
+    this.#scheduler = new MaintenanceScheduler(environment.clock, {
       initialDelayMs: options.initialTaskDelayMs ?? 30_000,
       recoveryPointMs: options.recoveryPointIntervalMs ?? 60_000,
       logStartMs: options.logStartIntervalMs ?? 60_000,
@@ -41,7 +41,7 @@ export class LogMaintenance {
   }
 
   start(): void {
-    this.#timers.start({
+    this.#scheduler.start({
       checkpointRecoveryPoints: () => this.#checkpointAll('recoveryPoints'),
       checkpointLogStartOffsets: () => this.#checkpointAll('logStarts'),
       checkpointHighWatermarks: () => this.#checkpointAll('highWatermarks'),
@@ -52,7 +52,7 @@ export class LogMaintenance {
   }
 
   stop(): void {
-    this.#timers.stop();
+    this.#scheduler.stop();
   }
 
   #checkpointAll(kind: 'recoveryPoints' | 'logStarts' | 'highWatermarks'): void {

@@ -11,7 +11,7 @@ export interface LogRegistryOptions {
   readonly directories: readonly LogDirectory[];
   readonly configOf: (topic: string) => LogConfig;
   /** Future logs that are being promoted. The checkpoints must already include them. */
-  readonly promotedLogs: () => Iterable<PartitionLog>;
+  readonly promotingLogs: () => Iterable<PartitionLog>;
 }
 
 /** The logs of a node by partition, and the checkpoints of the directories that hold them. */
@@ -22,13 +22,13 @@ export class LogRegistry {
   readonly #openCounts = new Map<LogDirectory, number>();
   readonly #checkpoints = new Map<LogDirectory, DirectoryCheckpoints>();
 
-  constructor(resources: LogResources, { directories, configOf, promotedLogs }: LogRegistryOptions) {
+  constructor(resources: LogResources, { directories, configOf, promotingLogs }: LogRegistryOptions) {
     this.lazyLogs = new LazyLogs(resources, configOf, (log) => void this.add(log));
     for (const directory of directories) {
       const checkpoints = new DirectoryCheckpoints(
         resources.environment,
         directory,
-        () => [...this.#open.values(), ...promotedLogs()].filter((log) => log.directory === directory),
+        () => [...this.#open.values(), ...promotingLogs()].filter((log) => log.directory === directory),
         () => this.lazyLogs.all(),
       );
       this.#checkpoints.set(directory, checkpoints);
@@ -74,7 +74,7 @@ export class LogRegistry {
     log.saveLogStart = (_log, done) => checkpoints.saveLogStarts(done);
     // The checkpoints may be ahead of the log, or describe an earlier log with the same name.
     if (!checkpoints.isConsistentWith(log))
-      log.awaitCheckpointReset((done, failed) => checkpoints.resetWithRetry(log, done, failed));
+      log.awaitCheckpointReset((done, onError) => checkpoints.resetWithRetry(log, done, onError));
     return otherPath === undefined ? null : duplicateLogError(otherPath, log.path);
   }
 

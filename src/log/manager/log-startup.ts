@@ -116,7 +116,7 @@ export class LogStartup {
    */
   #recordBootId(directory: LogDirectory, logsWithGaps: readonly PartitionLog[], done: () => void): void {
     const { disk, logger } = this.#resources.environment;
-    const record = (then: () => void): void =>
+    const writeFile = (onWritten: () => void): void =>
       writeBootId(disk, directory.path, (error) => {
         if (error !== null)
           logger.warn(
@@ -127,15 +127,15 @@ export class LogStartup {
               error,
             },
           );
-        then();
+        onWritten();
       });
-    if (logsWithGaps.length === 0) return record(done);
+    if (logsWithGaps.length === 0) return writeFile(done);
     let remaining = logsWithGaps.length;
     for (const log of logsWithGaps) {
       log.flush((error) => {
         // If any flush fails, the boot ID is not recorded.
         if (error !== null || --remaining > 0) return;
-        this.#registry.checkpointsOf(directory).save('recoveryPoints', () => record(() => {}));
+        this.#registry.checkpointsOf(directory).save('recoveryPoints', () => writeFile(() => {}));
       });
     }
     return done();

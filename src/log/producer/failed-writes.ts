@@ -29,7 +29,7 @@ export class FailedWrites {
    * Counts an out-of-order batch and returns whether a failed write explains it. The count is limited so that
    * a producer that gave up on the failed batch eventually learns that it needs a new epoch.
    */
-  explains(producerId: number, epoch: number): boolean {
+  explainsOutOfOrder(producerId: number, epoch: number): boolean {
     const failure = this.#byProducer.get(producerId);
     return failure?.epoch === epoch && ++failure.successors <= MAX_SUCCESSORS;
   }

@@ -139,7 +139,7 @@ function run(seed: number): void {
 function restart(harness: LogHarness, producers: readonly Producer[], stop: () => void): void {
   // A snapshot keeps only each producer's last batch, so earlier in-flight batches could not be deduplicated
   // after the restart. Let them complete first.
-  harness.whenIdle(harness.log());
+  harness.waitUntilIdle(harness.log());
   stop();
   harness.open();
   for (const producer of producers) producer.resend();
@@ -169,7 +169,7 @@ test('a retry of an in-flight batch gets the same result as the original, whethe
   send();
   send();
   assert.equal(outcomes.length, 0);
-  harness.whenIdle(log);
+  harness.waitUntilIdle(log);
   assert.deepEqual(
     outcomes.map((outcome) => outcome.errorCode),
     [ErrorCode.KAFKA_STORAGE_ERROR, ErrorCode.KAFKA_STORAGE_ERROR],
@@ -179,7 +179,7 @@ test('a retry of an in-flight batch gets the same result as the original, whethe
   send();
   send();
   assert.equal(outcomes.length, 0);
-  harness.whenIdle(log);
+  harness.waitUntilIdle(log);
   send();
   assert.deepEqual(
     outcomes.map(({ errorCode, baseOffset, endOffset, duplicate }) => ({

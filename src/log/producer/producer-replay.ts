@@ -51,16 +51,18 @@ export function* replayProducers(
   );
   // Without a committed snapshot, replay the whole log if the committed offset is in its first segment.
   // Otherwise fall back to the newest snapshot.
-  const isNearStart = committedOffset < (segments[1]?.baseOffset ?? Number.POSITIVE_INFINITY);
+  const isCommittedInFirstSegment = committedOffset < (segments[1]?.baseOffset ?? Number.POSITIVE_INFINITY);
   const committedSnapshot = yield* snapshots.newest(committedOffset);
-  const snapshot = committedSnapshot ?? (isNearStart ? null : yield* snapshots.newest(endOffset));
+  const snapshot =
+    committedSnapshot ?? (isCommittedInFirstSegment ? null : yield* snapshots.newest(endOffset));
   producers.transactions.setHighWatermark(source.highWatermark);
   yield* producers.load(snapshot?.entries ?? [], nowMs);
   const replayFromOffset = snapshot?.offset ?? 0;
   for (let i = 0; i < segments.length; i++) {
     const segment = segments[i] as Segment;
-    const nextBase = segments[i + 1]?.baseOffset ?? Number.POSITIVE_INFINITY;
-    if (nextBase <= replayFromOffset || segment.baseOffset >= endOffset || segment.sizeBytes === 0) continue;
+    const nextBaseOffset = segments[i + 1]?.baseOffset ?? Number.POSITIVE_INFINITY;
+    if (nextBaseOffset <= replayFromOffset || segment.baseOffset >= endOffset || segment.sizeBytes === 0)
+      continue;
     if (!findOffset(segment, scanner, Math.max(replayFromOffset, segment.baseOffset))) continue;
     scanner.over(segment.file, scanner.position, segment.sizeBytes);
     while (scanner.next() && scanner.lastOffset < endOffset) {

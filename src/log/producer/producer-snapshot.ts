@@ -18,7 +18,7 @@ const VERSION = 1;
 const HEADER_BYTES = 10;
 const CRC_POSITION = 2;
 /** The CRC covers everything from the count on. */
-const CRC_START = 6;
+const COUNT_POSITION = 6;
 const ENTRY_BYTES = 46;
 
 /** Entries encoded or decoded between yields. */
@@ -33,8 +33,8 @@ export function encodeProducerSnapshot(entries: Iterable<ProducerEntry>, compute
 export function* encodeInSteps(entries: readonly ProducerEntry[], compute: Compute): Steps<Buffer> {
   const out = Buffer.allocUnsafe(HEADER_BYTES + entries.length * ENTRY_BYTES);
   out.writeInt16BE(VERSION, 0);
-  out.writeInt32BE(entries.length, CRC_START);
-  let crc = compute.crc32c(out, CRC_START, HEADER_BYTES);
+  out.writeInt32BE(entries.length, COUNT_POSITION);
+  let crc = compute.crc32c(out, COUNT_POSITION, HEADER_BYTES);
   for (let first = 0; first < entries.length; first += ENTRIES_PER_STEP) {
     const last = Math.min(first + ENTRIES_PER_STEP, entries.length);
     for (let i = first; i < last; i++) encodeEntry(entries[i] as ProducerEntry, out, positionOf(i));
@@ -72,10 +72,10 @@ export function* decodeInSteps(bytes: Buffer, compute: Compute): Steps<ProducerE
   const version = bytes.readInt16BE(0);
   if (version !== VERSION)
     throw new CheckpointFormatError(`producer snapshot has unsupported version ${version}`);
-  if (compute.crc32c(bytes, CRC_START, bytes.length) !== bytes.readUInt32BE(CRC_POSITION)) {
+  if (compute.crc32c(bytes, COUNT_POSITION, bytes.length) !== bytes.readUInt32BE(CRC_POSITION)) {
     throw new CheckpointFormatError('producer snapshot has an invalid CRC');
   }
-  const count = bytes.readInt32BE(CRC_START);
+  const count = bytes.readInt32BE(COUNT_POSITION);
   if (bytes.length !== HEADER_BYTES + count * ENTRY_BYTES) {
     throw new CheckpointFormatError(
       `producer snapshot size of ${bytes.length} bytes does not match its ${count} entries`,

@@ -53,9 +53,9 @@ const UNKNOWN_PRODUCER: EffectiveState = {
 /** The first `transaction.version` in which markers bump the producer epoch (KIP-890). */
 const FIRST_EPOCH_BUMP_VERSION = 2;
 /** Producers checked for expiration between yields. */
-const EXPIRED_PER_STEP = 512;
+const EXPIRATION_CHECKS_PER_STEP = 512;
 /** Snapshot entries loaded between yields. */
-const LOADED_PER_STEP = 2_048;
+const ENTRIES_LOADED_PER_STEP = 2_048;
 /** Maximum number of producers tracked in `#expectedSequences`. */
 const MAX_EXPECTED = 10_000;
 
@@ -77,7 +77,7 @@ export class ProducerStateManager<Ticket> {
    * For producers without an entry, the first sequence of a batch that failed. Their later batches must not
    * overtake it.
    */
-  #expected: Map<number, { readonly epoch: number; readonly sequence: number }> = NO_ENTRIES;
+  #expectedSequences: Map<number, { readonly epoch: number; readonly sequence: number }> = NO_ENTRIES;
   /** Created lazily. */
   #failedWrites: FailedWrites | null = null;
   /** The total number of `freeze` calls, and the number not yet matched by `unfreeze`. */
@@ -129,7 +129,10 @@ export class ProducerStateManager<Ticket> {
     // A gap caused by a failed write gets a retriable error instead; see `FailedWrites`.
     const isOutOfOrder =
       result.kind === 'rejected' && result.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER;
-    if (!isOutOfOrder || this.#failedWrites?.explains(batch.producerId, batch.producerEpoch) !== true)
+    if (
+      !isOutOfOrder ||
+      this.#failedWrites?.explainsOutOfOrder(batch.producerId, batch.producerEpoch) !== true
+    )
       return result;
     return rejected(
       ErrorCode.KAFKA_STORAGE_ERROR,
@@ -220,7 +223,7 @@ export class ProducerStateManager<Ticket> {
     if (state.epoch !== NONE) return checkNextSequence(batch, state.epoch, state.lastSequence);
     // An unknown producer may start at any sequence, since its state may have expired. The exception is a
     // producer whose earlier batch failed.
-    const expected = this.#expected.get(producerId);
+    const expected = this.#expectedSequences.get(producerId);
     // Accept lower sequences: an earlier batch may arrive late because it was first sent to the previous
     // leader.
     if (expected?.epoch !== epoch || !isLaterSequence(baseSequence, expected.sequence)) return ACCEPTED;
@@ -235,7 +238,7 @@ export class ProducerStateManager<Ticket> {
     );
     const { producerId, producerEpoch: epoch } = batch;
     const previous = this.#effectiveState(producerId);
-    if (marker === null) this.#expected.delete(producerId);
+    if (marker === null) this.#expectedSequences.delete(producerId);
     this.#failedWrites?.delete(producerId);
     const pending =
       marker === null
@@ -296,7 +299,7 @@ export class ProducerStateManager<Ticket> {
    */
   onAppendRejected(batch: BatchView): void {
     const { producerId, producerEpoch: epoch } = batch;
-    const expected = this.#expected.get(producerId);
+    const expected = this.#expectedSequences.get(producerId);
     const isFirst = expected?.epoch !== epoch || isLaterSequence(expected.sequence, batch.baseSequence);
     if (isFirst && !this.#pending.has(producerId))
       this.#expectSequence(producerId, epoch, batch.baseSequence);
@@ -311,8 +314,9 @@ export class ProducerStateManager<Ticket> {
   /** Skips producers that have an entry, because their last sequence already enforces the order. */
   #expectSequence(producerId: number, epoch: number, sequence: number): void {
     if (this.#entries.has(producerId)) return;
-    if (this.#expected === NO_ENTRIES || this.#expected.size >= MAX_EXPECTED) this.#expected = new Map();
-    this.#expected.set(producerId, { epoch, sequence });
+    if (this.#expectedSequences === NO_ENTRIES || this.#expectedSequences.size >= MAX_EXPECTED)
+      this.#expectedSequences = new Map();
+    this.#expectedSequences.set(producerId, { epoch, sequence });
   }
 
   get hasNoPendingBatches(): boolean {
@@ -345,7 +349,7 @@ export class ProducerStateManager<Ticket> {
     let entry = this.#entries.get(producerId);
     if (entry === undefined) {
       entry = new ProducerEntry(producerId, this.#generation);
-      this.#expected.delete(producerId);
+      this.#expectedSequences.delete(producerId);
       if (this.#entries === NO_ENTRIES) this.#entries = new Map();
       this.#entries.set(producerId, entry);
     } else if (this.#activeFreezes > 0 && entry.generation < this.#generation) {
@@ -381,7 +385,7 @@ export class ProducerStateManager<Ticket> {
       const entry = entries[i] as ProducerEntry;
       if (!this.#isExpired(entry, nowMs)) this.#entries.set(entry.producerId, entry);
       if (entry.hasOpenTransaction) open.push(entry);
-      if (i % LOADED_PER_STEP === LOADED_PER_STEP - 1) yield;
+      if (i % ENTRIES_LOADED_PER_STEP === ENTRIES_LOADED_PER_STEP - 1) yield;
     }
     // Transactions must begin in the order of their first offsets.
     open.sort((a, b) => a.currentTxnFirstOffset - b.currentTxnFirstOffset);
@@ -412,7 +416,7 @@ export class ProducerStateManager<Ticket> {
     for (const entry of entries.values()) {
       if (this.#isExpired(entry, nowMs) && !this.#pending.has(entry.producerId))
         entries.delete(entry.producerId);
-      if (++checked % EXPIRED_PER_STEP > 0) continue;
+      if (++checked % EXPIRATION_CHECKS_PER_STEP > 0) continue;
       yield;
       // The state was reloaded, which already dropped the expired producers.
       if (this.#entries !== entries) return;
@@ -427,8 +431,8 @@ export class ProducerStateManager<Ticket> {
    * Whether truncating to `offset` requires rebuilding the state. Marker offsets are not always known, so
    * this is true if any producer has had a marker.
    */
-  dependsOn(offset: number): boolean {
-    if (this.transactions.dependsOn(offset)) return true;
+  needsRebuildAfterTruncation(offset: number): boolean {
+    if (this.transactions.hasMarkerAtOrAbove(offset)) return true;
     for (const entry of this.#entries.values()) {
       const last = entry.lastBatch;
       if (last === null || last.lastOffset >= offset || entry.coordinatorEpoch !== NONE) return true;
@@ -494,7 +498,7 @@ function checkGuard(
 function checkNextSequence(
   batch: BatchView,
   knownEpoch: number,
-  lastKnown: number,
+  lastSequence: number,
 ): ProducerCheckResult<never> {
   const { producerId, producerEpoch, baseSequence } = batch;
   if (producerEpoch !== knownEpoch) {
@@ -505,8 +509,8 @@ function checkNextSequence(
         `${baseSequence} instead of 0`,
     );
   }
-  if (isNextSequence(lastKnown, baseSequence)) return ACCEPTED;
-  return outOfOrder(batch, `${lastKnown} (last)`);
+  if (isNextSequence(lastSequence, baseSequence)) return ACCEPTED;
+  return outOfOrder(batch, `${lastSequence} (last)`);
 }
 
 function outOfOrder(batch: BatchView, after: string): ProducerCheckResult<never> {

@@ -13,16 +13,16 @@ import { runSteps, type Steps } from '../../base/steps.ts';
 export class SnapshotStore {
   readonly #disk: Disk;
   readonly #compute: Compute;
-  readonly #place: LogLocation;
+  readonly #location: LogLocation;
   /** Offsets of the existing snapshots, ascending. */
   #offsets: number[];
   /** Snapshots being written, by offset. The value is false if the snapshot must be deleted once written. */
   #writing: Map<number, boolean> | null = null;
 
-  constructor(disk: Disk, compute: Compute, place: LogLocation, offsets: readonly number[]) {
+  constructor(disk: Disk, compute: Compute, location: LogLocation, offsets: readonly number[]) {
     this.#disk = disk;
     this.#compute = compute;
-    this.#place = place;
+    this.#location = location;
     this.#offsets = offsets.toSorted((a, b) => a - b);
   }
 
@@ -132,6 +132,6 @@ export class SnapshotStore {
   }
 
   #pathOf(offset: number): string {
-    return `${this.#place.path}/${offsetFileName(offset, SNAPSHOT_SUFFIX)}`;
+    return `${this.#location.path}/${offsetFileName(offset, SNAPSHOT_SUFFIX)}`;
   }
 }

@@ -162,7 +162,7 @@ suite('producer validation', () => {
       const marker = { origin: 'coordinator', transactionVersion: 2 } as const;
       log.append(harness.request(fixture.marker(1), marker), (outcome) => outcomes.push(outcome));
       log.append(harness.request(fixture.transactional(2)), (outcome) => outcomes.push(outcome));
-      harness.whenIdle(log);
+      harness.waitUntilIdle(log);
       return outcomes.map(({ errorCode }) => errorName(errorCode)).sort();
     };
     const pathPrefix = '/data/t-0/00000000000000000000.log';

@@ -304,7 +304,7 @@ class ModelRun {
     const span = highWatermark - logStartOffset;
     if (span <= 0) return;
     this.#harness.flush(this.#log);
-    this.#harness.whenIdle(this.#log);
+    this.#harness.waitUntilIdle(this.#log);
     this.#log.advanceLogStart(logStartOffset + this.#random.below(Math.min(span, 20) + 1));
   }
 

@@ -27,7 +27,7 @@ export class UnstableTransactions {
   #open: Map<number, number> = NO_TRANSACTIONS;
   /** Sorted by marker offset. */
   #unreplicated: CompletedTransaction[] = [];
-  #firstUnreplicated = NONE;
+  #firstUnreplicatedOffset = NONE;
   #highWatermark = 0;
 
   get openCount(): number {
@@ -39,9 +39,11 @@ export class UnstableTransactions {
    * or -1 if there is none.
    */
   get firstUnstableOffset(): number {
-    if (this.#open.size === 0) return this.#firstUnreplicated;
-    const firstOpen = this.#firstOpen();
-    return this.#firstUnreplicated === NONE ? firstOpen : Math.min(firstOpen, this.#firstUnreplicated);
+    if (this.#open.size === 0) return this.#firstUnreplicatedOffset;
+    const firstOpenOffset = this.#firstOpenOffset();
+    return this.#firstUnreplicatedOffset === NONE
+      ? firstOpenOffset
+      : Math.min(firstOpenOffset, this.#firstUnreplicatedOffset);
   }
 
   /** The producer of the earliest open transaction, or -1 if there is none. */
@@ -63,10 +65,10 @@ export class UnstableTransactions {
     assert(this.#open.delete(firstOffset), 'only an open transaction can be completed');
     if (lastOffset >= this.#highWatermark) {
       this.#unreplicated.push({ firstOffset, lastOffset });
-      if (this.#firstUnreplicated === NONE || firstOffset < this.#firstUnreplicated)
-        this.#firstUnreplicated = firstOffset;
+      if (this.#firstUnreplicatedOffset === NONE || firstOffset < this.#firstUnreplicatedOffset)
+        this.#firstUnreplicatedOffset = firstOffset;
     }
-    return this.#open.size > 0 ? this.#firstOpen() : lastOffset + 1;
+    return this.#open.size > 0 ? this.#firstOpenOffset() : lastOffset + 1;
   }
 
   /** The high watermark decreases only when the log is truncated. */
@@ -75,13 +77,13 @@ export class UnstableTransactions {
     const first = this.#unreplicated[0];
     if (first === undefined || first.lastOffset >= offset) return;
     this.#unreplicated = this.#unreplicated.filter(({ lastOffset }) => lastOffset >= offset);
-    this.#firstUnreplicated = this.#unreplicated.reduce(
+    this.#firstUnreplicatedOffset = this.#unreplicated.reduce(
       (min, { firstOffset }) => (min === NONE || firstOffset < min ? firstOffset : min),
       NONE,
     );
   }
 
-  dependsOn(offset: number): boolean {
+  hasMarkerAtOrAbove(offset: number): boolean {
     return (this.#unreplicated.at(-1)?.lastOffset ?? NONE) >= offset;
   }
 
@@ -89,7 +91,7 @@ export class UnstableTransactions {
   replaceWith(other: UnstableTransactions): void {
     this.#open = other.#open;
     this.#unreplicated = other.#unreplicated;
-    this.#firstUnreplicated = other.#firstUnreplicated;
+    this.#firstUnreplicatedOffset = other.#firstUnreplicatedOffset;
     this.setHighWatermark(this.#highWatermark);
   }
 
@@ -97,7 +99,7 @@ export class UnstableTransactions {
   clear(): void {
     this.#open = NO_TRANSACTIONS;
     this.#unreplicated = [];
-    this.#firstUnreplicated = NONE;
+    this.#firstUnreplicatedOffset = NONE;
   }
 
   checkInvariants(logEndOffset: number): void {
@@ -120,7 +122,7 @@ export class UnstableTransactions {
     }
   }
 
-  #firstOpen(): number {
+  #firstOpenOffset(): number {
     return this.#open.keys().next().value as number;
   }
 }

@@ -40,13 +40,13 @@ function readAndProbe(core: LogCore, offset: number, options: ReadOptions): Read
   }
 }
 
-function probeRange(core: LogCore, read: ReadResult): ReadResult {
-  const { range } = read;
+function probeRange(core: LogCore, result: ReadResult): ReadResult {
+  const { range } = result;
   const segment = core.segments.all().find(({ file }) => file.path === range?.path);
-  if (range === null || segment === undefined) return read;
+  if (range === null || segment === undefined) return result;
   try {
     readAll(segment, range);
-    return read;
+    return result;
   } catch (error) {
     range.release();
     throw error;

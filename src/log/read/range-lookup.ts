@@ -32,9 +32,9 @@ export interface ReadContext extends CompactionState {
   onReadFailed(offset: number, error: DiskError): void;
 }
 
-const EMPTY: ReadResult = { errorCode: ErrorCode.NONE, range: null, lengthBytes: 0, cold: null };
-const OUT_OF_RANGE: ReadResult = { ...EMPTY, errorCode: ErrorCode.OFFSET_OUT_OF_RANGE };
-export const STORAGE_ERROR: ReadResult = { ...EMPTY, errorCode: ErrorCode.KAFKA_STORAGE_ERROR };
+const EMPTY_RESULT: ReadResult = { errorCode: ErrorCode.NONE, range: null, lengthBytes: 0, cold: null };
+const OUT_OF_RANGE: ReadResult = { ...EMPTY_RESULT, errorCode: ErrorCode.OFFSET_OUT_OF_RANGE };
+export const STORAGE_ERROR: ReadResult = { ...EMPTY_RESULT, errorCode: ErrorCode.KAFKA_STORAGE_ERROR };
 
 /**
  * The batch located by the last `findBatch` call, and whether it came from the position cache. Reused to
@@ -54,16 +54,16 @@ export function readLog(log: ReadContext, fetchOffset: number, options: ReadOpti
   const { segments, logEndOffset } = log;
   if (fetchOffset < log.logStartOffset || fetchOffset > logEndOffset) return OUT_OF_RANGE;
   const upperBound = Math.min(options.upperBoundOffset, logEndOffset);
-  if (fetchOffset >= upperBound) return EMPTY;
+  if (fetchOffset >= upperBound) return EMPTY_RESULT;
   // Compaction may have removed the end of a segment, in which case the read continues in the next one.
   for (let i = Math.max(segments.floor(fetchOffset), 0); i < segments.count; i++) {
     const segment = segments.at(i) as Segment;
-    if (segment.baseOffset >= upperBound) return EMPTY;
+    if (segment.baseOffset >= upperBound) return EMPTY_RESULT;
     if (!findBatch(log, segment, fetchOffset)) {
       checkSegmentEnd(log, segment, segments.at(i + 1), fetchOffset);
       continue;
     }
-    if (located.baseOffset >= upperBound) return EMPTY;
+    if (located.baseOffset >= upperBound) return EMPTY_RESULT;
     if (
       options.skipEmptyLastBatch === true &&
       isEmptyLastBatch(segment) &&
@@ -74,13 +74,13 @@ export function readLog(log: ReadContext, fetchOffset: number, options: ReadOpti
     const first = { ...located };
     const endPosition = endPositionBelow(log, i, upperBound);
     const lengthBytes = chooseLength(log, segment, first, endPosition, options);
-    if (lengthBytes <= 0) return EMPTY;
+    if (lengthBytes <= 0) return EMPTY_RESULT;
     const range = segment.file.lease(first.position, lengthBytes);
     if (first.isCached && isFollowedByZeros(log, segment, first, lengthBytes))
       range.trailingZeroBytes = RESPONSE_TRAILER_BYTES;
     return { errorCode: ErrorCode.NONE, range, lengthBytes, cold: null };
   }
-  return EMPTY;
+  return EMPTY_RESULT;
 }
 
 /** Reports a segment that has no batch at or above `offset` although it should. */
@@ -237,7 +237,7 @@ export function guardRead(read: () => ReadResult, onError: (error: DiskError) =>
   try {
     return read();
   } catch (error) {
-    if (error instanceof ColdRead) return { ...EMPTY, cold: error };
+    if (error instanceof ColdRead) return { ...EMPTY_RESULT, cold: error };
     if (!(error instanceof DiskError)) throw error;
     onError(error);
     return STORAGE_ERROR;

@@ -174,10 +174,10 @@ function findBatch(
   from: number,
   timestampMs: number,
 ): 'found' | 'end' | number {
-  let below = segment.timeIndex.lastBelow(timestampMs);
+  let entry = segment.timeIndex.lastBelow(timestampMs);
   // If the time index entry is corrupt, scan from the start of the segment.
-  if (below >= 0 && !verifyTimeIndexEntry(segment, scanner, below)) below = -1;
-  const first = below < 0 ? segment.baseOffset : segment.timeIndex.offsetAt(below) + 1;
+  if (entry >= 0 && !verifyTimeIndexEntry(segment, scanner, entry)) entry = -1;
+  const first = entry < 0 ? segment.baseOffset : segment.timeIndex.offsetAt(entry) + 1;
   if (!findOffset(segment, scanner, Math.max(first, from))) return 'end';
   const endPosition = scanner.position + STEP_BYTES;
   do {

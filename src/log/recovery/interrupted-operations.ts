@@ -158,8 +158,8 @@ function* finishSwaps(
   // Rename the log files first, as the cleaner does: while a `.log.swap` exists, files with the final names
   // are assumed to belong to the source segments.
   const isLog = (name: string): boolean => name.endsWith(LOG_SUFFIX + SWAP_SUFFIX);
-  for (const logFiles of [true, false]) {
-    for (const { name } of swaps.filter((swap) => isLog(swap.name) === logFiles))
+  for (const isLogPass of [true, false]) {
+    for (const { name } of swaps.filter((swap) => isLog(swap.name) === isLogPass))
       disk.rename(`${path}/${name}`, `${path}/${name.slice(0, -SWAP_SUFFIX.length)}`);
     yield* flushDirectory(disk, path);
   }

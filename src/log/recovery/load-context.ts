@@ -112,8 +112,9 @@ export function trustedEndOffset({ request, irregularities }: LoadContext): numb
 function staleFromOffset({ request, irregularities }: LoadContext): number {
   // Epochs never decrease in the metadata log, so a lower one is always stale.
   if (request.topic === METADATA_TOPIC) return 0;
-  const keepsAll = request.trusted || request.keepAfterGaps === 'all' || irregularities.has('epoch-decrease');
-  return keepsAll ? Number.POSITIVE_INFINITY : request.checkpointed.recoveryPoint;
+  const acceptsLowerEpochs =
+    request.trusted || request.keepAfterGaps === 'all' || irregularities.has('epoch-decrease');
+  return acceptsLowerEpochs ? Number.POSITIVE_INFINITY : request.checkpointed.recoveryPoint;
 }
 
 /** Returns the recovery parameters for segment `i`. The preceding batch ends at `previousEndOffset`. */

@@ -8,9 +8,9 @@ export class LoadProgress {
   readonly #environment: LogEnvironment;
   readonly #startMs: number;
   #nextReportMs: number;
-  #logs = 0;
+  #totalLogs = 0;
   #logsLoaded = 0;
-  #bytes = 0;
+  #totalBytes = 0;
   #bytesChecked = 0;
 
   constructor(environment: LogEnvironment) {
@@ -21,8 +21,8 @@ export class LoadProgress {
 
   /** Registers a log that has `bytes` to recover. */
   onLogFound(bytes: number): void {
-    this.#logs++;
-    this.#bytes += bytes;
+    this.#totalLogs++;
+    this.#totalBytes += bytes;
   }
 
   onBytesChecked(bytes: number): void {
@@ -56,9 +56,9 @@ export class LoadProgress {
     logger.info('Loading logs', {
       event: 'log.loading',
       loaded: this.#logsLoaded,
-      logs: this.#logs,
+      logs: this.#totalLogs,
       checkedBytes: this.#bytesChecked,
-      bytes: this.#bytes,
+      bytes: this.#totalBytes,
     });
   }
 }

@@ -74,21 +74,12 @@ function* load(context: LoadContext): Steps<PartitionLog> {
   const { topicId, isWritten } = readTopicId(context);
   // If a log has no topic ID and ends below the checkpointed start offset, that offset belongs to a deleted
   // log with the same name.
-  const isInherited = topicId === ZERO_UUID && context.logStartOffset > logEndOffset;
-  const logStartOffset = Math.max(isInherited ? 0 : context.logStartOffset, segments[0]?.baseOffset ?? 0);
-  const expectedEndOffset = Math.max(
-    checkpointed.recoveryPoint,
-    checkpointed.highWatermark,
-    context.logStartOffset,
+  const isStartOffsetStale = topicId === ZERO_UUID && context.logStartOffset > logEndOffset;
+  const logStartOffset = Math.max(
+    isStartOffsetStale ? 0 : context.logStartOffset,
+    segments[0]?.baseOffset ?? 0,
   );
-  const hasLostRecords = logEndOffset < expectedEndOffset;
-  if (hasLostRecords)
-    context.logger.error('Records are missing at the end of the log; check the disk', {
-      event: 'log.records_missing_at_end',
-      path,
-      logEndOffset,
-      promised: expectedEndOffset,
-    });
+  const hasLostRecords = reportMissingTail(context, logEndOffset);
   // No readable record is left, so restart with an empty segment at the log start offset.
   if (segments.length === 0 || logEndOffset < logStartOffset) {
     for (const segment of segments.toReversed()) segment.discard();
@@ -134,6 +125,20 @@ function* load(context: LoadContext): Steps<PartitionLog> {
     directoryEntriesDirty: !request.trusted,
     hasLostRecords: hasLostRecords && request.trusted,
   });
+}
+
+/** Logs an error and returns true if the log ends below an offset that its checkpoints record. */
+function reportMissingTail(context: LoadContext, logEndOffset: number): boolean {
+  const { recoveryPoint, highWatermark } = context.request.checkpointed;
+  const expectedEndOffset = Math.max(recoveryPoint, highWatermark, context.logStartOffset);
+  if (logEndOffset >= expectedEndOffset) return false;
+  context.logger.error('Records are missing at the end of the log; check the disk', {
+    event: 'log.records_missing_at_end',
+    path: context.path,
+    logEndOffset,
+    promised: expectedEndOffset,
+  });
+  return true;
 }
 
 /**

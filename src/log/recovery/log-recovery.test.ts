@@ -168,7 +168,7 @@ suite('crash recovery', () => {
     const epoch = { leaderEpoch: 3 };
     harness.produce(log, idempotent, epoch);
     while (log.segmentCount < 8) harness.produce(log, harness.batch(2), epoch);
-    harness.whenIdle(log);
+    harness.waitUntilIdle(log);
     harness.crash('process');
     const snapshots = harness.disk.list(DIRECTORY).filter((entry) => entry.name.endsWith('.snapshot'));
     assert.ok(snapshots.length > 3);
@@ -341,7 +341,7 @@ suite('corruption after a clean shutdown', () => {
         const [batch] = readBatches(log, offset, options);
         assert.equal(new BatchView().at(batch as Buffer, 0).baseOffset, offset - (offset % 2));
       }
-      harness.whenIdle(log);
+      harness.waitUntilIdle(log);
       assert.equal(log.segments[0]?.hasCorruptIndex, false, `byte ${at}`);
       if (harness.disk.readFile(pathOf(0, '.index')).equals(original))
         assert.deepEqual(indexesOf(log), indexes);
@@ -365,7 +365,7 @@ suite('corruption after a clean shutdown', () => {
       writeFile(harness, pathOf(0, '.timeindex'), corrupt);
       harness.open();
       assert.deepEqual(offsetsByTimestamp(harness, records.length), times);
-      harness.whenIdle(harness.log());
+      harness.waitUntilIdle(harness.log());
       harness.close();
     }
   });
@@ -512,7 +512,7 @@ suite('checkpoints', () => {
       for (let i = 0; i < 20; i++) harness.produce(log, harness.batch(1));
       log.highWatermark = 20;
       log.advanceLogStart(5);
-      harness.whenIdle(log);
+      harness.waitUntilIdle(log);
       const records = readAll(log);
       harness.close();
       const path = '/data/log-start-offset-checkpoint';

@@ -79,7 +79,7 @@ export function* recoverFrom(
   for (let i = first; i < baseOffsets.length; i++) {
     const baseOffset = baseOffsets[i] as number;
     // An empty overlapping segment has no stale batches, so the segments after it may still be valid.
-    if (i > 0 && baseOffset < logEndOffset && isEmpty(context, baseOffset)) {
+    if (i > 0 && baseOffset < logEndOffset && isSegmentEmpty(context, baseOffset)) {
       removeSegments(context, [baseOffset]);
       continue;
     }
@@ -199,7 +199,7 @@ function canFollow(
   return previousMayBeCompacted || baseOffset <= Math.max(recoveryPoint, cleaned, replicatedOffset);
 }
 
-function isEmpty(context: LoadContext, baseOffset: number): boolean {
+function isSegmentEmpty(context: LoadContext, baseOffset: number): boolean {
   return context.files.get(offsetFileName(baseOffset, LOG_SUFFIX))?.sizeBytes === 0;
 }
 

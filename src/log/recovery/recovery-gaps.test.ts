@@ -106,7 +106,7 @@ suite('segments after an offset gap', () => {
     harness.disk.crash('power');
     const { clock, disk, compute, random } = harness;
     const environment = { clock: clock.forHost(), disk, compute, random, logger: nullLogger };
-    const options = { paths: harness.paths, nodeId: 1, clusterId: null, formatBlank: true };
+    const options = { paths: harness.paths, nodeId: 1, clusterId: null, formatIfBlank: true };
     let isOpen = false;
     openLogDirectories(environment, options, (error) => {
       assert.equal(error, null);

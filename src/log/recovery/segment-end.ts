@@ -1,6 +1,6 @@
 import { CURRENT_MAGIC } from '../../records/batch.ts';
 import type { BatchScanner } from '../segment/batch-scanner.ts';
-import { MAX_RELATIVE } from '../segment/roll-policy.ts';
+import { MAX_INDEX_VALUE } from '../segment/roll-policy.ts';
 import type { Segment } from '../segment/segment.ts';
 
 export interface SegmentEnd {
@@ -30,13 +30,13 @@ export function findSegmentEnd(
   );
   scanner.over(segment.file, last < 0 ? 0 : offsetIndex.positionAt(last), segment.sizeBytes);
   let endOffset = baseOffset;
-  for (let isFirst = last >= 0; scanner.next(); isFirst = false) {
+  for (let isIndexedBatch = last >= 0; scanner.next(); isIndexedBatch = false) {
     const isOutOfOrder = scanner.baseOffset < endOffset || scanner.lastOffset < scanner.baseOffset;
-    const overflowsIndex = scanner.lastOffset - baseOffset > MAX_RELATIVE;
+    const overflowsIndex = scanner.lastOffset - baseOffset > MAX_INDEX_VALUE;
     const followsGap = scanner.baseOffset > endOffset && scanner.magic === CURRENT_MAGIC;
     // The scan starts at the last index entry, so that batch is checked against the entry instead of its
     // predecessor.
-    const isPlausible = isFirst
+    const isPlausible = isIndexedBatch
       ? scanner.lastOffset <= offsetIndex.offsetAt(last)
       : !followsGap || scanner.lastOffset < trustedEndOffset;
     if (isOutOfOrder || overflowsIndex || !isPlausible) return { endOffset, isTorn: true };

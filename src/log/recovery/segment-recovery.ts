@@ -4,7 +4,7 @@ import type { BatchScanner } from '../segment/batch-scanner.ts';
 import type { LeaderEpochCache } from '../index/leader-epoch-cache.ts';
 import { applyCurrentBatch } from '../producer/producer-replay.ts';
 import type { ProducerStateManager } from '../producer/producer-state-manager.ts';
-import { MAX_RELATIVE } from '../segment/roll-policy.ts';
+import { MAX_INDEX_VALUE } from '../segment/roll-policy.ts';
 import type { Segment } from '../segment/segment.ts';
 import type { Steps } from '../../base/steps.ts';
 
@@ -105,7 +105,7 @@ function isValidNextBatch(
   const { scanner } = options;
   const { baseOffset, lastOffset, leaderEpoch } = scanner;
   if (baseOffset < endOffset || lastOffset < baseOffset) return false;
-  if (lastOffset - segment.baseOffset > MAX_RELATIVE) return false;
+  if (lastOffset - segment.baseOffset > MAX_INDEX_VALUE) return false;
   if (baseOffset > endOffset && !isGapLegal(options, hasGaps)) return false;
   const isEpochLower = leaderEpoch < lastEpoch && leaderEpoch !== NO_EPOCH;
   if (isEpochLower && baseOffset >= options.staleFromOffset) return false;

@@ -219,7 +219,7 @@ export class LogRepair {
     let endPosition = position;
     try {
       reader.over(segment.file, position, segment.sizeBytes);
-      while (yield* fill(reader)) {
+      while (yield* fillChunk(reader)) {
         while (reader.next()) {
           const view = this.#view.at(reader.buffer, reader.start);
           const { endOffset } = bounds;
@@ -426,7 +426,7 @@ export class LogRepair {
 }
 
 /** Like `ChunkReader.fill`, but treats unreadable bytes as corrupt. @throws UncleanableLogError, DiskError */
-function* fill(reader: ChunkReader): Steps<boolean> {
+function* fillChunk(reader: ChunkReader): Steps<boolean> {
   try {
     return yield* reader.fill();
   } catch (error) {

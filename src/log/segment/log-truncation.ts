@@ -135,7 +135,7 @@ export class LogTruncation {
     active.truncate(position, offset, scanner);
     this.#recordGapBelow(offset);
     snapshots.removeAbove(offset);
-    return producers.dependsOn(offset);
+    return producers.needsRebuildAfterTruncation(offset);
   }
 
   /** Truncating into a gap or a batch leaves the log end offset beyond the last batch. @throws DiskError */

@@ -3,7 +3,7 @@ import type { LogConfig } from '../log-config.ts';
 import type { Segment } from './segment.ts';
 
 /** The largest relative offset and file position that an index entry can hold. */
-export const MAX_RELATIVE = 0x7fffffff;
+export const MAX_INDEX_VALUE = 0x7fffffff;
 
 /** Describes the append that is about to be written. */
 export interface RollParams {
@@ -23,9 +23,9 @@ export function shouldRoll(
   config: LogConfig,
   scanner: BatchScanner,
 ): boolean {
-  if (params.lastOffset - segment.baseOffset > MAX_RELATIVE) return true;
+  if (params.lastOffset - segment.baseOffset > MAX_INDEX_VALUE) return true;
   if (segment.sizeBytes === 0) return false;
-  const limitBytes = Math.min(config.segmentBytes, MAX_RELATIVE);
+  const limitBytes = Math.min(config.segmentBytes, MAX_INDEX_VALUE);
   return (
     segment.sizeBytes > limitBytes - params.sizeBytes ||
     segment.isIndexFull(config.indexSizeMaxBytes) ||

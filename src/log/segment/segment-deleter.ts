@@ -17,15 +17,15 @@ interface RenamedSegment {
  */
 export class SegmentDeleter {
   readonly #environment: LogEnvironment;
-  readonly #delayMs: () => number;
+  readonly #deleteDelayMs: () => number;
   #queued: Segment[] = [];
   /** Segments that are renamed but not yet unlinked. Created lazily. */
   #renamed: Set<RenamedSegment> | null = null;
   #timers: Set<TimerHandle> | null = null;
 
-  constructor(environment: LogEnvironment, delayMs: () => number) {
+  constructor(environment: LogEnvironment, deleteDelayMs: () => number) {
     this.#environment = environment;
-    this.#delayMs = delayMs;
+    this.#deleteDelayMs = deleteDelayMs;
   }
 
   /** Whether no segment is waiting for `renameQueued`. */
@@ -87,7 +87,7 @@ export class SegmentDeleter {
   #unlinkLater(renamedSegments: readonly RenamedSegment[]): void {
     const { clock } = this.#environment;
     const timers = (this.#timers ??= new Set());
-    const timer = clock.schedule(clock.monotonicMs() + this.#delayMs(), () => {
+    const timer = clock.schedule(clock.monotonicMs() + this.#deleteDelayMs(), () => {
       timers.delete(timer);
       runSteps(clock, this.#unlinkAll(renamedSegments), (error) => {
         if (error !== null) throw error;

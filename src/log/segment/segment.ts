@@ -75,7 +75,7 @@ export class Segment {
   maxTimestampLow = 0xffffffff;
   offsetOfMaxTimestamp: number;
   /** Max timestamp of the first batch, for time-based rolling. NaN until known. */
-  firstTimestamp = Number.NaN;
+  firstTimestampMs = Number.NaN;
   #isPreallocated = false;
   /** Set when an index entry is found not to match the file. */
   hasCorruptIndex = false;
@@ -94,9 +94,9 @@ export class Segment {
    * start at 1 so that a segment is dirty until it is flushed or `markFlushed` is called.
    */
   #fileChanges = 1;
-  #fileFlushed = 0;
+  #flushedFileChanges = 0;
   #indexChanges = 1;
-  #indexFlushed = 0;
+  #flushedIndexChanges = 0;
   #flushesInFlight = 0;
   readonly #flushWaiters: (() => void)[] = [];
 
@@ -125,7 +125,7 @@ export class Segment {
     this.#fileChanges++;
     this.#indexChanges++;
     if (this.sizeBytes === 0) {
-      this.firstTimestamp = fromHalves(batch.maxTimestampHigh, batch.maxTimestampLow);
+      this.firstTimestampMs = fromHalves(batch.maxTimestampHigh, batch.maxTimestampLow);
     }
     updateMaxTimestamp(this, batch);
     if (this.#bytesSinceEntry > indexIntervalBytes) {
@@ -153,8 +153,8 @@ export class Segment {
     this.#timestampScan = null;
     const lastTimeEntry = this.timeIndex.count - 1;
     if (lastTimeEntry >= 0) {
-      this.maxTimestampHigh = this.timeIndex.highAt(lastTimeEntry);
-      this.maxTimestampLow = this.timeIndex.lowAt(lastTimeEntry);
+      this.maxTimestampHigh = this.timeIndex.timestampHighAt(lastTimeEntry);
+      this.maxTimestampLow = this.timeIndex.timestampLowAt(lastTimeEntry);
       this.offsetOfMaxTimestamp = this.timeIndex.offsetAt(lastTimeEntry);
     } else {
       this.maxTimestampHigh = -1;
@@ -213,13 +213,13 @@ export class Segment {
    */
   firstBatchTimestamp(scanner: BatchScanner): number {
     if (this.sizeBytes === 0) return -1;
-    if (Number.isNaN(this.firstTimestamp)) {
+    if (Number.isNaN(this.firstTimestampMs)) {
       scanner.over(this.file, 0, this.sizeBytes, LOOKUP_READ_BYTES);
-      this.firstTimestamp = scanner.next()
+      this.firstTimestampMs = scanner.next()
         ? fromHalves(scanner.maxTimestampHigh, scanner.maxTimestampLow)
         : -1;
     }
-    return this.firstTimestamp;
+    return this.firstTimestampMs;
   }
 
   /**
@@ -267,8 +267,8 @@ export class Segment {
     if (last >= 0 && verifyTimeIndexEntry(this, scanner, last)) {
       return {
         position: scanner.endPosition,
-        maxTimestampHigh: this.timeIndex.highAt(last),
-        maxTimestampLow: this.timeIndex.lowAt(last),
+        maxTimestampHigh: this.timeIndex.timestampHighAt(last),
+        maxTimestampLow: this.timeIndex.timestampLowAt(last),
         offsetOfMaxTimestamp: this.timeIndex.offsetAt(last),
       };
     }
@@ -306,21 +306,24 @@ export class Segment {
     this.rescanTail(scanner);
     this.#fileChanges++;
     this.#indexChanges++;
-    if (position === 0) this.firstTimestamp = Number.NaN;
+    if (position === 0) this.firstTimestampMs = Number.NaN;
   }
 
   /** Durably writes the rebuilt indexes of a sealed segment and frees their memory. */
   replaceIndexes(done: DiskCallback): void {
     const changes = this.#indexChanges;
     this.indexes.replace((error) => {
-      if (error === null) this.#indexFlushed = changes;
+      if (error === null) this.#flushedIndexChanges = changes;
       done(error);
     });
   }
 
   /** Whether there are unflushed changes. The indexes of the active segment do not count. */
   needsFlush(sealed: boolean): boolean {
-    return this.#fileFlushed < this.#fileChanges || (sealed && this.#indexFlushed < this.#indexChanges);
+    return (
+      this.#flushedFileChanges < this.#fileChanges ||
+      (sealed && this.#flushedIndexChanges < this.#indexChanges)
+    );
   }
 
   /** Marks the file as dirty after the caller has truncated it directly. */
@@ -330,8 +333,8 @@ export class Segment {
 
   /** Marks the files as flushed, because they were loaded from a durable state or are empty. */
   markFlushed(): void {
-    this.#fileFlushed = this.#fileChanges;
-    this.#indexFlushed = this.#indexChanges;
+    this.#flushedFileChanges = this.#fileChanges;
+    this.#flushedIndexChanges = this.#indexChanges;
   }
 
   get isFlushing(): boolean {
@@ -363,19 +366,19 @@ export class Segment {
       if (sealed) this.#flushIndexes(done);
       else this.indexes.persist(false, () => done(null));
     };
-    if (this.#fileFlushed === changes) return flushIndexes();
+    if (this.#flushedFileChanges === changes) return flushIndexes();
     return this.file.flush((error) => {
       if (error !== null) return done(asFatalFlushError(error));
-      this.#fileFlushed = Math.max(this.#fileFlushed, changes);
+      this.#flushedFileChanges = Math.max(this.#flushedFileChanges, changes);
       return flushIndexes();
     });
   }
 
   #flushIndexes(done: DiskCallback): void {
     const changes = this.#indexChanges;
-    if (this.#indexFlushed === changes) return done(null);
+    if (this.#flushedIndexChanges === changes) return done(null);
     return this.indexes.flush((error) => {
-      if (error === null) this.#indexFlushed = Math.max(this.#indexFlushed, changes);
+      if (error === null) this.#flushedIndexChanges = Math.max(this.#flushedIndexChanges, changes);
       done(error);
     });
   }

@@ -59,7 +59,7 @@ export class LogHarness {
     let failure: Error | null = null;
     openLogDirectories(
       environment,
-      { paths: this.paths, nodeId: 1, clusterId: null, formatBlank: true },
+      { paths: this.paths, nodeId: 1, clusterId: null, formatIfBlank: true },
       (error, directories) => {
         failure = error;
         if (error !== null) return;
@@ -197,7 +197,7 @@ export class LogHarness {
     assert.ok(this.clock.runUntilTrue(() => done));
   }
 
-  whenIdle(log: PartitionLog): void {
+  waitUntilIdle(log: PartitionLog): void {
     let idle = false;
     log.whenIdle(() => {
       idle = true;

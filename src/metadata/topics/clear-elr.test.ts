@@ -49,7 +49,7 @@ test('a released Odradek controller is mistaken for Kafka once a Kafka snapshot 
 
 test('a controller of the current version is recognized regardless of its feature order', async () => {
   const cluster = await VirtualNodes.start({ brokers: [1], controllers: [9] });
-  await cluster.until(() => cluster.node(1).image.cluster.controllers.has(9));
+  await cluster.waitUntil(() => cluster.node(1).image.cluster.controllers.has(9));
   const registration = cluster.node(1).image.cluster.controllers.get(9);
   assert.ok(registration);
   assert.equal(clearElrEpochBump([{ ...registration, features: registration.features.toReversed() }]), 0);

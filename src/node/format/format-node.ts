@@ -98,15 +98,15 @@ type MetaByPath = ReadonlyMap<string, MetaProperties | null>;
 
 function* formatSteps(options: FormatOptions): Steps<FormatResult> {
   const { config, clusterId, ports } = options;
-  const { metas, failures } = scanDirectories(ports.disk, config);
-  checkOwnership(metas, { nodeId: config.nodeId, clusterId });
-  const formatted = [...metas].find(([, meta]) => meta !== null);
+  const { metaByPath, failures } = scanDirectories(ports.disk, config);
+  checkOwnership(metaByPath, { nodeId: config.nodeId, clusterId });
+  const formatted = [...metaByPath].find(([, meta]) => meta !== null);
   if (formatted !== undefined && options.ignoreFormatted !== true) throw alreadyFormattedError(formatted[0]);
-  checkNewQuorum(options, metas);
-  const directoryIds = newDirectoryIds(options, metas);
+  checkNewQuorum(options, metaByPath);
+  const directoryIds = newDirectoryIds(options, metaByPath);
   const plan = planFiles(options, directoryIds);
   yield* write(ports.disk, plan);
-  const directories = [...metas].map(([path, meta]) => ({
+  const directories = [...metaByPath].map(([path, meta]) => ({
     path,
     directoryId: directoryIds.get(path) ?? meta?.directoryId ?? null,
     hasMetadataLog: path === config.metadataLogDir,
@@ -123,30 +123,30 @@ function* formatSteps(options: FormatOptions): Steps<FormatResult> {
 function scanDirectories(
   disk: Disk,
   { logDirs, metadataLogDir }: FormatConfig,
-): { metas: MetaByPath; failures: BrokerError[] } {
-  const metas = new Map<string, MetaProperties | null>();
+): { metaByPath: MetaByPath; failures: BrokerError[] } {
+  const metaByPath = new Map<string, MetaProperties | null>();
   const failures: BrokerError[] = [];
   for (const path of new Set([...logDirs, metadataLogDir])) {
     try {
       const meta = readMetaProperties(disk, path);
       if (meta === null && disk.exists(path) && containsLogs(disk, path))
         throw missingMetaPropertiesError(path);
-      metas.set(path, meta);
+      metaByPath.set(path, meta);
     } catch (error) {
       if (!(error instanceof DiskError) || path === metadataLogDir) throw error;
       failures.push(unreadableDirectoryError(path, error));
     }
   }
-  return { metas, failures };
+  return { metaByPath, failures };
 }
 
 /**
  * Rejects formatting a sole voter whose other directories contain logs, because the new cluster would know
  * none of their topics.
  */
-function checkNewQuorum({ config, ports, voters }: FormatOptions, metas: MetaByPath): void {
-  if (metas.get(config.metadataLogDir) !== null || voters?.length !== 1) return;
-  for (const [path, meta] of metas) {
+function checkNewQuorum({ config, ports, voters }: FormatOptions, metaByPath: MetaByPath): void {
+  if (metaByPath.get(config.metadataLogDir) !== null || voters?.length !== 1) return;
+  for (const [path, meta] of metaByPath) {
     if (meta === null || !containsLogs(ports.disk, path)) continue;
     throw new BrokerError(
       'DIRECTORY_NOT_EMPTY',
@@ -159,11 +159,11 @@ function checkNewQuorum({ config, ports, voters }: FormatOptions, metas: MetaByP
 /** Assigns ids to the blank directories. */
 function newDirectoryIds(
   { config, ports, voters }: FormatOptions,
-  metas: MetaByPath,
+  metaByPath: MetaByPath,
 ): ReadonlyMap<string, Uuid> {
   const localVoter = voters?.find(({ nodeId }) => nodeId === config.nodeId);
   const ids = new Map<string, Uuid>();
-  for (const [path, meta] of metas) {
+  for (const [path, meta] of metaByPath) {
     if (meta !== null) continue;
     const isVoterDirectory = path === config.metadataLogDir && localVoter !== undefined;
     ids.set(path, isVoterDirectory ? localVoter.directoryId : randomUuid(ports.random));

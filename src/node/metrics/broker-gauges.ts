@@ -19,7 +19,7 @@ export interface GaugeSources {
   readonly wallMs: number;
   /** `transaction.max.timeout.ms`. */
   readonly maxTransactionTimeoutMs: number;
-  readonly view: MetadataCache;
+  readonly metadataCache: MetadataCache;
   readonly settings: TopicSettingsCache;
   readonly directories: readonly LogDirectory[];
   readonly logs: LogManager | null;
@@ -32,7 +32,8 @@ export interface GaugeSources {
 
 /** Samples all gauges. Costs O(replicas). */
 export function brokerGauges(sources: GaugeSources): Gauges {
-  const { apis, directories, logs, partitions, quorum, replication, server, settings, view } = sources;
+  const { apis, directories, logs, partitions, quorum, replication, server, settings, metadataCache } =
+    sources;
   const counts = partitions?.counts() ?? { partitions: 0, leaders: 0 };
   let logBytes = 0;
   for (const log of logs?.all() ?? []) logBytes += log.sizeBytes;
@@ -43,22 +44,22 @@ export function brokerGauges(sources: GaugeSources): Gauges {
     retainedBytes: server?.connections.retainedBytes ?? 0,
     fetchSessions: apis?.sessions.size ?? 0,
     fetchSessionPartitions: apis?.sessions.partitionCount ?? 0,
-    waitingFetches: apis?.waiters.size ?? 0,
+    waitingFetches: apis?.delayedFetches.size ?? 0,
     coordinators: apis?.coordinators.groups.counts() ?? { groups: 0, offsets: 0, shards: 0 },
     transactions: apis?.coordinators.transactions.counts() ?? { ids: 0, open: 0, ending: 0 },
     cleaner: logs?.cleaner?.gauges ?? DISABLED_CLEANER_GAUGES,
     replicas: replicaGauges({
       brokerId: sources.nodeId,
       partitions: partitions?.all() ?? [],
-      image: view.image,
-      minInsyncReplicasOf: (topic) => settings.of(topic, view.image).minInsyncReplicas,
+      image: metadataCache.image,
+      minInsyncReplicasOf: (topic) => settings.settingsFor(topic, metadataCache.image).minInsyncReplicas,
       fetcherLags: replication?.fetcherLags ?? new Map(),
       byteRates: replication?.byteRates ?? { leader: 0, follower: 0, directories: 0 },
       corruption: replication?.health.corrupt.counts() ?? { corrupt: 0, unrepairable: 0 },
       lateBeforeMs: sources.wallMs - sources.maxTransactionTimeoutMs - LATE_TRANSACTION_MARGIN_MS,
     }),
     offlineLogDirectories: directories.filter(({ offline }) => offline).length,
-    metadataOffset: view.image.provenance.offset,
+    metadataOffset: metadataCache.image.provenance.offset,
     quorum,
   };
 }

@@ -2,36 +2,44 @@ import type { Metric, QuorumGauges } from './metric.ts';
 
 /** Named after Apache Kafka's KafkaController and Raft metrics. */
 export const QUORUM_METRICS: readonly Metric[] = [
-  gauge('active_controller_count', '1 on the active controller, otherwise 0.', (q) =>
-    Number(q.isActiveController),
+  gauge('active_controller_count', '1 on the active controller, otherwise 0.', (quorum) =>
+    Number(quorum.isActiveController),
   ),
-  gauge('active_broker_count', 'Registered brokers that are not fenced.', (q) => q.activeBrokers),
-  gauge('fenced_broker_count', 'Registered brokers that are fenced.', (q) => q.fencedBrokers),
-  gauge('global_topic_count', 'Topics in the cluster.', (q) => q.topics),
-  gauge('global_partition_count', 'Partitions in the cluster.', (q) => q.partitions),
-  gauge('offline_partitions_count', 'Partitions without a leader.', (q) => q.offlinePartitions),
+  gauge('active_broker_count', 'Registered brokers that are not fenced.', (quorum) => quorum.activeBrokers),
+  gauge('fenced_broker_count', 'Registered brokers that are fenced.', (quorum) => quorum.fencedBrokers),
+  gauge('global_topic_count', 'Topics in the cluster.', (quorum) => quorum.topics),
+  gauge('global_partition_count', 'Partitions in the cluster.', (quorum) => quorum.partitions),
+  gauge('offline_partitions_count', 'Partitions without a leader.', (quorum) => quorum.offlinePartitions),
   gauge(
     'preferred_replica_imbalance_count',
     'Partitions that are not led by their preferred replica.',
-    (q) => q.preferredReplicaImbalance,
+    (quorum) => quorum.preferredReplicaImbalance,
   ),
   counter(
     'leader_elections_total',
     'Partition leader elections observed since this node started.',
-    (q) => q.leaderElections,
+    (quorum) => quorum.leaderElections,
   ),
   counter(
     'unclean_leader_elections_total',
     'Elections of an out-of-sync replica as leader, which may lose records.',
-    (q) => q.uncleanLeaderElections,
+    (quorum) => quorum.uncleanLeaderElections,
   ),
-  gauge('metadata_error_count', 'Failures to open or replay the metadata log.', (q) => q.metadataErrors),
+  gauge(
+    'metadata_error_count',
+    'Failures to open or replay the metadata log.',
+    (quorum) => quorum.metadataErrors,
+  ),
   gauge(
     'timed_out_broker_heartbeat_count',
     'Brokers fenced by this controller after a heartbeat timeout.',
-    (q) => q.timedOutHeartbeats,
+    (quorum) => quorum.timedOutHeartbeats,
   ),
-  gauge('last_applied_record_lag_ms', 'Age of the last applied metadata record.', (q) => q.lastRecordLagMs),
+  gauge(
+    'last_applied_record_lag_ms',
+    'Age of the last applied metadata record.',
+    (quorum) => quorum.lastRecordLagMs,
+  ),
   {
     kind: 'gauge',
     name: 'raft_current_state',
@@ -39,19 +47,19 @@ export const QUORUM_METRICS: readonly Metric[] = [
     label: 'state',
     value: (_, { quorum }) => new Map(quorum === null ? [] : [[quorum.role, 1]]),
   },
-  gauge('raft_current_leader', 'ID of the quorum leader, or -1 if unknown.', (q) => q.leaderId),
-  gauge('raft_current_epoch', 'Current quorum epoch.', (q) => q.epoch),
-  gauge('raft_high_watermark', 'High watermark of the metadata log.', (q) => q.highWatermark),
-  gauge('raft_log_end_offset', 'End offset of the metadata log.', (q) => q.logEndOffset),
+  gauge('raft_current_leader', 'ID of the quorum leader, or -1 if unknown.', (quorum) => quorum.leaderId),
+  gauge('raft_current_epoch', 'Current quorum epoch.', (quorum) => quorum.epoch),
+  gauge('raft_high_watermark', 'High watermark of the metadata log.', (quorum) => quorum.highWatermark),
+  gauge('raft_log_end_offset', 'End offset of the metadata log.', (quorum) => quorum.logEndOffset),
   gauge(
     'raft_commit_latency_avg_ms',
     'Average time for this leader to commit a record, over the last minute.',
-    (q) => q.commitLatencyAverageMs,
+    (quorum) => quorum.commitLatencyAverageMs,
   ),
   gauge(
     'raft_commit_latency_max_ms',
     'Maximum time for this leader to commit a record, over the last minute.',
-    (q) => q.commitLatencyMaxMs,
+    (quorum) => quorum.commitLatencyMaxMs,
   ),
 ];
 

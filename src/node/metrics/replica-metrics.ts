@@ -7,55 +7,67 @@ export const REPLICA_METRICS: readonly Metric[] = [
   gauge(
     'under_replicated_partitions',
     'Partitions led by this broker with at least one out-of-sync replica.',
-    (r) => r.underReplicated,
+    (replicas) => replicas.underReplicated,
   ),
   gauge(
     'under_min_isr_partition_count',
     'Partitions led by this broker whose ISR is smaller than min.insync.replicas. ' +
       'Produce requests with acks=all fail.',
-    (r) => r.underMinIsr,
+    (replicas) => replicas.underMinIsr,
   ),
   gauge(
     'at_min_isr_partition_count',
     'Partitions led by this broker whose ISR size equals min.insync.replicas.',
-    (r) => r.atMinIsr,
+    (replicas) => replicas.atMinIsr,
   ),
   gauge(
     'offline_replica_count',
     'Replicas on this broker whose log is offline or cannot be created.',
-    (r) => r.offlineReplicas,
+    (replicas) => replicas.offlineReplicas,
   ),
   {
     ...gauge(
       'corrupt_replicas',
       'Replicas on this broker with a corrupt log, whether repairable or not.',
-      (r) => r.corruptReplicas,
+      (replicas) => replicas.corruptReplicas,
     ),
     alias: 'damaged_replicas',
   },
   gauge(
     'unrepairable_replicas',
     'Corrupt replicas that no other replica can repair. Their intact records are still served.',
-    (r) => r.unrepairableReplicas,
+    (replicas) => replicas.unrepairableReplicas,
   ),
   {
     ...counter(
       'corrupt_replicas_total',
       'Times that a replica on this broker was found to be corrupt.',
-      (c) => c.corruptReplicas,
+      (counters) => counters.corruptReplicas,
     ),
     alias: 'damaged_replicas_total',
   },
   gauge(
     'partitions_with_late_transactions_count',
     'Partitions with a transaction that is still open more than 5 minutes past transaction.max.timeout.ms.',
-    (r) => r.lateTransactions,
+    (replicas) => replicas.lateTransactions,
   ),
-  counter('isr_expands_total', 'ISR expansions of partitions led by this broker.', (c) => c.isrExpands),
-  counter('isr_shrinks_total', 'ISR shrinks of partitions led by this broker.', (c) => c.isrShrinks),
-  counter('failed_isr_updates_total', 'ISR changes rejected by the controller.', (c) => c.failedIsrUpdates),
-  gauge('replica_fetcher_max_lag', 'Maximum lag of any follower on this broker, in records.', (r) =>
-    Math.max(0, ...r.fetcherLags.values()),
+  counter(
+    'isr_expands_total',
+    'ISR expansions of partitions led by this broker.',
+    (counters) => counters.isrExpands,
+  ),
+  counter(
+    'isr_shrinks_total',
+    'ISR shrinks of partitions led by this broker.',
+    (counters) => counters.isrShrinks,
+  ),
+  counter(
+    'failed_isr_updates_total',
+    'ISR changes rejected by the controller.',
+    (counters) => counters.failedIsrUpdates,
+  ),
+  gauge('replica_fetcher_max_lag', 'Maximum lag of any follower on this broker, in records.', (replicas) =>
+    Math.max(0, ...replicas.fetcherLags.values()),
   ),
   {
     kind: 'gauge',
@@ -67,33 +79,33 @@ export const REPLICA_METRICS: readonly Metric[] = [
   counter(
     'failed_replica_fetches_total',
     'Failed replica fetch requests, plus partition errors in replica fetches.',
-    (c) => c.failedReplicaFetches,
+    (counters) => counters.failedReplicaFetches,
   ),
   counter(
     'replication_bytes_in_total',
     'Bytes of record batches fetched from leaders.',
-    (c) => c.replicationBytesIn,
+    (counters) => counters.replicationBytesIn,
   ),
   counter(
     'replication_bytes_out_total',
     'Bytes of record batches sent to followers.',
-    (c) => c.replicationBytesOut,
+    (counters) => counters.replicationBytesOut,
   ),
   gauge(
     'leader_replication_byte_rate',
     'Bytes per second sent to throttled replicas; limited by leader.replication.throttled.rate.',
-    (r) => r.byteRates.leader,
+    (replicas) => replicas.byteRates.leader,
   ),
   gauge(
     'follower_replication_byte_rate',
     'Bytes per second fetched for throttled replicas; limited by follower.replication.throttled.rate.',
-    (r) => r.byteRates.follower,
+    (replicas) => replicas.byteRates.follower,
   ),
   gauge(
     'alter_log_dirs_replication_byte_rate',
     'Bytes per second copied between log directories; limited by ' +
       'replica.alter.log.dirs.io.max.bytes.per.second.',
-    (r) => r.byteRates.directories,
+    (replicas) => replicas.byteRates.directories,
   ),
 ];
 

@@ -14,8 +14,8 @@ export function openAdminServer(context: NodeContext, parts: NodeParts): Promise
   if (admin === null) return Promise.resolve(null);
   const handler = adminHandler({
     metrics: new MetricsPage(counters, () => sampleGauges(context, parts)),
-    unhealthy: () => unhealthyReason(parts),
-    notReady: () => notReadyReason(parts),
+    unhealthyReason: () => unhealthyReason(parts),
+    notReadyReason: () => notReadyReason(parts),
     logger,
   });
   return new Promise((resolve, reject) => {
@@ -25,12 +25,15 @@ export function openAdminServer(context: NodeContext, parts: NodeParts): Promise
   });
 }
 
-function sampleGauges({ config, ports, view, topicSettings }: NodeContext, parts: NodeParts): Gauges {
+function sampleGauges(
+  { config, ports, metadataCache, topicSettings }: NodeContext,
+  parts: NodeParts,
+): Gauges {
   return brokerGauges({
     nodeId: config.nodeId,
     wallMs: ports.clock.wallMs(),
     maxTransactionTimeoutMs: config.get('transaction.max.timeout.ms'),
-    view,
+    metadataCache,
     settings: topicSettings,
     directories: parts.directories,
     logs: parts.logs,
@@ -38,6 +41,6 @@ function sampleGauges({ config, ports, view, topicSettings }: NodeContext, parts
     replication: parts.replication,
     server: parts.server,
     apis: parts.apis,
-    quorum: parts.member?.gauges() ?? null,
+    quorum: parts.quorumMember?.gauges() ?? null,
   });
 }

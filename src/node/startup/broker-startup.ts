@@ -8,15 +8,15 @@ import type { NodeContext } from '../node-context.ts';
 import type { NodeParts } from '../node-parts.ts';
 import type { QuorumMember } from '../quorum-member.ts';
 import { openDataLogs } from './data-logs.ts';
-import { createLifecycle } from './registration.ts';
+import { createBrokerLifecycle } from './registration.ts';
 import { createReplicas, type Replicas } from './replicas.ts';
 import { RequestHandling } from './request-handling.ts';
 
 export interface BrokerStartupOptions {
   /** Must already have published its first metadata image. */
-  readonly member: QuorumMember;
+  readonly quorumMember: QuorumMember;
   /** See `BrokerOptions`. */
-  readonly groupAssignmentWork: number | undefined;
+  readonly groupAssignmentStepSize: number | undefined;
   readonly signal: AbortSignal | undefined;
 }
 
@@ -42,7 +42,7 @@ export class BrokerStartup {
   /** Resolves when the broker serves clients. */
   async run(): Promise<void> {
     const { config, ports } = this.#context;
-    const { member, signal } = this.#options;
+    const { quorumMember, signal } = this.#options;
     const parts = this.#parts;
     const logs = await this.#openLogs();
     const replicas = this.#startReplicas(logs);
@@ -51,24 +51,24 @@ export class BrokerStartup {
     // After a crash, the tail of each log must be flushed before it is considered durable, so start loading
     // early.
     if (!isClean) {
-      await member.unlessFailed(this.#waitForMetadata(() => partitions.hasAppliedDeltas));
+      await quorumMember.unlessFailed(this.#waitForMetadata(() => partitions.hasAppliedDeltas));
       partitions.start();
     }
     const server = this.#createServer(logs, replicas);
     parts.listeners = server.listen(config.listeners.broker);
     // Older metadata may still name this broker as the leader of partitions that have since moved.
     void this.#waitForMetadata(() => this.#isRegistered()).then(() => partitions.enableRoles());
-    await unlessAborted(member.unlessFailed(this.#register(logs)), ports.clock, signal);
+    await unlessAborted(quorumMember.unlessFailed(this.#register(logs)), ports.clock, signal);
     // Directory assignments can be sent only once the broker has registered.
     replication.assignments.flush();
-    await member.unlessFailed(
+    await quorumMember.unlessFailed(
       this.#waitForMetadata(() => (isClean ? partitions.hasAppliedDeltas : partitions.settled)),
     );
     parts.state = 'serving';
     server.connections.serve();
     // Has no effect if loading was already started above.
     partitions.start();
-    partitions.whenSettled(() => moves.resume());
+    partitions.onceSettled(() => moves.resume());
   }
 
   async #openLogs(): Promise<LogManager> {
@@ -86,7 +86,7 @@ export class BrokerStartup {
 
   #startReplicas(logs: LogManager): Replicas {
     const { config, dynamicConfigs, logger } = this.#context;
-    const { source, channel, quorum } = this.#options.member;
+    const { source, channel, quorum } = this.#options.quorumMember;
     const replicas = createReplicas(this.#context, { logs, channel, quorum, brokerEpoch: this.#brokerEpoch });
     this.#parts.replication = replicas.replication;
     this.#parts.partitions = replicas.partitions;
@@ -99,12 +99,12 @@ export class BrokerStartup {
   }
 
   #createServer(logs: LogManager, replicas: Replicas): RequestServer {
-    const { config, wheel, logger, counters } = this.#context;
+    const { config, timerWheel, logger, counters } = this.#context;
     const { clock, network, random } = this.#context.ports;
-    const { member, groupAssignmentWork } = this.#options;
+    const { quorumMember, groupAssignmentStepSize } = this.#options;
     const server = new RequestServer({
       config,
-      wheel,
+      timerWheel,
       logger,
       counters,
       network,
@@ -120,30 +120,31 @@ export class BrokerStartup {
       random: random.fork(),
       logs,
       replicas,
-      channel: member.channel,
-      quorum: member.quorum,
+      channel: quorumMember.channel,
+      quorum: quorumMember.quorum,
       brokerEpoch: this.#brokerEpoch,
-      hasRecentHeartbeat: () => this.#parts.lifecycle?.isSessionCurrent === true && member.hasLeaderContact,
-      groupAssignmentWork,
+      hasRecentHeartbeat: () =>
+        this.#parts.lifecycle?.isSessionCurrent === true && quorumMember.hasLeaderContact,
+      groupAssignmentStepSize,
     });
-    member.source.subscribe(this.#parts.apis.coordinators.groups);
-    member.source.subscribe(server.connectionConfigs);
+    quorumMember.source.subscribe(this.#parts.apis.coordinators.groups);
+    quorumMember.source.subscribe(server.connectionConfigs);
     return server;
   }
 
   /** Registers with the controller and waits until it has unfenced this broker. */
   async #register(logs: LogManager): Promise<void> {
-    const { member } = this.#options;
-    const lifecycle = createLifecycle(this.#context, {
+    const { quorumMember } = this.#options;
+    const lifecycle = createBrokerLifecycle(this.#context, {
       clusterId: this.#parts.clusterId,
       directories: this.#dataDirectories,
       logs,
       listeners: this.#parts.listeners,
-      channel: member.channel,
-      isQuorumDown: () => member.isQuorumDown,
+      channel: quorumMember.channel,
+      isQuorumDown: () => quorumMember.isQuorumDown,
     });
     this.#parts.lifecycle = lifecycle;
-    member.source.subscribe(lifecycle);
+    quorumMember.source.subscribe(lifecycle);
     await new Promise<void>((resolve, reject) => {
       lifecycle.start((error) => (error === null ? resolve() : reject(error)));
     });
@@ -157,7 +158,7 @@ export class BrokerStartup {
 
   #waitForMetadata(condition: () => boolean): Promise<void> {
     return new Promise((resolve) => {
-      this.#context.view.wait(() => {
+      this.#context.metadataCache.wait(() => {
         if (condition()) resolve();
         return condition();
       });

@@ -16,7 +16,7 @@ export interface CoordinatorsOptions {
   /** Returns false while this broker's heartbeats are failing or it is not receiving metadata. */
   readonly hasRecentHeartbeat: () => boolean;
   /** See `BrokerOptions`. */
-  readonly groupAssignmentWork: number | undefined;
+  readonly groupAssignmentStepSize: number | undefined;
 }
 
 /** A broker's group and transaction coordinators, and the inter-broker connections that transactions use. */
@@ -26,46 +26,48 @@ export class Coordinators {
   readonly producerIds: ProducerIdManager;
   readonly verification: ProduceVerification;
   /** Markers use separate connections because they wait for replication and must not delay verification. */
-  readonly #markerLinks: PeerConnections;
-  readonly #verificationLinks: PeerConnections;
+  readonly #markerConnections: PeerConnections;
+  readonly #verificationConnections: PeerConnections;
 
   constructor(context: NodeContext, services: Services, options: CoordinatorsOptions) {
-    const { config, view } = context;
+    const { config, metadataCache } = context;
     const { clock, compute } = context.ports;
     const addressOf = (brokerId: number): PeerAddress | null =>
-      view.node(brokerId, config.listeners.interBrokerName ?? '');
+      metadataCache.node(brokerId, config.listeners.interBrokerName ?? '');
     this.groups = new GroupCoordinator(services, {
       config,
       compute,
       random: options.random.fork(),
       hasRecentHeartbeat: options.hasRecentHeartbeat,
-      assignmentWork: options.groupAssignmentWork,
+      assignmentStepSize: options.groupAssignmentStepSize,
     });
     this.producerIds = new ProducerIdManager(config.nodeId, options.brokerEpoch, services.channel);
-    this.#markerLinks = createLinks(context, 'markers');
-    this.#verificationLinks = createLinks(context, 'verification');
+    this.#markerConnections = createPeerConnections(context, 'markers');
+    this.#verificationConnections = createPeerConnections(context, 'verification');
     this.transactions = new TransactionCoordinator(services, {
       config,
       compute,
       random: options.random.fork(),
       producerIds: this.producerIds,
-      links: this.#markerLinks,
+      peerConnections: this.#markerConnections,
       addressOf,
     });
     const configs = new DynamicBrokerConfigs(config);
     this.verification = {
       verifier: new TransactionVerifier({
-        view,
+        metadataCache,
         clock,
         partitionFor: (transactionalId) => this.transactions.partitionFor(transactionalId),
         addressOf,
-        links: this.#verificationLinks,
+        peerConnections: this.#verificationConnections,
         requestTimeoutMs: config.get('request.timeout.ms'),
-        retryMs: config.get('add.partitions.to.txn.retry.backoff.ms'),
+        maxBackoffMs: config.get('add.partitions.to.txn.retry.backoff.ms'),
         maxRetryMs: config.get('add.partitions.to.txn.retry.backoff.max.ms'),
       }),
       isEnabled: () =>
-        effectiveBrokerConfig(configs, view.image.configs).get('transaction.partition.verification.enable'),
+        effectiveBrokerConfig(configs, metadataCache.image.configs).get(
+          'transaction.partition.verification.enable',
+        ),
     };
   }
 
@@ -73,12 +75,15 @@ export class Coordinators {
   close(): void {
     this.groups.close();
     this.transactions.close();
-    this.#markerLinks.close();
-    this.#verificationLinks.close();
+    this.#markerConnections.close();
+    this.#verificationConnections.close();
   }
 }
 
-function createLinks({ config, ports, interBrokerSecurity }: NodeContext, purpose: string): PeerConnections {
+function createPeerConnections(
+  { config, ports, interBrokerSecurity }: NodeContext,
+  purpose: string,
+): PeerConnections {
   return new PeerConnections({
     network: ports.network,
     security: interBrokerSecurity,

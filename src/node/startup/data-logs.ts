@@ -13,21 +13,21 @@ export interface DataLogsOptions {
 
 /** Opens the log manager and recovers the logs of this broker's partitions. */
 export function openDataLogs(context: NodeContext, options: DataLogsOptions): Promise<LogManager> {
-  const { config, dynamicConfigs, environment, logger, topicSettings, view } = context;
+  const { config, dynamicConfigs, environment, logger, topicSettings, metadataCache } = context;
   const isFullyReplicated = (topic: string, partition: number): boolean => {
     // Metadata from before this broker's registration may be outdated.
     if (!options.isRegistered()) return false;
-    const registration = view.image.topics.byName(topic)?.partition(partition);
+    const registration = metadataCache.image.topics.byName(topic)?.partition(partition);
     return registration !== undefined && registration.isr.length === registration.replicas.length;
   };
   const managerOptions = {
     directories: options.directories,
-    configOf: (topic: string) => topicSettings.of(topic, view.image).log,
-    topicIdOf: (topic: string) => view.image.topics.byName(topic)?.id,
-    isTiered: (topic: string) => topicSettings.of(topic, view.image).isTiered,
+    configOf: (topic: string) => topicSettings.settingsFor(topic, metadataCache.image).log,
+    topicIdOf: (topic: string) => metadataCache.image.topics.byName(topic)?.id,
+    isTiered: (topic: string) => topicSettings.settingsFor(topic, metadataCache.image).isTiered,
     isFullyReplicated,
     loadLazily: true,
-    ...logManagerConfigs(dynamicConfigs, view.image.configs),
+    ...logManagerConfigs(dynamicConfigs, metadataCache.image.configs),
     producerIdExpirationCheckIntervalMs: config.get('producer.id.expiration.check.interval.ms'),
     retentionCheckIntervalMs: config.get('log.retention.check.interval.ms'),
     initialTaskDelayMs: config.get('log.initial.task.delay.ms'),

@@ -21,8 +21,8 @@ export interface RegistrationOptions {
 }
 
 /** Creates the component that registers this broker with the controller and sends its heartbeats. */
-export function createLifecycle(context: NodeContext, options: RegistrationOptions): BrokerLifecycle {
-  const { config, logger, view, wheel } = context;
+export function createBrokerLifecycle(context: NodeContext, options: RegistrationOptions): BrokerLifecycle {
+  const { config, logger, metadataCache, timerWheel } = context;
   const { clock, random } = context.ports;
   const { directories } = options;
   return new BrokerLifecycle({
@@ -32,15 +32,15 @@ export function createLifecycle(context: NodeContext, options: RegistrationOptio
     rack: config.rack,
     endpoints: advertisedEndpoints(config, options.listeners),
     directoryIds: sortedIds(directories.filter(({ offline }) => !offline)),
-    previousBrokerEpoch: cleanShutdownEpoch(options.logs, view.image, config.nodeId),
+    previousBrokerEpoch: cleanShutdownEpoch(options.logs, metadataCache.image, config.nodeId),
     heartbeatIntervalMs: config.get('broker.heartbeat.interval.ms'),
     sessionTimeoutMs: config.get('broker.session.timeout.ms'),
     isQuorumDown: options.isQuorumDown,
     registrationTimeoutMs: config.get('initial.broker.registration.timeout.ms'),
     channel: options.channel,
-    wheel,
+    timerWheel,
     monotonicMs: () => clock.monotonicMs(),
-    metadataOffset: () => view.image.provenance.offset,
+    metadataOffset: () => metadataCache.image.provenance.offset,
     offlineDirectoryIds: () => sortedIds(directories.filter(({ offline }) => offline)),
     logger,
   });

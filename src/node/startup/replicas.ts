@@ -22,7 +22,7 @@ export interface Replicas {
 
 /** Creates the components and routes log failures to them. The caller subscribes them to the metadata. */
 export function createReplicas(context: NodeContext, options: ReplicasOptions): Replicas {
-  const { config, counters, logger, topicSettings, view } = context;
+  const { config, counters, logger, topicSettings, metadataCache } = context;
   const { clock, network } = context.ports;
   const { logs, channel, quorum, brokerEpoch } = options;
   const replication = new Replication({
@@ -33,7 +33,7 @@ export function createReplicas(context: NodeContext, options: ReplicasOptions): 
     controllerId: () => quorum.leaderId,
     logs,
     config,
-    view,
+    metadataCache,
     network,
     security: context.interBrokerSecurity,
     counters,
@@ -42,10 +42,10 @@ export function createReplicas(context: NodeContext, options: ReplicasOptions): 
   const partitions = new Partitions({
     localId: config.nodeId,
     logs,
-    view,
+    metadataCache,
     clock,
     logger,
-    settingsOf: (topic, image) => topicSettings.of(topic, image),
+    settingsOf: (topic, image) => topicSettings.settingsFor(topic, image),
     onAssigned: (...args) => health.onAssignment(...args),
     onCreationFailed: (partition, error) => health.onCreationFailed(partition, error),
     host: replication.host,

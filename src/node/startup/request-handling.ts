@@ -30,7 +30,7 @@ export interface RequestHandlingOptions extends CoordinatorsOptions {
 /** The stateful components behind a broker's request handlers. */
 export class RequestHandling {
   readonly sessions: FetchSessionCache;
-  readonly waiters = new DelayedFetches();
+  readonly delayedFetches = new DelayedFetches();
   readonly coordinators: Coordinators;
 
   /** Also registers the handlers with the server. */
@@ -39,7 +39,7 @@ export class RequestHandling {
     const { table } = options.server;
     const services = createServices(context, options, options.random.fork());
     table.quotas = services.quotas;
-    this.sessions = services.sessions;
+    this.sessions = services.fetchSessions;
     this.coordinators = new Coordinators(context, services, options);
     const handlers = brokerApis(services, {
       config,
@@ -48,7 +48,7 @@ export class RequestHandling {
       logs: options.logs,
       moves: options.replicas.moves,
       quorum: options.quorum,
-      delayedFetches: this.waiters,
+      delayedFetches: this.delayedFetches,
       coordinators: this.coordinators,
       servedHandlers: () => table.handlers(),
     });
@@ -57,24 +57,27 @@ export class RequestHandling {
 
   /** Completes delayed fetches and pending group requests, and unloads the coordinators. */
   stopWaiting(): void {
-    this.waiters.stopWaiting();
+    this.delayedFetches.stopWaiting();
     this.coordinators.close();
   }
 }
 
 function createServices(context: NodeContext, options: RequestHandlingOptions, random: Random): Services {
-  const { config, counters, logger, view, wheel } = context;
+  const { config, counters, logger, metadataCache, timerWheel } = context;
   const { clock, network } = context.ports;
   const { connections } = options.server;
   const maxSessions = config.get('max.incremental.fetch.session.cache.slots');
   // Delayed operations that are woken during an event loop iteration run together at its end.
-  const wakes: WakeQueue = new WakeQueue(
-    () => clock.defer(() => connections.runInIteration(() => wakes.startIteration())),
+  const wakeQueue: WakeQueue = new WakeQueue(
+    () => clock.defer(() => connections.runInIteration(() => wakeQueue.startIteration())),
     () => connections.isInIteration,
   );
-  connections.onIterationEnd(() => wakes.run());
-  const authorizer = createAuthorizer(config, view, { logger, monotonicMs: () => clock.monotonicMs() });
-  const mayActAsBroker = (requester: Requester): boolean =>
+  connections.onIterationEnd(() => wakeQueue.run());
+  const authorizer = createAuthorizer(config, metadataCache, {
+    logger,
+    monotonicMs: () => clock.monotonicMs(),
+  });
+  const canActAsBroker = (requester: Requester): boolean =>
     authorizer.permits(requester, AclOperation.CLUSTER_ACTION, ResourceType.CLUSTER, CLUSTER_RESOURCE);
   return {
     nodeId: config.nodeId,
@@ -88,15 +91,15 @@ function createServices(context: NodeContext, options: RequestHandlingOptions, r
     clock,
     network,
     securityPorts: context.ports,
-    wheel,
-    wakes,
-    view,
+    timerWheel,
+    wakeQueue,
+    metadataCache,
     partitions: options.replicas.partitions,
-    sessions: new FetchSessionCache({ maxSessions }, random, counters),
-    replicaSelector: usesRackAwareSelector(config) ? new ReadReplicaSelector(view) : null,
+    fetchSessions: new FetchSessionCache({ maxSessions }, random, counters),
+    replicaSelector: usesRackAwareSelector(config) ? new ReadReplicaSelector(metadataCache) : null,
     channel: options.channel,
     authorizer,
-    quotas: createClientQuotas(config, view, clock, mayActAsBroker),
+    quotas: createClientQuotas(config, metadataCache, clock, canActAsBroker),
     replicationQuota: options.replicas.replication.quotas.leader,
     counters,
     logger,

@@ -71,7 +71,7 @@ export interface SnapshotContent {
 }
 
 /** Interval between retention checks, and the delay before a failed snapshot is retried. */
-const CLEAN_INTERVAL_MS = 60_000;
+const CLEANUP_INTERVAL_MS = 60_000;
 
 /**
  * A shutdown snapshot must save the next startup at least this many records. Replaying fewer is faster than
@@ -95,7 +95,7 @@ export class MetadataSnapshots {
   readonly #logger: Logger;
   readonly #log: PartitionLog;
   readonly #limits: SnapshotLimits;
-  readonly #content: () => SnapshotContent | null;
+  readonly #getContent: () => SnapshotContent | null;
   readonly #onChanged: () => void;
   readonly #timestamps = new Map<string, number>();
   readonly #pendingUnlinks = new Map<TimerHandle, () => void>();
@@ -105,7 +105,7 @@ export class MetadataSnapshots {
   #writing = false;
   #retryAtMs = 0;
   #timer: { readonly handle: TimerHandle; readonly atMs: number } | null = null;
-  #cleanTimer: TimerHandle | null = null;
+  #cleanupTimer: TimerHandle | null = null;
   #closed = false;
 
   /**
@@ -127,7 +127,7 @@ export class MetadataSnapshots {
     this.#logger = environment.logger.child({ component: 'snapshots' });
     this.#log = log;
     this.#limits = limits;
-    this.#content = options.content;
+    this.#getContent = options.content;
     this.#onChanged = options.onChanged ?? (() => undefined);
     this.#lastSnapshotMs = environment.clock.monotonicMs();
     this.store = MetadataSnapshotStore.open(environment.disk, log.path, environment.random);
@@ -257,7 +257,7 @@ export class MetadataSnapshots {
     this.#closed = true;
     const { clock } = this.#environment;
     if (this.#timer !== null) clock.cancel(this.#timer.handle);
-    if (this.#cleanTimer !== null) clock.cancel(this.#cleanTimer);
+    if (this.#cleanupTimer !== null) clock.cancel(this.#cleanupTimer);
     for (const timer of this.#pendingUnlinks.keys()) clock.cancel(timer);
     this.#pendingUnlinks.clear();
   }
@@ -281,7 +281,7 @@ export class MetadataSnapshots {
    */
   writeFinalSnapshot(done: () => void): void {
     const { clock } = this.#environment;
-    const content = this.#closed || this.#writing ? null : this.#content();
+    const content = this.#closed || this.#writing ? null : this.#getContent();
     const lastEndOffset = this.store.latest?.endOffset ?? 0;
     const newRecords = (content?.image.provenance.offset ?? -1) + 1 - lastEndOffset;
     if (content === null || newRecords < FINAL_SNAPSHOT_MIN_SAVED_RECORDS) return done();
@@ -298,7 +298,7 @@ export class MetadataSnapshots {
     const { clock } = this.#environment;
     if (this.#writing) return;
     if (clock.monotonicMs() < this.#retryAtMs) return this.#armTimer(this.#retryAtMs);
-    const content = this.#content();
+    const content = this.#getContent();
     if (content === null) return;
     // The latest snapshot already contains this image.
     if (content.image.provenance.offset < (this.store.latest?.endOffset ?? 0)) return;
@@ -315,7 +315,7 @@ export class MetadataSnapshots {
       this.#writing = false;
       if (error === null) {
         this.#onChanged();
-        this.#clean();
+        this.#deleteOldSnapshots();
       } else this.#onWriteFailed(error);
       done?.();
     });
@@ -331,7 +331,7 @@ export class MetadataSnapshots {
     this.#isDue = true;
     // The counter was reset when the write started, and `onCommit` does nothing while it is zero.
     this.#bytesSinceSnapshot++;
-    this.#retryAtMs = this.#environment.clock.monotonicMs() + CLEAN_INTERVAL_MS;
+    this.#retryAtMs = this.#environment.clock.monotonicMs() + CLEANUP_INTERVAL_MS;
     this.#armTimer(this.#retryAtMs);
   }
 
@@ -372,9 +372,9 @@ export class MetadataSnapshots {
 
   #scheduleCleanup(): void {
     const { clock } = this.#environment;
-    this.#cleanTimer = clock.schedule(clock.monotonicMs() + CLEAN_INTERVAL_MS, () => {
+    this.#cleanupTimer = clock.schedule(clock.monotonicMs() + CLEANUP_INTERVAL_MS, () => {
       this.#scheduleCleanup();
-      this.#clean();
+      this.#deleteOldSnapshots();
     });
   }
 
@@ -382,7 +382,7 @@ export class MetadataSnapshots {
    * Deletes the oldest snapshots while retention limits are exceeded, advancing the log start offset to the
    * oldest remaining snapshot. The latest snapshot is always kept.
    */
-  #clean(): void {
+  #deleteOldSnapshots(): void {
     if (this.#closed || this.#log.offline) return;
     try {
       for (;;) {

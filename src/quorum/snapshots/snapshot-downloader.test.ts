@@ -30,17 +30,17 @@ test('a snapshot that is discarded while freezing can be downloaded again', () =
       (frozen) => results.push(frozen),
       assert.ifError,
     );
-    const fetch = (): void => {
+    const download = (): void => {
       downloader.begin(ID);
       downloader.write(BYTES.subarray(0, 50));
       downloader.write(BYTES.subarray(50));
       downloader.freeze();
     };
-    fetch();
+    download();
     clock.runFor(random.below(8));
     const isDiscarded = results.length === 0;
     if (isDiscarded) downloader.discard(ID);
-    fetch();
+    download();
     clock.runUntilIdle();
     assert.equal(results.length, isDiscarded ? 1 : 2, `seed ${seed}`);
     assert.deepEqual(results.at(-1)?.snapshot, { id: ID, sizeBytes: BYTES.length }, `seed ${seed}`);

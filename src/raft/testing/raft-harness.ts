@@ -44,9 +44,9 @@ export class HarnessNode {
   #unsynced: DiskOp[] = [];
   readonly #onEffect: (node: HarnessNode, effect: RaftEffect) => void;
   /** Fetched batches by correlation ID, kept until the response's effects have been executed. */
-  readonly incoming = new Map<number, readonly HarnessBatch[]>();
-  incomingSnapshot: HarnessSnapshot | null = null;
-  isLeading = false;
+  readonly fetchedBatches = new Map<number, readonly HarnessBatch[]>();
+  fetchedSnapshot: HarnessSnapshot | null = null;
+  isLeader = false;
   /** The disk is stalled until this time. */
   stalledUntilMs = 0;
   /** The current time, set by the test. */
@@ -147,7 +147,7 @@ export class HarnessNode {
   }
 
   #freeze(id: SnapshotId): void {
-    const snapshot = this.incomingSnapshot;
+    const snapshot = this.fetchedSnapshot;
     this.#enqueue(
       () => undefined,
       () => {
@@ -161,7 +161,7 @@ export class HarnessNode {
   }
 
   #install(): void {
-    const snapshot = this.incomingSnapshot;
+    const snapshot = this.fetchedSnapshot;
     assert(snapshot !== null, 'a snapshot must be fetched before it is installed');
     this.#enqueue(
       (disk) => {
@@ -199,7 +199,7 @@ export class HarnessNode {
         return this.#enqueue((disk) => (disk.batches = [...disk.batches, batch]));
       }
       case 'append-fetched': {
-        const batches = (this.incoming.get(effect.correlationId) ?? []).filter(
+        const batches = (this.fetchedBatches.get(effect.correlationId) ?? []).filter(
           (batch) => batch.endOffset <= effect.endOffset,
         );
         return this.#enqueue((disk) => (disk.batches = [...disk.batches, ...batches]));
@@ -219,10 +219,10 @@ export class HarnessNode {
       case 'install-snapshot':
         return this.#install();
       case 'lead':
-        this.isLeading = true;
+        this.isLeader = true;
         break;
       case 'stop-leading':
-        this.isLeading = false;
+        this.isLeader = false;
         break;
       default:
         break;

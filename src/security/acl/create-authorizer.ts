@@ -12,10 +12,10 @@ import { StandardAuthorizer } from './standard-authorizer.ts';
  */
 export function createAuthorizer(
   config: BrokerConfig,
-  view: { readonly image: MetadataImage },
+  metadataCache: { readonly image: MetadataImage },
   audit: AuditOptions | null = null,
 ): Authorizer {
   const settings = authorizerConfig(config);
   if (settings === null) return allowAll;
-  return new StandardAuthorizer(settings, view, audit === null ? null : new AuditLog(audit));
+  return new StandardAuthorizer(settings, metadataCache, audit === null ? null : new AuditLog(audit));
 }

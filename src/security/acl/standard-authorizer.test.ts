@@ -34,7 +34,7 @@ function acl(overrides: Partial<Acl>): Acl {
 }
 
 /** A stand-in for the metadata cache, so that ACLs can change under a running authorizer. */
-class AclView {
+class MutableMetadataCache {
   image = MetadataImage.EMPTY;
   #offset = 0;
 
@@ -71,7 +71,7 @@ test('a literal pattern matches one name, a prefixed pattern matches by prefix, 
     [{ resourceType: GROUP }, []],
   ];
   for (const [overrides, allowed] of cases) {
-    const authorizer = new StandardAuthorizer(STRICT, new AclView(acl(overrides)));
+    const authorizer = new StandardAuthorizer(STRICT, new MutableMetadataCache(acl(overrides)));
     assert.deepEqual(
       names.filter((name) => authorizer.authorize(client(), READ, TOPIC, name)),
       allowed,
@@ -80,28 +80,28 @@ test('a literal pattern matches one name, a prefixed pattern matches by prefix, 
 });
 
 test('an ACL applies to its principal and host, and * matches any', () => {
-  const view = new AclView(
+  const metadataCache = new MutableMetadataCache(
     acl({ host: '10.0.0.1' }),
     acl({ principal: 'User:*', resourceName: 'news' }),
     acl({ host: '0:0:0:0:0:0:0:1', resourceName: 'local' }),
   );
-  const authorizer = new StandardAuthorizer(STRICT, view);
-  const mayRead = (requester: Requester, topic: string) =>
+  const authorizer = new StandardAuthorizer(STRICT, metadataCache);
+  const canRead = (requester: Requester, topic: string) =>
     authorizer.authorize(requester, READ, TOPIC, topic);
-  assert.ok(mayRead(client(), 'orders'));
-  assert.ok(!mayRead(client('User:anna', '10.0.0.2'), 'orders'));
-  assert.ok(!mayRead(client('User:bert'), 'orders'));
-  assert.ok(mayRead(client('User:bert'), 'news'));
-  assert.ok(mayRead(client('User:anna', '::1'), 'local'));
-  assert.ok(!mayRead(client('User:anna', '::2'), 'local'));
+  assert.ok(canRead(client(), 'orders'));
+  assert.ok(!canRead(client('User:anna', '10.0.0.2'), 'orders'));
+  assert.ok(!canRead(client('User:bert'), 'orders'));
+  assert.ok(canRead(client('User:bert'), 'news'));
+  assert.ok(canRead(client('User:anna', '::1'), 'local'));
+  assert.ok(!canRead(client('User:anna', '::2'), 'local'));
 });
 
 test('DENY overrides ALLOW but does not apply to super users', () => {
-  const view = new AclView(
+  const metadataCache = new MutableMetadataCache(
     acl({ operation: ALL }),
     acl({ operation: WRITE, permissionType: DENY, principal: 'User:*', resourceName: '*' }),
   );
-  const authorizer = new StandardAuthorizer(STRICT, view);
+  const authorizer = new StandardAuthorizer(STRICT, metadataCache);
   assert.ok(authorizer.authorize(client(), READ, TOPIC, 'orders'));
   assert.ok(!authorizer.authorize(client(), WRITE, TOPIC, 'orders'));
   assert.ok(authorizer.authorize(client('User:root'), WRITE, TOPIC, 'orders'));
@@ -109,21 +109,29 @@ test('DENY overrides ALLOW but does not apply to super users', () => {
 
 test('allowing READ, WRITE, DELETE or ALTER implies DESCRIBE, but denying them does not deny it', () => {
   for (const operation of [READ, WRITE, DELETE, ALTER]) {
-    const allowing = new StandardAuthorizer(STRICT, new AclView(acl({ operation })));
+    const allowing = new StandardAuthorizer(STRICT, new MutableMetadataCache(acl({ operation })));
     assert.ok(allowing.authorize(client(), DESCRIBE, TOPIC, 'orders'));
     assert.ok(!allowing.authorize(client(), DESCRIBE_CONFIGS, TOPIC, 'orders'));
-    const denying = new AclView(acl({ operation: DESCRIBE }), acl({ operation, permissionType: DENY }));
+    const denying = new MutableMetadataCache(
+      acl({ operation: DESCRIBE }),
+      acl({ operation, permissionType: DENY }),
+    );
     assert.ok(new StandardAuthorizer(STRICT, denying).authorize(client(), DESCRIBE, TOPIC, 'orders'));
   }
-  const authorizer = new StandardAuthorizer(STRICT, new AclView(acl({ operation: ALTER_CONFIGS })));
+  const authorizer = new StandardAuthorizer(
+    STRICT,
+    new MutableMetadataCache(acl({ operation: ALTER_CONFIGS })),
+  );
   assert.ok(authorizer.authorize(client(), DESCRIBE_CONFIGS, TOPIC, 'orders'));
   assert.ok(!authorizer.authorize(client(), DESCRIBE, TOPIC, 'orders'));
 });
 
 test('a resource without ACLs is accessible only with allow.everyone.if.no.acl.found', () => {
-  const view = new AclView(acl({ principal: 'User:bert', patternType: PatternType.PREFIXED }));
-  const open = new StandardAuthorizer(OPEN, view);
-  const strict = new StandardAuthorizer(STRICT, view);
+  const metadataCache = new MutableMetadataCache(
+    acl({ principal: 'User:bert', patternType: PatternType.PREFIXED }),
+  );
+  const open = new StandardAuthorizer(OPEN, metadataCache);
+  const strict = new StandardAuthorizer(STRICT, metadataCache);
   assert.ok(open.authorize(client(), READ, TOPIC, 'news'));
   assert.ok(!open.authorize(client(), READ, TOPIC, 'orders-eu'));
   assert.ok(!strict.authorize(client(), READ, TOPIC, 'news'));
@@ -131,11 +139,16 @@ test('a resource without ACLs is accessible only with allow.everyone.if.no.acl.f
 
 test('removing an ACL leaves the others in effect', () => {
   const [read, write] = [acl({}), acl({ operation: WRITE })];
-  const view = new AclView(read, write, acl({ principal: 'User:bert' }), acl({ resourceName: 'orders-eu' }));
-  const authorizer = new StandardAuthorizer(STRICT, view);
+  const metadataCache = new MutableMetadataCache(
+    read,
+    write,
+    acl({ principal: 'User:bert' }),
+    acl({ resourceName: 'orders-eu' }),
+  );
+  const authorizer = new StandardAuthorizer(STRICT, metadataCache);
   const requester = client();
   assert.ok(authorizer.authorize(requester, READ, TOPIC, 'orders'));
-  view.remove(read);
+  metadataCache.remove(read);
   assert.ok(!authorizer.authorize(requester, READ, TOPIC, 'orders'));
   assert.ok(authorizer.authorize(requester, WRITE, TOPIC, 'orders'));
   assert.ok(authorizer.authorize(requester, READ, TOPIC, 'orders-eu'));
@@ -156,8 +169,8 @@ test('caches topic permissions per connection, except for names too long to be t
       return super.has(principal);
     }
   }
-  const view = new AclView(acl({ resourceName: '*' }));
-  const authorizer = new StandardAuthorizer({ ...STRICT, superUsers: new SuperUsers() }, view);
+  const metadataCache = new MutableMetadataCache(acl({ resourceName: '*' }));
+  const authorizer = new StandardAuthorizer({ ...STRICT, superUsers: new SuperUsers() }, metadataCache);
   const anna = client();
   const countLookups = (name: string) => {
     lookups = 0;
@@ -168,7 +181,7 @@ test('caches topic permissions per connection, except for names too long to be t
 });
 
 test('reports the authorized operations as a bit field', () => {
-  const authorizer = new StandardAuthorizer(STRICT, new AclView(acl({ operation: WRITE })));
+  const authorizer = new StandardAuthorizer(STRICT, new MutableMetadataCache(acl({ operation: WRITE })));
   const bits = authorizer.authorizedOperations(client(), TOPIC, 'orders');
   assert.equal(bits, (1 << WRITE) | (1 << DESCRIBE));
   assert.equal(authorizer.authorizedOperations(client(), CLUSTER, 'kafka-cluster'), 0);
@@ -188,7 +201,7 @@ test('permitsAny is true unless every ALLOW is overridden by a DENY', () => {
     [true, [{ operation: WRITE, resourceName: '*' }, denied]],
   ];
   for (const [expected, overridesList] of cases) {
-    const authorizer = new StandardAuthorizer(STRICT, new AclView(...overridesList.map(acl)));
+    const authorizer = new StandardAuthorizer(STRICT, new MutableMetadataCache(...overridesList.map(acl)));
     assert.equal(authorizer.permitsAny(client(), WRITE, TOPIC), expected, JSON.stringify(overridesList));
   }
 });
@@ -215,15 +228,15 @@ function authorizeByScan(
 
 test('the ACL index agrees with a linear scan across random changes', () => {
   const names = ['a', 'ab', 'abc', 'abd', 'b', 'ba', '*', 'abcde', 'c'];
-  const view = new AclView();
-  const authorizer = new StandardAuthorizer(STRICT, view);
+  const metadataCache = new MutableMetadataCache();
+  const authorizer = new StandardAuthorizer(STRICT, metadataCache);
   const requesters = [client(), client('User:bert', '10.0.0.2'), client('User:carl')];
   let acls: Acl[] = [];
   for (let round = 0; round < 300; round++) {
     if (acls.length > 12 || (acls.length > 0 && random.chance(0.4))) {
       const removed = random.pick(acls);
       acls = acls.filter((other) => other !== removed);
-      view.remove(removed);
+      metadataCache.remove(removed);
     } else {
       const added = acl({
         resourceName: random.pick(names),
@@ -234,7 +247,7 @@ test('the ACL index agrees with a linear scan across random changes', () => {
         permissionType: random.pick([ALLOW, ALLOW, DENY]),
       });
       acls.push(added);
-      view.add(added);
+      metadataCache.add(added);
     }
     for (const requester of requesters)
       for (const operation of [READ, CREATE])
@@ -244,7 +257,7 @@ test('the ACL index agrees with a linear scan across random changes', () => {
             authorizeByScan(acls, requester, operation, name),
             `${round}: ${requester.connection.principal} ${operation} ${name}`,
           );
-    assert.equal(view.image.acls.index.hasAclsFor(TOPIC, 'abc'), coversByScan(acls, 'abc'));
+    assert.equal(metadataCache.image.acls.index.hasAclsFor(TOPIC, 'abc'), coversByScan(acls, 'abc'));
   }
 });
 

@@ -51,7 +51,7 @@ interface PermissionCache {
 export class StandardAuthorizer implements Authorizer {
   readonly isConfigured = true;
   readonly #config: AuthorizerConfig;
-  readonly #view: { readonly image: MetadataImage };
+  readonly #metadataCache: { readonly image: MetadataImage };
   readonly #audit: AuditLog | null;
   readonly #caches = new WeakMap<Requester['connection'], PermissionCache>();
   /** The most recently used cache, which saves a map lookup for consecutive checks on one connection. */
@@ -59,16 +59,16 @@ export class StandardAuthorizer implements Authorizer {
 
   constructor(
     config: AuthorizerConfig,
-    view: { readonly image: MetadataImage },
+    metadataCache: { readonly image: MetadataImage },
     audit: AuditLog | null = null,
   ) {
     this.#config = config;
-    this.#view = view;
+    this.#metadataCache = metadataCache;
     this.#audit = audit;
   }
 
   get isLoading(): boolean {
-    return this.#view.image.provenance.offset < 0;
+    return this.#metadataCache.image.provenance.offset < 0;
   }
 
   authorize(requester: Requester, operation: number, resourceType: number, resourceName: string): boolean {
@@ -88,7 +88,7 @@ export class StandardAuthorizer implements Authorizer {
     const { principal, peerHost } = requester.connection;
     if (this.#config.superUsers.has(principal)) return true;
     if (this.isLoading) return false;
-    const { acls } = this.#view.image;
+    const { acls } = this.#metadataCache.image;
     let isAllowed = false;
     let isDenied = false;
     const evaluate = (acl: Acl): void => {
@@ -110,7 +110,7 @@ export class StandardAuthorizer implements Authorizer {
     // `allow.everyone.if.no.acl.found`.
     if (this.permits(requester, operation, resourceType, 'hardcode')) return true;
     const { principal, peerHost } = requester.connection;
-    const { index } = this.#view.image.acls;
+    const { index } = this.#metadataCache.image.acls;
     const acls = [...index.of(resourceType, principal), ...index.of(resourceType, WILDCARD_PRINCIPAL)].filter(
       (acl) => matchesOperation(acl, operation) && (acl.host === WILDCARD || isSameHost(acl.host, peerHost)),
     );
@@ -138,7 +138,7 @@ export class StandardAuthorizer implements Authorizer {
   #isCached({ connection }: Requester, operation: number, name: string): boolean {
     let cache = this.#lastCache;
     if (cache?.connection !== connection) this.#lastCache = cache = this.#caches.get(connection);
-    if (cache === undefined || cache.index !== this.#view.image.acls.index) return false;
+    if (cache === undefined || cache.index !== this.#metadataCache.image.acls.index) return false;
     if (cache.principal !== connection.principal) return false;
     return ((cache.allowed.get(name) ?? 0) & (1 << operation)) !== 0;
   }
@@ -146,7 +146,7 @@ export class StandardAuthorizer implements Authorizer {
   #addToCache({ connection }: Requester, operation: number, name: string): void {
     // Clients can send arbitrarily long names, which cannot be valid topics and must not bloat the cache.
     if (name.length > MAX_TOPIC_NAME_LENGTH) return;
-    const { index } = this.#view.image.acls;
+    const { index } = this.#metadataCache.image.acls;
     const { principal } = connection;
     let cache = this.#caches.get(connection);
     if (cache?.index !== index || cache.principal !== principal) {

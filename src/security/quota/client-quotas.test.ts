@@ -19,8 +19,8 @@ class QuotaFixture {
   nowMs = 1_000_000;
   image = MetadataImage.EMPTY;
   readonly quotas = new ClientQuotas({
-    view: this,
-    mayActAsBroker: ({ connection }) => connection.principal !== 'User:mallory',
+    metadataCache: this,
+    canActAsBroker: ({ connection }) => connection.principal !== 'User:mallory',
     monotonicMs: () => this.nowMs,
     sampleCount: SAMPLE_COUNT,
     sampleMs: SAMPLE_MS,
@@ -117,13 +117,14 @@ test('serves a consumer in full while it is within its quota and throttles it af
   const fixture = new QuotaFixture();
   fixture.set('consumer_byte_rate', [undefined, 'app'], 1000);
   const consumer = request({ clientId: 'app' });
-  const fetch = (fetchRequest: MeteredRequest) => fixture.quotas.fetchThrottleMs(fetchRequest, 20_000);
-  assert.equal(fetch(consumer), 0, 'one response may exceed the quota');
-  assert.equal(fetch(consumer), 10_000);
-  assert.equal(fetch(consumer), 10_000, 'a throttled response is not charged');
-  assert.equal(fetch(request({ clientId: 'app', isReplica: true })), 0, 'followers are exempt');
+  const fetchThrottleMs = (fetchRequest: MeteredRequest) =>
+    fixture.quotas.fetchThrottleMs(fetchRequest, 20_000);
+  assert.equal(fetchThrottleMs(consumer), 0, 'one response may exceed the quota');
+  assert.equal(fetchThrottleMs(consumer), 10_000);
+  assert.equal(fetchThrottleMs(consumer), 10_000, 'a throttled response is not charged');
+  assert.equal(fetchThrottleMs(request({ clientId: 'app', isReplica: true })), 0, 'followers are exempt');
   fixture.nowMs += 11_000;
-  assert.equal(fetch(consumer), 0);
+  assert.equal(fetchThrottleMs(consumer), 0);
 });
 
 test('charges CPU time as a percentage of a second and exempts inter-broker requests', () => {

@@ -22,16 +22,16 @@ const FIRST_INTER_BROKER_ADD_PARTITIONS_VERSION = 4;
  */
 export function createClientQuotas(
   config: BrokerConfig,
-  view: { readonly image: MetadataImage },
+  metadataCache: { readonly image: MetadataImage },
   clock: Clock,
-  mayActAsBroker: (requester: Requester) => boolean,
+  canActAsBroker: (requester: Requester) => boolean,
 ): Quotas {
   const sampleMs = config.get('quota.window.size.seconds') * 1000;
   const windowSeconds =
     config.get('controller.quota.window.num') * config.get('controller.quota.window.size.seconds');
   return new ClientQuotas({
-    view,
-    mayActAsBroker,
+    metadataCache,
+    canActAsBroker,
     monotonicMs: () => clock.monotonicMs(),
     sampleCount: config.get('quota.window.num'),
     sampleMs,
@@ -41,9 +41,9 @@ export function createClientQuotas(
 }
 
 export interface ClientQuotasOptions {
-  readonly view: { readonly image: MetadataImage };
+  readonly metadataCache: { readonly image: MetadataImage };
   /** See `createClientQuotas`. */
-  readonly mayActAsBroker: (requester: Requester) => boolean;
+  readonly canActAsBroker: (requester: Requester) => boolean;
   readonly monotonicMs: () => number;
   /** `quota.window.num`, and `quota.window.size.seconds` converted to milliseconds. */
   readonly sampleCount: number;
@@ -69,13 +69,13 @@ export class ClientQuotas implements Quotas {
   constructor(options: ClientQuotasOptions) {
     this.#options = options;
     const { sampleCount, sampleMs, mutationWindowSeconds } = options;
-    const newMeter = () => new SampledRate(sampleCount, sampleMs);
+    const createMeter = () => new SampledRate(sampleCount, sampleMs);
     const idleMs = sampleCount * sampleMs;
-    this.#produce = new QuotaMeters({ newMeter, idleMs });
-    this.#fetch = new QuotaMeters({ newMeter, idleMs });
-    this.#requestTime = new QuotaMeters({ newMeter, idleMs });
+    this.#produce = new QuotaMeters({ createMeter, idleMs });
+    this.#fetch = new QuotaMeters({ createMeter, idleMs });
+    this.#requestTime = new QuotaMeters({ createMeter, idleMs });
     this.#mutations = new QuotaMeters({
-      newMeter: () => new TokenBucket(mutationWindowSeconds),
+      createMeter: () => new TokenBucket(mutationWindowSeconds),
       idleMs: mutationWindowSeconds * 1000,
       shouldRetain: (bucket, nowMs) => !bucket.isFull(nowMs),
     });
@@ -142,12 +142,12 @@ export class ClientQuotas implements Quotas {
   mutationQuota(request: MeteredRequest): MutationQuota | null {
     const quota = this.#quotaOf(request, 'controller_mutation_rate');
     if (quota === null) return null;
-    const { view, monotonicMs, defaultPartitions } = this.#options;
+    const { metadataCache, monotonicMs, defaultPartitions } = this.#options;
     const metered = { limit: quota.limit, meter: this.#mutations.meterFor(quota, monotonicMs()) };
     return new TokenBucketMutationQuota({
       request,
       metered,
-      image: view.image,
+      image: metadataCache.image,
       defaultPartitions,
       monotonicMs,
     });
@@ -165,13 +165,13 @@ export class ClientQuotas implements Quotas {
    */
   #isExempt(request: MeteredRequest): boolean {
     return (
-      request.connection.isReplica || (isInterBrokerRequest(request) && this.#options.mayActAsBroker(request))
+      request.connection.isReplica || (isInterBrokerRequest(request) && this.#options.canActAsBroker(request))
     );
   }
 
   /** Returns the current quota table, or null if no quotas are defined. */
   #currentTable(): QuotaTable | null {
-    const table = this.#options.view.image.clientQuotas;
+    const table = this.#options.metadataCache.image.clientQuotas;
     if (table.records.size > 0) return (this.#table = table);
     if (this.#table === null) return null;
     // The last quota has just been removed, so release the meters.

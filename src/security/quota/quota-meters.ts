@@ -13,7 +13,7 @@ export interface Metered<M> {
 }
 
 export interface QuotaMetersOptions<M> {
-  readonly newMeter: () => M;
+  readonly createMeter: () => M;
   /**
    * A meter that is idle for this long is equivalent to a new one and may be evicted, unless `shouldRetain`
    * returns true.
@@ -24,11 +24,11 @@ export interface QuotaMetersOptions<M> {
 
 /** The usage meters of all clients for one quota type. */
 export class QuotaMeters<M> {
-  readonly #newMeter: () => M;
+  readonly #createMeter: () => M;
   readonly #meters: RecentMap<M>;
 
-  constructor({ newMeter, ...options }: QuotaMetersOptions<M>) {
-    this.#newMeter = newMeter;
+  constructor({ createMeter, ...options }: QuotaMetersOptions<M>) {
+    this.#createMeter = createMeter;
     this.#meters = new RecentMap({ ...options, maxEntries: MAX_METERS });
   }
 
@@ -41,7 +41,7 @@ export class QuotaMeters<M> {
    * @param nowMs must not decrease between calls.
    */
   meterFor({ meterKey }: ResolvedQuota, nowMs: number): M {
-    return this.#meters.get(meterKey, nowMs) ?? this.#meters.add(meterKey, this.#newMeter(), nowMs);
+    return this.#meters.get(meterKey, nowMs) ?? this.#meters.add(meterKey, this.#createMeter(), nowMs);
   }
 
   clear(): void {

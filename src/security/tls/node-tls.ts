@@ -66,13 +66,15 @@ export class NodeTls implements MetadataPublisher {
 
   /** Returns the server-side TLS configuration of a listener. */
   server(listenerName: string, protocol: SecurityProtocol): TlsServer {
-    const read = (live: BrokerConfig) => serverSettings(live, this.#config, listenerName, protocol);
+    const read = (effectiveConfig: BrokerConfig) =>
+      serverSettings(effectiveConfig, this.#config, listenerName, protocol);
     return { side: 'server', ...this.#createSide('server', listenerName, read) };
   }
 
   /** Returns the client-side TLS configuration for connecting to the named listener on other nodes. */
   client(listenerName: string): TlsClient {
-    const read = (live: BrokerConfig) => clientSettings(live, this.#config, listenerName);
+    const read = (effectiveConfig: BrokerConfig) =>
+      clientSettings(effectiveConfig, this.#config, listenerName);
     return { side: 'client', ...this.#createSide('client', listenerName, read) };
   }
 
@@ -91,7 +93,7 @@ export class NodeTls implements MetadataPublisher {
   #createSide<Settings extends TlsSettings>(
     side: 'server' | 'client',
     listener: string,
-    read: (live: BrokerConfig) => Settings,
+    read: (effectiveConfig: BrokerConfig) => Settings,
   ): TlsEndpoint<Settings> {
     const settings = this.#trackSettings(read);
     const { listeners, controllerListenerNames } = this.#config;
@@ -118,13 +120,15 @@ export class NodeTls implements MetadataPublisher {
   }
 
   /** Returns a getter for the current settings. It returns the same object until a setting changes. */
-  #trackSettings<Settings extends TlsSettings>(read: (live: BrokerConfig) => Settings): () => Settings {
+  #trackSettings<Settings extends TlsSettings>(
+    read: (effectiveConfig: BrokerConfig) => Settings,
+  ): () => Settings {
     let lastConfig = effectiveBrokerConfig(this.#dynamic, this.#dynamicConfigsImage);
     let settings = read(lastConfig);
     return () => {
-      const live = effectiveBrokerConfig(this.#dynamic, this.#dynamicConfigsImage);
-      if (lastConfig === live) return settings;
-      lastConfig = live;
+      const effectiveConfig = effectiveBrokerConfig(this.#dynamic, this.#dynamicConfigsImage);
+      if (lastConfig === effectiveConfig) return settings;
+      lastConfig = effectiveConfig;
       const next = read(lastConfig);
       if (!isEqual(next, settings)) settings = next;
       return settings;
@@ -137,16 +141,17 @@ function isEqual(a: TlsSettings, b: TlsSettings): boolean {
 }
 
 function serverSettings(
-  live: BrokerConfig,
+  effectiveConfig: BrokerConfig,
   config: BrokerConfig,
   listenerName: string,
   protocol: SecurityProtocol,
 ): TlsServerSettings {
   // SASL clients need no certificate unless `ssl.client.auth` is set for this specific listener.
-  const isExempt = protocol === 'SASL_SSL' && !live.isSetForListener(listenerName, 'ssl.client.auth');
-  const clientAuth = isExempt ? 'none' : live.getForListener(listenerName, 'ssl.client.auth');
+  const isExempt =
+    protocol === 'SASL_SSL' && !effectiveConfig.isSetForListener(listenerName, 'ssl.client.auth');
+  const clientAuth = isExempt ? 'none' : effectiveConfig.getForListener(listenerName, 'ssl.client.auth');
   return {
-    ...tlsSettings(createReader(live, config, listenerName)),
+    ...tlsSettings(createReader(effectiveConfig, config, listenerName)),
     clientAuth: clientAuth as TlsServerSettings['clientAuth'],
     allowedChanges: {
       subject: config.getForListener(listenerName, 'ssl.allow.dn.changes'),
@@ -155,17 +160,22 @@ function serverSettings(
   };
 }
 
-function clientSettings(live: BrokerConfig, config: BrokerConfig, listenerName: string): TlsClientSettings {
+function clientSettings(
+  effectiveConfig: BrokerConfig,
+  config: BrokerConfig,
+  listenerName: string,
+): TlsClientSettings {
   return {
-    ...tlsSettings(createReader(live, config, listenerName)),
-    checksHostName: live.getForListener(listenerName, 'ssl.endpoint.identification.algorithm') !== '',
+    ...tlsSettings(createReader(effectiveConfig, config, listenerName)),
+    checksHostName:
+      effectiveConfig.getForListener(listenerName, 'ssl.endpoint.identification.algorithm') !== '',
   };
 }
 
-function createReader(live: BrokerConfig, config: BrokerConfig, listenerName: string): TlsReader {
+function createReader(effectiveConfig: BrokerConfig, config: BrokerConfig, listenerName: string): TlsReader {
   return {
     text(name) {
-      const value: string | Password | null = live.getForListener(listenerName, name);
+      const value: string | Password | null = effectiveConfig.getForListener(listenerName, name);
       if (value instanceof Password) return value.reveal();
       // The controller cannot validate store paths for this node, so a disallowed path falls back to the
       // static value.
@@ -173,6 +183,6 @@ function createReader(live: BrokerConfig, config: BrokerConfig, listenerName: st
         value !== null && isStoreLocationConfig(name) && !isAllowedStorePath(config, listenerName, value);
       return isDisallowedPath ? config.getForListener(listenerName, name) : value;
     },
-    list: (name) => live.getForListener(listenerName, name),
+    list: (name) => effectiveConfig.getForListener(listenerName, name),
   };
 }

@@ -23,7 +23,7 @@ export function aclApis(services: AdminServices): ApiHandler[] {
   return [describeAclsApi(services), createAclsApi(services), deleteAclsApi(services)];
 }
 
-function describeAclsApi({ authorizer, view }: AdminServices): ApiHandler {
+function describeAclsApi({ authorizer, metadataCache }: AdminServices): ApiHandler {
   return api({
     apiKey: ApiKey.DESCRIBE_ACLS,
     minVersion: 1,
@@ -43,7 +43,7 @@ function describeAclsApi({ authorizer, view }: AdminServices): ApiHandler {
         throttleTimeMs: 0,
         errorCode: ErrorCode.NONE,
         errorMessage: null,
-        resources: matchingResources(view.image.acls, filter),
+        resources: matchingResources(metadataCache.image.acls, filter),
       });
     },
   });

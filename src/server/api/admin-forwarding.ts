@@ -25,7 +25,7 @@ export function forwardAdminRequest<K extends ControllerApiKey>(
   );
   forward(services, apiKey, context, limited?.request ?? request, (errorCode, response) => {
     const merged = response === null || limited === null ? response : limited.complete(response);
-    services.partitions.whenSettled(() => {
+    services.partitions.onceSettled(() => {
       if (!context.cancelled) context.guard(() => done(errorCode, merged));
     });
   });

@@ -13,13 +13,13 @@ export interface AdminServices extends ForwardServices {
   /** Absent on controllers, where the forwarding broker enforces quotas. */
   readonly quotas?: Quotas;
   /** The latest published metadata. */
-  readonly view: { readonly image: MetadataImage };
+  readonly metadataCache: { readonly image: MetadataImage };
   readonly limits: {
     /** `delete.topic.enable`. */
     readonly deleteTopics: boolean;
   };
   readonly partitions: {
     /** Calls `done` once this node has applied the latest metadata. */
-    whenSettled(done: () => void): void;
+    onceSettled(done: () => void): void;
   };
 }

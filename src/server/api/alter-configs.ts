@@ -53,7 +53,7 @@ function alterConfigsApi(services: AdminServices, validator: AlterationValidator
     response: AlterConfigsResponse,
     handle(context, request) {
       const { resources } = request;
-      const currentConfigs = services.view.image.configs;
+      const currentConfigs = services.metadataCache.image.configs;
       const alterations = resources.map(({ resourceType, resourceName, configs }) => ({
         resourceType,
         resourceName,
@@ -148,7 +148,7 @@ class AlterationValidator {
       const errorMessage = `Unexpected broker id, expected ${nodeId}, but received ${resourceName}`;
       return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage };
     }
-    const { configs } = this.#services.view.image;
+    const { configs } = this.#services.metadataCache.image;
     const clusterConfigs = configs.of(resourceType, '');
     const perBrokerConfigs = configs.of(resourceType, String(nodeId));
     const proposed = applyOperations(

@@ -33,7 +33,7 @@ export function clientQuotaApis(services: AdminServices): ApiHandler[] {
   return [describeApi(services), alterApi(services)];
 }
 
-function describeApi({ authorizer, view }: AdminServices): ApiHandler {
+function describeApi({ authorizer, metadataCache }: AdminServices): ApiHandler {
   return api({
     apiKey: ApiKey.DESCRIBE_CLIENT_QUOTAS,
     minVersion: 0,
@@ -52,7 +52,7 @@ function describeApi({ authorizer, view }: AdminServices): ApiHandler {
         throttleTimeMs: 0,
         errorCode: ErrorCode.NONE,
         errorMessage: null,
-        entries: matchingEntries(view.image, filter),
+        entries: matchingEntries(metadataCache.image, filter),
       });
     },
   });
@@ -97,8 +97,8 @@ function rejectUnresolvable(
   entries: readonly Alteration[],
   done: (valid: Alteration[], rejections: AlterResults) => void,
 ): void {
-  const setters = entries.filter(({ ops }) => ops.some(({ remove }) => !remove));
-  const pending = [...new Set(setters.flatMap((entry) => hostOf(entry) ?? []))];
+  const settingEntries = entries.filter(({ ops }) => ops.some(({ remove }) => !remove));
+  const pending = [...new Set(settingEntries.flatMap((entry) => hostOf(entry) ?? []))];
   const rejections = new Map<string | undefined, AlterResults[number]>();
   const resolveNext = (): void => {
     const host = pending.pop();

@@ -29,7 +29,7 @@ export function createTopicsApis(services: AdminServices): ApiHandler[] {
 }
 
 /** Whether the client has CREATE on the topic or on the cluster. */
-export function mayCreateTopic(authorizer: Authorizer, context: RequestContext, topic: string): boolean {
+export function canCreateTopic(authorizer: Authorizer, context: RequestContext, topic: string): boolean {
   return authorizeTopic(authorizer, context, CREATE, topic);
 }
 

@@ -39,7 +39,7 @@ const TOKEN_ID_BYTES = 16;
 const ANONYMOUS = 'User:ANONYMOUS';
 
 export function delegationTokenApis(services: AdminServices): ApiHandler[] {
-  const tokens = new TokenSettings(services);
+  const tokens = new TokenService(services);
   return [
     createApi(services, tokens),
     api({
@@ -67,7 +67,7 @@ export function delegationTokenApis(services: AdminServices): ApiHandler[] {
 }
 
 /** Holds the node's delegation token configs and keys, and the checks that all token APIs share. */
-class TokenSettings {
+class TokenService {
   readonly #services: AdminServices;
   #config: BrokerConfig | null = null;
   keys: DelegationTokenKeys | null = null;
@@ -112,7 +112,9 @@ class TokenSettings {
     const { keys } = this;
     const { clock, secrets } = this.#services.securityPorts;
     const resolveTokenId = () =>
-      hmac === null ? newTokenId(secrets) : (keys?.findTokenId(this.#services.view.image, hmac) ?? '');
+      hmac === null
+        ? newTokenId(secrets)
+        : (keys?.findTokenId(this.#services.metadataCache.image, hmac) ?? '');
     return {
       isEnabled: keys !== null,
       nowMs: clock.wallMs(),
@@ -135,7 +137,7 @@ function newTokenId(secrets: Secrets): string {
   return secrets.random(TOKEN_ID_BYTES).toString('base64url');
 }
 
-function createApi(services: AdminServices, tokens: TokenSettings): ApiHandler {
+function createApi(services: AdminServices, tokens: TokenService): ApiHandler {
   return api({
     apiKey: ApiKey.CREATE_DELEGATION_TOKEN,
     minVersion: 1,
@@ -167,10 +169,10 @@ function createApi(services: AdminServices, tokens: TokenSettings): ApiHandler {
         });
       const requestError = tokens.checkRequestAllowed(context);
       if (requestError !== null) return reject(requestError);
-      const mayCreate =
+      const canCreate =
         owner === requester ||
         services.authorizer.authorize(context, AclOperation.CREATE_TOKENS, ResourceType.USER, owner);
-      if (!mayCreate) return reject(ErrorCode.DELEGATION_TOKEN_AUTHORIZATION_FAILED);
+      if (!canCreate) return reject(ErrorCode.DELEGATION_TOKEN_AUTHORIZATION_FAILED);
       if (renewers.some((renewer) => renewer.principalType !== 'User'))
         return reject(ErrorCode.INVALID_PRINCIPAL_TYPE);
       const forwarded = withTokenContext(request, tokens.tokenContextFor(context, null));
@@ -197,7 +199,7 @@ function renewOrExpire<
   K extends typeof ApiKey.RENEW_DELEGATION_TOKEN | typeof ApiKey.EXPIRE_DELEGATION_TOKEN,
 >(
   services: AdminServices,
-  tokens: TokenSettings,
+  tokens: TokenService,
   apiKey: K,
   context: RequestContext<ControllerApis[K]['response']>,
   request: ControllerApis[K]['request'],
@@ -214,7 +216,7 @@ function renewOrExpire<
   );
 }
 
-function describeApi({ authorizer, view }: AdminServices, tokens: TokenSettings): ApiHandler {
+function describeApi({ authorizer, metadataCache }: AdminServices, tokens: TokenService): ApiHandler {
   return api({
     apiKey: ApiKey.DESCRIBE_DELEGATION_TOKEN,
     minVersion: 1,
@@ -236,7 +238,7 @@ function describeApi({ authorizer, view }: AdminServices, tokens: TokenSettings)
       const { principal } = context.connection;
       // A client sees the tokens that it owns, requested or may renew, and those that an ACL lets it
       // describe.
-      const visibleTokens = [...view.image.delegationTokens.records.values()]
+      const visibleTokens = [...metadataCache.image.delegationTokens.records.values()]
         .map(({ value }) => value)
         .filter(
           ({ owner, requester, renewers, tokenId }) =>

@@ -20,7 +20,7 @@ import type { AdminServices } from './admin-services.ts';
 import { forwardTopicRequest } from './topic-requests.ts';
 
 const FIRST_VERSION_WITH_TOPIC_IDS = 6;
-const FIRST_VERSION_WITH_DISABLED = 3;
+const FIRST_VERSION_WITH_DISABLED_ERROR = 3;
 
 type Result = ControllerApis[typeof ApiKey.DELETE_TOPICS]['response']['responses'][number];
 
@@ -37,7 +37,7 @@ export function deleteTopicsApi(services: AdminServices): ApiHandler {
         ? request.topics
         : request.topicNames.map((name) => ({ name, topicId: ZERO_UUID }));
       if (!services.limits.deleteTopics) {
-        const supportsDisabledError = context.apiVersion >= FIRST_VERSION_WITH_DISABLED;
+        const supportsDisabledError = context.apiVersion >= FIRST_VERSION_WITH_DISABLED_ERROR;
         const disabledError = supportsDisabledError
           ? ErrorCode.TOPIC_DELETION_DISABLED
           : ErrorCode.INVALID_REQUEST;
@@ -106,7 +106,7 @@ function deniedResult(services: AdminServices, context: RequestContext, entry: T
   if (name === undefined) return failure(entry, ErrorCode.UNKNOWN_TOPIC_ID);
   if (!permits(services, context, AclOperation.DESCRIBE, name))
     return failure(entry, ErrorCode.TOPIC_AUTHORIZATION_FAILED);
-  const exists = services.view.image.topics.byName(name) !== undefined;
+  const exists = services.metadataCache.image.topics.byName(name) !== undefined;
   const errorCode = exists ? ErrorCode.TOPIC_AUTHORIZATION_FAILED : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
   return failure({ ...entry, name }, errorCode);
 }
@@ -115,8 +115,8 @@ function failure({ name, topicId }: TopicDeletion, errorCode: ErrorCode): Result
   return { name, topicId, errorCode, errorMessage: null };
 }
 
-function nameOf({ view }: AdminServices, topicId: Uuid): string | undefined {
-  return view.image.topics.byId(topicId)?.name;
+function nameOf({ metadataCache }: AdminServices, topicId: Uuid): string | undefined {
+  return metadataCache.image.topics.byId(topicId)?.name;
 }
 
 function permits(

@@ -48,7 +48,7 @@ type Result = Response['results'][number];
 type Entry = Result['configs'][number];
 type Resource = DescribeConfigsRequest['resources'][number];
 
-interface Services extends Pick<AdminServices, 'authorizer' | 'view'> {
+interface Services extends Pick<AdminServices, 'authorizer' | 'metadataCache'> {
   readonly nodeId: number;
 }
 
@@ -81,13 +81,13 @@ class ConfigDescriber {
   readonly #synonyms: BrokerSynonyms;
 
   constructor(services: Services, dynamic: DynamicBrokerConfigs, request: DescribeConfigsRequest) {
-    const { configs } = services.view.image;
-    const common = configs.of(ConfigResourceType.BROKER, '');
-    const own = configs.of(ConfigResourceType.BROKER, String(services.nodeId));
+    const { configs } = services.metadataCache.image;
+    const clusterConfigs = configs.of(ConfigResourceType.BROKER, '');
+    const perBrokerConfigs = configs.of(ConfigResourceType.BROKER, String(services.nodeId));
     this.#services = services;
     this.#request = request;
-    this.#config = dynamic.effectiveConfig(common, own);
-    this.#synonyms = new BrokerSynonyms(dynamic.staticConfig, common, own);
+    this.#config = dynamic.effectiveConfig(clusterConfigs, perBrokerConfigs);
+    this.#synonyms = new BrokerSynonyms(dynamic.staticConfig, clusterConfigs, perBrokerConfigs);
   }
 
   describe(resource: Resource): Result {
@@ -112,7 +112,7 @@ class ConfigDescriber {
   }
 
   #describeTopic(resource: Resource): Result {
-    const { topics, configs } = this.#services.view.image;
+    const { topics, configs } = this.#services.metadataCache.image;
     const { resourceName } = resource;
     if (!isValidTopicName(resourceName))
       return errorResult(resource, ErrorCode.INVALID_TOPIC_EXCEPTION, null);
@@ -154,13 +154,19 @@ class ConfigDescriber {
 
   /** Describes only the configs that are explicitly set cluster-wide. */
   #describeClusterDefaults(resource: Resource): Result {
-    const common = this.#services.view.image.configs.of(ConfigResourceType.BROKER, '');
-    return this.#buildResult(resource, [...common.keys()].sort(), (name) => {
+    const clusterConfigs = this.#services.metadataCache.image.configs.of(ConfigResourceType.BROKER, '');
+    return this.#buildResult(resource, [...clusterConfigs.keys()].sort(), (name) => {
       const synonyms = this.#synonyms
         .of(name)
         .filter(({ source }) => source === ConfigSource.DYNAMIC_DEFAULT_BROKER);
       const definition = brokerConfigDefinition(name);
-      return { name, value: common.get(name) ?? null, definition, synonyms, readOnly: isReadOnly(name) };
+      return {
+        name,
+        value: clusterConfigs.get(name) ?? null,
+        definition,
+        synonyms,
+        readOnly: isReadOnly(name),
+      };
     });
   }
 
@@ -173,7 +179,7 @@ class ConfigDescriber {
         'Client metrics subscription name must not be empty',
       );
     }
-    const overrides = this.#services.view.image.configs.of(resourceType, resourceName);
+    const overrides = this.#services.metadataCache.image.configs.of(resourceType, resourceName);
     return this.#buildResult(resource, Object.keys(clientMetricsConfigs), (name) => {
       const definition: ConfigDefinition = clientMetricsConfigs[name as keyof typeof clientMetricsConfigs];
       const value = normalizedValue(definition, overrides.get(name));
@@ -187,7 +193,7 @@ class ConfigDescriber {
     if (resourceName === '') {
       return errorResult(resource, ErrorCode.INVALID_REQUEST, 'Group name must not be empty');
     }
-    const overrides = this.#services.view.image.configs.of(resourceType, resourceName);
+    const overrides = this.#services.metadataCache.image.configs.of(resourceType, resourceName);
     return this.#buildResult(resource, Object.keys(dynamicGroupConfigs), (name) => {
       const definition: GroupConfigDefinition = dynamicGroupConfigs[name as keyof typeof dynamicGroupConfigs];
       const { serverDefault } = definition;
@@ -211,7 +217,7 @@ class ConfigDescriber {
       const config = requestedKeys === null || requestedKeys.has(name) ? describe(name) : null;
       if (config !== null) configs.push(this.#buildEntry(config));
     }
-    return { errorCode: ErrorCode.NONE, errorMessage: null, ...identity(resource), configs };
+    return { errorCode: ErrorCode.NONE, errorMessage: null, ...resourceKey(resource), configs };
   }
 
   /** A config without a definition is treated as sensitive. */
@@ -272,9 +278,9 @@ function unauthorizedCode({ resourceType }: Resource): ErrorCode {
 }
 
 function errorResult(resource: Resource, errorCode: ErrorCode, errorMessage: string | null): Result {
-  return { errorCode, errorMessage, ...identity(resource), configs: [] };
+  return { errorCode, errorMessage, ...resourceKey(resource), configs: [] };
 }
 
-function identity({ resourceType, resourceName }: Resource) {
+function resourceKey({ resourceType, resourceName }: Resource) {
   return { resourceType, resourceName };
 }

@@ -24,7 +24,7 @@ import type {
 import type { RequestContext } from '../request-context.ts';
 import type { AdminServices } from './admin-services.ts';
 
-type QuorumApiServices = Pick<AdminServices, 'authorizer' | 'wheel'>;
+type QuorumApiServices = Pick<AdminServices, 'authorizer' | 'timerWheel'>;
 
 export function quorumApis(services: QuorumApiServices, quorum: QuorumChannel): ApiHandler[] {
   return [
@@ -81,7 +81,7 @@ export function quorumApis(services: QuorumApiServices, quorum: QuorumChannel): 
   ];
 }
 
-interface Call {
+interface QuorumCall {
   readonly services: QuorumApiServices;
   readonly quorum: QuorumChannel;
   readonly context: RequestContext;
@@ -92,12 +92,12 @@ interface Call {
  * context's deadline passes first.
  */
 function sendToQuorum<K extends ClientQuorumApiKey>(
-  { services, quorum, context }: Call,
+  { services, quorum, context }: QuorumCall,
   operation: number,
   { apiKey, request }: { readonly apiKey: K; readonly request: ClientQuorumApis[K]['request'] },
   done: QuorumCallback<K>,
 ): void {
-  const { authorizer, wheel } = services;
+  const { authorizer, timerWheel } = services;
   if (!authorizer.authorize(context, operation, ResourceType.CLUSTER, CLUSTER_RESOURCE)) {
     return done(ErrorCode.CLUSTER_AUTHORIZATION_FAILED, null);
   }
@@ -105,10 +105,10 @@ function sendToQuorum<K extends ClientQuorumApiKey>(
   const complete: QuorumCallback<K> = (errorCode, response) => {
     if (isDone) return;
     isDone = true;
-    wheel.cancel(timer);
+    timerWheel.cancel(timer);
     if (!context.cancelled) context.guard(() => done(errorCode, response));
   };
   const timer = new CallbackTimer(() => complete(ErrorCode.REQUEST_TIMED_OUT, null));
-  wheel.schedule(timer, context.deadlineMs);
+  timerWheel.schedule(timer, context.deadlineMs);
   quorum.send(apiKey, context.apiVersion, request, complete, forwardContextOf(context, context.deadlineMs));
 }

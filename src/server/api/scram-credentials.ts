@@ -27,7 +27,7 @@ export function scramCredentialApis(services: AdminServices): ApiHandler[] {
   return [describeApi(services), alterApi(services)];
 }
 
-function describeApi({ authorizer, view }: AdminServices): ApiHandler {
+function describeApi({ authorizer, metadataCache }: AdminServices): ApiHandler {
   return api({
     apiKey: ApiKey.DESCRIBE_USER_SCRAM_CREDENTIALS,
     minVersion: 0,
@@ -45,7 +45,7 @@ function describeApi({ authorizer, view }: AdminServices): ApiHandler {
         throttleTimeMs: 0,
         errorCode: isAllowed ? ErrorCode.NONE : ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
         errorMessage: null,
-        results: isAllowed ? describe(view.image, users?.map(({ name }) => name) ?? []) : [],
+        results: isAllowed ? describe(metadataCache.image, users?.map(({ name }) => name) ?? []) : [],
       });
     },
   });

@@ -11,7 +11,7 @@ import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../security/aut
 import type { AdminServices } from './admin-services.ts';
 
 export function updateFeaturesApi(
-  services: Pick<AdminServices, 'authorizer' | 'channel' | 'wheel'>,
+  services: Pick<AdminServices, 'authorizer' | 'channel' | 'timerWheel'>,
 ): ApiHandler {
   return api({
     apiKey: ApiKey.UPDATE_FEATURES,

@@ -7,7 +7,7 @@ import type { DispatchTable } from '../dispatch-table.ts';
 export interface SaslServices {
   readonly sasl: ListenerSasl;
   readonly table: DispatchTable;
-  readonly wheel: TimerWheel;
+  readonly timerWheel: TimerWheel;
   readonly monotonicMs: () => number;
   /** Wall-clock time in milliseconds since the Unix epoch. */
   readonly nowMs: () => number;

@@ -49,7 +49,7 @@ class Client {
 
   constructor(maxSessionMs = 0, createServer = (): ServerMechanism => new PlainServer(nodeSecrets, USERS)) {
     const monotonicMs = () => this.nowMs;
-    const wheel = new TimerWheel({
+    const timerWheel = new TimerWheel({
       monotonicMs,
       schedule: (atMs, run) => {
         const timer = { atMs, run };
@@ -83,7 +83,7 @@ class Client {
       {
         sasl: { mechanisms: new Map(['PLAIN', 'PLAIN2'].map((name) => [name, mechanism])) },
         table,
-        wheel,
+        timerWheel,
         monotonicMs,
         nowMs: monotonicMs,
         peerLogger: { ...nullLogger, warn: (_, fields) => void this.failureReasons.push(fields?.['reason']) },
@@ -161,31 +161,31 @@ test('out-of-sequence and malformed requests are rejected before authentication'
   assert.equal(new Client().request(AUTHENTICATE, ANNA), 'malformed');
   assert.equal(new Client().send(Buffer.alloc(1001)), 'malformed');
   assert.equal(new Client().send(Buffer.alloc(0)), 'malformed');
-  const twice = new Client();
-  twice.request(API_VERSIONS, VERSIONS);
-  assert.equal(twice.request(API_VERSIONS, VERSIONS), 'closed');
-  const early = new Client();
-  early.request(HANDSHAKE, { mechanism: 'PLAIN' }, 1);
-  const response = early.request(API_VERSIONS, VERSIONS);
-  assert.deepEqual([errorCodeOf(response), early.isClosed], [ErrorCode.ILLEGAL_SASL_STATE, true]);
+  const repeatingClient = new Client();
+  repeatingClient.request(API_VERSIONS, VERSIONS);
+  assert.equal(repeatingClient.request(API_VERSIONS, VERSIONS), 'closed');
+  const prematureClient = new Client();
+  prematureClient.request(HANDSHAKE, { mechanism: 'PLAIN' }, 1);
+  const response = prematureClient.request(API_VERSIONS, VERSIONS);
+  assert.deepEqual([errorCodeOf(response), prematureClient.isClosed], [ErrorCode.ILLEGAL_SASL_STATE, true]);
 });
 
 test('a disabled mechanism or a wrong password gets a delayed response and closes the connection', () => {
-  const unknown = new Client();
-  const response = unknown.request(HANDSHAKE, { mechanism: 'GSSAPI' });
+  const unknownMechanismClient = new Client();
+  const response = unknownMechanismClient.request(HANDSHAKE, { mechanism: 'GSSAPI' });
   assert.ok(typeof response !== 'string');
   assert.equal(response.errorCode, ErrorCode.UNSUPPORTED_SASL_MECHANISM);
   assert.deepEqual(
-    [response.mechanisms, unknown.isClosed, unknown.isDelayed],
+    [response.mechanisms, unknownMechanismClient.isClosed, unknownMechanismClient.isDelayed],
     [['PLAIN', 'PLAIN2'], true, true],
   );
-  const wrong = new Client();
+  const wrongPasswordClient = new Client();
   assert.equal(
-    errorCodeOf(wrong.authenticate({ authBytes: Buffer.from('\0anna\0x') })),
+    errorCodeOf(wrongPasswordClient.authenticate({ authBytes: Buffer.from('\0anna\0x') })),
     ErrorCode.SASL_AUTHENTICATION_FAILED,
   );
-  assert.deepEqual([wrong.isClosed, wrong.isDelayed], [true, true]);
-  assert.equal(wrong.connection.principal, 'User:ANONYMOUS');
+  assert.deepEqual([wrongPasswordClient.isClosed, wrongPasswordClient.isDelayed], [true, true]);
+  assert.equal(wrongPasswordClient.connection.principal, 'User:ANONYMOUS');
 });
 
 test('after SaslHandshake v0, tokens are sent without a request header', () => {
@@ -193,9 +193,12 @@ test('after SaslHandshake v0, tokens are sent without a request header', () => {
   assert.equal(errorCodeOf(client.request(HANDSHAKE, { mechanism: 'PLAIN' }, 0)), ErrorCode.NONE);
   assert.deepEqual(client.send(ANNA.authBytes), Buffer.alloc(4));
   assert.equal(client.connection.principal, 'User:anna');
-  const wrong = new Client();
-  wrong.request(HANDSHAKE, { mechanism: 'PLAIN' }, 0);
-  assert.deepEqual([wrong.send(Buffer.from('x')), wrong.isDelayed], ['closed', true]);
+  const wrongPasswordClient = new Client();
+  wrongPasswordClient.request(HANDSHAKE, { mechanism: 'PLAIN' }, 0);
+  assert.deepEqual(
+    [wrongPasswordClient.send(Buffer.from('x')), wrongPasswordClient.isDelayed],
+    ['closed', true],
+  );
 });
 
 test('an expiring session closes unless the same user re-authenticates with the same mechanism', () => {
@@ -215,18 +218,21 @@ test('an expiring session closes unless the same user re-authenticates with the 
   client.advance(4000);
   assert.equal(client.request(METADATA, NO_TOPICS), 'closed');
 
-  const other = new Client(lifetimeMs);
-  other.authenticate();
-  other.advance(1000);
-  const changed = other.authenticate(BEN);
+  const principalChangingClient = new Client(lifetimeMs);
+  principalChangingClient.authenticate();
+  principalChangingClient.advance(1000);
+  const changed = principalChangingClient.authenticate(BEN);
   assert.equal(errorCodeOf(changed), ErrorCode.SASL_AUTHENTICATION_FAILED);
   assert.match((changed as SaslAuthenticateResponse).errorMessage ?? '', /User\.anna: User\.ben/);
 
-  const switched = new Client(lifetimeMs);
-  switched.authenticate();
-  switched.advance(1000);
-  switched.request(HANDSHAKE, { mechanism: 'PLAIN2' });
-  assert.equal(errorCodeOf(switched.request(AUTHENTICATE, ANNA)), ErrorCode.SASL_AUTHENTICATION_FAILED);
+  const mechanismChangingClient = new Client(lifetimeMs);
+  mechanismChangingClient.authenticate();
+  mechanismChangingClient.advance(1000);
+  mechanismChangingClient.request(HANDSHAKE, { mechanism: 'PLAIN2' });
+  assert.equal(
+    errorCodeOf(mechanismChangingClient.request(AUTHENTICATE, ANNA)),
+    ErrorCode.SASL_AUTHENTICATION_FAILED,
+  );
 });
 
 test('credentials that expire in the far future or never are accepted', () => {

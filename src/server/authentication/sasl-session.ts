@@ -116,7 +116,7 @@ export class SaslSession implements Dispatcher, SaslExchange {
 
   handshake(context: HandshakeContext, name: string): void {
     const { mechanisms } = this.#services.sasl;
-    if (this.#state === 'complete' && !this.#mayReauthenticate())
+    if (this.#state === 'complete' && !this.#canReauthenticate())
       return context.respond({ errorCode: ErrorCode.ILLEGAL_SASL_STATE, mechanisms: [] });
     const mechanism = mechanisms.get(name);
     const enabled = [...mechanisms.keys()];
@@ -235,7 +235,7 @@ export class SaslSession implements Dispatcher, SaslExchange {
     return lifetimes.length === 0 ? 0 : lifetimeMs;
   }
 
-  #mayReauthenticate(): boolean {
+  #canReauthenticate(): boolean {
     return (
       this.#expiresMs < Number.POSITIVE_INFINITY &&
       this.#services.monotonicMs() - this.#sessionStartMs >= MIN_SESSION_MS
@@ -260,7 +260,7 @@ export class SaslSession implements Dispatcher, SaslExchange {
    * @param body null to close without a response.
    */
   #reject(context: RequestContext, body: object | null, reason: string): void {
-    const { failureDelayMs, monotonicMs, peerLogger, wheel } = this.#services;
+    const { failureDelayMs, monotonicMs, peerLogger, timerWheel } = this.#services;
     const { listener, peerHost, peerPort } = this.#connection;
     peerLogger.warn('SASL authentication failed', {
       event: 'sasl.authentication_failed',
@@ -276,8 +276,8 @@ export class SaslSession implements Dispatcher, SaslExchange {
     };
     if (failureDelayMs <= 0) return end();
     const timer = new CallbackTimer(end);
-    context.onCancelled = () => wheel.cancel(timer);
-    return wheel.schedule(timer, monotonicMs() + failureDelayMs);
+    context.onCancelled = () => timerWheel.cancel(timer);
+    return timerWheel.schedule(timer, monotonicMs() + failureDelayMs);
   }
 }
 

@@ -9,7 +9,7 @@ const MAX_DELAYED_CLOSES = 1000;
 
 export interface ConnectionAdmissionOptions {
   readonly quotas: ConnectionQuotas;
-  readonly wheel: TimerWheel;
+  readonly timerWheel: TimerWheel;
   readonly monotonicMs: () => number;
   /**
    * Pauses or resumes accepting on a listener. While paused, new connections wait in the kernel's backlog.
@@ -18,7 +18,7 @@ export interface ConnectionAdmissionOptions {
   /** Called when a connection may be served. */
   readonly admit: (connection: Connection) => void;
   /** Closes a connection that exceeds the per-IP limit. */
-  readonly reject: (connection: Connection) => void;
+  readonly reject: (candidate: Connection) => void;
   /** Used to close connections that exceed the per-IP rate quota. */
   readonly network: Pick<Network, 'close'>;
   /** Rate-limited logger for errors caused by peers. */
@@ -88,27 +88,27 @@ export class ConnectionAdmission {
     return this.#options.admit(connection);
   }
 
-  #enqueue(connection: Candidate): void {
-    const queue = this.#queueFor(connection.listener);
-    queue.waiting.push(connection);
+  #enqueue(candidate: Candidate): void {
+    const queue = this.#queueFor(candidate.listener);
+    queue.waiting.push(candidate);
     // A longer queue is already waiting for its timer or for a free slot.
-    if (queue.waiting.length === 1) this.#processQueue(connection.listener, queue);
+    if (queue.waiting.length === 1) this.#processQueue(candidate.listener, queue);
   }
 
   /** Called when a connection closes, whether or not it was admitted. */
-  onClosed(connection: Candidate): void {
-    const delayed = this.#delayedCloses.get(connection);
-    if (delayed !== undefined) this.#options.wheel.cancel(delayed);
-    this.#delayedCloses.delete(connection);
-    const queue = this.#queueFor(connection.listener);
-    const index = queue.waiting.indexOf(connection);
+  onClosed(candidate: Candidate): void {
+    const delayed = this.#delayedCloses.get(candidate);
+    if (delayed !== undefined) this.#options.timerWheel.cancel(delayed);
+    this.#delayedCloses.delete(candidate);
+    const queue = this.#queueFor(candidate.listener);
+    const index = queue.waiting.indexOf(candidate);
     if (index > 0) queue.waiting.splice(index, 1);
     // The delay was computed for this connection, so the next one needs its own.
     if (index === 0) {
       queue.waiting.shift();
       queue.readyMs = null;
     }
-    if (connection.counted) this.#options.quotas.remove(connection.listener, connection.peerHost);
+    if (candidate.counted) this.#options.quotas.remove(candidate.listener, candidate.peerHost);
     this.retry();
   }
 
@@ -121,10 +121,10 @@ export class ConnectionAdmission {
   /** Drops the waiting connections and cancels their timers. */
   close(): void {
     for (const { timer, waiting } of this.#queues.values()) {
-      this.#options.wheel.cancel(timer);
+      this.#options.timerWheel.cancel(timer);
       waiting.length = 0;
     }
-    for (const timer of this.#delayedCloses.values()) this.#options.wheel.cancel(timer);
+    for (const timer of this.#delayedCloses.values()) this.#options.timerWheel.cancel(timer);
     this.#delayedCloses.clear();
   }
 
@@ -143,13 +143,13 @@ export class ConnectionAdmission {
   }
 
   #processQueue(listener: string, queue: AdmissionQueue): void {
-    const { quotas, monotonicMs, wheel } = this.#options;
+    const { quotas, monotonicMs, timerWheel } = this.#options;
     for (let first = queue.waiting[0]; first !== undefined; first = queue.waiting[0]) {
       const nowMs = monotonicMs();
       queue.readyMs ??= nowMs + quotas.recordConnection(listener, nowMs);
       if (queue.readyMs > nowMs || !quotas.hasCapacity(listener)) {
         this.#setAccepting(listener, queue, false);
-        if (queue.readyMs > nowMs && !queue.timer.scheduled) wheel.schedule(queue.timer, queue.readyMs);
+        if (queue.readyMs > nowMs && !queue.timer.scheduled) timerWheel.schedule(queue.timer, queue.readyMs);
         return;
       }
       queue.readyMs = null;
@@ -168,8 +168,8 @@ export class ConnectionAdmission {
     this.#setAccepting(listener, queue, true);
   }
 
-  #reject(connection: Candidate): void {
-    const { listener, peerHost } = connection;
+  #reject(candidate: Candidate): void {
+    const { listener, peerHost } = candidate;
     this.#options.peerLogger.info(
       'Rejected connection: too many connections from this address (max.connections.per.ip)',
       {
@@ -179,15 +179,15 @@ export class ConnectionAdmission {
         listener,
       },
     );
-    if ('handshake' in connection) connection.handshake.abort();
-    else this.#options.reject(connection);
+    if ('handshake' in candidate) candidate.handshake.abort();
+    else this.#options.reject(candidate);
   }
 
-  #closeAfter(delayMs: number, connection: Candidate): void {
-    const { network, peerLogger, wheel, monotonicMs } = this.#options;
-    const { listener, peerHost } = connection;
+  #closeAfter(delayMs: number, candidate: Candidate): void {
+    const { network, peerLogger, timerWheel, monotonicMs } = this.#options;
+    const { listener, peerHost } = candidate;
     const close = (): void =>
-      'handshake' in connection ? connection.handshake.abort() : network.close(connection.id, 'now');
+      'handshake' in candidate ? candidate.handshake.abort() : network.close(candidate.id, 'now');
     peerLogger.info('Rejected connection: this address exceeded its connection_creation_rate quota', {
       event: 'connection.rate_exceeded',
       address: peerHost,
@@ -198,8 +198,8 @@ export class ConnectionAdmission {
       return;
     }
     const timer = new CallbackTimer(close);
-    this.#delayedCloses.set(connection, timer);
-    wheel.schedule(timer, monotonicMs() + delayMs);
+    this.#delayedCloses.set(candidate, timer);
+    timerWheel.schedule(timer, monotonicMs() + delayMs);
   }
 
   #setAccepting(listener: string, queue: AdmissionQueue, accepting: boolean): void {

@@ -49,7 +49,7 @@ export class ConnectionQuotas {
   constructor(options: ConnectionQuotasOptions) {
     this.#options = options;
     this.#settings = options.settings;
-    this.#brokerRate = this.#newRate();
+    this.#brokerRate = this.#createRate();
     const idleMs = options.sampleCount * options.sampleMs;
     this.#rateByAddress = new RecentMap({ idleMs, maxEntries: MAX_TRACKED_ADDRESSES });
   }
@@ -70,7 +70,7 @@ export class ConnectionQuotas {
       ? 0
       : this.#recordAndGetDelayMs(this.#brokerRate, this.#settings.maxRate, nowMs);
     let rate = this.#rateByListener.get(listener);
-    if (rate === undefined) this.#rateByListener.set(listener, (rate = this.#newRate()));
+    if (rate === undefined) this.#rateByListener.set(listener, (rate = this.#createRate()));
     return Math.max(brokerDelayMs, this.#recordAndGetDelayMs(rate, this.#quotaOf(listener).maxRate, nowMs));
   }
 
@@ -80,10 +80,10 @@ export class ConnectionQuotas {
    * connection is then removed from all rate measurements.
    */
   recordForAddress(listener: string, address: string, nowMs: number): number {
-    const maxRate = this.#settings.addressRates?.of(address) ?? null;
+    const maxRate = this.#settings.addressRates?.quotaFor(address) ?? null;
     if (maxRate === null) return 0;
     const rate =
-      this.#rateByAddress.get(address, nowMs) ?? this.#rateByAddress.add(address, this.#newRate(), nowMs);
+      this.#rateByAddress.get(address, nowMs) ?? this.#rateByAddress.add(address, this.#createRate(), nowMs);
     const throttleMs = this.#recordAndGetDelayMs(rate, maxRate, nowMs);
     if (throttleMs === 0) return 0;
     rate.record(-1, nowMs);
@@ -140,7 +140,7 @@ export class ConnectionQuotas {
     return this.#settings.listeners.get(listener) ?? this.#settings;
   }
 
-  #newRate(): SampledRate {
+  #createRate(): SampledRate {
     return new SampledRate(this.#options.sampleCount, this.#options.sampleMs);
   }
 

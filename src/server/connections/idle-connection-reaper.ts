@@ -9,7 +9,7 @@ const IDLE_SWEEP_MS = 1000;
 
 export interface IdleConnectionReaperOptions {
   readonly network: Network;
-  readonly wheel: TimerWheel;
+  readonly timerWheel: TimerWheel;
   readonly monotonicMs: () => number;
   /** `connections.max.idle.ms`; negative disables the timeout. */
   readonly maxIdleMs: number;
@@ -36,22 +36,22 @@ export class IdleConnectionReaper {
    * Called when draining starts. From then on, closing connections are aborted if their client stops reading.
    */
   drain(): void {
-    this.#options.wheel.cancel(this.#idleTimer);
+    this.#options.timerWheel.cancel(this.#idleTimer);
     this.#abortStalled();
   }
 
   /** Called when all connections have closed. */
   onDrained(): void {
-    this.#options.wheel.cancel(this.#drainTimer);
+    this.#options.timerWheel.cancel(this.#drainTimer);
   }
 
   /** @param oldestMs last activity of the longest-idle connection. */
   #scheduleSweep(oldestMs: number): void {
-    const { maxIdleMs, wheel, monotonicMs } = this.#options;
+    const { maxIdleMs, timerWheel, monotonicMs } = this.#options;
     if (maxIdleMs < 0) return;
     // A short timeout is checked more often, so that it is exceeded by at most about a quarter.
     const earliestMs = monotonicMs() + Math.min(IDLE_SWEEP_MS, maxIdleMs / 4 + 1);
-    wheel.schedule(this.#idleTimer, Math.max(earliestMs, oldestMs + maxIdleMs));
+    timerWheel.schedule(this.#idleTimer, Math.max(earliestMs, oldestMs + maxIdleMs));
   }
 
   /**
@@ -75,9 +75,9 @@ export class IdleConnectionReaper {
   }
 
   #abortStalled(): void {
-    const { connections, monotonicMs, network, wheel } = this.#options;
+    const { connections, monotonicMs, network, timerWheel } = this.#options;
     for (const { closing, id } of connections.values())
       if (closing && network.idleMs(id) >= DRAIN_IDLE_MS) network.close(id, 'now');
-    if (connections.size > 0) wheel.schedule(this.#drainTimer, monotonicMs() + DRAIN_IDLE_MS / 2);
+    if (connections.size > 0) timerWheel.schedule(this.#drainTimer, monotonicMs() + DRAIN_IDLE_MS / 2);
   }
 }

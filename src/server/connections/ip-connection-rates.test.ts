@@ -43,26 +43,29 @@ function createRates() {
 
 test('an address uses the quota of any host that resolves to it, or else the default quota', () => {
   const { rates, set, resolveHosts } = createRates();
-  assert.equal(rates.of('127.0.0.1'), null);
+  assert.equal(rates.quotaFor('127.0.0.1'), null);
   set(null, 50);
   set('localhost', 5);
   set('127.0.0.1', 7);
   set('0:0:0:0:0:0:0:1', 9);
   set('unknown.example', 1);
-  assert.equal(rates.of('127.0.0.1'), 50, 'the host is not resolved yet');
+  assert.equal(rates.quotaFor('127.0.0.1'), 50, 'the host is not resolved yet');
   resolveHosts();
-  assert.deepEqual([rates.of('127.0.0.1'), rates.of('::1'), rates.of('10.0.0.1')], [5, 9, 50]);
+  assert.deepEqual(
+    [rates.quotaFor('127.0.0.1'), rates.quotaFor('::1'), rates.quotaFor('10.0.0.1')],
+    [5, 9, 50],
+  );
   set('localhost', null);
-  assert.equal(rates.of('127.0.0.1'), 7);
+  assert.equal(rates.quotaFor('127.0.0.1'), 7);
   set('127.0.0.1', 8);
-  assert.equal(rates.of('127.0.0.1'), 8);
+  assert.equal(rates.quotaFor('127.0.0.1'), 8);
   set('127.0.0.1', null);
   set(null, null);
-  assert.equal(rates.of('127.0.0.1'), null);
+  assert.equal(rates.quotaFor('127.0.0.1'), null);
   set('localhost', 5);
   set('localhost', null);
   resolveHosts();
-  assert.equal(rates.of('127.0.0.1'), null, 'the quota was removed before the host was resolved');
+  assert.equal(rates.quotaFor('127.0.0.1'), null, 'the quota was removed before the host was resolved');
 });
 
 test("connections over their IP's rate quota are closed after a delay while other IPs are admitted", () => {
@@ -90,7 +93,7 @@ test("connections over their IP's rate quota are closed after a delay while othe
   const closed: number[] = [];
   const admission = new ConnectionAdmission({
     quotas,
-    wheel: new TimerWheel(clock),
+    timerWheel: new TimerWheel(clock),
     monotonicMs,
     setAccepting: () => assert.fail('the listener must keep accepting'),
     admit: ({ id }) => admitted.push(id),

@@ -10,15 +10,15 @@ const CONNECTION_RATE_QUOTA = 'connection_creation_rate';
  * name takes effect once the name has been resolved.
  */
 export class IpConnectionRates {
-  readonly #addressOf: Network['resolveHost'];
+  readonly #resolveHost: Network['resolveHost'];
   /** Keyed by the host as configured. */
   readonly #byHost = new Map<string, { rate: number; address: string | null }>();
   /** Keyed by address, then by host, since several hosts may resolve to the same address. */
   readonly #byAddress = new Map<string, Map<string, number>>();
-  #default: number | null = null;
+  #defaultRate: number | null = null;
 
-  constructor(addressOf: Network['resolveHost']) {
-    this.#addressOf = addressOf;
+  constructor(resolveHost: Network['resolveHost']) {
+    this.#resolveHost = resolveHost;
   }
 
   /** Applies the quota changes in a metadata delta. */
@@ -28,38 +28,38 @@ export class IpConnectionRates {
       // A removed quota is found only in the previous image.
       const host = hostOf(current ?? delta.image.clientQuotas.records.get(key));
       const rate = current?.value.value ?? null;
-      if (host === null) this.#default = rate;
+      if (host === null) this.#defaultRate = rate;
       else if (host !== undefined) this.#set(host, rate);
     }
   }
 
   /** Returns the quota for a peer address, or null if it has none. */
-  of(address: string): number | null {
+  quotaFor(address: string): number | null {
     const rates = this.#byAddress.get(address);
-    return rates === undefined ? this.#default : Math.min(...rates.values());
+    return rates === undefined ? this.#defaultRate : Math.min(...rates.values());
   }
 
   #set(host: string, rate: number | null): void {
     const existing = this.#byHost.get(host);
     if (rate === null) {
       this.#byHost.delete(host);
-      this.#bind(host, existing?.address ?? null, null);
+      this.#setAddressRate(host, existing?.address ?? null, null);
     } else if (existing !== undefined) {
       existing.rate = rate;
-      this.#bind(host, existing.address, rate);
+      this.#setAddressRate(host, existing.address, rate);
     } else {
       const added = { rate, address: null as string | null };
       this.#byHost.set(host, added);
-      this.#addressOf(host, (address) => {
+      this.#resolveHost(host, (address) => {
         // The quota was removed during the lookup.
         if (this.#byHost.get(host) !== added) return;
         added.address = address;
-        this.#bind(host, address, added.rate);
+        this.#setAddressRate(host, address, added.rate);
       });
     }
   }
 
-  #bind(host: string, address: string | null, rate: number | null): void {
+  #setAddressRate(host: string, address: string | null, rate: number | null): void {
     if (address === null) return;
     const rates = this.#byAddress.get(address) ?? new Map<string, number>();
     if (rate === null) rates.delete(host);

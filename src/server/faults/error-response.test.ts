@@ -9,7 +9,7 @@ import { type FieldLayout, layoutOf, type StructLayout } from '../../protocol/la
 import type { UntypedMessage } from '../../protocol/schema.ts';
 import { buildErrorResponse, mentionsTopic } from './error-response.ts';
 
-const CODE = ErrorCode.NOT_LEADER_OR_FOLLOWER;
+const PARTITION_ERROR = ErrorCode.NOT_LEADER_OR_FOLLOWER;
 
 /** Builds a message with two elements in each array and distinct field values. */
 function sample(struct: StructLayout): UntypedMessage {
@@ -49,8 +49,8 @@ test('an error response can be built for every version of every API', () => {
     for (let version = api.minVersion; version <= api.maxVersion; version++) {
       const request = sample(layoutOf(api.request, version).root);
       const codec = codecOf(api.response, version);
-      const response = codec.decode(codec.encode(buildErrorResponse(api, version, request, CODE)));
-      assert.ok(codesIn(response).includes(CODE), `${api.name} ${version}: ${inspect(response)}`);
+      const response = codec.decode(codec.encode(buildErrorResponse(api, version, request, PARTITION_ERROR)));
+      assert.ok(codesIn(response).includes(PARTITION_ERROR), `${api.name} ${version}: ${inspect(response)}`);
       assert.equal(response['throttleTimeMs'] ?? 0, 0);
       count++;
     }
@@ -76,14 +76,14 @@ function summarizeErrorResponse(key: number, version: number, request: object, c
 test('a partition-level error is set on each requested partition', () => {
   const partitions = [{ partition: 3 }, { partition: 5 }];
   const request = { topics: [{ topic: 'a', partitions }], forgottenTopicsData: [] };
-  const failed = [3, 5].map((partitionIndex) => ({ partitionIndex, errorCode: CODE }));
-  assert.deepEqual(summarizeErrorResponse(ApiKey.FETCH, 12, request, CODE), {
+  const failed = [3, 5].map((partitionIndex) => ({ partitionIndex, errorCode: PARTITION_ERROR }));
+  assert.deepEqual(summarizeErrorResponse(ApiKey.FETCH, 12, request, PARTITION_ERROR), {
     errorCode: 0,
     responses: [{ topic: 'a', partitions: failed }],
   });
   const dirs = [{ path: '/a', topics: [{ name: 't', partitions: [0] }] }];
-  assert.deepEqual(summarizeErrorResponse(ApiKey.ALTER_REPLICA_LOG_DIRS, 2, { dirs }, CODE), {
-    results: [{ topicName: 't', partitions: [{ partitionIndex: 0, errorCode: CODE }] }],
+  assert.deepEqual(summarizeErrorResponse(ApiKey.ALTER_REPLICA_LOG_DIRS, 2, { dirs }, PARTITION_ERROR), {
+    results: [{ topicName: 't', partitions: [{ partitionIndex: 0, errorCode: PARTITION_ERROR }] }],
   });
 });
 
@@ -104,9 +104,12 @@ test('a group-level error is set on the group as well as on its partitions', () 
   assert.deepEqual(summarizeErrorResponse(ApiKey.DELETE_GROUPS, 2, { groupsNames: ['g'] }, code), {
     results: [{ groupId: 'g', errorCode: code }],
   });
-  assert.deepEqual(summarizeErrorResponse(ApiKey.OFFSET_FETCH, 7, { groupId: 'g', topics: null }, CODE), {
-    errorCode: CODE,
-  });
+  assert.deepEqual(
+    summarizeErrorResponse(ApiKey.OFFSET_FETCH, 7, { groupId: 'g', topics: null }, PARTITION_ERROR),
+    {
+      errorCode: PARTITION_ERROR,
+    },
+  );
 });
 
 test('mentionsTopic matches a topic by name or id', () => {

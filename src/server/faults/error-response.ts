@@ -62,10 +62,10 @@ function setNestedErrorCodes(struct: StructLayout, body: UntypedMessage, code: E
   let count = 0;
   for (const { field, element } of arraysWithErrorCodes(struct)) {
     const errorField = element.fields.find(isErrorCode);
-    for (const part of listOf(body[field.name]).filter(isMessage)) {
-      count += setNestedErrorCodes(element, part, code);
+    for (const entry of listOf(body[field.name]).filter(isMessage)) {
+      count += setNestedErrorCodes(element, entry, code);
       if (errorField === undefined) continue;
-      part[errorField.name] = code;
+      entry[errorField.name] = code;
       count++;
     }
   }
@@ -94,17 +94,17 @@ function isErrorCode(field: FieldLayout): boolean {
  * @param key the field that identifies the entry; undefined for the top-level struct.
  */
 function buildStruct(struct: StructLayout, node: RequestNode, key: FieldLayout | undefined): UntypedMessage {
-  const parts = new Map(arraysWithErrorCodes(struct).map(({ field, element }) => [field, element]));
+  const entries = new Map(arraysWithErrorCodes(struct).map(({ field, element }) => [field, element]));
   return Object.fromEntries(
     struct.fields
       .filter(({ present }) => present)
       .map((field) => {
-        const element = parts.get(field);
+        const element = entries.get(field);
         if (element !== undefined)
           return [
             field.name,
-            correspondingElements(element, node).map((part) =>
-              buildStruct(element, part, element.fields.find(isKey)),
+            correspondingElements(element, node).map((entry) =>
+              buildStruct(element, entry, element.fields.find(isKey)),
             ),
           ];
         return [field.name, requestValue(field, node, field === key) ?? defaultOf(field)];
@@ -140,24 +140,24 @@ function correspondingElements(responseElement: StructLayout, node: RequestNode)
   const arrays = arraysOf(node);
   if (responseElement.fields.some(isTopicName)) {
     const topics = arrays.find(({ field }) => isTopicName(field) || elementsHaveTopicName(field));
-    if (topics !== undefined) return topics.parts;
-    const inner = arrays.flatMap(({ parts }) =>
-      parts.flatMap((part) => correspondingElements(responseElement, part)),
+    if (topics !== undefined) return topics.entries;
+    const inner = arrays.flatMap(({ entries }) =>
+      entries.flatMap((entry) => correspondingElements(responseElement, entry)),
     );
     if (inner.length > 0) return inner;
   }
-  return arrays[0]?.parts ?? [];
+  return arrays[0]?.entries ?? [];
 }
 
 function arraysOf({
   element,
   value,
-}: RequestNode): { readonly field: FieldLayout; readonly parts: RequestNode[] }[] {
+}: RequestNode): { readonly field: FieldLayout; readonly entries: RequestNode[] }[] {
   if (typeof element === 'string' || !isMessage(value)) return [];
   return element.fields.flatMap((field) => {
     const { element: inner } = field;
     if (!field.present || field.type !== 'array' || inner === null) return [];
-    return [{ field, parts: listOf(value[field.name]).map((part) => ({ element: inner, value: part })) }];
+    return [{ field, entries: listOf(value[field.name]).map((entry) => ({ element: inner, value: entry })) }];
   });
 }
 
@@ -182,7 +182,7 @@ export function mentionsTopic(
       element.fields.some(
         (field) =>
           (isTopicName(field) || field.name === 'topicId') && listOf(value[field.name]).some(isTopic),
-      ) || arraysOf({ element, value }).some(({ parts }) => parts.some(mentions))
+      ) || arraysOf({ element, value }).some(({ entries }) => entries.some(mentions))
     );
   };
   return mentions({ element: layoutOf(schema, version).root, value: request });

@@ -48,7 +48,7 @@ const READ_ONLY_APIS = /^(Metadata|Describe|List)/;
 
 export class FaultInjector {
   readonly #table: DispatchTable;
-  readonly #wheel: TimerWheel;
+  readonly #timerWheel: TimerWheel;
   readonly #monotonicMs: () => number;
   /** Keyed by the original handler, in registration order. */
   readonly #pending = new Map<ApiHandler, PendingFault[]>();
@@ -56,11 +56,11 @@ export class FaultInjector {
 
   constructor(options: {
     readonly table: DispatchTable;
-    readonly wheel: TimerWheel;
+    readonly timerWheel: TimerWheel;
     readonly monotonicMs: () => number;
   }) {
     this.#table = options.table;
-    this.#wheel = options.wheel;
+    this.#timerWheel = options.timerWheel;
     this.#monotonicMs = options.monotonicMs;
   }
 
@@ -98,7 +98,7 @@ export class FaultInjector {
   stop(): void {
     this.clear();
     for (const delayed of this.#delayed) {
-      this.#wheel.cancel(delayed.timer);
+      this.#timerWheel.cancel(delayed.timer);
       delayed.resume();
     }
   }
@@ -114,14 +114,14 @@ export class FaultInjector {
 
   #handle(handler: ApiHandler, context: RequestContext, request: object): void {
     const faults = this.#pending.get(handler) ?? [];
-    const next = faults.find(({ fault }) => fault.matches(context, request));
-    if (next === undefined) return handler.handle(context, request);
-    next.triggerCount++;
-    if (next.triggerCount >= next.fault.times) this.clear(next);
-    const { delayMs } = next.fault;
-    if (delayMs <= 0) return injectFault(this.#table, handler, next.fault, context, request);
+    const matched = faults.find(({ fault }) => fault.matches(context, request));
+    if (matched === undefined) return handler.handle(context, request);
+    matched.triggerCount++;
+    if (matched.triggerCount >= matched.fault.times) this.clear(matched);
+    const { delayMs } = matched.fault;
+    if (delayMs <= 0) return injectFault(this.#table, handler, matched.fault, context, request);
     return this.#delay(context, delayMs, () =>
-      injectFault(this.#table, handler, next.fault, context, request),
+      injectFault(this.#table, handler, matched.fault, context, request),
     );
   }
 
@@ -139,11 +139,11 @@ export class FaultInjector {
     };
     context.blocksLaterRequests = true;
     context.onCancelled = () => {
-      this.#wheel.cancel(delayed.timer);
+      this.#timerWheel.cancel(delayed.timer);
       this.#delayed.delete(delayed);
     };
     this.#delayed.add(delayed);
-    this.#wheel.schedule(delayed.timer, this.#monotonicMs() + delayMs);
+    this.#timerWheel.schedule(delayed.timer, this.#monotonicMs() + delayMs);
   }
 }
 

@@ -6,7 +6,7 @@ import { type BatchInput, buildBatch } from '../../../src/records/builder.ts';
 import { type RecordView, readRecords } from '../../../src/records/reader.ts';
 import { CreateTopics, Fetch, Metadata, Produce } from './apis.ts';
 import type { TestClient } from './test-client.ts';
-import type { TestWorld } from './worlds.ts';
+import type { TestEnv } from './worlds.ts';
 
 /** Checksum implementation shared by tests. */
 export const compute = new FastCompute();
@@ -52,35 +52,32 @@ interface ProduceOptions {
 
 /** A single broker with one client connection and shortcuts for common requests. */
 export class BrokerHarness {
-  readonly world: TestWorld;
+  readonly env: TestEnv;
   broker: Broker;
   client: TestClient;
 
-  private constructor(world: TestWorld, broker: Broker, client: TestClient) {
-    this.world = world;
+  private constructor(env: TestEnv, broker: Broker, client: TestClient) {
+    this.env = env;
     this.broker = broker;
     this.client = client;
   }
 
   /** Starts a broker and connects to it. */
-  static async open(
-    world: TestWorld,
-    settings: Readonly<Record<string, string>> = {},
-  ): Promise<BrokerHarness> {
-    const broker = await world.start(settings);
-    return new BrokerHarness(world, broker, await world.connect(broker));
+  static async open(env: TestEnv, settings: Readonly<Record<string, string>> = {}): Promise<BrokerHarness> {
+    const broker = await env.start(settings);
+    return new BrokerHarness(env, broker, await env.connect(broker));
   }
 
   /** Shuts the broker down cleanly and starts a new one on the same disk. */
   async restart(settings: Readonly<Record<string, string>> = {}): Promise<void> {
-    await this.world.wait(this.broker.close());
-    await this.startAgain(settings);
+    await this.env.wait(this.broker.close());
+    await this.startNewBroker(settings);
   }
 
   /** Starts a new broker after the previous one was stopped or killed. */
-  async startAgain(settings: Readonly<Record<string, string>> = {}): Promise<void> {
-    this.broker = await this.world.start(settings);
-    this.client = await this.world.connect(this.broker);
+  async startNewBroker(settings: Readonly<Record<string, string>> = {}): Promise<void> {
+    this.broker = await this.env.start(settings);
+    this.client = await this.env.connect(this.broker);
   }
 
   /** Creates a topic and returns its topic ID. */
@@ -89,7 +86,7 @@ export class BrokerHarness {
     numPartitions = 1,
     configs: Readonly<Record<string, string>> = {},
   ): Promise<string> {
-    const response = await this.world.wait(
+    const response = await this.env.wait(
       this.client.call(CreateTopics, 7, {
         topics: [
           {
@@ -110,7 +107,7 @@ export class BrokerHarness {
 
   /** Produces to one partition and returns the partition response. */
   async produce(topic: string, records: Buffer | null, options: ProduceOptions = {}) {
-    const response = await this.world.wait(this.sendProduce(topic, records, options));
+    const response = await this.env.wait(this.sendProduce(topic, records, options));
     const result = response.responses[0]?.partitionResponses[0];
     if (result === undefined) throw new Error('Produce response has no partitions');
     return result;
@@ -129,7 +126,7 @@ export class BrokerHarness {
 
   /** Fetches one partition without a fetch session and returns the partition response. */
   async fetch(topic: string, fetchOffset: number, options: FetchOptions = {}) {
-    const response = await this.world.wait(this.sendFetch(topic, fetchOffset, options));
+    const response = await this.env.wait(this.sendFetch(topic, fetchOffset, options));
     const result = response.responses[0]?.partitions[0];
     if (result === undefined) throw new Error('Fetch response has no partitions');
     return result;
@@ -172,7 +169,7 @@ export class BrokerHarness {
 
   /** Requests metadata for the named topics, or for all topics if `names` is null. */
   metadata(names: readonly string[] | null, allowAutoTopicCreation = false, version = 12) {
-    return this.world.wait(
+    return this.env.wait(
       this.client.call(Metadata, version, {
         topics: names === null ? null : names.map((name) => ({ name })),
         ...(version >= 4 ? { allowAutoTopicCreation } : {}),

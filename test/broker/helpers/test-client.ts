@@ -28,14 +28,14 @@ export class TestClient {
   #onOpen: (() => void) | null = null;
   #onClosed: (() => void) | null = null;
   readonly #opened: Promise<void>;
-  readonly #ended: Promise<void>;
+  readonly #closed: Promise<void>;
 
   constructor(network: Network, address: { readonly host: string; readonly port: number }) {
     this.#network = network;
     this.#opened = new Promise((resolve) => {
       this.#onOpen = resolve;
     });
-    this.#ended = new Promise((resolve) => {
+    this.#closed = new Promise((resolve) => {
       this.#onClosed = resolve;
     });
     this.#connection = network.connect({
@@ -70,8 +70,8 @@ export class TestClient {
   }
 
   /** Resolves when the connection is closed. */
-  ended(): Promise<void> {
-    return this.#ended;
+  waitForClose(): Promise<void> {
+    return this.#closed;
   }
 
   /** Sends a request and returns the decoded response. Rejects if the connection closes first. */

@@ -28,19 +28,19 @@ export class TransactionalProducer {
 
   /** Connects and initializes the producer, waiting until any previous transaction of its ID has ended. */
   static async open(harness: BrokerHarness, transactionalId: string, timeoutMs = 60_000) {
-    const { world } = harness;
-    const client = await world.connect(harness.broker);
+    const { env } = harness;
+    const client = await env.connect(harness.broker);
     const findRequest = { keyType: KeyType.TRANSACTION, coordinatorKeys: [transactionalId] };
     assert.equal(
-      (await world.wait(client.call(FindCoordinator, 4, findRequest))).coordinators[0]?.errorCode,
+      (await env.wait(client.call(FindCoordinator, 4, findRequest))).coordinators[0]?.errorCode,
       0,
     );
     const producer = new TransactionalProducer(harness, client, transactionalId);
     const request = { transactionalId, transactionTimeoutMs: timeoutMs };
     for (;;) {
-      const response = await world.wait(client.call(InitProducerId, 5, request));
+      const response = await env.wait(client.call(InitProducerId, 5, request));
       if (response.errorCode === ErrorCode.CONCURRENT_TRANSACTIONS) {
-        await world.advance(20);
+        await env.advance(20);
         continue;
       }
       assert.equal(errorName(response.errorCode), 'NONE');
@@ -51,7 +51,7 @@ export class TransactionalProducer {
 
   /** Returns -2, which is not an error code, if the response omits the partition. */
   async addPartition(topic: string): Promise<ErrorCode> {
-    const response = await this.#harness.world.wait(
+    const response = await this.#harness.env.wait(
       this.#client.call(AddPartitionsToTxn, 3, {
         v3AndBelowTransactionalId: this.transactionalId,
         v3AndBelowProducerId: this.producerId,
@@ -71,7 +71,7 @@ export class TransactionalProducer {
     const baseSequence = this.#sequences.get(topic) ?? 0;
     this.#sequences.set(topic, baseSequence + 1);
     const batch = { producerId, producerEpoch, baseSequence, transactional: true };
-    const records = batchOf([value], batch, this.#harness.world.wallMs());
+    const records = batchOf([value], batch, this.#harness.env.wallMs());
     const response = await this.#client.call(Produce, version, {
       transactionalId,
       acks: -1,

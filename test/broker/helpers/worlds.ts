@@ -29,7 +29,7 @@ export interface LoggedLine {
 }
 
 /** A simulated or real test environment: a disk on which brokers are started one at a time, plus clients. */
-export interface TestWorld {
+export interface TestEnv {
   /** The I/O implementation; see `EnvName`. */
   readonly name: string;
   /** Log lines from all brokers started so far. */
@@ -60,27 +60,27 @@ export interface TestWorld {
 }
 
 /** Registers a test once per environment. `portable` is omitted by default because it differs the least. */
-export function testInWorlds(
+export function testInEnvs(
   title: string,
-  run: (world: TestWorld) => Promise<void>,
-  worlds: readonly WorldName[] = ['virtual', 'addon'],
+  run: (env: TestEnv) => Promise<void>,
+  envNames: readonly EnvName[] = ['virtual', 'addon'],
 ): void {
-  for (const name of worlds) {
+  for (const name of envNames) {
     test(`${title} (${name})`, { timeout: 60_000 }, async () => {
-      const world = name === 'virtual' ? virtualWorld() : realWorld(name);
+      const env = name === 'virtual' ? createVirtualEnv() : createRealEnv(name);
       try {
-        await run(world);
+        await run(env);
       } finally {
-        await world.end();
+        await env.end();
       }
     });
   }
 }
 
 /** Selects the implementation of the I/O ports. */
-export type WorldName = 'virtual' | 'portable' | 'addon';
+export type EnvName = 'virtual' | 'portable' | 'addon';
 
-export const ALL_WORLDS: readonly WorldName[] = ['virtual', 'portable', 'addon'];
+export const ALL_ENVS: readonly EnvName[] = ['virtual', 'portable', 'addon'];
 
 function recordingLogger(lines: LoggedLine[]): Logger {
   const write =
@@ -139,7 +139,7 @@ function sortedSegmentNames(names: readonly string[]): string[] {
 }
 
 /** Exposes the virtual disk and network for fault injection. */
-export interface VirtualTestWorld extends TestWorld {
+export interface VirtualTestEnv extends TestEnv {
   readonly disk: VirtualDisk;
   readonly internet: VirtualInternet;
   kill(): void;
@@ -158,7 +158,7 @@ function virtualConfig(settings: Readonly<Record<string, string>>): BrokerConfig
 }
 
 /** Creates an environment with virtual time, disk and network. */
-export function virtualWorld(seed = 1, latency = SSD_LATENCY): VirtualTestWorld {
+export function createVirtualEnv(seed = 1, latency = SSD_LATENCY): VirtualTestEnv {
   const random = new Random(seed);
   const clock = new VirtualClock();
   const internet = new VirtualInternet({ clock, random: random.fork() });
@@ -235,7 +235,7 @@ function virtualPorts(
 }
 
 /** Creates an environment with real I/O, using a temporary directory and an ephemeral port. */
-export function realWorld(prefer: 'portable' | 'addon'): TestWorld {
+export function createRealEnv(prefer: 'portable' | 'addon'): TestEnv {
   const directory = mkdtempSync(join(tmpdir(), 'odradek-test-'));
   const lines: LoggedLine[] = [];
   const clientPorts = { ...createPorts({ prefer: 'portable' }), random: new Random(Date.now() | 0) };

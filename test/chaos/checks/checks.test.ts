@@ -9,7 +9,12 @@ import { HEALTHY, isUnexplained } from './node-logs.ts';
 
 const KILLED: Victims = new Map([[1, { recovery: 'fencing' }]]);
 
-function violated(victims: Victims, replicas: number[], longestMs: number, fenced: number[] = []): string[] {
+function violatedInvariants(
+  victims: Victims,
+  replicas: number[],
+  longestMs: number,
+  fenced: number[] = [],
+): string[] {
   const outages = [{ name: 'probes-0', replicas, longestMs, currentMs: 0 }];
   const violations = availabilityViolations({ outages, fenced: new Set(fenced) }, victims, DEFAULT_TIMEOUTS);
   return violations.map(([invariant]) => invariant);
@@ -22,26 +27,34 @@ function logLine(level: LogLevel, message: string, fields?: LogFields): string {
 }
 
 test('only partitions with a replica on the faulty broker may be unavailable until it is fenced', () => {
-  assert.deepEqual(violated(KILLED, [1, 2, 3], 12_000), []);
-  assert.deepEqual(violated(KILLED, [2, 3], 12_000), ['a partition with healthy replicas stays writable']);
-  assert.deepEqual(violated(KILLED, [1, 2, 3], 30_000), [
+  assert.deepEqual(violatedInvariants(KILLED, [1, 2, 3], 12_000), []);
+  assert.deepEqual(violatedInvariants(KILLED, [2, 3], 12_000), [
+    'a partition with healthy replicas stays writable',
+  ]);
+  assert.deepEqual(violatedInvariants(KILLED, [1, 2, 3], 30_000), [
     'a partition recovers from a faulty replica in time',
   ]);
 });
 
 test('a graceful restart must not wait for the session timeout', () => {
-  assert.equal(violated(new Map([[1, { recovery: 'handover' }]]), [1, 2, 3], 9_000).length, 1);
+  assert.equal(violatedInvariants(new Map([[1, { recovery: 'handover' }]]), [1, 2, 3], 9_000).length, 1);
 });
 
 test('a partition with two faulty replicas or a single replica need not recover', () => {
-  assert.deepEqual(violated(new Map([...KILLED, [2, { recovery: 'fencing' }]]), [1, 2, 3], 99_000), []);
-  assert.deepEqual(violated(KILLED, [1], 99_000), []);
+  assert.deepEqual(
+    violatedInvariants(new Map([...KILLED, [2, { recovery: 'fencing' }]]), [1, 2, 3], 99_000),
+    [],
+  );
+  assert.deepEqual(violatedInvariants(KILLED, [1], 99_000), []);
 });
 
 test('only a broker whose fault interrupts its heartbeats may be fenced', () => {
-  assert.deepEqual(violated(KILLED, [1], 0, [1]), []);
-  assert.deepEqual(violated(KILLED, [1], 0, [1, 2]), ['no healthy broker is fenced']);
-  assert.equal(violated(new Map([[1, { recovery: null, keepsSession: true }]]), [1], 0, [1]).length, 1);
+  assert.deepEqual(violatedInvariants(KILLED, [1], 0, [1]), []);
+  assert.deepEqual(violatedInvariants(KILLED, [1], 0, [1, 2]), ['no healthy broker is fenced']);
+  assert.equal(
+    violatedInvariants(new Map([[1, { recovery: null, keepsSession: true }]]), [1], 0, [1]).length,
+    1,
+  );
 });
 
 test('a storage fault explains a logged error but never a failed assertion', () => {

@@ -62,9 +62,9 @@ export class NodeLogs {
     try {
       const bytes = Buffer.alloc(fstatSync(file).size - position);
       // Leave an incomplete last line for the next call.
-      const end = bytes.subarray(0, readSync(file, bytes, { position })).lastIndexOf('\n') + 1;
-      this.#positions.set(id, position + end);
-      return bytes.toString('utf8', 0, end).split('\n');
+      const completeBytes = bytes.subarray(0, readSync(file, bytes, { position })).lastIndexOf('\n') + 1;
+      this.#positions.set(id, position + completeBytes);
+      return bytes.toString('utf8', 0, completeBytes).split('\n');
     } finally {
       closeSync(file);
     }

@@ -39,19 +39,19 @@ interface ProbedPartition extends Outage {
  * matter.
  */
 class ProbeConnection {
-  readonly #open: () => TestClient;
+  readonly #createClient: () => TestClient;
   #client: TestClient | null = null;
   #sentMs: number | null = null;
 
   constructor(network: Network, address: { readonly host: string; readonly port: number }) {
-    this.#open = () => new TestClient(network, address);
+    this.#createClient = () => new TestClient(network, address);
   }
 
   send(request: (client: TestClient) => Promise<void>): void {
     if (this.#sentMs !== null && performance.now() - this.#sentMs < REQUEST_TIMEOUT_MS) return;
     // Discard a connection that has timed out or been closed.
     if (this.#sentMs !== null || this.#client?.closeReason !== null) this.close();
-    const client = (this.#client ??= this.#open());
+    const client = (this.#client ??= this.#createClient());
     this.#sentMs = performance.now();
     void client
       .open()
@@ -75,7 +75,7 @@ class ProbeConnection {
 export class WriteProbes {
   readonly #ports = realPorts();
   readonly #partitions: readonly ProbedPartition[];
-  readonly #metadata: ReadonlyMap<number, ProbeConnection>;
+  readonly #metadataConnections: ReadonlyMap<number, ProbeConnection>;
   readonly #timer: NodeJS.Timeout;
   #lastTickMs = performance.now();
 
@@ -83,7 +83,7 @@ export class WriteProbes {
     // Returns one new connection per broker.
     const connect = (ids: readonly number[]): Map<number, ProbeConnection> =>
       new Map(ids.map((id) => [id, new ProbeConnection(this.#ports.ports.network, testbed.listenerOf(id))]));
-    this.#metadata = connect(testbed.brokerIds);
+    this.#metadataConnections = connect(testbed.brokerIds);
     this.#partitions = [...topics].flatMap(([topic, assignments]) =>
       assignments.map((replicas, index) => {
         const state = { leader: -1, leaderEpoch: -1, longestMs: 0, currentMs: 0 };
@@ -134,7 +134,10 @@ export class WriteProbes {
 
   async close(): Promise<void> {
     clearInterval(this.#timer);
-    for (const connections of [this.#metadata, ...this.#partitions.map((partition) => partition.connections)])
+    for (const connections of [
+      this.#metadataConnections,
+      ...this.#partitions.map((partition) => partition.connections),
+    ])
       for (const connection of connections.values()) connection.close();
     await this.#ports.close();
   }
@@ -143,7 +146,7 @@ export class WriteProbes {
     // Cap the elapsed time so that a stall of this process is not counted as a cluster outage.
     const elapsedMs = Math.min(performance.now() - this.#lastTickMs, 2 * TICK_MS);
     this.#lastTickMs = performance.now();
-    for (const connection of this.#metadata.values())
+    for (const connection of this.#metadataConnections.values())
       connection.send((client) => this.#findLeaders(client, topics));
     for (const partition of this.#partitions) {
       partition.currentMs += elapsedMs;

@@ -10,7 +10,7 @@ import type { ClientPorts } from '../../../src/client/cluster.ts';
 import { SCRAM_MECHANISMS, type ScramMechanism } from '../../../src/security/sasl/scram.ts';
 import { setScramPassword } from '../../../src/client/admin/scram-users.ts';
 import { PLAIN_USER, type ScramCredentials, scramSecurity } from '../../harness/cluster/sasl-listeners.ts';
-import { sleep, untilHolds } from '../../harness/wait.ts';
+import { sleep, retryUntilPasses } from '../../harness/wait.ts';
 import type { Testbed } from '../testbed.ts';
 import type { History } from '../history.ts';
 import { JAVA_CLIENT_ID } from './third-party-transactions.ts';
@@ -57,7 +57,7 @@ export async function createUsers(
       });
   });
   // Authentication succeeds once the broker has the last credential, which was created after the ACLs.
-  for (const address of testbed.saslBootstrap) await untilHolds(() => visibleTopics(ports, address));
+  for (const address of testbed.saslBootstrap) await retryUntilPasses(() => visibleTopics(ports, address));
 }
 
 /** Continuously checks that every broker, even one that has just started, denies a user without ACLs. */

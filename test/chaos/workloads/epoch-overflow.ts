@@ -59,14 +59,14 @@ export class EpochOverflow {
   /** Creates `__transaction_state` and writes the ids to it. */
   static async seed(ports: ClientPorts, testbed: Testbed): Promise<void> {
     const bootstrap = testbed.cluster.bootstrap.split(',');
-    const first = new Producer(ports, { bootstrap, transactionalId: 'creates-the-topic' });
-    await first.begin().finally(() => first.close());
+    const topicCreator = new Producer(ports, { bootstrap, transactionalId: 'creates-the-topic' });
+    await topicCreator.begin().finally(() => topicCreator.close());
     const [topic] = await testbed.withAdmin((admin) => admin.describeTopics([TRANSACTION_STATE_TOPIC]));
     // Brokers accept writes to internal topics only from this client id.
     const producer = new Producer(ports, { bootstrap, clientId: '__admin_client', idempotent: false });
     const writes = Array.from({ length: ID_COUNT }, (_, i) => {
-      const partition = partitionFor(idOf(i), topic?.partitions.length ?? 1);
-      return producer.send({ topic: TRANSACTION_STATE_TOPIC, partition, ...recordOf(i) });
+      const partition = partitionFor(transactionalIdOf(i), topic?.partitions.length ?? 1);
+      return producer.send({ topic: TRANSACTION_STATE_TOPIC, partition, ...seedRecordOf(i) });
     });
     await Promise.all(writes).finally(() => producer.close());
   }
@@ -90,16 +90,15 @@ export class EpochOverflow {
       await sleep(POLL_MS);
       const listed = await this.#admin.list({ states: ['Empty'] }).catch(() => []);
       const loaded = new Set(listed.map(({ transactionalId }) => transactionalId));
-      const i = [...unused].find((index) => loaded.has(idOf(index)));
+      const i = [...unused].find((index) => loaded.has(transactionalIdOf(index)));
       if (i === undefined) continue;
       unused.delete(i);
-      if (timesOut(i)) await this.#abandonTransaction(idOf(i));
-      const transactor = this.#load.addProducer(idOf(i));
-      const hasOverflowed = (): boolean =>
-        transactor.committedCount + transactor.abortedCount >= TRANSACTIONS_PER_ID;
+      if (timesOut(i)) await this.#abandonTransaction(transactionalIdOf(i));
+      const worker = this.#load.addProducer(transactionalIdOf(i));
+      const hasOverflowed = (): boolean => worker.committedCount + worker.abortedCount >= TRANSACTIONS_PER_ID;
       while (!this.#isStopped && !hasOverflowed()) await sleep(POLL_MS);
-      await transactor.stop();
-      transactor.close();
+      await worker.stop();
+      worker.close();
       if (hasOverflowed()) this.overflowCount++;
     }
   }
@@ -130,7 +129,7 @@ export class EpochOverflow {
   }
 }
 
-function idOf(i: number): string {
+function transactionalIdOf(i: number): string {
   return i === JAVA_INDEX ? JAVA_CLIENT_ID : `overflow-${i}`;
 }
 
@@ -143,7 +142,7 @@ function timesOut(i: number): boolean {
  * Returns the `__transaction_state` record of an id in state Empty, up to four epochs below `LAST_EPOCH`. An
  * id that times out starts one below, because InitProducerId bumps the epoch before the first transaction.
  */
-function recordOf(i: number): { readonly key: Buffer; readonly value: Buffer | null } {
+function seedRecordOf(i: number): { readonly key: Buffer; readonly value: Buffer | null } {
   const value = {
     producerId: FIRST_PRODUCER_ID + i,
     previousProducerId: -1,
@@ -157,5 +156,7 @@ function recordOf(i: number): { readonly key: Buffer; readonly value: Buffer | n
     transactionStartTimestampMs: -1,
     clientTransactionVersion: 0,
   };
-  return encodeCoordinatorRecord(coordinatorRecord(TRANSACTION_LOG, { transactionalId: idOf(i) }, value));
+  return encodeCoordinatorRecord(
+    coordinatorRecord(TRANSACTION_LOG, { transactionalId: transactionalIdOf(i) }, value),
+  );
 }

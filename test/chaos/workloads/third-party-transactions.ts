@@ -50,10 +50,10 @@ export class ThirdPartyTransactions {
   readonly #history: History;
   readonly #children: ChildProcessWithoutNullStreams[] = [];
   /** The records that each consumer has read, as `partition key` strings. */
-  readonly #read = new Map<string, Set<string>>();
+  readonly #consumed = new Map<string, Set<string>>();
   readonly #committed: string[] = [];
   readonly #kill = (): void => this.#children.forEach((child) => child.kill('SIGKILL'));
-  #endTransaction: (() => void) | null = null;
+  #onTransactionEnd: (() => void) | null = null;
   #isStopped = false;
   #isClosed = false;
   committedCount = 0;
@@ -80,8 +80,8 @@ export class ThirdPartyTransactions {
    */
   async finish(): Promise<void> {
     this.#isStopped = true;
-    await eventually('the Java producer ends its transaction', () => this.#endTransaction === null, WAIT);
-    for (const [name, read] of this.#read) {
+    await eventually('the Java producer ends its transaction', () => this.#onTransactionEnd === null, WAIT);
+    for (const [name, read] of this.#consumed) {
       const hasAll = (): boolean => this.#committed.every((record) => read.has(record));
       await eventually(`the ${name} consumer reads every committed record`, hasAll, WAIT);
     }
@@ -97,20 +97,20 @@ export class ThirdPartyTransactions {
   #spawn(name: string, command: string, args: readonly string[]): ChildProcessWithoutNullStreams {
     const child = spawn(command, args);
     const read = new Set<string>();
-    let errors = '';
+    let stderrTail = '';
     this.#children.push(child);
-    this.#read.set(name, read);
+    this.#consumed.set(name, read);
     child.stdin.on('error', () => undefined);
     child.stderr.on(
       'data',
-      (text: Buffer) => (errors = (errors + text.toString()).slice(-MAX_STDERR_LENGTH)),
+      (text: Buffer) => (stderrTail = (stderrTail + text.toString()).slice(-MAX_STDERR_LENGTH)),
     );
     child.once('close', () => {
       if (!this.#isClosed)
-        this.#history.report('clients see only retriable errors', `${name} exited: ${errors}`);
+        this.#history.report('clients see only retriable errors', `${name} exited: ${stderrTail}`);
     });
     createInterface({ input: child.stdout }).on('line', (line) => {
-      if (line === 'done') this.#endTransaction?.();
+      if (line === 'done') this.#onTransactionEnd?.();
       else this.#observe(line, read);
     });
     return child;
@@ -136,15 +136,15 @@ export class ThirdPartyTransactions {
         stdin.write(`send ${index} ${key} ${sizedValue(number++, MIXED).toString('latin1')}\n`, 'latin1');
         return { partition: `${TRANSACTIONS.name}-${index}`, key };
       });
-      const commits = !random.chance(ABORT_CHANCE);
+      const shouldCommit = !random.chance(ABORT_CHANCE);
       // The transaction id must be unique across all producers of the history.
       const id = producer * 1_000_000 + this.committedCount;
-      if (commits)
+      if (shouldCommit)
         this.#history.emit({ kind: 'commit-request', transaction: { id, records, consumed: null } });
-      stdin.write(commits ? 'commit\n' : 'abort\n');
-      await new Promise<void>((resolve) => (this.#endTransaction = resolve));
-      this.#endTransaction = null;
-      if (!commits) continue;
+      stdin.write(shouldCommit ? 'commit\n' : 'abort\n');
+      await new Promise<void>((resolve) => (this.#onTransactionEnd = resolve));
+      this.#onTransactionEnd = null;
+      if (!shouldCommit) continue;
       this.#history.emit({ kind: 'commit-response', id, isCommitted: true });
       this.#committed.push(...records.map(({ partition, key }) => `${partition} ${key}`));
       this.committedCount++;

@@ -14,7 +14,7 @@ import { EpochOverflow } from './epoch-overflow.ts';
 import { ThirdPartyTransactions } from './third-party-transactions.ts';
 import { TopicChurn } from './topic-churn.ts';
 
-const TRANSACTORS = 2;
+const TRANSACTIONAL_PRODUCERS = 2;
 
 /** Selects the optional workloads. */
 export interface WorkloadPlan {
@@ -62,7 +62,7 @@ export class Workloads {
       [ACCOUNTS, TRANSACTIONS].map(({ partitions, ...topic }) => ({ ...topic, numPartitions: partitions })),
     );
     this.#accounts = new AccountLoad(ports, bootstrap, history, random.fork());
-    this.#transactions = new TransactionLoad(ports, bootstrap, TRANSACTORS, random.fork());
+    this.#transactions = new TransactionLoad(ports, bootstrap, TRANSACTIONAL_PRODUCERS, random.fork());
     history.include(this.#transactions.history);
     this.#thirdParty = new ThirdPartyTransactions(
       {

@@ -12,7 +12,7 @@ interface ResourceConfigs {
 }
 
 /** Returns the value and source of a config, or null if it is not listed. */
-async function config(cli: Cli, kind: string, resource: string, name: string) {
+async function valueAndSourceOf(cli: Cli, kind: string, resource: string, name: string) {
   const args = ['configs', 'describe', kind, resource, '--config', name];
   const [described] = (await cli.json(args)) as ResourceConfigs[];
   const [entry, ...others] = described?.configs ?? [];
@@ -44,7 +44,10 @@ export const configsCases: readonly CliCase[] = [
         /^ {2}max\.message\.bytes +3000000 +topic +message\.max\.bytes=1048588 \(default\)$/m,
       );
       assert.doesNotMatch(described, /segment\.bytes/);
-      assert.deepEqual(await config(cli, 'topics', 'tuned', 'segment.bytes'), ['1073741824', 'default']);
+      assert.deepEqual(await valueAndSourceOf(cli, 'topics', 'tuned', 'segment.bytes'), [
+        '1073741824',
+        'default',
+      ]);
       const all = await cli.text(['configs', 'describe', 'topic', 'tuned', '--all']);
       assert.match(all, /^ {2}segment\.bytes +1073741824 +default +-$/m);
       assert.match(await cli.text(['configs', 'describe', 'topic']), /^topic tuned$/m);
@@ -54,13 +57,13 @@ export const configsCases: readonly CliCase[] = [
     title: 'a per-broker config overrides the cluster-wide default',
     async run(cli) {
       const name = 'log.cleaner.backoff.ms';
-      const get = async () => await config(cli, 'broker', '1', name);
+      const get = async () => await valueAndSourceOf(cli, 'broker', '1', name);
       assert.deepEqual(await get(), ['15000', 'default']);
       await cli.text(['configs', 'alter', 'broker', 'default', '-c', `${name}=16000`]);
       assert.deepEqual(await get(), ['16000', 'all brokers']);
       await cli.text(['configs', 'alter', 'broker', '1', '-c', `${name}=17000`]);
       assert.deepEqual(await get(), ['17000', 'broker']);
-      assert.deepEqual(await config(cli, 'broker', 'default', name), ['16000', 'all brokers']);
+      assert.deepEqual(await valueAndSourceOf(cli, 'broker', 'default', name), ['16000', 'all brokers']);
       assert.match(
         await cli.text(['configs', 'describe', 'broker']),
         /^all brokers$[^]*^broker 1$[^]*^ {2}log\.cleaner\.backoff\.ms +17000 +broker +16000 \(all brokers\)$/m,
@@ -80,7 +83,7 @@ export const configsCases: readonly CliCase[] = [
         assert.match(described, /listener\.name\.tls\.ssl\.key\.password/);
         assert.doesNotMatch(described, /swordfish/);
       }
-      assert.deepEqual(await config(cli, 'broker', '1', name), [null, 'broker']);
+      assert.deepEqual(await valueAndSourceOf(cli, 'broker', '1', name), [null, 'broker']);
       await cli.text(['configs', 'alter', 'broker', '1', '-d', name]);
     },
   },
@@ -93,10 +96,13 @@ export const configsCases: readonly CliCase[] = [
         await describeAll('group'),
         /^group slow\n {2}CONFIG .*\n {2}consumer\.session\.timeout\.ms +50000 /m,
       );
-      assert.deepEqual(await config(cli, 'group', 'slow', 'consumer.session.timeout.ms'), ['50000', 'group']);
+      assert.deepEqual(await valueAndSourceOf(cli, 'group', 'slow', 'consumer.session.timeout.ms'), [
+        '50000',
+        'group',
+      ]);
       await cli.text(['configs', 'alter', 'client-metrics', 'probe', '-c', 'interval.ms=10000']);
       assert.match(await describeAll('client-metrics'), /^client metrics subscription probe$/m);
-      assert.deepEqual(await config(cli, 'client-metrics', 'probe', 'interval.ms'), [
+      assert.deepEqual(await valueAndSourceOf(cli, 'client-metrics', 'probe', 'interval.ms'), [
         '10000',
         'client-metrics',
       ]);
@@ -178,7 +184,7 @@ export const loggersCases: readonly CliCase[] = [
     title: "changes and resets a logger's level",
     async run(cli) {
       const name = 'kafka.server.KafkaApis';
-      const level = async () => (await config(cli, 'broker-logger', '1', name))?.[0];
+      const level = async () => (await valueAndSourceOf(cli, 'broker-logger', '1', name))?.[0];
       const before = await level();
       await cli.text(['configs', 'alter', 'broker-logger', '1', '-c', `${name}=TRACE`]);
       assert.equal(await level(), 'TRACE');

@@ -40,14 +40,14 @@ interface Group {
   }[];
 }
 
-async function describe(cli: Cli, groupId: string): Promise<Group> {
+async function describeGroup(cli: Cli, groupId: string): Promise<Group> {
   const [group] = (await cli.json(['groups', 'describe', groupId])) as Group[];
   assert.ok(group !== undefined);
   return group;
 }
 
 const committedOffsets = async (cli: Cli, groupId: string) =>
-  (await describe(cli, groupId)).offsets.map(({ committedOffset }) => committedOffset);
+  (await describeGroup(cli, groupId)).offsets.map(({ committedOffset }) => committedOffset);
 
 /** Creates a topic with two partitions of five records each and consumes it with a group of the same name. */
 async function createAndConsume(cli: Cli, name: string): Promise<void> {
@@ -66,12 +66,12 @@ export const groupsCases: readonly CliCase[] = [
       const member = await startCommand(cli, ['consume', 'active', '-g', 'active', '--follow']);
       await eventually(
         'the group is stable',
-        async () => (await describe(cli, 'active')).state === 'Stable',
+        async () => (await describeGroup(cli, 'active')).state === 'Stable',
         {
           timeoutMs: 30_000,
         },
       );
-      const group = await describe(cli, 'active');
+      const group = await describeGroup(cli, 'active');
       assert.deepEqual([group.type, group.assignor], ['classic', 'range']);
       assert.deepEqual(
         group.members.map(({ clientId, host, assignment }) => [clientId, host, assignment]),
@@ -103,8 +103,8 @@ export const groupsCases: readonly CliCase[] = [
       );
       assert.doesNotMatch(await cli.text(['groups', 'list', '--state', 'Empty']), /^active /m);
       await assertRejectedWhileActive(cli);
-      assert.equal(await member.end('SIGINT'), 0);
-      assert.equal((await describe(cli, 'active')).state, 'Empty');
+      assert.equal(await member.terminate('SIGINT'), 0);
+      assert.equal((await describeGroup(cli, 'active')).state, 'Empty');
     },
   },
   {

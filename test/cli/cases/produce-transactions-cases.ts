@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import process from 'node:process';
 import type { Cli, CliCase } from '../../harness/clients/cli.ts';
-import { eventually, untilHolds } from '../../harness/wait.ts';
+import { eventually, retryUntilPasses } from '../../harness/wait.ts';
 
 /** Returns the values visible to a read_committed consumer. */
 async function committedValues(cli: Cli, topic: string): Promise<string[]> {
@@ -23,7 +23,7 @@ async function startWithStdin(cli: Cli, args: readonly string[]) {
   return {
     write: (text: string) => child.stdin.write(text),
     end: () => child.stdin.end(),
-    signal: () => child.kill('SIGINT'),
+    interrupt: () => child.kill('SIGINT'),
     result: async () => ({ code: (await closed)[0], stderr }),
   };
 }
@@ -40,10 +40,10 @@ export const produceTransactionsCases: readonly CliCase[] = [
       const input = Array.from({ length: 50_000 }, (_, i) => `${i} ${'x'.repeat(i % 90)}\n`).join('');
       const { stderr } = await cli.call(args, { input, expectCodes: [0] });
       assert.equal(stderr, 'Wrote 50000 records to all-or-none.\n');
-      const bad = await cli.call([...args, '--json'], { input: '{"value":"v"}\n{"val":1}\n' });
-      assert.equal(bad.code, 2);
+      const malformed = await cli.call([...args, '--json'], { input: '{"value":"v"}\n{"val":1}\n' });
+      assert.equal(malformed.code, 2);
       assert.match(
-        bad.stderr,
+        malformed.stderr,
         /line 2 .*; the current transaction was aborted \(0 records committed before the error\)\n$/,
       );
       const large = await cli.call(args, { input: `small\n${'x'.repeat(1_100_000)}\n` });
@@ -54,7 +54,7 @@ export const produceTransactionsCases: readonly CliCase[] = [
       );
       assert.equal(large.stderr.split('\n').length, 2, large.stderr);
       const lines = input.split('\n').slice(0, -1);
-      await untilHolds(async () => assert.deepEqual(await committedValues(cli, 'all-or-none'), lines));
+      await retryUntilPasses(async () => assert.deepEqual(await committedValues(cli, 'all-or-none'), lines));
     },
   },
   {
@@ -75,13 +75,13 @@ export const produceTransactionsCases: readonly CliCase[] = [
 
       const long = await startWithStdin(cli, [...args, '1m']);
       long.write('lost\n');
-      const isOpen = async () => (await cli.text(['consume', 'pipe', '-f', '%s\\n'])).includes('lost');
-      await eventually('the uncommitted record is written', isOpen, WAIT);
-      long.signal();
+      const isWritten = async () => (await cli.text(['consume', 'pipe', '-f', '%s\\n'])).includes('lost');
+      await eventually('the uncommitted record is written', isWritten, WAIT);
+      long.interrupt();
       const { code, stderr } = await long.result();
       assert.equal(code, 130);
       assert.match(stderr, /interrupted; 0 records written to pipe and committed\n$/);
-      await untilHolds(async () =>
+      await retryUntilPasses(async () =>
         assert.deepEqual(await committedValues(cli, 'pipe'), ['one', 'two', 'three']),
       );
     },
@@ -93,14 +93,14 @@ export const produceTransactionsCases: readonly CliCase[] = [
       const args = ['produce', 'taken', '--transactional-id', 'taken-1'];
       const first = await startWithStdin(cli, args);
       first.write('first producer\n');
-      const isOpen = async () => (await cli.text(['consume', 'taken'])).includes('first producer');
-      await eventually('the uncommitted record is written', isOpen, WAIT);
+      const isWritten = async () => (await cli.text(['consume', 'taken'])).includes('first producer');
+      await eventually('the uncommitted record is written', isWritten, WAIT);
       await cli.text(args, { input: 'second producer\n' });
       first.end();
       const { code, stderr } = await first.result();
       assert.equal(code, 1);
       assert.match(stderr, /^odradek: another producer has taken over transactional id taken-1/);
-      await untilHolds(async () =>
+      await retryUntilPasses(async () =>
         assert.deepEqual(await committedValues(cli, 'taken'), ['second producer']),
       );
     },

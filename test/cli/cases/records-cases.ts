@@ -10,7 +10,7 @@ import { eventually } from '../../harness/wait.ts';
 
 const numbers = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => from + i);
 const lines = (values: readonly (string | number)[]) => values.map((value) => `${value}\n`).join('');
-const sorted = (text: string) =>
+const sortedNumbers = (text: string) =>
   text
     .split('\n')
     .filter((line) => line !== '')
@@ -28,7 +28,7 @@ export async function startCommand(cli: Cli, args: readonly string[]) {
   return {
     output: () => stdout,
     /** Sends the signal and returns the exit code. */
-    end: async (signal: NodeJS.Signals): Promise<unknown> => {
+    terminate: async (signal: NodeJS.Signals): Promise<unknown> => {
       const closed = once(child, 'close');
       child.kill(signal);
       const [code] = (await closed) as unknown[];
@@ -77,7 +77,8 @@ export const recordsCases: readonly CliCase[] = [
     async run(cli) {
       await cli.text(['topics', 'create', 'positions', '-p', '1']);
       await cli.text(['produce', 'positions'], { input: lines(numbers(0, 10)) });
-      const read = async (...args: string[]) => sorted(await cli.text(['consume', 'positions', ...args]));
+      const read = async (...args: string[]) =>
+        sortedNumbers(await cli.text(['consume', 'positions', ...args]));
       assert.deepEqual(await read(), numbers(0, 10));
       assert.deepEqual(await read('-o', '7'), [7, 8, 9]);
       assert.deepEqual(await read('-o', 'latest'), []);
@@ -88,8 +89,8 @@ export const recordsCases: readonly CliCase[] = [
       assert.deepEqual(await read('--since', '2999-01-01T00:00:00'), []);
       const timestamps = (await cli.text(['consume', 'positions', '-f', '%T\\n'])).split('\n');
       assert.deepEqual(await read('--since', timestamps[0] ?? ''), numbers(0, 10));
-      const outOfRange = await cli.failure(['consume', 'positions', '-o', '5', '-p', '1']);
-      assert.deepEqual(outOfRange, {
+      const unknownPartition = await cli.failure(['consume', 'positions', '-o', '5', '-p', '1']);
+      assert.deepEqual(unknownPartition, {
         code: 2,
         stderr: 'odradek: invalid --partition 1: topic positions has partitions 0 to 0\n',
       });
@@ -106,7 +107,11 @@ export const recordsCases: readonly CliCase[] = [
         const acks = codec === 'gzip' ? '1' : 'all';
         await cli.text(['topics', 'create', `codec-${codec}`]);
         await cli.text(['produce', `codec-${codec}`, '--file', file, '-z', codec, '-a', acks]);
-        assert.deepEqual(sorted(await cli.text(['consume', `codec-${codec}`])), numbers(0, 1000), codec);
+        assert.deepEqual(
+          sortedNumbers(await cli.text(['consume', `codec-${codec}`])),
+          numbers(0, 1000),
+          codec,
+        );
       }
       await cli.text(['topics', 'create', 'whole']);
       await cli.text(['produce', 'whole', '--file', file, '--whole', '-k', 'key']);
@@ -317,7 +322,7 @@ export const recordsCases: readonly CliCase[] = [
       await eventually('the second record is printed', () => consumer.output() === '1\n2\n', {
         timeoutMs: 20_000,
       });
-      assert.equal(await consumer.end('SIGINT'), 0);
+      assert.equal(await consumer.terminate('SIGINT'), 0);
     },
   },
   {
@@ -332,7 +337,7 @@ export const recordsCases: readonly CliCase[] = [
       };
       await fill(0, 100);
       const args = ['consume', 'shared', '--group', 'shared-group'];
-      assert.deepEqual(sorted(await cli.text(args)), numbers(0, 100));
+      assert.deepEqual(sortedNumbers(await cli.text(args)), numbers(0, 100));
       assert.equal(await cli.text(args), '', 'the group has consumed all records');
       const first = await startCommand(cli, [...args, '--follow']);
       const second = await startCommand(cli, [...args, '--follow']);
@@ -348,18 +353,18 @@ export const recordsCases: readonly CliCase[] = [
         { timeoutMs: 30_000 },
       );
       await fill(100, 200);
-      const all = () => sorted(first.output() + second.output());
+      const all = () => sortedNumbers(first.output() + second.output());
       await eventually('all records are consumed', () => all().length === 100, { timeoutMs: 20_000 });
       assert.deepEqual(all(), numbers(100, 200));
       assert.notEqual(first.output(), '');
       assert.notEqual(second.output(), '');
-      assert.equal(await first.end('SIGTERM'), 0);
+      assert.equal(await first.terminate('SIGTERM'), 0);
       await fill(200, 300);
       await eventually('the remaining consumer has taken over', () => all().length === 200, {
         timeoutMs: 20_000,
       });
       assert.deepEqual(all(), numbers(100, 300));
-      assert.equal(await second.end('SIGTERM'), 0);
+      assert.equal(await second.terminate('SIGTERM'), 0);
       assert.match(
         await cli.text(['groups', 'describe', 'shared-group']),
         /^shared-group {2}classic group, Empty, 0 members, lag 0\n/,
@@ -381,7 +386,7 @@ export const recordsCases: readonly CliCase[] = [
       await eventually('the records are consumed', () => consumer.output() === '1\n2\n', {
         timeoutMs: 30_000,
       });
-      assert.equal(await consumer.end('SIGTERM'), 0);
+      assert.equal(await consumer.terminate('SIGTERM'), 0);
     },
   },
   {
@@ -390,7 +395,7 @@ export const recordsCases: readonly CliCase[] = [
       await cli.text(['topics', 'create', 'limited']);
       await cli.text(['produce', 'limited'], { input: lines(numbers(0, 10)) });
       const consumeFour = async () =>
-        sorted(await cli.text(['consume', 'limited', '-g', 'limited-group', '-n', '4']));
+        sortedNumbers(await cli.text(['consume', 'limited', '-g', 'limited-group', '-n', '4']));
       assert.deepEqual(await consumeFour(), [0, 1, 2, 3]);
       assert.deepEqual(await consumeFour(), [4, 5, 6, 7]);
       assert.deepEqual(await consumeFour(), [8, 9]);

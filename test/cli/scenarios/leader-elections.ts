@@ -3,7 +3,7 @@ import type { TestContext } from 'node:test';
 import { Cli } from '../../harness/clients/cli.ts';
 import { NodeCluster } from '../../harness/cluster/node-cluster.ts';
 import type { NodeProgram } from '../../harness/cluster/node-program.ts';
-import { eventually, untilHolds } from '../../harness/wait.ts';
+import { eventually, retryUntilPasses } from '../../harness/wait.ts';
 
 /** Disables automatic leader rebalancing and fences killed brokers quickly. */
 const SETTINGS = {
@@ -95,7 +95,7 @@ async function checkPreferredElection(cluster: NodeCluster, cli: Cli): Promise<v
   const pattern =
     /^Elected the preferred leader for safe:\d,\d\.\nThe preferred replica is already the leader for safe:\d\.\n$/;
   assert.match(elected, pattern);
-  await untilHolds(async () => {
+  await retryUntilPasses(async () => {
     const [topic] = (await cli.json(['topics', 'describe', 'safe'])) as { partitions: Partition[] }[];
     assert.equal(topic?.partitions.length, 3);
     for (const { leader, replicas } of topic.partitions) assert.equal(leader, replicas[0]);
@@ -109,7 +109,7 @@ async function checkPreferredElection(cluster: NodeCluster, cli: Cli): Promise<v
 
 async function checkUncleanElection(cluster: NodeCluster, cli: Cli): Promise<void> {
   await cli.text(['topics', 'create', 'risky', '-p', '1', '-r', '2']);
-  const [created] = await untilHolds(
+  const [created] = await retryUntilPasses(
     async () => (await cli.json(['topics', 'describe', 'risky'])) as { partitions: Partition[] }[],
   );
   const [leader = -1, follower = -1] = created?.partitions[0]?.replicas ?? [];
@@ -131,7 +131,7 @@ async function checkUncleanElection(cluster: NodeCluster, cli: Cli): Promise<voi
     await cli.text(['topics', 'elect-leaders', '--unclean', '--all', '--yes']),
     'Elected a leader for risky:0.\n',
   );
-  await untilHolds(async () => {
+  await retryUntilPasses(async () => {
     const [partition] = (await matchingPartitions(cli, '--under-replicated')).filter(
       ({ topic }) => topic === 'risky',
     );

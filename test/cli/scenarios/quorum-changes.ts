@@ -3,7 +3,7 @@ import type { TestContext } from 'node:test';
 import { Cli, controllerCli } from '../../harness/clients/cli.ts';
 import { NodeCluster } from '../../harness/cluster/node-cluster.ts';
 import type { NodeProgram } from '../../harness/cluster/node-program.ts';
-import { eventually, untilHolds } from '../../harness/wait.ts';
+import { eventually, retryUntilPasses } from '../../harness/wait.ts';
 
 const AUTO_JOIN = { 'controller.quorum.auto.join.enable': 'true' };
 
@@ -89,7 +89,7 @@ async function removeVoters(t: TestContext, cluster: NodeCluster, cli: Cli, cont
     await controllers.text(['cluster', 'remove-controller', '1']),
     /^The quorum has 1 voter: 2\.$/m,
   );
-  await untilHolds(async () => {
+  await retryUntilPasses(async () => {
     const { controllerId } = (await cli.json(['cluster'])) as ClusterDescription;
     assert.equal(controllerId, 2);
   });
@@ -132,7 +132,7 @@ async function unregisterBroker(t: TestContext, cluster: NodeCluster, controller
 }
 
 async function waitForNodes(cli: Cli, expected: readonly string[]): Promise<void> {
-  await untilHolds(async () => assert.deepEqual(await describeNodes(cli), expected));
+  await retryUntilPasses(async () => assert.deepEqual(await describeNodes(cli), expected));
 }
 
 /** Returns one line per node with its ID, process roles, state and quorum role. */

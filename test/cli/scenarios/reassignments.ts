@@ -7,7 +7,7 @@ import { NodeCluster } from '../../harness/cluster/node-cluster.ts';
 import type { NodeProgram } from '../../harness/cluster/node-program.ts';
 import { realPorts } from '../../harness/clients/real-ports.ts';
 import { MIXED, sizedValue } from '../../harness/data/sized-records.ts';
-import { eventually, untilHolds, sleep } from '../../harness/wait.ts';
+import { eventually, retryUntilPasses, sleep } from '../../harness/wait.ts';
 
 const SETTINGS = {
   'auto.leader.rebalance.enable': 'false',
@@ -80,7 +80,7 @@ export async function reassignByCommand(t: TestContext, program: NodeProgram): P
   // The offsets topic is created with a single replica, which --all must increase too.
   await cli.text(['consume', 'orders', '--group', 'billing', '-n', '10']);
   await cli.text(['topics', 'reassign', '--all', '-r', '3']);
-  await untilHolds(async () => {
+  await retryUntilPasses(async () => {
     const topics = (await cli.json(['topics', 'describe', '--internal'])) as { partitions: Partition[] }[];
     assert.equal(topics.length, 2);
     for (const { replicas, isr } of topics.flatMap((topic) => topic.partitions))
@@ -113,14 +113,14 @@ async function throttleByCommand(cli: Cli): Promise<void> {
   const reassignArgs = ['topics', 'reassign', 'heavy', '--brokers', '3', '--throttle'];
   const { stderr } = await cli.call([...reassignArgs, '1000', '--no-wait']);
   assert.match(stderr, /^The throttle is still active\. .* --status" .* to remove it/m);
-  await untilHolds(async () =>
+  await retryUntilPasses(async () =>
     assert.equal(await throttleConfigs('topic', 'heavy'), 'follower 0:3,leader 0:2'),
   );
   for (const id of ['2', '3'])
-    await untilHolds(async () =>
+    await retryUntilPasses(async () =>
       assert.equal(await throttleConfigs('broker', id), 'follower 1000,leader 1000'),
     );
-  await untilHolds(async () => assert.equal(await throttleConfigs('broker', '4'), ''));
+  await retryUntilPasses(async () => assert.equal(await throttleConfigs('broker', '4'), ''));
   assert.match(await cli.text(['topics', 'reassign', '--status']), /^heavy +0 +3 +3 +2$/m);
 
   const faster = await cli.call([...reassignArgs, '500000000', '--no-wait'], { expectCodes: [0] });
@@ -138,8 +138,8 @@ async function throttleByCommand(cli: Cli): Promise<void> {
   );
   assert.match(allStderr, /^No reassignments in progress; removed the throttle\.$/m);
   for (const id of ['2', '3'])
-    await untilHolds(async () => assert.equal(await throttleConfigs('broker', id), ''));
-  await untilHolds(async () => assert.equal(await throttleConfigs('topic', 'heavy'), ''));
+    await retryUntilPasses(async () => assert.equal(await throttleConfigs('broker', id), ''));
+  await retryUntilPasses(async () => assert.equal(await throttleConfigs('topic', 'heavy'), ''));
   const rejected = await cli.failure([...reassignArgs, '0']);
   assert.match(rejected.stderr, /invalid --throttle "0": expected an integer from 1/);
   await cli.text(['topics', 'delete', 'heavy', '--yes']);
@@ -150,7 +150,7 @@ async function throttleByCommand(cli: Cli): Promise<void> {
  * reach a broker that has not yet seen the reassignment complete.
  */
 async function waitForReplicas(cli: Cli, ids: readonly number[], count = PARTITIONS): Promise<void> {
-  await untilHolds(async () => {
+  await retryUntilPasses(async () => {
     const [topic] = (await cli.json(['topics', 'describe', 'orders'])) as { partitions: Partition[] }[];
     assert.equal(topic?.partitions.length, PARTITIONS);
     for (const { replicas, isr } of topic.partitions.slice(0, count))

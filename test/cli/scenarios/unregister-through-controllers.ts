@@ -5,7 +5,7 @@ import type { TestContext } from 'node:test';
 import { Cli, controllerCli } from '../../harness/clients/cli.ts';
 import { NodeCluster } from '../../harness/cluster/node-cluster.ts';
 import { type NodeProgram, ODRADEK_NODE } from '../../harness/cluster/node-program.ts';
-import { untilHolds } from '../../harness/wait.ts';
+import { retryUntilPasses } from '../../harness/wait.ts';
 
 /** Unregisters stopped brokers through a controller that runs `program`, before and after a snapshot. */
 export async function unregisterThroughControllers(t: TestContext, program: NodeProgram): Promise<void> {
@@ -24,9 +24,12 @@ export async function unregisterThroughControllers(t: TestContext, program: Node
     readdirSync(join(cluster.node(1).dataDirectory, '__cluster_metadata-0')).some((name) =>
       /^0*[1-9]\d*-\d+\.checkpoint$/.test(name),
     );
-  const assertRejectedAsOnlyReplica = async (id: string, partitions: string): Promise<void> => {
-    const { code, stderr } = await controllers.failure(['cluster', 'unregister', id]);
-    assert.ok(stderr.includes(`broker ${id} may have the only complete replica of ${partitions}; `), stderr);
+  const assertRejectedAsOnlyReplica = async (brokerId: string, partitions: string): Promise<void> => {
+    const { code, stderr } = await controllers.failure(['cluster', 'unregister', brokerId]);
+    assert.ok(
+      stderr.includes(`broker ${brokerId} may have the only complete replica of ${partitions}; `),
+      stderr,
+    );
     assert.equal(code, 1);
   };
   await cli.text(['topics', 'create', 'shared', '-p', '1', '-r', '2', '-c', 'min.insync.replicas=2']);
@@ -37,7 +40,7 @@ export async function unregisterThroughControllers(t: TestContext, program: Node
 
   // Write enough metadata to trigger a snapshot.
   await cli.text(['topics', 'create', 'filler', '-p', '120', '-r', '1']);
-  await untilHolds(async () => assert.ok(hasSnapshot()));
+  await retryUntilPasses(async () => assert.ok(hasSnapshot()));
   await assertRejectedAsOnlyReplica('3', 'orders:0');
 
   await cli.text(['topics', 'delete', 'orders', 'filler', '--yes']);

@@ -3,7 +3,7 @@ import test from 'node:test';
 import type { CompressionCodec } from '../../../src/io/compute.ts';
 import {
   compressed,
-  type ComputeWorld,
+  type ComputeEnv,
   decompressed,
   GZIP,
   LZ4,
@@ -13,10 +13,10 @@ import {
 } from '../support/compute-helpers.ts';
 
 /** Conformance tests for compression levels, decompression bombs and malformed frames. */
-export function edgeCaseSuite(name: string, makeWorld: () => ComputeWorld): void {
-  levelSuite(name, makeWorld);
-  bombSuite(name, makeWorld);
-  framingSuite(name, makeWorld);
+export function edgeCaseSuite(name: string, createEnv: () => ComputeEnv): void {
+  levelSuite(name, createEnv);
+  bombSuite(name, createEnv);
+  framingSuite(name, createEnv);
 }
 
 /** Every level that Kafka accepts, or a sample where the range is too large (docs/formats.md §8). */
@@ -26,10 +26,10 @@ const LEVELS: readonly (readonly [CompressionCodec, string, readonly number[]])[
   [ZSTD, 'zstd', [-131_072, -50_000, -7, -1, 0, 1, 3, 11, 19, 22]],
 ];
 
-function levelSuite(name: string, makeWorld: () => ComputeWorld): void {
+function levelSuite(name: string, createEnv: () => ComputeEnv): void {
   for (const [codec, codecName, levels] of LEVELS) {
     test(`${name} compute: ${codecName} round-trips at every level`, async () => {
-      const world = makeWorld();
+      const env = createEnv();
       for (const level of levels) {
         for (const input of [
           Buffer.alloc(0),
@@ -38,8 +38,8 @@ function levelSuite(name: string, makeWorld: () => ComputeWorld): void {
           sentences(13_000),
           mixedBytes(150_000),
         ]) {
-          const encoded = await compressed(world, codec, input, level);
-          const output = await decompressed(world, codec, encoded, input.length);
+          const encoded = await compressed(env, codec, input, level);
+          const output = await decompressed(env, codec, encoded, input.length);
           assert.ok(Buffer.isBuffer(output), `level ${level}: ${String(output)}`);
           assert.ok(output.equals(input), `level ${level}`);
         }
@@ -48,10 +48,10 @@ function levelSuite(name: string, makeWorld: () => ComputeWorld): void {
   }
 
   test(`${name} compute: higher levels compress better`, async () => {
-    const world = makeWorld();
+    const env = createEnv();
     const input = sentences(120_000);
     const size = async (codec: CompressionCodec, level: number): Promise<number> =>
-      (await compressed(world, codec, input, level)).length;
+      (await compressed(env, codec, input, level)).length;
     assert.ok((await size(GZIP, 9)) < (await size(GZIP, 1)));
     assert.ok((await size(LZ4, 12)) < (await size(LZ4, 3)));
     assert.ok(
@@ -62,9 +62,9 @@ function levelSuite(name: string, makeWorld: () => ComputeWorld): void {
   });
 }
 
-function bombSuite(name: string, makeWorld: () => ComputeWorld): void {
+function bombSuite(name: string, createEnv: () => ComputeEnv): void {
   const outcome = async (codec: CompressionCodec, input: Buffer, maxOutputBytes: number): Promise<string> => {
-    const result = await decompressed(makeWorld(), codec, input, maxOutputBytes);
+    const result = await decompressed(createEnv(), codec, input, maxOutputBytes);
     return Buffer.isBuffer(result) ? `${result.length} bytes` : result.reason;
   };
 
@@ -75,29 +75,33 @@ function bombSuite(name: string, makeWorld: () => ComputeWorld): void {
     const snappy = Buffer.concat([SNAPPY_HEADER, Buffer.alloc(1_000_000, '0000000100', 'hex')]);
     assert.equal(await outcome(SNAPPY, snappy, 1000), '0 bytes');
     // 200,000 stored LZ4 blocks of one byte each.
-    const ones = Buffer.concat([LZ4_HEADER, Buffer.alloc(1_000_000, '0100008061', 'hex'), Buffer.alloc(4)]);
-    assert.equal(await outcome(LZ4, ones, 200_000), '200000 bytes');
-    assert.equal(await outcome(LZ4, ones, 199_999), 'bounded');
+    const oneByteBlocks = Buffer.concat([
+      LZ4_HEADER,
+      Buffer.alloc(1_000_000, '0100008061', 'hex'),
+      Buffer.alloc(4),
+    ]);
+    assert.equal(await outcome(LZ4, oneByteBlocks, 200_000), '200000 bytes');
+    assert.equal(await outcome(LZ4, oneByteBlocks, 199_999), 'limit-exceeded');
   });
 
   test(`${name} compute: the output limit applies across thousands of concatenated gzip members`, async () => {
-    const member = await compressed(makeWorld(), GZIP, Buffer.alloc(1000, 'a'), null);
+    const member = await compressed(createEnv(), GZIP, Buffer.alloc(1000, 'a'), null);
     const input = Buffer.concat(Array.from({ length: 5000 }, () => member));
-    assert.equal(await outcome(GZIP, input, 4_999_999), 'bounded');
+    assert.equal(await outcome(GZIP, input, 4_999_999), 'limit-exceeded');
     assert.equal(await outcome(GZIP, input, 5_000_000), '5000000 bytes');
   });
 
   test(`${name} compute: the output limit applies to LZ4 frames that expand 255-fold`, async () => {
-    const input = await compressed(makeWorld(), LZ4, Buffer.alloc(30_000_000), null);
+    const input = await compressed(createEnv(), LZ4, Buffer.alloc(30_000_000), null);
     assert.ok(input.length < 200_000);
-    assert.equal(await outcome(LZ4, input, 29_999_999), 'bounded');
+    assert.equal(await outcome(LZ4, input, 29_999_999), 'limit-exceeded');
   });
 }
 
-function framingSuite(name: string, makeWorld: () => ComputeWorld): void {
+function framingSuite(name: string, createEnv: () => ComputeEnv): void {
   const outcome = async (codec: CompressionCodec, hex: string, maxOutputBytes = 1000): Promise<string> => {
     const input = Buffer.from(hex.replaceAll(' ', ''), 'hex');
-    const result = await decompressed(makeWorld(), codec, input, maxOutputBytes);
+    const result = await decompressed(createEnv(), codec, input, maxOutputBytes);
     return Buffer.isBuffer(result) ? `"${String(result)}"` : result.reason;
   };
 

@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import type { CompressionCodec, ComputeError } from '../../../src/io/compute.ts';
 import {
   compressed,
-  type ComputeWorld,
+  type ComputeEnv,
   decompressed,
   GZIP,
   LZ4,
@@ -18,21 +18,21 @@ import { streamsSuite } from './compute-streams.ts';
 import { pattern } from '../support/world.ts';
 
 /** Conformance tests for `Compute` implementations. */
-export function computeSuite(name: string, makeWorld: () => ComputeWorld): void {
-  crcSuite(name, makeWorld);
-  codecSuite(name, makeWorld);
-  outputLimitSuite(name, makeWorld);
-  thirdPartyFormatSuite(name, makeWorld);
-  streamsSuite(name, makeWorld);
-  edgeCaseSuite(name, makeWorld);
+export function computeSuite(name: string, createEnv: () => ComputeEnv): void {
+  crcSuite(name, createEnv);
+  codecSuite(name, createEnv);
+  outputLimitSuite(name, createEnv);
+  thirdPartyFormatSuite(name, createEnv);
+  streamsSuite(name, createEnv);
+  edgeCaseSuite(name, createEnv);
 }
 
 const CODECS: readonly CompressionCodec[] = [NO_COMPRESSION, GZIP, SNAPPY, LZ4, ZSTD];
 const CODEC_NAMES = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const;
 
-function crcSuite(name: string, makeWorld: () => ComputeWorld): void {
+function crcSuite(name: string, createEnv: () => ComputeEnv): void {
   test(`${name} compute: CRC-32C matches known test vectors`, () => {
-    const { compute } = makeWorld();
+    const { compute } = createEnv();
     const crc = (bytes: Buffer): string => compute.crc32c(bytes, 0, bytes.length).toString(16);
     // RFC 3720, appendix B.4.
     assert.equal(crc(Buffer.alloc(32)), '8a9136aa');
@@ -43,7 +43,7 @@ function crcSuite(name: string, makeWorld: () => ComputeWorld): void {
   });
 
   test(`${name} compute: CRC-32C of any range matches the reference, in one call or incrementally`, () => {
-    const { compute } = makeWorld();
+    const { compute } = createEnv();
     const bytes = fc.uint8Array({ maxLength: 600 }).map((array) => Buffer.from(array));
     fc.assert(
       fc.property(bytes, fc.nat(20), fc.nat(600), (data, offset, split) => {
@@ -59,16 +59,16 @@ function crcSuite(name: string, makeWorld: () => ComputeWorld): void {
   });
 }
 
-function codecSuite(name: string, makeWorld: () => ComputeWorld): void {
+function codecSuite(name: string, createEnv: () => ComputeEnv): void {
   for (const codec of CODECS) {
     test(`${name} compute: ${CODEC_NAMES[codec]} round-trips small and large inputs`, async () => {
-      const world = makeWorld();
+      const env = createEnv();
       const inputs = [0, 1, 100, 32_768, 65_536, 65_537, 2_000_000].map((lengthBytes) =>
         mixedBytes(lengthBytes),
       );
       for (const input of inputs) {
-        const encoded = await compressed(world, codec, input, null);
-        const output = await decompressed(world, codec, encoded, input.length);
+        const encoded = await compressed(env, codec, input, null);
+        const output = await decompressed(env, codec, encoded, input.length);
         assert.ok(Buffer.isBuffer(output), String(output));
         assert.ok(output.equals(input));
       }
@@ -76,44 +76,44 @@ function codecSuite(name: string, makeWorld: () => ComputeWorld): void {
   }
 
   test(`${name} compute: concurrent jobs of all sizes each call back exactly once`, async () => {
-    const world = makeWorld();
+    const env = createEnv();
     const jobs = [10, 1_000_000, 10, 300_000, 50_000].flatMap((lengthBytes) =>
       CODECS.map(async (codec) => {
-        const encoded = await compressed(world, codec, mixedBytes(lengthBytes), null);
-        const output = await decompressed(world, codec, encoded, lengthBytes);
+        const encoded = await compressed(env, codec, mixedBytes(lengthBytes), null);
+        const output = await decompressed(env, codec, encoded, lengthBytes);
         assert.equal((output as Buffer).length, lengthBytes);
       }),
     );
     await Promise.all(jobs);
     // Allow time for any duplicate callback, which would fail the test.
-    await world.advance(5);
+    await env.advance(5);
   });
 }
 
-function outputLimitSuite(name: string, makeWorld: () => ComputeWorld): void {
+function outputLimitSuite(name: string, createEnv: () => ComputeEnv): void {
   for (const codec of CODECS) {
     test(`${name} compute: ${CODEC_NAMES[codec]} fails if the output exceeds the limit`, async () => {
-      const world = makeWorld();
+      const env = createEnv();
       for (const lengthBytes of [1000, 2_000_000, 8_000_000]) {
-        const encoded = await compressed(world, codec, Buffer.alloc(lengthBytes, 'abcd'), null);
-        const result = await decompressed(world, codec, encoded, lengthBytes - 1);
-        assert.equal((result as ComputeError).reason, 'bounded');
+        const encoded = await compressed(env, codec, Buffer.alloc(lengthBytes, 'abcd'), null);
+        const result = await decompressed(env, codec, encoded, lengthBytes - 1);
+        assert.equal((result as ComputeError).reason, 'limit-exceeded');
       }
     });
 
     if (codec === NO_COMPRESSION) continue;
     test(`${name} compute: truncated or corrupt ${CODEC_NAMES[codec]} input never crashes or exceeds the limit`, async () => {
-      const world = makeWorld();
+      const env = createEnv();
       const input = mixedBytes(3000);
-      const encoded = await compressed(world, codec, input, null);
+      const encoded = await compressed(env, codec, input, null);
       for (let i = 0; i < 60; i++) {
         const end = Math.floor((encoded.length * i) / 60);
-        const truncated = await decompressed(world, codec, encoded.subarray(0, end), 3000);
-        if (!Buffer.isBuffer(truncated)) assert.ok(['corrupt', 'bounded'].includes(truncated.reason));
+        const truncated = await decompressed(env, codec, encoded.subarray(0, end), 3000);
+        if (!Buffer.isBuffer(truncated)) assert.ok(['corrupt', 'limit-exceeded'].includes(truncated.reason));
         else assert.ok(truncated.length < 3000);
         const changed = Buffer.from(encoded);
         changed[end] = (changed[end] as number) ^ (1 << (i % 8));
-        const result = await decompressed(world, codec, changed, 3000);
+        const result = await decompressed(env, codec, changed, 3000);
         if (Buffer.isBuffer(result)) assert.ok(result.length <= 3000);
         else assert.equal(result.name, 'ComputeError');
       }
@@ -121,26 +121,26 @@ function outputLimitSuite(name: string, makeWorld: () => ComputeWorld): void {
   }
 
   test(`${name} compute: an input with too many tiny frames is rejected`, async () => {
-    const world = makeWorld();
-    const frame = await compressed(world, ZSTD, Buffer.from('x'), null);
+    const env = createEnv();
+    const frame = await compressed(env, ZSTD, Buffer.from('x'), null);
     const many = Buffer.concat(Array.from({ length: 5000 }, () => frame));
-    const result = await decompressed(world, ZSTD, many, 1_000_000);
-    assert.equal((result as ComputeError).reason, 'bounded');
+    const result = await decompressed(env, ZSTD, many, 1_000_000);
+    assert.equal((result as ComputeError).reason, 'limit-exceeded');
     const few = Buffer.concat(Array.from({ length: 20 }, () => frame));
-    assert.equal(String(await decompressed(world, ZSTD, few, 20)), 'x'.repeat(20));
+    assert.equal(String(await decompressed(env, ZSTD, few, 20)), 'x'.repeat(20));
   });
 
   test(`${name} compute: an unknown codec is unsupported`, async () => {
-    const world = makeWorld();
-    const result = await decompressed(world, 5 as CompressionCodec, pattern(10), 100);
+    const env = createEnv();
+    const result = await decompressed(env, 5 as CompressionCodec, pattern(10), 100);
     assert.equal((result as ComputeError).reason, 'unsupported');
   });
 }
 
-function thirdPartyFormatSuite(name: string, makeWorld: () => ComputeWorld): void {
+function thirdPartyFormatSuite(name: string, createEnv: () => ComputeEnv): void {
   const expectText = async (codec: CompressionCodec, hex: string, text: string): Promise<void> => {
     const input = Buffer.from(hex.replaceAll(' ', ''), 'hex');
-    const output = await decompressed(makeWorld(), codec, input, 10_000);
+    const output = await decompressed(createEnv(), codec, input, 10_000);
     assert.equal(String(output), text);
   };
 
@@ -153,7 +153,7 @@ function thirdPartyFormatSuite(name: string, makeWorld: () => ComputeWorld): voi
 
   test(`${name} compute: a snappy block that declares gigabytes is rejected before any allocation`, async () => {
     const input = Buffer.from('ffffffff0f00', 'hex');
-    const result = await decompressed(makeWorld(), SNAPPY, input, 2 ** 31);
+    const result = await decompressed(createEnv(), SNAPPY, input, 2 ** 31);
     assert.equal((result as ComputeError).reason, 'corrupt');
   });
 
@@ -172,7 +172,7 @@ function thirdPartyFormatSuite(name: string, makeWorld: () => ComputeWorld): voi
   test(`${name} compute: LZ4 frames with an invalid header or dependent blocks are rejected`, async () => {
     const reasonOf = async (hex: string): Promise<string> => {
       const input = Buffer.from(hex.replaceAll(' ', ''), 'hex');
-      return ((await decompressed(makeWorld(), LZ4, input, 100)) as ComputeError).reason;
+      return ((await decompressed(createEnv(), LZ4, input, 100)) as ComputeError).reason;
     };
     // In order: a wrong header checksum, version 0, dependent blocks, an invalid maximum block size, an
     // oversized block, no end mark, and a wrong block checksum.
@@ -187,16 +187,16 @@ function thirdPartyFormatSuite(name: string, makeWorld: () => ComputeWorld): voi
 
   test(`${name} compute: multiple zstd or gzip frames decompress to a single output`, async () => {
     for (const codec of [GZIP, ZSTD] as const) {
-      const world = makeWorld();
+      const env = createEnv();
       for (const lengthBytes of [100, 900_000]) {
-        const frame = await compressed(world, codec, mixedBytes(lengthBytes), null);
+        const frame = await compressed(env, codec, mixedBytes(lengthBytes), null);
         const joined = Buffer.concat([frame, frame]);
-        const output = await decompressed(world, codec, joined, 2 * lengthBytes);
+        const output = await decompressed(env, codec, joined, 2 * lengthBytes);
         assert.ok(
           (output as Buffer).equals(Buffer.concat([mixedBytes(lengthBytes), mixedBytes(lengthBytes)])),
         );
-        const bounded = await decompressed(world, codec, joined, 2 * lengthBytes - 1);
-        assert.equal((bounded as ComputeError).reason, 'bounded');
+        const bounded = await decompressed(env, codec, joined, 2 * lengthBytes - 1);
+        assert.equal((bounded as ComputeError).reason, 'limit-exceeded');
       }
     }
   });

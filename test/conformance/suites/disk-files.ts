@@ -18,31 +18,31 @@ export function diskFilesSuite(name: string, factory: DiskFactory): void {
 
 function coldReadSuite(name: string, factory: DiskFactory): void {
   test(`${name} disk: recently written data is read without blocking`, (context) =>
-    withDisk(context, factory, {}, async (world) => {
-      const file = world.disk.open(`${world.root}/f`, 'create');
-      await append(world, file, pattern(100_000));
+    withDisk(context, factory, {}, async (env) => {
+      const file = env.disk.open(`${env.root}/f`, 'create');
+      await append(env, file, pattern(100_000));
       const target = Buffer.alloc(50_000);
       assert.equal(
-        world.disk.nonBlocking(() => file.read(60_000, target, 0, 50_000)),
+        env.disk.nonBlocking(() => file.read(60_000, target, 0, 50_000)),
         40_000,
       );
       assert.deepEqual(target.subarray(0, 40_000), pattern(100_000).subarray(60_000));
       assert.equal(
-        world.disk.nonBlocking(() => file.read(100_000, target, 0, 10)),
+        env.disk.nonBlocking(() => file.read(100_000, target, 0, 10)),
         0,
         'a read at the end of the file does not block',
       );
     }));
 
   test(`${name} disk: a non-blocking read of uncached data throws ColdRead and succeeds after a prefetch`, (context) =>
-    withDisk(context, factory, {}, async (world) => {
-      const path = `${world.root}/f`;
-      const file = world.disk.open(path, 'create');
-      await append(world, file, pattern(500_000));
-      assert.equal(await awaitCallback<DiskError | null>(world, (done) => file.flush(done)), null);
+    withDisk(context, factory, {}, async (env) => {
+      const path = `${env.root}/f`;
+      const file = env.disk.open(path, 'create');
+      await append(env, file, pattern(500_000));
+      assert.equal(await awaitCallback<DiskError | null>(env, (done) => file.flush(done)), null);
       const target = Buffer.alloc(8000);
-      const read = (): number => world.disk.nonBlocking(() => file.read(300_000, target, 0, 8000));
-      if (!world.evict(path)) {
+      const read = (): number => env.disk.nonBlocking(() => file.read(300_000, target, 0, 8000));
+      if (!env.evict(path)) {
         assert.equal(read(), 8000, 'an implementation that cannot detect cache misses just reads');
         return;
       }
@@ -50,7 +50,7 @@ function coldReadSuite(name: string, factory: DiskFactory): void {
       // The kernel may keep pages that another CPU has just touched, so retry the eviction.
       for (let attempts = 0; cold === null && attempts < 100; attempts++) {
         try {
-          world.evict(path);
+          env.evict(path);
           read();
         } catch (error) {
           assert.ok(error instanceof ColdRead, String(error));
@@ -58,10 +58,10 @@ function coldReadSuite(name: string, factory: DiskFactory): void {
         }
       }
       assert.ok(cold !== null, 'the read would have blocked');
-      await awaitCallback<null>(world, (done) => cold.warm(() => done(null)));
+      await awaitCallback<null>(env, (done) => cold.warm(() => done(null)));
       assert.equal(read(), 8000);
       assert.deepEqual(target, pattern(500_000).subarray(300_000, 308_000));
-      world.evict(path);
+      env.evict(path);
       assert.equal(file.read(0, target, 0, 8000), 8000, 'an ordinary read blocks instead of throwing');
     }));
 }
@@ -69,23 +69,23 @@ function coldReadSuite(name: string, factory: DiskFactory): void {
 /** Tests methods that an implementation may omit. */
 function optionalSuite(name: string, factory: DiskFactory): void {
   test(`${name} disk: a non-blocking read of a lease succeeds once its data is prefetched`, (context) =>
-    withDisk(context, factory, {}, async (world) => {
-      const path = `${world.root}/f`;
-      const file = world.disk.open(path, 'create');
-      await append(world, file, pattern(500_000));
-      assert.equal(await awaitCallback<DiskError | null>(world, (done) => file.flush(done)), null);
+    withDisk(context, factory, {}, async (env) => {
+      const path = `${env.root}/f`;
+      const file = env.disk.open(path, 'create');
+      await append(env, file, pattern(500_000));
+      assert.equal(await awaitCallback<DiskError | null>(env, (done) => file.flush(done)), null);
       const range = file.lease(100_000, 300_000);
       const target = Buffer.alloc(8002);
       const read = (offset: number): void =>
         range.readNonBlocking === undefined
           ? range.read(target, 2, offset, 8000)
           : range.readNonBlocking(target, 2, offset, 8000);
-      world.evict(path);
+      env.evict(path);
       try {
         read(50_000);
       } catch (error) {
         assert.ok(error instanceof ColdRead, String(error));
-        await awaitCallback<null>(world, (done) => error.warm(() => done(null)));
+        await awaitCallback<null>(env, (done) => error.warm(() => done(null)));
         // A cache miss also prefetches the rest of the lease.
         read(292_000);
         read(50_000);
@@ -96,19 +96,19 @@ function optionalSuite(name: string, factory: DiskFactory): void {
     }));
 
   test(`${name} disk: files in a prioritized directory are written, flushed and replaced`, (context) =>
-    withDisk(context, factory, { maxDescriptors: 2 }, async (world) => {
-      const { disk } = world;
-      const directory = `${world.root}/metadata`;
+    withDisk(context, factory, { maxDescriptors: 2 }, async (env) => {
+      const { disk } = env;
+      const directory = `${env.root}/metadata`;
       disk.prioritize?.(directory);
       disk.makeDirectory(directory);
       const files = ['a', 'b', 'c'].map((fileName) => disk.open(`${directory}/${fileName}`, 'create'));
-      for (const file of files) await append(world, file, pattern(1000));
+      for (const file of files) await append(env, file, pattern(1000));
       const steps: ((done: DiskCallback) => void)[] = [
         ...files.map((file) => (done: DiskCallback) => file.flush(done)),
         (done) => disk.replaceFile(`${directory}/state`, pattern(10), done),
         (done) => disk.flushDirectory(directory, done),
       ];
-      const errors = await awaitCallback<(DiskError | null)[]>(world, (done) => {
+      const errors = await awaitCallback<(DiskError | null)[]>(env, (done) => {
         const results: (DiskError | null)[] = [];
         for (const step of steps)
           step((error) => {
@@ -138,23 +138,23 @@ function openSuite(name: string, factory: DiskFactory): void {
     }));
 
   test(`${name} disk: a reopened file keeps its content and size`, (context) =>
-    withDisk(context, factory, {}, async (world) => {
-      const { disk, root } = world;
+    withDisk(context, factory, {}, async (env) => {
+      const { disk, root } = env;
       const first = disk.open(`${root}/f`, 'create');
       assert.equal(first.sizeBytes, 0);
-      assert.equal(await append(world, first, pattern(1000)), null);
+      assert.equal(await append(env, first, pattern(1000)), null);
       first.close();
       assert.throws(() => first.read(0, Buffer.alloc(1), 0, 1), /closed/);
       const second = disk.open(`${root}/f`, 'read-write');
       assert.equal(second.sizeBytes, 1000);
-      assert.equal(await append(world, second, pattern(10, 1)), null);
+      assert.equal(await append(env, second, pattern(10, 1)), null);
       assert.deepEqual(contentOf(second), Buffer.concat([pattern(1000), pattern(10, 1)]));
     }));
 
   test(`${name} disk: reads are positional, stop at the end of the file, and fill only the target range`, (context) =>
-    withDisk(context, factory, {}, async (world) => {
-      const file = world.disk.open(`${world.root}/f`, 'create');
-      await append(world, file, pattern(100));
+    withDisk(context, factory, {}, async (env) => {
+      const file = env.disk.open(`${env.root}/f`, 'create');
+      await append(env, file, pattern(100));
       const target = Buffer.alloc(50, 0xee);
       assert.equal(file.read(90, target, 5, 40), 10);
       assert.deepEqual(target.subarray(5, 15), pattern(100).subarray(90));
@@ -165,9 +165,9 @@ function openSuite(name: string, factory: DiskFactory): void {
     }));
 
   test(`${name} disk: a write overwrites bytes in place and cannot extend the file`, (context) =>
-    withDisk(context, factory, {}, async (world) => {
-      const file = world.disk.open(`${world.root}/f`, 'create');
-      await append(world, file, Buffer.alloc(10));
+    withDisk(context, factory, {}, async (env) => {
+      const file = env.disk.open(`${env.root}/f`, 'create');
+      await append(env, file, Buffer.alloc(10));
       file.write(4, Buffer.from('abc'));
       assert.equal(contentOf(file).toString('latin1'), '\0\0\0\0abc\0\0\0');
       assert.equal(file.sizeBytes, 10);
@@ -175,15 +175,15 @@ function openSuite(name: string, factory: DiskFactory): void {
     }));
 
   test(`${name} disk: truncate shrinks or zero-extends a file, and appends continue at the new end`, (context) =>
-    withDisk(context, factory, {}, async (world) => {
-      const file = world.disk.open(`${world.root}/f`, 'create');
-      await append(world, file, Buffer.from('abcdef'));
+    withDisk(context, factory, {}, async (env) => {
+      const file = env.disk.open(`${env.root}/f`, 'create');
+      await append(env, file, Buffer.from('abcdef'));
       file.truncate(3);
       assert.equal(file.sizeBytes, 3);
       file.truncate(5);
-      await append(world, file, Buffer.from('xy'));
+      await append(env, file, Buffer.from('xy'));
       assert.equal(contentOf(file).toString('latin1'), 'abc\0\0xy');
-      assert.equal(world.disk.readFile(`${world.root}/f`).toString('latin1'), 'abc\0\0xy');
+      assert.equal(env.disk.readFile(`${env.root}/f`).toString('latin1'), 'abc\0\0xy');
     }));
 }
 
@@ -191,8 +191,8 @@ function appendSuite(name: string, factory: DiskFactory): void {
   for (const shortWrites of [false, true]) {
     const suffix = shortWrites ? ', even with short writes' : '';
     test(`${name} disk: appends complete in submission order${suffix}`, (context) =>
-      withDisk(context, factory, { shortWrites }, async (world) => {
-        const file = world.disk.open(`${world.root}/f`, 'create');
+      withDisk(context, factory, { shortWrites }, async (env) => {
+        const file = env.disk.open(`${env.root}/f`, 'create');
         const order: number[] = [];
         const expected: Buffer[] = [];
         let sizeBytes = 0;
@@ -207,7 +207,7 @@ function appendSuite(name: string, factory: DiskFactory): void {
             assert.equal(file.sizeBytes, endBytes, 'the size includes only completed appends');
           });
         }
-        await world.until(() => order.length === 40, 'appends');
+        await env.waitUntil(() => order.length === 40, 'appends');
         assert.deepEqual(order, [...order.keys()]);
         assert.deepEqual(contentOf(file), Buffer.concat(expected));
       }));
@@ -216,19 +216,19 @@ function appendSuite(name: string, factory: DiskFactory): void {
 
 function flushSuite(name: string, factory: DiskFactory): void {
   test(`${name} disk: an append may have no buffers or thousands of buffers`, (context) =>
-    withDisk(context, factory, {}, async (world) => {
-      const file = world.disk.open(`${world.root}/f`, 'create');
-      assert.equal(await append(world, file), null);
-      assert.equal(await append(world, file, Buffer.alloc(0)), null);
+    withDisk(context, factory, {}, async (env) => {
+      const file = env.disk.open(`${env.root}/f`, 'create');
+      assert.equal(await append(env, file), null);
+      assert.equal(await append(env, file, Buffer.alloc(0)), null);
       assert.equal(file.sizeBytes, 0);
       const parts = Array.from({ length: 3000 }, (_, i) => pattern(3, i));
-      assert.equal(await append(world, file, ...parts), null);
+      assert.equal(await append(env, file, ...parts), null);
       assert.deepEqual(contentOf(file), Buffer.concat(parts));
     }));
 
   test(`${name} disk: an append submitted from the callback of another is ordered after it`, (context) =>
-    withDisk(context, factory, {}, async (world) => {
-      const file = world.disk.open(`${world.root}/f`, 'create');
+    withDisk(context, factory, {}, async (env) => {
+      const file = env.disk.open(`${env.root}/f`, 'create');
       let completed = 0;
       const next = (i: number): void =>
         file.append([Buffer.from(String(i))], () => {
@@ -236,13 +236,13 @@ function flushSuite(name: string, factory: DiskFactory): void {
           if (i < 9) next(i + 1);
         });
       next(0);
-      await world.until(() => completed === 10, 'appends');
+      await env.waitUntil(() => completed === 10, 'appends');
       assert.equal(contentOf(file).toString(), '0123456789');
     }));
 
   test(`${name} disk: a flush covers earlier appends and completes after them`, (context) =>
-    withDisk(context, factory, {}, async (world) => {
-      const file = world.disk.open(`${world.root}/f`, 'create');
+    withDisk(context, factory, {}, async (env) => {
+      const file = env.disk.open(`${env.root}/f`, 'create');
       const order: string[] = [];
       for (let i = 0; i < 5; i++) {
         file.append([pattern(100)], () => order.push(`append ${i}`));
@@ -251,7 +251,7 @@ function flushSuite(name: string, factory: DiskFactory): void {
           order.push(`flush ${i}`);
         });
       }
-      await world.until(() => order.length === 10, 'appends and flushes');
+      await env.waitUntil(() => order.length === 10, 'appends and flushes');
       for (let i = 0; i < 5; i++) assert.ok(order.indexOf(`append ${i}`) < order.indexOf(`flush ${i}`));
       assert.deepEqual(
         order.filter((event) => event.startsWith('flush')),
@@ -260,72 +260,72 @@ function flushSuite(name: string, factory: DiskFactory): void {
     }));
 
   test(`${name} disk: closing the disk waits for pending operations`, (context) =>
-    withDisk(context, factory, {}, async (world) => {
-      const { disk, root } = world;
+    withDisk(context, factory, {}, async (env) => {
+      const { disk, root } = env;
       const file = disk.open(`${root}/f`, 'create');
       const completed: string[] = [];
       file.append([pattern(100_000)], (error) => completed.push(`append ${error}`));
       file.flush((error) => completed.push(`flush ${error}`));
       disk.replaceFile(`${root}/small`, Buffer.from('x'), (error) => completed.push(`replace ${error}`));
-      await awaitCallback<null>(world, (done) => disk.close(() => done(null)));
+      await awaitCallback<null>(env, (done) => disk.close(() => done(null)));
       assert.deepEqual(completed.sort(), ['append null', 'flush null', 'replace null']);
     }));
 }
 
 function failureSuite(name: string, factory: DiskFactory): void {
   test(`${name} disk: a failed append is rolled back, and the next append succeeds`, (context) =>
-    withDisk(context, factory, { shortWrites: true }, async (world) => {
-      const file = world.disk.open(`${world.root}/f`, 'create');
-      await append(world, file, pattern(100));
+    withDisk(context, factory, { shortWrites: true }, async (env) => {
+      const file = env.disk.open(`${env.root}/f`, 'create');
+      await append(env, file, pattern(100));
       const codes: (string | undefined)[] = [];
-      world.fail('append', 'EIO', 1);
+      env.fail('append', 'EIO', 1);
       file.append([pattern(500)], (error) => codes.push(error?.code));
-      await world.until(() => codes.length === 1, 'the failed append');
+      await env.waitUntil(() => codes.length === 1, 'the failed append');
       assert.deepEqual(codes, ['EIO']);
       assert.equal(file.sizeBytes, 100);
-      assert.equal(await append(world, file, pattern(7, 3)), null);
+      assert.equal(await append(env, file, pattern(7, 3)), null);
       assert.deepEqual(contentOf(file), Buffer.concat([pattern(100), pattern(7, 3)]));
-      assert.equal(world.disk.readFile(`${world.root}/f`).length, 107);
+      assert.equal(env.disk.readFile(`${env.root}/f`).length, 107);
     }));
 
   test(`${name} disk: if rolling back a failed append fails, all later appends fail`, (context) =>
-    withDisk(context, factory, {}, async (world) => {
-      const file = world.disk.open(`${world.root}/f`, 'create');
-      await append(world, file, pattern(100));
-      world.fail('append', 'EIO', 1);
-      world.fail('rollback', 'EIO', 1);
+    withDisk(context, factory, {}, async (env) => {
+      const file = env.disk.open(`${env.root}/f`, 'create');
+      await append(env, file, pattern(100));
+      env.fail('append', 'EIO', 1);
+      env.fail('rollback', 'EIO', 1);
       // ECUT reports that the partial append could not be truncated.
-      assert.equal(await append(world, file, pattern(10)), 'ECUT');
-      assert.equal(await append(world, file, pattern(10)), 'ECUT');
+      assert.equal(await append(env, file, pattern(10)), 'ECUT');
+      assert.equal(await append(env, file, pattern(10)), 'ECUT');
       assert.equal(file.sizeBytes, 100);
     }));
 
   test(`${name} disk: after a failed flush no later flush of the file succeeds`, (context) =>
-    withDisk(context, factory, {}, async (world) => {
-      const file = world.disk.open(`${world.root}/f`, 'create');
-      await append(world, file, pattern(100));
-      world.fail('flush', 'EIO', 1);
+    withDisk(context, factory, {}, async (env) => {
+      const file = env.disk.open(`${env.root}/f`, 'create');
+      await append(env, file, pattern(100));
+      env.fail('flush', 'EIO', 1);
       for (let i = 0; i < 2; i++) {
-        const error = await awaitCallback<Error | null>(world, (done) => file.flush(done));
+        const error = await awaitCallback<Error | null>(env, (done) => file.flush(done));
         assert.match(String(error), /EIO/);
       }
     }));
 
   test(`${name} disk: a full disk rejects the entire append, stays readable, and recovers when space is freed`, (context) =>
-    withDisk(context, factory, { capacityBytes: 256 * 1024 }, async (world) => {
-      const { disk, root } = world;
+    withDisk(context, factory, { capacityBytes: 256 * 1024 }, async (env) => {
+      const { disk, root } = env;
       const ballast = disk.open(`${root}/ballast`, 'create');
-      assert.equal(await append(world, ballast, pattern(150_000)), null);
+      assert.equal(await append(env, ballast, pattern(150_000)), null);
       const file = disk.open(`${root}/f`, 'create');
-      assert.equal(await append(world, file, pattern(50_000)), null);
+      assert.equal(await append(env, file, pattern(50_000)), null);
       assert.ok(disk.freeBytes(root) < 150_000);
       assert.ok(disk.totalBytes(root) >= 200_000 + disk.freeBytes(root));
-      assert.equal(await append(world, file, pattern(150_000)), 'ENOSPC');
+      assert.equal(await append(env, file, pattern(150_000)), 'ENOSPC');
       assert.equal(file.sizeBytes, 50_000);
       assert.deepEqual(contentOf(file), pattern(50_000));
       assert.equal(disk.list(root).find((entry) => entry.name === 'f')?.sizeBytes, 50_000);
       ballast.unlink();
-      assert.equal(await append(world, file, pattern(150_000, 1)), null);
+      assert.equal(await append(env, file, pattern(150_000, 1)), null);
       assert.deepEqual(contentOf(file), Buffer.concat([pattern(50_000), pattern(150_000, 1)]));
     }));
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { DiskFile, FileRange } from '../../../src/io/disk.ts';
-import { append, type DiskFactory, type DiskWorld, withDisk } from '../support/disk-helpers.ts';
+import { append, type DiskFactory, type DiskEnv, withDisk } from '../support/disk-helpers.ts';
 import { pattern } from '../support/world.ts';
 
 /** Conformance tests for the lifetime and revocation of file leases. */
@@ -13,10 +13,10 @@ export function diskLeasesSuite(name: string, factory: DiskFactory): void {
 
 function lifetimeSuite(name: string, factory: DiskFactory): void {
   test(`${name} disk: a lease can read only its own range`, (context) =>
-    withDisk(context, factory, {}, async (world) => {
-      const file = await createFile(world, 'f', 1000);
+    withDisk(context, factory, {}, async (env) => {
+      const file = await createFile(env, 'f', 1000);
       const range = file.lease(100, 50);
-      assert.deepEqual([range.position, range.lengthBytes, range.path], [100, 50, `${world.root}/f`]);
+      assert.deepEqual([range.position, range.lengthBytes, range.path], [100, 50, `${env.root}/f`]);
       assert.deepEqual(bytesOf(range), pattern(1000).subarray(100, 150));
       const target = Buffer.alloc(10, 0xee);
       range.read(target, 2, 40, 5);
@@ -28,8 +28,8 @@ function lifetimeSuite(name: string, factory: DiskFactory): void {
     }));
 
   test(`${name} disk: a lease ends with its last reference, and any later use fails an assertion`, (context) =>
-    withDisk(context, factory, {}, async (world) => {
-      const file = await createFile(world, 'f', 100);
+    withDisk(context, factory, {}, async (env) => {
+      const file = await createFile(env, 'f', 100);
       const range = file.lease(0, 100);
       range.retain();
       range.release();
@@ -41,17 +41,17 @@ function lifetimeSuite(name: string, factory: DiskFactory): void {
     }));
 
   test(`${name} disk: a lease stays readable after unlink, close, rename or removal of the directory`, (context) =>
-    withDisk(context, factory, { maxDescriptors: 2 }, async (world) => {
-      const { disk, root } = world;
+    withDisk(context, factory, { maxDescriptors: 2 }, async (env) => {
+      const { disk, root } = env;
       disk.makeDirectory(`${root}/d`);
-      const files = await Promise.all(['a', 'b', 'd/c', 'd/e'].map((path) => createFile(world, path, 300)));
+      const files = await Promise.all(['a', 'b', 'd/c', 'd/e'].map((path) => createFile(env, path, 300)));
       const ranges = files.map((file, index) => file.lease(index, 200));
       files[0]?.unlink();
       files[1]?.close();
       files[2]?.renameTo(`${root}/d/moved`);
       disk.removeTree(`${root}/d`);
       disk.open(`${root}/a`, 'create').close();
-      for (let i = 0; i < 10; i++) (await createFile(world, `other-${i}`, 10)).close();
+      for (let i = 0; i < 10; i++) (await createFile(env, `other-${i}`, 10)).close();
       ranges.forEach((range, index) => {
         assert.deepEqual(bytesOf(range), pattern(300).subarray(index, index + 200));
         assert.equal(range.revoked, false);
@@ -62,8 +62,8 @@ function lifetimeSuite(name: string, factory: DiskFactory): void {
 
 function revocationSuite(name: string, factory: DiskFactory): void {
   test(`${name} disk: truncation first revokes the leases that extend past the new size`, (context) =>
-    withDisk(context, factory, {}, async (world) => {
-      const file = await createFile(world, 'f', 1000);
+    withDisk(context, factory, {}, async (env) => {
+      const file = await createFile(env, 'f', 1000);
       const [before, across, after] = [file.lease(0, 400), file.lease(300, 200), file.lease(600, 100)];
       const revoked: string[] = [];
       before.onRevoked(() => revoked.push('before'));
@@ -83,7 +83,7 @@ function revocationSuite(name: string, factory: DiskFactory): void {
       assert.throws(() => bytesOf(after), { name: 'DiskError' });
       after.onRevoked(() => revoked.push('after, immediately'));
       assert.deepEqual(revoked, ['across', 'after, immediately']);
-      await append(world, file, pattern(600, 5));
+      await append(env, file, pattern(600, 5));
       assert.throws(
         () => bytesOf(after),
         { name: 'DiskError' },
@@ -94,8 +94,8 @@ function revocationSuite(name: string, factory: DiskFactory): void {
     }));
 
   test(`${name} disk: growing a file revokes nothing`, (context) =>
-    withDisk(context, factory, {}, async (world) => {
-      const file = await createFile(world, 'f', 100);
+    withDisk(context, factory, {}, async (env) => {
+      const file = await createFile(env, 'f', 100);
       const range = file.lease(0, 100);
       file.truncate(100);
       file.truncate(5000);
@@ -104,28 +104,28 @@ function revocationSuite(name: string, factory: DiskFactory): void {
     }));
 
   test(`${name} disk: a lease is revoked when it reaches the maximum age`, (context) =>
-    withDisk(context, factory, { maxLeaseAgeMs: 200 }, async (world) => {
-      const file = await createFile(world, 'f', 100);
+    withDisk(context, factory, { maxLeaseAgeMs: 200 }, async (env) => {
+      const file = await createFile(env, 'f', 100);
       const old = file.lease(0, 10);
       const released = file.lease(10, 10);
       let calls = 0;
       old.onRevoked(() => calls++);
       released.release();
-      await world.advance(120);
+      await env.advance(120);
       const young = file.lease(20, 10);
-      await world.until(() => old.revoked, 'the revocation');
+      await env.waitUntil(() => old.revoked, 'the revocation');
       assert.equal(calls, 1);
       assert.equal(young.revoked, false);
-      await world.until(() => young.revoked, 'the second revocation');
+      await env.waitUntil(() => young.revoked, 'the second revocation');
       for (const range of [old, young]) range.release();
     }));
 }
 
 function descriptorSuite(name: string, factory: DiskFactory): void {
   test(`${name} disk: 64 descriptors serve a thousand files while slow readers hold leases`, (context) =>
-    withDisk(context, factory, { maxDescriptors: 64 }, async (world) => {
+    withDisk(context, factory, { maxDescriptors: 64 }, async (env) => {
       const files: DiskFile[] = [];
-      for (let i = 0; i < 1000; i++) files.push(await createFile(world, `segment-${i}`, 64, i));
+      for (let i = 0; i < 1000; i++) files.push(await createFile(env, `segment-${i}`, 64, i));
       const held = files.slice(0, 40).map((file) => file.lease(0, 64));
       const target = Buffer.alloc(64);
       for (let round = 0; round < 2; round++) {
@@ -138,7 +138,7 @@ function descriptorSuite(name: string, factory: DiskFactory): void {
         let maxOpen = 0;
         for (const file of files) {
           assert.equal(file.read(60, target, 0, 10), 4);
-          maxOpen = Math.max(maxOpen, world.openDescriptors() ?? 0);
+          maxOpen = Math.max(maxOpen, env.openDescriptors() ?? 0);
         }
         assert.ok(maxOpen <= 64, `${maxOpen} descriptors`);
       }
@@ -149,38 +149,36 @@ function descriptorSuite(name: string, factory: DiskFactory): void {
     }));
 
   test(`${name} disk: leases may exceed the descriptor limit, which is restored once they are released`, (context) =>
-    withDisk(context, factory, { maxDescriptors: 8 }, async (world) => {
+    withDisk(context, factory, { maxDescriptors: 8 }, async (env) => {
       const files: DiskFile[] = [];
-      for (let i = 0; i < 50; i++) files.push(await createFile(world, `segment-${i}`, 64, i));
+      for (let i = 0; i < 50; i++) files.push(await createFile(env, `segment-${i}`, 64, i));
       const held = files.map((file) => file.lease(0, 64));
       for (const file of files) file.unlink();
       held.forEach((range, i) => assert.deepEqual(bytesOf(range), pattern(64, i)));
       for (const range of held) range.release();
-      const open = world.openDescriptors();
+      const open = env.openDescriptors();
       if (open !== null) assert.ok(open <= 8, `${open} descriptors`);
     }));
 
   test(`${name} disk: appends continue after the file's descriptor is evicted`, (context) =>
-    withDisk(context, factory, { maxDescriptors: 3 }, async (world) => {
-      const files = await Promise.all(
-        Array.from({ length: 12 }, (_, i) => createFile(world, `f-${i}`, 10, i)),
-      );
+    withDisk(context, factory, { maxDescriptors: 3 }, async (env) => {
+      const files = await Promise.all(Array.from({ length: 12 }, (_, i) => createFile(env, `f-${i}`, 10, i)));
       let completed = 0;
       for (let round = 1; round <= 5; round++) {
         for (const [i, file] of files.entries()) file.append([pattern(10, i + round)], () => completed++);
         for (const file of files) file.flush((error) => assert.equal(error, null));
       }
-      await world.until(() => completed === 60, 'appends');
+      await env.waitUntil(() => completed === 60, 'appends');
       for (const [i, file] of files.entries()) {
         const expected = Array.from({ length: 6 }, (_, round) => pattern(10, i + round));
-        assert.deepEqual(world.disk.readFile(file.path), Buffer.concat(expected));
+        assert.deepEqual(env.disk.readFile(file.path), Buffer.concat(expected));
       }
     }));
 }
 
-async function createFile(world: DiskWorld, name: string, lengthBytes: number, seed = 0): Promise<DiskFile> {
-  const file = world.disk.open(`${world.root}/${name}`, 'create');
-  assert.equal(await append(world, file, pattern(lengthBytes, seed)), null);
+async function createFile(env: DiskEnv, name: string, lengthBytes: number, seed = 0): Promise<DiskFile> {
+  const file = env.disk.open(`${env.root}/${name}`, 'create');
+  assert.equal(await append(env, file, pattern(lengthBytes, seed)), null);
   return file;
 }
 

@@ -4,11 +4,11 @@ import { VirtualHttpServer } from '../../../sim/virtual/http.ts';
 import type { HttpListener, HttpResponse } from '../../../src/io/http.ts';
 import { NodeHttpServer } from '../../../src/io/node/http-server.ts';
 import { httpSuite } from './http.ts';
-import { realWorld } from '../support/real-world.ts';
-import { virtualWorld } from '../support/virtual-world.ts';
+import { createRealEnv } from '../support/real-world.ts';
+import { createVirtualEnv } from '../support/virtual-world.ts';
 
 httpSuite('node', () => ({
-  ...realWorld(),
+  ...createRealEnv(),
   http: new NodeHttpServer(),
   host: '127.0.0.1',
   request: async (port, method, path) => {
@@ -23,16 +23,16 @@ httpSuite('node', () => ({
 }));
 
 httpSuite('virtual', () => {
-  const world = virtualWorld();
-  const http = new VirtualHttpServer(world.clock);
+  const env = createVirtualEnv();
+  const http = new VirtualHttpServer(env.clock);
   return {
-    ...world,
+    ...env,
     http,
     host: 'broker-1',
     request: async (port, method, path) => {
       const responses: (HttpResponse | null)[] = [];
       http.request(port, method, path, (response) => responses.push(response));
-      await world.until(() => responses.length > 0, 'a response');
+      await env.waitUntil(() => responses.length > 0, 'a response');
       return responses[0] ?? null;
     },
   };

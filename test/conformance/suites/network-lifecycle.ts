@@ -20,113 +20,113 @@ export function networkLifecycleSuite(name: string, factory: NetworkFactory): vo
 
 function listenSuite(name: string, factory: NetworkFactory): void {
   test(`${name} network: listening on a port in use throws an error that names the address`, (context) =>
-    withNetwork(context, factory, async (world) => {
-      const { listener } = await connectPair(world);
+    withNetwork(context, factory, async (env) => {
+      const { listener } = await connectPair(env);
       assert.ok(listener.port > 0);
       assert.throws(
         () =>
-          world.server.listen({
-            host: world.host,
+          env.server.listen({
+            host: env.host,
             port: listener.port,
             limits: limits(),
-            handler: new Recorder(world.server),
+            handler: new Recorder(env.server),
           }),
         (error: Error & { code?: string }) =>
           error.name === 'BrokerError' &&
           error.code === 'LISTEN_FAILED' &&
           error.message.includes(String(listener.port)) &&
-          error.message.includes(world.host),
+          error.message.includes(env.host),
       );
     }));
 
   test(`${name} network: a closed listener refuses new connections and keeps existing connections open`, (context) =>
-    withNetwork(context, factory, async (world) => {
-      const { listener, server, client, clientId } = await connectPair(world);
+    withNetwork(context, factory, async (env) => {
+      const { listener, server, client, clientId } = await connectPair(env);
       listener.close();
       // Closing twice is a no-op.
       listener.close();
-      await world.advance(1);
-      const refused = world.client.connect({
-        host: world.host,
+      await env.advance(1);
+      const refused = env.client.connect({
+        host: env.host,
         port: listener.port,
         limits: limits(),
         handler: client,
       });
-      await world.until(() => client.closed.has(refused), 'the connection to be refused');
+      await env.waitUntil(() => client.closed.has(refused), 'the connection to be refused');
       assert.equal(client.closed.get(refused)?.reason, 'connect');
-      world.client.send(clientId, [framed(pattern(5))]);
-      await world.until(() => server.frames.length === 1, 'a frame');
-      const sameAddress = { host: world.host, port: listener.port, limits: limits(), handler: server };
-      assert.equal(world.server.listen(sameAddress).port, listener.port, 'the port is free again');
+      env.client.send(clientId, [framed(pattern(5))]);
+      await env.waitUntil(() => server.frames.length === 1, 'a frame');
+      const sameAddress = { host: env.host, port: listener.port, limits: limits(), handler: server };
+      assert.equal(env.server.listen(sameAddress).port, listener.port, 'the port is free again');
     }));
 
   test(`${name} network: a paused listener closes or queues new connections`, (context) =>
-    withNetwork(context, factory, async (world) => {
-      const { listener, server, client, clientId } = await connectPair(world);
+    withNetwork(context, factory, async (env) => {
+      const { listener, server, client, clientId } = await connectPair(env);
       const connect = () =>
-        world.client.connect({ host: world.host, port: listener.port, limits: limits(), handler: client });
+        env.client.connect({ host: env.host, port: listener.port, limits: limits(), handler: client });
       server.withoutCallbacks(() => listener.setAccepting(false));
       const second = connect();
-      await world.advance(20);
+      await env.advance(20);
       assert.equal(server.opened.size, 1);
-      world.client.send(clientId, [framed(pattern(5))]);
-      await world.until(() => server.frames.length === 1, 'a frame on the existing connection');
+      env.client.send(clientId, [framed(pattern(5))]);
+      await env.waitUntil(() => server.frames.length === 1, 'a frame on the existing connection');
       server.withoutCallbacks(() => listener.setAccepting(true));
       if (client.closed.has(second)) connect();
-      await world.until(() => server.opened.size === 2, 'another connection');
+      await env.waitUntil(() => server.opened.size === 2, 'another connection');
     }));
 }
 
 function connectSuite(name: string, factory: NetworkFactory): void {
   test(`${name} network: both ends learn the peer's address, and connection IDs are never reused`, (context) =>
-    withNetwork(context, factory, async (world) => {
-      const { server, client, clientId, serverId, listener } = await connectPair(world);
+    withNetwork(context, factory, async (env) => {
+      const { server, client, clientId, serverId, listener } = await connectPair(env);
       assert.equal(client.opened.get(clientId)?.port, listener.port);
-      assert.equal(client.opened.get(clientId)?.host, world.host);
+      assert.equal(client.opened.get(clientId)?.host, env.host);
       assert.ok((server.opened.get(serverId)?.port ?? 0) > 0);
       const seen = new Set([clientId]);
       for (let i = 0; i < 5; i++) {
-        const id = world.client.connect({
-          host: world.host,
+        const id = env.client.connect({
+          host: env.host,
           port: listener.port,
           limits: limits(),
           handler: client,
         });
         assert.ok(Number.isSafeInteger(id) && id > 0 && !seen.has(id));
         seen.add(id);
-        await world.until(() => client.opened.has(id), 'a connection');
-        world.client.close(id, 'now');
-        await world.until(() => client.closed.has(id), 'the connection to close');
+        await env.waitUntil(() => client.opened.has(id), 'a connection');
+        env.client.close(id, 'now');
+        await env.waitUntil(() => client.closed.has(id), 'the connection to close');
       }
     }));
 
   test(`${name} network: a failed connect is reported asynchronously as a close without an open`, (context) =>
-    withNetwork(context, factory, async (world) => {
-      const { listener, client } = await connectPair(world);
+    withNetwork(context, factory, async (env) => {
+      const { listener, client } = await connectPair(env);
       listener.close();
-      await world.advance(1);
+      await env.advance(1);
       const id = client.withoutCallbacks(() =>
-        world.client.connect({ host: world.host, port: listener.port, limits: limits(), handler: client }),
+        env.client.connect({ host: env.host, port: listener.port, limits: limits(), handler: client }),
       );
       assert.ok(!client.closed.has(id));
-      await world.until(() => client.closed.has(id), 'the failure');
+      await env.waitUntil(() => client.closed.has(id), 'the failure');
       assert.equal(client.closed.get(id)?.reason, 'connect');
       assert.notEqual(client.closed.get(id)?.detail, '');
       assert.ok(!client.opened.has(id));
     }));
 
   test(`${name} network: closing a connection before it is established reports a single close`, (context) =>
-    withNetwork(context, factory, async (world) => {
-      const { listener, client } = await connectPair(world);
-      const id = world.client.connect({
-        host: world.host,
+    withNetwork(context, factory, async (env) => {
+      const { listener, client } = await connectPair(env);
+      const id = env.client.connect({
+        host: env.host,
         port: listener.port,
         limits: limits(),
         handler: client,
       });
-      client.withoutCallbacks(() => world.client.close(id, 'now'));
-      await world.until(() => client.closed.has(id), 'the connection to close');
-      await world.advance(5);
+      client.withoutCallbacks(() => env.client.close(id, 'now'));
+      await env.waitUntil(() => client.closed.has(id), 'the connection to close');
+      await env.advance(5);
       assert.equal(client.closed.get(id)?.reason, 'local');
       assert.ok(!client.opened.has(id));
     }));
@@ -134,31 +134,31 @@ function connectSuite(name: string, factory: NetworkFactory): void {
 
 function closeSuite(name: string, factory: NetworkFactory): void {
   test(`${name} network: an immediate close is reported once, asynchronously, at both ends`, (context) =>
-    withNetwork(context, factory, async (world) => {
-      const { server, client, serverId, clientId } = await connectPair(world);
+    withNetwork(context, factory, async (env) => {
+      const { server, client, serverId, clientId } = await connectPair(env);
       server.withoutCallbacks(() => {
-        world.server.close(serverId, 'now');
-        world.server.close(serverId, 'now');
+        env.server.close(serverId, 'now');
+        env.server.close(serverId, 'now');
       });
       assert.equal(server.closed.size, 0);
-      await world.until(() => server.closed.size === 1 && client.closed.size === 1, 'both ends to close');
+      await env.waitUntil(() => server.closed.size === 1 && client.closed.size === 1, 'both ends to close');
       assert.equal(server.closed.get(serverId)?.reason, 'local');
       assert.ok(['peer', 'reset'].includes(client.closed.get(clientId)?.reason ?? ''));
       // Calls on a closed connection are ignored.
-      world.server.setCredits(serverId, 5);
-      world.server.close(serverId, 'drain');
-      await world.advance(3);
+      env.server.setCredits(serverId, 5);
+      env.server.close(serverId, 'drain');
+      await env.advance(3);
     }));
 
   test(`${name} network: a draining close sends all queued data first`, (context) =>
-    withNetwork(context, factory, async (world) => {
-      const { server, client, serverId, clientId } = await connectPair(world, { clientCredits: 0 });
+    withNetwork(context, factory, async (env) => {
+      const { server, client, serverId, clientId } = await connectPair(env, { clientCredits: 0 });
       const frames = Array.from({ length: 12 }, (_, i) => pattern(1_000_000, i));
-      for (const frame of frames) world.server.send(serverId, [framed(frame)]);
-      server.withoutCallbacks(() => world.server.close(serverId, 'drain'));
-      await world.advance(5);
+      for (const frame of frames) env.server.send(serverId, [framed(frame)]);
+      server.withoutCallbacks(() => env.server.close(serverId, 'drain'));
+      await env.advance(5);
       client.setCredits(clientId, 100);
-      await world.until(() => client.closed.size === 1 && server.closed.size === 1, 'both ends to close');
+      await env.waitUntil(() => client.closed.size === 1 && server.closed.size === 1, 'both ends to close');
       assert.equal(client.frames.length, 12);
       client.received.forEach((bytes, i) => assert.ok(bytes.equals(frames[i] as Buffer)));
       assert.equal(server.closed.get(serverId)?.reason, 'local');
@@ -166,46 +166,46 @@ function closeSuite(name: string, factory: NetworkFactory): void {
     }));
 
   test(`${name} network: a closed connection delivers no more frames`, (context) =>
-    withNetwork(context, factory, async (world) => {
-      const { server, serverId, clientId } = await connectPair(world);
-      server.onTable = () => world.server.close(serverId, 'now');
-      world.client.send(clientId, [framed(pattern(10)), framed(pattern(20))]);
-      await world.until(() => server.closed.size === 1, 'the connection to close');
-      await world.advance(3);
+    withNetwork(context, factory, async (env) => {
+      const { server, serverId, clientId } = await connectPair(env);
+      server.onTable = () => env.server.close(serverId, 'now');
+      env.client.send(clientId, [framed(pattern(10)), framed(pattern(20))]);
+      await env.waitUntil(() => server.closed.size === 1, 'the connection to close');
+      await env.advance(3);
       assert.ok(server.frames.length <= 2);
       const before = server.frames.length;
-      world.client.send(clientId, [framed(pattern(10))]);
-      await world.advance(3);
+      env.client.send(clientId, [framed(pattern(10))]);
+      await env.advance(3);
       assert.equal(server.frames.length, before);
     }));
 
   test(`${name} network: shutdown closes listeners and connections before it calls back`, (context) =>
-    withNetwork(context, factory, async (world) => {
-      const { server, client, serverId, clientId } = await connectPair(world);
-      await awaitCallback<null>(world, (done) => world.server.shutdown(() => done(null)));
+    withNetwork(context, factory, async (env) => {
+      const { server, client, serverId, clientId } = await connectPair(env);
+      await awaitCallback<null>(env, (done) => env.server.shutdown(() => done(null)));
       assert.equal(server.closed.get(serverId)?.reason, 'local');
-      if (world.client !== world.server) {
-        await world.until(() => client.closed.has(clientId), 'the peer to close');
+      if (env.client !== env.server) {
+        await env.waitUntil(() => client.closed.has(clientId), 'the peer to close');
       }
     }));
 }
 
 function idleSuite(name: string, factory: NetworkFactory): void {
   test(`${name} network: a connection whose peer does not read is idle and can be closed while draining`, (context) =>
-    withNetwork(context, factory, async (world) => {
-      const { server, client, serverId, clientId } = await connectPair(world, { clientCredits: 0 });
-      for (let i = 0; i < 24; i++) world.server.send(serverId, [framed(pattern(1 << 20, i))]);
-      await world.advance(20);
-      world.server.close(serverId, 'drain');
-      await world.advance(300);
-      assert.ok(world.server.idleMs(serverId) >= 200, `${world.server.idleMs(serverId)} ms`);
+    withNetwork(context, factory, async (env) => {
+      const { server, client, serverId, clientId } = await connectPair(env, { clientCredits: 0 });
+      for (let i = 0; i < 24; i++) env.server.send(serverId, [framed(pattern(1 << 20, i))]);
+      await env.advance(20);
+      env.server.close(serverId, 'drain');
+      await env.advance(300);
+      assert.ok(env.server.idleMs(serverId) >= 200, `${env.server.idleMs(serverId)} ms`);
       assert.equal(server.closed.size, 0);
       client.setCredits(clientId, 12);
-      await world.until(() => client.frames.length === 12, 'half of the frames');
-      await world.until(() => world.server.idleMs(serverId) < 200, 'the peer to read some data');
-      server.withoutCallbacks(() => world.server.close(serverId, 'now'));
-      await world.until(() => server.closed.size === 1, 'the connection to close');
+      await env.waitUntil(() => client.frames.length === 12, 'half of the frames');
+      await env.waitUntil(() => env.server.idleMs(serverId) < 200, 'the peer to read some data');
+      server.withoutCallbacks(() => env.server.close(serverId, 'now'));
+      await env.waitUntil(() => server.closed.size === 1, 'the connection to close');
       assert.equal(server.closed.get(serverId)?.reason, 'local');
-      assert.equal(world.server.idleMs(serverId), 0);
+      assert.equal(env.server.idleMs(serverId), 0);
     }));
 }

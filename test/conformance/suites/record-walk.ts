@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import fc from 'fast-check';
-import type { ComputeWorld } from '../support/compute-helpers.ts';
+import type { ComputeEnv } from '../support/compute-helpers.ts';
 
 interface TestRecord {
   readonly timestampDelta: bigint;
@@ -21,14 +21,14 @@ const record: fc.Arbitrary<TestRecord> = fc.record({
 });
 
 /** Conformance tests for `Compute.walkRecords`. */
-export function recordWalkSuite(name: string, makeWorld: () => ComputeWorld): void {
-  validSuite(name, makeWorld);
-  malformedSuite(name, makeWorld);
+export function recordWalkSuite(name: string, createEnv: () => ComputeEnv): void {
+  validSuite(name, createEnv);
+  malformedSuite(name, createEnv);
 }
 
-function validSuite(name: string, makeWorld: () => ComputeWorld): void {
+function validSuite(name: string, createEnv: () => ComputeEnv): void {
   test(`${name} compute: walkRecords reports the count, timestamps, offsets and null keys of valid records`, () => {
-    const { compute } = makeWorld();
+    const { compute } = createEnv();
     fc.assert(
       fc.property(
         fc.array(record, { maxLength: 6 }),
@@ -60,9 +60,9 @@ function validSuite(name: string, makeWorld: () => ComputeWorld): void {
   });
 }
 
-function malformedSuite(name: string, makeWorld: () => ComputeWorld): void {
+function malformedSuite(name: string, createEnv: () => ComputeEnv): void {
   test(`${name} compute: a wrong record count or truncated input is corrupt`, () => {
-    const { compute } = makeWorld();
+    const { compute } = createEnv();
     fc.assert(
       fc.property(fc.array(record, { minLength: 1, maxLength: 4 }), fc.nat(), (records, position) => {
         const encoded = Buffer.concat(records.map(encodeRecord));
@@ -76,7 +76,7 @@ function malformedSuite(name: string, makeWorld: () => ComputeWorld): void {
   });
 
   test(`${name} compute: walkRecords neither throws nor reads out of bounds on random bytes`, () => {
-    const { compute } = makeWorld();
+    const { compute } = createEnv();
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(5), (array, count) => {
         const { status } = compute.walkRecords(Buffer.from(array), 0, array.length, count);
@@ -87,7 +87,7 @@ function malformedSuite(name: string, makeWorld: () => ComputeWorld): void {
   });
 
   test(`${name} compute: timestamp deltas beyond 2^53 are reported as an overflow instead of being rounded`, () => {
-    const { compute } = makeWorld();
+    const { compute } = createEnv();
     for (const timestampDelta of [2n ** 53n, -(2n ** 53n), 2n ** 63n - 1n, -(2n ** 63n)]) {
       const item = encodeRecord({ timestampDelta, offsetDelta: 0, key: null, value: null, headers: [] });
       assert.equal(compute.walkRecords(item, 0, item.length, 1).status, 'overflow');
@@ -95,7 +95,7 @@ function malformedSuite(name: string, makeWorld: () => ComputeWorld): void {
   });
 
   test(`${name} compute: overlong varints, negative header counts and null header keys are corrupt`, () => {
-    const { compute } = makeWorld();
+    const { compute } = createEnv();
     const status = (hex: string): string => {
       const encoded = Buffer.from(hex.replaceAll(' ', ''), 'hex');
       return compute.walkRecords(encoded, 0, encoded.length, 1).status;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { Compute, CompressionCodec, ComputeError } from '../../../src/io/compute.ts';
-import type { World } from './world.ts';
+import type { ConformanceEnv } from './world.ts';
 
 // Codec IDs, as stored in the attributes of a record batch.
 export const NO_COMPRESSION = 0;
@@ -10,7 +10,7 @@ export const LZ4 = 3;
 export const ZSTD = 4;
 
 /** A `Compute` implementation under test. */
-export interface ComputeWorld extends World {
+export interface ComputeEnv extends ConformanceEnv {
   readonly compute: Compute;
 }
 
@@ -27,30 +27,30 @@ export function mixedBytes(lengthBytes: number): Buffer {
 
 /** Compresses `input` and asserts success. A null `level` selects the codec's default. */
 export async function compressed(
-  world: ComputeWorld,
+  env: ComputeEnv,
   codec: CompressionCodec,
   input: Buffer,
   level: number | null,
 ): Promise<Buffer> {
-  const result = await awaitResult(world, (done) => world.compute.compress(codec, input, level, done));
+  const result = await awaitResult(env, (done) => env.compute.compress(codec, input, level, done));
   assert.ok(Buffer.isBuffer(result), String(result));
   return result;
 }
 
 /** Decompresses `input` from the middle of a larger buffer, to check that the range is respected. */
 export function decompressed(
-  world: ComputeWorld,
+  env: ComputeEnv,
   codec: CompressionCodec,
   input: Buffer,
   maxOutputBytes: number,
 ): Promise<Buffer | ComputeError> {
   const framed = Buffer.concat([Buffer.alloc(5, 1), input, Buffer.alloc(7, 2)]);
   const end = 5 + input.length;
-  return awaitResult(world, (done) => world.compute.decompress(codec, framed, 5, end, maxOutputBytes, done));
+  return awaitResult(env, (done) => env.compute.decompress(codec, framed, 5, end, maxOutputBytes, done));
 }
 
 async function awaitResult(
-  world: ComputeWorld,
+  env: ComputeEnv,
   start: (done: (error: ComputeError | null, output: Buffer | null) => void) => void,
 ): Promise<Buffer | ComputeError> {
   const results: (Buffer | ComputeError)[] = [];
@@ -59,6 +59,6 @@ async function awaitResult(
     assert.ok((error === null) !== (output === null), 'exactly one of error and output is set');
     results.push((error ?? output) as Buffer | ComputeError);
   });
-  await world.until(() => results.length > 0, 'the codec callback');
+  await env.waitUntil(() => results.length > 0, 'the codec callback');
   return results[0] as Buffer | ComputeError;
 }

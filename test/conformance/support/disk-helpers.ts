@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import type test from 'node:test';
 import type { Disk, DiskError, DiskFile } from '../../../src/io/disk.ts';
-import { awaitCallback, type World } from './world.ts';
+import { awaitCallback, type ConformanceEnv } from './world.ts';
 
 /** A `Disk` implementation under test. */
-export interface DiskWorld extends World {
+export interface DiskEnv extends ConformanceEnv {
   readonly disk: Disk;
   /** An empty directory for this test. */
   readonly root: string;
@@ -29,7 +29,7 @@ export interface DiskWorld extends World {
   end(): Promise<void>;
 }
 
-export interface DiskWorldOptions {
+export interface DiskEnvOptions {
   readonly maxDescriptors?: number;
   readonly maxLeaseAgeMs?: number;
   /** Makes most writes complete only partially. */
@@ -39,30 +39,30 @@ export interface DiskWorldOptions {
 }
 
 /** Creates a disk under test, or returns the reason why it is unavailable on this machine. */
-export type DiskFactory = (options?: DiskWorldOptions) => DiskWorld | string;
+export type DiskFactory = (options?: DiskEnvOptions) => DiskEnv | string;
 
 /** Runs `body` against a new disk, or skips the test if the disk is unavailable. */
 export async function withDisk(
   context: test.TestContext,
   factory: DiskFactory,
-  options: DiskWorldOptions,
-  body: (world: DiskWorld) => Promise<void> | void,
+  options: DiskEnvOptions,
+  body: (env: DiskEnv) => Promise<void> | void,
 ): Promise<void> {
-  const world = factory(options);
-  if (typeof world === 'string') {
-    context.skip(world);
+  const env = factory(options);
+  if (typeof env === 'string') {
+    context.skip(env);
     return;
   }
   try {
-    await body(world);
+    await body(env);
   } finally {
-    await world.end();
+    await env.end();
   }
 }
 
 /** Appends and waits for completion. Returns the error code, or null on success. */
-export async function append(world: DiskWorld, file: DiskFile, ...parts: Buffer[]): Promise<string | null> {
-  const error = await awaitCallback<DiskError | null>(world, (done) => file.append(parts, done));
+export async function append(env: DiskEnv, file: DiskFile, ...parts: Buffer[]): Promise<string | null> {
+  const error = await awaitCallback<DiskError | null>(env, (done) => file.append(parts, done));
   return error?.code ?? null;
 }
 

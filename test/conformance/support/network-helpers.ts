@@ -9,14 +9,14 @@ import type {
   Network,
   NetworkHandler,
 } from '../../../src/io/network.ts';
-import { pattern, type World } from './world.ts';
+import { pattern, type ConformanceEnv } from './world.ts';
 import { markExpected } from '../../harness/error-guard.ts';
 
 /**
  * Two mutually reachable networks, possibly the same instance, and a disk for file ranges. Receive buffers
  * are poisoned after use.
  */
-export interface NetworkWorld extends World {
+export interface NetworkEnv extends ConformanceEnv {
   readonly server: Network;
   readonly client: Network;
   /** The host that the server listens on. */
@@ -27,23 +27,23 @@ export interface NetworkWorld extends World {
 }
 
 /** Creates the networks under test, or returns the reason why they are unavailable on this machine. */
-export type NetworkFactory = () => NetworkWorld | string;
+export type NetworkFactory = () => NetworkEnv | string;
 
 /** Runs `body` against new networks, or skips the test if they are unavailable. */
 export async function withNetwork(
   context: { skip(message?: string): void },
   factory: NetworkFactory,
-  body: (world: NetworkWorld) => Promise<void> | void,
+  body: (env: NetworkEnv) => Promise<void> | void,
 ): Promise<void> {
-  const world = factory();
-  if (typeof world === 'string') {
-    context.skip(world);
+  const env = factory();
+  if (typeof env === 'string') {
+    context.skip(env);
     return;
   }
   try {
-    await body(world);
+    await body(env);
   } finally {
-    await world.end();
+    await env.end();
   }
 }
 
@@ -162,24 +162,24 @@ export interface ConnectionPair {
 
 /** Listens, connects, and waits until both ends are open. */
 export async function connectPair(
-  world: NetworkWorld,
+  env: NetworkEnv,
   options: { serverLimits?: ConnectionLimits; serverCredits?: number; clientCredits?: number } = {},
 ): Promise<ConnectionPair> {
-  const server = new Recorder(world.server, options.serverCredits);
-  const client = new Recorder(world.client, options.clientCredits);
-  const listener = world.server.listen({
-    host: world.host,
+  const server = new Recorder(env.server, options.serverCredits);
+  const client = new Recorder(env.client, options.clientCredits);
+  const listener = env.server.listen({
+    host: env.host,
     port: 0,
     limits: options.serverLimits ?? limits(),
     handler: server,
   });
-  const clientId = world.client.connect({
-    host: world.host,
+  const clientId = env.client.connect({
+    host: env.host,
     port: listener.port,
     limits: limits(),
     handler: client,
   });
-  await world.until(() => server.opened.size === 1 && client.opened.size === 1, 'both ends');
+  await env.waitUntil(() => server.opened.size === 1 && client.opened.size === 1, 'both ends');
   return { listener, server, client, serverId: server.connection, clientId };
 }
 
@@ -201,14 +201,14 @@ export function sizePrefix(lengthBytes: number): Buffer {
 }
 
 /** Creates a file filled with `pattern` bytes. */
-export async function createFile(world: NetworkWorld, name: string, lengthBytes: number): Promise<DiskFile> {
-  const file = world.disk.open(`${world.root}/${name}`, 'create');
+export async function createFile(env: NetworkEnv, name: string, lengthBytes: number): Promise<DiskFile> {
+  const file = env.disk.open(`${env.root}/${name}`, 'create');
   let done = false;
   file.append([pattern(lengthBytes)], (error) => {
     assert.equal(error, null);
     done = true;
   });
-  await world.until(() => done, 'an append');
+  await env.waitUntil(() => done, 'an append');
   return file;
 }
 

@@ -5,14 +5,14 @@ import { join } from 'node:path';
 import type { FileOperations } from '../../../src/io/node/disk/file-operations.ts';
 import { NodeDisk } from '../../../src/io/node/disk/node-disk.ts';
 import type { DiskFactory } from './disk-helpers.ts';
-import { realWorld } from './real-world.ts';
+import { createRealEnv } from './real-world.ts';
 import { awaitCallback } from './world.ts';
 
 /**
  * Creates `NodeDisk` instances in a temporary directory with the given file operations. Mounts a small tmpfs
  * if a capacity is requested.
  */
-export function nodeDiskFactory(makeOperations: () => FileOperations): DiskFactory {
+export function nodeDiskFactory(createOperations: () => FileOperations): DiskFactory {
   return (options = {}) => {
     const root = fs.mkdtempSync(join(tmpdir(), 'odradek-disk-'));
     if (options.capacityBytes !== undefined) {
@@ -22,13 +22,13 @@ export function nodeDiskFactory(makeOperations: () => FileOperations): DiskFacto
         return 'limiting the capacity requires permission to mount a tmpfs';
       }
     }
-    const world = realWorld();
-    const faults = new FaultyOperations(makeOperations(), options.shortWrites ?? false);
+    const env = createRealEnv();
+    const faults = new FaultyOperations(createOperations(), options.shortWrites ?? false);
     const { capacityBytes, shortWrites: _, ...limits } = options;
-    const disk = new NodeDisk({ clock: world.clock, operations: faults.operations, ...limits });
-    const otherDisk = new NodeDisk({ clock: world.clock, operations: makeOperations() });
+    const disk = new NodeDisk({ clock: env.clock, operations: faults.operations, ...limits });
+    const otherDisk = new NodeDisk({ clock: env.clock, operations: createOperations() });
     return {
-      ...world,
+      ...env,
       disk,
       otherDisk,
       root,
@@ -42,7 +42,7 @@ export function nodeDiskFactory(makeOperations: () => FileOperations): DiskFacto
       openDescriptors: () => disk.descriptors.openDescriptors,
       end: async () => {
         for (const candidate of [disk, otherDisk])
-          await awaitCallback<null>(world, (done) => candidate.close(() => done(null)));
+          await awaitCallback<null>(env, (done) => candidate.close(() => done(null)));
         if (capacityBytes !== undefined) spawnSync('umount', [root]);
         fs.rmSync(root, { recursive: true, force: true });
       },

@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { NodeClock } from '../../../src/io/node/clock.ts';
-import type { World } from './world.ts';
+import type { ConformanceEnv } from './world.ts';
 
 /** Returns an environment that runs in real time. */
-export function realWorld(): World {
+export function createRealEnv(): ConformanceEnv {
   const clock = new NodeClock();
   return {
     clock,
-    until: async (condition, what) => {
+    waitUntil: async (condition, description) => {
       const endMs = clock.monotonicMs() + 10_000;
       while (!condition()) {
-        assert.ok(clock.monotonicMs() < endMs, `timed out waiting for ${what}`);
+        assert.ok(clock.monotonicMs() < endMs, `timed out waiting for ${description}`);
         await sleep(1);
       }
     },

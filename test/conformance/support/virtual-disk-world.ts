@@ -1,16 +1,16 @@
 import { Random } from '../../../src/base/random.ts';
 import { SSD_LATENCY, VirtualDisk } from '../../../sim/virtual/disk.ts';
 import type { DiskFactory } from './disk-helpers.ts';
-import { virtualWorld } from './virtual-world.ts';
+import { createVirtualEnv } from './virtual-world.ts';
 import { awaitCallback } from './world.ts';
 
 /** Creates virtual disks that either complete operations inline or simulate SSD latency. */
 export function virtualDiskFactory(latency: 'inline' | 'ssd'): DiskFactory {
   return (options = {}) => {
-    const world = virtualWorld();
+    const env = createVirtualEnv();
     const { shortWrites, maxDescriptors: _, ...rest } = options;
     const disk = new VirtualDisk({
-      clock: world.clock,
+      clock: env.clock,
       random: new Random(7),
       latency: latency === 'ssd' ? SSD_LATENCY : 'inline',
       shortWrites: shortWrites === true ? 0.75 : 0,
@@ -18,7 +18,7 @@ export function virtualDiskFactory(latency: 'inline' | 'ssd'): DiskFactory {
     });
     disk.makeDirectory('/data');
     return {
-      ...world,
+      ...env,
       disk,
       otherDisk: disk,
       root: '/data',
@@ -29,7 +29,7 @@ export function virtualDiskFactory(latency: 'inline' | 'ssd'): DiskFactory {
       },
       openDescriptors: () => null,
       end: async () => {
-        await awaitCallback<null>(world, (done) => disk.close(() => done(null)));
+        await awaitCallback<null>(env, (done) => disk.close(() => done(null)));
       },
     };
   };

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { VirtualClock } from '../../../sim/virtual/clock.ts';
-import type { World } from './world.ts';
+import type { ConformanceEnv } from './world.ts';
 
 /** Returns an environment in virtual time, which advances only while the test waits. */
-export function virtualWorld(): World & { readonly clock: VirtualClock } {
+export function createVirtualEnv(): ConformanceEnv & { readonly clock: VirtualClock } {
   const clock = new VirtualClock();
   return {
     clock,
-    until: async (condition, what) => {
-      assert.ok(await clock.driveUntilTrue(condition, 60_000), `timed out waiting for ${what}`);
+    waitUntil: async (condition, description) => {
+      assert.ok(await clock.driveUntilTrue(condition, 60_000), `timed out waiting for ${description}`);
     },
     advance: async (durationMs) => {
       const endMs = clock.monotonicMs() + durationMs;

@@ -5,10 +5,10 @@ import type { Clock } from '../../../src/io/clock.ts';
  * The environment of a conformance test. It hides whether the implementation under test runs in real or
  * virtual time.
  */
-export interface World {
+export interface ConformanceEnv {
   readonly clock: Clock;
   /** Waits until the condition holds, and fails the test on timeout. */
-  until(condition: () => boolean, what: string): Promise<void>;
+  waitUntil(condition: () => boolean, description: string): Promise<void>;
   /** Waits for `durationMs` of real or virtual time. */
   advance(durationMs: number): Promise<void>;
 }
@@ -16,13 +16,16 @@ export interface World {
 /**
  * Starts a callback-style operation and returns its result. Fails the test if the callback is called twice.
  */
-export async function awaitCallback<T>(world: World, start: (done: (value: T) => void) => void): Promise<T> {
+export async function awaitCallback<T>(
+  env: ConformanceEnv,
+  start: (done: (value: T) => void) => void,
+): Promise<T> {
   const values: T[] = [];
   start((value) => {
     values.push(value);
     assert.equal(values.length, 1, 'the callback is called once');
   });
-  await world.until(() => values.length > 0, 'a callback');
+  await env.waitUntil(() => values.length > 0, 'a callback');
   return values[0] as T;
 }
 

@@ -18,13 +18,13 @@ let nextSentinel = 1_000;
  * responds before the co-located broker sees a change. Changes are applied in order, so this sets a sentinel
  * config and waits for it to appear.
  */
-export async function untilApplied(port: number): Promise<void> {
+export async function waitUntilApplied(port: number): Promise<void> {
   await withClient(port, async (client) => {
-    for (let round = 0; round < ROUNDS; round++) await awaitSentinel(client, String(nextSentinel++));
+    for (let round = 0; round < ROUNDS; round++) await waitForSentinel(client, String(nextSentinel++));
   });
 }
 
-async function awaitSentinel(client: TestClient, value: string): Promise<void> {
+async function waitForSentinel(client: TestClient, value: string): Promise<void> {
   const resource = [CLIENT_METRICS, `applied-${value}`] as const;
   await setConfig(client, resource, CONFIG, value);
   const isApplied = async (): Promise<boolean> => {

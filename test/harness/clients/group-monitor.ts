@@ -18,7 +18,7 @@ export class GroupMonitor {
   readonly #target: MonitorTarget;
   readonly #producer: Producer;
   readonly #groups: GroupAdmin;
-  #written = 0;
+  #writtenCount = 0;
 
   private constructor(target: MonitorTarget, producer: Producer, groups: GroupAdmin) {
     this.#target = target;
@@ -49,10 +49,10 @@ export class GroupMonitor {
    */
   async write(count: number): Promise<void> {
     const { topic, partitions } = this.#target;
-    const sent = Array.from({ length: count }, (_, i) => this.#written + i).map((number) =>
+    const sent = Array.from({ length: count }, (_, i) => this.#writtenCount + i).map((number) =>
       this.#producer.send({ topic, partition: number % partitions, value: String(number) }),
     );
-    this.#written += count;
+    this.#writtenCount += count;
     await Promise.all(sent);
   }
 
@@ -70,7 +70,7 @@ export class GroupMonitor {
    * Waits until the group is stable with `memberCount` members and each partition has exactly one owner. With
    * a count of 0, waits until the group is empty.
    */
-  async untilStable(memberCount: number, timeoutMs: number): Promise<void> {
+  async waitUntilStable(memberCount: number, timeoutMs: number): Promise<void> {
     const { partitions } = this.#target;
     let lastState = '';
     await eventually(
@@ -92,13 +92,13 @@ export class GroupMonitor {
   }
 
   /** Waits until `numbers` returns every number that was produced. */
-  async untilAllRead(numbers: () => readonly number[], timeoutMs: number): Promise<void> {
-    await eventually('every record is read', () => new Set(numbers()).size === this.#written, {
+  async waitUntilAllRead(numbers: () => readonly number[], timeoutMs: number): Promise<void> {
+    await eventually('every record is read', () => new Set(numbers()).size === this.#writtenCount, {
       timeoutMs,
     }).catch(async (cause: unknown) => {
       throw new Error(await this.#describeUnread(new Set(numbers())), { cause });
     });
-    assert.ok(numbers().every((number) => number >= 0 && number < this.#written));
+    assert.ok(numbers().every((number) => number >= 0 && number < this.#writtenCount));
   }
 
   /** Describes the unread offsets and the committed offset of each partition. */
@@ -107,7 +107,7 @@ export class GroupMonitor {
     const committed = await this.committed();
     const lines = Array.from({ length: partitions }, (_, partition) => {
       const missing: number[] = [];
-      for (let number = partition; number < this.#written; number += partitions)
+      for (let number = partition; number < this.#writtenCount; number += partitions)
         if (!read.has(number)) missing.push(Math.floor(number / partitions));
       const committedOffset = committed.find((offset) => offset.partition === partition)?.offset ?? 'nothing';
       return `partition ${partition}: unread offsets ${missing.join() || 'none'}; committed ${committedOffset}`;
@@ -116,10 +116,11 @@ export class GroupMonitor {
   }
 
   /** Waits until the group has committed every produced record. */
-  async untilAllCommitted(timeoutMs: number): Promise<void> {
+  async waitUntilAllCommitted(timeoutMs: number): Promise<void> {
     await eventually(
       'all offsets are committed',
-      async () => (await this.committed()).reduce((sum, { offset }) => sum + offset, 0) === this.#written,
+      async () =>
+        (await this.committed()).reduce((sum, { offset }) => sum + offset, 0) === this.#writtenCount,
       { timeoutMs },
     );
   }

@@ -1,5 +1,5 @@
 import { Kafka, logLevel } from 'kafkajs';
-import { untilHolds } from '../wait.ts';
+import { retryUntilPasses } from '../wait.ts';
 
 /** Partition count of the topics used in group tests. */
 export const PARTITIONS = 4;
@@ -43,7 +43,7 @@ export async function committedOffsetSum(bootstrap: string): Promise<number> {
   const admin = kafkajsClient(bootstrap, 'offset-reader').admin();
   await admin.connect();
   // kafkajs does not retry COORDINATOR_LOAD_IN_PROGRESS.
-  const offsets = await untilHolds(() => admin.fetchOffsets({ groupId: 'g', topics: ['t'] }));
+  const offsets = await retryUntilPasses(() => admin.fetchOffsets({ groupId: 'g', topics: ['t'] }));
   await admin.disconnect();
   let sum = 0;
   for (const { partitions } of offsets)

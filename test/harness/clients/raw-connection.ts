@@ -75,7 +75,7 @@ export class RawConnection {
   }
 
   /** Returns whether the connection closes within `timeoutMs`. */
-  async waitClosed(timeoutMs: number): Promise<boolean> {
+  async waitForClose(timeoutMs: number): Promise<boolean> {
     const deadlineMs = performance.now() + timeoutMs;
     while (!this.#isClosed) if (!(await this.#nextEvent(deadlineMs))) return false;
     return true;

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { Producer as PlatformaticProducer } from '@platformatic/kafka';
 import process from 'node:process';
 import { Kafka, logLevel, type Transaction } from 'kafkajs';
-import { sleep, untilHolds } from '../wait.ts';
+import { sleep, retryUntilPasses } from '../wait.ts';
 
 /** The record values of one transaction, with their partitions. */
 export type PartitionedValues = readonly { readonly partition: number; readonly value: string }[];
@@ -41,7 +41,7 @@ export async function sendOffsets(
   transaction: Transaction,
   offsets: Parameters<Transaction['sendOffsets']>[0],
 ): Promise<void> {
-  await untilHolds(() => transaction.sendOffsets(offsets));
+  await retryUntilPasses(() => transaction.sendOffsets(offsets));
 }
 
 /** kafkajs uses transaction protocol V1: it adds partitions explicitly and keeps its epoch. */

@@ -20,7 +20,7 @@ export interface LoadTarget {
  * tracks the offset of each acknowledged record. A non-retriable error ends the load.
  */
 export class AcknowledgedLoad {
-  readonly #topic: LoadTarget;
+  readonly #target: LoadTarget;
   readonly #ports = realPorts();
   readonly #producer: Producer;
   /** Record numbers by partition and acknowledged offset. */
@@ -31,7 +31,7 @@ export class AcknowledgedLoad {
   #isStopping = false;
 
   constructor(topic: LoadTarget) {
-    this.#topic = topic;
+    this.#target = topic;
     const bootstrap = topic.bootstrap.split(',');
     this.#producer = new Producer(this.#ports.ports, { bootstrap, lingerMs: 0 });
     this.#acknowledged = Array.from({ length: topic.partitions }, () => new Map<number, number>());
@@ -63,7 +63,7 @@ export class AcknowledgedLoad {
 
   /** Asserts that every record acknowledged so far can be read exactly once, at its acknowledged offset. */
   async check(): Promise<void> {
-    const { topic, bootstrap } = this.#topic;
+    const { topic, bootstrap } = this.#target;
     const unread = this.#acknowledged.map((records) => new Map(records));
     const consumer = new Consumer(this.#ports.ports, { bootstrap: bootstrap.split(',') });
     consumer.assign(unread.map((_, partition) => ({ topic, partition, offset: 'earliest' })));
@@ -102,7 +102,7 @@ export class AcknowledgedLoad {
   }
 
   async #write(): Promise<void> {
-    const { topic, partitions } = this.#topic;
+    const { topic, partitions } = this.#target;
     while (!this.#isStopping) {
       const number = this.#nextNumber++;
       const partition = number % partitions;

@@ -47,12 +47,12 @@ export async function killControllers(cluster: NodeCluster, kills: number): Prom
       for (let i = 0; i < kills; i++) {
         const minTopics = TOPICS_PER_KILL * (i + 1);
         await eventually(`${minTopics} topics are created`, () => creator.created.length >= minTopics, WAIT);
-        const leaderId = await stableLeader(client);
+        const leaderId = await waitForStableLeader(client);
         const leader = cluster.nodes.find(({ id }) => id === leaderId);
         assert.ok(leader, `leader ${leaderId} is not a node of the cluster`);
         const killedMs = performance.now();
         await leader.process.kill();
-        gapsMs.push((await creator.nextAfter(killedMs)) - killedMs);
+        gapsMs.push((await creator.waitForCreationAfter(killedMs)) - killedMs);
         await leader.process.start();
       }
     } finally {
@@ -73,7 +73,7 @@ export async function killControllers(cluster: NodeCluster, kills: number): Prom
 }
 
 /** Returns the leader's ID once all voters have been caught up for `STABLE_MS`. */
-async function stableLeader(client: TestClient): Promise<number> {
+async function waitForStableLeader(client: TestClient): Promise<number> {
   const leader = async (): Promise<number | null> => {
     const response = await callLatest(
       client,
@@ -94,7 +94,7 @@ async function stableLeader(client: TestClient): Promise<number> {
   const before = await eventually('all voters have caught up', leader, WAIT);
   await sleep(STABLE_MS);
   const after = await eventually('all voters have caught up', leader, WAIT);
-  return before === after ? after : await stableLeader(client);
+  return before === after ? after : await waitForStableLeader(client);
 }
 
 /** Creates topics sequentially, retrying each until it is acknowledged. */
@@ -111,7 +111,7 @@ class TopicCreator {
   }
 
   /** Resolves with the time of the first topic creation after `sinceMs`. */
-  async nextAfter(sinceMs: number): Promise<number> {
+  async waitForCreationAfter(sinceMs: number): Promise<number> {
     return await new Promise((resolve) => {
       this.#waiter = { sinceMs, resolve };
     });

@@ -73,7 +73,7 @@ export class DirectoryCluster {
   }
 
   /** Waits until every replica of a topic is in sync. */
-  async untilAllInSync(topic: string): Promise<void> {
+  async waitUntilAllInSync(topic: string): Promise<void> {
     await eventually(
       `all replicas of ${topic} are in sync`,
       async () => {
@@ -106,7 +106,11 @@ export class DirectoryCluster {
   }
 
   /** Waits until the directory assignments in the metadata match the replicas on disk. */
-  async untilAssignmentsMatch(topic: string, ids: readonly number[], from = ids[0] as number): Promise<void> {
+  async waitUntilAssignmentsMatch(
+    topic: string,
+    ids: readonly number[],
+    from = ids[0] as number,
+  ): Promise<void> {
     for (const id of ids)
       await eventually(
         `the directory assignments of node ${id} match its disk`,

@@ -33,7 +33,7 @@ export async function leaderOf(cluster: NodeCluster): Promise<ClusterNode> {
 }
 
 /** Waits until the nodes are registered as brokers or controllers and replicate the metadata log. */
-export async function untilRegistered(cli: Cli, ids: readonly number[]): Promise<void> {
+export async function waitUntilRegistered(cli: Cli, ids: readonly number[]): Promise<void> {
   await eventually(
     `nodes ${ids.join(', ')} are registered`,
     async () => {
@@ -77,8 +77,8 @@ async function replaceLeader(cluster: NodeCluster, program: NodeProgram): Promis
   const leader = await leaderOf(cluster);
   const controllers = cluster.nodes.filter(({ spec }) => spec.controllerPort !== null);
   const candidates = controllers.filter((node) => node.program === program).map(({ id }) => id);
-  const voters = controllers.filter((node) => node !== leader && !candidates.includes(node.id));
-  await Promise.all(voters.map(({ process }) => process.kill()));
+  const otherVoters = controllers.filter((node) => node !== leader && !candidates.includes(node.id));
+  await Promise.all(otherVoters.map(({ process }) => process.kill()));
   await eventually(
     `the ${program.name} controllers have caught up`,
     async () => {
@@ -88,8 +88,8 @@ async function replaceLeader(cluster: NodeCluster, program: NodeProgram): Promis
     WAIT,
   );
   await leader.process.kill();
-  for (const node of voters) node.configure(SLOW_ELECTION);
-  await cluster.start(voters.map(({ id }) => id));
+  for (const node of otherVoters) node.configure(SLOW_ELECTION);
+  await cluster.start(otherVoters.map(({ id }) => id));
   await leaderOf(cluster);
   await leader.process.start();
 }

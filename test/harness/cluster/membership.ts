@@ -13,7 +13,7 @@ const WAIT = { timeoutMs: 30_000, intervalMs: 50 };
  * before it is unfenced and before the others learn about it, so creating a replicated topic earlier can
  * fail.
  */
-export async function untilBrokersVisible(brokers: readonly ClusterNode[]): Promise<void> {
+export async function waitUntilBrokersVisible(brokers: readonly ClusterNode[]): Promise<void> {
   const { ports, close } = realPorts();
   const listedBrokers = async ({ spec }: ClusterNode): Promise<number[]> => {
     const client = new TestClient(ports.network, { host: spec.host, port: spec.port ?? 0 });

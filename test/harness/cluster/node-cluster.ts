@@ -5,7 +5,7 @@ import { Random } from '../../../src/base/random.ts';
 import { randomUuid } from '../../../src/base/uuid.ts';
 import { freePort, temporaryDirectory } from '../temporary.ts';
 import { ClusterNode, type NodeSpec, type Roles } from './cluster-node.ts';
-import { untilBrokersVisible } from './membership.ts';
+import { waitUntilBrokersVisible } from './membership.ts';
 import type { FormatOptions, NodeProgram } from './node-program.ts';
 
 /** How the voters of the metadata quorum are defined. */
@@ -152,7 +152,7 @@ export class NodeCluster {
   async start(ids: readonly number[] = this.nodes.map(({ id }) => id)): Promise<void> {
     const outcomes = await Promise.allSettled(ids.map((id) => this.node(id).process.start()));
     for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
-    await untilBrokersVisible(ids.map((id) => this.node(id)).filter(({ spec }) => spec.port !== null));
+    await waitUntilBrokersVisible(ids.map((id) => this.node(id)).filter(({ spec }) => spec.port !== null));
   }
 
   /** Kills all running nodes. */

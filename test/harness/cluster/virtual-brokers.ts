@@ -99,7 +99,7 @@ export class VirtualBrokers {
   }
 
   /** Runs the cluster until `condition` holds; fails if that takes more than `limitMs` of virtual time. */
-  async until(description: string, condition: () => boolean, limitMs = 60_000): Promise<void> {
+  async waitUntil(description: string, condition: () => boolean, limitMs = 60_000): Promise<void> {
     assert.ok(
       await this.clock.driveUntilTrue(condition, limitMs),
       `timed out after ${limitMs} ms waiting until ${description}`,

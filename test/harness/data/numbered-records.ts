@@ -5,7 +5,7 @@ export const NUMBERED_RECORD_BYTES = 1_024;
 const DIGITS = 12;
 
 /** Source of the filler text. It has no newlines, because the console tools treat each line as a record. */
-const FILLER = makeFiller(8_192);
+const FILLER = createFiller(8_192);
 
 /**
  * Returns a new buffer with the value of record `number`: twelve digits, a space and filler text. The filler
@@ -102,7 +102,7 @@ function writeNumberedValue(target: Buffer, start: number, number: number): void
   FILLER.copy(target, start + DIGITS + 1, from, from + fillerBytes);
 }
 
-function makeFiller(lengthBytes: number): Buffer {
+function createFiller(lengthBytes: number): Buffer {
   const alphabet = 'abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789+/';
   const out = Buffer.alloc(lengthBytes);
   // xorshift32 with a fixed seed, so that every process generates the same text.

@@ -29,7 +29,7 @@ const DIGITS = 12;
 const PREFIX_BYTES = DIGITS + 1;
 /** A prime length, so that data displaced by a block size does not match the pattern. */
 const PATTERN_BYTES = 8_191;
-const PATTERN = makePattern();
+const PATTERN = createPattern();
 
 /**
  * Returns a new buffer with the value of record `number`: twelve digits, a space and text without newlines.
@@ -72,7 +72,7 @@ function mix32(number: number): number {
   return (hash ^ (hash >>> 16)) >>> 0;
 }
 
-function makePattern(): Buffer {
+function createPattern(): Buffer {
   const alphabet = 'abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789+/';
   const out = Buffer.alloc(PATTERN_BYTES);
   for (let i = 0; i < PATTERN_BYTES; i++) out[i] = alphabet.charCodeAt(mix32(i) & 63);

@@ -129,7 +129,7 @@ async function withProducers(
   );
   const written: WrittenRecord[] = [];
   const write: Write = async (sender, committed) => {
-    const records = makeRecords(topic, written.length, committed);
+    const records = createRecords(topic, written.length, committed);
     const messages = records.map(({ key, value, header, timestampMs }) => ({
       partition: 0,
       key,
@@ -149,7 +149,7 @@ async function withProducers(
   return written;
 }
 
-function makeRecords(topic: string, from: number, committed: boolean): WrittenRecord[] {
+function createRecords(topic: string, from: number, committed: boolean): WrittenRecord[] {
   return Array.from({ length: RECORDS_PER_BATCH }, (_, i) => {
     const number = from + i;
     const noise = createHash('sha512').update(`${topic} ${number}`).digest('hex');

@@ -195,14 +195,14 @@ export class FaultFixture {
     return this.broker.lines.filter(isEvent(event));
   }
 
-  async restart(): Promise<void> {
+  async killAndRestart(): Promise<void> {
     await this.broker.kill();
     this.#client = null;
     await this.broker.start();
   }
 
   /** Waits until the partition accepts writes. */
-  async untilWritable(partition: number): Promise<void> {
+  async waitUntilWritable(partition: number): Promise<void> {
     await eventually(
       `partition ${partition} accepts writes again`,
       async () => (await this.produce(partition, 'again')).errorCode === ErrorCode.NONE,

@@ -321,15 +321,15 @@ export class MockBroker {
       return { ...topic, partitions: [{ ...diverging, records: Buffer.alloc(0) }] };
     }
     const view = new BatchView();
-    const found = batches
+    const fetchedBatches = batches
       .filter((batch) => view.at(batch, 0).endOffset > fetchOffset)
       .slice(0, MAX_FETCH_BATCHES);
     const code = fetchOffset > endOffset ? ErrorCode.OFFSET_OUT_OF_RANGE : errorCode;
     // An incremental response omits partitions that have nothing to report.
-    if (incremental && code === 0 && found.length === 0) return null;
+    if (incremental && code === 0 && fetchedBatches.length === 0) return null;
     // Truncate the last batch, as a size-limited response may.
-    const truncatedBytes = found.length > 1 ? 10 : 0;
-    const records = Buffer.concat(found);
+    const truncatedBytes = fetchedBatches.length > 1 ? 10 : 0;
+    const records = Buffer.concat(fetchedBatches);
     return {
       ...topic,
       partitions: [

@@ -29,7 +29,7 @@ export type AuthMethod = (typeof AUTH_METHODS)[number];
 
 /** Connection details and credentials for a client. */
 export interface AuthOptions {
-  readonly kind: AuthMethod;
+  readonly method: AuthMethod;
   readonly bootstrap: string;
   /** CA certificate file, or null without TLS. */
   readonly caFile: string | null;
@@ -38,7 +38,7 @@ export interface AuthOptions {
   /** Password, delegation token HMAC or OAUTHBEARER scope. Empty for a client certificate. */
   readonly password: string;
   /** PEM file with the client's key and certificate, if any. */
-  readonly identity: string | null;
+  readonly clientPemFile: string | null;
 }
 
 export interface AuthClient {
@@ -52,13 +52,13 @@ export interface AuthClient {
 
 const TIMEOUT_MS = 30_000;
 const RUN_OPTIONS = { timeoutMs: TIMEOUT_MS };
-const WITHOUT_TOKENS = AUTH_METHODS.filter((kind) => kind !== 'delegation token');
+const WITHOUT_DELEGATION_TOKEN = AUTH_METHODS.filter((method) => method !== 'delegation token');
 /** Delegation tokens authenticate with SCRAM. */
 const TOKEN_MECHANISM = 'SCRAM-SHA-512';
 
-function mechanismOf({ kind }: AuthOptions): string | null {
-  if (kind === 'client certificate') return null;
-  return kind === 'delegation token' ? TOKEN_MECHANISM : kind;
+function mechanismOf({ method }: AuthOptions): string | null {
+  if (method === 'client certificate') return null;
+  return method === 'delegation token' ? TOKEN_MECHANISM : method;
 }
 
 function linesOf(output: string): string[] {
@@ -87,18 +87,20 @@ function messagesIn(error: unknown): string[] {
 }
 
 function librdkafkaProperties(auth: AuthOptions): Record<string, string> {
-  const { caFile, bootstrap, identity, kind, user, password } = auth;
+  const { caFile, bootstrap, clientPemFile, method, user, password } = auth;
   const mechanism = mechanismOf(auth);
   const protocol = `${mechanism === null ? '' : 'sasl_'}${caFile === null ? 'plaintext' : 'ssl'}`;
   const properties: Record<string, string> = {
     'bootstrap.servers': bootstrap,
     'security.protocol': protocol,
     ...(caFile === null ? {} : { 'ssl.ca.location': caFile }),
-    ...(identity === null ? {} : { 'ssl.certificate.location': identity, 'ssl.key.location': identity }),
+    ...(clientPemFile === null
+      ? {}
+      : { 'ssl.certificate.location': clientPemFile, 'ssl.key.location': clientPemFile }),
   };
   if (mechanism === null) return properties;
   const credentials =
-    kind === 'OAUTHBEARER'
+    method === 'OAUTHBEARER'
       ? {
           'enable.sasl.oauthbearer.unsecure.jwt': 'true',
           'sasl.oauthbearer.config': `principal=${user} scope=${password}`,
@@ -117,7 +119,7 @@ export async function kcatClient(program: string): Promise<AuthClient> {
     Object.entries(librdkafkaProperties(auth)).flatMap(([name, value]) => ['-X', `${name}=${value}`]);
   return {
     name: 'kcat',
-    methods: WITHOUT_TOKENS.filter((kind) => hasScram || !kind.startsWith('SCRAM')),
+    methods: WITHOUT_DELEGATION_TOKEN.filter((method) => hasScram || !method.startsWith('SCRAM')),
     async roundTrip(auth, topic, lines) {
       const options = { ...RUN_OPTIONS, input: `${lines.join('\n')}\n` };
       await run(program, [...flags(auth), '-P', '-t', topic], options);
@@ -147,7 +149,7 @@ export function confluentClient(): AuthClient | null {
     topic,
     JSON.stringify(librdkafkaProperties(auth)),
   ];
-  return programClient('confluent-kafka', WITHOUT_TOKENS, (auth, topic) => [
+  return programClient('confluent-kafka', WITHOUT_DELEGATION_TOKEN, (auth, topic) => [
     python,
     ...args(topic ?? '', auth),
   ]);
@@ -156,12 +158,14 @@ export function confluentClient(): AuthClient | null {
 /** Apache Kafka's console tools, each run in a separate JVM. */
 export function javaClient(tools: KafkaTools, directory: string): AuthClient {
   const config = (auth: AuthOptions): string => {
-    const { caFile, identity } = auth;
+    const { caFile, clientPemFile } = auth;
     const mechanism = mechanismOf(auth);
     const properties = {
       'security.protocol': `${mechanism === null ? '' : 'SASL_'}${caFile === null ? 'PLAINTEXT' : 'SSL'}`,
       ...(caFile === null ? {} : { 'ssl.truststore.type': 'PEM', 'ssl.truststore.location': caFile }),
-      ...(identity === null ? {} : { 'ssl.keystore.type': 'PEM', 'ssl.keystore.location': identity }),
+      ...(clientPemFile === null
+        ? {}
+        : { 'ssl.keystore.type': 'PEM', 'ssl.keystore.location': clientPemFile }),
       ...(mechanism === null ? {} : { 'sasl.mechanism': mechanism, 'sasl.jaas.config': jaasOf(auth) }),
     };
     const path = join(directory, 'java.properties');
@@ -196,12 +200,12 @@ export function javaClient(tools: KafkaTools, directory: string): AuthClient {
   };
 }
 
-function jaasOf({ kind, user, password }: AuthOptions): string {
+function jaasOf({ method, user, password }: AuthOptions): string {
   const security = 'org.apache.kafka.common.security';
-  if (kind === 'OAUTHBEARER')
+  if (method === 'OAUTHBEARER')
     return `${security}.oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub="${user}" unsecuredLoginStringClaim_scope="${password}";`;
-  const module = kind === 'PLAIN' ? 'plain.PlainLoginModule' : 'scram.ScramLoginModule';
-  const token = kind === 'delegation token' ? ' tokenauth="true"' : '';
+  const module = method === 'PLAIN' ? 'plain.PlainLoginModule' : 'scram.ScramLoginModule';
+  const token = method === 'delegation token' ? ' tokenauth="true"' : '';
   return `${security}.${module} required username="${user}" password="${password}"${token};`;
 }
 
@@ -214,16 +218,16 @@ function bearerToken({ user, password }: AuthOptions): string {
 }
 
 /** Returns Node's TLS options, which both Node clients accept. */
-function nodeTls({ caFile, identity }: AuthOptions) {
+function nodeTls({ caFile, clientPemFile }: AuthOptions) {
   if (caFile === null) return null;
-  const pem = identity === null ? undefined : readFileSync(identity);
+  const pem = clientPemFile === null ? undefined : readFileSync(clientPemFile);
   return { ca: readFileSync(caFile), ...(pem === undefined ? {} : { key: pem, cert: pem }) };
 }
 
 /** kafkajs, in this process. */
 export const KAFKAJS: AuthClient = {
   name: 'kafkajs',
-  methods: WITHOUT_TOKENS,
+  methods: WITHOUT_DELEGATION_TOKEN,
   async roundTrip(auth, topic, lines) {
     const kafka = kafkajsOf(auth);
     const producer = kafka.producer();
@@ -260,7 +264,7 @@ function kafkajsOf(auth: AuthOptions): Kafka {
   const mechanism = mechanismOf(auth)?.toLowerCase();
   const ssl = nodeTls(auth);
   const credentials =
-    auth.kind === 'OAUTHBEARER'
+    auth.method === 'OAUTHBEARER'
       ? { oauthBearerProvider: async () => ({ value: bearerToken(auth) }) }
       : { username, password };
   return new Kafka({
@@ -275,7 +279,7 @@ function kafkajsOf(auth: AuthOptions): Kafka {
 /** `@platformatic/kafka`, in this process. */
 export const PLATFORMATIC: AuthClient = {
   name: '@platformatic/kafka',
-  methods: WITHOUT_TOKENS,
+  methods: WITHOUT_DELEGATION_TOKEN,
   async roundTrip(auth, topic, lines) {
     const producer = new Producer(platformaticOptions(auth));
     const messages = lines.map((line) => ({ topic, value: Buffer.from(line) }));
@@ -329,10 +333,10 @@ export async function franzGoClient(allowBuild: boolean): Promise<AuthClient | s
       topic,
       mechanism: mechanismOf(auth) ?? '',
       user: auth.user,
-      password: auth.kind === 'OAUTHBEARER' ? bearerToken(auth) : auth.password,
-      token: String(auth.kind === 'delegation token'),
+      password: auth.method === 'OAUTHBEARER' ? bearerToken(auth) : auth.password,
+      token: String(auth.method === 'delegation token'),
       'ca-file': auth.caFile ?? '',
-      identity: auth.identity ?? '',
+      identity: auth.clientPemFile ?? '',
     };
     return Object.entries(options).map(([name, value]) => `-${name}=${value}`);
   };

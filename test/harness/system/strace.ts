@@ -39,7 +39,7 @@ export async function attachStrace(
 /** Totals for one system call over a trace. */
 export interface CallTotals {
   /** Number of successful calls. */
-  calls: number;
+  succeeded: number;
   /** Sum of the return values, which is the byte count for read and send calls. */
   bytes: number;
   /** Number of failed calls, including `EAGAIN`. */
@@ -95,10 +95,10 @@ export function parseTrace(trace: string): Map<string, CallTotals> {
     const name = match[1] as string;
     const result = Number(match[2]);
     let total = totals.get(name);
-    if (total === undefined) totals.set(name, (total = { calls: 0, bytes: 0, failed: 0 }));
+    if (total === undefined) totals.set(name, (total = { succeeded: 0, bytes: 0, failed: 0 }));
     if (result < 0) total.failed++;
     else {
-      total.calls++;
+      total.succeeded++;
       total.bytes += result;
     }
   }

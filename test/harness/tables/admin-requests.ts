@@ -182,7 +182,7 @@ export function batch(index: number, count: number): Fields {
 }
 
 /** A sessionless Fetch. */
-export function fetch(topics: readonly Fields[]): Step {
+export function fetchRequest(topics: readonly Fields[]): Step {
   const session = { sessionId: 0, sessionEpoch: -1, forgottenTopicsData: [], rackId: '' };
   return [
     FETCH,

@@ -2,7 +2,7 @@
 import { errorName } from '../../../src/base/errors.ts';
 import { METADATA } from '../../../src/client/apis.ts';
 import { type Step, type AdminCase, NO_ID } from './admin-requests.ts';
-import { untilApplied } from '../brokers/applied-metadata.ts';
+import { waitUntilApplied } from '../brokers/applied-metadata.ts';
 import type { RawConnection } from '../clients/raw-connection.ts';
 import type { AnyCall, Fields } from './table-member.ts';
 
@@ -37,14 +37,14 @@ export async function runAdminCase(context: AdminCaseContext, adminCase: AdminCa
     responses.push(response);
     // The next step must see a successful change, which Kafka applies asynchronously.
     if (i + 1 < steps.length && isMutating(step) && response.includes('"NONE"'))
-      await untilApplied(context.port);
+      await waitUntilApplied(context.port);
   }
   return responses;
 }
 
 /** Returns the normalized metadata of the case's topics after the broker has applied all changes. */
-export async function remainingTopics(context: AdminCaseContext): Promise<string> {
-  await untilApplied(context.port);
+export async function describeRemainingTopics(context: AdminCaseContext): Promise<string> {
+  await waitUntilApplied(context.port);
   const names = ['-a', '-b', '-ax', '-ay'].map((suffix) => `${context.prefix}${suffix}`);
   const topics = names.map((name) => ({ name, topicId: NO_ID }));
   return await normalizedResponse(context, [METADATA, 12, { topics, allowAutoTopicCreation: false }]);

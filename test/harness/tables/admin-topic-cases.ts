@@ -17,7 +17,7 @@ import {
   describe,
   produce,
   batch,
-  fetch,
+  fetchRequest,
   fetchPartition,
   listOffsetsPartition,
   epochPartition,
@@ -320,9 +320,9 @@ export const TOPIC_CASES: Readonly<Record<string, AdminCase>> = {
   ],
   'Fetch: one partition twice': ({ a, idOf }) => [
     produce([{ name: a, partitionData: [batch(0, 3)] }]),
-    fetch([{ topicId: idOf(a), partitions: [fetchPartition(0, 0), fetchPartition(0, 99)] }]),
-    fetch([{ topicId: idOf(a), partitions: [fetchPartition(0, 99), fetchPartition(0, 0)] }]),
-    fetch([
+    fetchRequest([{ topicId: idOf(a), partitions: [fetchPartition(0, 0), fetchPartition(0, 99)] }]),
+    fetchRequest([{ topicId: idOf(a), partitions: [fetchPartition(0, 99), fetchPartition(0, 0)] }]),
+    fetchRequest([
       { topicId: idOf(a), partitions: [fetchPartition(0, 99)] },
       { topicId: idOf(a), partitions: [fetchPartition(0, 0)] },
     ]),

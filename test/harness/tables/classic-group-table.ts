@@ -95,11 +95,11 @@ class ClassicTableGroup extends TableGroup<TableMember> {
   async #addMember(name: string, instanceId: string | null = null): Promise<void> {
     const existing = [...this.members.values()].filter(({ memberId }) => memberId !== '');
     const newMemberJoin = this.#join(await this.member(name, instanceId));
-    if (existing.length > 0) await this.#untilState('PreparingRebalance');
+    if (existing.length > 0) await this.#waitForState('PreparingRebalance');
     await Promise.all([newMemberJoin, ...existing.map((member) => this.#join(member))]);
   }
 
-  async #untilState(state: string): Promise<void> {
+  async #waitForState(state: string): Promise<void> {
     const isInState = async (): Promise<boolean> => (await this.describe()).state === state;
     await eventually(`${this.groupId} is ${state}`, isInState, { timeoutMs: 20_000, intervalMs: 20 });
   }
@@ -145,7 +145,7 @@ class ClassicTableGroup extends TableGroup<TableMember> {
     else {
       // The JoinGroup stays pending for the rest of the case.
       response.catch(() => undefined);
-      await this.#untilState('PreparingRebalance');
+      await this.#waitForState('PreparingRebalance');
     }
   }
 

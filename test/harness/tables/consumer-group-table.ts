@@ -138,7 +138,7 @@ class ConsumerTableGroup extends TableGroup<ConsumerMember> {
     await this.#heartbeat(member, this.joinBody(name));
   }
 
-  async #untilStable(): Promise<void> {
+  async #waitUntilStable(): Promise<void> {
     for (let round = 0; round < MAX_ROUNDS; round++) {
       for (const member of this.members.values()) {
         if (member.epoch > 0)
@@ -171,7 +171,7 @@ class ConsumerTableGroup extends TableGroup<ConsumerMember> {
     }
     await this.#join('B');
     await this.#join('S', 's');
-    await this.#untilStable();
+    await this.#waitUntilStable();
     if (state === 'Reconciling') await this.#join('N');
     if (state === 'away') {
       await (await this.member('S')).request(

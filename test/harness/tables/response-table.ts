@@ -23,7 +23,7 @@ export interface ResponseTable {
   /** Single-partition topics assigned to a second broker, which is killed before the cases run. */
   readonly leaderless?: readonly string[];
   /** Resolves when the coordinator under test is ready. */
-  untilReady(port: number): Promise<void>;
+  waitUntilReady(port: number): Promise<void>;
   readonly states: readonly string[];
   readonly requests: readonly string[];
   entry(
@@ -113,7 +113,7 @@ async function runCases(broker: BrokerProcess, table: ResponseTable): Promise<Ma
     for (const { error } of await admin.createTopics(topics)) assert.equal(error, null);
     const described = await admin.describeTopics(Object.keys(table.topics));
     const topicIds = new Map(described.map(({ name, topicId }) => [name, topicId]));
-    await table.untilReady(broker.port);
+    await table.waitUntilReady(broker.port);
     const cases = table.states.flatMap((state) => table.requests.map((request) => ({ state, request })));
     const entries = new Map<string, string>();
     const worker = async (): Promise<void> => {

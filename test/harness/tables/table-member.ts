@@ -166,7 +166,7 @@ function replacer(key: string, value: unknown): unknown {
 }
 
 /** Resolves when the broker's group coordinator is ready. */
-export async function untilGroupCoordinatorReady(port: number): Promise<void> {
+export async function waitForGroupCoordinator(port: number): Promise<void> {
   const member = new TableMember('first', null, await RawConnection.open(port));
   const isReady = async (): Promise<boolean> => {
     const key = { keyType: 0, coordinatorKeys: ['first'] };

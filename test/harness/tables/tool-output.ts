@@ -1,7 +1,7 @@
 /** Captures and normalizes the output of Apache Kafka's tools so that two clusters can be compared. */
 import assert from 'node:assert/strict';
 import type { KafkaTools } from '../brokers/kafka-tools.ts';
-import { untilHolds } from '../wait.ts';
+import { retryUntilPasses } from '../wait.ts';
 
 const TOOL_TIMEOUT_MS = 60_000;
 
@@ -108,7 +108,7 @@ export async function toolOutputOfBoth(
     outputs = await runOnBoth();
     assert.equal(outputs[0], outputs[1]);
   };
-  await untilHolds(assertEqual).catch(() => undefined);
+  await retryUntilPasses(assertEqual).catch(() => undefined);
   return outputs;
 }
 

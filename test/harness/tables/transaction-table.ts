@@ -90,7 +90,7 @@ class TableProducer {
   readonly #member: TableMember;
   producerId = UNKNOWN_PRODUCER_ID;
   producerEpoch = 0;
-  readonly #written = new Set<string>();
+  readonly #writtenTopics = new Set<string>();
   /** Whether the transaction includes the leaderless topic and therefore never completes. */
   #neverCompletes = false;
 
@@ -120,7 +120,7 @@ class TableProducer {
 
   writeBody(topic: string, fields: Fields = {}): Fields {
     const { transactionalId, producerId, producerEpoch } = this.identity(fields);
-    const baseSequence = this.#written.has(topic) ? 1 : 0;
+    const baseSequence = this.#writtenTopics.has(topic) ? 1 : 0;
     const producer = { producerId, producerEpoch, baseSequence } as Record<string, number>;
     const records = batchOf(['x'], { ...producer, transactional: true }, Date.now());
     const partitionData = [{ index: 0, records }];
@@ -142,13 +142,13 @@ class TableProducer {
       );
     } else if (step === 'write') {
       await this.#retryUntilSuccess(PRODUCE, 12, () => this.writeBody('begun'));
-      this.#written.add('begun');
+      this.#writtenTopics.add('begun');
     } else {
       const isCommitted = step.startsWith('commit');
       const version = step.endsWith('v5') ? 5 : PROTOCOL_V1.endTxn;
       await this.#retryUntilSuccess(END_TXN, version, () => this.identity({ committed: isCommitted }));
       // The epoch bump resets the sequence numbers.
-      if (version === 5) this.#written.clear();
+      if (version === 5) this.#writtenTopics.clear();
       // Wait for the markers to be written.
       await this.describe();
     }
@@ -372,7 +372,7 @@ function replacer(key: string, value: unknown, producerId: number): unknown {
 }
 
 /** Resolves when the transaction and group coordinators are ready. */
-export async function untilCoordinatorsReady(port: number): Promise<void> {
+export async function waitForCoordinators(port: number): Promise<void> {
   const producer = new TableProducer('first', await RawConnection.open(port));
   const isFound = async (): Promise<boolean> => {
     const responses = await Promise.all(

@@ -9,7 +9,7 @@ import { produceTransactionsCases } from '../../cli/cases/produce-transactions-c
 import { recordsCases } from '../../cli/cases/records-cases.ts';
 import { topicsCases } from '../../cli/cases/topics-cases.ts';
 import { trimCases } from '../../cli/cases/trim-cases.ts';
-import { untilApplied } from '../../harness/brokers/applied-metadata.ts';
+import { waitUntilApplied } from '../../harness/brokers/applied-metadata.ts';
 import { Cli } from '../../harness/clients/cli.ts';
 import { prepareKafka } from '../../harness/brokers/kafka-broker.ts';
 import { KafkaTools } from '../../harness/brokers/kafka-tools.ts';
@@ -33,7 +33,7 @@ class KafkaCli extends Cli {
 
   override async call(args: readonly string[], options: Partial<RunOptions> = {}): Promise<RunResult> {
     const result = await super.call(args, options);
-    if (MUTATING_SUBCOMMANDS.has(args[1] ?? '')) await untilApplied(this.#port);
+    if (MUTATING_SUBCOMMANDS.has(args[1] ?? '')) await waitUntilApplied(this.#port);
     return result;
   }
 }

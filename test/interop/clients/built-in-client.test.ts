@@ -9,7 +9,7 @@ import { OffsetSpec } from '../../../src/client/list-offsets.ts';
 import { Producer } from '../../../src/client/producer/producer.ts';
 import type { CompressionCodec } from '../../../src/io/compute.ts';
 import type { RecordView } from '../../../src/records/reader.ts';
-import { untilApplied } from '../../harness/brokers/applied-metadata.ts';
+import { waitUntilApplied } from '../../harness/brokers/applied-metadata.ts';
 import { toolOrSkip } from '../../harness/environment.ts';
 import { prepareKafka } from '../../harness/brokers/kafka-broker.ts';
 import { KafkaTools } from '../../harness/brokers/kafka-tools.ts';
@@ -82,7 +82,7 @@ async function checkTopics({ admin, port }: Fixture): Promise<void> {
   ]);
   assert.equal(created?.error, null);
   assert.equal(rejected?.error?.errorCode, ErrorCode.INVALID_TOPIC_EXCEPTION);
-  await untilApplied(port);
+  await waitUntilApplied(port);
   const [duplicate] = await admin.createTopics([{ name: 'created' }]);
   assert.equal(duplicate?.error?.errorCode, ErrorCode.TOPIC_ALREADY_EXISTS);
   const [topic, absent] = await admin.describeTopics(['created', 'absent']);

@@ -38,8 +38,8 @@ const TOPIC_CONFIGS: Readonly<Record<string, Readonly<Record<string, string>>>> 
 };
 
 interface CodecTopic extends NumberedTopic {
-  readonly sent: CodecName;
-  readonly stored: string;
+  readonly producerCodec: CodecName;
+  readonly compressionType: string;
 }
 
 test("batches from third-party clients in every codec are stored in the topic's codec and can be consumed", async (t) => {
@@ -49,14 +49,18 @@ test("batches from third-party clients in every codec are stored in the topic's 
   const file = join(workDirectory, 'numbered');
   writeFileSync(file, Array.from({ length: COUNT }, (_, i) => `${line(i)}\n`).join(''));
   const written: CodecTopic[] = [];
-  const codecTopic = (producerName: string, sent: CodecName, stored: string): CodecTopic => ({
+  const codecTopic = (
+    producerName: string,
+    producerCodec: CodecName,
+    compressionType: string,
+  ): CodecTopic => ({
     bootstrap,
     count: COUNT,
     file,
     workDirectory,
-    sent,
-    stored,
-    topic: `${producerName}-${sent}-as-${stored}`,
+    producerCodec,
+    compressionType,
+    topic: `${producerName}-${producerCodec}-as-${compressionType}`,
   });
   const { ports, close } = realPorts();
   t.after(close);
@@ -64,10 +68,10 @@ test("batches from third-party clients in every codec are stored in the topic's 
   t.after(() => admin.close());
   const createTopics = async (topics: readonly CodecTopic[]): Promise<void> => {
     const created = await admin.createTopics(
-      topics.map(({ topic, stored }) => ({
+      topics.map(({ topic, compressionType }) => ({
         name: topic,
         numPartitions: 1,
-        configs: { 'compression.type': stored, ...TOPIC_CONFIGS[stored] },
+        configs: { 'compression.type': compressionType, ...TOPIC_CONFIGS[compressionType] },
       })),
     );
     for (const { error } of created) assert.equal(error, null);
@@ -82,7 +86,7 @@ test("batches from third-party clients in every codec are stored in the topic's 
     );
     await createTopics(topics);
     for (const topic of topics) {
-      await produceWithKcat(kcat, topic, topic.sent === 'none' ? [] : ['-z', topic.sent]);
+      await produceWithKcat(kcat, topic, topic.producerCodec === 'none' ? [] : ['-z', topic.producerCodec]);
       assert.equal(await readWithKcat(kcat, topic), null, topic.topic);
     }
   });
@@ -98,7 +102,7 @@ test("batches from third-party clients in every codec are stored in the topic's 
     ]);
     await createTopics(topics);
     for (const topic of topics) {
-      await produceWithConsoleProducer(tools, topic, ['--compression-codec', topic.sent]);
+      await produceWithConsoleProducer(tools, topic, ['--compression-codec', topic.producerCodec]);
       const kcat = toolOrSkip(step, 'kcat');
       if (kcat !== null) assert.equal(await readWithKcat(kcat, topic), null, topic.topic);
     }
@@ -106,7 +110,7 @@ test("batches from third-party clients in every codec are stored in the topic's 
 
   await t.test('the console consumer reads what kcat wrote', async () => {
     for (const topic of written.filter(
-      ({ topic: name, sent }) => name.startsWith('kcat-') && sent === 'gzip',
+      ({ topic: name, producerCodec }) => name.startsWith('kcat-') && producerCodec === 'gzip',
     ))
       assert.equal(await readWithConsoleConsumer(tools, topic), null, topic.topic);
   });
@@ -127,11 +131,16 @@ test("batches from third-party clients in every codec are stored in the topic's 
     assert.equal(stderr.trim(), '');
     assert.doesNotMatch(stdout, /isvalid: false/);
     const sections = stdout.split(/^Dumping /m);
-    for (const { topic, sent, stored } of written) {
+    for (const { topic, producerCodec, compressionType } of written) {
       const dumped = sections.filter((section) => section.includes(`/${topic}-0/`)).join('');
       assert.equal(dumped.match(/^\| offset: /gm)?.length, COUNT, topic);
       const codecs = new Set([...dumped.matchAll(/compresscodec: (\w+)/g)].map(([, codec]) => codec));
-      const expected = stored === 'producer' ? sent : stored === 'uncompressed' ? 'none' : stored;
+      const expected =
+        compressionType === 'producer'
+          ? producerCodec
+          : compressionType === 'uncompressed'
+            ? 'none'
+            : compressionType;
       // librdkafka infers LZ4 support from FindCoordinator and sends uncompressed batches if that API is not
       // advertised.
       if (topic === 'kcat-lz4-as-producer' && codecs.has('none')) continue;

@@ -86,10 +86,10 @@ function alwaysAvailable(produce: (topic: NumberedTopic) => Promise<void>): Writ
   };
 }
 
-function withKcat(extra: readonly string[]): Writer['produce'] {
+function withKcat(extraArgs: readonly string[]): Writer['produce'] {
   return async (t, topic) => {
     const kcat = toolOrSkip(t, 'kcat');
-    if (kcat !== null) await produceWithKcat(kcat, topic, extra);
+    if (kcat !== null) await produceWithKcat(kcat, topic, extraArgs);
     return kcat !== null;
   };
 }

@@ -17,7 +17,7 @@ import { reservePorts } from '../../harness/system/port-reservation.ts';
 import { run } from '../../harness/run.ts';
 import { temporaryDirectory } from '../../harness/temporary.ts';
 import { kafkajs, KAFKAJS_RETRY } from '../../harness/clients/transactional-clients.ts';
-import { eventually, untilHolds } from '../../harness/wait.ts';
+import { eventually, retryUntilPasses } from '../../harness/wait.ts';
 
 const RUN_OPTIONS = { timeoutMs: 30_000 };
 const PARTITIONS = [0, 1, 2];
@@ -133,7 +133,7 @@ async function checkKafkajs(t: TestContext, { id, port, address }: Node): Promis
 async function waitForTopicDeletion(nodes: readonly Node[], prefix: string): Promise<void> {
   const request = { topics: null, allowAutoTopicCreation: false };
   for (const { port } of nodes)
-    await untilHolds(async () => {
+    await retryUntilPasses(async () => {
       const { topics } = await withClient(port, (client) => client.call(Metadata, 9, request));
       assert.deepEqual(
         topics.filter(({ name }) => name?.startsWith(prefix)),

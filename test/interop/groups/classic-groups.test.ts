@@ -29,7 +29,7 @@ async function waitFor(probe: () => boolean | Promise<boolean>, timeoutMs: numbe
 }
 
 /** Starts a kafkajs group member that adds every consumed value to `seen`. */
-async function kafkajsMember(
+async function startKafkajsMember(
   bootstrap: string,
   groupId: string,
   seen: Set<string>,
@@ -57,8 +57,8 @@ test('kafkajs consumers share a group, rebalance when one leaves and resume afte
   const { bootstrap } = target.process;
   await createFilledTopic(bootstrap, 't', 100);
   const seen = new Set<string>();
-  const first = await kafkajsMember(bootstrap, 'g', seen, 'first');
-  const second = await kafkajsMember(bootstrap, 'g', seen, 'second');
+  const first = await startKafkajsMember(bootstrap, 'g', seen, 'first');
+  const second = await startKafkajsMember(bootstrap, 'g', seen, 'second');
   await waitFor(() => seen.size === 100, TOOL_TIMEOUT_MS);
   const admin = kafkajsClient(bootstrap, 'admin').admin();
   await admin.connect();
@@ -87,7 +87,7 @@ test('a @platformatic/kafka consumer resumes from offsets committed by kafkajs',
   const { bootstrap } = target.process;
   await createFilledTopic(bootstrap, 't', 40);
   const seen = new Set<string>();
-  const kafkajs = await kafkajsMember(bootstrap, 'g', seen, 'kafkajs');
+  const kafkajs = await startKafkajsMember(bootstrap, 'g', seen, 'kafkajs');
   await waitFor(
     async () => seen.size === 40 && (await committedOffsetSum(bootstrap)) === 40,
     TOOL_TIMEOUT_MS,

@@ -17,7 +17,7 @@ const STEP_TIMEOUT_MS = 60_000;
 const SESSION_TIMEOUT_MS = 6000;
 
 /** Starts a kcat group member that runs until it is stopped. */
-function kcatMember(t: TestContext, kcat: string, bootstrap: string): MemberProcess {
+function startKcatMember(t: TestContext, kcat: string, bootstrap: string): MemberProcess {
   const properties = [
     'auto.offset.reset=earliest',
     'auto.commit.interval.ms=100',
@@ -39,37 +39,37 @@ test('every record is consumed and committed while kcat members join, leave, pau
     topic: 't',
     partitions: PARTITIONS,
   });
-  const members = [0, 1, 2].map(() => kcatMember(t, kcat, bootstrap));
+  const members = [0, 1, 2].map(() => startKcatMember(t, kcat, bootstrap));
   const [first, second, third] = members;
   assert.ok(first !== undefined && second !== undefined && third !== undefined);
   const consumedValues = () => members.flatMap((member) => member.numbers());
 
-  await monitor.untilStable(3, STEP_TIMEOUT_MS);
+  await monitor.waitUntilStable(3, STEP_TIMEOUT_MS);
   await monitor.write(120);
-  await monitor.untilAllRead(consumedValues, STEP_TIMEOUT_MS);
+  await monitor.waitUntilAllRead(consumedValues, STEP_TIMEOUT_MS);
 
   await t.test('a member leaves gracefully', async () => {
     await first.terminate('SIGINT');
-    await monitor.untilStable(2, STEP_TIMEOUT_MS);
+    await monitor.waitUntilStable(2, STEP_TIMEOUT_MS);
     await monitor.write(120);
-    await monitor.untilAllRead(consumedValues, STEP_TIMEOUT_MS);
+    await monitor.waitUntilAllRead(consumedValues, STEP_TIMEOUT_MS);
   });
   await t.test('a member pauses past its session timeout and rejoins', async () => {
     second.signal('SIGSTOP');
-    await monitor.untilStable(1, STEP_TIMEOUT_MS);
+    await monitor.waitUntilStable(1, STEP_TIMEOUT_MS);
     await monitor.write(120);
-    await monitor.untilAllRead(consumedValues, STEP_TIMEOUT_MS);
+    await monitor.waitUntilAllRead(consumedValues, STEP_TIMEOUT_MS);
     second.signal('SIGCONT');
-    await monitor.untilStable(2, STEP_TIMEOUT_MS);
+    await monitor.waitUntilStable(2, STEP_TIMEOUT_MS);
   });
   await t.test('a member is killed while another joins', async () => {
     third.signal('SIGKILL');
-    members.push(kcatMember(t, kcat, bootstrap));
+    members.push(startKcatMember(t, kcat, bootstrap));
     await monitor.write(120);
-    await monitor.untilStable(2, STEP_TIMEOUT_MS);
-    await monitor.untilAllRead(consumedValues, STEP_TIMEOUT_MS);
+    await monitor.waitUntilStable(2, STEP_TIMEOUT_MS);
+    await monitor.waitUntilAllRead(consumedValues, STEP_TIMEOUT_MS);
   });
-  await monitor.untilAllCommitted(STEP_TIMEOUT_MS);
+  await monitor.waitUntilAllCommitted(STEP_TIMEOUT_MS);
 });
 
 /** kafkajs has no built-in range assignor. */
@@ -136,12 +136,12 @@ test('kafkajs, kcat, Java and odradek consumers share one group as they join and
       return Promise.resolve();
     },
   });
-  await monitor.untilStable(1, STEP_TIMEOUT_MS);
-  const processMembers = [kcatMember(t, kcat, bootstrap)];
+  await monitor.waitUntilStable(1, STEP_TIMEOUT_MS);
+  const processMembers = [startKcatMember(t, kcat, bootstrap)];
   const consumedValues = () => [...seen, ...processMembers.flatMap((member) => member.numbers())];
-  await monitor.untilStable(2, STEP_TIMEOUT_MS);
+  await monitor.waitUntilStable(2, STEP_TIMEOUT_MS);
   await monitor.write(120);
-  await monitor.untilAllRead(consumedValues, STEP_TIMEOUT_MS);
+  await monitor.waitUntilAllRead(consumedValues, STEP_TIMEOUT_MS);
 
   const java = new MemberProcess(
     t,
@@ -149,30 +149,30 @@ test('kafkajs, kcat, Java and odradek consumers share one group as they join and
     tools.javaArguments(CONSOLE_CONSUMER, consoleArguments(bootstrap)),
   );
   processMembers.push(java);
-  await monitor.untilStable(3, STEP_TIMEOUT_MS);
+  await monitor.waitUntilStable(3, STEP_TIMEOUT_MS);
   const odradek = MemberProcess.odradek(t, bootstrap, ['consume', 't', '-g', 'g', '--follow']);
   processMembers.push(odradek);
-  await monitor.untilStable(4, STEP_TIMEOUT_MS);
+  await monitor.waitUntilStable(4, STEP_TIMEOUT_MS);
   await monitor.write(120);
-  await monitor.untilAllRead(consumedValues, STEP_TIMEOUT_MS);
+  await monitor.waitUntilAllRead(consumedValues, STEP_TIMEOUT_MS);
   for (const member of processMembers)
     assert.ok(member.numbers().length > 0, 'every client must have consumed some records');
 
   await kafkajs.disconnect();
-  await monitor.untilStable(3, STEP_TIMEOUT_MS);
+  await monitor.waitUntilStable(3, STEP_TIMEOUT_MS);
   await monitor.write(120);
   // On a signal, kcat commits its current record without printing it, so stop it only after everything is
   // consumed.
-  await monitor.untilAllRead(consumedValues, STEP_TIMEOUT_MS);
+  await monitor.waitUntilAllRead(consumedValues, STEP_TIMEOUT_MS);
   await processMembers[0]?.terminate('SIGINT');
-  await monitor.untilStable(2, STEP_TIMEOUT_MS);
+  await monitor.waitUntilStable(2, STEP_TIMEOUT_MS);
   await java.terminate('SIGTERM');
-  await monitor.untilStable(1, STEP_TIMEOUT_MS);
+  await monitor.waitUntilStable(1, STEP_TIMEOUT_MS);
   await monitor.write(120);
-  await monitor.untilAllRead(consumedValues, STEP_TIMEOUT_MS);
+  await monitor.waitUntilAllRead(consumedValues, STEP_TIMEOUT_MS);
   await odradek.terminate('SIGTERM');
-  await monitor.untilStable(0, STEP_TIMEOUT_MS);
-  await monitor.untilAllCommitted(STEP_TIMEOUT_MS);
+  await monitor.waitUntilStable(0, STEP_TIMEOUT_MS);
+  await monitor.waitUntilAllCommitted(STEP_TIMEOUT_MS);
 });
 
 const CONSOLE_CONSUMER = 'org.apache.kafka.tools.consumer.ConsoleConsumer';

@@ -15,11 +15,11 @@ import {
   consumerTableEntry,
 } from '../../harness/tables/consumer-group-table.ts';
 import { type ResponseTable, compareTable } from '../../harness/tables/response-table.ts';
-import { untilGroupCoordinatorReady } from '../../harness/tables/table-member.ts';
+import { waitForGroupCoordinator } from '../../harness/tables/table-member.ts';
 
 const CLASSIC: ResponseTable = {
   settings: TABLE_SETTINGS,
-  untilReady: untilGroupCoordinatorReady,
+  waitUntilReady: waitForGroupCoordinator,
   topics: Object.fromEntries(TABLE_TOPICS.map((name) => [name, 2])),
   states: TABLE_STATES,
   requests: Object.keys(TABLE_PROBES),
@@ -33,7 +33,7 @@ const EMPTY_GROUP_DROPPED =
 
 const CONSUMER: ResponseTable = {
   settings: TABLE_SETTINGS,
-  untilReady: untilGroupCoordinatorReady,
+  waitUntilReady: waitForGroupCoordinator,
   topics: CONSUMER_TABLE_TOPICS,
   states: CONSUMER_TABLE_STATES,
   requests: Object.keys(CONSUMER_TABLE_PROBES),

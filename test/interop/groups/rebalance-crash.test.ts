@@ -24,12 +24,12 @@ test('a broker crash during a rebalance loses no committed offsets and the group
   const startMember = () => MemberProcess.odradek(t, broker.bootstrap, args);
   const members = [startMember(), startMember()];
   const consumedValues = () => members.flatMap((member) => member.numbers());
-  await monitor.untilStable(members.length, STEP_TIMEOUT_MS);
+  await monitor.waitUntilStable(members.length, STEP_TIMEOUT_MS);
 
   for (let round = 0; round < ROUNDS; round++) {
     await monitor.write(60);
-    await monitor.untilAllRead(consumedValues, STEP_TIMEOUT_MS);
-    await monitor.untilAllCommitted(STEP_TIMEOUT_MS);
+    await monitor.waitUntilAllRead(consumedValues, STEP_TIMEOUT_MS);
+    await monitor.waitUntilAllCommitted(STEP_TIMEOUT_MS);
     await monitor.write(60);
     // A paused member cannot rejoin, which keeps open the rebalance that the new member triggers.
     const paused = members[round % members.length];
@@ -52,7 +52,7 @@ test('a broker crash during a rebalance loses no committed offsets and the group
         `partition ${partition} lost committed offset ${offset}`,
       );
     const startedMs = performance.now();
-    await monitor.untilStable(members.length, STEP_TIMEOUT_MS);
+    await monitor.waitUntilStable(members.length, STEP_TIMEOUT_MS);
     const elapsedMs = performance.now() - startedMs;
     assert.ok(elapsedMs < SESSION_TIMEOUT_MS, `the group took ${elapsedMs} ms to stabilize`);
     assert.ok(
@@ -60,6 +60,6 @@ test('a broker crash during a rebalance loses no committed offsets and the group
       'every member must still be running',
     );
   }
-  await monitor.untilAllRead(consumedValues, STEP_TIMEOUT_MS);
-  await monitor.untilAllCommitted(STEP_TIMEOUT_MS);
+  await monitor.waitUntilAllRead(consumedValues, STEP_TIMEOUT_MS);
+  await monitor.waitUntilAllCommitted(STEP_TIMEOUT_MS);
 });

@@ -42,7 +42,7 @@ const TOOLS = {
 } as const;
 
 /** Builds a reassignment plan for the topic `moved`. */
-function moves(...replicas: readonly number[][]): unknown {
+function reassignmentPlan(...replicas: readonly number[][]): unknown {
   const partitions = replicas.map((to, partition) => ({ topic: 'moved', partition, replicas: to }));
   return { version: 1, partitions };
 }
@@ -50,10 +50,10 @@ function moves(...replicas: readonly number[][]): unknown {
 /** Contents of the JSON files passed to the tools. */
 const FILES = {
   ELECTED: { partitions: [0, 2].map((partition) => ({ topic: 'placed', partition })) },
-  MOVED: moves([3, 2], [2]),
+  MOVED: reassignmentPlan([3, 2], [2]),
   /** Targets broker 3, which is down when this plan is executed. */
-  STUCK: moves([1, 3], [2]),
-  INVALID: moves([1, 9], [1, 1], [1]),
+  STUCK: reassignmentPlan([1, 3], [2]),
+  INVALID: reassignmentPlan([1, 9], [1, 1], [1]),
 } as const;
 
 const CREATE_STEPS: readonly Step[] = [

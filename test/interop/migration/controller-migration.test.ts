@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { Cli } from '../../harness/clients/cli.ts';
-import { leaderOf, untilRegistered } from '../../harness/cluster/elections.ts';
+import { leaderOf, waitUntilRegistered } from '../../harness/cluster/elections.ts';
 import { NodeCluster } from '../../harness/cluster/node-cluster.ts';
 import { kafkaProgram, ODRADEK_NODE } from '../../harness/cluster/node-program.ts';
 import { KafkaTools } from '../../harness/brokers/kafka-tools.ts';
-import { eventually, untilHolds } from '../../harness/wait.ts';
+import { eventually, retryUntilPasses } from '../../harness/wait.ts';
 
 test('the controller quorum of a running cluster migrates from Apache Kafka to Odradek and back', async (t) => {
   const tools = await KafkaTools.orSkip(t);
@@ -22,11 +22,11 @@ test('the controller quorum of a running cluster migrates from Apache Kafka to O
   });
   const cli = new Cli(cluster.bootstrap);
   await cli.text(['topics', 'create', 'on-kafka', '-p', '3', '-c', 'retention.ms=123456']);
-  await untilRegistered(cli, [1, 2, 3, 4]);
+  await waitUntilRegistered(cli, [1, 2, 3, 4]);
   await migrateToOdradek(t, cluster, cli);
   await migrateToKafka(t, cluster, cli);
   const topics = ['on-kafka 3 123456', 'on-kafka-again 1 ', 'on-odradek 2 '];
-  await untilHolds(async () => assert.deepEqual(await topicsOf(cli), topics));
+  await retryUntilPasses(async () => assert.deepEqual(await topicsOf(cli), topics));
 });
 
 async function migrateToOdradek(t: TestContext, cluster: NodeCluster, cli: Cli): Promise<void> {
@@ -34,7 +34,7 @@ async function migrateToOdradek(t: TestContext, cluster: NodeCluster, cli: Cli):
   assert.deepEqual(await votersAfter(cli, 'add-controller', '2', '3'), [1, 2, 3]);
   assert.deepEqual(await votersAfter(cli, 'remove-controller', '1'), [2, 3]);
   await cluster.node(1).process.stop();
-  await untilHolds(async () => assert.equal((await leaderOf(cluster)).program, ODRADEK_NODE));
+  await retryUntilPasses(async () => assert.equal((await leaderOf(cluster)).program, ODRADEK_NODE));
   await cli.text(['topics', 'create', 'on-odradek', '-p', '2']);
 }
 
@@ -54,7 +54,7 @@ async function migrateToKafka(t: TestContext, cluster: NodeCluster, cli: Cli): P
     { timeoutMs: 20_000, intervalMs: 500 },
   );
   assert.deepEqual(await votersAfter(cli, 'remove-controller', '2', '3'), [1]);
-  await untilHolds(async () => assert.equal((await leaderOf(cluster)).id, node.id));
+  await retryUntilPasses(async () => assert.equal((await leaderOf(cluster)).id, node.id));
   await cli.text(['topics', 'create', 'on-kafka-again']);
 }
 

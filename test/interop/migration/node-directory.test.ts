@@ -13,7 +13,7 @@ import {
 } from '../../../src/protocol/messages/init-producer-id.ts';
 import type { TestClient } from '../../broker/helpers/test-client.ts';
 import { BrokerProcess } from '../../harness/brokers/broker-process.ts';
-import { untilApplied } from '../../harness/brokers/applied-metadata.ts';
+import { waitUntilApplied } from '../../harness/brokers/applied-metadata.ts';
 import { registerAndUnregisterBroker } from '../../harness/brokers/unregistered-broker.ts';
 import { type KafkaBroker, prepareKafka } from '../../harness/brokers/kafka-broker.ts';
 import { KafkaTools } from '../../harness/brokers/kafka-tools.ts';
@@ -35,7 +35,7 @@ import {
 } from '../../harness/clients/numbered-clients.ts';
 import { ODRADEK_PROGRAM } from '../../harness/brokers/odradek-broker.ts';
 import { freePort, temporaryDirectory } from '../../harness/temporary.ts';
-import { eventually, untilHolds } from '../../harness/wait.ts';
+import { eventually, retryUntilPasses } from '../../harness/wait.ts';
 
 const METADATA_LOG = '__cluster_metadata-0';
 const TOOL_TIMEOUT_MS = 120_000;
@@ -104,7 +104,7 @@ const RECORD_TYPES = [
   'USER_SCRAM_CREDENTIAL',
 ];
 
-interface Nodes {
+interface Fixture {
   readonly tools: KafkaTools;
   readonly kafka: KafkaBroker;
   readonly odradek: BrokerProcess;
@@ -112,8 +112,8 @@ interface Nodes {
 }
 
 /** Each phase depends on the previous one, so they are not subtests and the first failure ends the test. */
-async function switchBackAndForth(t: TestContext, nodes: Nodes): Promise<void> {
-  const { tools, kafka, odradek, saslPort } = nodes;
+async function switchBackAndForth(t: TestContext, fixture: Fixture): Promise<void> {
+  const { tools, kafka, odradek, saslPort } = fixture;
   const { port } = kafka.process;
 
   t.diagnostic('Kafka writes records and every type of metadata');
@@ -123,7 +123,7 @@ async function switchBackAndForth(t: TestContext, nodes: Nodes): Promise<void> {
   await registerAndUnregisterBroker(kafka);
   await withClient(port, allocateProducerId);
   await produceWithBuiltInClient(numberedTopic(kafka.process, 'spool'));
-  await untilApplied(port);
+  await waitUntilApplied(port);
   const fromKafka = await withClient(port, describeTopics);
   const security = await withClient(saslPort, describeSecurity, true);
   await stopCleanly(kafka.process);
@@ -138,7 +138,7 @@ async function switchBackAndForth(t: TestContext, nodes: Nodes): Promise<void> {
 
   t.diagnostic('Odradek serves the same topics, configs and records, then modifies them');
   await odradek.start();
-  await untilHolds(async () => assert.deepEqual(await withClient(port, describeTopics), fromKafka));
+  await retryUntilPasses(async () => assert.deepEqual(await withClient(port, describeTopics), fromKafka));
   assert.equal(await readWithBuiltInClient(numberedTopic(odradek, 'spool')), null);
   await withClient(port, async (client) => {
     for (let i = 0; i < 30; i++) await createTopics(client, [`added-${i}`], { 'segment.bytes': '1048576' });
@@ -154,21 +154,21 @@ async function switchBackAndForth(t: TestContext, nodes: Nodes): Promise<void> {
 
   t.diagnostic("Kafka restarts with Odradek's changes");
   await kafka.process.start();
-  await untilHolds(async () => assert.deepEqual(await withClient(port, describeTopics), fromOdradek));
-  await untilHolds(async () =>
+  await retryUntilPasses(async () => assert.deepEqual(await withClient(port, describeTopics), fromOdradek));
+  await retryUntilPasses(async () =>
     assert.deepEqual(await withClient(saslPort, describeSecurity, true), security),
   );
   for (const topic of ['spool', 'added-10']) {
     assert.equal(await readWithBuiltInClient(numberedTopic(kafka.process, topic)), null, topic);
   }
   await withClient(port, (client) => createTopics(client, ['late']));
-  await untilApplied(port);
+  await waitUntilApplied(port);
   const beforeKill = await withClient(port, describeTopics);
   await kafka.process.kill();
 
   t.diagnostic('Odradek starts after Kafka is killed');
   await odradek.start();
-  await untilHolds(async () => assert.deepEqual(await withClient(port, describeTopics), beforeKill));
+  await retryUntilPasses(async () => assert.deepEqual(await withClient(port, describeTopics), beforeKill));
   assert.equal(await readWithBuiltInClient(numberedTopic(odradek, 'spool')), null);
   await stopCleanly(odradek);
 }

@@ -8,7 +8,7 @@ import { NodeCluster } from '../../harness/cluster/node-cluster.ts';
 import { kafkaProgram, ODRADEK_NODE } from '../../harness/cluster/node-program.ts';
 import { KafkaTools } from '../../harness/brokers/kafka-tools.ts';
 import { KAFKAJS_RETRY, sendOffsets } from '../../harness/clients/transactional-clients.ts';
-import { eventually, untilHolds } from '../../harness/wait.ts';
+import { eventually, retryUntilPasses } from '../../harness/wait.ts';
 
 const SETTINGS = { 'transaction.abort.timed.out.transaction.cleanup.interval.ms': '500' };
 const WAIT = { timeoutMs: 40_000, intervalMs: 200 };
@@ -123,5 +123,5 @@ async function verifyRecovery(
   assert.doesNotMatch(await states(), /Ongoing/);
   // The offset becomes visible only after a separate transaction marker reaches the group coordinator.
   const offset = new RegExp(` orders +0 +${expected.offset} `);
-  await untilHolds(async () => assert.match(await cli.text(['groups', 'describe', 'billing']), offset));
+  await retryUntilPasses(async () => assert.match(await cli.text(['groups', 'describe', 'billing']), offset));
 }

@@ -71,7 +71,7 @@ test("Odradek and Kafka serve each other's partition directories after clean shu
   await odradek.process.stop();
   copyPartitions(kafka, odradek, topics.keys(), 'clean');
   await odradek.process.start();
-  await expectAll(readers, odradek, ISOLATIONS);
+  await verifyAll(readers, odradek, ISOLATIONS);
   await writeAll(odradek, topics, (target) => writePlain(target, EXTRA_BATCHES));
 
   t.diagnostic("Kafka serves and appends to Odradek's logs after a clean shutdown");
@@ -79,7 +79,7 @@ test("Odradek and Kafka serve each other's partition directories after clean shu
   await dumpAll(tools, odradek, topics);
   copyPartitions(odradek, kafka, topics.keys(), 'clean');
   await kafka.process.start();
-  await expectAll(readers, kafka, ['read_committed']);
+  await verifyAll(readers, kafka, ['read_committed']);
   await writeAll(kafka, topics, (target) => writeTopic(target, EXTRA_ROUNDS));
 
   t.diagnostic("Odradek serves and appends to Kafka's logs after a crash with an open transaction");
@@ -87,14 +87,14 @@ test("Odradek and Kafka serve each other's partition directories after clean shu
   const open = await writeOpenTransaction(target, () => kafka.process.kill());
   copyPartitions(kafka, odradek, [...topics.keys(), OPEN_TXN_TOPIC], 'killed');
   await odradek.process.start();
-  await expectAll({ ...readers, topics: new Map([...topics, [OPEN_TXN_TOPIC, open]]) }, odradek, ISOLATIONS);
+  await verifyAll({ ...readers, topics: new Map([...topics, [OPEN_TXN_TOPIC, open]]) }, odradek, ISOLATIONS);
   await writeAll(odradek, topics, (to) => writePlain(to, EXTRA_BATCHES));
 
   t.diagnostic("Kafka serves Odradek's logs after a crash");
   await odradek.process.kill();
   copyPartitions(odradek, kafka, topics.keys(), 'killed');
   await kafka.process.start();
-  await expectAll(readers, kafka, ['read_committed']);
+  await verifyAll(readers, kafka, ['read_committed']);
   await kafka.process.stop();
   await dumpAll(tools, kafka, topics);
 });
@@ -146,7 +146,7 @@ interface Readers {
   readonly topics: Topics;
 }
 
-async function expectAll(
+async function verifyAll(
   { t, tools, workDirectory, topics }: Readers,
   node: Node,
   isolations: readonly Isolation[],

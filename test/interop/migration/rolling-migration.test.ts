@@ -20,7 +20,7 @@ import { Migration } from '../../migration/migration.ts';
 /** Test options for the long cases, which run only in the cluster suite. */
 const CLUSTER_SUITE_ONLY = { skip: TARGET_NODES === 1 };
 /** Client pace for the short case, reduced to keep it fast. */
-const SHORT_PACE = 0.3;
+const SHORT_RATE_MULTIPLIER = 0.3;
 const HEAP_MEGABYTES = 400;
 const REASSIGN_TIMEOUT_MS = 120_000;
 const NEWEST_FEATURES = [
@@ -41,7 +41,7 @@ async function kafkaOrSkip(t: TestContext, release?: string): Promise<NodeProgra
 test('a rolling migration from Apache Kafka to Odradek and back keeps clients working', async (t) => {
   const kafka = await kafkaOrSkip(t);
   if (kafka === null) return;
-  const migration = await Migration.start(t, { program: kafka, pace: SHORT_PACE });
+  const migration = await Migration.start(t, { program: kafka, rateMultiplier: SHORT_RATE_MULTIPLIER });
   for (const program of [ODRADEK_NODE, kafka]) await migration.replaceAll(program);
   await migration.finish();
 });
@@ -50,8 +50,8 @@ test('a rolling migration survives node crashes and a feature upgrade', CLUSTER_
   const kafka = await kafkaOrSkip(t, '3.9');
   if (kafka === null) return;
   const migration = await Migration.start(t, { program: kafka, clients: await thirdPartyClients() });
-  const { cluster } = migration.arena;
-  const killBoth = async (): Promise<void> => {
+  const { cluster } = migration.testbed;
+  const killOneOfEach = async (): Promise<void> => {
     const [first, second, last] = cluster.nodes.map(({ program }) => program);
     // Act only when exactly two of the three nodes have been replaced, then kill one node of each
     // implementation.
@@ -59,11 +59,11 @@ test('a rolling migration survives node crashes and a feature upgrade', CLUSTER_
     await migration.kill(1);
     await migration.kill(3);
   };
-  await migration.replaceAll(ODRADEK_NODE, killBoth);
+  await migration.replaceAll(ODRADEK_NODE, killOneOfEach);
   await new Cli(cluster.bootstrap).text(['cluster', 'upgrade', ...NEWEST_FEATURES]);
-  await migration.untilClientsProgress();
+  await migration.waitForClientProgress();
   migration.logProgress('upgraded the features');
-  await migration.replaceAll(kafka, killBoth);
+  await migration.replaceAll(kafka, killOneOfEach);
   await migration.finish();
 });
 
@@ -73,8 +73,8 @@ test(
   async (t) => {
     const kafka = await kafkaOrSkip(t);
     if (kafka === null) return;
-    const migration = await Migration.start(t, { program: kafka, successor: ODRADEK_NODE });
-    const { cluster } = migration.arena;
+    const migration = await Migration.start(t, { program: kafka, spareProgram: ODRADEK_NODE });
+    const { cluster } = migration.testbed;
     const cli = new Cli(cluster.bootstrap);
     await cli.text(['cluster', 'add-controller', '2', '3']);
     await cluster.start(ODRADEK_IDS.map(Number));
@@ -89,8 +89,8 @@ test(
       await cluster.node(Number(id)).process.stop();
       await cli.text(['cluster', 'unregister', id]);
     }
-    await migration.untilClientsProgress();
-    const brokers = await migration.arena.withAdmin(describeBrokers);
+    await migration.waitForClientProgress();
+    const brokers = await migration.testbed.withAdmin(describeBrokers);
     assert.deepEqual(
       brokers.map(({ nodeId }) => String(nodeId)),
       ODRADEK_IDS,

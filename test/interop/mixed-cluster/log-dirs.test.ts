@@ -35,7 +35,7 @@ test("Apache Kafka's controller moves leadership off a failed directory after re
   await cluster.nodes.format();
   await cluster.nodes.start();
   await cluster.cli(2).text(['topics', 'create', 'orders', '-p', String(PARTITIONS), '-r', '2']);
-  await cluster.untilAssignmentsMatch('orders', BROKERS);
+  await cluster.waitUntilAssignmentsMatch('orders', BROKERS);
   const { bootstrap } = cluster.nodes;
   const load = new AcknowledgedLoad({ bootstrap, topic: 'orders', partitions: PARTITIONS });
   t.after(() => load.close());
@@ -72,7 +72,7 @@ test("Apache Kafka's controller moves leadership off a failed directory after re
   await cluster.nodes.node(2).process.kill();
   await cluster.nodes.format([2]);
   await cluster.nodes.start([2]);
-  await cluster.untilAllInSync('orders');
-  await cluster.untilAssignmentsMatch('orders', BROKERS);
+  await cluster.waitUntilAllInSync('orders');
+  await cluster.waitUntilAssignmentsMatch('orders', BROKERS);
   t.diagnostic(`${await load.finish()} records`);
 });

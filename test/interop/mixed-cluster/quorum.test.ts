@@ -12,7 +12,7 @@ import { elect, leaderOf } from '../../harness/cluster/elections.ts';
 import { NodeCluster } from '../../harness/cluster/node-cluster.ts';
 import { kafkaProgram, type NodeProgram, ODRADEK_NODE } from '../../harness/cluster/node-program.ts';
 import { KafkaTools } from '../../harness/brokers/kafka-tools.ts';
-import { eventually, untilHolds } from '../../harness/wait.ts';
+import { eventually, retryUntilPasses } from '../../harness/wait.ts';
 
 const LATE_CONTROLLER_ID = 3;
 /** Width of the offset in segment and snapshot file names. */
@@ -114,7 +114,7 @@ async function checkEachLeader(
       { timeoutMs: 10_000 },
     );
   }
-  await untilHolds(async () => {
+  await retryUntilPasses(async () => {
     const { nodes } = (await first.json(['cluster'])) as { nodes: { nodeId: number; state: string }[] };
     const brokers = nodes.filter(({ nodeId }) => nodeId > LATE_CONTROLLER_ID);
     assert.deepEqual(

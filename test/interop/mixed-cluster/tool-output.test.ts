@@ -4,12 +4,12 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { controllerCli } from '../../harness/clients/cli.ts';
-import { elect, untilRegistered } from '../../harness/cluster/elections.ts';
+import { elect, waitUntilRegistered } from '../../harness/cluster/elections.ts';
 import { NodeCluster } from '../../harness/cluster/node-cluster.ts';
 import { kafkaProgram, ODRADEK_NODE } from '../../harness/cluster/node-program.ts';
 import { KafkaTools } from '../../harness/brokers/kafka-tools.ts';
 import { temporaryDirectory } from '../../harness/temporary.ts';
-import { untilHolds } from '../../harness/wait.ts';
+import { retryUntilPasses } from '../../harness/wait.ts';
 
 const QUORUM = 'org.apache.kafka.tools.MetadataQuorumCommand';
 const FEATURES = 'org.apache.kafka.tools.FeatureCommand';
@@ -57,12 +57,12 @@ test('tools print the same output for Odradek and Apache Kafka nodes in a mixed 
 
   const cli = controllerCli(cluster.bootstrapControllers);
   await elect(cluster, ODRADEK_NODE);
-  await untilRegistered(cli, [1, 2, 3]);
+  await waitUntilRegistered(cli, [1, 2, 3]);
   const expectedOutputs = new Map<string, string>();
   for (const invocation of [...LOCAL_COMMANDS, ...LEADER_COMMANDS])
     for (const addresses of [controllers, brokers]) {
       // Retry, because metadata reaches the nodes at different times.
-      await untilHolds(async () => {
+      await retryUntilPasses(async () => {
         const [odradekOutput = '', kafkaOutput] = await Promise.all(
           addresses.map((address) => runTool(invocation, address)),
         );
@@ -77,9 +77,9 @@ test('tools print the same output for Odradek and Apache Kafka nodes in a mixed 
   assert.match(expectedOutputs.get('list-endpoints ADDRESS') ?? '', /^5 .* unfenced broker $/m);
 
   await elect(cluster, kafka);
-  await untilRegistered(cli, [1, 2, 3]);
+  await waitUntilRegistered(cli, [1, 2, 3]);
   for (const invocation of LEADER_COMMANDS) {
-    await untilHolds(async () => {
+    await retryUntilPasses(async () => {
       const addresses = [controllers[0] ?? '', brokers[0] ?? ''];
       const outputs = await Promise.all(addresses.map((address) => runTool(invocation, address)));
       for (const output of outputs)

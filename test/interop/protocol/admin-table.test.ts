@@ -7,7 +7,7 @@ import { Admin } from '../../../src/client/admin/admin.ts';
 import { CLUSTER_CASES } from '../../harness/tables/admin-broker-cases.ts';
 import { CONFIG_CASES } from '../../harness/tables/admin-config-cases.ts';
 import type { AdminCase } from '../../harness/tables/admin-requests.ts';
-import { runAdminCase, remainingTopics } from '../../harness/tables/admin-table.ts';
+import { runAdminCase, describeRemainingTopics } from '../../harness/tables/admin-table.ts';
 import { TOPIC_CASES } from '../../harness/tables/admin-topic-cases.ts';
 import type { BrokerProcess } from '../../harness/brokers/broker-process.ts';
 import { prepareKafka } from '../../harness/brokers/kafka-broker.ts';
@@ -15,7 +15,7 @@ import { KafkaTools } from '../../harness/brokers/kafka-tools.ts';
 import { prepareOdradek } from '../../harness/brokers/odradek-broker.ts';
 import { realPorts } from '../../harness/clients/real-ports.ts';
 import { RawConnection } from '../../harness/clients/raw-connection.ts';
-import { untilGroupCoordinatorReady } from '../../harness/tables/table-member.ts';
+import { waitForGroupCoordinator } from '../../harness/tables/table-member.ts';
 import { temporaryDirectory } from '../../harness/temporary.ts';
 
 /** Maximum number of independent cases that run concurrently. */
@@ -65,13 +65,13 @@ test('Odradek responds to admin requests the same way as Apache Kafka', async (t
         name,
         number: i + 1,
         response,
-        ours: actual.get(name)?.[i],
+        actualResponse: actual.get(name)?.[i],
       })),
     )
-    .filter(({ response, ours }) => response !== ours)
+    .filter(({ response, actualResponse }) => response !== actualResponse)
     .map(
-      ({ name, number, response, ours }) =>
-        `${name}, ${number}\n    Kafka   ${response}\n    Odradek ${ours}`,
+      ({ name, number, response, actualResponse }) =>
+        `${name}, ${number}\n    Kafka   ${response}\n    Odradek ${actualResponse}`,
     );
   assert.deepEqual(unexpected, [], unexpected.join('\n'));
   const names = new Set(mismatches.map(([name]) => name));
@@ -91,7 +91,7 @@ async function collectResponses(broker: BrokerProcess, logDirectory: string): Pr
     const topics = names.map((name) => ({ name, numPartitions: 2, replicationFactor: 1 }));
     for (const { error } of await admin.createTopics(topics)) assert.equal(error, null);
     // The offsets topic is created last, so once it has a leader the other topics do too.
-    await untilGroupCoordinatorReady(broker.port);
+    await waitForGroupCoordinator(broker.port);
     const described = await admin.describeTopics(names);
     const topicIds = new Map(described.map(({ name, topicId }) => [name, topicId]));
     const run = async (name: string, adminCase: AdminCase, prefix: string): Promise<void> => {
@@ -103,7 +103,7 @@ async function collectResponses(broker: BrokerProcess, logDirectory: string): Pr
     };
     const recordRemainingTopics = async (name: string, prefix: string): Promise<void> => {
       const connection = await RawConnection.open(broker.port);
-      const remaining = await remainingTopics({
+      const remaining = await describeRemainingTopics({
         connection,
         port: broker.port,
         prefix,

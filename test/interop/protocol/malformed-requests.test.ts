@@ -70,7 +70,7 @@ test('a malformed frame closes only the connection that sent it', async (t) => {
     await t.test(name, async () => {
       const connection = await RawConnection.open(target.process.port);
       connection.write(bytes);
-      assert.ok(await connection.waitClosed(RESPONSE_TIMEOUT_MS), 'the connection must be closed');
+      assert.ok(await connection.waitForClose(RESPONSE_TIMEOUT_MS), 'the connection must be closed');
       await assertUnaffected();
     });
   }
@@ -176,7 +176,7 @@ async function sendCorruptRequests(target: Target): Promise<void> {
           corrupted[random.between(8, corrupted.length - 1)] = random.below(256);
         const connection = await RawConnection.open(target.process.port);
         connection.write(corrupted);
-        await Promise.race([connection.readFrame(300).catch(() => null), connection.waitClosed(300)]);
+        await Promise.race([connection.readFrame(300).catch(() => null), connection.waitForClose(300)]);
         connection.close();
       }),
     );

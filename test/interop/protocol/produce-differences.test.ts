@@ -88,13 +88,15 @@ test('Odradek responds to valid and invalid batches the same way as Apache Kafka
   const unexpected: string[] = [];
   const used = new Set<string>();
   for (const [name, outcome] of expected) {
-    const ours = actual.get(name);
+    const actualOutcome = actual.get(name);
     const deviation = Object.keys(DEVIATIONS).find((prefix) => name.split(' | ')[1]?.startsWith(prefix));
-    const matches = JSON.stringify(outcome) === JSON.stringify(ours);
+    const matches = JSON.stringify(outcome) === JSON.stringify(actualOutcome);
     if (matches) matchCount++;
     else if (deviation !== undefined) used.add(deviation);
     else
-      unexpected.push(`${name}\n    Kafka   ${JSON.stringify(outcome)}\n    Odradek ${JSON.stringify(ours)}`);
+      unexpected.push(
+        `${name}\n    Kafka   ${JSON.stringify(outcome)}\n    Odradek ${JSON.stringify(actualOutcome)}`,
+      );
   }
   t.diagnostic(`${matchCount} of ${expected.size} responses match`);
   assert.deepEqual(unexpected, [], unexpected.join('\n'));

@@ -24,7 +24,7 @@ export interface ResourceNames {
 export type AclRequest = readonly [apiKey: number, version: number, body: Fields];
 
 const COMPUTE = new PortableCompute();
-const NO_ID = 'AAAAAAAAAAAAAAAAAAAAAA';
+const ZERO_UUID = 'AAAAAAAAAAAAAAAAAAAAAA';
 const TIMEOUT_MS = 10_000;
 const PRODUCER = { producerId: 4711, producerEpoch: 0 };
 const UNUSED_NODE_ID = 99;
@@ -78,7 +78,7 @@ function describeConfigs(resourceType: number, resourceName: string): AclRequest
   ];
 }
 
-function offsets(topic: Fields): Fields[] {
+function topicsWithOffset(topic: Fields): Fields[] {
   const partitions = [{ partitionIndex: 0, committedOffset: 1, committedMetadata: '' }];
   return [{ ...topic, partitions }];
 }
@@ -124,12 +124,12 @@ const GROUPS = {
   OffsetCommit: ({ group: groupId, topic: name }) => [
     ApiKey.OFFSET_COMMIT,
     9,
-    { groupId, memberId: '', topics: offsets({ name }) },
+    { groupId, memberId: '', topics: topicsWithOffset({ name }) },
   ],
   'OffsetCommit by id': ({ group: groupId, topicId }) => [
     ApiKey.OFFSET_COMMIT,
     10,
-    { groupId, memberId: '', topics: offsets({ topicId }) },
+    { groupId, memberId: '', topics: topicsWithOffset({ topicId }) },
   ],
   OffsetFetch: ({ group: groupId, topic: name }) => [
     ApiKey.OFFSET_FETCH,
@@ -220,7 +220,7 @@ const TRANSACTIONS = {
   TxnOffsetCommit: ({ transaction: transactionalId, group: groupId, topic: name }) => [
     ApiKey.TXN_OFFSET_COMMIT,
     4,
-    { transactionalId, groupId, ...PRODUCER, topics: offsets({ name }) },
+    { transactionalId, groupId, ...PRODUCER, topics: topicsWithOffset({ name }) },
   ],
   EndTxn: ({ transaction: transactionalId }) => [
     ApiKey.END_TXN,
@@ -280,7 +280,7 @@ const TOPICS = {
   DeleteTopics: ({ topic: name }) => [
     ApiKey.DELETE_TOPICS,
     6,
-    { topics: [{ name, topicId: NO_ID }], timeoutMs: TIMEOUT_MS },
+    { topics: [{ name, topicId: ZERO_UUID }], timeoutMs: TIMEOUT_MS },
   ],
   'DeleteTopics by id': ({ topicId }) => [
     ApiKey.DELETE_TOPICS,
@@ -346,11 +346,11 @@ const CLUSTER = {
   RemoveRaftVoter: () => [
     ApiKey.REMOVE_RAFT_VOTER,
     0,
-    { clusterId: 'other', voterId: UNUSED_NODE_ID, voterDirectoryId: NO_ID },
+    { clusterId: 'other', voterId: UNUSED_NODE_ID, voterDirectoryId: ZERO_UUID },
   ],
   AddRaftVoter: () => {
     const listeners = [{ name: 'CONTROLLER', host: '127.0.0.1', port: 1 }];
-    const voter = { voterId: UNUSED_NODE_ID, voterDirectoryId: NO_ID, listeners };
+    const voter = { voterId: UNUSED_NODE_ID, voterDirectoryId: ZERO_UUID, listeners };
     return [ApiKey.ADD_RAFT_VOTER, 0, { clusterId: 'other', timeoutMs: 1_000, ...voter }];
   },
   DescribeClientQuotas: () => [ApiKey.DESCRIBE_CLIENT_QUOTAS, 1, { components: [], strict: false }],

@@ -24,7 +24,7 @@ import { sendRequestFrom } from './acl-client.ts';
 
 /** Client source addresses by permission level. The nodes themselves connect from `allowed`. */
 const CLIENTS = { allowed: '127.0.0.1', describing: '127.0.0.3', denied: '127.0.0.2' } as const;
-const NO_ID = 'AAAAAAAAAAAAAAAAAAAAAA';
+const ZERO_UUID = 'AAAAAAAAAAAAAAAAAAAAAA';
 const WAIT = { timeoutMs: 60_000, intervalMs: 100 };
 
 const SETTINGS = {
@@ -95,12 +95,12 @@ async function collectResponses(
 
     const responses = new Map<string, string>();
     for (const [i, name] of names.entries()) {
-      const makeRequest = ACL_CASES[name] as (typeof ACL_CASES)[string];
+      const createRequest = ACL_CASES[name] as (typeof ACL_CASES)[string];
       // The allowed client goes last because its requests may delete the resources.
       for (const client of ['denied', 'describing', 'allowed'] as const)
         for (const existence of ['missing', 'existing'] as const) {
           const resourceNames = (resources[i] as (typeof resources)[number])[existence];
-          const response = await send(client, makeRequest(resourceNames));
+          const response = await send(client, createRequest(resourceNames));
           responses.set(
             `${name} | ${client} | ${existence}`,
             response === null ? 'closed' : normalizeResponse(response, resourceNames),
@@ -121,7 +121,7 @@ async function supportedCases(send: SendRequest): Promise<string[]> {
     { clientSoftwareName: 'table', clientSoftwareVersion: '1' },
   ]);
   const { apiKeys } = response as { apiKeys: { apiKey: number }[] };
-  const names = { topic: '', topicId: NO_ID, group: '', transaction: '' };
+  const names = { topic: '', topicId: ZERO_UUID, group: '', transaction: '' };
   return Object.entries(ACL_CASES)
     .filter(([, request]) => apiKeys.some(({ apiKey }) => apiKey === request(names)[0]))
     .map(([name]) => name);

@@ -53,7 +53,7 @@ interface AuthBroker {
   /** Returns the broker's log lines. */
   readonly lines: () => readonly string[];
   /** Returns valid or invalid credentials for the user anna. */
-  authOptions(kind: AuthMethod, useTls: boolean, isValid: boolean): AuthOptions;
+  authOptions(method: AuthMethod, useTls: boolean, isValid: boolean): AuthOptions;
 }
 
 async function startBroker(t: TestContext): Promise<AuthBroker> {
@@ -63,53 +63,53 @@ async function startBroker(t: TestContext): Promise<AuthBroker> {
   const odradek = (...args: string[]) => run(process.execPath, [ODRADEK_PROGRAM, ...args], RUN_OPTIONS);
   await odradek('certificates', 'node', 'anna', '--directory', directory);
   await odradek('certificates', 'stranger', '--directory', pathOf('others'));
-  const [plain = 0, secured = 0, mtlsPort = 0] = await reservePorts(3);
-  const addresses = { plain: `${HOST}:${plain}`, secured: `${HOST}:${secured}` };
+  const [saslPlaintext = 0, saslSsl = 0, mtlsPort = 0] = await reservePorts(3);
+  const addresses = { saslPlaintext: `${HOST}:${saslPlaintext}`, saslSsl: `${HOST}:${saslSsl}` };
   const mtlsAddress = `${HOST}:${mtlsPort}`;
-  const module = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
-  const users = `${module} user_${ANNA.user}="${ANNA.password}";`;
-  const tokens = `org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required unsecuredValidatorRequiredScope="${SCOPE}";`;
+  const plainLoginModule = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
+  const plainJaasConfig = `${plainLoginModule} user_${ANNA.user}="${ANNA.password}";`;
+  const oauthJaasConfig = `org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required unsecuredValidatorRequiredScope="${SCOPE}";`;
   const settings = {
-    listeners: `SASL_PLAINTEXT://${addresses.plain},SASL_SSL://${addresses.secured},SSL://${mtlsAddress}`,
+    listeners: `SASL_PLAINTEXT://${addresses.saslPlaintext},SASL_SSL://${addresses.saslSsl},SSL://${mtlsAddress}`,
     'inter.broker.listener.name': 'SSL',
     'ssl.keystore.location': pathOf('node.pem'),
     'ssl.truststore.location': pathOf('ca.crt'),
     'ssl.client.auth': 'required',
     'sasl.enabled.mechanisms': 'PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER',
-    'listener.name.sasl_plaintext.plain.sasl.jaas.config': users,
-    'listener.name.sasl_ssl.plain.sasl.jaas.config': users,
-    'listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config': tokens,
-    'listener.name.sasl_ssl.oauthbearer.sasl.jaas.config': tokens,
+    'listener.name.sasl_plaintext.plain.sasl.jaas.config': plainJaasConfig,
+    'listener.name.sasl_ssl.plain.sasl.jaas.config': plainJaasConfig,
+    'listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config': oauthJaasConfig,
+    'listener.name.sasl_ssl.oauthbearer.sasl.jaas.config': oauthJaasConfig,
     'delegation.token.secret.key': 'token-key',
   };
-  const { process: broker } = await prepareOdradek(pathOf('data'), settings, plain);
+  const { process: broker } = await prepareOdradek(pathOf('data'), settings, saslPlaintext);
   t.after(() => broker.dispose());
   await broker.start();
 
   const config = pathOf('plain.properties');
-  const jaasConfig = `${module} username="${ANNA.user}" password="${ANNA.password}";`;
-  const properties = [`bootstrap.servers=${addresses.plain}`, 'security.protocol=SASL_PLAINTEXT'];
+  const jaasConfig = `${plainLoginModule} username="${ANNA.user}" password="${ANNA.password}";`;
+  const properties = [`bootstrap.servers=${addresses.saslPlaintext}`, 'security.protocol=SASL_PLAINTEXT'];
   writeFileSync(config, [...properties, 'sasl.mechanism=PLAIN', `sasl.jaas.config=${jaasConfig}`].join('\n'));
   writeFileSync(pathOf('password'), ANNA.password);
   const scram = ['--mechanism', 'SCRAM-SHA-256', '--mechanism', 'SCRAM-SHA-512'];
   const file = ['--password-file', pathOf('password'), '--command-config', config];
   await odradek('users', 'add', ANNA.user, ...scram, ...file);
-  const token = await createDelegationToken(addresses.plain, ANNA);
+  const token = await createDelegationToken(addresses.saslPlaintext, ANNA);
   return {
     directory,
     mtlsAddress,
     lines: () => broker.lines,
-    authOptions(kind, useTls, isValid) {
+    authOptions(method, useTls, isValid) {
       const caFile = useTls ? pathOf('ca.crt') : null;
-      if (kind === 'client certificate') {
-        const identity = isValid ? pathOf('anna.pem') : pathOf('others/stranger.pem');
-        return { kind, bootstrap: mtlsAddress, caFile, user: '', password: '', identity };
+      if (method === 'client certificate') {
+        const clientPemFile = isValid ? pathOf('anna.pem') : pathOf('others/stranger.pem');
+        return { method, bootstrap: mtlsAddress, caFile, user: '', password: '', clientPemFile };
       }
-      const validSecret = kind === 'OAUTHBEARER' ? SCOPE : ANNA.password;
+      const validSecret = method === 'OAUTHBEARER' ? SCOPE : ANNA.password;
       const [user, password] =
-        kind === 'delegation token' ? [token.id, token.hmac] : [ANNA.user, validSecret];
-      const bootstrap = useTls ? addresses.secured : addresses.plain;
-      return { kind, bootstrap, caFile, user, password: isValid ? password : 'guess', identity: null };
+        method === 'delegation token' ? [token.id, token.hmac] : [ANNA.user, validSecret];
+      const bootstrap = useTls ? addresses.saslSsl : addresses.saslPlaintext;
+      return { method, bootstrap, caFile, user, password: isValid ? password : 'guess', clientPemFile: null };
     },
   };
 }
@@ -129,9 +129,9 @@ async function clientsFor(t: TestContext, { directory }: AuthBroker): Promise<Au
 }
 
 /** By default Java runs only one case, because it is as slow as all other clients combined. */
-function shouldRun({ name }: AuthClient, kind: AuthMethod, useTls: boolean): boolean {
-  if (kind === 'client certificate' && !useTls) return false;
-  return FULL_MATRIX || name !== 'Java' || (kind === 'SCRAM-SHA-512' && useTls);
+function shouldRun({ name }: AuthClient, method: AuthMethod, useTls: boolean): boolean {
+  if (method === 'client certificate' && !useTls) return false;
+  return FULL_MATRIX || name !== 'Java' || (method === 'SCRAM-SHA-512' && useTls);
 }
 
 test('clients authenticate with every mechanism they support', async (t) => {
@@ -139,15 +139,15 @@ test('clients authenticate with every mechanism they support', async (t) => {
   const clients = await clientsFor(t, node);
   let topics = 0;
   for (const client of clients)
-    for (const kind of client.methods)
+    for (const method of client.methods)
       for (const useTls of [false, true]) {
-        if (!shouldRun(client, kind, useTls)) continue;
-        await t.test(`${client.name} with ${kind}${useTls ? ' over TLS' : ''}`, async () => {
+        if (!shouldRun(client, method, useTls)) continue;
+        await t.test(`${client.name} with ${method}${useTls ? ' over TLS' : ''}`, async () => {
           const topic = `lines-${++topics}`;
-          const read = await client.roundTrip(node.authOptions(kind, useTls, true), topic, LINES);
+          const read = await client.roundTrip(node.authOptions(method, useTls, true), topic, LINES);
           assert.deepEqual(read, LINES);
-          const failure = await client.rejectionMessage(node.authOptions(kind, useTls, false));
-          assert.match(failure, EXPECTED_ERRORS[kind] ?? /authentication|credentials/i);
+          const failure = await client.rejectionMessage(node.authOptions(method, useTls, false));
+          assert.match(failure, EXPECTED_ERRORS[method] ?? /authentication|credentials/i);
         });
       }
 

@@ -52,68 +52,68 @@ const step = <Q, A>(call: Call<Q, A>, request: Q, version = call.maxVersion): St
   request as object,
   version,
 ];
-const token = (text: string) => step(AUTHENTICATE, { authBytes: Buffer.from(text) });
-const versions = step(API_VERSIONS, { clientSoftwareName: 'c', clientSoftwareVersion: '1' });
-const oldVersions = step(API_VERSIONS, { clientSoftwareName: 'c', clientSoftwareVersion: '1' }, 0);
-const plain = step(HANDSHAKE, { mechanism: 'PLAIN' });
+const authenticate = (text: string) => step(AUTHENTICATE, { authBytes: Buffer.from(text) });
+const apiVersions = step(API_VERSIONS, { clientSoftwareName: 'c', clientSoftwareVersion: '1' });
+const apiVersionsV0 = step(API_VERSIONS, { clientSoftwareName: 'c', clientSoftwareVersion: '1' }, 0);
+const plainHandshake = step(HANDSHAKE, { mechanism: 'PLAIN' });
 const metadata = step(METADATA, { topics: [] }, 1);
-const anna = token('\0anna\0anna-secret');
+const validPlainAuth = authenticate('\0anna\0anna-secret');
 
 /** Request sequences, each sent on a new connection. */
 const EXCHANGES: Readonly<Record<string, readonly Step[]>> = {
-  'authentication followed by a request': [versions, plain, anna, metadata],
-  'authentication without ApiVersions': [plain, anna, metadata],
-  'a mechanism that is not enabled': [versions, step(HANDSHAKE, { mechanism: 'GSSAPI' })],
-  'a wrong password': [plain, token('\0anna\0x')],
-  'an unknown user': [plain, token('\0x\0x')],
-  'a different authorization ID': [plain, token('ben\0anna\0anna-secret')],
-  'no password': [plain, token('\0anna\0')],
-  'a PLAIN message with only one field': [plain, token('anna')],
+  'authentication followed by a request': [apiVersions, plainHandshake, validPlainAuth, metadata],
+  'authentication without ApiVersions': [plainHandshake, validPlainAuth, metadata],
+  'a mechanism that is not enabled': [apiVersions, step(HANDSHAKE, { mechanism: 'GSSAPI' })],
+  'a wrong password': [plainHandshake, authenticate('\0anna\0x')],
+  'an unknown user': [plainHandshake, authenticate('\0x\0x')],
+  'a different authorization ID': [plainHandshake, authenticate('ben\0anna\0anna-secret')],
+  'no password': [plainHandshake, authenticate('\0anna\0')],
+  'a PLAIN message with only one field': [plainHandshake, authenticate('anna')],
   'SCRAM with an unsupported channel binding flag': [
     step(HANDSHAKE, { mechanism: 'SCRAM-SHA-512' }),
-    token('y,,n=ben,r=abc'),
+    authenticate('y,,n=ben,r=abc'),
   ],
   'SCRAM with a different authorization ID': [
     step(HANDSHAKE, { mechanism: 'SCRAM-SHA-512' }),
-    token('n,a=anna,n=ben,r=abc'),
+    authenticate('n,a=anna,n=ben,r=abc'),
   ],
   'Metadata before the handshake': [metadata],
-  'SaslAuthenticate before the handshake': [anna],
-  'ApiVersions twice': [versions, versions],
-  'ApiVersions during authentication': [plain, oldVersions],
-  'Metadata during authentication': [plain, metadata],
-  'SaslHandshake during authentication': [plain, plain],
-  'SaslHandshake after authentication': [plain, anna, plain, metadata],
-  'SaslAuthenticate after authentication': [plain, anna, anna, metadata],
+  'SaslAuthenticate before the handshake': [validPlainAuth],
+  'ApiVersions twice': [apiVersions, apiVersions],
+  'ApiVersions during authentication': [plainHandshake, apiVersionsV0],
+  'Metadata during authentication': [plainHandshake, metadata],
+  'SaslHandshake during authentication': [plainHandshake, plainHandshake],
+  'SaslHandshake after authentication': [plainHandshake, validPlainAuth, plainHandshake, metadata],
+  'SaslAuthenticate after authentication': [plainHandshake, validPlainAuth, validPlainAuth, metadata],
 };
 
-const oauth = step(HANDSHAKE, { mechanism: 'OAUTHBEARER' });
+const oauthHandshake = step(HANDSHAKE, { mechanism: 'OAUTHBEARER' });
 const encoded = (fields: object) => Buffer.from(JSON.stringify(fields)).toString('base64url');
 const now = Math.floor(Date.now() / 1000);
 const claims = { sub: 'anna', scope: ['read'], iat: now - 5, exp: now + 3600 };
 /** Builds the initial client message with an unsigned token. */
 const bearer = (overrides: object, suffix = '', header = 'n,,') =>
-  token(
+  authenticate(
     `${header}\u0001auth=Bearer ${encoded({ alg: 'none' })}.${encoded({ ...claims, ...overrides })}.${suffix}\u0001\u0001`,
   );
-const errorAck = token('\u0001');
+const errorAck = authenticate('\u0001');
 
 /** Request sequences for OAUTHBEARER. */
 const OAUTH_EXCHANGES: Readonly<Record<string, readonly Step[]>> = {
-  'a valid token': [oauth, bearer({}), metadata],
-  'a token with extensions': [oauth, bearer({}, '\u0001tenant=a b'), metadata],
-  'a token with a matching authorization ID': [oauth, bearer({}, '', 'n,a=anna,')],
-  'a token with a different authorization ID': [oauth, bearer({}, '', 'n,a=ben,')],
-  'a token without a subject': [oauth, bearer({ sub: '' }), errorAck],
-  'an expired token': [oauth, bearer({ iat: now - 9, exp: now - 5 }), errorAck],
-  'a token issued in the future': [oauth, bearer({ iat: now + 600 }), errorAck],
-  'a token without an expiration time': [oauth, bearer({ exp: null }), errorAck],
-  'a token without the required scope': [oauth, bearer({ scope: 'write' }), errorAck],
-  'a token with a signature': [oauth, bearer({}, 'c2ln'), errorAck],
-  'a malformed token': [oauth, token('n,,\u0001auth=Bearer abc\u0001\u0001'), errorAck],
-  'an invalid extension name': [oauth, bearer({}, '\u0001a1=b')],
-  'an empty message': [oauth, token('')],
-  'an error acknowledgment without a preceding error': [oauth, errorAck],
+  'a valid token': [oauthHandshake, bearer({}), metadata],
+  'a token with extensions': [oauthHandshake, bearer({}, '\u0001tenant=a b'), metadata],
+  'a token with a matching authorization ID': [oauthHandshake, bearer({}, '', 'n,a=anna,')],
+  'a token with a different authorization ID': [oauthHandshake, bearer({}, '', 'n,a=ben,')],
+  'a token without a subject': [oauthHandshake, bearer({ sub: '' }), errorAck],
+  'an expired token': [oauthHandshake, bearer({ iat: now - 9, exp: now - 5 }), errorAck],
+  'a token issued in the future': [oauthHandshake, bearer({ iat: now + 600 }), errorAck],
+  'a token without an expiration time': [oauthHandshake, bearer({ exp: null }), errorAck],
+  'a token without the required scope': [oauthHandshake, bearer({ scope: 'write' }), errorAck],
+  'a token with a signature': [oauthHandshake, bearer({}, 'c2ln'), errorAck],
+  'a malformed token': [oauthHandshake, authenticate('n,,\u0001auth=Bearer abc\u0001\u0001'), errorAck],
+  'an invalid extension name': [oauthHandshake, bearer({}, '\u0001a1=b')],
+  'an empty message': [oauthHandshake, authenticate('')],
+  'an error acknowledgment without a preceding error': [oauthHandshake, errorAck],
 };
 
 /** Returns the SASL fields of each response, followed by the final state of the connection. */
@@ -133,13 +133,13 @@ async function outcomesOf(port: number, steps: readonly Step[]): Promise<unknown
     const json = authBytes?.toString().startsWith('{') ? authBytes.toString() : '';
     outcomes.push([call.name, errorCode, errorMessage, mechanisms?.toSorted(), json]);
   }
-  const isClosed = outcomes.at(-1) === 'closed' || (await connection.waitClosed(500));
+  const isClosed = outcomes.at(-1) === 'closed' || (await connection.waitForClose(500));
   connection.close();
   return [...outcomes, isClosed ? 'finally closed' : 'still open'];
 }
 
 /** Starts Apache Kafka, or Odradek with the same configuration, and returns the SASL port. */
-async function start(
+async function startBroker(
   t: TestContext,
   tools: KafkaTools,
   isKafka: boolean,
@@ -192,7 +192,7 @@ async function checkBuiltInClient(port: number): Promise<void> {
 test('SASL exchanges have the same outcome as on Apache Kafka', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
-  const [kafka, odradek] = await Promise.all([start(t, tools, true), start(t, tools, false)]);
+  const [kafka, odradek] = await Promise.all([startBroker(t, tools, true), startBroker(t, tools, false)]);
   for (const port of [kafka, odradek]) await checkBuiltInClient(port);
   for (const [name, steps] of Object.entries({ ...EXCHANGES, ...OAUTH_EXCHANGES })) {
     const [expected, actual] = await Promise.all([outcomesOf(kafka, steps), outcomesOf(odradek, steps)]);
@@ -213,7 +213,7 @@ async function signedTokenExchanges(keyFile: string): Promise<Record<string, rea
     const text = await new SignJWT({ ...validClaims, ...overrides } as JWTPayload)
       .setProtectedHeader({ alg: 'RS256', kid })
       .sign(privateKey);
-    return [oauth, token(`n,,\u0001auth=Bearer ${text}\u0001\u0001`), errorAck];
+    return [oauthHandshake, authenticate(`n,,\u0001auth=Bearer ${text}\u0001\u0001`), errorAck];
   };
   return {
     'a valid signed token': await signed({}),
@@ -232,7 +232,7 @@ async function signedTokenExchanges(keyFile: string): Promise<Record<string, rea
     'a duplicate scope': await signed({ scope: ['a', 'a'] }),
     'a signature from a different key': await signed({}, unknown),
     'an unknown key ID': await signed({}, unknown, 'unknown'),
-    'an unsigned token': [oauth, bearer(validClaims), errorAck],
+    'an unsigned token': [oauthHandshake, bearer(validClaims), errorAck],
   };
 }
 
@@ -256,8 +256,8 @@ test('signed tokens are validated the same way as on Apache Kafka', async (t) =>
   };
   const flags = ['-Xmx512m', '-XX:+UseSerialGC', `-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=${url}`];
   const [kafka, odradek] = await Promise.all([
-    start(t, tools, true, settings, flags),
-    start(t, tools, false, settings),
+    startBroker(t, tools, true, settings, flags),
+    startBroker(t, tools, false, settings),
   ]);
   for (const [name, steps] of Object.entries(exchanges)) {
     const [expected, actual] = await Promise.all([outcomesOf(kafka, steps), outcomesOf(odradek, steps)]);

@@ -184,8 +184,8 @@ test('clients authenticate with PLAIN, SCRAM and delegation tokens', async (t) =
     const [, id = '', hmac = ''] = /^(\S+)\s+(\S+)\s+User:anna\s/m.exec(stdout) ?? [];
     assert.notEqual(id, '', stdout);
     const jaas = `${SCRAM} username="${id}" password="${hmac}" tokenauth="true";`;
-    const config256 = clientProperties(broker, 'SCRAM-SHA-256', jaas);
-    const topics = await tool('org.apache.kafka.tools.TopicCommand', config256, '--list');
+    const tokenConfig = clientProperties(broker, 'SCRAM-SHA-256', jaas);
+    const topics = await tool('org.apache.kafka.tools.TopicCommand', tokenConfig, '--list');
     assert.equal(topics.stdout.trim(), 'orders');
   });
 

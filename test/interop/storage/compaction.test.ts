@@ -151,9 +151,9 @@ test("segments after an offset gap left by Kafka's cleaner survive crashes under
   const isClean = async (): Promise<boolean> =>
     (await read(kcat, kafka)).filter(([, key]) => key === 'x').length === 1;
   await eventually('the superseded values are removed', isClean, { timeoutMs: TIMEOUT_MS, intervalMs: 200 });
-  const lines = await read(kcat, kafka);
+  const records = await read(kcat, kafka);
   assert.deepEqual(
-    lines.map(([offset]) => offset),
+    records.map(([offset]) => offset),
     [0, 1, 2, 6, 7, 8, 9],
   );
   await kafka.process.kill();
@@ -177,7 +177,7 @@ test("segments after an offset gap left by Kafka's cleaner survive crashes under
       rmSync(join(odradek.dataDirectory, name), { force: true });
     for (let kill = 0; kill < 3; kill++) {
       await odradek.process.start();
-      assert.deepEqual(await read(kcat, odradek), lines, `cleanup.policy=${policy}, after ${kill} kills`);
+      assert.deepEqual(await read(kcat, odradek), records, `cleanup.policy=${policy}, after ${kill} kills`);
       await odradek.process.kill();
     }
   }
@@ -191,21 +191,21 @@ async function write(
   expected: Map<string, string | null>,
 ): Promise<void> {
   for (const codec of ['none', 'gzip', 'lz4', 'zstd']) {
-    const lines: string[] = [];
+    const records: string[] = [];
     for (let i = 0; i < RECORDS / 4; i++) {
       const key = `k${random.below(KEYS)}`;
       const value = random.below(10) === 0 ? null : random.bytes(50 + random.below(60)).toString('hex');
-      lines.push(`${key}|${value ?? ''}\n`);
+      records.push(`${key}|${value ?? ''}\n`);
       expected.set(key, value);
     }
     const args = ['-b', node.process.bootstrap, '-P', '-t', TOPIC, '-p', '0', '-K', '|', '-Z', '-z', codec];
-    await run(kcat, args, { input: lines.join(''), timeoutMs: TIMEOUT_MS });
+    await run(kcat, args, { input: records.join(''), timeoutMs: TIMEOUT_MS });
   }
 }
 
-type Line = readonly [offset: number, key: string, value: string | null];
+type ConsumedRecord = readonly [offset: number, key: string, value: string | null];
 
-async function read(kcat: string, node: Node): Promise<Line[]> {
+async function read(kcat: string, node: Node): Promise<ConsumedRecord[]> {
   const args = [
     '-b',
     node.process.bootstrap,
@@ -231,7 +231,11 @@ async function read(kcat: string, node: Node): Promise<Line[]> {
 }
 
 /** Waits until every segment except the active one is compacted, then reads and verifies the log. */
-async function cleanAndRead(kcat: string, node: Node, expected: Map<string, string | null>): Promise<Line[]> {
+async function cleanAndRead(
+  kcat: string,
+  node: Node,
+  expected: Map<string, string | null>,
+): Promise<ConsumedRecord[]> {
   const directory = join(node.dataDirectory, `${TOPIC}-0`);
   const activeBaseOffset = (): number =>
     Math.max(
@@ -241,9 +245,9 @@ async function cleanAndRead(kcat: string, node: Node, expected: Map<string, stri
     );
   const isClean = (): boolean => (readCleanerCheckpoint(node)[0]?.offset ?? 0) >= activeBaseOffset();
   await eventually('the log is compacted', isClean, { timeoutMs: TIMEOUT_MS, intervalMs: 200 });
-  const lines = await read(kcat, node);
-  assertCompacted(lines, expected, activeBaseOffset());
-  return lines;
+  const records = await read(kcat, node);
+  assertCompacted(records, expected, activeBaseOffset());
+  return records;
 }
 
 /**
@@ -251,13 +255,13 @@ async function cleanAndRead(kcat: string, node: Node, expected: Map<string, stri
  * deleted key may be absent.
  */
 function assertCompacted(
-  lines: readonly Line[],
+  records: readonly ConsumedRecord[],
   expected: ReadonlyMap<string, string | null>,
   cleanedOffset: number,
 ): void {
   const clean = new Set<string>();
   const last = new Map<string, string | null>();
-  for (const [offset, key, value] of lines) {
+  for (const [offset, key, value] of records) {
     if (offset < cleanedOffset) assert.ok(!clean.has(key), `duplicate key ${key} in the compacted range`);
     if (offset < cleanedOffset) clean.add(key);
     last.set(key, value);

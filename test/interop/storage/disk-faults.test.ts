@@ -40,8 +40,8 @@ test('a full disk rejects writes, stays readable and accepts writes again once s
   if (unmount === null) return;
   await fixture.createTopic();
   const [full, other] = fixture.directories;
-  const ballast = join(full, 'ballast');
-  writeFileSync(ballast, Buffer.alloc(8 * MEGABYTE));
+  const fillerFile = join(full, 'ballast');
+  writeFileSync(fillerFile, Buffer.alloc(8 * MEGABYTE));
   const partition = fixture.partitionIn(full);
   // The value spans many pages, so the last write succeeds partially before the kernel reports ENOSPC.
   const value = 'x'.repeat(700_000);
@@ -55,11 +55,11 @@ test('a full disk rejects writes, stays readable and accepts writes again once s
   assert.equal(rejected, 3);
   await fixture.checkAcknowledged(partition);
   await fixture.mustProduce(fixture.partitionIn(other), 'other disk');
-  rmSync(ballast);
-  await fixture.untilWritable(partition);
+  rmSync(fillerFile);
+  await fixture.waitUntilWritable(partition);
   await fixture.mustProduce(partition, value);
   await fixture.checkAcknowledged(partition);
-  await fixture.restart();
+  await fixture.killAndRestart();
   await fixture.checkAcknowledged(partition);
   await fixture.checkAcknowledged(fixture.partitionIn(other));
 });
@@ -72,8 +72,8 @@ test('a full metadata disk rejects metadata changes until space is freed', async
   });
   if (unmount === null) return;
   await fixture.createTopic();
-  const ballast = join(fixture.directories[0], '..', 'metadata', 'ballast');
-  assert.throws(() => writeFileSync(ballast, Buffer.alloc(8 * MEGABYTE)), { code: 'ENOSPC' });
+  const fillerFile = join(fixture.directories[0], '..', 'metadata', 'ballast');
+  assert.throws(() => writeFileSync(fillerFile, Buffer.alloc(8 * MEGABYTE)), { code: 'ENOSPC' });
   // Needs more metadata records than fit in the last allocated page of the log.
   await assert.rejects(fixture.createNamedTopic('later', 80), { errorCode: ErrorCode.NOT_CONTROLLER });
   // The response may arrive before the log line, which is read from a separate pipe.
@@ -85,7 +85,7 @@ test('a full metadata disk rejects metadata changes until space is freed', async
     },
   );
   await fixture.mustProduce(0, 'during the fault');
-  rmSync(ballast);
+  rmSync(fillerFile);
   await eventually(
     'topic creation succeeds again',
     () =>
@@ -96,7 +96,7 @@ test('a full metadata disk rejects metadata changes until space is freed', async
     { timeoutMs: 20_000, intervalMs: 200 },
   );
   await fixture.mustProduce(1, 'after the fault');
-  await fixture.restart();
+  await fixture.killAndRestart();
   await fixture.checkAcknowledged(0);
   await fixture.checkAcknowledged(1);
 });
@@ -108,15 +108,15 @@ test('a file system that becomes read-only rejects writes and keeps all acknowle
     return () => disk?.unmount();
   });
   // The cast undoes TypeScript's narrowing to null, which ignores the assignment in the callback.
-  const fragile = disk as FaultyDisk | null;
-  if (fragile === null) return;
+  const faultyDisk = disk as FaultyDisk | null;
+  if (faultyDisk === null) return;
   // Flush every record, because this fault discards unflushed data like a power failure.
   await fixture.createTopic({ 'flush.messages': '1' });
   const [bad, good] = fixture.directories;
   const partition = fixture.partitionIn(bad);
   const goodPartition = fixture.partitionIn(good);
   for (let i = 0; i < 5; i++) await fixture.mustProduce(partition, `before ${i}`);
-  fragile.makeReadOnly();
+  faultyDisk.makeReadOnly();
   for (let i = 0; i < 3; i++) {
     assert.equal((await fixture.produce(partition, `rejected ${i}`)).errorCode, KAFKA_STORAGE_ERROR);
     await fixture.mustProduce(goodPartition, `good ${i}`);
@@ -130,9 +130,9 @@ test('a file system that becomes read-only rejects writes and keeps all acknowle
     { timeoutMs: 15_000 },
   );
   await fixture.broker.kill();
-  fragile.repair();
-  await fixture.restart();
-  await fixture.untilWritable(partition);
+  faultyDisk.repair();
+  await fixture.killAndRestart();
+  await fixture.waitUntilWritable(partition);
   await fixture.checkAcknowledged(partition);
   await fixture.checkAcknowledged(goodPartition);
 });
@@ -177,9 +177,9 @@ test('a failed write returns KAFKA_STORAGE_ERROR, loses no data and does not aff
       await fixture.mustProduce(fixture.partitionIn(good), `good ${code} ${i}`);
     }
     await injection.detach();
-    await fixture.restart();
+    await fixture.killAndRestart();
     await fixture.checkAcknowledged(partition);
-    await fixture.untilWritable(partition);
+    await fixture.waitUntilWritable(partition);
   }
   await fixture.checkAcknowledged(fixture.partitionIn(good));
 });
@@ -208,8 +208,8 @@ test('a failed flush takes only the affected directory offline until the broker 
   await fixture.checkAcknowledged(fixture.partitionIn(good));
   await fixture.mustProduce(fixture.partitionIn(good), 'good');
   assert.equal(fixture.lines('log_dir.failed').length, 1);
-  await fixture.restart();
-  await fixture.untilWritable(partition);
+  await fixture.killAndRestart();
+  await fixture.waitUntilWritable(partition);
   await fixture.checkAcknowledged(partition);
   await fixture.checkAcknowledged(fixture.partitionIn(good));
 });
@@ -258,7 +258,7 @@ test('a slow disk delays only the partitions stored on it', async (t) => {
   await other;
   assert.deepEqual(order, [...Array.from({ length: 10 }, () => 'fast'), 'slow']);
   await injection.detach();
-  await fixture.restart();
+  await fixture.killAndRestart();
   await fixture.checkAcknowledged(slowPartition);
   await fixture.checkAcknowledged(fastPartition);
 });
@@ -276,6 +276,6 @@ test('the broker detects a deleted log directory and stops acknowledging writes 
   });
   assert.notEqual((await fixture.produce(partition, 'nowhere')).errorCode, NONE);
   await fixture.mustProduce(goodPartition, 'good');
-  await fixture.restart();
+  await fixture.killAndRestart();
   await fixture.checkAcknowledged(goodPartition);
 });

@@ -105,7 +105,7 @@ test('odradek format and StorageTool accept the same options and write the same 
   t.after(work.remove);
   const [data, metadata] = [join(work.path, 'data'), join(work.path, 'metadata')];
   const file = join(work.path, 'server.properties');
-  for (const [settings, options, succeeds] of CASES) {
+  for (const [settings, options, shouldSucceed] of CASES) {
     const properties = {
       'process.roles': 'broker,controller',
       'node.id': '1',
@@ -123,8 +123,8 @@ test('odradek format and StorageTool accept the same options and write the same 
     for (const name of ['kafka', 'odradek'] as const) {
       const label = `${name}: ${Object.keys(settings).join()} ${options}`;
       const { code, stdout, stderr } = await formatters(tools)[name]([...common, ...args]);
-      assert.equal(code === 0, succeeds, `${label}\n${stdout}${stderr}`);
-      if (succeeds)
+      assert.equal(code === 0, shouldSucceed, `${label}\n${stdout}${stderr}`);
+      if (shouldSucceed)
         contents.push({ data: readFormattedDirectory(data), metadata: readFormattedDirectory(metadata) });
       else
         assert.equal(

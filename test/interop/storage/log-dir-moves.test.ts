@@ -17,13 +17,13 @@ test('a replica move between log directories completes with concurrent writes an
     const [source, target] = round % 2 === 0 ? [from, to] : [to, from];
     assert.equal(await fixture.moveReplica(partition, target), ErrorCode.NONE);
     for (let i = 0; i < 5 * round; i++) await fixture.mustProduce(partition, `round ${round}, ${i}`);
-    await fixture.restart();
+    await fixture.killAndRestart();
     await eventually(
       'the replica is in the target directory',
       () => existsSync(join(target, name)) && !existsSync(join(source, name)),
       { timeoutMs: 20_000 },
     );
-    await fixture.untilWritable(partition);
+    await fixture.waitUntilWritable(partition);
     await fixture.checkAcknowledged(partition);
   }
 });

@@ -48,7 +48,9 @@ test('fetched data is sent with sendfile and is not copied through user space', 
 
   const bytesOf = (...names: string[]) =>
     names.reduce((sum, name) => sum + (totals.get(name)?.bytes ?? 0), 0);
-  const table = [...totals].map(([name, { calls, bytes }]) => `${name}: ${calls} calls, ${bytes} bytes`);
+  const table = [...totals].map(
+    ([name, { succeeded, bytes }]) => `${name}: ${succeeded} calls, ${bytes} bytes`,
+  );
   t.diagnostic(`log size is ${logBytes} bytes; ${table.join('; ')}`);
   assert.ok(
     bytesOf('sendfile') >= logBytes * 0.99,

@@ -8,7 +8,7 @@ import {
   TRANSACTION_TABLE_SETTINGS,
   TRANSACTION_TABLE_STATES,
   TRANSACTION_TABLE_TOPICS,
-  untilCoordinatorsReady,
+  waitForCoordinators,
   transactionTableEntry,
 } from '../../harness/tables/transaction-table.ts';
 
@@ -20,7 +20,7 @@ const FENCED_RETRY = 'Odradek keeps a fenced producer fenced';
 
 const TRANSACTIONS: ResponseTable = {
   settings: TRANSACTION_TABLE_SETTINGS,
-  untilReady: untilCoordinatorsReady,
+  waitUntilReady: waitForCoordinators,
   topics: TRANSACTION_TABLE_TOPICS,
   leaderless: TRANSACTION_TABLE_LEADERLESS,
   states: TRANSACTION_TABLE_STATES,

@@ -19,7 +19,7 @@ import {
   sendOffsets,
   type TransactionalClient,
 } from '../../harness/clients/transactional-clients.ts';
-import { eventually, untilHolds } from '../../harness/wait.ts';
+import { eventually, retryUntilPasses } from '../../harness/wait.ts';
 
 const WAIT = { timeoutMs: 30_000, intervalMs: 200 };
 
@@ -75,7 +75,7 @@ test("Apache Kafka's producer commits every transaction with transaction protoco
     { timeoutMs: 120_000 },
   );
   // The EndTxn response is sent before the markers are written to all partitions.
-  await untilHolds(async () => assert.equal((await readCommitted(cli, 'orders')).length, 20_000));
+  await retryUntilPasses(async () => assert.equal((await readCommitted(cli, 'orders')).length, 20_000));
 });
 
 /** For each broker in `killed`, aborts one transaction, commits another and then kills the broker. */
@@ -133,7 +133,9 @@ async function checkFencing(t: TestContext, client: TransactionalClient): Promis
   await assert.rejects(zombieTransaction.commit());
   await successorTransaction.commit();
   await Promise.all([zombie.close(), successor.close()]);
-  await untilHolds(async () => assert.deepEqual(await readCommitted(cli, 'orders'), ['from the successor']));
+  await retryUntilPasses(async () =>
+    assert.deepEqual(await readCommitted(cli, 'orders'), ['from the successor']),
+  );
 }
 
 const CLIENTS: readonly {

@@ -20,7 +20,7 @@ export function alterReplicaLogDirsApi(services: Services, moves: ReplicaMoves):
     request: AlterReplicaLogDirsRequest,
     response: AlterReplicaLogDirsResponse,
     handle(context, request) {
-      const mayAlter = services.authorizer.authorize(
+      const canAlter = services.authorizer.authorize(
         context,
         AclOperation.ALTER,
         ResourceType.CLUSTER,
@@ -41,7 +41,7 @@ export function alterReplicaLogDirsApi(services: Services, moves: ReplicaMoves):
           topicName,
           partitions: [...dirByPartition].map(([partitionIndex, path]) => ({
             partitionIndex,
-            errorCode: mayAlter
+            errorCode: canAlter
               ? moves.move(topicName, partitionIndex, path)
               : ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
           })),

@@ -9,20 +9,24 @@ import { controllerIdFor } from '../topics/topic-description.ts';
 
 /** Describes the brokers that have an endpoint on the client's listener, sorted by id. */
 export function describeBrokers(services: Services): ClusterDescription {
-  const { authorizer, clusterId, view } = services;
+  const { authorizer, clusterId, metadataCache } = services;
   return {
     endpointType: EndpointType.BROKER,
     clusterId,
     authorizer,
     requiredOperation: null,
     controllerId: (listener) => controllerIdFor(services, listener),
-    nodes: (listener, includeFenced) => listBrokers(view, listener, includeFenced),
+    nodes: (listener, includeFenced) => listBrokers(metadataCache, listener, includeFenced),
   };
 }
 
-function listBrokers(view: Services['view'], listener: string, includeFenced: boolean): ClusterNode[] {
+function listBrokers(
+  metadataCache: Services['metadataCache'],
+  listener: string,
+  includeFenced: boolean,
+): ClusterNode[] {
   const brokers: ClusterNode[] = [];
-  for (const broker of view.image.cluster.brokers.values()) {
+  for (const broker of metadataCache.image.cluster.brokers.values()) {
     const endpoint = broker.endpoints.find(({ name }) => name === listener);
     if (endpoint === undefined || (broker.fenced && !includeFenced)) continue;
     const { host, port } = endpoint;

@@ -29,13 +29,13 @@ export function describeLogDirsApi(services: Services, logs: LogManager): ApiHan
     request: DescribeLogDirsRequest,
     response: DescribeLogDirsResponse,
     handle(context, request) {
-      const mayDescribe = services.authorizer.authorize(
+      const canDescribe = services.authorizer.authorize(
         context,
         AclOperation.DESCRIBE,
         ResourceType.CLUSTER,
         CLUSTER_RESOURCE,
       );
-      if (!mayDescribe) {
+      if (!canDescribe) {
         context.respond({
           throttleTimeMs: 0,
           errorCode: ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
@@ -52,7 +52,7 @@ export function describeLogDirsApi(services: Services, logs: LogManager): ApiHan
         });
       // Wait for the partitions to load: shortly after startup, many logs are not open yet and would be
       // omitted.
-      services.partitions.whenSettled(() => {
+      services.partitions.onceSettled(() => {
         if (!context.cancelled) context.guard(respond);
       });
     },

@@ -22,7 +22,7 @@ const { TOPIC, BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP } = ConfigResourceTy
 /** The resource types, in response order. */
 const ALL_TYPES: readonly number[] = [GROUP, CLIENT_METRICS, BROKER_LOGGER, BROKER, TOPIC];
 
-export function listConfigResourcesApi({ authorizer, view }: Services): ApiHandler {
+export function listConfigResourcesApi({ authorizer, metadataCache }: Services): ApiHandler {
   return api({
     apiKey: ApiKey.LIST_CONFIG_RESOURCES,
     minVersion: 0,
@@ -48,7 +48,10 @@ export function listConfigResourcesApi({ authorizer, view }: Services): ApiHandl
         throttleTimeMs: 0,
         errorCode: ErrorCode.NONE,
         configResources: types.flatMap((resourceType) =>
-          resourceNames(view.image, resourceType).map((resourceName) => ({ resourceName, resourceType })),
+          resourceNames(metadataCache.image, resourceType).map((resourceName) => ({
+            resourceName,
+            resourceType,
+          })),
         ),
       });
     },

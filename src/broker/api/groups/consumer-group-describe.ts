@@ -49,11 +49,11 @@ export function consumerGroupDescribeApi(services: Services, groups: GroupCoordi
         const operations = authorizer.authorizedOperations(context, ResourceType.GROUP, group.groupId);
         return { ...group, authorizedOperations: operations };
       };
-      const mayDescribe = (topic: string): boolean =>
+      const canDescribe = (topic: string): boolean =>
         authorizer.authorize(context, AclOperation.DESCRIBE, ResourceType.TOPIC, topic);
       context.respond({
         throttleTimeMs: 0,
-        groups: described.map((group) => withOperations(checkTopicAccess(group, mayDescribe))),
+        groups: described.map((group) => withOperations(checkTopicAccess(group, canDescribe))),
       });
     },
   });
@@ -65,14 +65,14 @@ export function consumerGroupDescribeApi(services: Services, groups: GroupCoordi
  */
 function checkTopicAccess(
   group: DescribedConsumerGroup,
-  mayDescribe: (topic: string) => boolean,
+  canDescribe: (topic: string) => boolean,
 ): DescribedConsumerGroup {
   const topics = new Set<string>();
   for (const { assignment, targetAssignment } of group.members) {
     for (const { topicName } of [...assignment.topicPartitions, ...targetAssignment.topicPartitions])
       topics.add(topicName);
   }
-  if ([...topics].every(mayDescribe)) return group;
+  if ([...topics].every(canDescribe)) return group;
   return describeGroupError(
     group.groupId,
     ErrorCode.TOPIC_AUTHORIZATION_FAILED,

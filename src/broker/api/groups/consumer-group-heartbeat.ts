@@ -33,7 +33,7 @@ export function consumerGroupHeartbeatApi(services: Services, groups: GroupCoord
       }
       const { DESCRIBE } = AclOperation;
       // A regex subscription matches only topics that the client may describe.
-      const mayDescribe = (topics: readonly string[]): readonly string[] =>
+      const filterAuthorizedTopics = (topics: readonly string[]): readonly string[] =>
         topics.filter((topic) => authorizer.permits(context, DESCRIBE, ResourceType.TOPIC, topic));
       const names = request.subscribedTopicNames ?? [];
       if (!names.every((name) => authorizer.authorize(context, DESCRIBE, ResourceType.TOPIC, name)))
@@ -41,7 +41,7 @@ export function consumerGroupHeartbeatApi(services: Services, groups: GroupCoord
       const rejection = validateHeartbeat(request, context.apiVersion, groups.assignors);
       if (rejection !== null) return fail(rejection.errorCode, rejection.message);
       const { clientId, connection } = context;
-      const caller = { clientId, clientHost: connection.peerHost, mayDescribe };
+      const caller = { clientId, clientHost: connection.peerHost, filterAuthorizedTopics };
       return groups.write(
         groupId,
         (shard) => shard.consumerHeartbeat(caller, request),

@@ -31,7 +31,7 @@ const CREATION_FAILURE_LOG_INTERVAL_MS = 60_000;
 const NO_NODE = { nodeId: -1, host: '', port: -1 } as const;
 
 /** Kafka's default messages for the errors this API returns. */
-const MESSAGES: ReadonlyMap<ErrorCode, string> = new Map([
+const ERROR_MESSAGES: ReadonlyMap<ErrorCode, string> = new Map([
   [ErrorCode.COORDINATOR_NOT_AVAILABLE, 'The coordinator is not available.'],
   [ErrorCode.GROUP_AUTHORIZATION_FAILED, 'Group authorization failed.'],
   [ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED, 'Transactional Id authorization failed.'],
@@ -55,18 +55,19 @@ export function findCoordinatorApi(
   coordinators: { readonly groups: GroupCoordinator; readonly transactions: TransactionCoordinator },
   config: BrokerConfig,
 ): ApiHandler {
+  const { metadataCache } = services;
   const { groups, transactions } = coordinators;
-  const stateTopics: ReadonlyMap<number, NewTopicSettings> = new Map([
+  const internalTopics: ReadonlyMap<number, NewTopicSettings> = new Map([
     [KeyType.GROUP, offsetsTopicSettings(config)],
     [KeyType.TRANSACTION, transactionTopicSettings(config)],
   ]);
   const find = (context: RequestContext, keyType: number, key: string): CoordinatorResult => {
     if (keyType === KeyType.GROUP) {
-      const { leaderId } = services.view.leader(GROUP_METADATA_TOPIC, groups.partitionFor(key));
+      const { leaderId } = metadataCache.leader(GROUP_METADATA_TOPIC, groups.partitionFor(key));
       return coordinatorEndpoint(services, context, leaderId);
     }
     if (keyType === KeyType.TRANSACTION) {
-      const { leaderId } = services.view.leader(TRANSACTION_STATE_TOPIC, transactions.partitionFor(key));
+      const { leaderId } = metadataCache.leader(TRANSACTION_STATE_TOPIC, transactions.partitionFor(key));
       return coordinatorEndpoint(services, context, leaderId);
     }
     return errorResult(ErrorCode.COORDINATOR_NOT_AVAILABLE);
@@ -105,10 +106,10 @@ export function findCoordinatorApi(
           return;
         }
         const result = resultFor(singleKey, 0);
-        context.respond({ errorMessage: MESSAGES.get(result.errorCode) ?? null, ...result });
+        context.respond({ errorMessage: ERROR_MESSAGES.get(result.errorCode) ?? null, ...result });
       };
-      const topic = stateTopics.get(keyType);
-      const topicExists = topic === undefined || services.view.image.topics.byName(topic.name) !== undefined;
+      const topic = internalTopics.get(keyType);
+      const topicExists = topic === undefined || metadataCache.image.topics.byName(topic.name) !== undefined;
       // Only a request with a valid, authorized key may trigger the creation of the internal topic.
       if (topicExists || !keyErrors.includes(ErrorCode.NONE)) return respond();
       return createInternalTopic(creationServices, topic, () => {
@@ -143,11 +144,11 @@ function checkKey(
 
 /** Returns the broker's endpoint on the client's listener. */
 function coordinatorEndpoint(
-  { view }: Services,
+  { metadataCache }: Services,
   context: RequestContext,
   brokerId: number,
 ): CoordinatorResult {
-  const node = brokerId < 0 ? null : view.node(brokerId, context.connection.listener);
+  const node = brokerId < 0 ? null : metadataCache.node(brokerId, context.connection.listener);
   if (node === null) return errorResult(ErrorCode.COORDINATOR_NOT_AVAILABLE);
   return { errorCode: ErrorCode.NONE, nodeId: node.nodeId, host: node.host, port: node.port };
 }

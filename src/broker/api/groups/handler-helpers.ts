@@ -17,7 +17,7 @@ export function replyOnce<R extends object>(context: RequestContext<R>): (respon
  * Returns a countdown function that invokes `done` on its `count`-th call. If `count` is 0, `done` runs
  * immediately.
  */
-export function whenAll(count: number, done: () => void): () => void {
+export function countdown(count: number, done: () => void): () => void {
   let remaining = count;
   if (remaining === 0) done();
   return () => {

@@ -26,8 +26,10 @@ export function heartbeatApi(services: Services, groups: GroupCoordinator): ApiH
         (shard) => shard.heartbeat(request),
         (errorCode, response) => {
           // Report success while the coordinator is loading so that the member does not rejoin.
-          const loading = errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
-          reply(response ?? { errorCode: loading ? ErrorCode.NONE : appendErrorToResponseError(errorCode) });
+          const isLoading = errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
+          reply(
+            response ?? { errorCode: isLoading ? ErrorCode.NONE : appendErrorToResponseError(errorCode) },
+          );
         },
       );
     },

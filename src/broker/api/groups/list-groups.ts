@@ -30,14 +30,14 @@ export function listGroupsApi(services: Services, groups: GroupCoordinator): Api
     handle(context, request) {
       const { authorizer } = services;
       const { DESCRIBE } = AclOperation;
-      const mayDescribeCluster = authorizer.permits(
+      const canDescribeCluster = authorizer.permits(
         context,
         DESCRIBE,
         ResourceType.CLUSTER,
         CLUSTER_RESOURCE,
       );
       const isVisible = (groupId: string): boolean =>
-        mayDescribeCluster || authorizer.permits(context, DESCRIBE, ResourceType.GROUP, groupId);
+        canDescribeCluster || authorizer.permits(context, DESCRIBE, ResourceType.GROUP, groupId);
       const { errorCode, results } = groups.readAll((shard) => shard.list(request));
       if (errorCode !== ErrorCode.NONE) context.respond({ errorCode, groups: [] });
       else

@@ -59,19 +59,19 @@ export function offsetCommitApi(services: Services, groups: GroupCoordinator): A
  * the rest.
  */
 function validateTopics(services: Services, context: RequestContext, topics: readonly Topic[]) {
-  const { view, authorizer } = services;
+  const { metadataCache, authorizer } = services;
   const allowed: Topic[] = [];
   const rejected: TopicResponse[] = [];
   for (const requested of topics) {
     const byId = context.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS;
-    const name = byId ? (view.image.topics.byId(requested.topicId)?.name ?? '') : requested.name;
+    const name = byId ? (metadataCache.image.topics.byId(requested.topicId)?.name ?? '') : requested.name;
     const topic = { ...requested, name };
     if (byId && name === '') rejected.push(topicError(topic, ErrorCode.UNKNOWN_TOPIC_ID));
     else if (!authorizer.authorize(context, AclOperation.READ, ResourceType.TOPIC, name)) {
       rejected.push(topicError(topic, ErrorCode.TOPIC_AUTHORIZATION_FAILED));
     } else {
       const { existing, missing } = splitByExistence(topic.partitions, ({ partitionIndex }) =>
-        view.hasPartition(name, partitionIndex),
+        metadataCache.hasPartition(name, partitionIndex),
       );
       if (existing.length > 0) allowed.push({ ...topic, partitions: existing });
       // A topic without any partitions still gets an entry in the response.

@@ -47,16 +47,16 @@ export function offsetDeleteApi(services: Services, groups: GroupCoordinator): A
 
 /** Splits the request into partitions whose offsets may be deleted and error responses for the rest. */
 function validateTopics(services: Services, context: RequestContext, topics: readonly Topic[]) {
-  const { view, authorizer } = services;
+  const { metadataCache, authorizer } = services;
   const allowed: Topic[] = [];
   const rejected: TopicResponse[] = [];
   for (const { name, partitions } of topics) {
-    const mayRead = authorizer.authorize(context, AclOperation.READ, ResourceType.TOPIC, name);
-    const code = mayRead ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : ErrorCode.TOPIC_AUTHORIZATION_FAILED;
+    const canRead = authorizer.authorize(context, AclOperation.READ, ResourceType.TOPIC, name);
+    const code = canRead ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : ErrorCode.TOPIC_AUTHORIZATION_FAILED;
     // All partitions of an unauthorized topic are treated as missing, so that they are rejected.
     const { existing, missing } = splitByExistence(
       partitions,
-      ({ partitionIndex }) => mayRead && view.hasPartition(name, partitionIndex),
+      ({ partitionIndex }) => canRead && metadataCache.hasPartition(name, partitionIndex),
     );
     if (existing.length > 0) allowed.push({ name, partitions: existing });
     if (missing.length === 0 && existing.length > 0) continue;

@@ -20,7 +20,7 @@ import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
 import type { Services } from '../services.ts';
-import { replyOnce, whenAll } from './handler-helpers.ts';
+import { replyOnce, countdown } from './handler-helpers.ts';
 import { respondLarge, SteppedEncoding } from '../../../server/large-response.ts';
 
 const FIRST_VERSION_WITH_GROUPS = 8;
@@ -56,7 +56,7 @@ export function offsetFetchApi(services: Services, groups: GroupCoordinator): Ap
       const reply = replyOnce(context);
       const requested = requestedGroups(context.apiVersion, request);
       const results: OffsetFetchGroupResponse[] = [];
-      const done = whenAll(requested.length, () => {
+      const done = countdown(requested.length, () => {
         const body = response(context.apiVersion, results);
         const encoding = context.cancelled ? null : chooseEncoding(context.apiVersion, results);
         return encoding === null ? reply(body) : respondLarge(runner, context, { body, encoding });
@@ -208,10 +208,10 @@ class OffsetFetchCall {
     const rejected: TopicResponse[] = [];
     for (const requested of group.topics) {
       const name = byId
-        ? (this.#services.view.image.topics.byId(requested.topicId)?.name ?? '')
+        ? (this.#services.metadataCache.image.topics.byId(requested.topicId)?.name ?? '')
         : requested.name;
       if (byId && name === '') rejected.push(topicError(requested, ErrorCode.UNKNOWN_TOPIC_ID));
-      else if (this.#mayDescribe(name)) topics.push({ ...requested, name });
+      else if (this.#canDescribe(name)) topics.push({ ...requested, name });
       else rejected.push(topicError({ ...requested, name }, ErrorCode.TOPIC_AUTHORIZATION_FAILED));
     }
     return { topics, rejected };
@@ -225,17 +225,17 @@ class OffsetFetchCall {
     const byId = this.#context.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS;
     const visible: TopicResponse[] = [];
     for (const topic of topics) {
-      if (!this.#mayDescribe(topic.name ?? '')) continue;
+      if (!this.#canDescribe(topic.name ?? '')) continue;
       if (!byId) visible.push(topic);
       else {
-        const topicId = this.#services.view.image.topics.byName(topic.name ?? '')?.id;
+        const topicId = this.#services.metadataCache.image.topics.byName(topic.name ?? '')?.id;
         if (topicId !== undefined) visible.push({ ...topic, topicId });
       }
     }
     return visible;
   }
 
-  #mayDescribe(topic: string): boolean {
+  #canDescribe(topic: string): boolean {
     return this.#services.authorizer.authorize(
       this.#context,
       AclOperation.DESCRIBE,

@@ -50,7 +50,7 @@ class DeleteRecordsCall extends Timer {
   }
 
   start(request: DeleteRecordsRequest): void {
-    const { clock, wheel } = this.#services;
+    const { clock, timerWheel } = this.#services;
     const context = this.#context;
     this.#topics = distinctPartitions(request.topics).map(({ name, partitions }) => {
       const topicError = checkTopic(this.#services, context, name);
@@ -58,10 +58,10 @@ class DeleteRecordsCall extends Timer {
     });
     this.#completeOne();
     if (this.#pendingCount === 0) return;
-    context.onCancelled = () => wheel.cancel(this);
+    context.onCancelled = () => timerWheel.cancel(this);
     // The request timeout is meant for replication; a short one must not interrupt the wait for the local
     // disk.
-    wheel.schedule(this, Math.max(context.deadlineMs, clock.monotonicMs() + request.timeoutMs));
+    timerWheel.schedule(this, Math.max(context.deadlineMs, clock.monotonicMs() + request.timeoutMs));
   }
 
   #delete(
@@ -96,7 +96,7 @@ class DeleteRecordsCall extends Timer {
   }
 
   #respond(): void {
-    this.#services.wheel.cancel(this);
+    this.#services.timerWheel.cancel(this);
     if (!this.#context.cancelled) this.#context.respond({ throttleTimeMs: 0, topics: this.#topics });
   }
 }

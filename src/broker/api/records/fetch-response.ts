@@ -94,7 +94,7 @@ function partitionError(
     errorCode: unknownToClient ? ErrorCode.NOT_LEADER_OR_FOLLOWER : errorCode,
     highWatermark: -1,
     abortedTransactions: DEFERRED_ERRORS.has(errorCode) ? NO_TRANSACTIONS : null,
-    currentLeader: leaderChanged && hints !== null ? hints.of(topic, partition) : undefined,
+    currentLeader: leaderChanged && hints !== null ? hints.hintFor(topic, partition) : undefined,
     records: NO_RECORDS,
   };
 }

@@ -30,7 +30,7 @@ function topics(...partitions: number[]): Input['topics'] {
   ];
 }
 
-function newCache(maxSessions = 10) {
+function createCache(maxSessions = 10) {
   return new FetchSessionCache({ maxSessions }, new Random(1), new Counters());
 }
 
@@ -65,7 +65,7 @@ function openSession(sessions: FetchSessionCache, partitions: number[], nowMs = 
 }
 
 test('a sessionless fetch does not create a session', () => {
-  const sessions = newCache();
+  const sessions = createCache();
   const plan = sessions.begin(request({ sessionEpoch: -1, topics: topics(0, 1) }), VERSION, false, 0);
   const { sessionId, partitions } = complete(sessions, plan);
   assert.equal(sessionId, 0);
@@ -74,7 +74,7 @@ test('a sessionless fetch does not create a session', () => {
 });
 
 test('a session can start empty and gain partitions later', () => {
-  const sessions = newCache();
+  const sessions = createCache();
   const sessionId = openSession(sessions, []);
   assert.ok(sessionId > 0);
   sessions.checkInvariants();
@@ -83,7 +83,7 @@ test('a session can start empty and gain partitions later', () => {
 });
 
 test('a request superseded by a later one in its session fails and changes nothing', () => {
-  const sessions = newCache();
+  const sessions = createCache();
   const sessionId = openSession(sessions, [0, 1]);
   const earlier = sessions.begin(request({ sessionId, sessionEpoch: 1 }), VERSION, false, 0);
   const later = sessions.begin(request({ sessionId, sessionEpoch: 2 }), VERSION, false, 0);
@@ -98,7 +98,7 @@ test('a request superseded by a later one in its session fails and changes nothi
 });
 
 test('a session caches its partitions and responds only with those that changed', () => {
-  const sessions = newCache();
+  const sessions = createCache();
   const sessionId = openSession(sessions, [0, 1, 2]);
   assert.ok(sessionId > 0);
   const unchanged = sessions.begin(request({ sessionId, sessionEpoch: 1 }), VERSION, false, 0);
@@ -111,7 +111,7 @@ test('a session caches its partitions and responds only with those that changed'
 });
 
 test('a partition is included when its high watermark or log start offset changes, or an error occurs or clears', () => {
-  const sessions = newCache();
+  const sessions = createCache();
   const sessionId = openSession(sessions, [0]);
   const included: boolean[] = [];
   const states: Partial<FetchPartition>[] = [
@@ -141,7 +141,7 @@ test('a partition is included when its high watermark or log start offset change
 });
 
 test('an incremental request adds, updates and removes partitions', () => {
-  const sessions = newCache();
+  const sessions = createCache();
   const sessionId = openSession(sessions, [0, 1]);
   const plan = sessions.begin(
     request({
@@ -181,7 +181,7 @@ test('an incremental request adds, updates and removes partitions', () => {
 });
 
 test('partitions that returned records are read after those that did not', () => {
-  const sessions = newCache();
+  const sessions = createCache();
   const sessionId = openSession(sessions, [0, 1, 2, 3]);
   complete(sessions, sessions.begin(request({ sessionId, sessionEpoch: 1 }), VERSION, false, 0), {
     0: 10,
@@ -192,20 +192,23 @@ test('partitions that returned records are read after those that did not', () =>
 });
 
 test('an unknown session id, a wrong epoch and a switch between topic names and ids are rejected', () => {
-  const sessions = newCache();
+  const sessions = createCache();
   const sessionId = openSession(sessions, [0]);
-  const code = (fields: Partial<Input>, version = VERSION) =>
+  const errorCodeFor = (fields: Partial<Input>, version = VERSION) =>
     sessions.begin(request(fields, version), version, false, 0).errorCode;
-  assert.equal(code({ sessionId: sessionId + 1, sessionEpoch: 1 }), ErrorCode.FETCH_SESSION_ID_NOT_FOUND);
-  assert.equal(code({ sessionId, sessionEpoch: 2 }), ErrorCode.INVALID_FETCH_SESSION_EPOCH);
-  assert.equal(code({ sessionId, sessionEpoch: 1 }, 13), ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR);
-  assert.equal(code({ sessionId, sessionEpoch: 1 }), ErrorCode.NONE);
-  assert.equal(code({ sessionId, sessionEpoch: 1 }), ErrorCode.INVALID_FETCH_SESSION_EPOCH);
-  assert.equal(code({ sessionId, sessionEpoch: 2 }), ErrorCode.NONE);
+  assert.equal(
+    errorCodeFor({ sessionId: sessionId + 1, sessionEpoch: 1 }),
+    ErrorCode.FETCH_SESSION_ID_NOT_FOUND,
+  );
+  assert.equal(errorCodeFor({ sessionId, sessionEpoch: 2 }), ErrorCode.INVALID_FETCH_SESSION_EPOCH);
+  assert.equal(errorCodeFor({ sessionId, sessionEpoch: 1 }, 13), ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR);
+  assert.equal(errorCodeFor({ sessionId, sessionEpoch: 1 }), ErrorCode.NONE);
+  assert.equal(errorCodeFor({ sessionId, sessionEpoch: 1 }), ErrorCode.INVALID_FETCH_SESSION_EPOCH);
+  assert.equal(errorCodeFor({ sessionId, sessionEpoch: 2 }), ErrorCode.NONE);
 });
 
 test('epoch -1 or 0 with a session id closes that session', () => {
-  const sessions = newCache();
+  const sessions = createCache();
   const first = openSession(sessions, [0]);
   complete(
     sessions,
@@ -225,7 +228,7 @@ test('epoch -1 or 0 with a session id closes that session', () => {
 });
 
 test('the epoch wraps from 2147483647 to 1', () => {
-  const sessions = newCache();
+  const sessions = createCache();
   const sessionId = openSession(sessions, [0]);
   const plan = sessions.begin(request({ sessionId, sessionEpoch: 1 }), VERSION, false, 0);
   (plan.session as { epoch: number }).epoch = 0x7fffffff;
@@ -237,7 +240,7 @@ test('the epoch wraps from 2147483647 to 1', () => {
 });
 
 test('a full cache admits no new session until one has been idle for two minutes', () => {
-  const sessions = newCache(2);
+  const sessions = createCache(2);
   const first = openSession(sessions, [0], 0);
   openSession(sessions, [1], 100_000);
   assert.equal(openSession(sessions, [2], 110_000), 0);
@@ -249,26 +252,26 @@ test('a full cache admits no new session until one has been idle for two minutes
 });
 
 test('a larger session evicts an active one only if that is older than two minutes', () => {
-  const sessions = newCache(1);
+  const sessions = createCache(1);
   const sessionId = openSession(sessions, [0], 0);
   let epoch = 1;
-  const use = (nowMs: number) =>
+  const fetchAt = (nowMs: number) =>
     complete(
       sessions,
       sessions.begin(request({ sessionId, sessionEpoch: epoch++ }), VERSION, false, nowMs),
       {},
       nowMs,
     );
-  use(60_000);
+  fetchAt(60_000);
   assert.equal(openSession(sessions, [0, 1], 60_001), 0);
-  use(121_000);
+  fetchAt(121_000);
   assert.equal(openSession(sessions, [5], 121_001), 0);
   assert.ok(openSession(sessions, [0, 1], 121_002) > 0);
   assert.equal(sessions.size, 1);
 });
 
 test('a follower session evicts a consumer session', () => {
-  const sessions = newCache(1);
+  const sessions = createCache(1);
   openSession(sessions, [0, 1], 0);
   const plan = sessions.begin(request({ sessionEpoch: 0, topics: topics(0) }), VERSION, true, 1);
   assert.ok(complete(sessions, plan, {}, 1).sessionId > 0);
@@ -277,7 +280,7 @@ test('a follower session evicts a consumer session', () => {
 });
 
 test('a partition listed twice in a full fetch is cached once', () => {
-  const sessions = newCache();
+  const sessions = createCache();
   const plan = sessions.begin(
     request({ sessionEpoch: 0, topics: [...topics(0), ...topics(0)] }),
     VERSION,

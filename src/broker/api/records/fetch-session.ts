@@ -30,7 +30,7 @@ const FIRST_VERSION_WITH_TOPIC_IDS = 13;
  * A session idle for this long may be evicted by any new session, and an active session this old by a larger
  * one (Kafka's `MIN_INCREMENTAL_FETCH_SESSION_EVICTION_MS`).
  */
-const EVICTION_MS = 120_000;
+const MIN_EVICTION_AGE_MS = 120_000;
 
 type RequestTopic = FetchRequest['topics'][number];
 type RequestPartition = RequestTopic['partitions'][number];
@@ -338,12 +338,12 @@ export class FetchSessionCache {
       const isEvictable =
         (fetchPlan.privileged && !session.privileged) ||
         (session.privileged === fetchPlan.privileged &&
-          nowMs - session.createdMs > EVICTION_MS &&
+          nowMs - session.createdMs > MIN_EVICTION_AGE_MS &&
           session.order.length < fetchPlan.partitions.length);
       if (isEvictable && (smallest === null || session.order.length < smallest.order.length))
         smallest = session;
     }
-    if (stalest !== null && nowMs - stalest.lastUsedMs > EVICTION_MS) return stalest;
+    if (stalest !== null && nowMs - stalest.lastUsedMs > MIN_EVICTION_AGE_MS) return stalest;
     return smallest;
   }
 

@@ -53,7 +53,7 @@ const MAX_COLD_PARTITIONS = 64;
  * remaining partitions are read by the next fetch.
  */
 const MAX_RANGES = 512;
-const NO_LINKS: ProgressLink[] = [];
+const NO_PROGRESS_LINKS: ProgressLink[] = [];
 
 type Context = RequestContext<Response>;
 
@@ -67,8 +67,8 @@ export function fetchApi(services: Services, delayedFetches: DelayedFetches): Ap
     response: FetchResponse,
     handle(context, request) {
       const nowMs = context.receivedMs;
-      const privileged = replicaIdOf(request, context.apiVersion) >= 0 && mayReplicate(services, context);
-      const plan = services.sessions.begin(request, context.apiVersion, privileged, nowMs);
+      const privileged = replicaIdOf(request, context.apiVersion) >= 0 && canReplicate(services, context);
+      const plan = services.fetchSessions.begin(request, context.apiVersion, privileged, nowMs);
       if (plan.errorCode !== ErrorCode.NONE) {
         services.counters.api(context.apiKey).errors++;
         context.respond({ errorCode: plan.errorCode, sessionId: 0, responses: [] });
@@ -106,7 +106,7 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
   readonly #maxBytes: number;
   readonly #readCommitted: boolean;
   readonly #options: { -readonly [K in keyof PartitionReadOptions]: PartitionReadOptions[K] };
-  #links: ProgressLink[] = NO_LINKS;
+  #progressLinks: ProgressLink[] = NO_PROGRESS_LINKS;
   /** Indexes of the partitions that advanced since the last read. Null unless the fetch is delayed. */
   #advanced: Set<number> | null = null;
   /** Total bytes available across the partitions as of their last read. */
@@ -133,7 +133,7 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
     const brokerEpoch = request.replicaState.replicaEpoch;
     if (this.#isReplica) {
       this.#follower = { replicaId, brokerEpoch, fetchOffset: 0, logStartOffset: 0 };
-      if (mayReplicate(services, context)) context.connection.isReplica = true;
+      if (canReplicate(services, context)) context.connection.isReplica = true;
     }
     const { replicaSelector } = services;
     this.#propagatesHighWatermark = this.#isReplica && replicaSelector !== null;
@@ -155,7 +155,7 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
       isolation: isolationOf(this.#isReplica, this.#readCommitted),
       currentLeaderEpoch: -1,
       lastFetchedEpoch: -1,
-      withoutWaiting: true,
+      nonBlocking: true,
       anyReplica: !this.#isReplica && context.apiVersion >= FIRST_VERSION_WITH_READ_REPLICAS,
     };
   }
@@ -215,38 +215,38 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
       this.#replicationThrottleMs > 0
         ? Math.min(this.#deadlineMs, nowMs + this.#replicationThrottleMs)
         : this.#deadlineMs;
-    this.#services.wheel.schedule(this, wakeupMs);
+    this.#services.timerWheel.schedule(this, wakeupMs);
     this.#delayedFetches.add(this);
     this.#context.onCancelled = () => this.#stopWaiting();
     const { partitions } = this.#plan;
-    this.#links = [];
+    this.#progressLinks = [];
     for (let i = 0; i < partitions.length; i++) {
       const { replica } = partitions[i] as FetchPartition;
       if (replica === null) continue;
       const link = new ProgressLink(this, i);
-      this.#links.push(link);
+      this.#progressLinks.push(link);
       replica.watch(link);
     }
   }
 
   #stopWaiting(): void {
-    for (const link of this.#links) link.unlink();
-    this.#links = NO_LINKS;
+    for (const link of this.#progressLinks) link.unlink();
+    this.#progressLinks = NO_PROGRESS_LINKS;
     this.#advanced = null;
-    this.#services.wheel.cancel(this);
+    this.#services.timerWheel.cancel(this);
     this.#delayedFetches.delete(this);
   }
 
   onProgress(link: ProgressLink): void {
     this.#advanced ??= new Set();
     this.#advanced.add(link.index);
-    this.#services.wakes.wake(this);
+    this.#services.wakeQueue.wake(this);
   }
 
   /** Rereads the partitions that advanced and completes the fetch if it is now satisfied. */
   onWake(): void {
     // The fetch completed or was cancelled after it had been woken.
-    if (this.#links.length === 0) return;
+    if (this.#progressLinks.length === 0) return;
     try {
       let mustRespond = false;
       this.#options.minOneBatch = true;
@@ -305,7 +305,7 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
    */
   #readAll(nonBlocking: boolean): boolean {
     let mustRespond = false;
-    let waitable = 0;
+    let waitableCount = 0;
     let remainingBytes = this.#maxBytes;
     let ranges = 0;
     this.#hasColdPartitions = false;
@@ -313,22 +313,22 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
     this.#availableBytes = 0;
     this.#options.minOneBatch = true;
     for (const partition of this.#plan.partitions) {
-      this.#options.withoutWaiting = nonBlocking || this.#availableBytes > 0;
+      this.#options.nonBlocking = nonBlocking || this.#availableBytes > 0;
       const isFinal = this.#read(partition, remainingBytes);
       const isDeferredError = DEFERRED_ERRORS.has(partition.errorCode);
       if (isFinal && !isDeferredError) mustRespond = true;
       // Without a session, the leader does not know which high watermark it last sent.
       if (this.#plan.session !== null && this.#canAdvanceHighWatermark(partition)) mustRespond = true;
       // An error that the client has already received does not trigger another immediate response.
-      if (!isDeferredError || partition.errorCode === partition.sentErrorCode) waitable++;
+      if (!isDeferredError || partition.errorCode === partition.sentErrorCode) waitableCount++;
       if (partition.cold !== null) this.#hasColdPartitions = true;
       if (partition.lengthBytes === 0) continue;
       this.#options.minOneBatch = false;
       this.#availableBytes += partition.lengthBytes;
       remainingBytes = ++ranges < MAX_RANGES ? Math.max(0, remainingBytes - partition.lengthBytes) : 0;
     }
-    this.#options.withoutWaiting = false;
-    return mustRespond || waitable === 0;
+    this.#options.nonBlocking = false;
+    return mustRespond || waitableCount === 0;
   }
 
   /**
@@ -362,7 +362,7 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
       return true;
     partition.replica.read(partition.fetchOffset, options, partition);
     options.minOneBatch = minOneBatch;
-    if (this.#readCommitted) this.#findAborted(partition, options.withoutWaiting);
+    if (this.#readCommitted) this.#findAborted(partition, options.nonBlocking);
     return partition.errorCode !== ErrorCode.NONE || partition.divergingEpoch !== null;
   }
 
@@ -397,13 +397,14 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
 
   /** Authorizes the read and looks up the local replica, unless the session has it cached. */
   #resolve(partition: FetchPartition): ErrorCode {
-    const { partitions, view, authorizer } = this.#services;
-    if (this.#isReplica && !mayReplicate(this.#services, this.#context))
+    const { partitions, metadataCache, authorizer } = this.#services;
+    if (this.#isReplica && !canReplicate(this.#services, this.#context))
       return ErrorCode.TOPIC_AUTHORIZATION_FAILED;
     if (partition.replica?.stopped) partition.replica = null;
     if (partition.replica === null) {
       if (this.#plan.usesTopicIds) {
-        const topic = partition.topicId === ZERO_UUID ? undefined : view.image.topics.byId(partition.topicId);
+        const topic =
+          partition.topicId === ZERO_UUID ? undefined : metadataCache.image.topics.byId(partition.topicId);
         if (topic === undefined) return ErrorCode.UNKNOWN_TOPIC_ID;
         partition.topic = topic.name;
         partition.replica = partitions.findById(partition.topicId, partition.partition);
@@ -411,10 +412,10 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
         partition.replica = partitions.find(partition.topic, partition.partition);
       }
     }
-    const mayRead =
+    const canRead =
       this.#isReplica ||
       authorizer.authorize(this.#context, AclOperation.READ, ResourceType.TOPIC, partition.topic);
-    if (!mayRead) return ErrorCode.TOPIC_AUTHORIZATION_FAILED;
+    if (!canRead) return ErrorCode.TOPIC_AUTHORIZATION_FAILED;
     if (partition.replica === null)
       return partitions.missingPartitionError(partition.topic, partition.partition);
     return ErrorCode.NONE;
@@ -425,7 +426,7 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
   }
 
   #respond(): void {
-    const { counters, quotas, sessions, clock, view } = this.#services;
+    const { counters, quotas, fetchSessions, clock, metadataCache } = this.#services;
     const context = this.#context;
     const throttleMs = quotas.fetchThrottleMs(context, this.#availableBytes);
     context.throttleMs = throttleMs;
@@ -437,10 +438,10 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
       return;
     }
     // The time is needed only when a session is created.
-    const finished = sessions.finish(this.#plan, this.#plan.createSession ? clock.monotonicMs() : 0);
+    const finished = fetchSessions.finish(this.#plan, this.#plan.createSession ? clock.monotonicMs() : 0);
     const hints =
       context.apiVersion >= FIRST_VERSION_WITH_LEADER_HINTS
-        ? new LeaderHints(view, context.connection.listener)
+        ? new LeaderHints(metadataCache, context.connection.listener)
         : null;
     if (finished.errorCode !== ErrorCode.NONE) {
       this.#releaseAll();
@@ -513,7 +514,7 @@ function replicaIdOf(request: FetchRequest, version: number): number {
 }
 
 /** Whether the client has CLUSTER_ACTION, which followers need. */
-function mayReplicate({ authorizer }: Services, context: Context): boolean {
+function canReplicate({ authorizer }: Services, context: Context): boolean {
   const { CLUSTER } = ResourceType;
   return authorizer.authorize(context, AclOperation.CLUSTER_ACTION, CLUSTER, CLUSTER_RESOURCE);
 }

@@ -51,7 +51,7 @@ function startProduce() {
   // A partial stub: the handler under test uses only these services.
   const services = {
     clock: { wallMs: () => 0, monotonicMs: () => 0 },
-    wheel: {
+    timerWheel: {
       schedule: (timer: object) => state.timers.add(timer),
       cancel: (timer: object) => state.timers.delete(timer),
     },

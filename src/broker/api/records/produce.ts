@@ -2,8 +2,8 @@
  * Produce, versions 3–13. Like Kafka, ApiVersions advertises 0–13 for old librdkafka clients, but 0–2 are
  * rejected.
  *
- * A request has two phases. In the ordered phase, each batch is submitted to its partition's append pipeline. In
- * the waiting phase, an acks=all request waits for the high watermark; it retains only offsets, and the
+ * A request has two phases. In the ordered phase, each batch is submitted to its partition's append pipeline.
+ * In the waiting phase, an acks=all request waits for the high watermark; it retains only offsets, and the
  * request frame is released as soon as the appends complete.
  *
  * The first batch of a transaction in a partition waits for verification by the coordinator, which also
@@ -119,7 +119,7 @@ class ProduceCall extends Timer {
   /** Starts at 1 so that the request cannot complete while `start` is still submitting batches. */
   #pendingAppends = 1;
   /** Resumes the submission of batches when an append completes. */
-  #resume: (() => void) | null = null;
+  #resumeSteps: (() => void) | null = null;
   #pendingAcks = 0;
   #failed = false;
   #appendsComplete = false;
@@ -137,7 +137,7 @@ class ProduceCall extends Timer {
     this.#requestError = this.#validateRequest(request);
     this.#hints =
       context.apiVersion >= FIRST_VERSION_WITH_LEADER_HINTS
-        ? new LeaderHints(services.view, context.connection.listener)
+        ? new LeaderHints(services.metadataCache, context.connection.listener)
         : null;
   }
 
@@ -174,7 +174,7 @@ class ProduceCall extends Timer {
     const { transactionalId, topicData } = request;
     if (topicData.some((topic) => topic.partitionData.some(({ records }) => isTransactional(records)))) {
       const { authorizer } = this.services;
-      const mayWrite =
+      const canWrite =
         transactionalId !== null &&
         authorizer.authorize(
           this.context,
@@ -182,7 +182,7 @@ class ProduceCall extends Timer {
           ResourceType.TRANSACTIONAL_ID,
           transactionalId,
         );
-      if (!mayWrite) return ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
+      if (!canWrite) return ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
       if (hasMultipleProducers(request)) return ErrorCode.INVALID_PRODUCER_ID_MAPPING;
     }
     return this.acks < ACKS_ALL || this.acks > 1 ? ErrorCode.INVALID_REQUIRED_ACKS : ErrorCode.NONE;
@@ -209,7 +209,7 @@ class ProduceCall extends Timer {
 
   #waitForAppend(): Wait {
     return (resume) => {
-      this.#resume = resume;
+      this.#resumeSteps = resume;
     };
   }
 
@@ -217,20 +217,20 @@ class ProduceCall extends Timer {
   resolveTopic(topic: TopicData): { readonly name: string; readonly errorCode: ErrorCode } {
     let { name } = topic;
     if (this.context.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS) {
-      const topicImage = this.services.view.image.topics.byId(topic.topicId);
+      const topicImage = this.services.metadataCache.image.topics.byId(topic.topicId);
       if (topicImage === undefined) return { name: '', errorCode: ErrorCode.UNKNOWN_TOPIC_ID };
       name = topicImage.name;
     }
     if (!this.services.authorizer.authorize(this.context, AclOperation.WRITE, ResourceType.TOPIC, name)) {
       return { name, errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED };
     }
-    if (isInternalTopic(name) && !this.#mayWriteInternalTopics())
+    if (isInternalTopic(name) && !this.#canWriteInternalTopics())
       return { name, errorCode: ErrorCode.INVALID_TOPIC_EXCEPTION };
     return { name, errorCode: ErrorCode.NONE };
   }
 
   /** Coordinators trust the contents of internal topics, so a write can alter any group or transaction. */
-  #mayWriteInternalTopics(): boolean {
+  #canWriteInternalTopics(): boolean {
     return (
       this.context.clientId === ADMIN_CLIENT_ID &&
       this.services.authorizer.authorize(
@@ -285,14 +285,14 @@ class ProduceCall extends Timer {
     result.errorCode = errorCode;
     this.#failed = true;
     if (errorCode !== ErrorCode.NOT_LEADER_OR_FOLLOWER || this.#hints === null) return;
-    result.currentLeader = this.#hints.of(topic, result.index);
+    result.currentLeader = this.#hints.hintFor(topic, result.index);
   }
 
   /** Called when an append completes, and once when `start` finishes. */
   onAppendComplete(): void {
     this.#pendingAppends--;
-    const resume = this.#resume;
-    this.#resume = null;
+    const resume = this.#resumeSteps;
+    this.#resumeSteps = null;
     resume?.();
     if (this.#pendingAppends > 0) return;
     this.#verification = null;
@@ -308,7 +308,7 @@ class ProduceCall extends Timer {
       return;
     }
     this.services.counters.acksDelayed++;
-    this.services.wheel.schedule(this, this.services.clock.monotonicMs() + this.#timeoutMs);
+    this.services.timerWheel.schedule(this, this.services.clock.monotonicMs() + this.#timeoutMs);
     this.context.onCancelled = () => this.#abandonPendingAcks(ErrorCode.NONE);
   }
 
@@ -321,7 +321,7 @@ class ProduceCall extends Timer {
   /** Called when an append registered with `addPendingAck` has its result. */
   onAckComplete(): void {
     if (--this.#pendingAcks > 0 || !this.#appendsComplete) return;
-    this.services.wheel.cancel(this);
+    this.services.timerWheel.cancel(this);
     this.#respond();
   }
 
@@ -341,7 +341,7 @@ class ProduceCall extends Timer {
     if (nowMs >= deadlineMs || !this.#ackWaiters.some((append) => append.isFlushing)) return false;
     // Each extension doubles the total wait.
     const waitMs = Math.max(MIN_FLUSH_CHECK_INTERVAL_MS, nowMs - receivedMs);
-    this.services.wheel.schedule(this, Math.min(deadlineMs, nowMs + waitMs));
+    this.services.timerWheel.schedule(this, Math.min(deadlineMs, nowMs + waitMs));
     return true;
   }
 
@@ -354,7 +354,7 @@ class ProduceCall extends Timer {
   }
 
   #abandonPendingAcks(errorCode: ErrorCode): void {
-    this.services.wheel.cancel(this);
+    this.services.timerWheel.cancel(this);
     for (const append of this.#ackWaiters) {
       if (!append.queued) continue;
       append.partition.cancelAcknowledgement(append);

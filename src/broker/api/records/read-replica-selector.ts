@@ -10,10 +10,10 @@ export interface ConsumerLocation {
 
 /** Selects a preferred read replica in the consumer's rack (KIP-392). */
 export class ReadReplicaSelector {
-  readonly #view: MetadataCache;
+  readonly #metadataCache: MetadataCache;
 
-  constructor(view: MetadataCache) {
-    this.#view = view;
+  constructor(metadataCache: MetadataCache) {
+    this.#metadataCache = metadataCache;
   }
 
   /**
@@ -22,7 +22,8 @@ export class ReadReplicaSelector {
    */
   select(partition: Partition, fetchOffset: number, { rack, listener }: ConsumerLocation): number {
     if (!partition.isLeader) return -1;
-    const rackOf = (brokerId: number): string | null => this.#view.node(brokerId, listener)?.rack ?? null;
+    const rackOf = (brokerId: number): string | null =>
+      this.#metadataCache.node(brokerId, listener)?.rack ?? null;
     return selectReplicaInRack(rack, partition.localId, partition.readReplicas(fetchOffset), rackOf);
   }
 }

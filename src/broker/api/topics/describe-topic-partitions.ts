@@ -45,10 +45,11 @@ export function describeTopicPartitionsApi(services: Services): ApiHandler {
         context.respond({ topics });
         return;
       }
-      const existing = (): string[] => [...services.view.image.topics.all()].map(({ name }) => name);
-      const from = cursor?.topicName ?? '';
-      const names = [...new Set(isAllTopics ? existing() : requestedNames)]
-        .filter((name) => name >= from)
+      const allTopicNames = (): string[] =>
+        [...services.metadataCache.image.topics.all()].map(({ name }) => name);
+      const firstTopicName = cursor?.topicName ?? '';
+      const names = [...new Set(isAllTopics ? allTopicNames() : requestedNames)]
+        .filter((name) => name >= firstTopicName)
         .sort();
       const page = new Page(services, context, request, cursor);
       for (const name of names) if (!page.add(name, isAllTopics)) break;
@@ -75,7 +76,7 @@ class Page {
   ) {
     this.#services = services;
     this.#context = context;
-    this.#reachability = new Reachability(services.view, context.connection.listener);
+    this.#reachability = new Reachability(services.metadataCache, context.connection.listener);
     this.#cursor = cursor;
     // A page holds at least one partition so that the client always makes progress.
     this.#remaining = Math.max(
@@ -86,16 +87,16 @@ class Page {
 
   /** Adds as many of a topic's partitions as fit. Returns false when the page is full. */
   add(name: string, isAllTopics: boolean): boolean {
-    const { authorizer, view } = this.#services;
-    const mayDescribe = isAllTopics
+    const { authorizer, metadataCache } = this.#services;
+    const canDescribe = isAllTopics
       ? authorizer.permits(this.#context, AclOperation.DESCRIBE, ResourceType.TOPIC, name)
       : authorizer.authorize(this.#context, AclOperation.DESCRIBE, ResourceType.TOPIC, name);
-    if (!mayDescribe) {
+    if (!canDescribe) {
       // A listing of all topics omits unauthorized ones so that their names are not revealed.
       if (!isAllTopics) this.topics.push(topicError(name, ErrorCode.TOPIC_AUTHORIZATION_FAILED));
       return true;
     }
-    const topic = view.image.topics.byName(name);
+    const topic = metadataCache.image.topics.byName(name);
     if (topic === undefined) {
       const errorCode = isValidTopicName(name)
         ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION

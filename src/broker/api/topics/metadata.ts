@@ -16,7 +16,7 @@ import { MetadataRequest, MetadataResponse } from '../../../protocol/messages/me
 import type { InputOf } from '../../../protocol/schema.ts';
 import { createMissingTopics, defaultTopic, type NewTopicSettings } from '../../cluster/topic-creation.ts';
 import { StepRunner } from '../../../base/step-runner.ts';
-import { mayCreateTopic } from '../../../server/api/create-topics.ts';
+import { canCreateTopic } from '../../../server/api/create-topics.ts';
 import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/authorizer.ts';
 import { isValidTopicName } from '../../../metadata/topics/topic-names.ts';
@@ -82,7 +82,7 @@ class MetadataCall {
     this.#offsetsTopic = offsetsTopic;
     this.#context = context;
     this.#request = request;
-    this.#reachability = new Reachability(services.view, context.connection.listener);
+    this.#reachability = new Reachability(services.metadataCache, context.connection.listener);
   }
 
   start(): void {
@@ -119,15 +119,16 @@ class MetadataCall {
 
   /** Returns the names of the topics to auto-create before responding. */
   #topicsToCreate(topics: readonly RequestTopic[]): string[] {
-    const { limits, view, authorizer } = this.#services;
+    const { limits, metadataCache, authorizer } = this.#services;
     if (!limits.autoCreateTopics || !this.#request.allowAutoTopicCreation) return [];
     const missing = new Set<string>();
     for (const { name, topicId } of topics) {
-      if (name === null || topicId !== ZERO_UUID || view.image.topics.byName(name) !== undefined) continue;
+      if (name === null || topicId !== ZERO_UUID || metadataCache.image.topics.byName(name) !== undefined)
+        continue;
       // Other internal topics are never auto-created by a Metadata request.
       const isOtherInternalTopic = isInternalTopic(name) && name !== this.#offsetsTopic.name;
-      if (!isValidTopicName(name) || isOtherInternalTopic || !this.#mayDescribe(name)) continue;
-      if (mayCreateTopic(authorizer, this.#context, name)) missing.add(name);
+      if (!isValidTopicName(name) || isOtherInternalTopic || !this.#canDescribe(name)) continue;
+      if (canCreateTopic(authorizer, this.#context, name)) missing.add(name);
       else this.#creationErrors.set(name, ErrorCode.TOPIC_AUTHORIZATION_FAILED);
     }
     return [...missing];
@@ -140,18 +141,18 @@ class MetadataCall {
     const complete = (): void => {
       if (!waiting) return;
       waiting = false;
-      services.wheel.cancel(timer);
+      services.timerWheel.cancel(timer);
       if (!context.cancelled) context.guard(() => this.#respondWithTopics(this.#resolveTopics(topics)));
     };
     const timer = new CallbackTimer(complete);
     const deadlineMs = Math.min(context.deadlineMs, context.receivedMs + MAX_CREATION_WAIT_MS);
-    services.wheel.schedule(timer, deadlineMs);
+    services.timerWheel.schedule(timer, deadlineMs);
     const settings = missing.map((name) =>
       name === this.#offsetsTopic.name ? this.#offsetsTopic : defaultTopic(name),
     );
     createMissingTopics(services, this.#context, settings, (errors) => {
       for (const [name, errorCode] of errors) this.#creationErrors.set(name, errorCode);
-      services.view.wait(() => {
+      services.metadataCache.wait(() => {
         if (waiting && !missing.every((name) => this.#creationErrors.has(name) || this.#isReady(name)))
           return false;
         complete();
@@ -165,8 +166,8 @@ class MetadataCall {
    * assigned to it.
    */
   #isReady(name: string): boolean {
-    const { view, partitions, nodeId } = this.#services;
-    const topic = view.image.topics.byName(name);
+    const { metadataCache, partitions, nodeId } = this.#services;
+    const topic = metadataCache.image.topics.byName(name);
     if (topic === undefined) return false;
     for (const [index, { leader }] of topic.partitions) {
       if (leader < 0) return false;
@@ -175,7 +176,7 @@ class MetadataCall {
     return true;
   }
 
-  #mayDescribe(name: string): boolean {
+  #canDescribe(name: string): boolean {
     return this.#services.authorizer.authorize(
       this.#context,
       AclOperation.DESCRIBE,
@@ -185,9 +186,9 @@ class MetadataCall {
   }
 
   #allTopics(): TopicOrError[] {
-    const { authorizer, view } = this.#services;
+    const { authorizer, metadataCache } = this.#services;
     const items: TopicOrError[] = [];
-    for (const topic of view.image.topics.all()) {
+    for (const topic of metadataCache.image.topics.all()) {
       if (authorizer.permits(this.#context, AclOperation.DESCRIBE, ResourceType.TOPIC, topic.name))
         items.push(topic);
     }
@@ -209,7 +210,7 @@ class MetadataCall {
   }
 
   #byId(topicId: string): TopicOrError {
-    const topic = this.#services.view.image.topics.byId(topicId);
+    const topic = this.#services.metadataCache.image.topics.byId(topicId);
     if (topic === undefined) {
       return {
         errorCode: ErrorCode.UNKNOWN_TOPIC_ID,
@@ -220,15 +221,15 @@ class MetadataCall {
       };
     }
     // The name of an unauthorized topic is not revealed.
-    if (this.#mayDescribe(topic.name)) return topic;
+    if (this.#canDescribe(topic.name)) return topic;
     return { errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED, name: null, topicId, partitions: [] };
   }
 
   #byName(name: string): TopicOrError {
-    if (!this.#mayDescribe(name)) {
+    if (!this.#canDescribe(name)) {
       return { errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED, name, partitions: [] };
     }
-    const topic = this.#services.view.image.topics.byName(name);
+    const topic = this.#services.metadataCache.image.topics.byName(name);
     if (topic !== undefined) return topic;
     const errorCode =
       this.#creationErrors.get(name) ??
@@ -263,9 +264,9 @@ class MetadataCall {
 
   /** Responds in one step, or in several if the response is large. */
   #respondWithTopics(items: readonly TopicOrError[]): void {
-    let partitions = items.length;
-    for (const item of items) if (item instanceof TopicImage) partitions += item.partitionCount;
-    if (partitions > MAX_PARTITIONS_PER_STEP) return this.#respondInSteps(items);
+    let entryCount = items.length;
+    for (const item of items) if (item instanceof TopicImage) entryCount += item.partitionCount;
+    if (entryCount > MAX_PARTITIONS_PER_STEP) return this.#respondInSteps(items);
     return this.#respond(
       items.map((item) =>
         item instanceof TopicImage ? this.#describeTopic(item, 0, item.partitionCount) : item,
@@ -277,7 +278,8 @@ class MetadataCall {
     const context = this.#context;
     // Cache every broker's reachability now so that the response stays consistent if brokers change between
     // steps.
-    for (const id of this.#services.view.image.cluster.brokers.keys()) this.#reachability.isReachable(id);
+    for (const id of this.#services.metadataCache.image.cluster.brokers.keys())
+      this.#reachability.isReachable(id);
     const steps = encodeInSteps({
       envelope: this.#buildResponse([]),
       version: context.apiVersion,
@@ -297,11 +299,11 @@ class MetadataCall {
   }
 
   #buildResponse(topics: readonly TopicResponse[]): Response {
-    const { view, clusterId } = this.#services;
+    const { metadataCache, clusterId } = this.#services;
     const { listener } = this.#context.connection;
     return {
       throttleTimeMs: 0,
-      brokers: view.nodes(listener),
+      brokers: metadataCache.nodes(listener),
       clusterId,
       controllerId: controllerIdFor(this.#services, listener),
       topics,

@@ -19,13 +19,13 @@ export interface PartitionDescription {
 
 /** Caches, for one response, which brokers are reachable on a listener. */
 export class Reachability {
-  readonly #view: MetadataCache;
+  readonly #metadataCache: MetadataCache;
   readonly #listener: string;
   /** Online log directories by broker id, or null if the broker is unreachable. */
   readonly #directoriesByBroker = new Map<number, readonly Uuid[] | null>();
 
-  constructor(view: MetadataCache, listener: string) {
-    this.#view = view;
+  constructor(metadataCache: MetadataCache, listener: string) {
+    this.#metadataCache = metadataCache;
     this.#listener = listener;
   }
 
@@ -37,8 +37,8 @@ export class Reachability {
   #directoriesOf(brokerId: number): readonly Uuid[] | null {
     let directories = this.#directoriesByBroker.get(brokerId);
     if (directories === undefined) {
-      const reachable = this.#view.node(brokerId, this.#listener) !== null;
-      directories = reachable ? (this.#view.image.cluster.broker(brokerId)?.logDirs ?? []) : null;
+      const reachable = this.#metadataCache.node(brokerId, this.#listener) !== null;
+      directories = reachable ? (this.#metadataCache.image.cluster.broker(brokerId)?.logDirs ?? []) : null;
       this.#directoriesByBroker.set(brokerId, directories);
     }
     return directories;
@@ -75,7 +75,7 @@ export class Reachability {
   #leaderError(leader: number, supportsListenerError: boolean): ErrorCode {
     // The leader is unreachable. LISTENER_NOT_FOUND tells the client that the broker exists but is not
     // available on this listener.
-    const registered = this.#view.image.cluster.broker(leader) !== undefined;
+    const registered = this.#metadataCache.image.cluster.broker(leader) !== undefined;
     return registered && supportsListenerError
       ? ErrorCode.LISTENER_NOT_FOUND
       : ErrorCode.LEADER_NOT_AVAILABLE;
@@ -88,6 +88,8 @@ const NO_REPLICAS: readonly number[] = [];
  * The broker to advertise as the controller. Every broker forwards to the controller, so this is the local
  * broker if it is reachable on the listener, otherwise the first reachable broker, or -1 if there is none.
  */
-export function controllerIdFor({ view, nodeId }: Services, listener: string): number {
-  return view.node(nodeId, listener) !== null ? nodeId : (view.nodes(listener)[0]?.nodeId ?? -1);
+export function controllerIdFor({ metadataCache, nodeId }: Services, listener: string): number {
+  return metadataCache.node(nodeId, listener) !== null
+    ? nodeId
+    : (metadataCache.nodes(listener)[0]?.nodeId ?? -1);
 }

@@ -62,15 +62,15 @@ function addForClient(
         resultsByTopicV3AndBelow: buildTopicResults(topics, errorFor),
       });
   };
-  const { authorizer, view } = services;
+  const { authorizer, metadataCache } = services;
   if (!authorizer.authorize(context, AclOperation.WRITE, ResourceType.TRANSACTIONAL_ID, transactionalId))
     return respond(() => ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
   if (transactionalId === '') return respond(() => ErrorCode.INVALID_REQUEST);
   const checkPartition: PartitionErrorLookup = (topic, partition) => {
-    const mayWrite =
+    const canWrite =
       !isInternalTopic(topic) && authorizer.authorize(context, AclOperation.WRITE, ResourceType.TOPIC, topic);
-    if (!mayWrite) return ErrorCode.TOPIC_AUTHORIZATION_FAILED;
-    return checkPartitionExists(view, topic, partition);
+    if (!canWrite) return ErrorCode.TOPIC_AUTHORIZATION_FAILED;
+    return checkPartitionExists(metadataCache, topic, partition);
   };
   const rejection = validatePartitions(topics, checkPartition);
   if (rejection !== null) return respond(rejection);
@@ -82,15 +82,15 @@ function addForClient(
     transactionalId,
     producer,
     toTransactionPartitions(topics),
-    (errorCode, added) =>
+    (errorCode, result) =>
       respond(() =>
-        downgradeFencedError(added ?? errorCode, context.apiVersion >= FIRST_VERSION_WITH_FENCED),
+        downgradeFencedError(result ?? errorCode, context.apiVersion >= FIRST_VERSION_WITH_FENCED),
       ),
   );
 }
 
 function addForBroker(
-  { authorizer, view }: Services,
+  { authorizer, metadataCache }: Services,
   transactions: TransactionCoordinator,
   context: Context,
   { transactions: requested }: AddPartitionsToTxnRequest,
@@ -120,7 +120,7 @@ function addForBroker(
       finish();
     };
     const rejection = validatePartitions(topics, (topic, partition) =>
-      checkPartitionExists(view, topic, partition),
+      checkPartitionExists(metadataCache, topic, partition),
     );
     if (rejection !== null) done(rejection);
     else if (transactionalId === '') done(() => ErrorCode.INVALID_REQUEST);
@@ -130,7 +130,7 @@ function addForBroker(
         transactionalId,
         (shard) =>
           shard.addPartitions(transactionalId, producer, toTransactionPartitions(topics), TRANSACTION_V2),
-        (errorCode, added) => done(() => added ?? errorCode),
+        (errorCode, result) => done(() => result ?? errorCode),
       );
   }
   return finish();
@@ -140,8 +140,8 @@ function addForBroker(
  * The coordinator writes no marker for a partition missing from its metadata, so it must not accept such a
  * partition.
  */
-function checkPartitionExists(view: MetadataCache, topic: string, partition: number): ErrorCode {
-  return view.hasPartition(topic, partition) ? ErrorCode.NONE : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+function checkPartitionExists(metadataCache: MetadataCache, topic: string, partition: number): ErrorCode {
+  return metadataCache.hasPartition(topic, partition) ? ErrorCode.NONE : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
 }
 
 /**

@@ -53,7 +53,7 @@ function checkTopic(services: Services, context: RequestContext, topic: string):
   if (!services.authorizer.authorize(context, AclOperation.READ, ResourceType.TOPIC, topic)) {
     return { errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED, errorMessage: 'Topic authorization failed.' };
   }
-  if (services.view.image.topics.byName(topic) !== undefined) return null;
+  if (services.metadataCache.image.topics.byName(topic) !== undefined) return null;
   const errorMessage = 'This server does not host this topic-partition.';
   return { errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, errorMessage };
 }

@@ -42,9 +42,9 @@ export function describeTransactionsApi(
           if (errorCode !== ErrorCode.NONE) description = errorDescription(transactionalId, errorCode);
           else if (transaction !== null) description = toDescription(transactionalId, transaction);
         });
-        const mayDescribe = ({ topic }: { readonly topic: string }): boolean =>
+        const canDescribe = ({ topic }: { readonly topic: string }): boolean =>
           authorizer.permits(context, AclOperation.DESCRIBE, ResourceType.TOPIC, topic);
-        return { ...description, topics: description.topics.filter(mayDescribe) };
+        return { ...description, topics: description.topics.filter(canDescribe) };
       };
       context.respond({ throttleTimeMs: 0, transactionStates: transactionalIds.map(describe) });
     },

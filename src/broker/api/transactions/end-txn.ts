@@ -11,7 +11,7 @@ import type { TransactionCoordinator } from '../../coordinators/transaction-coor
 import type { Services } from '../services.ts';
 import { downgradeFencedError } from './fenced-error.ts';
 
-const NONE = -1;
+const NO_PRODUCER = -1;
 const FIRST_VERSION_WITH_FENCED = 2;
 const FIRST_VERSION_WITH_EPOCH_BUMP = 5;
 const TRANSACTION_V0 = 0;
@@ -29,16 +29,22 @@ export function endTxnApi({ authorizer }: Services, transactions: TransactionCoo
       const { apiVersion } = context;
       const reject = (code: ErrorCode): void => {
         const errorCode = downgradeFencedError(code, apiVersion >= FIRST_VERSION_WITH_FENCED);
-        context.respond({ throttleTimeMs: 0, errorCode, producerId: NONE, producerEpoch: NONE });
+        context.respond({
+          throttleTimeMs: 0,
+          errorCode,
+          producerId: NO_PRODUCER,
+          producerEpoch: NO_PRODUCER,
+        });
       };
       if (!authorizer.authorize(context, AclOperation.WRITE, ResourceType.TRANSACTIONAL_ID, transactionalId))
         return reject(ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
       if (transactionalId === '') return reject(ErrorCode.INVALID_REQUEST);
-      const version = apiVersion >= FIRST_VERSION_WITH_EPOCH_BUMP ? TRANSACTION_V2 : TRANSACTION_V0;
+      const transactionVersion =
+        apiVersion >= FIRST_VERSION_WITH_EPOCH_BUMP ? TRANSACTION_V2 : TRANSACTION_V0;
       return transactions.writeWithProducerId(
         transactionalId,
         (shard, newProducerId) =>
-          shard.endTransaction(transactionalId, request, committed, version, newProducerId),
+          shard.endTransaction(transactionalId, request, committed, transactionVersion, newProducerId),
         (errorCode, result) => {
           if (context.cancelled) return;
           const code = result?.errorCode ?? errorCode;

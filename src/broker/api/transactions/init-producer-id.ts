@@ -18,7 +18,7 @@ import type { RequestContext } from '../../../server/request-context.ts';
 import type { Services } from '../services.ts';
 import { downgradeFencedError } from './fenced-error.ts';
 
-const NONE = -1;
+const NO_PRODUCER = -1;
 const FIRST_VERSION_WITH_FENCED = 4;
 
 type Context = RequestContext<InputOf<typeof InitProducerIdResponse>>;
@@ -42,12 +42,16 @@ export function initProducerIdApi(
       if (transactionalId === null)
         return producerIds.allocate((errorCode, producerId) => {
           if (context.cancelled) return;
-          context.respond({ errorCode, producerId, producerEpoch: errorCode === ErrorCode.NONE ? 0 : NONE });
+          context.respond({
+            errorCode,
+            producerId,
+            producerEpoch: errorCode === ErrorCode.NONE ? 0 : NO_PRODUCER,
+          });
         });
       if (timeoutMs <= 0 || timeoutMs > maxTimeoutMs)
         return reject(context, ErrorCode.INVALID_TRANSACTION_TIMEOUT);
       const { producerId, producerEpoch } = request;
-      const expected = producerId === NONE ? null : { producerId, producerEpoch };
+      const expected = producerId === NO_PRODUCER ? null : { producerId, producerEpoch };
       return transactions.writeWithProducerId(
         transactionalId,
         (shard, newProducerId) =>
@@ -65,7 +69,7 @@ export function initProducerIdApi(
 
 function reject(context: Context, code: ErrorCode): void {
   const errorCode = downgradeFencedError(code, context.apiVersion >= FIRST_VERSION_WITH_FENCED);
-  context.respond({ errorCode, producerId: NONE, producerEpoch: NONE });
+  context.respond({ errorCode, producerId: NO_PRODUCER, producerEpoch: NO_PRODUCER });
 }
 
 function checkRequest(
@@ -86,5 +90,7 @@ function checkRequest(
   )
     return ErrorCode.CLUSTER_AUTHORIZATION_FAILED;
   // The producer id and epoch must be either both set or both absent.
-  return (producerId === NONE) === (producerEpoch === NONE) ? ErrorCode.NONE : ErrorCode.INVALID_REQUEST;
+  return (producerId === NO_PRODUCER) === (producerEpoch === NO_PRODUCER)
+    ? ErrorCode.NONE
+    : ErrorCode.INVALID_REQUEST;
 }

@@ -56,10 +56,10 @@ export function listTransactionsApi(services: Services, transactions: Transactio
       if (filter === null) return respond(ErrorCode.INVALID_REGULAR_EXPRESSION, []);
       const { errorCode, results } = transactions.readAll();
       if (errorCode !== ErrorCode.NONE) return respond(errorCode, []);
-      const mayDescribe = (transactionalId: string): boolean =>
+      const canDescribe = (transactionalId: string): boolean =>
         authorizer.permits(context, AclOperation.DESCRIBE, ResourceType.TRANSACTIONAL_ID, transactionalId);
       const isListed: Filter['matches'] = (id, transaction) =>
-        mayDescribe(id) && filter.matches(id, transaction);
+        canDescribe(id) && filter.matches(id, transaction);
       return runSteps(clock, list(results, { ...filter, matches: isListed }), (error, listed) => {
         if (error === null) respond(ErrorCode.NONE, listed ?? []);
         else context.fail(error);

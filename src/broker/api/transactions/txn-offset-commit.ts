@@ -105,17 +105,17 @@ function verify(
   const partitionVerification = new PartitionVerification(partition, producer, addsPartitions);
   // Check before writing: a batch that the log rejects would roll back the writes of other clients that are
   // queued behind it.
-  const admit = (): void => {
+  const checkBeforeWrite = (): void => {
     if (epochError !== ErrorCode.NONE) done(epochError);
     else if (groups.hasUnwrittenMarker(index, producerId)) done(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
     else done(partitionVerification.check());
   };
-  if (!partitionVerification.needsCoordinator) return admit();
+  if (!partitionVerification.needsCoordinator) return checkBeforeWrite();
   const topics = new Map([[GROUP_METADATA_TOPIC, [index]]]);
   return verification.verifier.verify({ transactionalId, producer, topics, addsPartitions }, (codes) =>
     context.guard(() => {
       const code = codes(GROUP_METADATA_TOPIC, index);
-      if (code === ErrorCode.NONE) admit();
+      if (code === ErrorCode.NONE) checkBeforeWrite();
       // It is the transaction coordinator that is unavailable, so the client should retry on this broker.
       else done(code === ErrorCode.COORDINATOR_NOT_AVAILABLE ? ErrorCode.COORDINATOR_LOAD_IN_PROGRESS : code);
     }),
@@ -148,7 +148,7 @@ function checkRequest(
  * written.
  */
 function validatePartitions(
-  { authorizer, view }: Services,
+  { authorizer, metadataCache }: Services,
   context: RequestContext,
   topics: Topics,
 ): Map<string, ErrorCode> {
@@ -159,7 +159,7 @@ function validatePartitions(
       ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
       : ErrorCode.TOPIC_AUTHORIZATION_FAILED;
     for (const { partitionIndex } of partitions)
-      if (!isAuthorized || !view.hasPartition(name, partitionIndex))
+      if (!isAuthorized || !metadataCache.hasPartition(name, partitionIndex))
         partitionErrors.set(`${name}-${partitionIndex}`, errorCode);
   }
   return partitionErrors;

@@ -86,7 +86,7 @@ export function writeTxnMarkersApi(
             // The group coordinator writes these markers itself because it must commit or discard the pending
             // offsets.
             if (name === GROUP_METADATA_TOPIC)
-              groups.endTransaction(partitionIndex, toTransactionEnd(marker), done);
+              groups.endTransaction(partitionIndex, toTransactionMarker(marker), done);
             else appendMarker(partition, marker, { compute, nowMs }, done);
             return result;
           }),
@@ -97,7 +97,7 @@ export function writeTxnMarkersApi(
   });
 }
 
-function toTransactionEnd(marker: Marker): TransactionMarker {
+function toTransactionMarker(marker: Marker): TransactionMarker {
   const { transactionResult: isCommitted, transactionVersion: version } = marker;
   return { ...marker, isCommitted, version };
 }

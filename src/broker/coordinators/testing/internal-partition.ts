@@ -30,10 +30,10 @@ const ASYNC_LATENCY: DiskLatency = {
  */
 export class InternalPartition {
   readonly harness = new LogHarness({ disk: { latency: ASYNC_LATENCY } }).open();
-  readonly rules = new FakeReplicaHost();
+  readonly replicaHost = new FakeReplicaHost();
   readonly partition: Partition;
   readonly services: GroupCoordinatorServices;
-  readonly #view = new MetadataCache();
+  readonly #metadataCache = new MetadataCache();
   #epoch = 0;
 
   constructor() {
@@ -44,24 +44,24 @@ export class InternalPartition {
       topicId: TOPIC_ID,
       localId: 1,
       minInsyncReplicas: 2,
-      host: this.rules,
+      host: this.replicaHost,
     });
     this.partition.attach(this.harness.log(GROUP_METADATA_TOPIC));
-    const wakes: WakeQueue = new WakeQueue(
+    const wakeQueue: WakeQueue = new WakeQueue(
       () =>
         clock.defer(() => {
-          wakes.startIteration();
-          wakes.run();
+          wakeQueue.startIteration();
+          wakeQueue.run();
         }),
       () => false,
     );
     this.services = {
       clock,
-      wakes,
-      view: this.#view,
+      wakeQueue,
+      metadataCache: this.#metadataCache,
       // Partitions has private fields, which a stub cannot declare.
       partitions: { find: () => this.partition } as unknown as Partitions,
-      wheel: new TimerWheel(clock),
+      timerWheel: new TimerWheel(clock),
       logger: nullLogger,
     };
   }
@@ -71,7 +71,7 @@ export class InternalPartition {
     this.#epoch++;
     const epochs = { leaderEpoch: this.#epoch, partitionEpoch: this.#epoch };
     this.partition.assign({ leaderId, ...epochs, replicas: [1, 2], isr });
-    this.#view.notifyWaiters();
+    this.#metadataCache.notifyWaiters();
   }
 
   /** Simulates a fetch from broker 2 at the log end offset. */
@@ -104,6 +104,6 @@ export class InternalPartition {
       lastKnownElr: null,
     };
     delta.replay(metadataRecord('PartitionRecord', partition, 2));
-    this.#view.onMetadata(delta, delta.apply({ offset: 1, epoch: 1, timestampMs: 0 }));
+    this.#metadataCache.onMetadata(delta, delta.apply({ offset: 1, epoch: 1, timestampMs: 0 }));
   }
 }

@@ -23,7 +23,7 @@ export class FollowerThrottle {
   /** All partitions of the fetcher. */
   readonly #fetchStates: ReadonlyMap<string, ThrottleableState>;
   /** Partitions that are subject to the quota but not currently excluded. */
-  readonly #covered = new Set<ThrottleableState>();
+  readonly #throttleable = new Set<ThrottleableState>();
   readonly #excluded = new Set<ThrottleableState>();
   /** The version of the quota's throttled replicas at the last rebuild. */
   #quotaVersion = -1;
@@ -39,17 +39,17 @@ export class FollowerThrottle {
   }
 
   add(fetchState: ThrottleableState): void {
-    if (this.#covers(fetchState)) this.#covered.add(fetchState);
+    if (this.#isSubjectToQuota(fetchState)) this.#throttleable.add(fetchState);
   }
 
   remove(fetchState: ThrottleableState): void {
-    this.#covered.delete(fetchState);
+    this.#throttleable.delete(fetchState);
     this.#excluded.delete(fetchState);
   }
 
   /** Charges fetched bytes to the quota if the partition is subject to it. */
   record(fetchState: ThrottleableState, bytes: number, nowMs: number): void {
-    if (bytes > 0 && this.#covers(fetchState)) this.#quota.record(bytes, nowMs);
+    if (bytes > 0 && this.#isSubjectToQuota(fetchState)) this.#quota.record(bytes, nowMs);
   }
 
   /**
@@ -58,38 +58,38 @@ export class FollowerThrottle {
    */
   update(nowMs: number): number {
     if (this.#quotaVersion !== this.#quota.version) this.#rebuild();
-    if (this.#covered.size + this.#excluded.size === 0) return 0;
+    if (this.#throttleable.size + this.#excluded.size === 0) return 0;
     const waitMs = this.#quota.waitMs(nowMs);
     if (waitMs === 0) {
-      this.#release();
+      this.#includeExcluded();
       return 0;
     }
-    for (const fetchState of this.#covered) {
+    for (const fetchState of this.#throttleable) {
       if (fetchState.isWriting || fetchState.timer !== null || isInSync(fetchState)) continue;
-      this.#covered.delete(fetchState);
+      this.#throttleable.delete(fetchState);
       this.#excluded.add(fetchState);
       this.#session.exclude(fetchState.follower);
     }
     return this.#excluded.size === 0 ? 0 : waitMs;
   }
 
-  #covers({ follower }: ThrottleableState): boolean {
+  #isSubjectToQuota({ follower }: ThrottleableState): boolean {
     return this.#quota.isThrottled(follower.topic, follower.partition);
   }
 
   /** Called when the set of throttled replicas has changed. */
   #rebuild(): void {
     this.#quotaVersion = this.#quota.version;
-    this.#release();
-    this.#covered.clear();
+    this.#includeExcluded();
+    this.#throttleable.clear();
     for (const fetchState of this.#fetchStates.values())
-      if (this.#covers(fetchState)) this.#covered.add(fetchState);
+      if (this.#isSubjectToQuota(fetchState)) this.#throttleable.add(fetchState);
   }
 
-  #release(): void {
+  #includeExcluded(): void {
     for (const fetchState of this.#excluded) {
       this.#session.include(fetchState.follower);
-      this.#covered.add(fetchState);
+      this.#throttleable.add(fetchState);
     }
     this.#excluded.clear();
   }

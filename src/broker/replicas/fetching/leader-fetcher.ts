@@ -64,7 +64,7 @@ export interface LeaderFetcherOptions {
   /** Returns null while the metadata has no usable address for the leader. */
   readonly address: () => PeerAddress | null;
   /** Dedicated to this fetcher, which closes them. */
-  readonly links: PeerConnections;
+  readonly peerConnections: PeerConnections;
   readonly limits: FetchLimits;
   /** The follower replication quota. */
   readonly quota: ReplicationQuota;
@@ -207,10 +207,11 @@ export class LeaderFetcher {
   }
 
   #scheduleHandoverTimeout(): void {
-    const { clock, links } = this.#options;
+    const { clock, peerConnections } = this.#options;
     this.#handoverTimer ??= clock.schedule(clock.monotonicMs() + HANDOVER_TIMEOUT_MS, () => {
       this.#handoverTimer = null;
-      if (this.#state === 'fetching' && this.#fetchAddress !== null) links.disconnect(this.#fetchAddress);
+      if (this.#state === 'fetching' && this.#fetchAddress !== null)
+        peerConnections.disconnect(this.#fetchAddress);
     });
   }
 
@@ -228,14 +229,14 @@ export class LeaderFetcher {
 
   /** Stops fetching and closes the connection. */
   close(): void {
-    const { clock, links } = this.#options;
+    const { clock, peerConnections } = this.#options;
     this.#state = 'closed';
     if (this.#timer !== null) clock.cancel(this.#timer);
     if (this.#throttleTimer !== null) clock.cancel(this.#throttleTimer);
     if (this.#handoverTimer !== null) clock.cancel(this.#handoverTimer);
     for (const { timer } of this.#fetchStates.values()) if (timer !== null) clock.cancel(timer);
     this.#fetchStates.clear();
-    links.close();
+    peerConnections.close();
   }
 
   /** Defers the fetch so that all partitions added in one event loop iteration share a request. */
@@ -259,7 +260,7 @@ export class LeaderFetcher {
   }
 
   #send(): void {
-    const { brokerId, links, limits } = this.#options;
+    const { brokerId, peerConnections, limits } = this.#options;
     const brokerEpoch = this.#options.brokerEpoch();
     const address = this.#options.address();
     const throttleMs = this.#throttle.update(this.#options.clock.monotonicMs());
@@ -267,7 +268,7 @@ export class LeaderFetcher {
     if (address === null || brokerEpoch < 0) return this.#backOff();
     this.#state = 'fetching';
     this.#fetchAddress = address;
-    return links.send(
+    return peerConnections.send(
       address,
       FETCH,
       {
@@ -347,7 +348,7 @@ export class LeaderFetcher {
   #onWriteDone(round: WriteRound): void {
     round.pendingWrites--;
     if (round.pendingWrites === 0 && round.records !== null && !round.hasFailed)
-      this.#options.links.recycle(round.records);
+      this.#options.peerConnections.recycle(round.records);
     // If the round has already timed out, this was one of the slow writes.
     if (this.#round !== round) this.#slowWrites--;
     else if (round.pendingWrites === 0) this.#finishRound();
@@ -410,7 +411,7 @@ export class LeaderFetcher {
     this.#include(fetchState);
   }
 
-  #onPartitionError(fetchState: PartitionFetchState, errorCode: number, why: string | null): void {
+  #onPartitionError(fetchState: PartitionFetchState, errorCode: number, reason: string | null): void {
     const { clock, counters, limits, logger, leaderId } = this.#options;
     const { follower } = fetchState;
     counters.failedReplicaFetches++;
@@ -423,7 +424,7 @@ export class LeaderFetcher {
         partition,
         leaderId,
         error: errorName(errorCode),
-        why,
+        why: reason,
       });
     }
     // An offline log cannot be written until the broker restarts.
@@ -456,10 +457,10 @@ export class LeaderFetcher {
     onError: WriteCallback,
     onOffset: (offset: number) => void,
   ): void {
-    const { brokerId, links, limits } = this.#options;
+    const { brokerId, peerConnections, limits } = this.#options;
     const address = this.#options.address();
     if (address === null) return onError(ErrorCode.LEADER_NOT_AVAILABLE, null);
-    return links.send(
+    return peerConnections.send(
       address,
       LIST_OFFSETS,
       {

@@ -105,7 +105,7 @@ export class ReplicaFetchers {
 class FetcherPair {
   readonly #main: LeaderFetcher;
   readonly #interim: LeaderFetcher;
-  #successor: ((followers: readonly Follower[]) => void) | null = null;
+  #onHandover: ((followers: readonly Follower[]) => void) | null = null;
 
   constructor(options: ReplicaFetchersOptions, leaderId: number, index: number) {
     const createFetcher = (
@@ -120,7 +120,7 @@ class FetcherPair {
         ...options,
         leaderId,
         address: () => addressOf(leaderId),
-        links: new PeerConnections({
+        peerConnections: new PeerConnections({
           network,
           security,
           clock,
@@ -135,7 +135,7 @@ class FetcherPair {
     this.#interim = createFetcher('-new', INTERIM_MAX_WAIT_MS);
     this.#main = createFetcher('', Number.POSITIVE_INFINITY, (proceed) =>
       this.#mergeInterim(() => {
-        if (this.#successor !== null) this.#main.handOver(this.#successor);
+        if (this.#onHandover !== null) this.#main.handOver(this.#onHandover);
         proceed();
       }),
     );
@@ -161,8 +161,8 @@ class FetcherPair {
   }
 
   /** Before each subsequent fetch, hands the followers that have no write in flight over to `successor`. */
-  retire(successor: (followers: readonly Follower[]) => void): void {
-    this.#successor = successor;
+  retire(onHandover: (followers: readonly Follower[]) => void): void {
+    this.#onHandover = onHandover;
   }
 
   close(): void {

@@ -158,12 +158,12 @@ export class CorruptReplicas {
   #onRepaired(partition: Partition): void {
     const { image, logger } = this.#options;
     const { topic, topicId, partition: index } = partition;
-    const replaced = this.#corrupt.get(partition)?.task.replacedBatches ?? 0;
+    const replacedBatches = this.#corrupt.get(partition)?.task.replacedBatches ?? 0;
     logger.info('Repaired corrupt replica', {
       event: 'replica.repaired',
       topic,
       partition: index,
-      replacedBatches: replaced,
+      replacedBatches,
     });
     const registration = image().topics.byId(topicId)?.partition(index);
     if (registration !== undefined) this.#advance(partition, registration);

@@ -81,7 +81,7 @@ export class ClassicGroup implements Group {
   /** Timeouts of the join and sync phases; null before the first rebalance. */
   joinTimer: CallbackTimer | null = null;
   syncTimer: CallbackTimer | null = null;
-  #awaitingJoin = 0;
+  #awaitingJoinCount = 0;
   /** Number of members that support each protocol, by protocol name. */
   readonly #protocolSupport = new Map<string, number>();
 
@@ -110,12 +110,12 @@ export class ClassicGroup implements Group {
 
   /** Number of members with a pending JoinGroup. */
   get awaitingJoinCount(): number {
-    return this.#awaitingJoin;
+    return this.#awaitingJoinCount;
   }
 
   /** True when every member has a pending JoinGroup and no issued member id is unused. */
   get hasAllMembersJoined(): boolean {
-    return this.members.size === this.#awaitingJoin && this.pendingMembers.size === 0;
+    return this.members.size === this.#awaitingJoinCount && this.pendingMembers.size === 0;
   }
 
   /** Longest rebalance timeout of all members. */
@@ -151,7 +151,7 @@ export class ClassicGroup implements Group {
     this.leaderId ??= member.memberId;
     this.members.set(member.memberId, member);
     this.#updateProtocolSupport(member.protocols, 1);
-    if (member.awaitingJoin !== null) this.#awaitingJoin++;
+    if (member.awaitingJoin !== null) this.#awaitingJoinCount++;
     this.removePending(member.memberId);
   }
 
@@ -164,7 +164,7 @@ export class ClassicGroup implements Group {
     if (member !== undefined) {
       this.members.delete(memberId);
       this.#updateProtocolSupport(member.protocols, -1);
-      if (member.awaitingJoin !== null) this.#awaitingJoin--;
+      if (member.awaitingJoin !== null) this.#awaitingJoinCount--;
       if (member.groupInstanceId !== null) this.staticMembers.delete(member.groupInstanceId);
       if (member.sessionTimer !== null) this.#context.cancel(member.sessionTimer);
     }
@@ -191,8 +191,8 @@ export class ClassicGroup implements Group {
     this.#updateProtocolSupport(member.protocols, 1);
     member.rebalanceTimeoutMs = settings.rebalanceTimeoutMs;
     member.sessionTimeoutMs = settings.sessionTimeoutMs;
-    if (respond !== null && member.awaitingJoin === null) this.#awaitingJoin++;
-    else if (respond === null && member.awaitingJoin !== null) this.#awaitingJoin--;
+    if (respond !== null && member.awaitingJoin === null) this.#awaitingJoinCount++;
+    else if (respond === null && member.awaitingJoin !== null) this.#awaitingJoinCount--;
     member.awaitingJoin = respond;
   }
 
@@ -221,7 +221,7 @@ export class ClassicGroup implements Group {
     const { awaitingJoin } = member;
     if (awaitingJoin === null) return false;
     member.awaitingJoin = null;
-    this.#awaitingJoin--;
+    this.#awaitingJoinCount--;
     awaitingJoin(response);
     return true;
   }
@@ -372,8 +372,8 @@ export class ClassicGroup implements Group {
       const errorCode = this.validateMember(memberId, groupInstanceId);
       if (errorCode !== ErrorCode.NONE) return errorCode;
       if (generationId !== this.generationId) return ErrorCode.ILLEGAL_GENERATION;
-      // Without a member identity, only transactional commits are accepted: older TxnOffsetCommit versions have
-      // none.
+      // Without a member identity, only transactional commits are accepted: older TxnOffsetCommit versions
+      // have none.
     } else if (!transactional && this.state !== 'Empty') {
       return ErrorCode.UNKNOWN_MEMBER_ID;
     }
@@ -449,7 +449,7 @@ export class ClassicGroup implements Group {
         'static member must be indexed by its instance id',
       );
     }
-    assert(awaiting === this.#awaitingJoin, 'pending JoinGroup count must match the members');
+    assert(awaiting === this.#awaitingJoinCount, 'pending JoinGroup count must match the members');
     assert(
       this.state === 'Empty' || this.state === 'Dead' ? this.members.size === 0 : true,
       'an empty or dead group must have no members',

@@ -43,11 +43,11 @@ export class ClassicGroups {
   }
 
   join(
-    caller: ClientInfo,
+    client: ClientInfo,
     request: JoinGroupRequest,
     respond: ResponseCallback<JoinGroupResponseData>,
   ): ClassicResult {
-    return this.#join.join(caller, request, respond);
+    return this.#join.join(client, request, respond);
   }
 
   sync(request: SyncGroupRequest, respond: ResponseCallback<SyncGroupResponseData>): ClassicResult {
@@ -62,9 +62,9 @@ export class ClassicGroups {
    * Finishes downgrading a consumer group on the next tick, by which time its record has been replayed or
    * rolled back.
    */
-  scheduleDowngradeCompletion(groupId: string, generationId: number, init: DowngradeState): void {
+  scheduleDowngradeCompletion(groupId: string, generationId: number, downgradeState: DowngradeState): void {
     const { context } = this.#state;
-    const timer = new CallbackTimer(() => this.#completeDowngrade(groupId, generationId, init));
+    const timer = new CallbackTimer(() => this.#completeDowngrade(groupId, generationId, downgradeState));
     context.schedule(timer, 0);
   }
 

@@ -66,10 +66,10 @@ export class ClassicJoin {
     if (sessionTimeoutMs < config.minSessionTimeoutMs || sessionTimeoutMs > config.maxSessionTimeoutMs) {
       return reject(ErrorCode.INVALID_SESSION_TIMEOUT);
     }
-    const found = groups.get(groupId);
+    const current = groups.get(groupId);
     // An empty consumer group is replaced by a classic group.
-    const replaced = found?.type === 'consumer' && found.isEmpty ? found : null;
-    const existing = replaced === null ? found : undefined;
+    const replaced = current?.type === 'consumer' && current.isEmpty ? current : null;
+    const existing = replaced === null ? current : undefined;
     if (existing !== undefined && !(existing instanceof ClassicGroup)) {
       return this.#rejectWithoutMemberId(respond, ErrorCode.INCONSISTENT_GROUP_PROTOCOL);
     }

@@ -141,8 +141,8 @@ export class ConsumerGroup implements Group {
     if (transactional && epoch === -1 && memberId === '' && groupInstanceId === null) return ErrorCode.NONE;
     const member = this.data.members.get(memberId);
     if (member === undefined) return ErrorCode.UNKNOWN_MEMBER_ID;
-    const tooOld = committer.apiVersion < FIRST_COMMIT_VERSION_WITH_MEMBER_EPOCH;
-    if (!transactional && member.classic === null && tooOld) return ErrorCode.UNSUPPORTED_VERSION;
+    const isVersionTooOld = committer.apiVersion < FIRST_COMMIT_VERSION_WITH_MEMBER_EPOCH;
+    if (!transactional && member.classic === null && isVersionTooOld) return ErrorCode.UNSUPPORTED_VERSION;
     return validateMemberEpoch(member, epoch);
   }
 

@@ -16,7 +16,7 @@ import type { ConsumerMember } from './consumer-member.ts';
 import { removeMembers } from './requests/consumer-leave.ts';
 import { CONSUMER_RECORD_TYPES } from './records/consumer-records.ts';
 import { ConsumerSessions, type FenceMember } from './consumer-sessions.ts';
-import { type DowngradeHandler, downgrade, mayDowngrade } from './migration/downgrade.ts';
+import { type DowngradeHandler, downgrade, canDowngrade } from './migration/downgrade.ts';
 import { GroupDraft } from './group-draft.ts';
 import { Membership } from './membership.ts';
 import { Rejection } from './rejection.ts';
@@ -54,7 +54,7 @@ export class ConsumerGroups {
       open: (groupId, isJoining) => this.#openGroup(groupId, isJoining),
       fence,
     });
-    const remove: RemoveMembers = (group, leaving) => this.#removeMembers(group, leaving);
+    const remove: RemoveMembers = (group, removal) => this.#removeMembers(group, removal);
     this.classicMembers = new ClassicMembers(state, {
       membership: this.#membership,
       sessions: this.#sessions,
@@ -94,16 +94,16 @@ export class ConsumerGroups {
    */
   #removeMembers<R>(
     group: ConsumerGroup,
-    leaving: { readonly members: readonly ConsumerMember[]; readonly response: R | null },
+    removal: { readonly members: readonly ConsumerMember[]; readonly response: R | null },
   ): CoordinatorResult<R> {
-    const { members, response } = leaving;
-    if (members.length > 0 && mayDowngrade(this.#state, group, members)) {
+    const { members, response } = removal;
+    if (members.length > 0 && canDowngrade(this.#state, group, members)) {
       const deps = { state: this.#state, downgradeHandler: this.#downgradeHandler };
       const ids = new Set(members.map(({ memberId }) => memberId));
       const records = downgrade(deps, group, { leavingIds: ids, rebalance: true });
       if (records !== null) return { ...EMPTY_RESULT, records, response };
     }
-    return removeMembers(this.#state, group, leaving);
+    return removeMembers(this.#state, group, removal);
   }
 
   // Records.

@@ -54,7 +54,7 @@ export interface ConsumerMember {
   readonly classic: ClassicMemberMetadata;
 }
 
-export function newConsumerMember(memberId: string): ConsumerMember {
+export function createConsumerMember(memberId: string): ConsumerMember {
   return {
     memberId,
     memberEpoch: 0,

@@ -36,7 +36,11 @@ function heartbeat(harness: GroupHarness, memberId: string, member: Member, subs
     })),
     ...subscription,
   };
-  const clientInfo = { clientId: 'c', clientHost: 'h', mayDescribe: (topics: readonly string[]) => topics };
+  const clientInfo = {
+    clientId: 'c',
+    clientHost: 'h',
+    filterAuthorizedTopics: (topics: readonly string[]) => topics,
+  };
   harness.write(
     (shard) => shard.consumerHeartbeat(clientInfo, request),
     (errorCode, response) => {

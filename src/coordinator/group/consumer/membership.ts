@@ -87,16 +87,16 @@ export class Membership {
     change: {
       readonly member: ConsumerMember;
       readonly updated: ConsumerMember;
-      readonly mayDescribe: TopicFilter | null;
+      readonly filterAuthorizedTopics: TopicFilter | null;
     },
   ): SubscriptionChange | Rejection {
-    const { member, updated, mayDescribe } = change;
+    const { member, updated, filterAuthorizedTopics } = change;
     const isKnown = draft.group.members.has(updated.memberId);
     if (!isKnown || !sameSubscription(member, updated)) draft.push(memberRecord(before.groupId, updated));
     const regex = this.#regexes.update(draft, before, {
       from: member.subscribedTopicRegex ?? '',
       to: updated.subscribedTopicRegex ?? '',
-      mayDescribe,
+      filterAuthorizedTopics,
     });
     if (regex instanceof Rejection) return regex;
     return { namesChanged: !sameNames(member.subscribedTopicNames, updated.subscribedTopicNames), regex };

@@ -18,7 +18,7 @@ type TopicResponse = OffsetFetchTopicResponse;
 type PartitionResponse = NonNullable<TopicResponse['partitions']>[number];
 
 /** Number of offsets read between yields. */
-const OFFSETS_PER_SLICE = 1_000;
+const OFFSETS_PER_STEP = 1_000;
 
 /** An error, or the steps that build the response from a snapshot taken at the time of the call. */
 export interface OffsetFetchOutcome {
@@ -110,7 +110,7 @@ function* fetchAllTopics(offsets: GroupOffsets | undefined, isUnstable: IsUnstab
           ? noOffsetResponse(index, ErrorCode.UNSTABLE_OFFSET_COMMIT)
           : offsetResponse(index, offset),
       );
-      if (++count % OFFSETS_PER_SLICE === 0) yield;
+      if (++count % OFFSETS_PER_STEP === 0) yield;
     }
     responses.push({ name, topicId: ZERO_UUID, partitions: partitionResponses });
   }
@@ -133,7 +133,7 @@ function* fetchRequestedTopics(
       else if (offset === undefined || isTopicIdMismatch(offset.topicId, topicId))
         partitions.push(noOffsetResponse(index, ErrorCode.NONE));
       else partitions.push(offsetResponse(index, offset));
-      if (++count % OFFSETS_PER_SLICE === 0) yield;
+      if (++count % OFFSETS_PER_STEP === 0) yield;
     }
     responses.push({ name, topicId, partitions });
   }

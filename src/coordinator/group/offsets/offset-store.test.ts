@@ -24,12 +24,12 @@ function offset(committedOffset: number, recordOffset = 0): OffsetAndMetadata {
   };
 }
 
-function newStore(): OffsetStore {
+function createStore(): OffsetStore {
   return new OffsetStore(new Timeline());
 }
 
 test('a transactional offset takes effect on commit and is discarded on abort', () => {
-  const offsets = newStore();
+  const offsets = createStore();
   offsets.putPending(7, KEY, offset(5, 1));
   offsets.putPending(8, OTHER_KEY, offset(6, 2));
   assert.equal(offsets.get(KEY), undefined);
@@ -44,7 +44,7 @@ test('a transactional offset takes effect on commit and is discarded on abort', 
 });
 
 test('a later offset commit is not overwritten when an earlier transaction commits', () => {
-  const offsets = newStore();
+  const offsets = createStore();
   offsets.putPending(7, KEY, offset(5, 10));
   offsets.put(KEY, offset(9, 11));
   offsets.endTransaction(7, true);
@@ -52,7 +52,7 @@ test('a later offset commit is not overwritten when an earlier transaction commi
 });
 
 test('an offset with two pending transactions is unstable until both have ended', () => {
-  const offsets = newStore();
+  const offsets = createStore();
   offsets.putPending(7, KEY, offset(5, 1));
   offsets.putPending(8, KEY, offset(6, 2));
   offsets.endTransaction(8, true);
@@ -63,7 +63,7 @@ test('an offset with two pending transactions is unstable until both have ended'
 });
 
 test('a tombstone also removes pending offsets', () => {
-  const offsets = newStore();
+  const offsets = createStore();
   offsets.put(KEY, offset(1));
   offsets.putPending(7, KEY, offset(5, 1));
   offsets.remove(KEY);
@@ -92,7 +92,7 @@ test('a rollback restores committed and pending offsets', () => {
 test("loading a log with transactional commits in Apache Kafka's format applies their markers", () => {
   const harness = new GroupHarness();
   const { shard } = harness;
-  const loading = harness.newLoadingShard();
+  const loading = harness.createLoadingShard();
   loading.replay(offsetCommitRecord(KEY, offset(5)), 0, 7);
   loading.replay(offsetCommitRecord(OTHER_KEY, offset(6)), 1, 8);
   loading.replayTransactionEnd(7, true);

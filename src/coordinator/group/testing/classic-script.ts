@@ -58,7 +58,7 @@ export class ClassicScript {
     const words = command.split(/\s+/);
     const verb = words[0] ?? '';
     const positional = words.slice(1).filter((word) => !word.includes('='));
-    const named = new Map(
+    const args = new Map(
       words
         .filter((word) => word.includes('='))
         .map((word) => {
@@ -66,23 +66,23 @@ export class ClassicScript {
           return [word.slice(0, separator), word.slice(separator + 1)];
         }),
     );
-    this.#dispatch(verb, positional, named);
+    this.#dispatch(verb, positional, args);
     this.#printStateChanges();
     return this.#lines.length === 0 ? ['  -'] : this.#lines;
   }
 
-  #dispatch(verb: string, positional: readonly string[], named: Arguments): void {
+  #dispatch(verb: string, positional: readonly string[], args: Arguments): void {
     const { harness } = this;
     const [first = ''] = positional;
-    if (verb === 'join') this.#join(first, positional.includes('new'), named);
-    else if (verb === 'sync') this.#sync(first, named);
-    else if (verb === 'heartbeat') this.#heartbeat(first, named);
-    else if (verb === 'leave') this.#leave(positional, named);
-    else if (verb === 'commit') this.#commit(first, named);
-    else if (verb === 'offsets') this.#offsets(positional.includes('stable'), named);
-    else if (verb === 'delete-offsets') this.#deleteOffsets(positional, named);
-    else if (verb === 'list') this.#list(named);
-    else if (verb === 'describe') this.#describe(named);
+    if (verb === 'join') this.#join(first, positional.includes('new'), args);
+    else if (verb === 'sync') this.#sync(first, args);
+    else if (verb === 'heartbeat') this.#heartbeat(first, args);
+    else if (verb === 'leave') this.#leave(positional, args);
+    else if (verb === 'commit') this.#commit(first, args);
+    else if (verb === 'offsets') this.#offsets(positional.includes('stable'), args);
+    else if (verb === 'delete-offsets') this.#deleteOffsets(positional, args);
+    else if (verb === 'list') this.#list(args);
+    else if (verb === 'describe') this.#describe(args);
     else if (verb === 'delete') this.#delete(positional);
     else if (verb === 'advance') harness.advance(Number(first));
     else if (verb === 'append') {
@@ -93,12 +93,12 @@ export class ClassicScript {
     else throw new Error(`Unknown command: ${verb}`);
   }
 
-  #join(client: string, isNew: boolean, named: Arguments): void {
+  #join(client: string, isNew: boolean, args: Arguments): void {
     this.#clients.set(client, client);
-    const instance = named.get('instance');
+    const instance = args.get('instance');
     if (instance !== undefined) this.#clients.set(instance, client);
     if (isNew) this.#ids.delete(client);
-    const protocols: MemberProtocol[] = (named.get('protocols') ?? 'range:x')
+    const protocols: MemberProtocol[] = (args.get('protocols') ?? 'range:x')
       .split(',')
       .filter((text) => text !== '')
       .map((text) => {
@@ -106,18 +106,18 @@ export class ClassicScript {
         return { name, metadata: subscription(data) };
       });
     const request = {
-      groupId: groupOf(named),
-      sessionTimeoutMs: Number(named.get('session') ?? 10_000),
-      rebalanceTimeoutMs: Number(named.get('rebalance') ?? 20_000),
-      memberId: named.has('as')
-        ? (this.#ids.get(named.get('as') ?? '') ?? (named.get('as') as string))
+      groupId: groupOf(args),
+      sessionTimeoutMs: Number(args.get('session') ?? 10_000),
+      rebalanceTimeoutMs: Number(args.get('rebalance') ?? 20_000),
+      memberId: args.has('as')
+        ? (this.#ids.get(args.get('as') ?? '') ?? (args.get('as') as string))
         : (this.#ids.get(client) ?? ''),
-      groupInstanceId: named.get('instance') ?? null,
-      protocolType: named.get('type') ?? 'consumer',
+      groupInstanceId: args.get('instance') ?? null,
+      protocolType: args.get('type') ?? 'consumer',
       protocols,
       reason: null,
     };
-    const clientInfo = { clientId: client, clientHost: '10.0.0.1', apiVersion: Number(named.get('v') ?? 9) };
+    const clientInfo = { clientId: client, clientHost: '10.0.0.1', apiVersion: Number(args.get('v') ?? 9) };
     let hasResponded = false;
     const respond = (response: JoinGroupResponseData): void => {
       if (hasResponded) return;
@@ -134,16 +134,16 @@ export class ClassicScript {
     if (this.harness.config.initialRebalanceDelayMs === 0) this.harness.advance(1);
   }
 
-  #sync(client: string, named: Arguments): void {
+  #sync(client: string, args: Arguments): void {
     const reserved = new Set(['gen', 'group', 'instance', 'type', 'protocol', 'as']);
     const request = {
-      groupId: groupOf(named),
-      generationId: Number(named.get('gen') ?? 1),
-      memberId: this.#ids.get(named.get('as') ?? client) ?? '?',
-      groupInstanceId: named.get('instance') ?? null,
-      protocolType: named.get('type') ?? 'consumer',
-      protocolName: named.get('protocol') ?? null,
-      assignments: [...named]
+      groupId: groupOf(args),
+      generationId: Number(args.get('gen') ?? 1),
+      memberId: this.#ids.get(args.get('as') ?? client) ?? '?',
+      groupInstanceId: args.get('instance') ?? null,
+      protocolType: args.get('type') ?? 'consumer',
+      protocolName: args.get('protocol') ?? null,
+      assignments: [...args]
         .filter(([name]) => !reserved.has(name))
         .map(([name, text]) => ({ memberId: this.#ids.get(name) ?? name, assignment: Buffer.from(text) })),
     };
@@ -156,12 +156,12 @@ export class ClassicScript {
     );
   }
 
-  #heartbeat(client: string, named: Arguments): void {
+  #heartbeat(client: string, args: Arguments): void {
     const request = {
-      groupId: groupOf(named),
-      generationId: Number(named.get('gen') ?? 1),
-      memberId: this.#ids.get(named.get('as') ?? client) ?? '?',
-      groupInstanceId: named.get('instance') ?? null,
+      groupId: groupOf(args),
+      generationId: Number(args.get('gen') ?? 1),
+      memberId: this.#ids.get(args.get('as') ?? client) ?? '?',
+      groupInstanceId: args.get('instance') ?? null,
     };
     this.harness.write(
       (shard) => shard.heartbeat(request),
@@ -170,8 +170,8 @@ export class ClassicScript {
     );
   }
 
-  #leave(clients: readonly string[], named: Arguments): void {
-    const instance = named.get('instance') ?? null;
+  #leave(clients: readonly string[], args: Arguments): void {
+    const instance = args.get('instance') ?? null;
     const members =
       clients.length === 0
         ? [{ memberId: '', groupInstanceId: instance, reason: null }]
@@ -181,7 +181,7 @@ export class ClassicScript {
             reason: null,
           }));
     this.harness.write(
-      (shard) => shard.leave({ groupId: groupOf(named), members }),
+      (shard) => shard.leave({ groupId: groupOf(args), members }),
       (errorCode, response) => {
         const outcomes = (response?.members ?? []).map((member) => errorName(member.errorCode));
         this.#lines.push(
@@ -191,8 +191,8 @@ export class ClassicScript {
     );
   }
 
-  #commit(client: string, named: Arguments): void {
-    const topics = [...named]
+  #commit(client: string, args: Arguments): void {
+    const topics = [...args]
       .filter(([name]) => /-\d+$/.test(name))
       .map(([name, offset]) => {
         const { topic, partition } = parseTopicPartition(name);
@@ -204,19 +204,19 @@ export class ClassicScript {
         return {
           name: topic,
           topicId: ZERO_UUID,
-          partitions: [{ ...committed, committedMetadata: named.get('metadata') ?? null }],
+          partitions: [{ ...committed, committedMetadata: args.get('metadata') ?? null }],
         };
       });
     const request = {
-      groupId: groupOf(named),
-      generationIdOrMemberEpoch: Number(named.get('gen') ?? -1),
+      groupId: groupOf(args),
+      generationIdOrMemberEpoch: Number(args.get('gen') ?? -1),
       memberId: client === '-' ? '' : (this.#ids.get(client) ?? '?'),
-      groupInstanceId: named.get('instance') ?? null,
-      retentionTimeMs: Number(named.get('retention') ?? -1),
+      groupInstanceId: args.get('instance') ?? null,
+      retentionTimeMs: Number(args.get('retention') ?? -1),
       topics,
     };
     this.harness.write(
-      (shard) => shard.commitOffsets(request, Number(named.get('v') ?? 9)),
+      (shard) => shard.commitOffsets(request, Number(args.get('v') ?? 9)),
       (errorCode, response) => {
         const codes = response?.topics.flatMap(({ partitions }) =>
           partitions.map((partitionResult) => errorName(partitionResult.errorCode)),
@@ -226,8 +226,8 @@ export class ClassicScript {
     );
   }
 
-  #offsets(stable: boolean, named: Arguments): void {
-    const request = { groupId: groupOf(named), memberId: null, memberEpoch: -1, topics: null };
+  #offsets(stable: boolean, args: Arguments): void {
+    const request = { groupId: groupOf(args), memberId: null, memberEpoch: -1, topics: null };
     const print = (response: OffsetFetchGroupResponse | null): void => {
       const topics = response?.topics ?? [];
       const offsets = topics.flatMap(({ name, partitions }) =>
@@ -260,13 +260,13 @@ export class ClassicScript {
     }
   }
 
-  #deleteOffsets(names: readonly string[], named: Arguments): void {
+  #deleteOffsets(names: readonly string[], args: Arguments): void {
     const topics = names.map((name) => {
       const { topic, partition } = parseTopicPartition(name);
       return { name: topic, partitions: [{ partitionIndex: partition }] };
     });
     this.harness.write(
-      (shard) => shard.deleteOffsets({ groupId: groupOf(named), topics }),
+      (shard) => shard.deleteOffsets({ groupId: groupOf(args), topics }),
       (errorCode, response) => {
         const codes = (response?.topics ?? []).flatMap(({ partitions }) =>
           partitions.map((partitionResult) => errorName(partitionResult.errorCode)),
@@ -278,10 +278,10 @@ export class ClassicScript {
     );
   }
 
-  #list(named: Arguments): void {
+  #list(args: Arguments): void {
     const filters = {
-      statesFilter: named.get('states')?.split(',') ?? [],
-      typesFilter: named.get('types')?.split(',') ?? [],
+      statesFilter: args.get('states')?.split(',') ?? [],
+      typesFilter: args.get('types')?.split(',') ?? [],
     };
     this.harness.shard.read(
       (shard) => finishSteps(shard.list(filters)),
@@ -294,10 +294,10 @@ export class ClassicScript {
     );
   }
 
-  #describe(named: Arguments): void {
-    const groupId = groupOf(named);
+  #describe(args: Arguments): void {
+    const groupId = groupOf(args);
     this.harness.shard.read(
-      (shard) => shard.describe(groupId, Number(named.get('v') ?? 6)),
+      (shard) => shard.describe(groupId, Number(args.get('v') ?? 6)),
       this.harness.now,
       (_, group) => {
         if (group === null) return;
@@ -393,8 +393,8 @@ export class ClassicScript {
   }
 }
 
-function groupOf(named: Arguments): string {
-  return named.get('group') ?? 'g';
+function groupOf(args: Arguments): string {
+  return args.get('group') ?? 'g';
 }
 
 function parseTopicPartition(name: string): { readonly topic: string; readonly partition: number } {

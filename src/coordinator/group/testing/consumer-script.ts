@@ -46,7 +46,7 @@ export class ConsumerScript {
   readonly #epochs = new Map<string, number>();
   readonly #instances = new Map<string, string>();
   #states = new Map<string, string>();
-  #version = 1;
+  #metadataVersion = 1;
 
   constructor(settings: Readonly<Record<string, number | boolean>>) {
     const consumer = { ...TEST_CONFIG.consumer, ...settings } as ConsumerGroupConfig;
@@ -61,34 +61,34 @@ export class ConsumerScript {
     const words = command.split(/\s+/);
     const verb = words[0] ?? '';
     const positional = words.slice(1).filter((word) => !word.includes('='));
-    const named = new Map(
+    const args = new Map(
       words
         .filter((word) => word.includes('='))
         .map((word) => [word.slice(0, word.indexOf('=')), word.slice(word.indexOf('=') + 1)] as const),
     );
-    this.#dispatch(verb, positional, named);
+    this.#dispatch(verb, positional, args);
     // A downgrade completes on the next tick.
     if (verb.endsWith('leave') || verb === 'cjoin') this.harness.advance(1);
     this.#printStateChanges();
     return this.#lines.length === 0 ? ['  -'] : this.#lines.map((line) => this.#withNames(line));
   }
 
-  #dispatch(verb: string, positional: readonly string[], named: Arguments): void {
+  #dispatch(verb: string, positional: readonly string[], args: Arguments): void {
     const { harness } = this;
     const [first = ''] = positional;
-    if (verb === 'topics') this.#topics(named);
-    else if (verb === 'join') this.#join(first, named);
-    else if (verb === 'heartbeat') this.#heartbeat(first, named);
-    else if (verb === 'leave') this.#leave(first, named);
-    else if (verb === 'cjoin') this.#classicJoin(first, positional.includes('new'), named);
-    else if (verb === 'csync') this.#classicSync(first, named);
-    else if (verb === 'cheartbeat') this.#classicHeartbeat(first, named);
-    else if (verb === 'cleave') this.#classicLeave(first, named);
-    else if (verb === 'commit') this.#commit(first, named);
-    else if (verb === 'offsets') this.#offsets(first, named);
+    if (verb === 'topics') this.#topics(args);
+    else if (verb === 'join') this.#join(first, args);
+    else if (verb === 'heartbeat') this.#heartbeat(first, args);
+    else if (verb === 'leave') this.#leave(first, args);
+    else if (verb === 'cjoin') this.#classicJoin(first, positional.includes('new'), args);
+    else if (verb === 'csync') this.#classicSync(first, args);
+    else if (verb === 'cheartbeat') this.#classicHeartbeat(first, args);
+    else if (verb === 'cleave') this.#classicLeave(first, args);
+    else if (verb === 'commit') this.#commit(first, args);
+    else if (verb === 'offsets') this.#offsets(first, args);
     else if (verb === 'delete-offsets') this.#deleteOffsets(first);
     else if (verb === 'describe') this.#describe();
-    else if (verb === 'list') this.#list(named);
+    else if (verb === 'list') this.#list(args);
     else if (verb === 'delete') this.#delete();
     else if (verb === 'advance') harness.advance(Number(first));
     else if (verb === 'append') {
@@ -101,42 +101,42 @@ export class ConsumerScript {
     } else throw new Error(`Unknown command: ${verb}`);
   }
 
-  #topics(named: Arguments): void {
+  #topics(args: Arguments): void {
     const before = this.harness.metadata;
-    this.#version++;
+    this.#metadataVersion++;
     this.harness.metadata = metadataOf(
-      Object.fromEntries([...named].map(([name, count]) => [name, Number(count)])),
-      this.#version,
+      Object.fromEntries([...args].map(([name, count]) => [name, Number(count)])),
+      this.#metadataVersion,
     );
-    const isNew = [...named.keys()].some((name) => before.topics.byName(name) === undefined);
-    this.harness.shard.coordinator.onTopicsChanged(isNew ? this.#version : null);
+    const isNew = [...args.keys()].some((name) => before.topics.byName(name) === undefined);
+    this.harness.shard.coordinator.onTopicsChanged(isNew ? this.#metadataVersion : null);
   }
 
-  #join(client: string, named: Arguments): void {
-    const instance = named.get('instance');
+  #join(client: string, args: Arguments): void {
+    const instance = args.get('instance');
     if (instance !== undefined) this.#instances.set(client, instance);
-    this.#send(client, named, {
-      memberEpoch: Number(named.get('epoch') ?? 0),
-      rebalanceTimeoutMs: Number(named.get('rebalance') ?? 60_000),
+    this.#send(client, args, {
+      memberEpoch: Number(args.get('epoch') ?? 0),
+      rebalanceTimeoutMs: Number(args.get('rebalance') ?? 60_000),
       subscribedTopicNames:
-        named.has('topics') || !named.has('regex') ? parseList(named.get('topics') ?? 't') : null,
+        args.has('topics') || !args.has('regex') ? parseList(args.get('topics') ?? 't') : null,
       topicPartitions: [],
     });
   }
 
-  #heartbeat(client: string, named: Arguments): void {
-    const owns = named.get('owns');
-    this.#send(client, named, {
-      memberEpoch: Number(named.get('epoch') ?? this.#epochs.get(client) ?? 0),
-      rebalanceTimeoutMs: Number(named.get('rebalance') ?? -1),
-      subscribedTopicNames: named.has('topics') ? parseList(named.get('topics') ?? '') : null,
+  #heartbeat(client: string, args: Arguments): void {
+    const owns = args.get('owns');
+    this.#send(client, args, {
+      memberEpoch: Number(args.get('epoch') ?? this.#epochs.get(client) ?? 0),
+      rebalanceTimeoutMs: Number(args.get('rebalance') ?? -1),
+      subscribedTopicNames: args.has('topics') ? parseList(args.get('topics') ?? '') : null,
       topicPartitions: owns === undefined ? null : parsePartitions(owns),
     });
   }
 
-  #leave(client: string, named: Arguments): void {
-    this.#send(client, named, {
-      memberEpoch: Number(named.get('epoch') ?? -1),
+  #leave(client: string, args: Arguments): void {
+    this.#send(client, args, {
+      memberEpoch: Number(args.get('epoch') ?? -1),
       rebalanceTimeoutMs: -1,
       subscribedTopicNames: null,
       topicPartitions: null,
@@ -145,7 +145,7 @@ export class ConsumerScript {
 
   #send(
     client: string,
-    named: Arguments,
+    args: Arguments,
     fields: Pick<
       ConsumerGroupHeartbeatRequest,
       'memberEpoch' | 'rebalanceTimeoutMs' | 'subscribedTopicNames' | 'topicPartitions'
@@ -153,16 +153,16 @@ export class ConsumerScript {
   ): void {
     const request = {
       ...fields,
-      groupId: named.get('group') ?? 'g',
-      memberId: named.get('as') ?? client,
-      instanceId: named.get('instance') ?? this.#instances.get(client) ?? null,
-      rackId: named.get('rack') ?? null,
-      subscribedTopicRegex: named.get('regex') ?? null,
-      serverAssignor: named.get('assignor') ?? null,
+      groupId: args.get('group') ?? 'g',
+      memberId: args.get('as') ?? client,
+      instanceId: args.get('instance') ?? this.#instances.get(client) ?? null,
+      rackId: args.get('rack') ?? null,
+      subscribedTopicRegex: args.get('regex') ?? null,
+      serverAssignor: args.get('assignor') ?? null,
     } as ConsumerGroupHeartbeatRequest;
     const rejection = validateHeartbeat(
       request,
-      Number(named.get('v') ?? 1),
+      Number(args.get('v') ?? 1),
       this.harness.config.consumer.assignors,
     );
     if (rejection !== null) {
@@ -173,7 +173,8 @@ export class ConsumerScript {
       clientId: client,
       clientHost: '10.0.0.1',
       // Clients are not authorized for topics whose names start with "secret".
-      mayDescribe: (topics: readonly string[]) => topics.filter((topic) => !topic.startsWith('secret')),
+      filterAuthorizedTopics: (topics: readonly string[]) =>
+        topics.filter((topic) => !topic.startsWith('secret')),
     };
     this.harness.write(
       (shard) => shard.consumerHeartbeat(clientInfo, request),
@@ -203,22 +204,22 @@ export class ConsumerScript {
 
   // Classic protocol.
 
-  #classicJoin(client: string, isNew: boolean, named: Arguments): void {
+  #classicJoin(client: string, isNew: boolean, args: Arguments): void {
     if (isNew) this.#ids.delete(client);
-    const instance = named.get('instance') ?? null;
-    const topics = parseList(named.get('topics') ?? 't');
-    const metadata = classicSubscription(topics, named.get('owns') ?? 'nothing');
+    const instance = args.get('instance') ?? null;
+    const topics = parseList(args.get('topics') ?? 't');
+    const metadata = classicSubscription(topics, args.get('owns') ?? 'nothing');
     const request = {
       groupId: 'g',
-      sessionTimeoutMs: Number(named.get('session') ?? 10_000),
-      rebalanceTimeoutMs: Number(named.get('rebalance') ?? 20_000),
+      sessionTimeoutMs: Number(args.get('session') ?? 10_000),
+      rebalanceTimeoutMs: Number(args.get('rebalance') ?? 20_000),
       memberId: this.#ids.get(client) ?? '',
       groupInstanceId: instance,
-      protocolType: named.get('type') ?? 'consumer',
-      protocols: parseList(named.get('protocols') ?? 'range').map((name) => ({ name, metadata })),
+      protocolType: args.get('type') ?? 'consumer',
+      protocols: parseList(args.get('protocols') ?? 'range').map((name) => ({ name, metadata })),
       reason: null,
     };
-    const apiVersion = Number(named.get('v') ?? 9);
+    const apiVersion = Number(args.get('v') ?? 9);
     const clientInfo = { clientId: client, clientHost: '10.0.0.1', apiVersion };
     const respond = (response: JoinGroupResponseData): void => {
       if (response.memberId !== '') this.#ids.set(client, response.memberId);
@@ -243,15 +244,15 @@ export class ConsumerScript {
     }
   }
 
-  #classicSync(client: string, named: Arguments): void {
+  #classicSync(client: string, args: Arguments): void {
     const request = {
       groupId: 'g',
-      generationId: Number(named.get('gen') ?? this.#epochs.get(client) ?? -1),
+      generationId: Number(args.get('gen') ?? this.#epochs.get(client) ?? -1),
       memberId: this.#ids.get(client) ?? client,
-      groupInstanceId: named.get('instance') ?? null,
+      groupInstanceId: args.get('instance') ?? null,
       protocolType: 'consumer',
-      protocolName: named.get('protocol') ?? 'range',
-      assignments: [...named]
+      protocolName: args.get('protocol') ?? 'range',
+      assignments: [...args]
         .filter(([name]) => this.#ids.has(name))
         .map(([name, text]) => ({
           memberId: this.#ids.get(name) as string,
@@ -269,12 +270,12 @@ export class ConsumerScript {
     );
   }
 
-  #classicHeartbeat(client: string, named: Arguments): void {
+  #classicHeartbeat(client: string, args: Arguments): void {
     const request = {
       groupId: 'g',
-      generationId: Number(named.get('gen') ?? this.#epochs.get(client) ?? -1),
+      generationId: Number(args.get('gen') ?? this.#epochs.get(client) ?? -1),
       memberId: this.#ids.get(client) ?? client,
-      groupInstanceId: named.get('instance') ?? null,
+      groupInstanceId: args.get('instance') ?? null,
     };
     this.harness.write(
       (shard) => shard.heartbeat(request),
@@ -283,8 +284,8 @@ export class ConsumerScript {
     );
   }
 
-  #classicLeave(client: string, named: Arguments): void {
-    const groupInstanceId = named.get('instance') ?? null;
+  #classicLeave(client: string, args: Arguments): void {
+    const groupInstanceId = args.get('instance') ?? null;
     const memberId = groupInstanceId === null ? (this.#ids.get(client) ?? client) : '';
     this.harness.write(
       (shard) => shard.leave({ groupId: 'g', members: [{ memberId, groupInstanceId, reason: null }] }),
@@ -304,8 +305,8 @@ export class ConsumerScript {
     return result;
   }
 
-  #commit(client: string, named: Arguments): void {
-    const topics = [...named]
+  #commit(client: string, args: Arguments): void {
+    const topics = [...args]
       .filter(([name]) => /-\d+$/.test(name))
       .map(([name, offset]) => {
         const [topic, partition] = parseTopicPartition(name);
@@ -322,14 +323,14 @@ export class ConsumerScript {
       });
     const request = {
       groupId: 'g',
-      generationIdOrMemberEpoch: Number(named.get('epoch') ?? this.#epochs.get(client) ?? -1),
+      generationIdOrMemberEpoch: Number(args.get('epoch') ?? this.#epochs.get(client) ?? -1),
       memberId: client === '-' ? '' : (this.#ids.get(client) ?? client),
       groupInstanceId: null,
       retentionTimeMs: -1,
       topics,
     };
     this.harness.write(
-      (shard) => shard.commitOffsets(request, Number(named.get('v') ?? 9)),
+      (shard) => shard.commitOffsets(request, Number(args.get('v') ?? 9)),
       (errorCode, response) => {
         const codes = response?.topics.flatMap(({ partitions }) =>
           partitions.map((partitionResult) => errorName(partitionResult.errorCode)),
@@ -339,8 +340,8 @@ export class ConsumerScript {
     );
   }
 
-  #offsets(client: string, named: Arguments): void {
-    const memberEpoch = Number(named.get('epoch') ?? (client === '' ? -1 : this.#epochs.get(client)));
+  #offsets(client: string, args: Arguments): void {
+    const memberEpoch = Number(args.get('epoch') ?? (client === '' ? -1 : this.#epochs.get(client)));
     const request = { groupId: 'g', memberId: client === '' ? null : client, memberEpoch, topics: null };
     this.harness.shard.read(
       (shard) => shard.fetchCommittedOffsets(request),
@@ -398,10 +399,10 @@ export class ConsumerScript {
     );
   }
 
-  #list(named: Arguments): void {
+  #list(args: Arguments): void {
     const filters = {
-      statesFilter: parseList(named.get('states') ?? ''),
-      typesFilter: parseList(named.get('types') ?? ''),
+      statesFilter: parseList(args.get('states') ?? ''),
+      typesFilter: parseList(args.get('types') ?? ''),
     };
     this.harness.shard.read(
       (shard) => finishSteps(shard.list(filters)),

@@ -54,7 +54,7 @@ export class GroupHarness {
   nowMs = 1_000;
   wallOffsetMs = 1_700_000_000_000;
   appendMode: AppendMode = 'commit';
-  failure: ErrorCode = ErrorCode.NOT_ENOUGH_REPLICAS;
+  appendError: ErrorCode = ErrorCode.NOT_ENOUGH_REPLICAS;
   shard: Shard<GroupShard>;
   /** The batch kept in flight while `appendMode` is `hold`. */
   #heldBatch: ShardBatch | null = null;
@@ -65,7 +65,7 @@ export class GroupHarness {
     this.config = { ...TEST_CONFIG, ...config };
     this.#random = new Random(options.seed ?? 1);
     this.#lingerMs = options.lingerMs ?? -1;
-    this.shard = this.#newShard();
+    this.shard = this.#loadShard();
   }
 
   get now() {
@@ -103,7 +103,7 @@ export class GroupHarness {
 
   #append(batch: ShardBatch): void {
     if (this.appendMode === 'fail') {
-      this.shard.appendFailed(this.failure, this.now);
+      this.shard.appendFailed(this.appendError, this.now);
       return;
     }
     assert.equal(batch.baseOffset, this.endOffset);
@@ -141,12 +141,12 @@ export class GroupHarness {
   restart(options: { readonly graceful: boolean } = { graceful: true }): void {
     if (options.graceful) this.shard.close(ErrorCode.NOT_COORDINATOR);
     this.#heldBatch = null;
-    this.shard = this.#newShard();
+    this.shard = this.#loadShard();
     this.settle();
   }
 
   /** Creates an empty shard in the loading state. */
-  newLoadingShard(): Shard<GroupShard> {
+  createLoadingShard(): Shard<GroupShard> {
     return new Shard<GroupShard>(
       {
         create: (context) => new GroupShard(context, this.config, () => this.metadata),
@@ -164,8 +164,8 @@ export class GroupHarness {
     );
   }
 
-  #newShard(): Shard<GroupShard> {
-    const shard = this.newLoadingShard();
+  #loadShard(): Shard<GroupShard> {
+    const shard = this.createLoadingShard();
     for (const { baseOffset, records, producer, marker } of this.log) {
       if (marker !== null) shard.replayTransactionEnd(marker.producerId, marker.isCommitted);
       records.forEach(({ key, value }, i) => {

@@ -29,8 +29,8 @@ const CONTENT = pattern(2_000_000, 8);
 
 /** The server's record of one connection. */
 interface ConnectionLog {
-  readonly bytes: Buffer[];
-  readonly frames: Buffer[];
+  readonly sentParts: Buffer[];
+  readonly receivedFrames: Buffer[];
   closed: string | null;
 }
 
@@ -39,7 +39,7 @@ interface ConnectionLog {
  * occasionally closes.
  */
 class Server {
-  readonly sent = new Map<ConnectionId, ConnectionLog>();
+  readonly connectionLog = new Map<ConnectionId, ConnectionLog>();
   readonly #random: Random;
   readonly #network: AddonNetwork;
   readonly #file: NodeFile;
@@ -53,34 +53,37 @@ class Server {
     recorder.onOpen = (connection) => this.#onOpen(connection);
     recorder.onFrames = (frames) => this.#onFrames(frames);
     recorder.onClose = (connection, reason) => {
-      const sent = this.sent.get(connection);
-      assert.ok(sent !== undefined && sent.closed === null, 'onClose is called once, after onOpen');
-      sent.closed = reason;
+      const connectionLog = this.connectionLog.get(connection);
+      assert.ok(
+        connectionLog !== undefined && connectionLog.closed === null,
+        'onClose is called once, after onOpen',
+      );
+      connectionLog.closed = reason;
     };
   }
 
   #onOpen(connection: ConnectionId): void {
-    this.sent.set(connection, { bytes: [], frames: [], closed: null });
+    this.connectionLog.set(connection, { sentParts: [], receivedFrames: [], closed: null });
     this.#runAfterRandomDelay(() => this.#network.setCredits(connection, this.#random.between(1, 5)));
   }
 
   #onFrames(frames: FrameTable): void {
     for (let i = 0; i < frames.count; i++) {
       const connection = frames.connection(i);
-      const sent = this.sent.get(connection) as ConnectionLog;
-      assert.equal(sent.closed, null, 'no frames are delivered after onClose');
+      const connectionLog = this.connectionLog.get(connection) as ConnectionLog;
+      assert.equal(connectionLog.closed, null, 'no frames are delivered after onClose');
       const frame = this.#random.chance(0.3)
         ? frames.retain(i)
         : frames.buffer(i).subarray(frames.start(i), frames.end(i));
-      sent.frames.push(Buffer.from(frame));
-      this.#runAfterRandomDelay(() => this.#respond(connection, sent));
+      connectionLog.receivedFrames.push(Buffer.from(frame));
+      this.#runAfterRandomDelay(() => this.#respond(connection, connectionLog));
     }
   }
 
-  #respond(connection: ConnectionId, sent: ConnectionLog): void {
-    if (sent.closed !== null) return;
+  #respond(connection: ConnectionId, connectionLog: ConnectionLog): void {
+    if (connectionLog.closed !== null) return;
     const parts: SendPart[] = [];
-    for (let count = this.#random.below(4); count > 0; count--) parts.push(this.#randomPart(sent));
+    for (let count = this.#random.below(4); count > 0; count--) parts.push(this.#randomPart(connectionLog));
     this.#network.send(connection, parts);
     this.#network.setCredits(connection, this.#random.between(0, 3));
     this.#runAfterRandomDelay(() => this.#network.setCredits(connection, 3));
@@ -88,11 +91,11 @@ class Server {
       this.#network.close(connection, this.#random.chance(0.5) ? 'drain' : 'now');
   }
 
-  #randomPart(sent: ConnectionLog): SendPart {
+  #randomPart(connectionLog: ConnectionLog): SendPart {
     const length = this.#random.pick([1, 100, 4096, 5000, 9000, 70_000, 400_000]);
     const start = this.#random.below(CONTENT.length - length);
     const bytes = CONTENT.subarray(start, start + length);
-    sent.bytes.push(bytes);
+    connectionLog.sentParts.push(bytes);
     if (this.#random.chance(0.5)) return Buffer.from(bytes);
     const lease = this.#file.lease(start, length);
     const release = lease.release.bind(lease);
@@ -174,16 +177,18 @@ for (let seed = 1; seed <= SEEDS; seed++) {
     const server = new Server(random, network, recorder, file);
     const clients = await Promise.all(Array.from({ length: CLIENTS }, () => runClient(random.fork(), port)));
     await waitUntil(
-      () => [...server.sent.values()].every((sent) => sent.closed !== null),
+      () => [...server.connectionLog.values()].every((connectionLog) => connectionLog.closed !== null),
       'all connections to close',
     );
     const receivedBytes = clients.reduce((bytes, { received }) => bytes + received.length, 0);
     assert.ok(receivedBytes > 5_000_000, `only ${receivedBytes} bytes were received in total`);
     for (const { received, written } of clients) {
       // Match each client to a connection by its frames. A client that sent no frames received no response.
-      const sent = [...server.sent.values()].find((candidate) => matchesClient(candidate, written, received));
+      const connectionLog = [...server.connectionLog.values()].find((candidate) =>
+        matchesClient(candidate, written, received),
+      );
       assert.ok(
-        sent !== undefined,
+        connectionLog !== undefined,
         `a client read ${received.length} bytes that were not sent on any connection`,
       );
     }
@@ -196,7 +201,7 @@ for (let seed = 1; seed <= SEEDS; seed++) {
  * Whether the connection received a prefix of what the client wrote, and the client a prefix of what was
  * sent.
  */
-function matchesClient(sent: ConnectionLog, written: readonly Buffer[], received: Buffer): boolean {
-  if (!sent.frames.every((frame, i) => written[i]?.equals(frame))) return false;
-  return Buffer.concat(sent.bytes).subarray(0, received.length).equals(received);
+function matchesClient(connectionLog: ConnectionLog, written: readonly Buffer[], received: Buffer): boolean {
+  if (!connectionLog.receivedFrames.every((frame, i) => written[i]?.equals(frame))) return false;
+  return Buffer.concat(connectionLog.sentParts).subarray(0, received.length).equals(received);
 }

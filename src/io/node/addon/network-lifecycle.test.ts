@@ -28,9 +28,9 @@ test('an outgoing connection exchanges frames with a listener, and both sides re
   assert.ok(binding);
   const { network, recorder, port } = startServer(t, binding);
   const client = new Recorder();
-  recorder.whenOpen = (connection) => network.setCredits(connection, 10);
-  recorder.whenFrame = (connection) => network.send(connection, [framed('response')]);
-  client.whenOpen = (connection) => network.setCredits(connection, 10);
+  recorder.onOpenHook = (connection) => network.setCredits(connection, 10);
+  recorder.onFrameHook = (connection) => network.send(connection, [framed('response')]);
+  client.onOpenHook = (connection) => network.setCredits(connection, 10);
   const connection = network.connect({ host: '127.0.0.1', port, limits: limits(), handler: client });
   assert.equal(client.opened.length, 0, 'onOpen is asynchronous');
   network.send(connection, [framed('request sent before the connection was established')]);
@@ -100,12 +100,12 @@ test('listen errors name their cause, and a wildcard listener accepts connection
 test('close, send and setCredits are safe in every callback', { skip }, async (t) => {
   assert.ok(binding);
   const { network, recorder, port } = startServer(t, binding);
-  recorder.whenOpen = (connection) => {
+  recorder.onOpenHook = (connection) => {
     if (recorder.opened.length % 4 === 0) network.close(connection, 'now');
     network.send(connection, [framed('welcome')]);
     network.setCredits(connection, 2);
   };
-  recorder.whenFrame = (connection, _, i) => {
+  recorder.onFrameHook = (connection, _, i) => {
     network.send(connection, [framed('response')]);
     if (i % 3 === 0) network.close(connection, i % 2 === 0 ? 'now' : 'drain');
     network.setCredits(connection, 2);
@@ -140,8 +140,8 @@ test('close, send and setCredits are safe in every callback', { skip }, async (t
 test('frames that were already received are not delivered after close', { skip }, async (t) => {
   assert.ok(binding);
   const { network, recorder, port } = startServer(t, binding);
-  recorder.whenOpen = (connection) => network.setCredits(connection, 1);
-  recorder.whenFrame = (connection) => {
+  recorder.onOpenHook = (connection) => network.setCredits(connection, 1);
+  recorder.onFrameHook = (connection) => {
     network.setCredits(connection, 100);
     network.close(connection, 'now');
   };
@@ -178,9 +178,9 @@ test('a draining close sends queued data even if the peer has sent unread data',
 test('a client that half-closes still receives its responses', { skip }, async (t) => {
   assert.ok(binding);
   const { network, recorder, port } = startServer(t, binding);
-  recorder.whenOpen = (connection) => network.setCredits(connection, 100);
+  recorder.onOpenHook = (connection) => network.setCredits(connection, 100);
   const response = pattern(3_000_000);
-  recorder.whenFrame = (connection) => network.send(connection, [response]);
+  recorder.onFrameHook = (connection) => network.send(connection, [response]);
   const client = await connectClient(t, port, { allowHalfOpen: true });
   client.socket.end(Buffer.concat([framed('one'), framed('two')]));
   await waitUntil(() => client.receivedBytes === 6_000_000, 'both responses');
@@ -191,7 +191,7 @@ test('a client that half-closes still receives its responses', { skip }, async (
 test('distinguishes end of stream in the middle of a frame from a reset', { skip }, async (t) => {
   assert.ok(binding);
   const { network, recorder, port } = startServer(t, binding);
-  recorder.whenOpen = (connection) => network.setCredits(connection, 100);
+  recorder.onOpenHook = (connection) => network.setCredits(connection, 100);
   const ending = await connectClient(t, port);
   ending.socket.end(framed('frame').subarray(0, 6));
   await waitUntil(() => recorder.closed.length === 1, 'the end of the stream');
@@ -207,8 +207,8 @@ test('distinguishes end of stream in the middle of a frame from a reset', { skip
 test('serves a thousand connections and batches their frames', { skip }, async (t) => {
   assert.ok(binding);
   const { network, recorder, port } = startServer(t, binding);
-  recorder.whenOpen = (connection) => network.setCredits(connection, 10);
-  recorder.whenFrame = (connection) => network.send(connection, [framed('response')]);
+  recorder.onOpenHook = (connection) => network.setCredits(connection, 10);
+  recorder.onFrameHook = (connection) => network.send(connection, [framed('response')]);
   const clients: Client[] = [];
   for (let i = 0; i < 1000; i += 50) {
     clients.push(...(await Promise.all(Array.from({ length: 50 }, () => connectClient(t, port)))));
@@ -229,7 +229,7 @@ test('a paused listener leaves connections in the backlog and accepts them when 
 }, async (t) => {
   assert.ok(binding);
   const { network, recorder, port, listener } = startServer(t, binding);
-  recorder.whenOpen = (connection) => {
+  recorder.onOpenHook = (connection) => {
     network.setCredits(connection, 1);
     listener.setAccepting(false);
   };
@@ -239,7 +239,7 @@ test('a paused listener leaves connections in the backlog and accepts them when 
   for (const { socket } of others) socket.write(framed('early'));
   await sleep(20);
   assert.equal(recorder.opened.length, 1);
-  recorder.whenOpen = (connection) => network.setCredits(connection, 1);
+  recorder.onOpenHook = (connection) => network.setCredits(connection, 1);
   listener.setAccepting(true);
   await waitUntil(() => recorder.frames.length === 5, 'the frames of the waiting clients');
 });
@@ -275,8 +275,8 @@ test('a network can be shut down from a callback with I/O in flight', { skip }, 
   const network = new AddonNetwork({ binding, poison: true });
   const recorder = new Recorder();
   let done = false;
-  recorder.whenOpen = (connection) => network.setCredits(connection, 10);
-  recorder.whenFrame = (connection) => {
+  recorder.onOpenHook = (connection) => network.setCredits(connection, 10);
+  recorder.onFrameHook = (connection) => {
     network.send(connection, [pattern(300_000)]);
     network.shutdown(() => (done = true));
     network.send(connection, [framed('late')]);

@@ -21,7 +21,7 @@ const { binding, skip } = addonOrSkip();
 test('frames arrive intact and in order wherever the stream is split', { skip }, async (t) => {
   assert.ok(binding);
   const { network, recorder, port } = startServer(t, binding);
-  recorder.whenOpen = (connection) => network.setCredits(connection, 1000);
+  recorder.onOpenHook = (connection) => network.setCredits(connection, 1000);
   const client = await connectClient(t, port);
   const stream = Buffer.concat([framed('first'), framed(''), framed('the third')]);
   for (let split = 1; split < stream.length; split++) {
@@ -41,8 +41,8 @@ test('frames of all sizes arrive intact under random chunking', { skip }, async 
   const random = new Random(7);
   const sizes = [0, 1, 65_535, 65_536, 65_537, 131_072, 1 << 20, 3_000_001, 100, 5, 70_000];
   const credits = [1, 3, 1000];
-  recorder.whenOpen = (connection) => network.setCredits(connection, 1);
-  recorder.whenFrame = (connection) => network.setCredits(connection, random.pick(credits));
+  recorder.onOpenHook = (connection) => network.setCredits(connection, 1);
+  recorder.onFrameHook = (connection) => network.setCredits(connection, random.pick(credits));
   const client = await connectClient(t, port);
   const sent: Buffer[] = [];
   for (let i = 0; i < 60; i++)
@@ -64,9 +64,9 @@ test('large-frame memory is released when idle, and its buffer is reused', {
 }, async (t) => {
   assert.ok(binding);
   const { network, recorder, port } = startServer(t, binding);
-  recorder.whenOpen = (connection) => network.setCredits(connection, 1000);
+  recorder.onOpenHook = (connection) => network.setCredits(connection, 1000);
   const buffers: Buffer[] = [];
-  recorder.whenFrame = (_, frames, i) => buffers.push(frames.buffer(i));
+  recorder.onFrameHook = (_, frames, i) => buffers.push(frames.buffer(i));
   const client = await connectClient(t, port);
   const sent = pattern(1_000_000, 3);
   for (let round = 1; round <= 2; round++) {
@@ -84,7 +84,7 @@ test('large-frame memory is released when idle, and its buffer is reused', {
 test('delivers the frames of one wakeup in a single call', { skip }, async (t) => {
   assert.ok(binding);
   const { network, recorder, port } = startServer(t, binding);
-  recorder.whenOpen = (connection) => network.setCredits(connection, 1000);
+  recorder.onOpenHook = (connection) => network.setCredits(connection, 1000);
   const client = await connectClient(t, port);
   client.socket.write(Buffer.concat(Array.from({ length: 200 }, (_, i) => framed(`frame ${i}`))));
   await waitUntil(() => recorder.frames.length === 200, 'the frames');
@@ -98,7 +98,7 @@ test('delivers at most maxFrames per call and the rest in later calls', {
   for (const maxFrames of [1, 7, 199, 200]) {
     const budget = { maxBytes: 1 << 20, usedBytes: 0, maxFrames };
     const { network, recorder, port } = startServer(t, binding, { budget });
-    recorder.whenOpen = (connection) => network.setCredits(connection, 1000);
+    recorder.onOpenHook = (connection) => network.setCredits(connection, 1000);
     const clients = [await connectClient(t, port), await connectClient(t, port)];
     const sent = Buffer.concat(Array.from({ length: 100 }, (_, i) => framed(`frame ${i}`)));
     for (const { socket } of clients) socket.write(sent);
@@ -143,9 +143,9 @@ test('high-priority connections are served before connections that became ready 
     handler: first,
   });
   const order: string[] = [];
-  recorder.whenOpen = first.whenOpen = (connection) => network.setCredits(connection, 1000);
-  recorder.whenFrame = () => order.push('other');
-  first.whenFrame = () => order.push('first');
+  recorder.onOpenHook = first.onOpenHook = (connection) => network.setCredits(connection, 1000);
+  recorder.onFrameHook = () => order.push('other');
+  first.onFrameHook = () => order.push('first');
   const others = [await connectClient(t, port), await connectClient(t, port)];
   const priorityClient = await connectClient(t, listener.port);
   await waitUntil(() => recorder.opened.length === 2 && first.opened.length === 1, 'the connections');
@@ -164,8 +164,8 @@ test('retained frames of all sizes stay valid after the callback', {
   assert.ok(binding);
   const { network, recorder, port } = startServer(t, binding);
   const retained: Buffer[] = [];
-  recorder.whenOpen = (connection) => network.setCredits(connection, 1000);
-  recorder.whenFrame = (_, frames, i) => {
+  recorder.onOpenHook = (connection) => network.setCredits(connection, 1000);
+  recorder.onFrameHook = (_, frames, i) => {
     const buffer = frames.retain(i);
     assert.equal(frames.retain(i), buffer, 'a second retain returns the same buffer');
     assert.equal(frames.buffer(i), buffer);
@@ -185,7 +185,7 @@ test('retained frames of all sizes stay valid after the callback', {
 test('memory grows with the bytes received, not with the size prefix', { skip }, async (t) => {
   assert.ok(binding);
   const { network, recorder, port, limits } = startServer(t, binding);
-  recorder.whenOpen = (connection) => network.setCredits(connection, 10);
+  recorder.onOpenHook = (connection) => network.setCredits(connection, 10);
   const client = await connectClient(t, port);
   const prefix = Buffer.alloc(4);
   prefix.writeInt32BE(90 << 20);
@@ -214,7 +214,7 @@ for (const size of [-1, -2147483648, 1_000_001, 2147483647]) {
   }, async (t) => {
     assert.ok(binding);
     const { network, recorder, port } = startServer(t, binding, { maxFrameBytes: 1_000_000 });
-    recorder.whenOpen = (connection) => network.setCredits(connection, 10);
+    recorder.onOpenHook = (connection) => network.setCredits(connection, 10);
     const client = await connectClient(t, port);
     const prefix = Buffer.alloc(4);
     prefix.writeInt32BE(size);
@@ -237,7 +237,7 @@ test('when the budget is exhausted, one connection proceeds at a time until all 
   const budget = { maxBytes: 3 << 20, usedBytes: 0 };
   const { network, recorder, port } = startServer(t, binding, { budget });
   let peakBytes = 0;
-  recorder.whenOpen = (connection) => network.setCredits(connection, 1000);
+  recorder.onOpenHook = (connection) => network.setCredits(connection, 1000);
   const sampler = setInterval(() => (peakBytes = Math.max(peakBytes, budget.usedBytes)), 1);
   t.after(() => clearInterval(sampler));
   const frame = framed(pattern(2_000_000));
@@ -259,7 +259,7 @@ test('a connection waiting for the budget proceeds when the one ahead of it runs
   assert.ok(binding);
   const budget = { maxBytes: 40_000, usedBytes: 0 };
   const { network, recorder, port } = startServer(t, binding, { budget });
-  recorder.whenOpen = (connection) => network.setCredits(connection, 1);
+  recorder.onOpenHook = (connection) => network.setCredits(connection, 1);
   const frame = framed(pattern(120_000));
   const clients = await Promise.all(Array.from({ length: 20 }, () => connectClient(t, port)));
   await waitUntil(() => recorder.opened.length === 20, 'the connections');
@@ -283,7 +283,7 @@ test('a connection that is woken by its socket while waiting for the budget leav
   assert.ok(binding);
   const budget = { maxBytes: 1000, usedBytes: 0 };
   const { network, recorder, port } = startServer(t, binding, { budget });
-  recorder.whenOpen = (connection) => network.setCredits(connection, recorder.opened.length === 1 ? 1 : 10);
+  recorder.onOpenHook = (connection) => network.setCredits(connection, recorder.opened.length === 1 ? 1 : 10);
   const clients = [];
   for (let i = 0; i < 4; i++) clients.push((await connectClient(t, port)).socket);
   const [muted, first, second, third] = clients as [net.Socket, net.Socket, net.Socket, net.Socket];
@@ -310,7 +310,7 @@ test('frames up to 64 KiB are not delayed when partial frames exhaust the budget
   assert.ok(binding);
   const budget = { maxBytes: 2 << 20, usedBytes: 0 };
   const { network, recorder, port } = startServer(t, binding, { budget });
-  recorder.whenOpen = (connection) => network.setCredits(connection, 10);
+  recorder.onOpenHook = (connection) => network.setCredits(connection, 10);
   const large = framed(pattern(1 << 20));
   const slow = await Promise.all(Array.from({ length: 40 }, () => connectClient(t, port)));
   for (const { socket } of slow) socket.write(large.subarray(0, 20_000));
@@ -338,7 +338,7 @@ test('closes a connection with a partial frame only if it stalls while others ar
   assert.ok(binding);
   const budget = { maxBytes: 1 << 20, usedBytes: 0, stallMs: 400 };
   const { network, recorder, port } = startServer(t, binding, { budget });
-  recorder.whenOpen = (connection) => network.setCredits(connection, 10);
+  recorder.onOpenHook = (connection) => network.setCredits(connection, 10);
   const frame = framed(pattern(1 << 20));
   const [idle, steady, waiting] = [
     await connectClient(t, port),
@@ -366,7 +366,7 @@ test('a muted connection that holds budget memory does not block other connectio
   assert.ok(binding);
   const budget = { maxBytes: 50_000, usedBytes: 0 };
   const { network, recorder, port } = startServer(t, binding, { budget });
-  recorder.whenOpen = (connection) => network.setCredits(connection, 1);
+  recorder.onOpenHook = (connection) => network.setCredits(connection, 1);
   const muted = await connectClient(t, port);
   muted.socket.write(Buffer.concat(Array.from({ length: 10 }, (_, i) => framed(pattern(6000, i)))));
   await waitUntil(() => recorder.frames.length === 1 && budget.usedBytes >= 50_000, 'a backlog');
@@ -392,9 +392,9 @@ test('the number of receive budgets is not limited', { skip }, async (t) => {
   const { network, recorder, port } = startServer(t, binding);
   const connections = 300;
   const frame = framed(pattern(70_000, 1));
-  recorder.whenOpen = (connection) => network.send(connection, [frame]);
+  recorder.onOpenHook = (connection) => network.send(connection, [frame]);
   const outgoing = new Recorder();
-  outgoing.whenOpen = (connection) => network.setCredits(connection, 1);
+  outgoing.onOpenHook = (connection) => network.setCredits(connection, 1);
   for (let i = 0; i < connections; i++)
     network.connect({ host: '127.0.0.1', port, limits: testLimits(), handler: outgoing });
   await waitUntil(() => outgoing.frames.length === connections, 'a frame on each connection');

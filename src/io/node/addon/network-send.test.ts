@@ -126,11 +126,11 @@ test('sending a long range does not delay responses on other connections', { ski
   assert.ok(binding);
   const { network, recorder, port } = startServer(t, binding);
   const file = await createFile(t, pattern(16 << 20));
-  recorder.whenOpen = (connection) => network.setCredits(connection, 1000);
+  recorder.onOpenHook = (connection) => network.setCredits(connection, 1000);
   const bulkClient = await connectClient(t, port);
   const smallClient = await connectClient(t, port);
   await waitUntil(() => recorder.opened.length === 2, 'both connections');
-  recorder.whenFrame = (connection) => network.send(connection, [framed('response')]);
+  recorder.onFrameHook = (connection) => network.send(connection, [framed('response')]);
   for (let i = 0; i < 8; i++) network.send(recorder.opened[0] as number, [file.lease(0, 16 << 20)]);
   let responses = 0;
   while (bulkClient.receivedBytes < 8 * (16 << 20)) {

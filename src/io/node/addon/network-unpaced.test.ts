@@ -43,8 +43,8 @@ test('after CPU stalls a large response never waits while its socket is empty', 
   t.after(() => new Promise<void>((done) => network.shutdown(done)));
   const file = await createFile(t, pattern(RESPONSE_BYTES));
   const server = new Recorder();
-  server.whenOpen = (connection) => network.setCredits(connection, 1_000_000_000);
-  server.whenFrame = (connection) => network.send(connection, [framed('pong')]);
+  server.onOpenHook = (connection) => network.setCredits(connection, 1_000_000_000);
+  server.onFrameHook = (connection) => network.send(connection, [framed('pong')]);
   const { port } = network.listen({ host: '127.0.0.1', port: 0, limits: limits(), handler: server });
   const consumer = await connectClient(t, port);
   const { socket: producer } = await connectClient(t, port);

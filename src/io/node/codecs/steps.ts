@@ -37,7 +37,7 @@ export function asComputeError(error: unknown): ComputeError {
 }
 
 export function tooLarge(maxOutputBytes: number): ComputeError {
-  return new ComputeError('bounded', `output exceeds ${maxOutputBytes} bytes`);
+  return new ComputeError('limit-exceeded', `output exceeds ${maxOutputBytes} bytes`);
 }
 
 /** Concatenates the chunks. A single chunk is not copied. */

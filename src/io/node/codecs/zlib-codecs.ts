@@ -169,7 +169,7 @@ function maxFramesFor(input: Buffer): number {
 }
 
 function tooManyFrames(maxFrames: number): ComputeError {
-  return new ComputeError('bounded', `input has more than ${maxFrames} frames`);
+  return new ComputeError('limit-exceeded', `input has more than ${maxFrames} frames`);
 }
 
 function optionsFor(remainingBytes: number): InflateOptions {

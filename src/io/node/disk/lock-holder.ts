@@ -54,9 +54,9 @@ function pidFromDescriptors(inode: string): number | null {
     if (!/^\d+$/.test(pid)) continue;
     const descriptors = readOrDefault(() => fs.readdirSync(`/proc/${pid}/fdinfo`), []);
     descriptors.sort((a, b) => Number(a) - Number(b));
-    for (const info of descriptors.slice(0, MAX_DESCRIPTORS_PER_PROCESS)) {
+    for (const descriptor of descriptors.slice(0, MAX_DESCRIPTORS_PER_PROCESS)) {
       if (--remaining < 0) return null;
-      const text = readOrDefault(() => fs.readFileSync(`/proc/${pid}/fdinfo/${info}`, 'utf8'), '');
+      const text = readOrDefault(() => fs.readFileSync(`/proc/${pid}/fdinfo/${descriptor}`, 'utf8'), '');
       if (!text.includes('lock:')) continue;
       if (text.split('\n').some((line) => line.startsWith('lock:') && holderInLine(line, inode) !== null)) {
         return Number(pid);

@@ -192,8 +192,8 @@ export class NodeDisk implements Disk, NodeFileOwner {
       this.operations.shutdown();
       done();
     };
-    for (const file of files) file.whenIdle(onIdle);
-    this.#tasks.whenIdle(onIdle);
+    for (const file of files) file.onIdle(onIdle);
+    this.#tasks.onIdle(onIdle);
   }
 
   /** Number of handles that are open or have calls in flight. Used by tests to detect leaks. */

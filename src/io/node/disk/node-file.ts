@@ -224,7 +224,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
     assert(!this.#writer.appending, 'cannot close a file with appends in flight');
     this.#isOpen = false;
     if (this.#isLinked) this.#owner.paths.remove(this.#pathNode, this);
-    this.#writer.whenIdle(() => {
+    this.#writer.onIdle(() => {
       this.#owner.unregister(this);
       this.#closeIfDone();
     });
@@ -240,8 +240,8 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
   }
 
   /** Calls `callback` once no append or flush is in flight. */
-  whenIdle(callback: () => void): void {
-    this.#writer.whenIdle(callback);
+  onIdle(callback: () => void): void {
+    this.#writer.onIdle(callback);
   }
 
   // --- Lease support ---

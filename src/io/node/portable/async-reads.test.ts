@@ -54,7 +54,7 @@ class SlowOperations extends PortableFileOperations {
   }
 }
 
-interface Link {
+interface TestConnection {
   readonly id: ConnectionId;
   readonly server: Recorder;
   readonly client: Recorder;
@@ -66,7 +66,7 @@ interface Fixture {
   readonly file: DiskFile;
   readonly network: Network;
   /** Sends the parts as one frame on a new connection. */
-  readonly send: (...parts: SendPart[]) => Promise<Link>;
+  readonly send: (...parts: SendPart[]) => Promise<TestConnection>;
 }
 
 function setUp(t: TestContext, transport: 'plaintext' | 'TLS'): Fixture {
@@ -82,10 +82,10 @@ function setUp(t: TestContext, transport: 'plaintext' | 'TLS'): Fixture {
     await new Promise<void>((done) => disk.close(done));
     fs.rmSync(root, { recursive: true });
   });
-  const send = async (...parts: SendPart[]): Promise<Link> => {
+  const send = async (...parts: SendPart[]): Promise<TestConnection> => {
     const [server, client] = [new Recorder(), new Recorder()];
     const { port } = network.listen({ host: '127.0.0.1', port: 0, limits: limits(), handler: server });
-    client.whenOpen = (connection) => network.setCredits(connection, 10);
+    client.onOpenHook = (connection) => network.setCredits(connection, 10);
     network.connect({ host: '127.0.0.1', port, limits: limits(), handler: client });
     await waitUntil(() => server.opened.length === 1, 'the connection to open');
     const id = server.opened[0] as ConnectionId;
@@ -97,12 +97,12 @@ function setUp(t: TestContext, transport: 'plaintext' | 'TLS'): Fixture {
   return { operations, disk, file: disk.open(`${root}/log`, 'read-write'), network, send };
 }
 
-async function assertReceived({ client }: Link, ...frames: Buffer[]): Promise<void> {
+async function assertReceived({ client }: TestConnection, ...frames: Buffer[]): Promise<void> {
   await waitUntil(() => client.frames.length === frames.length, 'the frames');
   for (const [i, frame] of frames.entries()) assert.ok(client.frames[i]?.bytes.equals(frame), `frame ${i}`);
 }
 
-async function assertAborted({ server, client }: Link, detail: RegExp): Promise<void> {
+async function assertAborted({ server, client }: TestConnection, detail: RegExp): Promise<void> {
   await waitUntil(() => server.closed.length === 1 && client.closed.length === 1, 'the connection to close');
   assert.equal(server.closed[0]?.reason, 'range');
   assert.match(server.closed[0].detail, detail);
@@ -115,9 +115,9 @@ for (const transport of ['plaintext', 'TLS'] as const) {
       const { operations, file, send } = setUp(t, transport);
       operations.maxReadBytes = 70_001;
       const lengths = [1, 700_000, 5, READ_AHEAD_BYTES, ...Array.from({ length: 100 }, (_, i) => 3000 + i)];
-      const link = await send(...lengths.flatMap((length, i) => [file.lease(i, length), Buffer.of(i)]));
+      const connection = await send(...lengths.flatMap((length, i) => [file.lease(i, length), Buffer.of(i)]));
       const expected = lengths.flatMap((length, i) => [CONTENT.subarray(i, i + length), Buffer.of(i)]);
-      await assertReceived(link, Buffer.concat(expected));
+      await assertReceived(connection, Buffer.concat(expected));
       assert.equal(operations.blockingReads, 0);
     });
 
@@ -138,11 +138,11 @@ for (const transport of ['plaintext', 'TLS'] as const) {
     test('complete if the segment is deleted during a read', async (t) => {
       const { operations, disk, file, send } = setUp(t, transport);
       operations.readsToSuspend = 1;
-      const link = await send(file.lease(0, CONTENT.length));
+      const connection = await send(file.lease(0, CONTENT.length));
       await waitUntil(() => operations.suspended.length === 1, 'the read');
       file.unlink();
       await operations.resume();
-      await assertReceived(link, CONTENT);
+      await assertReceived(connection, CONTENT);
       assert.equal(disk.descriptors.openDescriptors, 0);
     });
 
@@ -150,12 +150,12 @@ for (const transport of ['plaintext', 'TLS'] as const) {
       const { operations, file, send } = setUp(t, transport);
       operations.readsToSuspend = 1;
       const range = file.lease(0, 1000);
-      const link = await send(range);
+      const connection = await send(range);
       await waitUntil(() => operations.suspended.length === 1, 'the read');
       file.truncate(500);
       file.append([Buffer.alloc(500)], (error) => assert.equal(error, null));
       await operations.resume();
-      await assertAborted(link, /truncated/);
+      await assertAborted(connection, /truncated/);
       assert.ok(isReleased(range));
     });
 

@@ -7,9 +7,9 @@ const SLICES = 8;
  * `TABLES[k * 256 + b]` is the CRC of byte `b` followed by `k` zero bytes. This allows eight bytes to be
  * processed with eight independent lookups (Intel's slicing-by-8).
  */
-const TABLES = makeTables();
+const TABLES = createTables();
 
-function makeTables(): Int32Array {
+function createTables(): Int32Array {
   const tables = new Int32Array(SLICES * 256);
   for (let byte = 0; byte < 256; byte++) {
     let crc = byte;
@@ -17,8 +17,8 @@ function makeTables(): Int32Array {
     tables[byte] = crc;
   }
   for (let i = 256; i < tables.length; i++) {
-    const shorter = tables[i - 256] as number;
-    tables[i] = (shorter >>> 8) ^ (tables[shorter & 0xff] as number);
+    const previousEntry = tables[i - 256] as number;
+    tables[i] = (previousEntry >>> 8) ^ (tables[previousEntry & 0xff] as number);
   }
   return tables;
 }

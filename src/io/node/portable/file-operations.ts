@@ -44,7 +44,7 @@ export class PortableFileOperations implements FileOperations {
     descriptor: number,
     parts: readonly Buffer[],
     position: number,
-    _lane: number,
+    _queueId: number,
     done: (code: string | null, writtenBytes: number) => void,
   ): void {
     let writtenBytes: number;
@@ -106,7 +106,13 @@ export class PortableFileOperations implements FileOperations {
   }
 
   /** Nothing to load: `readCached` never reports a miss. */
-  warm(_descriptor: number, _position: number, _lengthBytes: number, _lane: number, done: () => void): void {
+  warm(
+    _descriptor: number,
+    _position: number,
+    _lengthBytes: number,
+    _queueId: number,
+    done: () => void,
+  ): void {
     done();
   }
 

@@ -114,9 +114,9 @@ export class TlsAcceptor {
     if (certificate === undefined && settings.clientAuth !== 'required')
       return this.#onSecure(socket, undefined);
     try {
-      if (certificate === undefined) throw errorWithCode('ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE');
+      if (certificate === undefined) throw createErrorWithCode('ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE');
       if (!socket.authorized && trust?.recheck(certificate, 'client') !== true)
-        throw errorWithCode(String(socket.authorizationError));
+        throw createErrorWithCode(String(socket.authorizationError));
       this.#onSecure(socket, subjectOf(certificate.raw));
     } catch (error) {
       this.#report(peer, describeHandshakeError(error as Error, 'client'));
@@ -136,7 +136,7 @@ export function peerOf({ remoteAddress = '', remotePort = 0 }: net.Socket): stri
   return `${remoteAddress} ${remotePort}`;
 }
 
-function errorWithCode(code: string): Error {
+function createErrorWithCode(code: string): Error {
   return Object.assign(new Error(), { code });
 }
 

@@ -32,7 +32,13 @@ class ColdOperations extends AddonFileOperations {
     return position + lengthBytes > this.cachedBytes;
   }
 
-  override warm(_fd: number, position: number, lengthBytes: number, _lane: number, done: () => void): void {
+  override warm(
+    _descriptor: number,
+    position: number,
+    lengthBytes: number,
+    _queueId: number,
+    done: () => void,
+  ): void {
     setImmediate(() => {
       this.cachedBytes = position + lengthBytes;
       done();
@@ -55,14 +61,14 @@ test('a range outside the page cache is sent over TLS without a blocking read', 
     fs.rmSync(root, { recursive: true });
   });
   const server = new Recorder();
-  server.whenOpen = (connection) => {
+  server.onOpenHook = (connection) => {
     const range = disk.open(`${root}/log`, 'read').lease(0, content.length);
     network.send(connection, [framed(content).subarray(0, 4), range, framed('next')]);
     network.close(connection, 'drain');
   };
   const { port } = network.listen({ host: '127.0.0.1', port: 0, limits: limits(), handler: server });
   const client = new Recorder();
-  client.whenOpen = (connection) => network.setCredits(connection, 2);
+  client.onOpenHook = (connection) => network.setCredits(connection, 2);
   network.connect({ host: '127.0.0.1', port, limits: limits(), handler: client });
   await waitUntil(() => client.frames.length === 2, 'both frames');
   assert.ok(client.frames[0]?.bytes.equals(content));

@@ -37,8 +37,8 @@ export function readDirectly(
 }
 
 function findSymbols(socket: net.Socket): ReadSymbols | null {
-  const all = Object.getOwnPropertySymbols(socket);
-  const buffer = all.find(({ description }) => description === 'kBuffer');
-  const callback = all.find(({ description }) => description === 'kBufferCb');
+  const ownSymbols = Object.getOwnPropertySymbols(socket);
+  const buffer = ownSymbols.find(({ description }) => description === 'kBuffer');
+  const callback = ownSymbols.find(({ description }) => description === 'kBufferCb');
   return buffer === undefined || callback === undefined ? null : { buffer, callback };
 }

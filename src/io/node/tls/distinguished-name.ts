@@ -11,7 +11,7 @@ import {
 } from './asn1.ts';
 
 /** Attribute keywords from RFC 2253. Other attributes are written as OIDs. */
-const NAMES: ReadonlyMap<string, string> = new Map([
+const ATTRIBUTE_KEYWORDS: ReadonlyMap<string, string> = new Map([
   ['2.5.4.3', 'CN'],
   ['2.5.4.6', 'C'],
   ['2.5.4.7', 'L'],
@@ -41,7 +41,7 @@ export function subjectOf(certificate: Buffer): string {
 function formatAttribute(attribute: Asn1): string {
   const id = objectId(childAt(attribute, 0));
   const value = childAt(attribute, 1);
-  const name = NAMES.get(id);
+  const name = ATTRIBUTE_KEYWORDS.get(id);
   const text = name === undefined ? null : stringOf(value);
   if (text === null) return `${name ?? id}=#${encodeDer(value).toString('hex')}`;
   return `${name}=${escapeValue(text)}`;

@@ -48,31 +48,31 @@ function listen(t: TestContext, settings: Partial<TlsServerSettings> = {}) {
   return { port, server, connect, peers, problems };
 }
 
-async function until(condition: () => boolean): Promise<void> {
+async function waitUntil(condition: () => boolean): Promise<void> {
   await eventually(String(condition), condition, { timeoutMs: 2000, intervalMs: 2 });
 }
 
 async function rejectionDetail(client: Recorder): Promise<string> {
-  await until(() => client.closed.size === 1);
+  await waitUntil(() => client.closed.size === 1);
   return [...client.closed.values()][0]?.detail ?? '';
 }
 
 test("a client certificate's subject is formatted as in Java", async (t) => {
   const { connect, peers } = listen(t, { clientAuth: 'required' });
   connect({ keyStore: keyStoreOf(certificateFor('anna, of the lab')) });
-  await until(() => peers().length === 1);
+  await waitUntil(() => peers().length === 1);
   assert.equal(peers()[0]?.subject, 'CN=anna\\, of the lab');
 });
 
 test('a client without a certificate is accepted only if none is required', async (t) => {
   const requested = listen(t, { clientAuth: 'requested' });
   requested.connect();
-  await until(() => requested.peers().length === 1);
+  await waitUntil(() => requested.peers().length === 1);
   assert.equal(requested.peers()[0]?.subject, undefined);
 
   const required = listen(t, { clientAuth: 'required' });
   await rejectionDetail(required.connect());
-  await until(() => required.problems().length === 1);
+  await waitUntil(() => required.problems().length === 1);
   assert.match(required.problems()[0] ?? '', /presented no certificate, but ssl\.client\.auth=required/);
   assert.equal(required.peers().length, 0);
 });
@@ -82,7 +82,7 @@ test('a certificate from an untrusted CA is rejected even if none is required', 
   for (const clientAuth of ['requested', 'required'] as const) {
     const { connect, peers, problems } = listen(t, { clientAuth });
     await rejectionDetail(connect({ keyStore: keyStoreOf(untrusted) }));
-    await until(() => problems().length === 1);
+    await waitUntil(() => problems().length === 1);
     assert.match(problems()[0] ?? '', /not signed by any CA in ssl\.truststore\.location/);
     assert.equal(peers().length, 0);
   }
@@ -92,7 +92,7 @@ test('both sides reject an expired certificate', async (t) => {
   const expired = keyStoreOf(certificateFor('old', [HOST], -0.01));
   const required = listen(t, { clientAuth: 'required' });
   await rejectionDetail(required.connect({ keyStore: expired }));
-  await until(() => required.problems().length === 1);
+  await waitUntil(() => required.problems().length === 1);
   assert.match(required.problems()[0] ?? '', /certificate has expired/);
   assert.match(await rejectionDetail(listen(t, { keyStore: expired }).connect()), /certificate has expired/);
 });
@@ -103,10 +103,10 @@ test('both sides reject a revoked certificate, but accept others from the same C
   const withCrl = { trustStore: { ...trustStore, certificates } };
   const required = listen(t, { ...withCrl, clientAuth: 'required' });
   await rejectionDetail(required.connect({ keyStore: keyStoreOf(revoked) }));
-  await until(() => required.problems().length === 1);
+  await waitUntil(() => required.problems().length === 1);
   assert.deepEqual(required.problems(), ["the peer's certificate has been revoked"]);
   required.connect({ keyStore: keyStoreOf(good) });
-  await until(() => required.peers().length === 1);
+  await waitUntil(() => required.peers().length === 1);
   const server = listen(t, { keyStore: keyStoreOf(revoked) });
   assert.match(await rejectionDetail(server.connect(withCrl)), /certificate has been revoked/);
 });
@@ -116,7 +116,7 @@ test('all clients are rejected if the revocation list has expired', async (t) =>
   const withCrl = { trustStore: { ...trustStore, certificates } };
   const { connect, peers, problems } = listen(t, { ...withCrl, clientAuth: 'required' });
   await rejectionDetail(connect({ keyStore: keyStoreOf(certificateFor('anna')) }));
-  await until(() => problems().length === 1);
+  await waitUntil(() => problems().length === 1);
   assert.match(problems()[0] ?? '', /revocation list for the peer's CA .* has expired/);
   assert.equal(peers().length, 0);
 });
@@ -125,7 +125,7 @@ test('a certificate for another host is rejected unless host name verification i
   const { connect, peers } = listen(t, { keyStore: keyStoreOf(certificateFor('node', ['other.example'])) });
   assert.match(await rejectionDetail(connect()), /does not match certificate's altnames/);
   assert.equal(connect({ checksHostName: false }).closed.size, 0);
-  await until(() => peers().length === 1);
+  await waitUntil(() => peers().length === 1);
 });
 
 test('a plaintext client is disconnected immediately, with one log message', async (t) => {
@@ -147,7 +147,7 @@ test('a port probe is not logged', async (t) => {
     }),
   );
   connect();
-  await until(() => peers().length === 1);
+  await waitUntil(() => peers().length === 1);
   assert.deepEqual(problems(), []);
 });
 
@@ -161,7 +161,7 @@ test('negotiates only versions and cipher suites that both sides allow', async (
   await new Promise((resolve) => socket.on('secureConnect', resolve));
   assert.equal(socket.getProtocol(), 'TLSv1.2');
   assert.equal(socket.getCipher().name, 'ECDHE-RSA-AES256-GCM-SHA384');
-  await until(() => peers().length === 1);
+  await waitUntil(() => peers().length === 1);
   socket.destroy();
 });
 
@@ -197,7 +197,7 @@ test('an outgoing connection sends the host name via SNI', async (t) => {
   const client = new Recorder(network);
   const { port } = server.address() as net.AddressInfo;
   network.connect({ host: 'localhost', port, limits: limits(), handler: client, tls: tlsClient() });
-  await until(() => client.opened.size === 1);
+  await waitUntil(() => client.opened.size === 1);
   assert.deepEqual(names, ['localhost']);
 });
 
@@ -216,7 +216,7 @@ test('stalled handshakes time out, and the oldest is dropped when too many are p
     socket.resume();
     await new Promise((connected) => socket.on('connect', connected));
   }
-  await until(() => closedOrder.length === 3);
+  await waitUntil(() => closedOrder.length === 3);
   assert.equal(closedOrder[0], 1);
   assert.deepEqual(
     reported.map(({ details }) => details['problem']),

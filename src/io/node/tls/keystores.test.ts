@@ -33,7 +33,7 @@ test('reads the key and certificate from keytool and legacy stores', () => {
   };
   const anna = String.raw`CN=anna,OU=a\+b\, c,O=x,C=DE`;
   assert.equal(subject('ec.p12'), `ec ${anna}`);
-  assert.equal(subject('old.p12'), `ec ${anna}`);
+  assert.equal(subject('legacy.p12'), `ec ${anna}`);
   assert.equal(subject('rsa.p12'), 'rsa CN=anna,O=x');
   assert.equal(subject('ec.jks', 'secret2'), 'ec CN=anna,O=x');
 });

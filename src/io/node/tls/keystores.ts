@@ -36,7 +36,7 @@ export function readIdentity(store: TlsKeyStore): Identity {
   }
   const entries = decodeStore(bytes, store, 'ssl.keystore');
   const [key] = entries.keys;
-  if (key === undefined) throw invalid(`${origin} (ssl.keystore.location) contains no private key`);
+  if (key === undefined) throw invalidTlsError(`${origin} (ssl.keystore.location) contains no private key`);
   return buildIdentity(
     parsePrivateKey({ key, format: 'der', type: 'pkcs8' }, origin),
     entries.certificates,
@@ -65,7 +65,7 @@ export function readTrusted(store: TlsStore): X509Certificate[] {
       : decodeStore(bytes, { ...store, keyPassword: null }, 'ssl.truststore').trusted;
   const origin = path === null ? 'ssl.truststore.certificates' : `${path} (ssl.truststore.location)`;
   if (certificates.length === 0)
-    throw invalid(`${origin} contains no certificates, so no peer would be trusted`);
+    throw invalidTlsError(`${origin} contains no certificates, so no peer would be trusted`);
   return certificates.map((candidate) => parseCertificate(candidate, origin));
 }
 
@@ -85,7 +85,7 @@ function readStoreFile(name: string, path: string): Buffer {
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     const reason = code === 'ENOENT' ? 'no such file' : code === 'EACCES' ? 'permission denied' : code;
-    throw invalid(`Cannot read ${path} (${name}): ${reason}`);
+    throw invalidTlsError(`Cannot read ${path} (${name}): ${reason}`);
   }
 }
 
@@ -112,18 +112,20 @@ function decodeStore(
   }
   if (entries !== null) return entries;
   if (password === null)
-    throw invalid(`${prefix}.password is not set, but ${path} (${prefix}.location) requires a password`);
+    throw invalidTlsError(
+      `${prefix}.password is not set, but ${path} (${prefix}.location) requires a password`,
+    );
   const names = keyPassword === null ? `${prefix}.password` : `${prefix}.password or ssl.key.password`;
-  throw invalid(`${names} is incorrect for ${path} (${prefix}.location)`);
+  throw invalidTlsError(`${names} is incorrect for ${path} (${prefix}.location)`);
 }
 
 function pemKey(text: string, origin: string, passphrase: string | null): KeyObject {
   const [block, kind = ''] = PRIVATE_KEY.exec(text) ?? [];
-  if (block === undefined) throw invalid(`${origin} contains no PEM private key`);
+  if (block === undefined) throw invalidTlsError(`${origin} contains no PEM private key`);
   const pem = normalizePem(block);
   const isEncrypted = kind.includes('ENCRYPTED') || pem.includes('ENCRYPTED');
   if (isEncrypted && passphrase === null)
-    throw invalid(`ssl.key.password is not set, but the private key in ${origin} is encrypted`);
+    throw invalidTlsError(`ssl.key.password is not set, but the private key in ${origin} is encrypted`);
   if (!isEncrypted) return parsePrivateKey({ key: pem }, origin);
   try {
     const { createPrivateKey } = process.getBuiltinModule('node:crypto');
@@ -162,11 +164,11 @@ function parseCertificate(bytes: Buffer | string, origin: string): X509Certifica
 /** Builds the key's certificate chain, in which each certificate is signed by the next. */
 function buildIdentity(key: KeyObject, certificates: readonly (Buffer | string)[], origin: string): Identity {
   const remaining = certificates.map((candidate) => parseCertificate(candidate, origin));
-  if (remaining.length === 0) throw invalid(`${origin} contains no certificate for its private key`);
+  if (remaining.length === 0) throw invalidTlsError(`${origin} contains no certificate for its private key`);
   const chain: X509Certificate[] = [];
   let next = remaining.findIndex((candidate) => candidate.checkPrivateKey(key));
   if (next < 0)
-    throw invalid(
+    throw invalidTlsError(
       `The private key in ${origin} does not match its certificate (${subjectLine(remaining[0])})`,
     );
   while (next >= 0) {
@@ -184,6 +186,6 @@ export function subjectLine(certificate: X509Certificate | undefined): string {
   return (certificate?.subject ?? '').replaceAll('\n', ', ');
 }
 
-function invalid(message: string): BrokerError {
+function invalidTlsError(message: string): BrokerError {
   return new BrokerError('TLS_INVALID', message);
 }

@@ -11,8 +11,8 @@ import { PortableFileOperations } from '../portable/file-operations.ts';
 const server = tlsServer();
 const client = tlsClient();
 const factory = nodeNetworkFactory({
-  makeNetwork: () => overTls(createPorts({ debugPoison: true }).network, server, client),
-  makeOperations: () => new PortableFileOperations(),
+  createNetwork: () => overTls(createPorts({ debugPoison: true }).network, server, client),
+  createOperations: () => new PortableFileOperations(),
 });
 networkFramesSuite('TLS', factory);
 networkFlowSuite('TLS', factory);

@@ -144,7 +144,7 @@ function deriveKey(
 ): Buffer {
   const { createHash } = process.getBuiltinModule('node:crypto');
   const digest = (...parts: Buffer[]) =>
-    parts.reduce((all, part) => all.update(part), createHash(hash)).digest();
+    parts.reduce((hasher, part) => hasher.update(part), createHash(hash)).digest();
   const blockBytes = hash === 'sha384' || hash === 'sha512' ? 128 : 64;
   const secret = Buffer.from(`${password}\0`, 'utf16le').swap16();
   const input = Buffer.concat([repeatToBlockSize(salt, blockBytes), repeatToBlockSize(secret, blockBytes)]);

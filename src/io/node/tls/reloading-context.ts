@@ -36,7 +36,7 @@ export interface LoadedContext<Settings extends TlsSettings> {
  * unusable, a warning is logged and the previous context stays in use.
  */
 export class ReloadingContext<Settings extends TlsSettings> {
-  readonly #side: TlsEndpoint<Settings>;
+  readonly #endpoint: TlsEndpoint<Settings>;
   #loaded: LoadedContext<Settings>;
   /** The settings of the last load attempt, whether or not it succeeded. */
   #lastSettings: Settings;
@@ -44,19 +44,19 @@ export class ReloadingContext<Settings extends TlsSettings> {
   #lastCheckMs: number;
 
   /** @throws BrokerError `TLS_INVALID` */
-  constructor(side: TlsEndpoint<Settings>) {
-    this.#side = side;
-    this.#lastSettings = side.settings();
+  constructor(endpoint: TlsEndpoint<Settings>) {
+    this.#endpoint = endpoint;
+    this.#lastSettings = endpoint.settings();
     this.#fingerprint = storeFingerprint(this.#lastSettings);
     this.#lastCheckMs = Date.now();
     this.#loaded = this.#loadInitial();
-    side.onLoaded?.((next, isInterNode) => this.#validate(next, isInterNode));
-    this.#warnIfNotValid();
+    endpoint.onLoaded?.((next, isInterNode) => this.#validate(next, isInterNode));
+    this.#warnIfOutsideValidity();
   }
 
   /** Returns the same object until the settings or files change. */
   get current(): LoadedContext<Settings> {
-    const settings = this.#side.settings();
+    const settings = this.#endpoint.settings();
     const nowMs = Date.now();
     // The absolute value keeps a backward clock step from suspending the checks.
     if (settings === this.#lastSettings && Math.abs(nowMs - this.#lastCheckMs) < FILE_CHECK_INTERVAL_MS)
@@ -75,10 +75,10 @@ export class ReloadingContext<Settings extends TlsSettings> {
   #loadInitial(): LoadedContext<Settings> {
     const first = this.#tryLoad(this.#lastSettings);
     if (!(first instanceof BrokerError)) return first;
-    for (const settings of this.#side.fallbacks?.() ?? []) {
+    for (const settings of this.#endpoint.fallbacks?.() ?? []) {
       const loaded = this.#tryLoad(settings);
       if (loaded instanceof BrokerError) continue;
-      this.#side.report(
+      this.#endpoint.report(
         'warn',
         'Failed to load the dynamic TLS configuration; using the static configuration',
         { event: 'tls.dynamic_config_invalid', error: first.message },
@@ -90,7 +90,7 @@ export class ReloadingContext<Settings extends TlsSettings> {
 
   #tryLoad(settings: Settings): LoadedContext<Settings> | BrokerError {
     try {
-      return load(settings, this.#side.report);
+      return load(settings, this.#endpoint.report);
     } catch (error) {
       if (error instanceof BrokerError) return error;
       throw error;
@@ -113,13 +113,13 @@ export class ReloadingContext<Settings extends TlsSettings> {
     this.#lastSettings = settings;
     this.#fingerprint = fingerprint;
     try {
-      const next = load(settings, this.#side.report);
+      const next = load(settings, this.#endpoint.report);
       checkIdentityChange(this.#loaded, next);
       this.#loaded = next;
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
       const problem = error.message;
-      this.#side.report(
+      this.#endpoint.report(
         'warn',
         'Failed to reload the keystore or truststore; keeping the previous certificates',
         { event: 'tls.reload_failed', problem },
@@ -127,28 +127,28 @@ export class ReloadingContext<Settings extends TlsSettings> {
       return;
     }
     const [certificate] = this.#loaded.identity?.chain ?? [];
-    this.#side.report('info', 'Reloaded TLS keys and certificates', {
+    this.#endpoint.report('info', 'Reloaded TLS keys and certificates', {
       event: 'tls.reloaded',
       subject: subjectLine(certificate),
       validTo: certificate?.validTo ?? '',
     });
-    this.#warnIfNotValid();
+    this.#warnIfOutsideValidity();
   }
 
-  #warnIfNotValid(): void {
+  #warnIfOutsideValidity(): void {
     const [certificate] = this.#loaded.identity?.chain ?? [];
     if (certificate === undefined) return;
     const { validFrom, validTo } = certificate;
     const nowMs = Date.now();
     const subject = subjectLine(certificate);
     if (Date.parse(validTo) < nowMs)
-      this.#side.report('warn', 'TLS certificate has expired and peers will reject it; renew it', {
+      this.#endpoint.report('warn', 'TLS certificate has expired and peers will reject it; renew it', {
         event: 'tls.certificate_expired',
         subject,
         validTo,
       });
     else if (Date.parse(validFrom) > nowMs)
-      this.#side.report(
+      this.#endpoint.report(
         'warn',
         'TLS certificate is not yet valid and peers will reject it; check the system clock',
         { event: 'tls.certificate_not_yet_valid', subject, validFrom },

@@ -7,8 +7,8 @@ import { readResource, type ResourceRequest, type Resources } from '../../../io/
 import type { SecurityPorts } from '../../../io/secrets.ts';
 import type { SettingsReader } from './settings-reader.ts';
 
-const KEY_FILE = 'sasl.oauthbearer.assertion.private.key.file';
-const TEMPLATE_FILE = 'sasl.oauthbearer.assertion.template.file';
+const KEY_FILE_CONFIG = 'sasl.oauthbearer.assertion.private.key.file';
+const TEMPLATE_FILE_CONFIG = 'sasl.oauthbearer.assertion.template.file';
 const GRANT_TYPE = 'urn:ietf:params:oauth:grant-type:jwt-bearer';
 
 /** The contents of the template file, merged with the configured header and claims. */
@@ -36,11 +36,11 @@ export function clientAssertionGrant(
 function assertionSource(ports: SecurityPorts, settings: SettingsReader): () => Promise<string> {
   const assertionFile = settings.get('sasl.oauthbearer.assertion.file');
   if (assertionFile !== null) return async () => (await readFileText(ports.resources, assertionFile)).trim();
-  const keyFile = settings.get(KEY_FILE);
-  if (keyFile === null) throw configError([`${KEY_FILE} must be set to sign client assertions`]);
+  const keyFile = settings.get(KEY_FILE_CONFIG);
+  if (keyFile === null) throw configError([`${KEY_FILE_CONFIG} must be set to sign client assertions`]);
   if (settings.get('sasl.oauthbearer.assertion.private.key.passphrase') !== null)
-    throw configError([`${KEY_FILE} must contain a key without a passphrase`]);
-  const templateFile = settings.get(TEMPLATE_FILE);
+    throw configError([`${KEY_FILE_CONFIG} must contain a key without a passphrase`]);
+  const templateFile = settings.get(TEMPLATE_FILE_CONFIG);
   const algorithm = settings.get('sasl.oauthbearer.assertion.algorithm').toUpperCase();
   return async () => {
     const template =
@@ -87,7 +87,7 @@ function parseTemplate(text: string): Template {
   try {
     return JSON.parse(text) as Template;
   } catch {
-    throw new Error(`the file in ${TEMPLATE_FILE} is not valid JSON`);
+    throw new Error(`the file in ${TEMPLATE_FILE_CONFIG} is not valid JSON`);
   }
 }
 

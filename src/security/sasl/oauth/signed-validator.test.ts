@@ -88,7 +88,7 @@ const validate = (validator: TokenValidator, token: string) =>
   new Promise<ValidToken | TokenRejection>((resolve) => validator(token, resolve));
 
 /** Returns the authenticated subject, or the reason for the rejection. */
-async function verdict(validator: TokenValidator, token: string): Promise<string> {
+async function subjectOrError(validator: TokenValidator, token: string): Promise<string> {
   const result = await validate(validator, token);
   if (!('status' in result)) return result.subject;
   assert.doesNotMatch(result.detail, new RegExp(token.slice(0, 20)), 'the detail must not contain the token');
@@ -118,7 +118,7 @@ test('a token signed by the provider yields the subject and the expiration time'
   const withoutId = await new SignJWT(claims({ sub: 'ben' }))
     .setProtectedHeader({ alg: 'RS256' })
     .sign(second.privateKey);
-  assert.equal(await verdict(validator, withoutId), 'ben');
+  assert.equal(await subjectOrError(validator, withoutId), 'ben');
   assert.equal(count(), 1, 'the keys are fetched once');
 });
 
@@ -157,7 +157,7 @@ test('rejects invalid tokens', async (t) => {
     ['500 KB signature', `${valid}${'A'.repeat(500_000)}`, /signature verification failed/],
   ];
   for (const [description, token, reason] of cases)
-    assert.match(await verdict(validator, token), reason, description);
+    assert.match(await subjectOrError(validator, token), reason, description);
   assert.equal(count(), 1);
 });
 
@@ -165,29 +165,29 @@ test('rejects a token with an audience if none is expected, as Kafka does', asyn
   const keys = await keySetOf({ first });
   const { url } = await serve(t, (response) => response.end(keys));
   const validator = createValidator(url, { expectedAudience: [] });
-  assert.match(await verdict(validator, await sign(claims())), /expected\.audience/);
-  assert.equal(await verdict(validator, await sign(claims({ aud: undefined }))), 'anna');
+  assert.match(await subjectOrError(validator, await sign(claims())), /expected\.audience/);
+  assert.equal(await subjectOrError(validator, await sign(claims({ aud: undefined }))), 'anna');
 });
 
 test('fetches a new key on first use, and made-up key IDs cause only one request', async (t) => {
   let keys = await keySetOf({ first });
   const { url, count } = await serve(t, (response) => response.end(keys));
   const validator = createValidator(url);
-  assert.equal(await verdict(validator, await sign(claims())), 'anna');
+  assert.equal(await subjectOrError(validator, await sign(claims())), 'anna');
   keys = await keySetOf({ first, second });
   const rotated = await sign(claims(), second, 'second');
   assert.match(
-    await verdict(validator, rotated),
+    await subjectOrError(validator, rotated),
     /the key "second" that is not in the key set/,
     'the keys were fetched too recently',
   );
   nowMs += 5000;
   const madeUp = await sign(claims(), second, 'invented');
-  const verdicts = await Promise.all(
-    [rotated, ...Array(50).fill(madeUp)].map((token) => verdict(validator, token)),
+  const outcomes = await Promise.all(
+    [rotated, ...Array(50).fill(madeUp)].map((token) => subjectOrError(validator, token)),
   );
-  assert.equal(verdicts[0], 'anna');
-  assert.match(verdicts[1] ?? '', /the key "invented" that is not in the key set/);
+  assert.equal(outcomes[0], 'anna');
+  assert.match(outcomes[1] ?? '', /the key "invented" that is not in the key set/);
   assert.equal(count(), 2);
 });
 
@@ -200,17 +200,17 @@ test('keeps using cached keys while the provider is down', async (t) => {
   );
   const problems: string[] = [];
   const validator = createValidator(url, {}, {}, (problem) => problems.push(problem));
-  assert.equal(await verdict(validator, await sign(claims())), 'anna');
+  assert.equal(await subjectOrError(validator, await sign(claims())), 'anna');
   isDown = true;
   nowMs += 200_000;
-  assert.equal(await verdict(validator, await sign(claims())), 'anna');
+  assert.equal(await subjectOrError(validator, await sign(claims())), 'anna');
   assert.equal(count(), 2);
   assert.deepEqual(
     problems,
     ['the key set cannot be used: the endpoint responded with status 503'],
     'the failure is reported',
   );
-  const unknown = await verdict(validator, await sign(claims(), second, 'second'));
+  const unknown = await subjectOrError(validator, await sign(claims(), second, 'second'));
   assert.match(
     unknown,
     /not in the key set; the key set cannot be used: the endpoint responded with status 503/,
@@ -241,11 +241,15 @@ test('rejects all tokens, in bounded time and memory, if the provider returns no
   const token = await sign(claims());
   for (const [description, respond, reason] of cases) {
     const { url } = await serve(t, respond);
-    assert.match(await verdict(createValidator(url, {}, { readTimeoutMs: 200 }), token), reason, description);
+    assert.match(
+      await subjectOrError(createValidator(url, {}, { readTimeoutMs: 200 }), token),
+      reason,
+      description,
+    );
   }
   assert.equal(redirectTarget.count(), 0, 'redirects are not followed');
   assert.match(
-    await verdict(createValidator(`http://127.0.0.1:${await freePort()}/keys`), token),
+    await subjectOrError(createValidator(`http://127.0.0.1:${await freePort()}/keys`), token),
     /ECONNREFUSED/,
   );
 });
@@ -257,7 +261,10 @@ test('retries a provider that fails temporarily', async (t) => {
     failures-- > 0 ? void response.writeHead(503).end() : void response.end(keys),
   );
   assert.equal(
-    await verdict(createValidator(url, {}, { retryBackoffMs: 1, maxRetryMs: 10_000 }), await sign(claims())),
+    await subjectOrError(
+      createValidator(url, {}, { retryBackoffMs: 1, maxRetryMs: 10_000 }),
+      await sign(claims()),
+    ),
     'anna',
   );
 });
@@ -268,9 +275,9 @@ test('reloads a key set file after it changes', async (t) => {
   const path = join(directory.path, 'keys.json');
   writeFileSync(path, await keySetOf({ first }));
   const validator = createValidator(pathToFileURL(path).href);
-  assert.equal(await verdict(validator, await sign(claims())), 'anna');
+  assert.equal(await subjectOrError(validator, await sign(claims())), 'anna');
   writeFileSync(path, await keySetOf({ second }));
   nowMs += 200_000;
-  assert.equal(await verdict(validator, await sign(claims(), second, 'second')), 'anna');
-  assert.match(await verdict(validator, await sign(claims())), /not in the key set/);
+  assert.equal(await subjectOrError(validator, await sign(claims(), second, 'second')), 'anna');
+  assert.match(await subjectOrError(validator, await sign(claims())), /not in the key set/);
 });

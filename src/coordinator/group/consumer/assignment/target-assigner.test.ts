@@ -20,7 +20,7 @@ class Members {
   >();
 
   constructor() {
-    this.harness = new GroupHarness({ consumer: { ...TEST_CONFIG.consumer, assignmentWork: 1 } });
+    this.harness = new GroupHarness({ consumer: { ...TEST_CONFIG.consumer, assignmentStepSize: 1 } });
     this.harness.metadata = metadataOf({ t: PARTITIONS });
   }
 
@@ -47,7 +47,11 @@ class Members {
         ? []
         : state.owned.map((topic) => ({ ...topic, partitions: [...topic.partitions] })),
     };
-    const clientInfo = { clientId: 'c', clientHost: 'h', mayDescribe: (topics: readonly string[]) => topics };
+    const clientInfo = {
+      clientId: 'c',
+      clientHost: 'h',
+      filterAuthorizedTopics: (topics: readonly string[]) => topics,
+    };
     this.harness.write(
       (shard) => shard.consumerHeartbeat(clientInfo, request),
       (errorCode, response) => {

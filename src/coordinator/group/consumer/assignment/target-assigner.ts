@@ -49,12 +49,12 @@ const STEP_DELAY_MS = 1;
  */
 export class TargetAssigner {
   readonly #state: GroupState;
-  readonly #workPerSlice: number;
+  readonly #stepSize: number;
   readonly #jobs = new Map<string, Job>();
 
   constructor(state: GroupState) {
     this.#state = state;
-    this.#workPerSlice = state.config.consumer.assignmentWork ?? GROUP_LIMITS.assignmentWork;
+    this.#stepSize = state.config.consumer.assignmentStepSize ?? GROUP_LIMITS.assignmentStepSize;
   }
 
   /** Computes the target assignment if it is older than the group epoch. */
@@ -85,7 +85,7 @@ export class TargetAssigner {
     const defaultAssignor = this.#state.config.consumer.assignors[0] ?? 'uniform';
     return changedTargets(group, this.#state.metadata(), {
       defaultAssignor,
-      budget: new WorkBudget(this.#workPerSlice),
+      budget: new WorkBudget(this.#stepSize),
     });
   }
 
@@ -152,7 +152,7 @@ export class TargetAssigner {
       return EMPTY_RESULT;
     }
     const records: CoordinatorRecord[] = [];
-    const budget = new WorkBudget(this.#workPerSlice);
+    const budget = new WorkBudget(this.#stepSize);
     for (let isSliceFull = false; !isSliceFull && job.writtenCount < job.writes.length; job.writtenCount++) {
       const { memberId, instanceId, partitions } = job.writes[job.writtenCount] as TargetWrite;
       // A static member may have been replaced in the meantime. Members that have left get no target.

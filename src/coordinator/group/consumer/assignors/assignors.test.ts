@@ -100,15 +100,15 @@ const memberCount = fc.integer({ min: 1, max: 9 });
 
 const homogeneous: fc.Arbitrary<Group> = fc
   .record({ counts, size: memberCount, topics: anyTopics })
-  .map((it) => ({
-    counts: it.counts,
-    subscriptions: new Map(Array.from({ length: it.size }, (_, i) => [`m${i}`, it.topics] as const)),
+  .map((sample) => ({
+    counts: sample.counts,
+    subscriptions: new Map(Array.from({ length: sample.size }, (_, i) => [`m${i}`, sample.topics] as const)),
   }));
 const heterogeneous: fc.Arbitrary<Group> = fc
   .record({ counts, topics: fc.array(anyTopics, { minLength: 1, maxLength: 9 }) })
-  .map((it) => ({
-    counts: it.counts,
-    subscriptions: new Map(it.topics.map((topics, i) => [`m${i}`, topics] as const)),
+  .map((sample) => ({
+    counts: sample.counts,
+    subscriptions: new Map(sample.topics.map((topics, i) => [`m${i}`, topics] as const)),
   }));
 
 /** Assigns a sequence of groups, each starting from the previous assignment. */

@@ -14,7 +14,7 @@ interface UnassignedPartitions {
 /** A member that has fewer partitions than its quota. */
 interface UnfilledMember {
   readonly memberId: string;
-  readonly quota: number;
+  readonly remainingQuota: number;
 }
 
 /**
@@ -48,27 +48,27 @@ export function* assignUniformHomogeneous(
       quota: minimum + (hasExtra ? 1 : 0),
       unassigned,
     });
-    let { quota } = kept;
+    let { quota: remainingQuota } = kept;
     // The member does not need the extra partition, and enough members follow that can take it.
-    if (quota > 0 && hasExtra && memberCount - index > extraPartitions) {
-      quota--;
+    if (remainingQuota > 0 && hasExtra && memberCount - index > extraPartitions) {
+      remainingQuota--;
       hasExtra = false;
     }
-    if (quota > 0) unfilled.push({ memberId: member.memberId, quota });
+    if (remainingQuota > 0) unfilled.push({ memberId: member.memberId, remainingQuota });
     if (hasExtra) extraPartitions--;
     targets.set(member.memberId, kept.assignment);
     if (budget.shouldYield(1 + member.assignment.size)) yield;
   }
   let position = 0;
-  for (const { memberId, quota } of unfilled) {
+  for (const { memberId, remainingQuota } of unfilled) {
     const previous = targets.get(memberId);
     assert(previous !== undefined, 'unfilled member must have a target assignment');
     targets.set(
       memberId,
-      withAddedPartitions(previous, unassigned, { start: position, end: position + quota }),
+      withAddedPartitions(previous, unassigned, { start: position, end: position + remainingQuota }),
     );
-    position += quota;
-    if (budget.shouldYield(1 + previous.size + quota)) yield;
+    position += remainingQuota;
+    if (budget.shouldYield(1 + previous.size + remainingQuota)) yield;
   }
   assert(position >= unassigned.partitions.length, 'all partitions must be assigned');
   return targets;

@@ -3,20 +3,20 @@
  * processed, which takes well under a microsecond.
  */
 export class WorkBudget {
-  readonly #unitsPerSlice: number;
+  readonly #unitsPerStep: number;
   #remaining: number;
 
   /** @param unitsPerStep work units between yields, at least 1 */
-  constructor(unitsPerSlice: number) {
-    this.#unitsPerSlice = unitsPerSlice;
-    this.#remaining = unitsPerSlice;
+  constructor(unitsPerStep: number) {
+    this.#unitsPerStep = unitsPerStep;
+    this.#remaining = unitsPerStep;
   }
 
   /** Records completed work and returns true if the budget for the current step is used up. */
   shouldYield(units: number): boolean {
     this.#remaining -= units;
     if (this.#remaining > 0) return false;
-    this.#remaining = this.#unitsPerSlice;
+    this.#remaining = this.#unitsPerStep;
     return true;
   }
 }

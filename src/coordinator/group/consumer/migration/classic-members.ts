@@ -29,11 +29,11 @@ import {
   type ClassicMemberMetadata,
   type ConsumerMember,
   MemberState,
-  newConsumerMember,
+  createConsumerMember,
   sortedNames,
 } from '../consumer-member.ts';
 import type { ConsumerSessions } from '../consumer-sessions.ts';
-import { type DowngradeHandler, downgrade, isReconciled, mayDowngradeReplacing } from './downgrade.ts';
+import { type DowngradeHandler, downgrade, isReconciled, canDowngradeAfterReplacing } from './downgrade.ts';
 import {
   type EmbeddedSubscription,
   readSubscription,
@@ -97,12 +97,14 @@ export class ClassicMembers {
   join(
     group: ConsumerGroup,
     client: ClientInfo,
-    received: JoinGroupRequest,
+    originalRequest: JoinGroupRequest,
     respond: ResponseCallback<JoinGroupResponseData>,
   ): ClassicResult {
     // Version 0 has no separate rebalance timeout.
     const request =
-      client.apiVersion === 0 ? { ...received, rebalanceTimeoutMs: received.sessionTimeoutMs } : received;
+      client.apiVersion === 0
+        ? { ...originalRequest, rebalanceTimeoutMs: originalRequest.sessionTimeoutMs }
+        : originalRequest;
     const reject = (errorCode: ErrorCode, memberId = ''): ClassicResult => {
       respond(joinErrorResponse(memberId, errorCode));
       return EMPTY_RESULT;
@@ -144,9 +146,14 @@ export class ClassicMembers {
     const member = this.#getOrCreateMember(draft, join);
     if (member instanceof Rejection) return member;
     const replaced = group.staticMember(request.groupInstanceId);
-    const shouldDowngrade = replaced !== undefined && mayDowngradeReplacing(this.#state, group, replaced);
+    const shouldDowngrade =
+      replaced !== undefined && canDowngradeAfterReplacing(this.#state, group, replaced);
     const updated = updatedMember(member, join);
-    const change = this.#membership.updateSubscription(draft, group, { member, updated, mayDescribe: null });
+    const change = this.#membership.updateSubscription(draft, group, {
+      member,
+      updated,
+      filterAuthorizedTopics: null,
+    });
     if (change instanceof Rejection) return change;
     const hasChanged = change.namesChanged || change.regex !== 'none';
     this.#membership.maybeBumpGroupEpoch(draft, hasChanged);
@@ -174,11 +181,11 @@ export class ClassicMembers {
   #getOrCreateMember(draft: GroupDraft, { request, memberId }: JoinContext): ConsumerMember | Rejection {
     const { group } = draft;
     const instanceId = request.groupInstanceId;
-    if (instanceId === null) return group.members.get(memberId) ?? newConsumerMember(memberId);
+    if (instanceId === null) return group.members.get(memberId) ?? createConsumerMember(memberId);
     const existing = group.staticMember(instanceId);
     if (request.memberId !== '')
       return validateInstanceId(existing, memberId, instanceId) ?? (existing as ConsumerMember);
-    if (existing === undefined) return newConsumerMember(memberId);
+    if (existing === undefined) return createConsumerMember(memberId);
     const replacement = { ...existing, memberId, memberEpoch: 0, previousMemberEpoch: 0 };
     this.#membership.replaceStaticMember(draft, existing, replacement);
     return replacement;
@@ -363,14 +370,14 @@ function findMember(
   group: ConsumerGroup,
   memberId: string,
   groupInstanceId: string | null,
-  mayOmitId = true,
+  allowEmptyMemberId = true,
 ): ConsumerMember | Rejection {
   if (groupInstanceId === null) {
     return group.members.get(memberId) ?? Rejection.unknownMember(group.groupId, memberId);
   }
   const existing = group.staticMember(groupInstanceId);
   const effectiveMemberId =
-    mayOmitId && memberId === '' && existing !== undefined ? existing.memberId : memberId;
+    allowEmptyMemberId && memberId === '' && existing !== undefined ? existing.memberId : memberId;
   return validateInstanceId(existing, effectiveMemberId, groupInstanceId) ?? (existing as ConsumerMember);
 }
 

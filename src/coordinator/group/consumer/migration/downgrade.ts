@@ -29,7 +29,7 @@ export interface DowngradeHandler {
 }
 
 /** True if all remaining members use the classic protocol and the config allows a downgrade. */
-export function mayDowngrade(
+export function canDowngrade(
   state: GroupState,
   group: ConsumerGroup,
   leaving: readonly ConsumerMember[],
@@ -49,7 +49,7 @@ export function mayDowngrade(
  * True if the group can be downgraded once a static classic member replaces the last member that uses the
  * consumer protocol.
  */
-export function mayDowngradeReplacing(
+export function canDowngradeAfterReplacing(
   state: GroupState,
   group: ConsumerGroup,
   replaced: ConsumerMember,

@@ -5,7 +5,7 @@ import { joinErrorResponse } from '../../classic/classic-rebalance.ts';
 import { groupMetadataTombstone } from '../../group-records.ts';
 import type { GroupState } from '../../group-state.ts';
 import { ConsumerGroup } from '../consumer-group.ts';
-import { type ConsumerMember, MemberState, newConsumerMember, sortedNames } from '../consumer-member.ts';
+import { type ConsumerMember, MemberState, createConsumerMember, sortedNames } from '../consumer-member.ts';
 import {
   currentAssignmentRecord,
   groupEpochRecord,
@@ -97,7 +97,7 @@ function convertMember(
   const subscription = readSubscription(member.metadata(protocol) ?? NO_ASSIGNMENT);
   if (subscription === null) return 'malformed';
   return {
-    ...newConsumerMember(member.memberId),
+    ...createConsumerMember(member.memberId),
     memberEpoch: classic.generationId,
     previousMemberEpoch: classic.generationId,
     state: MemberState.STABLE,

@@ -10,7 +10,7 @@ import type { Counts } from '../consumer-group-data.ts';
 import {
   type ConsumerMember,
   hasRegex,
-  newConsumerMember,
+  createConsumerMember,
   sameNames,
   sortedNames,
   withCurrentAssignment,
@@ -78,7 +78,7 @@ export function applyConsumerRecord(group: ConsumerGroup, record: CoordinatorRec
 }
 
 function getOrCreateMember(group: ConsumerGroup, memberId: string): ConsumerMember {
-  return group.members.get(memberId) ?? newConsumerMember(memberId);
+  return group.members.get(memberId) ?? createConsumerMember(memberId);
 }
 
 /** Adds or replaces a member. */
@@ -131,7 +131,7 @@ function updateDerivedState(
   const added = after?.subscribedTopicNames ?? [];
   const subscribed = sameNames(removed, added)
     ? null
-    : withSubscriptions(data, { by: 'name', removed, added });
+    : withSubscriptions(data, { source: 'name', removed, added });
   const moveCount = (
     counts: Counts,
     from: string | null | undefined,
@@ -186,5 +186,5 @@ function withRegex(
           version: value.version,
           timestampMs: value.timestamp,
         });
-  return group.with({ ...withSubscriptions(data, { by: 'regex', removed, added }), resolvedRegexes });
+  return group.with({ ...withSubscriptions(data, { source: 'regex', removed, added }), resolvedRegexes });
 }

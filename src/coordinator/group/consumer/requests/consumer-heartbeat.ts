@@ -14,7 +14,7 @@ import {
   type ConsumerMember,
   LEAVE_GROUP_EPOCH,
   LEAVE_GROUP_STATIC_EPOCH,
-  newConsumerMember,
+  createConsumerMember,
   sortedNames,
 } from '../consumer-member.ts';
 import type { ConsumerSessions, FenceMember } from '../consumer-sessions.ts';
@@ -30,7 +30,7 @@ export type ConsumerHeartbeatResponseData = InputOf<typeof ConsumerGroupHeartbea
 export interface HeartbeatClientInfo {
   readonly clientId: string;
   readonly clientHost: string;
-  readonly mayDescribe: TopicFilter;
+  readonly filterAuthorizedTopics: TopicFilter;
 }
 
 /** Returns a draft of an existing group, a new group, or a classic group that is being upgraded. */
@@ -87,8 +87,12 @@ export class ConsumerHeartbeat {
     const member = this.#getOrCreateMember(draft, memberId, request);
     if (member instanceof Rejection) return member;
     const updated = updatedMember(member, client, request);
-    const { mayDescribe } = client;
-    const change = this.#membership.updateSubscription(draft, previous, { member, updated, mayDescribe });
+    const { filterAuthorizedTopics } = client;
+    const change = this.#membership.updateSubscription(draft, previous, {
+      member,
+      updated,
+      filterAuthorizedTopics,
+    });
     if (change instanceof Rejection) return change;
     const { namesChanged, regex } = change;
     // A new group must leave epoch 0. An unresolved regex bumps the epoch later, when its topics are known.
@@ -118,7 +122,7 @@ export class ConsumerHeartbeat {
     if (instanceId === null) {
       const existing = group.members.get(memberId);
       if (existing === undefined) {
-        return isJoining ? newConsumerMember(memberId) : Rejection.unknownMember(group.groupId, memberId);
+        return isJoining ? createConsumerMember(memberId) : Rejection.unknownMember(group.groupId, memberId);
       }
       return validateMemberEpoch(existing, memberEpoch, topicPartitions) ?? existing;
     }
@@ -131,7 +135,7 @@ export class ConsumerHeartbeat {
         (existing as ConsumerMember)
       );
     }
-    if (existing === undefined) return group.members.get(memberId) ?? newConsumerMember(memberId);
+    if (existing === undefined) return group.members.get(memberId) ?? createConsumerMember(memberId);
     // The current owner of the instance id must leave first. A classic static member never announces that it
     // is leaving, so it can always be replaced.
     if (existing.classic === null && existing.memberEpoch !== LEAVE_GROUP_STATIC_EPOCH) {

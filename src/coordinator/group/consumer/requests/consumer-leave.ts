@@ -15,9 +15,9 @@ import { groupHash } from '../subscription/topic-hash.ts';
 export function removeMembers<R>(
   state: GroupState,
   group: ConsumerGroup,
-  leaving: { readonly members: readonly ConsumerMember[]; readonly response: R | null },
+  removal: { readonly members: readonly ConsumerMember[]; readonly response: R | null },
 ): CoordinatorResult<R> {
-  const { members, response } = leaving;
+  const { members, response } = removal;
   if (members.length === 0) return { ...EMPTY_RESULT, response };
   const { groupId } = group;
   const draft = new GroupDraft(group);

@@ -21,7 +21,11 @@ function join(harness: GroupHarness, regex: string): ErrorCode {
     serverAssignor: null,
     topicPartitions: [],
   };
-  const clientInfo = { clientId: 'c', clientHost: 'h', mayDescribe: (topics: readonly string[]) => topics };
+  const clientInfo = {
+    clientId: 'c',
+    clientHost: 'h',
+    filterAuthorizedTopics: (topics: readonly string[]) => topics,
+  };
   harness.write(
     (shard) => shard.consumerHeartbeat(clientInfo, request),
     (errorCode) => {

@@ -43,7 +43,7 @@ interface Job {
     readonly matches: string[];
   }[];
   readonly startedMs: number;
-  readonly mayDescribe: TopicFilter;
+  readonly filterAuthorizedTopics: TopicFilter;
   readonly timer: CallbackTimer;
 }
 
@@ -74,7 +74,11 @@ export class RegexResolver {
   update(
     draft: GroupDraft,
     before: ConsumerGroup,
-    change: { readonly from: string; readonly to: string; readonly mayDescribe: TopicFilter | null },
+    change: {
+      readonly from: string;
+      readonly to: string;
+      readonly filterAuthorizedTopics: TopicFilter | null;
+    },
   ): RegexChange | Rejection {
     const { from, to } = change;
     let outcome: RegexChange = 'none';
@@ -92,13 +96,18 @@ export class RegexResolver {
       } else if (to === '' || before.data.resolvedRegexes.has(to)) outcome = 'resolved';
     }
     // Classic members do not trigger a resolution; the next ConsumerGroupHeartbeat will.
-    if (change.mayDescribe === null) return outcome;
+    if (change.filterAuthorizedTopics === null) return outcome;
     if (isNew || before.data.subscribedRegexes.size > 0)
-      this.#maybeRefresh(draft.group, before, isNew, change.mayDescribe);
+      this.#maybeRefresh(draft.group, before, isNew, change.filterAuthorizedTopics);
     return outcome;
   }
 
-  #maybeRefresh(group: ConsumerGroup, before: ConsumerGroup, isNew: boolean, mayDescribe: TopicFilter): void {
+  #maybeRefresh(
+    group: ConsumerGroup,
+    before: ConsumerGroup,
+    isNew: boolean,
+    filterAuthorizedTopics: TopicFilter,
+  ): void {
     const { context, config } = this.#state;
     if (this.#jobs.has(group.groupId)) return;
     // A group's regexes are resolved together, so any of them has the time and version of the last
@@ -112,10 +121,10 @@ export class RegexResolver {
       regexes.length !== before.data.resolvedRegexes.size ||
       (last?.version ?? 0) < this.#newTopicsVersion ||
       context.wallMs > lastMs + config.consumer.regexRefreshIntervalMs;
-    if (isDue && regexes.length > 0) this.#startJob(group.groupId, regexes, mayDescribe);
+    if (isDue && regexes.length > 0) this.#startJob(group.groupId, regexes, filterAuthorizedTopics);
   }
 
-  #startJob(groupId: string, regexes: readonly string[], mayDescribe: TopicFilter): void {
+  #startJob(groupId: string, regexes: readonly string[], filterAuthorizedTopics: TopicFilter): void {
     const { context } = this.#state;
     const image = this.#state.metadata();
     if (this.#newTopicsVersion === -1) this.#newTopicsVersion = image.provenance.offset;
@@ -128,7 +137,14 @@ export class RegexResolver {
     }
     const timer = new CallbackTimer(() => this.#step(groupId));
     const topics = image.topics.all();
-    this.#jobs.set(groupId, { image, topics, patterns, startedMs: context.wallMs, mayDescribe, timer });
+    this.#jobs.set(groupId, {
+      image,
+      topics,
+      patterns,
+      startedMs: context.wallMs,
+      filterAuthorizedTopics,
+      timer,
+    });
     context.schedule(timer, 0);
   }
 
@@ -161,7 +177,7 @@ export class RegexResolver {
     for (const { regex, matches } of job.patterns) {
       // The last subscriber dropped the regex during the resolution.
       if (!group.data.subscribedRegexes.has(regex)) continue;
-      const topics = [...job.mayDescribe(matches)].sort();
+      const topics = [...job.filterAuthorizedTopics(matches)].sort();
       const before = group.data.resolvedRegexes.get(regex)?.topics ?? [];
       if (!sameNames(before, topics)) hasChanged = true;
       const resolved = { topics, version: job.image.provenance.offset, timestampMs: job.startedMs };

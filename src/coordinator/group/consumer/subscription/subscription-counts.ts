@@ -3,7 +3,7 @@ import type { ConsumerGroupData } from '../consumer-group-data.ts';
 /** Topics added to and removed from a group's subscription. */
 export interface SubscriptionDelta {
   /** Whether the topics are subscribed to by name or matched by a regex. */
-  readonly by: 'name' | 'regex';
+  readonly source: 'name' | 'regex';
   readonly removed: readonly string[];
   readonly added: readonly string[];
 }
@@ -14,14 +14,14 @@ export type SubscribedTopicsState = Pick<ConsumerGroupData, 'subscribedTopics' |
 /** Updates the subscription counts after a member's topics or a regex's matches have changed. */
 export function withSubscriptions(
   { subscribedTopics, topicSetToken }: SubscribedTopicsState,
-  { by, removed, added }: SubscriptionDelta,
+  { source, removed, added }: SubscriptionDelta,
 ): SubscribedTopicsState {
   if (removed.length === 0 && added.length === 0) return { subscribedTopics, topicSetToken };
   const counts = subscribedTopics.toMutable();
   const adjustCount = (topic: string, delta: number): void => {
     const before = counts.get(topic);
-    const byName = (before?.byName ?? 0) + (by === 'name' ? delta : 0);
-    const byRegex = (before?.byRegex ?? 0) + (by === 'regex' ? delta : 0);
+    const byName = (before?.byName ?? 0) + (source === 'name' ? delta : 0);
+    const byRegex = (before?.byRegex ?? 0) + (source === 'regex' ? delta : 0);
     if (byName > 0 || byRegex > 0) counts.set(topic, { byName, byRegex });
     else counts.delete(topic);
   };
