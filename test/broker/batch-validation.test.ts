@@ -15,7 +15,7 @@ import {
 } from './helpers/malformed-batches.ts';
 import { BrokerHarness, batchOf } from './helpers/broker-harness.ts';
 import { Codec } from './helpers/protocol-constants.ts';
-import { testInEnvs } from './helpers/worlds.ts';
+import { testInEnvs } from './helpers/test-env.ts';
 
 interface TestCase {
   readonly name: string;

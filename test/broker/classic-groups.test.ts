@@ -19,7 +19,7 @@ import { SyncGroupRequest, SyncGroupResponse } from '../../src/protocol/messages
 import { FindCoordinator as FIND, OffsetCommit as COMMIT, OffsetFetch as FETCH } from './helpers/apis.ts';
 import { KeyType } from './helpers/protocol-constants.ts';
 import type { TestClient } from './helpers/test-client.ts';
-import { type TestEnv, testInEnvs, createVirtualEnv } from './helpers/worlds.ts';
+import { type TestEnv, testInEnvs, createVirtualEnv } from './helpers/test-env.ts';
 import { test } from 'node:test';
 
 const CREATE_PARTITIONS = { request: CreatePartitionsRequest, response: CreatePartitionsResponse };

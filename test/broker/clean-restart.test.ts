@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { errorName } from '../../src/base/errors.ts';
 import { DeleteTopics, DescribeLogDirs } from './helpers/apis.ts';
 import { batchOf, BrokerHarness } from './helpers/broker-harness.ts';
-import { testInEnvs, createVirtualEnv } from './helpers/worlds.ts';
+import { testInEnvs, createVirtualEnv } from './helpers/test-env.ts';
 import { test } from 'node:test';
 
 const PARTITIONS = 300;

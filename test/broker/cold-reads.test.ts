@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { Fetch, ListOffsets } from './helpers/apis.ts';
 import { batchOf, BrokerHarness, recordsIn, valuesOf } from './helpers/broker-harness.ts';
-import { createVirtualEnv } from './helpers/worlds.ts';
+import { createVirtualEnv } from './helpers/test-env.ts';
 
 /** Runs a test against a topic with several segments, none of which is in the page cache. */
 async function withColdTopic(

@@ -5,7 +5,7 @@ import { ConfigOperationType } from '../../src/metadata/configs/config-alteratio
 import { isEvent } from '../harness/logged-events.ts';
 import { DescribeConfigs, IncrementalAlterConfigs } from './helpers/apis.ts';
 import { BrokerHarness } from './helpers/broker-harness.ts';
-import { testInEnvs } from './helpers/worlds.ts';
+import { testInEnvs } from './helpers/test-env.ts';
 
 const BROKER = 4;
 const TOPIC = 2;

@@ -4,7 +4,7 @@ import { ConfigResourceType } from '../../src/metadata/configs/configurations-im
 import type { Broker } from '../../src/node/broker.ts';
 import { ApiVersions, IncrementalAlterConfigs } from './helpers/apis.ts';
 import type { TestClient } from './helpers/test-client.ts';
-import { type TestEnv, testInEnvs } from './helpers/worlds.ts';
+import { type TestEnv, testInEnvs } from './helpers/test-env.ts';
 
 const API_VERSIONS_REQUEST = { clientSoftwareName: 'test', clientSoftwareVersion: '1' };
 

@@ -27,7 +27,7 @@ import {
 } from './helpers/apis.ts';
 import { KeyType } from './helpers/protocol-constants.ts';
 import type { TestClient } from './helpers/test-client.ts';
-import { type TestEnv, testInEnvs } from './helpers/worlds.ts';
+import { type TestEnv, testInEnvs } from './helpers/test-env.ts';
 
 const CREATE_TOPICS = { request: CreateTopicsRequest, response: CreateTopicsResponse };
 const DESCRIBE = { request: ConsumerGroupDescribeRequest, response: ConsumerGroupDescribeResponse };

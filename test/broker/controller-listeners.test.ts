@@ -4,7 +4,7 @@ import { defineCall } from '../../src/client/apis.ts';
 import { ApiKey } from '../../src/protocol/api-keys.ts';
 import { FetchSnapshotRequest, FetchSnapshotResponse } from '../../src/protocol/messages/fetch-snapshot.ts';
 import { encodeAddress, encodePrincipal } from '../../src/protocol/principal-bytes.ts';
-import { EndpointType } from '../../src/server/api/describe-cluster.ts';
+import { EndpointType } from '../../src/server/api/admin/describe-cluster.ts';
 import {
   ApiVersions,
   CreateTopics,
@@ -14,7 +14,7 @@ import {
   UpdateFeatures,
 } from './helpers/apis.ts';
 import { UpgradeType } from './helpers/protocol-constants.ts';
-import { testInEnvs } from './helpers/worlds.ts';
+import { testInEnvs } from './helpers/test-env.ts';
 
 const SOFTWARE = { clientSoftwareName: 'test', clientSoftwareVersion: '1.0' };
 const FETCH_SNAPSHOT = { request: FetchSnapshotRequest, response: FetchSnapshotResponse };

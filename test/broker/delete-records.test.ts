@@ -4,7 +4,7 @@ import { SSD_LATENCY } from '../../sim/virtual/disk.ts';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { DeleteRecords, ListOffsets } from './helpers/apis.ts';
 import { batchOf, BrokerHarness } from './helpers/broker-harness.ts';
-import { testInEnvs, createVirtualEnv } from './helpers/worlds.ts';
+import { testInEnvs, createVirtualEnv } from './helpers/test-env.ts';
 
 /**
  * Sends DeleteRecords for one partition and returns its error code and low watermark. An `offset` of -1

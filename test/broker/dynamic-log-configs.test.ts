@@ -5,7 +5,7 @@ import { isEvent } from '../harness/logged-events.ts';
 import { DescribeProducers, IncrementalAlterConfigs } from './helpers/apis.ts';
 import { batchOf, BrokerHarness, compute, recordsIn, valuesOf } from './helpers/broker-harness.ts';
 import { buildBatch } from '../../src/records/builder.ts';
-import { testInEnvs } from './helpers/worlds.ts';
+import { testInEnvs } from './helpers/test-env.ts';
 
 const BROKER_RESOURCE = 4;
 

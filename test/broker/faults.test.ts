@@ -4,7 +4,7 @@ import { SSD_LATENCY } from '../../sim/virtual/disk.ts';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { InitProducerId } from './helpers/apis.ts';
 import { batchOf, BrokerHarness, recordsIn, valuesOf } from './helpers/broker-harness.ts';
-import { type VirtualTestEnv, createVirtualEnv } from './helpers/worlds.ts';
+import { type VirtualTestEnv, createVirtualEnv } from './helpers/test-env.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 
 function testWithDisk(title: string, run: (env: VirtualTestEnv) => Promise<void>): void {

@@ -5,7 +5,7 @@ import { IsolationLevel } from '../../src/client/list-offsets.ts';
 import { isEvent } from '../harness/logged-events.ts';
 import { DeleteTopics, Fetch } from './helpers/apis.ts';
 import { batchOf, BrokerHarness, recordsIn, valuesOf } from './helpers/broker-harness.ts';
-import { testInEnvs, createVirtualEnv } from './helpers/worlds.ts';
+import { testInEnvs, createVirtualEnv } from './helpers/test-env.ts';
 
 test('a response has records for at most 512 partitions, and the session serves the rest next', async () => {
   const env = createVirtualEnv();

@@ -3,7 +3,7 @@ import { ErrorCode } from '../../src/base/errors.ts';
 import { IsolationLevel } from '../../src/client/list-offsets.ts';
 import { ListOffsets, OffsetForLeaderEpoch } from './helpers/apis.ts';
 import { batchOf, BrokerHarness } from './helpers/broker-harness.ts';
-import { testInEnvs } from './helpers/worlds.ts';
+import { testInEnvs } from './helpers/test-env.ts';
 
 const LATEST = -1;
 const EARLIEST = -2;

@@ -4,7 +4,7 @@ import { ErrorCode } from '../../src/base/errors.ts';
 import { isEvent } from '../harness/logged-events.ts';
 import { DeleteTopics, DescribeLogDirs } from './helpers/apis.ts';
 import { batchOf, BrokerHarness } from './helpers/broker-harness.ts';
-import { type VirtualTestEnv, createVirtualEnv } from './helpers/worlds.ts';
+import { type VirtualTestEnv, createVirtualEnv } from './helpers/test-env.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 
 const DIRECTORIES = ['/data/a', '/data/b', '/data/c'];

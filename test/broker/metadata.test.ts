@@ -4,7 +4,7 @@ import type { DescribeTopicPartitionsResponse } from '../../src/protocol/message
 import { AclOperation } from '../../src/security/authorizer.ts';
 import { CreateTopics, DeleteTopics, DescribeTopicPartitions, Metadata } from './helpers/apis.ts';
 import { batchOf, BrokerHarness } from './helpers/broker-harness.ts';
-import { testInEnvs } from './helpers/worlds.ts';
+import { testInEnvs } from './helpers/test-env.ts';
 
 const UNKNOWN_ID = 'AAAAAAAAAAAAAAAAAAAAAg';
 /** The value of an authorized operations field that was not requested. */

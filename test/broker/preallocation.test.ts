@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { batchOf, BrokerHarness, recordsIn, valuesOf } from './helpers/broker-harness.ts';
-import { testInEnvs } from './helpers/worlds.ts';
+import { testInEnvs } from './helpers/test-env.ts';
 
 testInEnvs(
   'a topic with preallocated segments can be written, rolled and read across restarts',

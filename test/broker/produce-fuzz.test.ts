@@ -21,7 +21,7 @@ import { buildCompressedBatch } from '../../src/records/builder.ts';
 import { openRecords, type RecordView } from '../../src/records/reader.ts';
 import { BrokerHarness, compute } from './helpers/broker-harness.ts';
 import { Codec } from './helpers/protocol-constants.ts';
-import { testInEnvs } from './helpers/worlds.ts';
+import { testInEnvs } from './helpers/test-env.ts';
 
 const SEED = Number(process.env['ODRADEK_SEED'] ?? 20_261_125);
 const BATCHES = rounds(6_000);

@@ -7,7 +7,7 @@ import { EndTxn, FindCoordinator, InitProducerId, ListOffsets, Metadata, Produce
 import { batchOf, BrokerHarness, compute, valuesOf, recordsIn } from './helpers/broker-harness.ts';
 import { patchBatch } from './helpers/malformed-batches.ts';
 import { KeyType } from './helpers/protocol-constants.ts';
-import { testInEnvs, createVirtualEnv } from './helpers/worlds.ts';
+import { testInEnvs, createVirtualEnv } from './helpers/test-env.ts';
 
 const NOW = 1_767_225_600_000;
 

@@ -10,7 +10,7 @@ import { GroupMember } from '../../src/client/consumer/group-member.ts';
 import { Producer, type ProducerOptions } from '../../src/client/producer/producer.ts';
 import { BATCH_HEADER_BYTES, BatchView } from '../../src/records/batch.ts';
 import type { Broker } from '../../src/node/broker.ts';
-import { type TestEnv, testInEnvs, createVirtualEnv } from './helpers/worlds.ts';
+import { type TestEnv, testInEnvs, createVirtualEnv } from './helpers/test-env.ts';
 
 /** The finalized `transaction.version` level that selects each protocol. */
 const LEVELS = { 'transaction V1': 1, 'transaction V2': 2 };

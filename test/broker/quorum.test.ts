@@ -10,7 +10,7 @@ import {
 } from './helpers/apis.ts';
 import { BrokerHarness } from './helpers/broker-harness.ts';
 import { UpgradeType } from './helpers/protocol-constants.ts';
-import { testInEnvs } from './helpers/worlds.ts';
+import { testInEnvs } from './helpers/test-env.ts';
 
 const OTHER_DIRECTORY = 'AAAAAAAAAAAAAAAAAAAAZw';
 const METADATA = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }];

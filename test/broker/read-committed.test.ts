@@ -8,7 +8,7 @@ import { buildControlBatch } from '../../src/records/control-records.ts';
 import { BatchView } from '../../src/records/batch.ts';
 import { DescribeProducers, Fetch, ListOffsets } from './helpers/apis.ts';
 import { batchOf, BrokerHarness, compute, recordsIn, valuesOf } from './helpers/broker-harness.ts';
-import { testInEnvs, createVirtualEnv } from './helpers/worlds.ts';
+import { testInEnvs, createVirtualEnv } from './helpers/test-env.ts';
 
 const READ_UNCOMMITTED = 0;
 const READ_COMMITTED = 1;

@@ -11,7 +11,7 @@ import {
   IncrementalAlterConfigs,
 } from './helpers/apis.ts';
 import { batchOf, BrokerHarness } from './helpers/broker-harness.ts';
-import { type VirtualTestEnv, createVirtualEnv } from './helpers/worlds.ts';
+import { type VirtualTestEnv, createVirtualEnv } from './helpers/test-env.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 
 const isDirectoryOffline = isEvent(

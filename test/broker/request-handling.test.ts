@@ -8,7 +8,7 @@ import { ConfigResourceType } from '../../src/metadata/configs/configurations-im
 import { ApiKey } from '../../src/protocol/api-keys.ts';
 import { codecOf } from '../../src/protocol/codec.ts';
 import { readCorrelationId } from '../../src/protocol/headers.ts';
-import { EndpointType } from '../../src/server/api/describe-cluster.ts';
+import { EndpointType } from '../../src/server/api/admin/describe-cluster.ts';
 import {
   ApiVersions,
   DescribeCluster,
@@ -19,7 +19,7 @@ import {
   SaslHandshake,
 } from './helpers/apis.ts';
 import { batchOf, BrokerHarness } from './helpers/broker-harness.ts';
-import { testInEnvs } from './helpers/worlds.ts';
+import { testInEnvs } from './helpers/test-env.ts';
 
 const SOFTWARE = { clientSoftwareName: 'test', clientSoftwareVersion: '1.0' };
 

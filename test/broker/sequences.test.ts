@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { ErrorCode, errorName } from '../../src/base/errors.ts';
 import { BrokerHarness, batchOf } from './helpers/broker-harness.ts';
-import { testInEnvs } from './helpers/worlds.ts';
+import { testInEnvs } from './helpers/test-env.ts';
 
 const { NONE, INVALID_PRODUCER_EPOCH, OUT_OF_ORDER_SEQUENCE_NUMBER } = ErrorCode;
 const MAX_SEQUENCE = 0x7fffffff;

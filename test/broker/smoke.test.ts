@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { Broker } from '../../src/index.ts';
 import { batchOf, BrokerHarness, recordsIn, valuesOf } from './helpers/broker-harness.ts';
-import { ALL_ENVS, testInEnvs, type TestEnv } from './helpers/worlds.ts';
+import { ALL_ENVS, testInEnvs, type TestEnv } from './helpers/test-env.ts';
 
 testInEnvs('a record is written and read back, before and after a restart', writeAndRead, ALL_ENVS);
 

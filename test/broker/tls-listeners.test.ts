@@ -17,7 +17,7 @@ import { temporaryDirectory } from '../harness/temporary.ts';
 import { testCa, certificateFor } from '../harness/security/tls.ts';
 import { eventually } from '../harness/wait.ts';
 import { IncrementalAlterConfigs } from './helpers/apis.ts';
-import { createRealEnv } from './helpers/worlds.ts';
+import { createRealEnv } from './helpers/test-env.ts';
 
 const HOST = '127.0.0.1';
 const POLLING = { timeoutMs: 30_000, intervalMs: 10 };

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { ErrorCode, errorName } from '../../src/base/errors.ts';
 import { CreateTopics, DeleteTopics } from './helpers/apis.ts';
 import { batchOf, BrokerHarness } from './helpers/broker-harness.ts';
-import { testInEnvs, createVirtualEnv } from './helpers/worlds.ts';
+import { testInEnvs, createVirtualEnv } from './helpers/test-env.ts';
 
 const WRITERS = 4;
 const ROUNDS = 40;

@@ -7,7 +7,7 @@ import { IsolationLevel } from '../../src/client/list-offsets.ts';
 import { DescribeProducers, DescribeTransactions, ListOffsets, ListTransactions } from './helpers/apis.ts';
 import { BrokerHarness } from './helpers/broker-harness.ts';
 import { TRANSACTION_V1, TRANSACTION_V2, TransactionalProducer } from './helpers/transactional-producer.ts';
-import { testInEnvs, createVirtualEnv } from './helpers/worlds.ts';
+import { testInEnvs, createVirtualEnv } from './helpers/test-env.ts';
 
 async function describe({ env, client }: BrokerHarness, ...transactionalIds: string[]) {
   const response = await env.wait(client.call(DescribeTransactions, 0, { transactionalIds }));

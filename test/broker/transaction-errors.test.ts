@@ -30,7 +30,7 @@ import {
   produce,
   stateOf,
 } from './helpers/transaction-requests.ts';
-import { type VirtualTestEnv, createVirtualEnv } from './helpers/worlds.ts';
+import { type VirtualTestEnv, createVirtualEnv } from './helpers/test-env.ts';
 
 const OFFSETS = '__consumer_offsets';
 const LONG_NAME = 'z'.repeat(20_000);

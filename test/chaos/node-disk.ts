@@ -10,7 +10,7 @@ import {
   writeSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { runSystemCommand } from './system.ts';
+import { runSystemCommand } from './system-command.ts';
 
 /** The image is a sparse file, so it uses no disk space until it is written. */
 const SIZE_BYTES = 32 * 1024 ** 3;

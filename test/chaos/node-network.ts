@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { ApiKey } from '../../src/protocol/api-keys.ts';
-import { runSystemCommand } from './system.ts';
+import { runSystemCommand } from './system-command.ts';
 
 /** Where `ip netns` stores named namespaces. */
 const NETNS_DIRECTORY = '/run/netns';

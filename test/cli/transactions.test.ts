@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { BrokerHarness } from '../broker/helpers/broker-harness.ts';
 import { TRANSACTION_V2, TransactionalProducer } from '../broker/helpers/transactional-producer.ts';
-import { createRealEnv } from '../broker/helpers/worlds.ts';
+import { createRealEnv } from '../broker/helpers/test-env.ts';
 import { Cli } from '../harness/clients/cli.ts';
 
 /**

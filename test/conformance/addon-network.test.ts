@@ -1,11 +1,11 @@
 import { AddonFileOperations } from '../../src/io/node/addon/file-operations.ts';
 import { AddonNetwork } from '../../src/io/node/addon/network.ts';
-import { withAddon } from './support/addon-world.ts';
+import { withAddon } from './support/with-addon.ts';
 import { networkFlowSuite } from './suites/network-flow-control.ts';
 import { networkFramesSuite } from './suites/network-frames.ts';
 import { networkLifecycleSuite } from './suites/network-lifecycle.ts';
 import { networkSendSuite } from './suites/network-send.ts';
-import { nodeNetworkFactory } from './support/node-network-world.ts';
+import { nodeNetworkFactory } from './support/node-network-env.ts';
 
 withAddon('network', (binding) => {
   const factory = nodeNetworkFactory({

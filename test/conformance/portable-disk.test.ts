@@ -3,8 +3,8 @@ import { clockSuite } from './suites/clock.ts';
 import { diskDirectoriesSuite } from './suites/disk-directories.ts';
 import { diskFilesSuite } from './suites/disk-files.ts';
 import { diskLeasesSuite } from './suites/disk-leases.ts';
-import { nodeDiskFactory } from './support/node-disk-world.ts';
-import { createRealEnv } from './support/real-world.ts';
+import { nodeDiskFactory } from './support/node-disk-env.ts';
+import { createRealEnv } from './support/real-env.ts';
 
 const factory = nodeDiskFactory(() => new PortableFileOperations());
 clockSuite('node', createRealEnv);

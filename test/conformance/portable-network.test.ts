@@ -4,7 +4,7 @@ import { networkFlowSuite } from './suites/network-flow-control.ts';
 import { networkFramesSuite } from './suites/network-frames.ts';
 import { networkLifecycleSuite } from './suites/network-lifecycle.ts';
 import { networkSendSuite } from './suites/network-send.ts';
-import { nodeNetworkFactory } from './support/node-network-world.ts';
+import { nodeNetworkFactory } from './support/node-network-env.ts';
 
 const factory = nodeNetworkFactory({
   createNetwork: (clock) => new PortableNetwork({ clock, debugPoison: true }),

@@ -1,7 +1,7 @@
 import { VirtualCompute } from '../../sim/virtual/compute.ts';
 import { computeSuite } from './suites/compute.ts';
 import { recordWalkSuite } from './suites/record-walk.ts';
-import { createVirtualEnv } from './support/virtual-world.ts';
+import { createVirtualEnv } from './support/virtual-env.ts';
 
 const createEnv = () => {
   const env = createVirtualEnv();

@@ -2,8 +2,8 @@ import { clockSuite } from './suites/clock.ts';
 import { diskDirectoriesSuite } from './suites/disk-directories.ts';
 import { diskFilesSuite } from './suites/disk-files.ts';
 import { diskLeasesSuite } from './suites/disk-leases.ts';
-import { virtualDiskFactory } from './support/virtual-disk-world.ts';
-import { createVirtualEnv } from './support/virtual-world.ts';
+import { virtualDiskFactory } from './support/virtual-disk-env.ts';
+import { createVirtualEnv } from './support/virtual-env.ts';
 
 clockSuite('virtual', createVirtualEnv);
 for (const latency of ['inline', 'ssd'] as const) {

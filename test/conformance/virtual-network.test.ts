@@ -2,7 +2,7 @@ import { networkFlowSuite } from './suites/network-flow-control.ts';
 import { networkFramesSuite } from './suites/network-frames.ts';
 import { networkLifecycleSuite } from './suites/network-lifecycle.ts';
 import { networkSendSuite } from './suites/network-send.ts';
-import { virtualNetworkFactory } from './support/virtual-network-world.ts';
+import { virtualNetworkFactory } from './support/virtual-network-env.ts';
 
 for (const seed of [1, 2]) {
   const name = `virtual (seed ${seed})`;

@@ -19,7 +19,7 @@ import { formatNode } from '../../src/node/format/format-node.ts';
 import { CreateTopics, DescribeQuorum, Produce } from '../broker/helpers/apis.ts';
 import { batchOf } from '../broker/helpers/broker-harness.ts';
 import { TestClient } from '../broker/helpers/test-client.ts';
-import type { LoggedLine } from '../broker/helpers/worlds.ts';
+import type { LoggedLine } from '../broker/helpers/test-env.ts';
 import { reportLog } from '../harness/error-guard.ts';
 import { eventOf } from '../harness/logged-events.ts';
 

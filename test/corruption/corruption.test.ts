@@ -4,7 +4,7 @@ import { Random } from '../../src/base/random.ts';
 import { BrokerHarness } from '../broker/helpers/broker-harness.ts';
 import { isEvent } from '../harness/logged-events.ts';
 import { rounds, SEED as DEFAULT_SEED } from '../harness/rounds.ts';
-import { createVirtualEnv } from '../broker/helpers/worlds.ts';
+import { createVirtualEnv } from '../broker/helpers/test-env.ts';
 import { type Corruption, formatCorruption, type DirectoryImage, randomCorruptions } from './corruptions.ts';
 import { corruptBatchField, corruptCommittedOffset, corruptLastEntry } from './targeted-corruptions.ts';
 import { GroupOffsets, LAST_COMMIT } from './group-offsets.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import type { VirtualDisk } from '../../sim/virtual/disk.ts';
 import { BrokerHarness } from '../broker/helpers/broker-harness.ts';
-import { createVirtualEnv } from '../broker/helpers/worlds.ts';
+import { createVirtualEnv } from '../broker/helpers/test-env.ts';
 import { CompactedTopic } from './compacted-topic.ts';
 import type { Dataset } from './dataset.ts';
 import type { DirectoryImage } from './corruptions.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { BrokerError } from '../../src/base/broker-error.ts';
 import { BATCH_HEADER_BYTES, BATCH_OVERHEAD_BYTES, BatchField } from '../../src/records/batch.ts';
 import { BrokerHarness } from '../broker/helpers/broker-harness.ts';
-import { type LoggedLine, type VirtualTestEnv, createVirtualEnv } from '../broker/helpers/worlds.ts';
+import { type LoggedLine, type VirtualTestEnv, createVirtualEnv } from '../broker/helpers/test-env.ts';
 import { isEvent } from '../harness/logged-events.ts';
 import { applyCorruption, type Corruption, type DirectoryImage } from './corruptions.ts';
 import { assertWritable } from './topic-checks.ts';

@@ -7,7 +7,7 @@ import {
 } from '../../src/protocol/messages/alter-client-quotas.ts';
 import { Fetch } from '../broker/helpers/apis.ts';
 import { batchOf, BrokerHarness } from '../broker/helpers/broker-harness.ts';
-import { createVirtualEnv } from '../broker/helpers/worlds.ts';
+import { createVirtualEnv } from '../broker/helpers/test-env.ts';
 import { NODES, VirtualCluster } from './virtual-cluster.ts';
 
 const AlterClientQuotas = { request: AlterClientQuotasRequest, response: AlterClientQuotasResponse };

@@ -48,7 +48,7 @@ import {
 import { batchOf, BrokerHarness, compute } from '../broker/helpers/broker-harness.ts';
 import { KeyType, PermissionType } from '../broker/helpers/protocol-constants.ts';
 import { TestClient } from '../broker/helpers/test-client.ts';
-import { createVirtualEnv } from '../broker/helpers/worlds.ts';
+import { createVirtualEnv } from '../broker/helpers/test-env.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 import { isEvent } from '../harness/logged-events.ts';
 

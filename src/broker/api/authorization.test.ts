@@ -6,7 +6,7 @@ import { isEvent } from '../../../test/harness/logged-events.ts';
 import { STANDARD_AUTHORIZER } from '../../config/authorizer-config.ts';
 import { ApiKey, apiByKey } from '../../protocol/api-keys.ts';
 import { TestClient } from '../../../test/broker/helpers/test-client.ts';
-import { createVirtualEnv } from '../../../test/broker/helpers/worlds.ts';
+import { createVirtualEnv } from '../../../test/broker/helpers/test-env.ts';
 import {
   ACL_CASES,
   type AclRequest,

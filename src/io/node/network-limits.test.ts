@@ -9,9 +9,9 @@ import {
   sizePrefix,
   withNetwork,
 } from '../../../test/conformance/support/network-helpers.ts';
-import { nodeNetworkFactory } from '../../../test/conformance/support/node-network-world.ts';
-import { virtualNetworkFactory } from '../../../test/conformance/support/virtual-network-world.ts';
-import { pattern } from '../../../test/conformance/support/world.ts';
+import { nodeNetworkFactory } from '../../../test/conformance/support/node-network-env.ts';
+import { virtualNetworkFactory } from '../../../test/conformance/support/virtual-network-env.ts';
+import { pattern } from '../../../test/conformance/support/conformance-env.ts';
 import { overTls, tlsClient, tlsServer } from '../../../test/harness/security/tls.ts';
 import type { Network } from '../network.ts';
 import { createPorts } from './ports.ts';

@@ -6,7 +6,7 @@ import { type BatchInput, buildBatch } from '../../../src/records/builder.ts';
 import { type RecordView, readRecords } from '../../../src/records/reader.ts';
 import { CreateTopics, Fetch, Metadata, Produce } from './apis.ts';
 import type { TestClient } from './test-client.ts';
-import type { TestEnv } from './worlds.ts';
+import type { TestEnv } from './test-env.ts';
 
 /** Checksum implementation shared by tests. */
 export const compute = new FastCompute();

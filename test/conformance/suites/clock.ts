@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { ConformanceEnv } from '../support/world.ts';
+import type { ConformanceEnv } from '../support/conformance-env.ts';
 
 /** Conformance tests for `Clock` implementations. */
 export function clockSuite(name: string, createEnv: () => ConformanceEnv): void {

@@ -15,7 +15,7 @@ import {
 } from '../support/compute-helpers.ts';
 import { edgeCaseSuite } from './compute-edge-cases.ts';
 import { streamsSuite } from './compute-streams.ts';
-import { pattern } from '../support/world.ts';
+import { pattern } from '../support/conformance-env.ts';
 
 /** Conformance tests for `Compute` implementations. */
 export function computeSuite(name: string, createEnv: () => ComputeEnv): void {

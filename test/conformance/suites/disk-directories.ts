@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { DiskError, SubdirectoryListing } from '../../../src/io/disk.ts';
 import { append, contentOf, type DiskFactory, withDisk } from '../support/disk-helpers.ts';
-import { awaitCallback, pattern } from '../support/world.ts';
+import { awaitCallback, pattern } from '../support/conformance-env.ts';
 
 /** Conformance tests for directory operations: list, rename, remove, replace and lock. */
 export function diskDirectoriesSuite(name: string, factory: DiskFactory): void {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { ColdRead, type DiskCallback, type DiskError } from '../../../src/io/disk.ts';
 import { append, contentOf, type DiskFactory, withDisk } from '../support/disk-helpers.ts';
-import { awaitCallback, pattern } from '../support/world.ts';
+import { awaitCallback, pattern } from '../support/conformance-env.ts';
 
 /**
  * Conformance tests for file operations (open, append, read, write, truncate and flush) and their failures.

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { DiskFile, FileRange } from '../../../src/io/disk.ts';
 import { append, type DiskFactory, type DiskEnv, withDisk } from '../support/disk-helpers.ts';
-import { pattern } from '../support/world.ts';
+import { pattern } from '../support/conformance-env.ts';
 
 /** Conformance tests for the lifetime and revocation of file leases. */
 export function diskLeasesSuite(name: string, factory: DiskFactory): void {

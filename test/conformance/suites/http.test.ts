@@ -4,8 +4,8 @@ import { VirtualHttpServer } from '../../../sim/virtual/http.ts';
 import type { HttpListener, HttpResponse } from '../../../src/io/http.ts';
 import { NodeHttpServer } from '../../../src/io/node/http-server.ts';
 import { httpSuite } from './http.ts';
-import { createRealEnv } from '../support/real-world.ts';
-import { createVirtualEnv } from '../support/virtual-world.ts';
+import { createRealEnv } from '../support/real-env.ts';
+import { createVirtualEnv } from '../support/virtual-env.ts';
 
 httpSuite('node', () => ({
   ...createRealEnv(),

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { BrokerError } from '../../../src/base/broker-error.ts';
 import type { HttpHandler, HttpListener, HttpResponse, HttpServer } from '../../../src/io/http.ts';
-import type { ConformanceEnv } from '../support/world.ts';
+import type { ConformanceEnv } from '../support/conformance-env.ts';
 
 /** An `HttpServer` implementation under test, with a matching client. */
 export interface HttpEnv extends ConformanceEnv {

@@ -9,7 +9,7 @@ import {
   type Recorder,
   withNetwork,
 } from '../support/network-helpers.ts';
-import { pattern } from '../support/world.ts';
+import { pattern } from '../support/conformance-env.ts';
 
 /** Conformance tests for receive flow control: credits, memory budgets and stalled frames. */
 export function networkFlowSuite(name: string, factory: NetworkFactory): void {

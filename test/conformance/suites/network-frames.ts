@@ -9,7 +9,7 @@ import {
   sizePrefix,
   withNetwork,
 } from '../support/network-helpers.ts';
-import { pattern } from '../support/world.ts';
+import { pattern } from '../support/conformance-env.ts';
 
 /**
  * Conformance tests for framing. However the bytes arrive, frames are delivered complete, in order and within

@@ -8,7 +8,7 @@ import {
   Recorder,
   withNetwork,
 } from '../support/network-helpers.ts';
-import { awaitCallback, pattern } from '../support/world.ts';
+import { awaitCallback, pattern } from '../support/conformance-env.ts';
 
 /** Conformance tests for listening, connecting and closing. */
 export function networkLifecycleSuite(name: string, factory: NetworkFactory): void {

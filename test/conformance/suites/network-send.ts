@@ -11,7 +11,7 @@ import {
   sizePrefix,
   withNetwork,
 } from '../support/network-helpers.ts';
-import { pattern } from '../support/world.ts';
+import { pattern } from '../support/conformance-env.ts';
 
 /** Conformance tests for sending: ordering, backpressure and file ranges. */
 export function networkSendSuite(name: string, factory: NetworkFactory): void {

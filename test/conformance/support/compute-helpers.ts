@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { Compute, CompressionCodec, ComputeError } from '../../../src/io/compute.ts';
-import type { ConformanceEnv } from './world.ts';
+import type { ConformanceEnv } from './conformance-env.ts';
 
 // Codec IDs, as stored in the attributes of a record batch.
 export const NO_COMPRESSION = 0;

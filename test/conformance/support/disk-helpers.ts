@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type test from 'node:test';
 import type { Disk, DiskError, DiskFile } from '../../../src/io/disk.ts';
-import { awaitCallback, type ConformanceEnv } from './world.ts';
+import { awaitCallback, type ConformanceEnv } from './conformance-env.ts';
 
 /** A `Disk` implementation under test. */
 export interface DiskEnv extends ConformanceEnv {

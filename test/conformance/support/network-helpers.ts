@@ -9,7 +9,7 @@ import type {
   Network,
   NetworkHandler,
 } from '../../../src/io/network.ts';
-import { pattern, type ConformanceEnv } from './world.ts';
+import { pattern, type ConformanceEnv } from './conformance-env.ts';
 import { markExpected } from '../../harness/error-guard.ts';
 
 /**

@@ -3,7 +3,7 @@ import {
   type ClusterDescription,
   type ClusterNode,
   EndpointType,
-} from '../../../server/api/describe-cluster.ts';
+} from '../../../server/api/admin/describe-cluster.ts';
 import type { Services } from '../services.ts';
 import { controllerIdFor } from '../topics/topic-description.ts';
 

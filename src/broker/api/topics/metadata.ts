@@ -16,7 +16,7 @@ import { MetadataRequest, MetadataResponse } from '../../../protocol/messages/me
 import type { InputOf } from '../../../protocol/schema.ts';
 import { createMissingTopics, defaultTopic, type NewTopicSettings } from '../../cluster/topic-creation.ts';
 import { StepRunner } from '../../../base/step-runner.ts';
-import { canCreateTopic } from '../../../server/api/create-topics.ts';
+import { canCreateTopic } from '../../../server/api/admin/create-topics.ts';
 import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/authorizer.ts';
 import { isValidTopicName } from '../../../metadata/topics/topic-names.ts';

@@ -3,7 +3,7 @@ import { networkFlowSuite } from '../../../../test/conformance/suites/network-fl
 import { networkFramesSuite } from '../../../../test/conformance/suites/network-frames.ts';
 import { networkLifecycleSuite } from '../../../../test/conformance/suites/network-lifecycle.ts';
 import { networkSendSuite } from '../../../../test/conformance/suites/network-send.ts';
-import { nodeNetworkFactory } from '../../../../test/conformance/support/node-network-world.ts';
+import { nodeNetworkFactory } from '../../../../test/conformance/support/node-network-env.ts';
 import { overTls, tlsClient, tlsServer } from '../../../../test/harness/security/tls.ts';
 import { createPorts } from '../ports.ts';
 import { PortableFileOperations } from '../portable/file-operations.ts';

@@ -1,4 +1,4 @@
-import type { ApiHandler } from '../dispatch-table.ts';
+import type { ApiHandler } from '../../dispatch-table.ts';
 import { aclApis } from './acls.ts';
 import type { AdminServices } from './admin-services.ts';
 import { clientQuotaApis } from './client-quotas.ts';

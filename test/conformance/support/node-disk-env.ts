@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import type { FileOperations } from '../../../src/io/node/disk/file-operations.ts';
 import { NodeDisk } from '../../../src/io/node/disk/node-disk.ts';
 import type { DiskFactory } from './disk-helpers.ts';
-import { createRealEnv } from './real-world.ts';
-import { awaitCallback } from './world.ts';
+import { createRealEnv } from './real-env.ts';
+import { awaitCallback } from './conformance-env.ts';
 
 /**
  * Creates `NodeDisk` instances in a temporary directory with the given file operations. Mounts a small tmpfs

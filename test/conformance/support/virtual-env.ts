@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { VirtualClock } from '../../../sim/virtual/clock.ts';
-import type { ConformanceEnv } from './world.ts';
+import type { ConformanceEnv } from './conformance-env.ts';
 
 /** Returns an environment in virtual time, which advances only while the test waits. */
 export function createVirtualEnv(): ConformanceEnv & { readonly clock: VirtualClock } {

@@ -1,9 +1,9 @@
-import type { Network } from '../../io/network.ts';
-import type { SecurityPorts } from '../../io/secrets.ts';
-import type { MetadataImage } from '../../metadata/metadata-image.ts';
-import type { Authorizer } from '../../security/authorizer.ts';
-import type { Quotas } from '../../security/quotas.ts';
-import type { ForwardServices } from '../forward.ts';
+import type { Network } from '../../../io/network.ts';
+import type { SecurityPorts } from '../../../io/secrets.ts';
+import type { MetadataImage } from '../../../metadata/metadata-image.ts';
+import type { Authorizer } from '../../../security/authorizer.ts';
+import type { Quotas } from '../../../security/quotas.ts';
+import type { ForwardServices } from '../../forward.ts';
 
 /** Dependencies of the handlers shared by brokers and controllers. */
 export interface AdminServices extends ForwardServices {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { NodeClock } from '../../../src/io/node/clock.ts';
-import type { ConformanceEnv } from './world.ts';
+import type { ConformanceEnv } from './conformance-env.ts';
 
 /** Returns an environment that runs in real time. */
 export function createRealEnv(): ConformanceEnv {

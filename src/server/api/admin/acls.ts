@@ -2,16 +2,16 @@
  * DescribeAcls, CreateAcls and DeleteAcls, versions 1–3 (KIP-140, KIP-290). DescribeAcls is served from the
  * local metadata; changes are forwarded to the active controller.
  */
-import { ErrorCode } from '../../base/errors.ts';
-import { type AclFilter, validateAclFilter, matchesAcl } from '../../metadata/acls/acl-filter.ts';
-import type { AclsImage } from '../../metadata/acls/acls-image.ts';
-import { ApiKey } from '../../protocol/api-keys.ts';
-import { CreateAclsRequest, CreateAclsResponse } from '../../protocol/messages/create-acls.ts';
-import { DeleteAclsRequest, DeleteAclsResponse } from '../../protocol/messages/delete-acls.ts';
-import { DescribeAclsRequest, DescribeAclsResponse } from '../../protocol/messages/describe-acls.ts';
-import type { InputOf } from '../../protocol/schema.ts';
-import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../security/authorizer.ts';
-import { type ApiHandler, api } from '../dispatch-table.ts';
+import { ErrorCode } from '../../../base/errors.ts';
+import { type AclFilter, validateAclFilter, matchesAcl } from '../../../metadata/acls/acl-filter.ts';
+import type { AclsImage } from '../../../metadata/acls/acls-image.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
+import { CreateAclsRequest, CreateAclsResponse } from '../../../protocol/messages/create-acls.ts';
+import { DeleteAclsRequest, DeleteAclsResponse } from '../../../protocol/messages/delete-acls.ts';
+import { DescribeAclsRequest, DescribeAclsResponse } from '../../../protocol/messages/describe-acls.ts';
+import type { InputOf } from '../../../protocol/schema.ts';
+import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/authorizer.ts';
+import { type ApiHandler, api } from '../../dispatch-table.ts';
 import type { AdminServices } from './admin-services.ts';
 import { forwardClusterRequest } from './admin-forwarding.ts';
 

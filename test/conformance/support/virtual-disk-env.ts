@@ -1,8 +1,8 @@
 import { Random } from '../../../src/base/random.ts';
 import { SSD_LATENCY, VirtualDisk } from '../../../sim/virtual/disk.ts';
 import type { DiskFactory } from './disk-helpers.ts';
-import { createVirtualEnv } from './virtual-world.ts';
-import { awaitCallback } from './world.ts';
+import { createVirtualEnv } from './virtual-env.ts';
+import { awaitCallback } from './conformance-env.ts';
 
 /** Creates virtual disks that either complete operations inline or simulate SSD latency. */
 export function virtualDiskFactory(latency: 'inline' | 'ssd'): DiskFactory {

@@ -3,21 +3,21 @@
  * the local metadata and reveals only mechanisms and iteration counts; changes are forwarded to the active
  * controller.
  */
-import { ErrorCode } from '../../base/errors.ts';
-import type { MetadataImage } from '../../metadata/metadata-image.ts';
-import { ApiKey } from '../../protocol/api-keys.ts';
+import { ErrorCode } from '../../../base/errors.ts';
+import type { MetadataImage } from '../../../metadata/metadata-image.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
   AlterUserScramCredentialsRequest,
   AlterUserScramCredentialsResponse,
-} from '../../protocol/messages/alter-user-scram-credentials.ts';
+} from '../../../protocol/messages/alter-user-scram-credentials.ts';
 import {
   DescribeUserScramCredentialsRequest,
   DescribeUserScramCredentialsResponse,
-} from '../../protocol/messages/describe-user-scram-credentials.ts';
-import type { InputOf } from '../../protocol/schema.ts';
-import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../security/authorizer.ts';
-import { withScramKeys } from '../../security/sasl/scram-accounts.ts';
-import { type ApiHandler, api } from '../dispatch-table.ts';
+} from '../../../protocol/messages/describe-user-scram-credentials.ts';
+import type { InputOf } from '../../../protocol/schema.ts';
+import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/authorizer.ts';
+import { withScramKeys } from '../../../security/sasl/scram-accounts.ts';
+import { type ApiHandler, api } from '../../dispatch-table.ts';
 import type { AdminServices } from './admin-services.ts';
 import { forwardClusterRequest } from './admin-forwarding.ts';
 

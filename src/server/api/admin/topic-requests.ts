@@ -2,11 +2,11 @@
  * The only path by which a request with per-topic entries reaches the controller. Every entry is authorized,
  * even if the controller would reject it anyway.
  */
-import { ErrorCode } from '../../base/errors.ts';
-import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
-import { type Authorizer, CLUSTER_RESOURCE, ResourceType } from '../../security/authorizer.ts';
-import type { RequestContext } from '../request-context.ts';
-import type { ApiKey } from '../../protocol/api-keys.ts';
+import { ErrorCode } from '../../../base/errors.ts';
+import type { ControllerApis } from '../../../metadata/channel/controller-apis.ts';
+import { type Authorizer, CLUSTER_RESOURCE, ResourceType } from '../../../security/authorizer.ts';
+import type { RequestContext } from '../../request-context.ts';
+import type { ApiKey } from '../../../protocol/api-keys.ts';
 import type { AdminServices } from './admin-services.ts';
 import { forwardAdminRequest } from './admin-forwarding.ts';
 

@@ -4,34 +4,34 @@
  * instead of its own (KIP-48, KIP-373). DescribeDelegationToken is served from the local metadata; changes
  * are forwarded to the active controller.
  */
-import { ErrorCode } from '../../base/errors.ts';
-import type { Secrets } from '../../io/secrets.ts';
-import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
-import type { BrokerConfig } from '../../config/broker-config.ts';
-import { ApiKey } from '../../protocol/api-keys.ts';
+import { ErrorCode } from '../../../base/errors.ts';
+import type { Secrets } from '../../../io/secrets.ts';
+import type { ControllerApis } from '../../../metadata/channel/controller-apis.ts';
+import type { BrokerConfig } from '../../../config/broker-config.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
   CreateDelegationTokenRequest,
   CreateDelegationTokenResponse,
-} from '../../protocol/messages/create-delegation-token.ts';
+} from '../../../protocol/messages/create-delegation-token.ts';
 import {
   DescribeDelegationTokenRequest,
   DescribeDelegationTokenResponse,
-} from '../../protocol/messages/describe-delegation-token.ts';
+} from '../../../protocol/messages/describe-delegation-token.ts';
 import {
   ExpireDelegationTokenRequest,
   ExpireDelegationTokenResponse,
-} from '../../protocol/messages/expire-delegation-token.ts';
+} from '../../../protocol/messages/expire-delegation-token.ts';
 import {
   RenewDelegationTokenRequest,
   RenewDelegationTokenResponse,
-} from '../../protocol/messages/renew-delegation-token.ts';
-import { AclOperation, ResourceType } from '../../security/authorizer.ts';
-import { DelegationTokenKeys } from '../../security/sasl/delegation-token-keys.ts';
-import { type ApiHandler, api } from '../dispatch-table.ts';
-import type { RequestContext } from '../request-context.ts';
+} from '../../../protocol/messages/renew-delegation-token.ts';
+import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
+import { DelegationTokenKeys } from '../../../security/sasl/delegation-token-keys.ts';
+import { type ApiHandler, api } from '../../dispatch-table.ts';
+import type { RequestContext } from '../../request-context.ts';
 import type { AdminServices } from './admin-services.ts';
 import { forwardAdminRequest } from './admin-forwarding.ts';
-import { splitPrincipal } from '../../protocol/principal-bytes.ts';
+import { splitPrincipal } from '../../../protocol/principal-bytes.ts';
 
 const FIRST_VERSION_WITH_REQUESTER = 3;
 const NO_TIMESTAMP = -1;

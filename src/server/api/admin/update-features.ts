@@ -2,12 +2,12 @@
  * UpdateFeatures, versions 0–2 (KIP-584, KIP-1022): asks the active controller to upgrade or downgrade
  * feature levels. The response is sent once this node has applied the new levels.
  */
-import { ErrorCode } from '../../base/errors.ts';
-import { ApiKey } from '../../protocol/api-keys.ts';
-import { UpdateFeaturesRequest, UpdateFeaturesResponse } from '../../protocol/messages/update-features.ts';
-import { type ApiHandler, api } from '../dispatch-table.ts';
-import { forward } from '../forward.ts';
-import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../security/authorizer.ts';
+import { ErrorCode } from '../../../base/errors.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
+import { UpdateFeaturesRequest, UpdateFeaturesResponse } from '../../../protocol/messages/update-features.ts';
+import { type ApiHandler, api } from '../../dispatch-table.ts';
+import { forward } from '../../forward.ts';
+import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/authorizer.ts';
 import type { AdminServices } from './admin-services.ts';
 
 export function updateFeaturesApi(

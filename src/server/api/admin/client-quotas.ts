@@ -2,23 +2,23 @@
  * DescribeClientQuotas and AlterClientQuotas, versions 0–1 (KIP-546). DescribeClientQuotas is served from the
  * local metadata; changes are forwarded to the active controller.
  */
-import { ErrorCode } from '../../base/errors.ts';
-import { isHost } from '../../metadata/cluster/host-names.ts';
-import type { MetadataImage } from '../../metadata/metadata-image.ts';
-import { clientQuotaKey } from '../../metadata/record-table.ts';
-import { ApiKey } from '../../protocol/api-keys.ts';
+import { ErrorCode } from '../../../base/errors.ts';
+import { isHost } from '../../../metadata/cluster/host-names.ts';
+import type { MetadataImage } from '../../../metadata/metadata-image.ts';
+import { clientQuotaKey } from '../../../metadata/record-table.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
   AlterClientQuotasRequest,
   AlterClientQuotasResponse,
-} from '../../protocol/messages/alter-client-quotas.ts';
+} from '../../../protocol/messages/alter-client-quotas.ts';
 import {
   DescribeClientQuotasRequest,
   DescribeClientQuotasResponse,
-} from '../../protocol/messages/describe-client-quotas.ts';
-import type { InputOf } from '../../protocol/schema.ts';
-import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../security/authorizer.ts';
-import { type ApiHandler, api } from '../dispatch-table.ts';
-import type { RequestContext } from '../request-context.ts';
+} from '../../../protocol/messages/describe-client-quotas.ts';
+import type { InputOf } from '../../../protocol/schema.ts';
+import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/authorizer.ts';
+import { type ApiHandler, api } from '../../dispatch-table.ts';
+import type { RequestContext } from '../../request-context.ts';
 import type { AdminServices } from './admin-services.ts';
 import { forwardAdminRequest } from './admin-forwarding.ts';
 

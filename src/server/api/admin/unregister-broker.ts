@@ -1,11 +1,11 @@
 /** UnregisterBroker, version 0 (KIP-631): asks the active controller to remove a broker's registration. */
-import { ApiKey } from '../../protocol/api-keys.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
   UnregisterBrokerRequest,
   UnregisterBrokerResponse,
-} from '../../protocol/messages/unregister-broker.ts';
-import { AclOperation } from '../../security/authorizer.ts';
-import { type ApiHandler, api } from '../dispatch-table.ts';
+} from '../../../protocol/messages/unregister-broker.ts';
+import { AclOperation } from '../../../security/authorizer.ts';
+import { type ApiHandler, api } from '../../dispatch-table.ts';
 import type { AdminServices } from './admin-services.ts';
 import { forwardClusterRequest } from './admin-forwarding.ts';
 

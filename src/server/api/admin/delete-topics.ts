@@ -3,19 +3,19 @@
  * that the client is authorized for. A client that may not describe a topic cannot tell whether its name
  * exists.
  */
-import { ErrorCode } from '../../base/errors.ts';
-import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
-import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
+import { ErrorCode } from '../../../base/errors.ts';
+import { type Uuid, ZERO_UUID } from '../../../base/uuid.ts';
+import type { ControllerApis } from '../../../metadata/channel/controller-apis.ts';
 import {
   deletionKey,
   validateTopicDeletion,
   type TopicDeletion,
-} from '../../metadata/topics/topic-deletions.ts';
-import { ApiKey } from '../../protocol/api-keys.ts';
-import { DeleteTopicsRequest, DeleteTopicsResponse } from '../../protocol/messages/delete-topics.ts';
-import { AclOperation, ResourceType } from '../../security/authorizer.ts';
-import { type ApiHandler, api } from '../dispatch-table.ts';
-import type { RequestContext } from '../request-context.ts';
+} from '../../../metadata/topics/topic-deletions.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
+import { DeleteTopicsRequest, DeleteTopicsResponse } from '../../../protocol/messages/delete-topics.ts';
+import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
+import { type ApiHandler, api } from '../../dispatch-table.ts';
+import type { RequestContext } from '../../request-context.ts';
 import type { AdminServices } from './admin-services.ts';
 import { forwardTopicRequest } from './topic-requests.ts';
 

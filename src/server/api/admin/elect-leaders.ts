@@ -2,11 +2,11 @@
  * ElectLeaders, versions 0–2 (KIP-183, KIP-460): asks the active controller for a preferred leader election,
  * or for an unclean election on partitions without a leader.
  */
-import { ErrorCode } from '../../base/errors.ts';
-import { ApiKey } from '../../protocol/api-keys.ts';
-import { ElectLeadersRequest, ElectLeadersResponse } from '../../protocol/messages/elect-leaders.ts';
-import { AclOperation } from '../../security/authorizer.ts';
-import { type ApiHandler, api } from '../dispatch-table.ts';
+import { ErrorCode } from '../../../base/errors.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
+import { ElectLeadersRequest, ElectLeadersResponse } from '../../../protocol/messages/elect-leaders.ts';
+import { AclOperation } from '../../../security/authorizer.ts';
+import { type ApiHandler, api } from '../../dispatch-table.ts';
 import type { AdminServices } from './admin-services.ts';
 import { forwardClusterRequest } from './admin-forwarding.ts';
 

@@ -6,8 +6,8 @@ import type { Network } from '../../../src/io/network.ts';
 import type { FileOperations } from '../../../src/io/node/disk/file-operations.ts';
 import { NodeDisk } from '../../../src/io/node/disk/node-disk.ts';
 import type { NetworkFactory } from './network-helpers.ts';
-import { createRealEnv } from './real-world.ts';
-import { awaitCallback } from './world.ts';
+import { createRealEnv } from './real-env.ts';
+import { awaitCallback } from './conformance-env.ts';
 
 /** Creates two real networks on the loopback interface, and a disk with a low descriptor limit. */
 export function nodeNetworkFactory(parts: {

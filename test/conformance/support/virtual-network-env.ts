@@ -2,7 +2,7 @@ import { Random } from '../../../src/base/random.ts';
 import { VirtualDisk } from '../../../sim/virtual/disk.ts';
 import { VirtualInternet } from '../../../sim/virtual/network.ts';
 import type { NetworkFactory } from './network-helpers.ts';
-import { createVirtualEnv } from './virtual-world.ts';
+import { createVirtualEnv } from './virtual-env.ts';
 
 /** Creates two hosts on a virtual network. */
 export function virtualNetworkFactory(seed: number): NetworkFactory {

@@ -2,12 +2,20 @@
  * DescribeCluster, versions 0–2 (KIP-919, KIP-1073): lists the brokers or the controllers, depending on the
  * endpoint type. Version 2 can include fenced brokers.
  */
-import { ErrorCode } from '../../base/errors.ts';
-import { ApiKey } from '../../protocol/api-keys.ts';
-import { DescribeClusterRequest, DescribeClusterResponse } from '../../protocol/messages/describe-cluster.ts';
-import { AclOperation, type Authorizer, CLUSTER_RESOURCE, ResourceType } from '../../security/authorizer.ts';
-import { type ApiHandler, api } from '../dispatch-table.ts';
-import type { RequestContext } from '../request-context.ts';
+import { ErrorCode } from '../../../base/errors.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
+import {
+  DescribeClusterRequest,
+  DescribeClusterResponse,
+} from '../../../protocol/messages/describe-cluster.ts';
+import {
+  AclOperation,
+  type Authorizer,
+  CLUSTER_RESOURCE,
+  ResourceType,
+} from '../../../security/authorizer.ts';
+import { type ApiHandler, api } from '../../dispatch-table.ts';
+import type { RequestContext } from '../../request-context.ts';
 
 export const EndpointType = { BROKER: 1, CONTROLLER: 2 } as const;
 

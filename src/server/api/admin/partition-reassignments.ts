@@ -2,17 +2,17 @@
  * AlterPartitionReassignments, versions 0–1, and ListPartitionReassignments, version 0 (KIP-455). Both are
  * forwarded to the active controller.
  */
-import { ApiKey } from '../../protocol/api-keys.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
   AlterPartitionReassignmentsRequest,
   AlterPartitionReassignmentsResponse,
-} from '../../protocol/messages/alter-partition-reassignments.ts';
+} from '../../../protocol/messages/alter-partition-reassignments.ts';
 import {
   ListPartitionReassignmentsRequest,
   ListPartitionReassignmentsResponse,
-} from '../../protocol/messages/list-partition-reassignments.ts';
-import { AclOperation } from '../../security/authorizer.ts';
-import { type ApiHandler, api } from '../dispatch-table.ts';
+} from '../../../protocol/messages/list-partition-reassignments.ts';
+import { AclOperation } from '../../../security/authorizer.ts';
+import { type ApiHandler, api } from '../../dispatch-table.ts';
 import type { AdminServices } from './admin-services.ts';
 import { forwardClusterRequest } from './admin-forwarding.ts';
 

@@ -1,10 +1,10 @@
 /** Helpers for admin handlers that forward a client's request to the active controller, local or remote. */
-import { ErrorCode } from '../../base/errors.ts';
-import type { ControllerApiKey, ControllerApis } from '../../metadata/channel/controller-apis.ts';
-import { forward } from '../forward.ts';
-import { CLUSTER_RESOURCE, ResourceType } from '../../security/authorizer.ts';
-import { applyMutationQuota } from '../../security/quota/apply-mutation-quota.ts';
-import type { RequestContext } from '../request-context.ts';
+import { ErrorCode } from '../../../base/errors.ts';
+import type { ControllerApiKey, ControllerApis } from '../../../metadata/channel/controller-apis.ts';
+import { forward } from '../../forward.ts';
+import { CLUSTER_RESOURCE, ResourceType } from '../../../security/authorizer.ts';
+import { applyMutationQuota } from '../../../security/quota/apply-mutation-quota.ts';
+import type { RequestContext } from '../../request-context.ts';
 import type { AdminServices } from './admin-services.ts';
 
 /**

@@ -3,30 +3,37 @@
  * (4), client metrics (16) and groups (32).
  * Not supported: broker loggers (8).
  */
-import { ErrorCode } from '../../base/errors.ts';
-import type { BrokerConfig } from '../../config/broker-config.ts';
-import { type BrokerConfigName, brokerConfigByName, brokerConfigNames } from '../../config/tables/broker.ts';
+import { ErrorCode } from '../../../base/errors.ts';
+import type { BrokerConfig } from '../../../config/broker-config.ts';
+import {
+  type BrokerConfigName,
+  brokerConfigByName,
+  brokerConfigNames,
+} from '../../../config/tables/broker.ts';
 import {
   BrokerSynonyms,
   brokerConfigDefinition,
   ConfigSource,
   type ConfigSynonym,
-} from '../../config/dynamic/config-synonyms.ts';
-import { parseConfigValue, type ConfigDefinition, defaultOf } from '../../config/definition.ts';
-import type { DynamicBrokerConfigs } from '../../config/dynamic/dynamic-broker-configs.ts';
-import { clientMetricsConfigs } from '../../config/tables/client-metrics.ts';
-import { dynamicGroupConfigs, type GroupConfigDefinition } from '../../config/tables/group.ts';
-import { type TopicConfigDefinition, topicConfigs } from '../../config/tables/topic.ts';
-import { type TopicConfigName, topicConfigValue } from '../../config/topic-config.ts';
-import type { ConfigType } from '../../config/values.ts';
-import { ConfigResourceType } from '../../metadata/configs/configurations-image.ts';
-import { ApiKey } from '../../protocol/api-keys.ts';
-import { DescribeConfigsRequest, DescribeConfigsResponse } from '../../protocol/messages/describe-configs.ts';
-import type { InputOf } from '../../protocol/schema.ts';
-import { type ApiHandler, api } from '../dispatch-table.ts';
-import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../security/authorizer.ts';
-import { isValidTopicName } from '../../metadata/topics/topic-names.ts';
-import type { RequestContext } from '../request-context.ts';
+} from '../../../config/dynamic/config-synonyms.ts';
+import { parseConfigValue, type ConfigDefinition, defaultOf } from '../../../config/definition.ts';
+import type { DynamicBrokerConfigs } from '../../../config/dynamic/dynamic-broker-configs.ts';
+import { clientMetricsConfigs } from '../../../config/tables/client-metrics.ts';
+import { dynamicGroupConfigs, type GroupConfigDefinition } from '../../../config/tables/group.ts';
+import { type TopicConfigDefinition, topicConfigs } from '../../../config/tables/topic.ts';
+import { type TopicConfigName, topicConfigValue } from '../../../config/topic-config.ts';
+import type { ConfigType } from '../../../config/values.ts';
+import { ConfigResourceType } from '../../../metadata/configs/configurations-image.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
+import {
+  DescribeConfigsRequest,
+  DescribeConfigsResponse,
+} from '../../../protocol/messages/describe-configs.ts';
+import type { InputOf } from '../../../protocol/schema.ts';
+import { type ApiHandler, api } from '../../dispatch-table.ts';
+import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/authorizer.ts';
+import { isValidTopicName } from '../../../metadata/topics/topic-names.ts';
+import type { RequestContext } from '../../request-context.ts';
 import type { AdminServices } from './admin-services.ts';
 
 /** The wire type of a config that has no definition. */

@@ -4,27 +4,27 @@
  * rest.
  * Not supported: broker loggers (resource type 8).
  */
-import { ErrorCode } from '../../base/errors.ts';
-import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
-import type { DynamicBrokerConfigs } from '../../config/dynamic/dynamic-broker-configs.ts';
+import { ErrorCode } from '../../../base/errors.ts';
+import type { ControllerApis } from '../../../metadata/channel/controller-apis.ts';
+import type { DynamicBrokerConfigs } from '../../../config/dynamic/dynamic-broker-configs.ts';
 import {
   validateAlterations,
   applyOperations,
   type ConfigAlteration,
   type ConfigAlterationError,
   replacementOperations,
-} from '../../metadata/configs/config-alterations.ts';
-import { ConfigResourceType } from '../../metadata/configs/configurations-image.ts';
-import { ApiKey } from '../../protocol/api-keys.ts';
-import { AlterConfigsRequest, AlterConfigsResponse } from '../../protocol/messages/alter-configs.ts';
+} from '../../../metadata/configs/config-alterations.ts';
+import { ConfigResourceType } from '../../../metadata/configs/configurations-image.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
+import { AlterConfigsRequest, AlterConfigsResponse } from '../../../protocol/messages/alter-configs.ts';
 import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
-} from '../../protocol/messages/incremental-alter-configs.ts';
-import { type ApiHandler, api } from '../dispatch-table.ts';
-import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../security/authorizer.ts';
-import { nodeTls } from '../../security/tls/node-tls.ts';
-import type { RequestContext } from '../request-context.ts';
+} from '../../../protocol/messages/incremental-alter-configs.ts';
+import { type ApiHandler, api } from '../../dispatch-table.ts';
+import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/authorizer.ts';
+import { nodeTls } from '../../../security/tls/node-tls.ts';
+import type { RequestContext } from '../../request-context.ts';
 import type { AdminServices } from './admin-services.ts';
 import { forwardAdminRequest } from './admin-forwarding.ts';
 

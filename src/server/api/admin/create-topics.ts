@@ -2,17 +2,17 @@
  * CreateTopics, versions 2–7, and CreatePartitions, versions 0–3. The response is delayed until this broker
  * has applied the new metadata, so that the client can use the partitions immediately.
  */
-import { ErrorCode } from '../../base/errors.ts';
-import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
-import { ApiKey } from '../../protocol/api-keys.ts';
+import { ErrorCode } from '../../../base/errors.ts';
+import type { ControllerApis } from '../../../metadata/channel/controller-apis.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
   CreatePartitionsRequest,
   CreatePartitionsResponse,
-} from '../../protocol/messages/create-partitions.ts';
-import { CreateTopicsRequest, CreateTopicsResponse } from '../../protocol/messages/create-topics.ts';
-import { AclOperation, type Authorizer, ResourceType } from '../../security/authorizer.ts';
-import { type ApiHandler, api } from '../dispatch-table.ts';
-import type { RequestContext } from '../request-context.ts';
+} from '../../../protocol/messages/create-partitions.ts';
+import { CreateTopicsRequest, CreateTopicsResponse } from '../../../protocol/messages/create-topics.ts';
+import { AclOperation, type Authorizer, ResourceType } from '../../../security/authorizer.ts';
+import { type ApiHandler, api } from '../../dispatch-table.ts';
+import type { RequestContext } from '../../request-context.ts';
 import type { AdminServices } from './admin-services.ts';
 import {
   authorizeTopic,

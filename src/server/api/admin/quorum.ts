@@ -3,25 +3,25 @@
  * versions 0–1, and RemoveRaftVoter, version 0 (KIP-853). The handlers authorize the request and pass it to
  * the Raft state machine. UpdateRaftVoter is served only on controller listeners.
  */
-import { ErrorCode } from '../../base/errors.ts';
-import { CallbackTimer } from '../../base/timer-wheel.ts';
-import { ApiKey } from '../../protocol/api-keys.ts';
-import { AddRaftVoterRequest, AddRaftVoterResponse } from '../../protocol/messages/add-raft-voter.ts';
-import { DescribeQuorumRequest, DescribeQuorumResponse } from '../../protocol/messages/describe-quorum.ts';
+import { ErrorCode } from '../../../base/errors.ts';
+import { CallbackTimer } from '../../../base/timer-wheel.ts';
+import { ApiKey } from '../../../protocol/api-keys.ts';
+import { AddRaftVoterRequest, AddRaftVoterResponse } from '../../../protocol/messages/add-raft-voter.ts';
+import { DescribeQuorumRequest, DescribeQuorumResponse } from '../../../protocol/messages/describe-quorum.ts';
 import {
   RemoveRaftVoterRequest,
   RemoveRaftVoterResponse,
-} from '../../protocol/messages/remove-raft-voter.ts';
-import { type ApiHandler, api } from '../dispatch-table.ts';
-import { forwardContextOf } from '../forward.ts';
-import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../security/authorizer.ts';
+} from '../../../protocol/messages/remove-raft-voter.ts';
+import { type ApiHandler, api } from '../../dispatch-table.ts';
+import { forwardContextOf } from '../../forward.ts';
+import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/authorizer.ts';
 import type {
   ClientQuorumApiKey,
   ClientQuorumApis,
   QuorumCallback,
   QuorumChannel,
-} from '../../metadata/channel/quorum-channel.ts';
-import type { RequestContext } from '../request-context.ts';
+} from '../../../metadata/channel/quorum-channel.ts';
+import type { RequestContext } from '../../request-context.ts';
 import type { AdminServices } from './admin-services.ts';
 
 type QuorumApiServices = Pick<AdminServices, 'authorizer' | 'timerWheel'>;
