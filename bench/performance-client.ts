@@ -66,7 +66,7 @@ export class PerformanceClient {
 
   /**
    * Measures CPU time and throughput of both brokers.
-   * @param title row label, such as `records of 1 KB written`
+   * @param title row label, such as `produce 1 KB records`
    */
   async rows(workload: keyof typeof LOADS, title: string): Promise<Row[]> {
     const { brokers, warmUpRounds, maxCpuRatio = Number.POSITIVE_INFINITY } = this.#options;
@@ -96,7 +96,7 @@ export class PerformanceClient {
         ratio: `${median(ratios).toFixed(2)}× (${min.toFixed(2)} to ${max.toFixed(2)})${isMissed ? ' MISSED' : ''}`,
       };
     };
-    return [row(({ cost }) => cost, 'CPU', 'cpu-s/GB', 2), row(({ rate }) => rate, 'rate', 'MB/s', 0)];
+    return [row(({ cost }) => cost, 'CPU', 'cpu-s/GB', 2), row(({ rate }) => rate, 'throughput', 'MB/s', 0)];
   }
 
   async #runClient(

@@ -10,7 +10,7 @@ const rows = [
 test('a table has a stall column only if at least one row reports a stall', () => {
   assert.equal(markdownTable(rows.slice(0, 1)).split('\n')[2], '| a | 1 | 2 | 0.5× |');
   assert.equal(markdownTable(rows).split('\n')[3], '| b | 10 |  |  | 3 ms |');
-  assert.match(formatTable(rows), /longest stall/);
+  assert.match(formatTable(rows), /Longest stall/);
 });
 
 test('withSection replaces the section of the same name and leaves the rest of the page unchanged', () => {

@@ -7,11 +7,11 @@ import { ROOT, type Row } from './harness.ts';
 
 const PAGE = join(ROOT, 'docs/performance.md');
 const HEADERS: Required<Row> = {
-  label: 'what',
+  label: 'Measurement',
   measured: 'Odradek',
-  reference: 'beside',
-  ratio: 'ratio',
-  stall: 'longest stall',
+  reference: 'Reference',
+  ratio: 'Ratio',
+  stall: 'Longest stall',
 };
 
 /** Describes the commit, Node version, kernel and hardware in one line. */

@@ -27,7 +27,7 @@ export async function codecRows(): Promise<Row[]> {
   const rows: Row[] = [];
   for (const { id, name, library } of CODECS) {
     const compressed = await toPromise((done) => compute.compress(id, block, null, done));
-    const size = `${((compressed.length / block.length) * 100).toFixed(0)} % of its size`;
+    const size = `${((compressed.length / block.length) * 100).toFixed(0)} % of the original size`;
     const compressMs = await medianMs(() => toPromise((done) => compute.compress(id, block, null, done)));
     const decompressMs = await medianMs(() =>
       toPromise((done) => compute.decompress(id, compressed, 0, compressed.length, 2 * BLOCK_BYTES, done)),

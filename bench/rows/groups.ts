@@ -128,7 +128,7 @@ class LargeGroup {
     this.iterationsMs.push(performance.now() - startMs);
   }
 
-  /** Sends rounds of heartbeats until the group is stable, and returns the number of rounds. */
+  /** Sends heartbeat rounds until the group is stable, and returns the number of rounds. */
   heartbeatUntilStable(): number {
     for (let round = 0; round < 100; round++) {
       if (this.isStable) return round;
@@ -176,11 +176,11 @@ function largeGroupRows(): Row[] {
     row(`${label}: all members join`, `${(minOf((run) => run.joinedMs) / 1_000).toFixed(1)} s CPU`),
     row(
       `${label}: until the assignment is stable`,
-      `${minOf((run) => run.rounds)} rounds of heartbeats`,
+      `${minOf((run) => run.rounds)} heartbeat rounds`,
       `${(minOf((run) => run.stableMs) / 1_000).toFixed(1)} s CPU from the first join`,
     ),
     iterationRow(`${label}: longest event loop iteration`, longestMs(runs.map((run) => run.joinIterations))),
-    row(`${label}: one member leaves`, `${minOf((run) => run.leavingRounds)} rounds of heartbeats`),
+    row(`${label}: one member leaves`, `${minOf((run) => run.leavingRounds)} heartbeat rounds`),
     iterationRow(
       `${label}: longest event loop iteration after the leave`,
       longestMs(runs.map((run) => run.leaveIterations)),
@@ -221,7 +221,7 @@ function manyGroupsRow(): Row {
   commitPending(harness);
   const bytesPerGroup = (heapBytes() - before) / GROUPS;
   return row(
-    `${GROUPS.toLocaleString('en')} consumer groups of one member`,
+    `${GROUPS.toLocaleString('en')} single-member consumer groups`,
     `${(bytesPerGroup / 1_024).toFixed(1)} KiB per group`,
   );
 }
@@ -298,7 +298,7 @@ function heapBytes(): number {
 }
 
 function iterationRow(label: string, ms: number): Row {
-  const status = ms <= MAX_ITERATION_MS ? 'within' : 'above';
+  const status = ms <= MAX_ITERATION_MS ? 'met' : 'MISSED';
   return {
     label,
     measured: `${ms.toFixed(1)} ms`,

@@ -29,8 +29,8 @@ export async function kafkaRows(): Promise<Row[]> {
       });
       await client.prepare();
       return [
-        ...(await client.rows('produce', 'records of 1 KB written')),
-        ...(await client.rows('consume', 'records of 1 KB read')),
+        ...(await client.rows('produce', 'produce 1 KB records')),
+        ...(await client.rows('consume', 'consume 1 KB records')),
       ];
     } finally {
       await Promise.all([odradek, kafka].map((broker) => broker.dispose()));

@@ -43,10 +43,10 @@ async function idleRows(): Promise<Row[]> {
     await broker.stop();
     return [
       {
-        label: '10,000 idle connections, resident',
+        label: '10,000 idle connections, RSS',
         measured: `${(bytes / 1e6).toFixed(0)} MB (${(before / 1e6).toFixed(0)} MB before connecting)`,
         reference: `at most ${MAX_IDLE_BYTES / 1e6} MB`,
-        ratio: bytes <= MAX_IDLE_BYTES ? 'holds' : 'MISSED',
+        ratio: bytes <= MAX_IDLE_BYTES ? 'met' : 'MISSED',
       },
       { label: '10,000 idle connections, CPU', measured: percent(share), reference: '', ratio: '' },
     ];
@@ -77,7 +77,7 @@ async function delayedFetchRows(): Promise<Row[]> {
     await broker.stop();
     return [
       {
-        label: '10,000 delayed fetches, resident',
+        label: '10,000 delayed fetches, RSS',
         measured: `${(bytes / 1e6).toFixed(0)} MB (${(before / 1e6).toFixed(0)} MB before connecting)`,
         reference: '',
         ratio: '',
@@ -86,7 +86,7 @@ async function delayedFetchRows(): Promise<Row[]> {
       {
         label: '10,000 delayed fetches, all completed',
         measured: `${tookMs.toFixed(0)} ms (${((tookMs * 1000) / CONNECTIONS).toFixed(1)} µs each)`,
-        reference: `last at ${(lastUs / 1000).toFixed(0)} ms`,
+        reference: `last response at ${(lastUs / 1000).toFixed(0)} ms`,
         ratio: '',
         stall: `${longestStallMs.toFixed(1)} ms`,
       },

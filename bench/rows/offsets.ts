@@ -51,7 +51,7 @@ export async function offsetsRows(): Promise<Row[]> {
     const rows: Row[] = [];
     const clean = await timeStartup(directory, groups.length);
     rows.push(startupRow(`${OFFSET_COUNT_LABEL} offsets served after a clean shutdown`, clean));
-    const resident = `${(residentBytes(clean.server.pid) / 1e6).toFixed(0)} MB resident`;
+    const resident = `${(residentBytes(clean.server.pid) / 1e6).toFixed(0)} MB RSS`;
     process.kill(clean.server.pid, 'SIGKILL');
     await sleep(300);
     const killed = await timeStartup(directory, groups.length);

@@ -70,10 +70,10 @@ async function partitionCountRows(partitions: number): Promise<Row[]> {
     const hasLimit = partitions === 1000;
     return [
       row(`${name}, creation`, `${creation.toFixed(0)} ms`, { stall: `${longestStallMs.toFixed(1)} ms` }),
-      row(`${name}, resident`, `${(bytes / 1e6).toFixed(0)} MB`),
+      row(`${name}, RSS`, `${(bytes / 1e6).toFixed(0)} MB`),
       row(`${name}, first response after a clean shutdown`, `${median(cleanStartupsMs).toFixed(0)} ms`, {
         reference: hasLimit ? `at most ${MAX_FIRST_RESPONSE_MS} ms` : '',
-        ratio: !hasLimit ? '' : median(cleanStartupsMs) <= MAX_FIRST_RESPONSE_MS ? 'holds' : 'MISSED',
+        ratio: !hasLimit ? '' : median(cleanStartupsMs) <= MAX_FIRST_RESPONSE_MS ? 'met' : 'MISSED',
       }),
       row(
         `${name}, first record acknowledged after a clean shutdown`,
@@ -118,9 +118,9 @@ async function recoveryRows(): Promise<Row[]> {
     }
     const [brokerRate, bareRate] = [median(brokerRates), median(bareRates)];
     return [
-      row('recovery of one log, bytes checked', `${gigabytes(brokerRate)} GB/s`, {
-        reference: `${gigabytes(bareRate)} GB/s`,
-        ratio: `${(bareRate / brokerRate).toFixed(2)} × the time`,
+      row('recovery of one log, validation throughput', `${gigabytes(brokerRate)} GB/s`, {
+        reference: `bare program ${gigabytes(bareRate)} GB/s`,
+        ratio: `${(bareRate / brokerRate).toFixed(2)}× as long`,
       }),
     ];
   });

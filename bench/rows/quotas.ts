@@ -63,10 +63,10 @@ export async function quotasRows(): Promise<Row[]> {
       const greedy = median(rounds.map(({ greedyBytes }) => greedyBytes)) / 1e6;
       return [
         {
-          label: `p99 of ${SMALL_RATE} small produce requests/s next to a client throttled to ${QUOTA_BYTES / 1e6} MB/s (achieved ${greedy.toFixed(0)})`,
+          label: `p99 of ${SMALL_RATE} small produce requests/s while another client is throttled to ${QUOTA_BYTES / 1e6} MB/s (achieved ${greedy.toFixed(0)} MB/s)`,
           measured: `${p99('withGreedy')} µs`,
-          reference: `without it ${p99('alone')} µs`,
-          ratio: `${ratio.toFixed(2)}× ${ratio <= MAX_RATIO ? 'holds' : 'MISSED'}`,
+          reference: `alone ${p99('alone')} µs`,
+          ratio: `${ratio.toFixed(2)}× ${ratio <= MAX_RATIO ? 'met' : 'MISSED'}`,
         },
       ];
     } finally {

@@ -220,7 +220,7 @@ async function followerRow(cluster: BenchCluster): Promise<Row> {
       }
       const [odradek, reference] = [median(costs[0]), median(costs[1])];
       return {
-        label: 'a follower of four partitions, batches of 1,000 KB',
+        label: 'follower replicating four partitions, batches of 1,000 KB',
         measured: `${odradek.toFixed(2)} cpu-s/GB`,
         reference: `bare receive + CRC-32C + append ${reference.toFixed(2)} cpu-s/GB`,
         ratio: `${(odradek / reference).toFixed(2)}×`,

@@ -88,8 +88,8 @@ async function tlsRows(directory: string): Promise<Row[]> {
     });
     await client.prepare();
     return [
-      ...(await client.rows('produce', 'records of 1 KB written over TLS')),
-      ...(await client.rows('consume', 'records of 1 KB read over TLS')),
+      ...(await client.rows('produce', 'produce 1 KB records over TLS')),
+      ...(await client.rows('consume', 'consume 1 KB records over TLS')),
       await handshakeRow(openssl, directory, brokers, false),
       await handshakeRow(openssl, directory, brokers, true),
     ];
@@ -234,7 +234,7 @@ async function aclAndQuotaRows(directory: string): Promise<Row[]> {
       {
         label: 'produce one record, with ACLs and quotas',
         measured: `${securedCost.toFixed(2)} µs CPU`,
-        reference: `without ${plainCost.toFixed(2)} µs CPU`,
+        reference: `without them ${plainCost.toFixed(2)} µs CPU`,
         ratio: `${ratio.toFixed(2)}×${ratio > MAX_OVERHEAD_RATIO ? ' MISSED' : ''}`,
       },
     ];

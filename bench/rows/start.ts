@@ -40,7 +40,7 @@ export async function startRows(): Promise<Row[]> {
     limitRow('first response, fresh directory', median(fresh), MAX_FIRST_RESPONSE_MS, 'ms'),
     limitRow('first response, after a clean shutdown', median(restarts), MAX_FIRST_RESPONSE_MS, 'ms'),
     limitRow('--help', median(help), MAX_HELP_MS, 'ms'),
-    limitRow('idle, resident', median(idle) / 1e6, MAX_IDLE_BYTES / 1e6, 'MB'),
+    limitRow('idle, RSS', median(idle) / 1e6, MAX_IDLE_BYTES / 1e6, 'MB'),
   ];
 }
 
@@ -49,6 +49,6 @@ function limitRow(label: string, value: number, limit: number, unit: string): Ro
     label,
     measured: `${value.toFixed(0)} ${unit}`,
     reference: `at most ${limit} ${unit}`,
-    ratio: value <= limit ? 'holds' : 'MISSED',
+    ratio: value <= limit ? 'met' : 'MISSED',
   };
 }
