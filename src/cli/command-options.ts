@@ -81,7 +81,10 @@ export class UsageError extends BrokerError {
   }
 }
 
-/** Parses the values of `--bootstrap-controller`. @throws UsageError */
+/**
+ * Parses the values of `--bootstrap-controller`.
+ * @throws UsageError
+ */
 export function parseControllerAddresses(values: readonly string[]): string[] {
   return parseAddresses('--bootstrap-controller', values, DEFAULT_CONTROLLER_PORT);
 }
@@ -116,7 +119,10 @@ const UNITS_MS: Readonly<Record<string, number>> = {
   d: 86_400_000,
 };
 
-/** Parses a duration such as `500ms`, `30s`, `2m`, `1h` or `7d` into milliseconds. @throws UsageError */
+/**
+ * Parses a duration such as `500ms`, `30s`, `2m`, `1h` or `7d` into milliseconds.
+ * @throws UsageError
+ */
 export function parseDurationMs(option: string, text: string): number {
   const match = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)$/.exec(text);
   const value = Math.round(Number(match?.[1]) * (UNITS_MS[match?.[2] ?? ''] ?? Number.NaN));
@@ -124,21 +130,30 @@ export function parseDurationMs(option: string, text: string): number {
   throw new UsageError(`invalid ${option} "${text}": expected a duration such as 500ms, 30s, 2m, 1h or 7d`);
 }
 
-/** Parses `--timeout` into milliseconds. @throws UsageError */
+/**
+ * Parses `--timeout` into milliseconds.
+ * @throws UsageError
+ */
 export function parseTimeoutMs(flags: ConnectionFlags): number {
   const timeoutMs = parseDurationMs('--timeout', flags.timeout);
   if (timeoutMs >= 1 && timeoutMs <= MAX_TIMEOUT_MS) return timeoutMs;
   throw new UsageError(`invalid --timeout "${flags.timeout}": must be between 1ms and 24d`);
 }
 
-/** Parses an integer in the inclusive range `[min, max]`. @throws UsageError */
+/**
+ * Parses an integer in the inclusive range `[min, max]`.
+ * @throws UsageError
+ */
 export function parseInteger(option: string, text: string, min = 0, max = 2_147_483_647): number {
   const value = Number(text);
   if (/^-?\d+$/.test(text) && Number.isSafeInteger(value) && value >= min && value <= max) return value;
   throw new UsageError(`invalid ${option} "${text}": expected an integer from ${min} to ${max}`);
 }
 
-/** Parses the `name=value` pairs of a repeatable option. @throws UsageError */
+/**
+ * Parses the `name=value` pairs of a repeatable option.
+ * @throws UsageError
+ */
 export function parseKeyValuePairs(option: string, values: readonly string[]): Record<string, string> {
   const settings: Record<string, string> = {};
   for (const text of values) {

@@ -105,7 +105,10 @@ export class Cluster {
     });
   }
 
-  /** Like `Broker.produce`. The partition leaders must be running. @throws BrokerError */
+  /**
+   * Like `Broker.produce`. The partition leaders must be running.
+   * @throws BrokerError
+   */
   produce(topic: string, record: Producible): Promise<ProducedRecord>;
   produce(topic: string, records: readonly Producible[]): Promise<ProducedRecord[]>;
   async produce(
@@ -115,7 +118,10 @@ export class Cluster {
     return await this.#resources.keepAlive.holdWhile(() => this.#client.produceInput(topic, input));
   }
 
-  /** Like `Broker.records`. The partition leaders must be running. @throws BrokerError */
+  /**
+   * Like `Broker.records`. The partition leaders must be running.
+   * @throws BrokerError
+   */
   async records(topic: string, options: RecordsOptions = {}): Promise<TopicRecord[]> {
     return await this.#resources.keepAlive.holdWhile(() => this.#client.records(topic, options));
   }

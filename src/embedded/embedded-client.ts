@@ -73,8 +73,8 @@ export class EmbeddedClient {
   }
 
   /**
-   * Creates the topics, ignoring any that already exist. @throws BrokerError `CONFIG_INVALID` if a topic is
-   * rejected
+   * Creates the topics, ignoring any that already exist.
+   * @throws BrokerError `CONFIG_INVALID` if a topic is rejected
    */
   async createTopics(topics: readonly NewTopic[]): Promise<void> {
     const results = await asBrokerErrors(() => this.#getAdmin().createTopics(topics));
@@ -94,7 +94,10 @@ export class EmbeddedClient {
     return isArray ? produced : (produced[0] as ProducedRecord);
   }
 
-  /** Produces the records and waits for all acknowledgments. @throws BrokerError for the first failure */
+  /**
+   * Produces the records and waits for all acknowledgments.
+   * @throws BrokerError for the first failure
+   */
   async produce(topic: string, records: readonly ProducerRecord[]): Promise<ProducedRecord[]> {
     // Fail immediately for an unknown topic instead of retrying until the timeout.
     if (!this.#autoCreateTopics) await this.#listPartitions(topic);
@@ -104,7 +107,10 @@ export class EmbeddedClient {
     });
   }
 
-  /** Reads a topic's records, sorted by partition and offset. @throws BrokerError */
+  /**
+   * Reads a topic's records, sorted by partition and offset.
+   * @throws BrokerError
+   */
   records(topic: string, options: RecordsOptions): Promise<TopicRecord[]> {
     warnUnknownOptions('records', options, RECORDS_OPTIONS);
     const read = this.#lastRead.then(() => asBrokerErrors(() => this.#read(topic, options)));

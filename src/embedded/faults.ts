@@ -48,7 +48,10 @@ const FAULT_OPTIONS: OptionNames<FaultOptions> = {
   clientId: true,
 };
 
-/** Injects a fault into the next requests of an API. @throws BrokerError `FAULT_INVALID` */
+/**
+ * Injects a fault into the next requests of an API.
+ * @throws BrokerError `FAULT_INVALID`
+ */
 export function addFault(node: Node, apiName: string, options: FaultOptions): PendingFault {
   warnUnknownOptions('failNext', options, FAULT_OPTIONS);
   const { faults } = node;

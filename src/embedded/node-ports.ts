@@ -16,7 +16,10 @@ export async function closePorts(ports: { readonly network: Network; readonly di
   await new Promise<void>((done) => ports.disk.close(done));
 }
 
-/** Recursively deletes a directory if it exists. @throws DiskError */
+/**
+ * Recursively deletes a directory if it exists.
+ * @throws DiskError
+ */
 export function removeTree({ disk }: { readonly disk: Disk }, path: string): void {
   if (disk.exists(path)) disk.removeTree(path);
 }

@@ -52,7 +52,10 @@ export interface RecordsOptions {
   readonly from?: number;
 }
 
-/** Validates the input and converts it to a `ProducerRecord`. @throws BrokerError `RECORD_INVALID` */
+/**
+ * Validates the input and converts it to a `ProducerRecord`.
+ * @throws BrokerError `RECORD_INVALID`
+ */
 export function toProducerRecord(topic: string, input: Producible): ProducerRecord {
   if (typeof input === 'string' || input instanceof Uint8Array)
     return { topic, value: toBuffer('value', input) };

@@ -56,8 +56,8 @@ export const START_OPTIONS: OptionNames<StartOptions> = {
 const TOPIC_OPTIONS: OptionNames<TopicOptions> = { partitions: true, configs: true };
 
 /**
- * Converts settings to strings. @throws BrokerError `CONFIG_INVALID` for an unknown name or an unsupported
- * value type
+ * Converts settings to strings.
+ * @throws BrokerError `CONFIG_INVALID` for an unknown name or an unsupported value type
  */
 export function toSettingStrings(settings: SettingValues): Record<string, string> {
   const { strings, problems } = stringifyValues(settings);
@@ -67,7 +67,8 @@ export function toSettingStrings(settings: SettingValues): Record<string, string
 }
 
 /**
- * Validates the `topics` option and converts it to CreateTopics entries. @throws BrokerError `CONFIG_INVALID`
+ * Validates the `topics` option and converts it to CreateTopics entries.
+ * @throws BrokerError `CONFIG_INVALID`
  */
 export function toNewTopics(topics: NonNullable<StartOptions['topics']>): NewTopic[] {
   const entries: readonly (readonly [string, TopicOptions])[] = isNameList(topics)

@@ -5,7 +5,10 @@ import { emitWarning } from '../io/process/process.ts';
 /** Lists a type's option names at run time. The compiler checks that the list is complete. */
 export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
 
-/** Emits a process warning for each unknown option. @param caller name of the API, such as `Broker.start` */
+/**
+ * Emits a process warning for each unknown option.
+ * @param caller name of the API, such as `Broker.start`
+ */
 export function warnUnknownOptions(caller: string, options: object, known: object): void {
   const names = Object.keys(known);
   for (const [name, value] of Object.entries(options)) {

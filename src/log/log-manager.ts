@@ -153,7 +153,10 @@ export class LogManager {
     return this.#registry.get(topic, partition);
   }
 
-  /** Returns the size and free space of the directory's file system. @throws DiskError */
+  /**
+   * Returns the size and free space of the directory's file system.
+   * @throws DiskError
+   */
   diskSpace(directory: LogDirectory): { readonly totalBytes: number; readonly usableBytes: number } {
     const { disk } = this.#environment;
     return { totalBytes: disk.totalBytes(directory.path), usableBytes: disk.freeBytes(directory.path) };

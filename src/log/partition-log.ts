@@ -240,7 +240,8 @@ export class PartitionLog extends ReadableLog {
 
   /**
    * Runs `applyRetention` after verifying the segment timestamps without blocking. Does nothing if a
-   * truncation or close is requested meanwhile. @throws DiskError
+   * truncation or close is requested meanwhile.
+   * @throws DiskError
    */
   *applyRetentionInSteps(nowMs: number): Steps<void> {
     if (yield* verifyDeletableSegments(this.#core, nowMs)) this.applyRetention(nowMs);
@@ -260,7 +261,8 @@ export class PartitionLog extends ReadableLog {
   }
 
   /**
-   * Rolls a new segment once no append is pending, so that all records become cleanable. @throws DiskError
+   * Rolls a new segment once no append is pending, so that all records become cleanable.
+   * @throws DiskError
    */
   *sealActive(): Steps<void> {
     yield (resume) => this.#pipeline.whenIdle(resume);

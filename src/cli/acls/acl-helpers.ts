@@ -63,7 +63,10 @@ export function toPrincipal(user: string): string {
   return user.includes(':') ? user : `User:${user}`;
 }
 
-/** Parses the values of `--operation`, which may be repeated or comma-separated. @throws UsageError */
+/**
+ * Parses the values of `--operation`, which may be repeated or comma-separated.
+ * @throws UsageError
+ */
 export function parseOperations(values: readonly string[]): number[] {
   return values
     .flatMap((text) => text.split(','))
@@ -78,7 +81,8 @@ export function parseOperations(values: readonly string[]): number[] {
 }
 
 /**
- * Builds one filter for each combination of resource name, principal, host and operation. @throws UsageError
+ * Builds one filter for each combination of resource name, principal, host and operation.
+ * @throws UsageError
  */
 export function buildAclFilters(
   kind: string | undefined,

@@ -43,7 +43,10 @@ export function withConfigChangeOptions(command: Command): Command {
     .option('--dry-run', 'validate the changes on the broker without applying them');
 }
 
-/** Converts the options to config changes. The result may be empty. @throws UsageError */
+/**
+ * Converts the options to config changes. The result may be empty.
+ * @throws UsageError
+ */
 export function parseConfigChanges(flags: ConfigChangeFlags): ConfigChange[] {
   const parseChanges = (option: string, values: readonly string[] | undefined, operation: number) =>
     Object.entries(parseKeyValuePairs(option, values ?? [])).map(([name, value]) => ({

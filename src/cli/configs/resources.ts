@@ -30,7 +30,10 @@ const BROKER_RESOURCE_TYPES: readonly number[] = [ResourceType.BROKER, ResourceT
  */
 const DEFAULT_BROKER_NAME = 'default';
 
-/** Returns the resource type for a kind, or null for client quotas. @throws UsageError */
+/**
+ * Returns the resource type for a kind, or null for client quotas.
+ * @throws UsageError
+ */
 export function parseResourceType(kind: string): number | null {
   const name = CONFIG_KINDS.includes(kind) ? kind : kind.replace(/s$/, '');
   if (name === CLIENT_KIND) return null;
@@ -43,7 +46,10 @@ export function parseResourceType(kind: string): number | null {
   );
 }
 
-/** Converts name arguments to distinct config resources. @throws UsageError */
+/**
+ * Converts name arguments to distinct config resources.
+ * @throws UsageError
+ */
 export function parseConfigResources(type: number, names: readonly string[]): ConfigResource[] {
   return [...new Set(names)].map((name) => {
     if (!BROKER_RESOURCE_TYPES.includes(type)) return { type, name };
@@ -57,7 +63,10 @@ export function parseConfigResources(type: number, names: readonly string[]): Co
   });
 }
 
-/** Lists every resource of a type. For brokers, the cluster-wide default comes first. @throws ClientError */
+/**
+ * Lists every resource of a type. For brokers, the cluster-wide default comes first.
+ * @throws ClientError
+ */
 export async function listAllResources(session: Session, type: number): Promise<ConfigResource[]> {
   const { admin } = session;
   const toResources = (names: readonly string[]) => names.map((name) => ({ type, name }));

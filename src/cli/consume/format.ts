@@ -34,7 +34,10 @@ const FIELDS: Readonly<Record<string, (consumed: ConsumedRecord) => Buffer | str
     record.headers.map(({ key, value }) => `${key}=${value?.toString('utf8') ?? 'NULL'}`).join(','),
 };
 
-/** Compiles a `--format` string into a function that formats a record. @throws UsageError */
+/**
+ * Compiles a `--format` string into a function that formats a record.
+ * @throws UsageError
+ */
 export function compileFormat(format: string): (consumed: ConsumedRecord) => Buffer {
   const tokens: FormatToken[] = [];
   for (const [text, field, escape] of format.matchAll(/%(.?)|\\(x[\da-f]{2}|.?)|[^%\\]+/gisu)) {

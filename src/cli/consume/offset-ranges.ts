@@ -24,7 +24,10 @@ export type StartPosition =
   /** `ms` milliseconds before the current time. */
   | { readonly kind: 'relative'; readonly ms: number };
 
-/** Returns null if no start option is set. @throws UsageError */
+/**
+ * Returns null if no start option is set.
+ * @throws UsageError
+ */
 export function parseStartPosition({ offset, newest, since }: StartPositionFlags): StartPosition | null {
   const optionCount = [offset, newest, since].filter((text) => text !== undefined).length;
   if (optionCount > 1)

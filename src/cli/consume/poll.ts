@@ -18,7 +18,10 @@ export interface ConsumeContext {
   readonly shouldStop: () => boolean;
 }
 
-/** Polls once and prints the fetched records. @throws ClientError */
+/**
+ * Polls once and prints the fetched records.
+ * @throws ClientError
+ */
 export async function pollAndPrint({ consumer, printer }: ConsumeContext): Promise<void> {
   for (const chunk of await consumer.fetch(POLL_TIMEOUT_MS)) await printer.print(chunk);
   showProgress(`${printer.count} records read`, { printing: true });

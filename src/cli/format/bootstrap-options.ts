@@ -75,7 +75,10 @@ function standaloneVoter(config: QuorumConfig, random: Random): InitialVoter {
   return { nodeId: config.nodeId, host, port, directoryId: randomUuid(random) };
 }
 
-/** Returns the initial level of every feature. @throws UsageError */
+/**
+ * Returns the initial level of every feature.
+ * @throws UsageError
+ */
 export function resolveFeatureLevels(
   flags: Pick<FormatFlags, 'feature' | 'releaseVersion'>,
   config: Pick<QuorumConfig, 'quorumVoters'>,

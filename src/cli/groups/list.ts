@@ -23,7 +23,10 @@ const STATES = [
 ];
 const TYPES = ['classic', 'consumer', 'share', 'streams'];
 
-/** Implements `odradek groups list`. @throws UsageError for an unknown state or type */
+/**
+ * Implements `odradek groups list`.
+ * @throws UsageError for an unknown state or type
+ */
 export async function listGroups(flags: ListGroupsFlags): Promise<void> {
   const states = parseFilterValues('--state', flags.state, STATES);
   const types = parseFilterValues('--type', flags.type, TYPES);

@@ -78,7 +78,10 @@ export type PointInTime =
   /** `ms` milliseconds before the current time. */
   | { readonly kind: 'relative'; readonly ms: number };
 
-/** Parses either a timestamp or a duration before the current time. @throws UsageError */
+/**
+ * Parses either a timestamp or a duration before the current time.
+ * @throws UsageError
+ */
 export function parsePointInTime(option: string, text: string): PointInTime {
   return /^(\d+(\.\d+)?(ms|s|m|h|d)|P.*)$/i.test(text)
     ? { kind: 'relative', ms: parseAnyDurationMs(option, text) }
@@ -94,8 +97,8 @@ const ISO_DURATION = /^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d+)?)S
 const ISO_UNITS_MS = [86_400_000, 3_600_000, 60_000, 1000];
 
 /**
- * Parses a duration such as `90m`, or the ISO 8601 form that Kafka's tools use, such as `PT1H30M`. @throws
- * UsageError
+ * Parses a duration such as `90m`, or the ISO 8601 form that Kafka's tools use, such as `PT1H30M`.
+ * @throws UsageError
  */
 export function parseAnyDurationMs(option: string, text: string): number {
   const match = ISO_DURATION.exec(text);

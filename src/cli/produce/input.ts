@@ -94,7 +94,10 @@ export class Input {
       );
   }
 
-  /** Passes the records to `onRecords`, one input chunk at a time. @throws InputError */
+  /**
+   * Passes the records to `onRecords`, one input chunk at a time.
+   * @throws InputError
+   */
   async read(onRecords: RecordHandler): Promise<void> {
     this.#complete = await this.#scan(this.#source.read(this.#options.abortSignal), false, onRecords);
   }

@@ -132,7 +132,10 @@ async function sendRecords(
   });
 }
 
-/** Returns the maximum transaction duration, or null without `--transactional-id`. @throws UsageError */
+/**
+ * Returns the maximum transaction duration, or null without `--transactional-id`.
+ * @throws UsageError
+ */
 function parseTransactionDurationMs({
   transactionalId,
   transactionDuration,

@@ -18,7 +18,10 @@ const MIN_SAMPLE_BYTES = 4;
  */
 const WINDOWS_1252 = '€\x81‚ƒ„…†‡ˆ‰Š‹Œ\x8dŽ\x8f\x90‘’“”•–—˜™š›œ\x9džŸ';
 
-/** Returns the canonical name of an encoding. @throws UsageError */
+/**
+ * Returns the canonical name of an encoding.
+ * @throws UsageError
+ */
 export function parseEncoding(option: string, name: string): string {
   try {
     return new TextDecoder(name.trim()).encoding;
@@ -47,7 +50,10 @@ export class Utf8Converter {
     this.#defaultEncoding = encoding;
   }
 
-  /** Returns the characters completed by this chunk, as UTF-8. @throws InvalidLineError */
+  /**
+   * Returns the characters completed by this chunk, as UTF-8.
+   * @throws InvalidLineError
+   */
   push(chunk: Buffer): Buffer {
     if (this.#isEncodingDetected) return this.#convert(chunk, true);
     const prefix = this.#prefix.length === 0 ? chunk : Buffer.concat([this.#prefix, chunk]);
@@ -62,7 +68,10 @@ export class Utf8Converter {
     return this.#detectAndConvert(prefix);
   }
 
-  /** Flushes any buffered bytes. @throws InvalidLineError */
+  /**
+   * Flushes any buffered bytes.
+   * @throws InvalidLineError
+   */
   end(): Buffer {
     const prefix = this.#isEncodingDetected ? Buffer.alloc(0) : this.#detectAndConvert(this.#prefix);
     return Buffer.concat([prefix, this.#convert(Buffer.alloc(0), false)]);

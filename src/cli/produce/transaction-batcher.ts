@@ -67,7 +67,10 @@ export class TransactionBatcher {
     this.#failureController.abort();
   }
 
-  /** Commits or aborts the open transaction. @returns the first error that occurred, or null */
+  /**
+   * Commits or aborts the open transaction.
+   * @returns the first error that occurred, or null
+   */
   async end(shouldCommit: boolean): Promise<Error | null> {
     if (this.#timer !== null) this.#clock.cancel(this.#timer);
     await this.#pendingCommit;

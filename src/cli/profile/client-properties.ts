@@ -22,7 +22,10 @@ export function parseClientProperties(content: Buffer, path: string): ClientProp
   return new Map(entries.map(({ key, value }) => [key, value.trimEnd()]));
 }
 
-/** Reads the properties file given by a command-line option. @throws BrokerError */
+/**
+ * Reads the properties file given by a command-line option.
+ * @throws BrokerError
+ */
 export function readClientProperties(option: string, path: string): ClientProperties {
   let content: Buffer;
   try {
@@ -33,7 +36,10 @@ export function readClientProperties(option: string, path: string): ClientProper
   return parseClientProperties(content, path);
 }
 
-/** Builds the TLS and SASL settings. @throws UsageError prefixed with `origin` if they are invalid */
+/**
+ * Builds the TLS and SASL settings.
+ * @throws UsageError prefixed with `origin` if they are invalid
+ */
 export function createSecurity(properties: ClientProperties, origin: string): PeerSecurity {
   const report: TlsReport = (_level, message, details) =>
     lineSink('stderr')(`odradek: ${message} (${Object.values(details).join(', ')})`);

@@ -26,7 +26,10 @@ export class ProfileStore {
     this.#directory = directory;
   }
 
-  /** Returns the profile names in alphabetical order. @throws BrokerError */
+  /**
+   * Returns the profile names in alphabetical order.
+   * @throws BrokerError
+   */
   list(): string[] {
     return this.#wrapReadError(() =>
       listUserFiles(join(this.#directory, 'profiles'))
@@ -37,7 +40,10 @@ export class ProfileStore {
     );
   }
 
-  /** Returns the name of the current profile, or null if none is set. @throws BrokerError */
+  /**
+   * Returns the name of the current profile, or null if none is set.
+   * @throws BrokerError
+   */
   current(): string | null {
     const name = this.#wrapReadError(() => readUserFile(this.#currentPath)?.toString('utf8').trim() ?? '');
     return name === '' ? null : name;
@@ -69,15 +75,18 @@ export class ProfileStore {
     return this.#wrapReadError(() => readUserFile(path)) !== null;
   }
 
-  /** Creates or overwrites a profile. @throws UsageError, BrokerError */
+  /**
+   * Creates or overwrites a profile.
+   * @throws UsageError, BrokerError
+   */
   write(name: string, properties: ClientProperties): void {
     const path = this.path(name);
     this.#wrapWriteError(() => writeUserFile(path, formatProperties(properties)));
   }
 
   /**
-   * Deletes an existing profile, and unsets the current profile if it was this one. @throws UsageError,
-   * BrokerError
+   * Deletes an existing profile, and unsets the current profile if it was this one.
+   * @throws UsageError, BrokerError
    */
   delete(name: string): void {
     // Throws if the profile does not exist.
@@ -99,7 +108,10 @@ export class ProfileStore {
     });
   }
 
-  /** Returns the path of a profile's file. @throws UsageError if the name is invalid */
+  /**
+   * Returns the path of a profile's file.
+   * @throws UsageError if the name is invalid
+   */
   path(name: string): string {
     if (NAME_PATTERN.test(name)) return join(this.#directory, 'profiles', name + SUFFIX);
     throw new UsageError(

@@ -92,7 +92,10 @@ async function removeQuotas(args: readonly string[], flags: QuotaChangeFlags): P
   await alterQuotas(entityArgs, flags, changes);
 }
 
-/** Separates the entity arguments from the quota arguments. @throws UsageError */
+/**
+ * Separates the entity arguments from the quota arguments.
+ * @throws UsageError
+ */
 function splitArguments(args: readonly string[]): { entityArgs: string[]; quotas: string[] } {
   const entityArgs = args.filter((arg) => !isQuotaArgument(arg));
   if (entityArgs.length === 0)

@@ -27,7 +27,8 @@ export function readNodeSettings(configPath: string | undefined, flags: ConfigFl
 }
 
 /**
- * Builds the config, resolving host names and paths for this machine. @throws BrokerError `CONFIG_INVALID`
+ * Builds the config, resolving host names and paths for this machine.
+ * @throws BrokerError `CONFIG_INVALID`
  */
 export async function resolveConfig(settings: Settings): Promise<BrokerConfig> {
   const providers = providerSources();
@@ -37,8 +38,8 @@ export async function resolveConfig(settings: Settings): Promise<BrokerConfig> {
 }
 
 /**
- * Like `resolveConfig`, but omits the single-node defaults for a cluster member. @throws BrokerError
- * `CONFIG_INVALID`
+ * Like `resolveConfig`, but omits the single-node defaults for a cluster member.
+ * @throws BrokerError `CONFIG_INVALID`
  */
 export async function resolveStartupConfig(settings: Settings): Promise<BrokerConfig> {
   const config = await resolveConfig(settings);
@@ -49,7 +50,10 @@ export async function resolveStartupConfig(settings: Settings): Promise<BrokerCo
   return isMember ? await resolveConfig(clusterSettings) : config;
 }
 
-/** Reads the settings and resolves them. @throws BrokerError `CONFIG_INVALID`, `CONFIG_UNREADABLE` */
+/**
+ * Reads the settings and resolves them.
+ * @throws BrokerError `CONFIG_INVALID`, `CONFIG_UNREADABLE`
+ */
 export async function readNodeConfig(path: string | undefined, flags: ConfigFlags): Promise<BrokerConfig> {
   return await resolveConfig(readNodeSettings(path, flags));
 }

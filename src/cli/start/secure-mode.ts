@@ -49,7 +49,10 @@ export class SecureMode {
       );
   }
 
-  /** Creates missing certificates and renews expiring ones. @throws BrokerError */
+  /**
+   * Creates missing certificates and renews expiring ones.
+   * @throws BrokerError
+   */
   ensureCertificates(nodes: readonly BrokerConfig[], nowMs: number): void {
     const advertisedHosts = nodes
       .flatMap(({ listeners }) => [...listeners.advertised, ...listeners.advertisedController])

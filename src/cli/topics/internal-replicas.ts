@@ -16,7 +16,8 @@ export interface UndersizedInternalTopic {
 }
 
 /**
- * Finds internal topics that have fewer replicas than the first broker's config requires. @throws ClientError
+ * Finds internal topics that have fewer replicas than the first broker's config requires.
+ * @throws ClientError
  */
 export async function findUndersizedInternalTopics(admin: Admin): Promise<UndersizedInternalTopic[]> {
   const topics = await admin.describeTopics([...INTERNAL_REPLICATION_FACTORS.keys()]);

@@ -174,7 +174,10 @@ async function executeReassignment(
   return undefined;
 }
 
-/** Submits reassignments or cancellations and reports the rejected ones. @returns the accepted partitions */
+/**
+ * Submits reassignments or cancellations and reports the rejected ones.
+ * @returns the accepted partitions
+ */
 async function submitReassignments(
   session: Session,
   reassignments: readonly PartitionReassignment[],

@@ -10,7 +10,10 @@ import { withTransactionSession } from './transaction-session.ts';
 
 export interface AbortFlags extends ConnectionFlags, ConfirmationFlags {}
 
-/** Implements `odradek transactions abort`. @throws UsageError if no open transaction starts at the offset */
+/**
+ * Implements `odradek transactions abort`.
+ * @throws UsageError if no open transaction starts at the offset
+ */
 export async function abortTransaction(
   partitionArg: string,
   offset: string,

@@ -22,7 +22,10 @@ const STATES = [
   'Dead',
 ];
 
-/** Implements `odradek transactions list`. @throws UsageError for an unknown state */
+/**
+ * Implements `odradek transactions list`.
+ * @throws UsageError for an unknown state
+ */
 export async function listTransactions(flags: ListTransactionsFlags): Promise<void> {
   const filter = {
     states: splitCommaList(flags.state).map(parseState),

@@ -46,7 +46,10 @@ export interface AppendHost {
   readonly rules: ProduceRules;
   /** The log's latest leader epoch, or -1 if it has none. */
   readonly latestEpoch: number;
-  /** Returns the segment to write `entry` to, rolling a new one if necessary. @throws DiskError */
+  /**
+   * Returns the segment to write `entry` to, rolling a new one if necessary.
+   * @throws DiskError
+   */
   segmentFor(entry: PendingAppend): Segment;
   /** Whether `entry` still fits into `segment` after another `pendingBytes` have been written. */
   hasRoom(segment: Segment, pendingBytes: number, entry: PendingAppend): boolean;

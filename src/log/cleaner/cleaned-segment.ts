@@ -23,7 +23,10 @@ export class CleanedSegment {
   #parts: Buffer[] = [];
   #partsBytes = 0;
 
-  /** Creates the files, overwriting any left by an earlier pass. @throws DiskError */
+  /**
+   * Creates the files, overwriting any left by an earlier pass.
+   * @throws DiskError
+   */
   constructor(core: LogCore, sources: readonly [Segment, ...Segment[]]) {
     const { disk } = core.resources.environment;
     const { baseOffset } = sources[0];
@@ -83,7 +86,10 @@ export class CleanedSegment {
     this.#partsBytes += bytes.length;
   }
 
-  /** Writes the queued batches and returns the number of bytes written. @throws DiskError */
+  /**
+   * Writes the queued batches and returns the number of bytes written.
+   * @throws DiskError
+   */
   *write(): Steps<number> {
     const parts = this.#parts;
     const bytes = this.#partsBytes;
@@ -95,7 +101,10 @@ export class CleanedSegment {
     return bytes;
   }
 
-  /** Seals the segment and flushes its files. Call after the last `write`. @throws DiskError */
+  /**
+   * Seals the segment and flushes its files. Call after the last `write`.
+   * @throws DiskError
+   */
   *finish(): Steps<void> {
     this.segment.seal();
     const error = yield* awaitDisk((done) => this.segment.flush(true, done));

@@ -93,7 +93,10 @@ export class CleaningPass {
     };
   }
 
-  /** Returns the new first dirty offset. @throws DiskError, CleaningAbortedError, UncleanableLogError */
+  /**
+   * Returns the new first dirty offset.
+   * @throws DiskError, CleaningAbortedError, UncleanableLogError
+   */
   *run(): Steps<number> {
     if (this.#core.isRepairing) throw new CleaningAbortedError('the log is being repaired');
     this.#core.isBeingCleaned = true;
@@ -186,8 +189,8 @@ export class CleaningPass {
   }
 
   /**
-   * Moves the view to a batch and validates its offsets, which the CRC does not cover. @throws
-   * UncleanableLogError
+   * Moves the view to a batch and validates its offsets, which the CRC does not cover.
+   * @throws UncleanableLogError
    */
   #moveTo(buffer: Buffer, start: number): void {
     const { baseOffset, endOffset } = this.#view.at(buffer, start);
@@ -230,7 +233,10 @@ export class CleaningPass {
     return true;
   }
 
-  /** Returns the aborted transactions that overlap `[start, end)`. @throws DiskError */
+  /**
+   * Returns the aborted transactions that overlap `[start, end)`.
+   * @throws DiskError
+   */
   #abortedIn(start: number, end: number): AbortedTransaction[] {
     const { segments } = this.#core;
     const found: AbortedTransaction[] = [];

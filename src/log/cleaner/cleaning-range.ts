@@ -27,7 +27,8 @@ export function needsCleaning(range: CleaningRange, minRatio: number): boolean {
 /**
  * Computes the cleanable range as Kafka does: sealed segments that are entirely below the last stable offset
  * and have no record newer than `min.compaction.lag.ms`. If the checkpointed offset is out of range, the
- * whole log is dirty. @throws DiskError
+ * whole log is dirty.
+ * @throws DiskError
  */
 export function cleaningRange(core: LogCore, nowMs: number): CleaningRange {
   const { segments, offsets, config, lastStableOffset } = core;

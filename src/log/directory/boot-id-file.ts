@@ -27,7 +27,10 @@ export function writeBootId(disk: Disk, directory: string, done: DiskCallback): 
   return disk.replaceFile(`${directory}/${BOOT_ID_FILE}`, Buffer.from(`${disk.bootId}\n`), done);
 }
 
-/** Removes the file. The removal becomes durable with the next flush of the directory. @throws DiskError */
+/**
+ * Removes the file. The removal becomes durable with the next flush of the directory.
+ * @throws DiskError
+ */
 export function removeBootId(disk: Disk, directory: string): void {
   const path = `${directory}/${BOOT_ID_FILE}`;
   if (disk.exists(path)) disk.remove(path);

@@ -16,7 +16,8 @@ import { type MetaProperties, parseMetaProperties } from './meta-properties.ts';
 
 /**
  * Durably creates a directory and its missing parents. Otherwise a crash could lose the directory along with
- * files flushed inside it. @throws DiskError
+ * files flushed inside it.
+ * @throws DiskError
  */
 export function* createDirectoryDurably(disk: Disk, path: string): Steps<void> {
   const parents: string[] = [];
@@ -110,7 +111,8 @@ function checkDirectoryIds(metas: ReadonlyMap<string, MetaProperties | null>): v
 
 /**
  * Whether the directory contains logs. Ignores a metadata log without segments, which an interrupted format
- * leaves behind. @throws DiskError
+ * leaves behind.
+ * @throws DiskError
  */
 export function containsLogs(disk: Disk, path: string): boolean {
   return disk.list(path).some(({ kind, name }) => {

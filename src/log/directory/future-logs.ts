@@ -66,7 +66,10 @@ export class FutureLogs {
     return this.#promoting;
   }
 
-  /** Creates an empty future log for `log` that starts at `baseOffset`. @throws DiskError */
+  /**
+   * Creates an empty future log for `log` that starts at `baseOffset`.
+   * @throws DiskError
+   */
   create(log: PartitionLog, directory: LogDirectory, baseOffset: number): PartitionLog {
     assert(this.get(log.topic, log.partition) === null, 'a partition must have at most one future log');
     const future = this.#options.factory.createFuture(log, directory, baseOffset);

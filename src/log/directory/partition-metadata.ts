@@ -6,7 +6,10 @@ export function formatPartitionMetadata(topicId: Uuid): string {
   return `version: 0\ntopic_id: ${topicId}`;
 }
 
-/** Returns the topic ID in `partition.metadata`. @throws CheckpointFormatError */
+/**
+ * Returns the topic ID in `partition.metadata`.
+ * @throws CheckpointFormatError
+ */
 export function parsePartitionMetadata(text: string): Uuid {
   const fields = new Map(
     text

@@ -82,7 +82,10 @@ function resolveDuplicates(
   for (const duplicate of emptyDuplicates) if (remaining.size > 1) markStray(duplicate);
 }
 
-/** Returns `ZERO_UUID` if `partition.metadata` is missing or corrupt. @throws DiskError */
+/**
+ * Returns `ZERO_UUID` if `partition.metadata` is missing or corrupt.
+ * @throws DiskError
+ */
 function readTopicId({ disk }: LogEnvironment, { path }: Duplicate): Uuid {
   const file = `${path}/${PARTITION_METADATA_FILE}`;
   try {

@@ -76,7 +76,10 @@ export class EntryTable implements SpillableTable {
     this.#tail = tail;
   }
 
-  /** Creates an empty table and an empty file, discarding any existing contents. @throws DiskError */
+  /**
+   * Creates an empty table and an empty file, discarding any existing contents.
+   * @throws DiskError
+   */
   static create(disk: Disk, path: string, entryBytes: number): EntryTable {
     const table = new EntryTable(disk, path, entryBytes, EMPTY_BUFFER);
     const file = disk.open(path, 'open-or-create');
@@ -134,8 +137,8 @@ export class EntryTable implements SpillableTable {
   }
 
   /**
-   * Renames the file within its directory. No write may be in flight. @throws DiskError, leaving the table
-   * unchanged
+   * Renames the file within its directory. No write may be in flight.
+   * @throws DiskError, leaving the table unchanged
    */
   renameTo(path: string): void {
     assert(!this.#persisting, 'an index must not be renamed during a write');
@@ -155,7 +158,8 @@ export class EntryTable implements SpillableTable {
   }
 
   /**
-   * Returns the position of entry `index` in `bytes()`, which must be called afterwards. @throws DiskError
+   * Returns the position of entry `index` in `bytes()`, which must be called afterwards.
+   * @throws DiskError
    */
   locate(index: number): number {
     assert(index >= 0 && index < this.count, 'the entry index must be in range');
@@ -377,7 +381,10 @@ export class EntryTable implements SpillableTable {
     this.evictPages();
   }
 
-  /** Deletes the file if it exists. No write may be in flight. @throws DiskError */
+  /**
+   * Deletes the file if it exists. No write may be in flight.
+   * @throws DiskError
+   */
   remove(): void {
     this.close();
     if (this.#disk.exists(this.path)) this.#disk.remove(this.path);
@@ -426,7 +433,10 @@ export class EntryTable implements SpillableTable {
     for (const done of this.#waiters.splice(0)) done(error);
   }
 
-  /** Makes the page with entry `index` current, reading it if it is not cached. @throws DiskError */
+  /**
+   * Makes the page with entry `index` current, reading it if it is not cached.
+   * @throws DiskError
+   */
   #loadPage(index: number): Page {
     for (const page of this.#pages) {
       if (index >= page.first && index < page.end) return (this.#currentPage = page);

@@ -24,7 +24,10 @@ export class OffsetIndex {
     this.baseOffset = baseOffset;
   }
 
-  /** Creates an empty index. @throws DiskError */
+  /**
+   * Creates an empty index.
+   * @throws DiskError
+   */
   static create(disk: Disk, path: string, baseOffset: number): OffsetIndex {
     return new OffsetIndex(EntryTable.create(disk, path, OFFSET_ENTRY_BYTES), baseOffset);
   }
@@ -35,7 +38,8 @@ export class OffsetIndex {
   }
 
   /**
-   * Opens an index file of `sizeBytes`. Returns null if it is corrupt and must be rebuilt. @throws DiskError
+   * Opens an index file of `sizeBytes`. Returns null if it is corrupt and must be rebuilt.
+   * @throws DiskError
    */
   static open(disk: Disk, path: string, baseOffset: number, sizeBytes: number): OffsetIndex | null {
     if (sizeBytes % OFFSET_ENTRY_BYTES !== 0) return null;
@@ -72,7 +76,10 @@ export class OffsetIndex {
     this.table.bytes().writeInt32BE(position, at + POSITION_FIELD);
   }
 
-  /** Returns the last entry with an offset <= `offset`, or -1 if there is none. @throws DiskError */
+  /**
+   * Returns the last entry with an offset <= `offset`, or -1 if there is none.
+   * @throws DiskError
+   */
   floorOfOffset(offset: number): number {
     return this.#floor(offset - this.baseOffset, OFFSET_FIELD);
   }
@@ -146,22 +153,28 @@ export class OffsetIndex {
     return this.table.bytes().readInt32BE(at + fieldStart);
   }
 
-  /** Returns the last indexed batch boundary <= `position`, or 0 if there is none. @throws DiskError */
+  /**
+   * Returns the last indexed batch boundary <= `position`, or 0 if there is none.
+   * @throws DiskError
+   */
   floorOfPosition(position: number): number {
     const i = this.#floor(position, POSITION_FIELD);
     return i < 0 ? 0 : this.positionAt(i);
   }
 
   /**
-   * Returns the first entry whose batch starts at or after `position`, or -1 if there is none. @throws
-   * DiskError
+   * Returns the first entry whose batch starts at or after `position`, or -1 if there is none.
+   * @throws DiskError
    */
   firstFromPosition(position: number): number {
     const i = this.#floor(position - 1, POSITION_FIELD) + 1;
     return i < this.count ? i : -1;
   }
 
-  /** Drops the entries at and above `offset`. @throws DiskError */
+  /**
+   * Drops the entries at and above `offset`.
+   * @throws DiskError
+   */
   truncateTo(offset: number): void {
     this.table.truncate(this.floorOfOffset(offset - 1) + 1);
   }

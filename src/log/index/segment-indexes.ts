@@ -53,14 +53,20 @@ export class SegmentIndexes {
     this.#transactions.detach();
   }
 
-  /** Loads the last entry of each index, in preparation for appends. @throws DiskError */
+  /**
+   * Loads the last entry of each index, in preparation for appends.
+   * @throws DiskError
+   */
   loadLastEntries(): void {
     this.#offsets.table.loadLastEntry();
     this.#times.table.loadLastEntry();
     this.#transactions.loadLastEntry();
   }
 
-  /** Drops the entries at or above `offset`. @throws DiskError */
+  /**
+   * Drops the entries at or above `offset`.
+   * @throws DiskError
+   */
   truncateTo(offset: number): void {
     this.#offsets.truncateTo(offset);
     this.#times.truncateTo(offset);
@@ -106,14 +112,20 @@ export class SegmentIndexes {
     this.#transactions.moveTo(directory);
   }
 
-  /** Replaces the suffix of the file names. No I/O may be in flight. @throws DiskError */
+  /**
+   * Replaces the suffix of the file names. No I/O may be in flight.
+   * @throws DiskError
+   */
   rename(from: string, to: string): void {
     for (const index of this.#files()) index.renameTo(replaceSuffix(index.path, from, to));
     // A transaction index without a file was skipped above, but still needs the new path.
     this.#transactions.path = replaceSuffix(this.#transactions.path, from, to);
   }
 
-  /** Deletes the files. No I/O may be in flight. @throws DiskError */
+  /**
+   * Deletes the files. No I/O may be in flight.
+   * @throws DiskError
+   */
   remove(): void {
     for (const index of this.#files()) index.remove();
   }

@@ -19,7 +19,10 @@ export class TimeIndex {
     this.baseOffset = baseOffset;
   }
 
-  /** Creates an empty index. @throws DiskError */
+  /**
+   * Creates an empty index.
+   * @throws DiskError
+   */
   static create(disk: Disk, path: string, baseOffset: number): TimeIndex {
     return new TimeIndex(EntryTable.create(disk, path, TIME_ENTRY_BYTES), baseOffset);
   }
@@ -30,7 +33,8 @@ export class TimeIndex {
   }
 
   /**
-   * Opens an index file of `sizeBytes`. Returns null if it is corrupt and must be rebuilt. @throws DiskError
+   * Opens an index file of `sizeBytes`. Returns null if it is corrupt and must be rebuilt.
+   * @throws DiskError
    */
   static open(disk: Disk, path: string, baseOffset: number, sizeBytes: number): TimeIndex | null {
     if (sizeBytes % TIME_ENTRY_BYTES !== 0) return null;
@@ -115,7 +119,10 @@ export class TimeIndex {
     return low;
   }
 
-  /** Drops the entries at and above `offset`. @throws DiskError */
+  /**
+   * Drops the entries at and above `offset`.
+   * @throws DiskError
+   */
   truncateTo(offset: number): void {
     let low = 0;
     let high = this.count;

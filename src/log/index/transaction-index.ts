@@ -136,12 +136,18 @@ export class TransactionIndex {
     return this.#table?.count ?? 0;
   }
 
-  /** Offset of the last marker, or -1 if the index is empty. @throws DiskError */
+  /**
+   * Offset of the last marker, or -1 if the index is empty.
+   * @throws DiskError
+   */
   get lastOffset(): number {
     return this.count === 0 ? -1 : this.#field(this.count - 1, Field.lastOffset);
   }
 
-  /** Unsigned 32-bit checksum of all entries. @throws DiskError */
+  /**
+   * Unsigned 32-bit checksum of all entries.
+   * @throws DiskError
+   */
   get checksum(): number {
     this.#checksum ??= this.#checksumOf(this.count);
     return this.#checksum;
@@ -194,7 +200,10 @@ export class TransactionIndex {
     return false;
   }
 
-  /** Drops the transactions whose markers are at or above `offset`. @throws DiskError */
+  /**
+   * Drops the transactions whose markers are at or above `offset`.
+   * @throws DiskError
+   */
   truncateTo(offset: number): void {
     const remaining = this.#firstEndingAtOrAbove(offset);
     if (remaining < this.count) this.#checksum = null;
@@ -211,7 +220,10 @@ export class TransactionIndex {
     return table;
   }
 
-  /** Loads the last entry into memory, in preparation for appends. @throws DiskError */
+  /**
+   * Loads the last entry into memory, in preparation for appends.
+   * @throws DiskError
+   */
   loadLastEntry(): void {
     this.#table?.loadLastEntry();
   }
@@ -257,13 +269,19 @@ export class TransactionIndex {
     this.#table?.close();
   }
 
-  /** Deletes the file if it exists. No write may be in flight. @throws DiskError */
+  /**
+   * Deletes the file if it exists. No write may be in flight.
+   * @throws DiskError
+   */
   remove(): void {
     this.#table?.remove();
     this.#table = null;
   }
 
-  /** Returns the first entry whose marker is at or above `offset`. @throws DiskError */
+  /**
+   * Returns the first entry whose marker is at or above `offset`.
+   * @throws DiskError
+   */
   #firstEndingAtOrAbove(offset: number): number {
     let low = 0;
     let high = this.count;
@@ -278,7 +296,8 @@ export class TransactionIndex {
   /**
    * Checks that the entries have a known version, are in order within the segment, and start at or above the
    * previous entry's last stable offset. A last stable offset is not checked against its marker's offset: it
-   * may be higher, because Apache Kafka followers append several batches at a time. @throws DiskError
+   * may be higher, because Apache Kafka followers append several batches at a time.
+   * @throws DiskError
    */
   #isConsistent(baseOffset: number): boolean {
     let lastOffset = baseOffset - 1;
@@ -294,7 +313,10 @@ export class TransactionIndex {
     return true;
   }
 
-  /** Whether the leading entries match the checksum. @throws DiskError */
+  /**
+   * Whether the leading entries match the checksum.
+   * @throws DiskError
+   */
   #beginsWith({ entries, checksum }: TxnIndexChecksum): boolean {
     return entries <= this.count && this.#checksumOf(entries) === checksum;
   }

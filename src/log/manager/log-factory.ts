@@ -117,7 +117,10 @@ export class LogFactory {
     }
   }
 
-  /** Creates an empty future log for `log` that starts at `baseOffset`. @throws DiskError */
+  /**
+   * Creates an empty future log for `log` that starts at `baseOffset`.
+   * @throws DiskError
+   */
   createFuture(log: PartitionLog, directory: LogDirectory, baseOffset: number): PartitionLog {
     const { topic, partition, topicId, config } = log;
     const name = futureDirectoryName(topic, partition, this.#resources.environment.random);

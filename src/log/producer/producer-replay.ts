@@ -22,7 +22,10 @@ export interface ReplaySource {
   readonly highWatermark: number;
 }
 
-/** Applies the scanner's current batch. Returns the transaction that it aborts, if any. @throws DiskError */
+/**
+ * Applies the scanner's current batch. Returns the transaction that it aborts, if any.
+ * @throws DiskError
+ */
 export function applyCurrentBatch(
   producers: ProducerStateManager<unknown>,
   scanner: BatchScanner,

@@ -61,12 +61,18 @@ function encodeEntry(entry: ProducerEntry, out: Buffer, at: number): void {
   writeInt64(out, at + 38, entry.currentTxnFirstOffset);
 }
 
-/** Decodes a snapshot synchronously. @throws CheckpointFormatError if it is corrupt */
+/**
+ * Decodes a snapshot synchronously.
+ * @throws CheckpointFormatError if it is corrupt
+ */
 export function decodeProducerSnapshot(bytes: Buffer, compute: Compute): ProducerEntry[] {
   return finishSteps(decodeInSteps(bytes, compute));
 }
 
-/** Decodes a snapshot incrementally. @throws CheckpointFormatError if it is corrupt */
+/**
+ * Decodes a snapshot incrementally.
+ * @throws CheckpointFormatError if it is corrupt
+ */
 export function* decodeInSteps(bytes: Buffer, compute: Compute): Steps<ProducerEntry[]> {
   if (bytes.length < HEADER_BYTES) throw new CheckpointFormatError('producer snapshot is truncated');
   const version = bytes.readInt16BE(0);

@@ -81,14 +81,20 @@ export class SnapshotStore {
     return null;
   }
 
-  /** Removes the snapshots above `offset`. @throws DiskError */
+  /**
+   * Removes the snapshots above `offset`.
+   * @throws DiskError
+   */
   removeAbove(offset: number): void {
     this.#cancel((snapshotOffset) => snapshotOffset > offset);
     for (const obsolete of this.#offsets.filter((snapshotOffset) => snapshotOffset > offset))
       this.#delete(obsolete);
   }
 
-  /** Removes the snapshots below `offset`, one per step. @throws DiskError */
+  /**
+   * Removes the snapshots below `offset`, one per step.
+   * @throws DiskError
+   */
   *removeBelow(offset: number): Steps<void> {
     this.#cancel((snapshotOffset) => snapshotOffset < offset);
     for (let first = this.#offsets[0]; first !== undefined && first < offset; first = this.#offsets[0]) {

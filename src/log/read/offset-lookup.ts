@@ -81,7 +81,8 @@ function seekToFloorEntry(segment: IndexedSegment, scanner: BatchScanner, offset
 
 /**
  * Whether offset index entry `i` matches the file. Moves the scanner to its batch, or marks the index as
- * corrupt. @throws DiskError
+ * corrupt.
+ * @throws DiskError
  */
 export function verifyOffsetIndexEntry(segment: IndexedSegment, scanner: BatchScanner, i: number): boolean {
   const position = segment.offsetIndex.positionAt(i);
@@ -102,7 +103,8 @@ export function verifyOffsetIndexEntry(segment: IndexedSegment, scanner: BatchSc
 
 /**
  * Whether time index entry `i` matches the file. Moves the scanner, and marks the index as corrupt on a
- * mismatch. @throws DiskError
+ * mismatch.
+ * @throws DiskError
  */
 export function verifyTimeIndexEntry(segment: IndexedSegment, scanner: BatchScanner, i: number): boolean {
   const offset = segment.timeIndex.offsetAt(i);

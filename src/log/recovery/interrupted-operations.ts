@@ -179,7 +179,10 @@ function segmentOffset(name: string): number | null {
   return null;
 }
 
-/** Removes all files of the segment at `baseOffset`. @throws DiskError */
+/**
+ * Removes all files of the segment at `baseOffset`.
+ * @throws DiskError
+ */
 export function removeSegmentFiles(disk: Disk, path: string, baseOffset: number): void {
   for (const suffix of SEGMENT_SUFFIXES) {
     const file = `${path}/${offsetFileName(baseOffset, suffix)}`;

@@ -51,7 +51,10 @@ export interface LoadRequest {
   readonly onGap?: () => void;
   /** The topic ID to use if `partition.metadata` is missing. */
   readonly defaultTopicId?: Uuid;
-  /** Returns a prefetched listing of the partition directory. @throws DiskError */
+  /**
+   * Returns a prefetched listing of the partition directory.
+   * @throws DiskError
+   */
   readonly entries?: () => readonly DirectoryEntry[];
   /** Called with the size of each recovered segment. */
   readonly onChecked?: (bytes: number) => void;
@@ -137,7 +140,10 @@ export function partitionFiles({ resources, path, files }: LoadContext) {
   return { disk: resources.environment.disk, path, files };
 }
 
-/** Opens a segment with empty offset and time indexes, which recovery then fills. @throws DiskError */
+/**
+ * Opens a segment with empty offset and time indexes, which recovery then fills.
+ * @throws DiskError
+ */
 export function openUnindexed(context: LoadContext, baseOffset: number, txnIndex: TransactionIndex): Segment {
   const { path, files, resources, opened } = context;
   const { disk } = resources.environment;

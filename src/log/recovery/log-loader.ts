@@ -143,7 +143,8 @@ function reportMissingTail(context: LoadContext, logEndOffset: number): boolean 
 
 /**
  * The checkpoint omits a log start offset that equals the first segment's base offset, so the file name must
- * be durable. @throws DiskError
+ * be durable.
+ * @throws DiskError
  */
 function* flushPartitionDirectory({ resources, path }: LoadContext): Steps<void> {
   const error = yield* awaitDisk((done) => resources.environment.disk.flushDirectory(path, done));

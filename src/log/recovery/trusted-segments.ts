@@ -48,7 +48,10 @@ export function checkSealedEnd(
     });
 }
 
-/** Returns the last offset in a segment's index files. Call before rebuilding them. @throws DiskError */
+/**
+ * Returns the last offset in a segment's index files. Call before rebuilding them.
+ * @throws DiskError
+ */
 export function lastOffsetInIndexFiles(context: LoadContext, baseOffset: number): number {
   const { offsetIndex, timeIndex } = openIndexes(context, baseOffset);
   const offset = lastIndexedOffset(offsetIndex, timeIndex);
@@ -57,7 +60,10 @@ export function lastOffsetInIndexFiles(context: LoadContext, baseOffset: number)
   return offset;
 }
 
-/** Each index is null if its file is missing or invalid. @throws DiskError */
+/**
+ * Each index is null if its file is missing or invalid.
+ * @throws DiskError
+ */
 function openIndexes(
   { files, path, resources, opened }: LoadContext,
   baseOffset: number,
@@ -89,8 +95,8 @@ function areIndexesPlausible(offsetIndex: OffsetIndex, timeIndex: TimeIndex, log
 }
 
 /**
- * Opens a segment with its existing indexes. Returns null if they are missing or implausible. @throws
- * DiskError
+ * Opens a segment with its existing indexes. Returns null if they are missing or implausible.
+ * @throws DiskError
  */
 export function openSegment(context: LoadContext, baseOffset: number): Segment | null {
   const { files, path, resources, opened } = context;

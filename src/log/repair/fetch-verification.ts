@@ -38,7 +38,10 @@ export function* verifyBatches(core: LogCore, offset: number, maxBytes: number):
   core.reportCorruption(verification.offset, 'fetched data contains a batch with an invalid CRC');
 }
 
-/** Returns false at the first corrupt batch. @throws DiskError, UncleanableLogError, CleaningAbortedError */
+/**
+ * Returns false at the first corrupt batch.
+ * @throws DiskError, UncleanableLogError, CleaningAbortedError
+ */
 function* verify(verification: Verification): Steps<boolean> {
   const { core, maxBytes } = verification;
   const { disk, compute } = core.resources.environment;
@@ -68,7 +71,10 @@ function* verify(verification: Verification): Steps<boolean> {
   return true;
 }
 
-/** Returns the file range that a read at `offset` would return, or null. @throws DiskError, ColdRead */
+/**
+ * Returns the file range that a read at `offset` would return, or null.
+ * @throws DiskError, ColdRead
+ */
 function locate(
   core: LogCore,
   offset: number,

@@ -425,7 +425,10 @@ export class LogRepair {
   }
 }
 
-/** Like `ChunkReader.fill`, but treats unreadable bytes as corrupt. @throws UncleanableLogError, DiskError */
+/**
+ * Like `ChunkReader.fill`, but treats unreadable bytes as corrupt.
+ * @throws UncleanableLogError, DiskError
+ */
 function* fillChunk(reader: ChunkReader): Steps<boolean> {
   try {
     return yield* reader.fill();

@@ -50,7 +50,8 @@ function isEpochValid({ epochs, irregularities }: LogCore, baseOffset: number, l
 
 /**
  * Whether a batch that follows a gap ends before the next batch. A corrupt base offset would make them
- * overlap. @throws DiskError
+ * overlap.
+ * @throws DiskError
  */
 export function fitsAfterGap(
   core: LogCore,
@@ -66,7 +67,8 @@ export function fitsAfterGap(
 /**
  * Finds the next valid batch after the corrupt one at `position`. Tries the corrupt batch's length field
  * first, then the offset index entries. Unreadable bytes are skipped in growing strides, because each failed
- * read may be slow. @throws DiskError
+ * read may be slow.
+ * @throws DiskError
  */
 export function findNextValidBatch(
   core: LogCore,

@@ -75,7 +75,10 @@ export class BatchScanner {
     return this.position + this.sizeBytes;
   }
 
-  /** Moves to the next batch. Returns false at the end or at an incomplete batch. @throws DiskError */
+  /**
+   * Moves to the next batch. Returns false at the end or at an incomplete batch.
+   * @throws DiskError
+   */
   next(): boolean {
     const position = this.#nextPosition;
     const available = this.#end - position;
@@ -99,7 +102,8 @@ export class BatchScanner {
 
   /**
    * Returns the base offset and leader epoch of the next batch without moving, or null if no magic 2 batch
-   * follows. @throws DiskError
+   * follows.
+   * @throws DiskError
    */
   peekNext(): { readonly baseOffset: number; readonly leaderEpoch: number } | null {
     const position = this.#nextPosition;
@@ -133,8 +137,8 @@ export class BatchScanner {
   }
 
   /**
-   * Returns the entire current batch, in the chunk if it fits and otherwise in a new buffer. @throws
-   * DiskError
+   * Returns the entire current batch, in the chunk if it fits and otherwise in a new buffer.
+   * @throws DiskError
    */
   readBatch(): { readonly buffer: Buffer; readonly start: number } | null {
     const start = this.loadBatch();
@@ -146,7 +150,8 @@ export class BatchScanner {
 
   /**
    * Whether the current batch has a valid CRC. A batch larger than the chunk is read incrementally, and its
-   * header is reloaded afterwards. @throws DiskError
+   * header is reloaded afterwards.
+   * @throws DiskError
    */
   isValid(compute: Compute): boolean {
     const at = this.loadBatch();

@@ -138,7 +138,10 @@ export class LogTruncation {
     return producers.needsRebuildAfterTruncation(offset);
   }
 
-  /** Truncating into a gap or a batch leaves the log end offset beyond the last batch. @throws DiskError */
+  /**
+   * Truncating into a gap or a batch leaves the log end offset beyond the last batch.
+   * @throws DiskError
+   */
   #recordGapBelow(endOffset: number): void {
     const { config, irregularities, scanner } = this.#core;
     const { active } = this.#core.segments;
@@ -150,8 +153,8 @@ export class LogTruncation {
   }
 
   /**
-   * Deletes all segments and creates an empty one at `offset`. @throws DiskError, leaving the log partially
-   * truncated
+   * Deletes all segments and creates an empty one at `offset`.
+   * @throws DiskError, leaving the log partially truncated
    */
   #deleteAllSegments(offset: number): void {
     const { resources, location, segments, producers, snapshots } = this.#core;

@@ -58,7 +58,10 @@ export function detectLostTail(segment: Segment, scanner: BatchScanner): boolean
   return segment.hasLostTail;
 }
 
-/** Returns the highest offset in the indexes, or -1 if they are empty or missing. @throws DiskError */
+/**
+ * Returns the highest offset in the indexes, or -1 if they are empty or missing.
+ * @throws DiskError
+ */
 export function lastIndexedOffset(...indexes: readonly (OffsetIndex | TimeIndex | null)[]): number {
   return Math.max(
     ...indexes.map((index) => (index === null || index.count === 0 ? -1 : index.offsetAt(index.count - 1))),

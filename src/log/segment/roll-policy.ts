@@ -15,7 +15,8 @@ export interface RollParams {
 
 /**
  * Whether the append must go to a new segment (docs/formats.md §10). An empty segment accepts any append
- * whose offsets fit into its indexes. @throws DiskError
+ * whose offsets fit into its indexes.
+ * @throws DiskError
  */
 export function shouldRoll(
   segment: Segment,

@@ -186,7 +186,10 @@ export class Segment {
     if (this.timeIndex.count !== count) this.#indexChanges++;
   }
 
-  /** Extends the file to `lengthBytes`. A failure is harmless. @throws DiskError */
+  /**
+   * Extends the file to `lengthBytes`. A failure is harmless.
+   * @throws DiskError
+   */
   preallocate(lengthBytes: number): void {
     this.file.preallocate(lengthBytes);
     this.#isPreallocated = true;
@@ -295,7 +298,8 @@ export class Segment {
 
   /**
    * Truncates the file at `position`, a batch boundary, and the indexes at `offset`. Revokes leases on the
-   * removed bytes. @throws DiskError
+   * removed bytes.
+   * @throws DiskError
    */
   truncate(position: number, offset: number, scanner: BatchScanner): void {
     this.indexes.truncateTo(offset);
@@ -383,7 +387,10 @@ export class Segment {
     });
   }
 
-  /** Revokes all leases and deletes the files. No I/O may be in flight. @throws DiskError */
+  /**
+   * Revokes all leases and deletes the files. No I/O may be in flight.
+   * @throws DiskError
+   */
   discard(): void {
     // Truncating revokes the leases; unlinking alone would leave them readable.
     this.file.truncate(0);
@@ -393,14 +400,18 @@ export class Segment {
 
   /**
    * Deletes a segment that was never part of a log. The batch file is unlinked first and without truncation,
-   * so a crash cannot leave it incomplete. No I/O may be in flight. @throws DiskError
+   * so a crash cannot leave it incomplete. No I/O may be in flight.
+   * @throws DiskError
    */
   removeFiles(): void {
     this.file.unlink();
     this.indexes.remove();
   }
 
-  /** Replaces the suffix of the batch file's name. @throws DiskError */
+  /**
+   * Replaces the suffix of the batch file's name.
+   * @throws DiskError
+   */
   renameLog(from: string, to: string): void {
     this.file.renameTo(replaceSuffix(this.file.path, from, to));
   }

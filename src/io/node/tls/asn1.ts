@@ -28,7 +28,10 @@ export const Tag = {
 
 const CONSTRUCTED_BIT = 0x20;
 
-/** Parses the first value in `bytes` and ignores trailing data. @throws Error if it is malformed */
+/**
+ * Parses the first value in `bytes` and ignores trailing data.
+ * @throws Error if it is malformed
+ */
 export function parseDer(bytes: Buffer): Asn1 {
   return forge.asn1.fromDer(bytes.toString('latin1'), { parseAllBytes: false, decodeBitStrings: false });
 }
