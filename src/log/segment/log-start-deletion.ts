@@ -79,7 +79,11 @@ export class LogStartDeletion {
     });
   }
 
-  /** Earlier deletions are made durable first, so that a power loss cannot leave a gap between segments. */
+  /**
+   * Unlinks the oldest queued segment. Earlier deletions are made durable first, so that a power loss cannot
+   * leave a gap between segments.
+   * @returns false if the directory flush failed or the log is offline
+   */
   *#unlinkOldest(): Steps<boolean> {
     const { location, resources } = this.#core;
     const error = yield* awaitDisk((done) => resources.environment.disk.flushDirectory(location.path, done));

@@ -22,9 +22,9 @@ export interface TruncationHost {
 }
 
 /**
- * Truncates a log, partially or fully. It waits until the log is idle, lowers the checkpoints to the new end
- * offset, and then truncates the files. If the producer state depended on the removed batches, it is rebuilt
- * from the snapshots and the remaining batches.
+ * Truncates a log, partially or fully. It waits until the log is idle, lowers the checkpointed offsets, and
+ * then truncates the files. If the producer state depended on the removed batches, it is rebuilt from the
+ * snapshots and the remaining batches.
  */
 export class LogTruncation {
   readonly #core: LogCore;
@@ -46,7 +46,8 @@ export class LogTruncation {
     const { offsets, segments, producers, epochs } = this.#core;
     this.#host.whenIdle(() => {
       if (offset >= offsets.end) {
-        // The leader may not know an epoch that has no records yet.
+        // No records are removed, but drop any epoch that has no records yet, because the leader may not know
+        // it.
         epochs.truncateFromEnd(offset);
         return done(null);
       }
@@ -139,7 +140,8 @@ export class LogTruncation {
   }
 
   /**
-   * Truncating into a gap or a batch leaves the log end offset beyond the last batch.
+   * Records the gap that remains if a truncation into a gap or a batch left the log end offset beyond the
+   * last batch, so that the gap is not mistaken for data loss.
    * @throws DiskError
    */
   #recordGapBelow(endOffset: number): void {

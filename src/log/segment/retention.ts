@@ -105,8 +105,8 @@ function retentionView({ segments, offsets, resources, location }: LogCore): Ret
  * `cleanup.policy` includes `delete`, those that breach `retention.ms` or `retention.bytes`. As in Kafka,
  * each rule stops at the first segment that it keeps.
  *
- * Segments above the high watermark and an empty active segment are never deleted. If all segments are
- * deletable, the caller must roll first.
+ * A segment that extends beyond the high watermark and an empty active segment are never deleted. If all
+ * segments are deletable, the caller must roll first.
  */
 export function countDeletable(log: RetentionLog, config: LogConfig, nowMs: number): number {
   const count = countWhile(

@@ -44,8 +44,9 @@ export class SegmentDeleter {
   }
 
   /**
-   * Renames the files of the queued segments, one segment per step. Waits for in-flight flushes; no other I/O
-   * may be in flight. Files that cannot be renamed are left for the next startup.
+   * Renames the files of the queued segments, one segment per step, and schedules their unlinking. Waits for
+   * in-flight flushes; no other I/O may be in flight. An index file that cannot be renamed is left for the
+   * next startup.
    */
   *renameQueued(): Steps<void> {
     const renamedSegments: RenamedSegment[] = [];

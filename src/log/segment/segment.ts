@@ -16,7 +16,7 @@ import { asFatalFlushError } from '../disk-errors.ts';
 import { TimeIndex } from '../index/time-index.ts';
 import { type AbortedTransaction, TransactionIndex } from '../index/transaction-index.ts';
 
-/** Bytes scanned per `verifyMaxTimestamp` call, and the size of each read. */
+/** `verifyMaxTimestamp` returns after scanning this many bytes, so that its caller can yield. */
 const TIMESTAMP_SCAN_STEP_BYTES = 256 * 1024;
 const TIMESTAMP_SCAN_READ_BYTES = 64 * 1024;
 
@@ -63,7 +63,9 @@ export class Segment {
   readonly createdMs: number;
   /** Size of the published batches. */
   sizeBytes = 0;
-  /** See `CachedSegment`. */
+  /**
+   * Identifies this segment in the batch position cache. Resetting it to 0 invalidates the cached positions.
+   */
   positionCacheId = 0;
   /** Subtracted from `segment.ms`. */
   rollJitterMs = 0;
@@ -117,8 +119,8 @@ export class Segment {
   }
 
   /**
-   * Accounts for the next batch in the file, and indexes it if the index interval has passed. Used by both
-   * publish and recovery.
+   * Accounts for the next batch in the file, and indexes it if more than `indexIntervalBytes` were added
+   * since the last index entry. Used by both the append path and recovery.
    */
   add(batch: BatchMetadata, indexIntervalBytes: number): void {
     assert(batch.position === this.sizeBytes, 'a batch must start where the previous one ends');
@@ -187,7 +189,7 @@ export class Segment {
   }
 
   /**
-   * Extends the file to `lengthBytes`. A failure is harmless.
+   * Extends the file to `lengthBytes`. The segment remains usable if this fails.
    * @throws DiskError
    */
   preallocate(lengthBytes: number): void {
@@ -235,8 +237,8 @@ export class Segment {
 
   /**
    * Runs one step of verifying the max timestamp that was loaded from the time index, and corrects it if
-   * necessary. The scan starts after the last indexed batch, so it covers the whole segment if all batches
-   * have the same timestamp.
+   * necessary. The scan starts after the batch of the last time index entry, so it can cover almost the whole
+   * segment, for example if all batches have the same timestamp.
    * @returns true once the verification is complete
    * @throws DiskError
    */
@@ -322,7 +324,7 @@ export class Segment {
     });
   }
 
-  /** Whether there are unflushed changes. The indexes of the active segment do not count. */
+  /** Whether there are unflushed changes. Index changes are considered only if the segment is `sealed`. */
   needsFlush(sealed: boolean): boolean {
     return (
       this.#flushedFileChanges < this.#fileChanges ||
