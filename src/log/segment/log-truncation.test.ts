@@ -53,7 +53,7 @@ test('truncation removes the segments, snapshots and leader epochs above the off
   assert.deepEqual(readAll(harness.log()).slice(0, 20), before.slice(0, 20));
 });
 
-test('truncating at or above the log end does nothing, and truncating inside a batch removes the whole batch', () => {
+test('truncating at or above the log end removes no records, and truncating inside a batch removes the whole batch', () => {
   const harness = new LogHarness({ config: CONFIG }).open();
   const log = harness.log();
   for (let i = 0; i < 4; i++) harness.produce(log, harness.batch(3));

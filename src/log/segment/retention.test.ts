@@ -79,7 +79,7 @@ suite('retention rules', () => {
     }
   });
 
-  test('segments above the high watermark and an empty active segment are kept', () => {
+  test('segments that extend beyond the high watermark and an empty active segment are kept', () => {
     const log = logOf([1, 2, 3], { highWatermark: 15 });
     assert.equal(countDeletable(log, config({ retentionMs: 0 }), 10_000), 1);
     const fresh = logOf([1, 2]);
