@@ -72,7 +72,8 @@ export function* joinQuorum(joinOptions: JoinQuorumOptions): Steps<JoinQuorumRes
 }
 
 /**
- * Returns the content for a snapshot of the published metadata, or null if a snapshot cannot be taken now.
+ * Returns the content for a snapshot of the published metadata, or null if nothing has been published yet or
+ * a metadata transaction is open.
  */
 export function snapshotContent(
   published: MetadataPublication | null,

@@ -65,8 +65,8 @@ export class MetadataBatchBuilder {
 }
 
 /**
- * Encodes the records in order, as a single batch if `isAtomic` and otherwise as many as the limits require.
- * Returns null if an atomic operation or a single record does not fit in a batch.
+ * Encodes the records in order, as a single batch if `isAtomic` and otherwise as many batches as the limits
+ * require. Returns null if an atomic operation or a single record does not fit in a batch.
  */
 export function* buildMetadataBatches(
   records: readonly MetadataRecord[],

@@ -17,7 +17,10 @@ export class MetadataFeed {
    */
   #retained: MetadataPublication[] | null = [];
 
-  /** See `MetadataSource.subscribe`. */
+  /**
+   * Adds a subscriber and immediately brings it up to date, either by replaying the retained publications or
+   * with one delta from the empty image.
+   */
   subscribe(publisher: MetadataPublisher): void {
     this.#subscribers.push(publisher);
     if (this.#latest === null) return;

@@ -16,7 +16,10 @@ export interface MetadataFollowerOptions {
   readonly committedEndOffset: () => number;
   /** Publishes committed metadata. */
   readonly commit: (publication: MetadataPublication) => void;
-  /** Called when a leader is known and everything committed before this node joined has been published. */
+  /**
+   * Called, possibly repeatedly, when this node is following a leader and has published everything that it
+   * knows to be committed.
+   */
   readonly onCaughtUp: () => void;
   /** Called after each replay. More records may have been committed in the meantime. */
   readonly onReplayed: () => void;

@@ -31,7 +31,7 @@ export class MetadataObserver implements MetadataSource {
   readonly #follower: MetadataFollower;
   readonly #feed = new MetadataFeed();
   readonly #removeOfflineListener: () => void;
-  /** Number of failures to read or write the metadata log. */
+  /** Number of failures to recover the local state at startup or to replay the metadata log. */
   metadataErrors = 0;
   /** This node's view of the quorum. */
   readonly quorum: QuorumAccess;
@@ -41,7 +41,7 @@ export class MetadataObserver implements MetadataSource {
   #isStopped = false;
   #isClosed = false;
   #isScheduled = false;
-  /** Called once, when the first image is published or startup fails. Null afterward. */
+  /** Called once, when this node has first caught up with the leader or startup fails. Null afterward. */
   #onOpened: ((error: BrokerError | null) => void) | null = null;
 
   private constructor(options: QuorumOptions, log: PartitionLog) {
@@ -74,9 +74,9 @@ export class MetadataObserver implements MetadataSource {
   }
 
   /**
-   * Opens the metadata log and starts following the quorum. `onCreated` receives the observer first. `done`
-   * is then called once, asynchronously, when the first image is published or startup fails. On failure, all
-   * resources have been released.
+   * Opens the metadata log and starts following the quorum. `onCreated` receives the observer as soon as the
+   * log is open. `done` is called once, asynchronously, when this node has caught up with the leader or
+   * startup fails. On failure, all resources have been released.
    */
   static open(
     options: QuorumOptions,
@@ -186,7 +186,7 @@ export class MetadataObserver implements MetadataSource {
     this.#snapshots.onCommit();
   }
 
-  /** Fails startup if it is still in progress. */
+  /** Fails startup if it is still in progress, and otherwise does nothing. */
   #onWriteFailure(reason: string): void {
     const { path } = this.#options.directory;
     this.#reportOpened(
@@ -194,7 +194,7 @@ export class MetadataObserver implements MetadataSource {
     );
   }
 
-  /** Handles a failure to open or replay the log. */
+  /** Handles a failure to recover the local state at startup or to replay the log. */
   #onError(error: unknown): void {
     this.metadataErrors++;
     if (error instanceof DiskError) {

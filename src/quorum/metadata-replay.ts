@@ -60,7 +60,10 @@ export function* replaySnapshot(
   });
 }
 
-/** Merges a loaded snapshot and the records replayed after it into a single delta from the empty image. */
+/**
+ * Merges a loaded snapshot and the records replayed after it into a single delta from the empty image. If
+ * either is null, returns the other unchanged.
+ */
 export function* mergePublications(
   loaded: MetadataPublication | null,
   replayed: MetadataPublication | null,
@@ -149,8 +152,9 @@ function readChunk(log: PartitionLog, offset: number, endOffset: number): Buffer
 }
 
 /**
- * Control batches are handled by the Raft machine and do not change metadata. Only checks that the
- * kraft.version is supported, since this node cannot participate in a quorum with a newer one.
+ * Checks that any kraft.version in a control batch is supported, since this node cannot participate in a
+ * quorum with a newer one. Control batches are otherwise handled by the Raft machine and do not change
+ * metadata.
  */
 function checkControlBatch(log: PartitionLog, buffer: Buffer, position: number): void {
   for (const { key, value, offset } of readOrThrowCorrupt(log, () => readRecords(buffer, position))) {

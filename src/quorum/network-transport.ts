@@ -32,12 +32,12 @@ const CALLS: Readonly<Record<OutboundRequest['apiKey'], Call<object, object>>> =
 };
 
 /**
- * The connection times out at this fraction of the Raft request timeout, so that the Raft machine's retry is
- * not queued behind the stalled request.
+ * Requests time out on the connection at this fraction of the Raft request timeout, so that the Raft
+ * machine's retry is not queued behind the stalled request.
  */
 const CONNECTION_TIMEOUT_FRACTION = 0.9;
 
-/** Errors that require operator action. */
+/** Descriptions of the response errors that require operator action. */
 const REJECTIONS: Readonly<Partial<Record<number, string>>> = {
   [ErrorCode.CLUSTER_AUTHORIZATION_FAILED]:
     "returned CLUSTER_AUTHORIZATION_FAILED: add this node's principal to super.users on that node or, " +

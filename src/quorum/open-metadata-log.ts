@@ -28,7 +28,8 @@ export function openMetadataLog(
   done: (error: BrokerError | null, log: PartitionLog | null) => void,
 ): void {
   const path = `${directory.path}/${METADATA_LOG_DIRECTORY}`;
-  // A vote or commit that waits for the fsync of a data segment would cause an election.
+  // Prioritize this log's I/O: a vote or commit that waited behind the fsync of a data segment could cause an
+  // election.
   environment.disk.prioritize?.(path);
   try {
     environment.disk.makeDirectory(path);

@@ -3,7 +3,7 @@ import type { Logger } from '../base/logger.ts';
 /** Failures are logged only after they persist this long, since a peer may still be starting. */
 const WARN_AFTER_MS = 5_000;
 
-/** How long a peer is considered down after a connection failure. A peer that is needed is retried sooner. */
+/** How long `isDown` reports a peer as down after a connection failure. */
 const DOWN_INTERVAL_MS = 1000;
 
 interface PeerFailure {
@@ -15,7 +15,10 @@ interface PeerFailure {
   isLogged: boolean;
 }
 
-/** Tracks failing quorum members, and logs once when each becomes unreachable and once when it recovers. */
+/**
+ * Tracks failing quorum members. Logs once when a member has been failing for `WARN_AFTER_MS`, and once more
+ * when it recovers.
+ */
 export class PeerMonitor {
   readonly #logger: Logger;
   readonly #monotonicMs: () => number;
@@ -38,7 +41,7 @@ export class PeerMonitor {
       });
   }
 
-  /** The last failure of each peer that has not responded since. */
+  /** The last failure of each peer that has had no successful request since. */
   get failures(): string[] {
     return [...this.#failures.values()].map(({ reason }) => reason);
   }
@@ -48,7 +51,7 @@ export class PeerMonitor {
     return this.#failures.has(address);
   }
 
-  /** Whether a recent attempt to connect to the peer failed. */
+  /** Whether the last request to the peer failed to connect, within the last `DOWN_INTERVAL_MS`. */
   isDown(address: string): boolean {
     return (
       this.#monotonicMs() - (this.#failures.get(address)?.connectFailedMs ?? -Infinity) < DOWN_INTERVAL_MS

@@ -49,7 +49,7 @@ export class QuorumAccess implements QuorumChannel {
     return { role: name, epoch, highWatermark, logEndOffset };
   }
 
-  /** See `RaftMachine.hasLeaderContact`. */
+  /** Whether this node is the leader, or has fetched from the leader within the fetch timeout. */
   get hasLeaderContact(): boolean {
     return this.#raftClient()?.machine.hasLeaderContact(this.#clock.monotonicMs()) === true;
   }

@@ -35,7 +35,10 @@ export class QuorumStateWriter {
     this.#onError = options.onError;
   }
 
-  /** Queues a write, replacing any state that is still waiting to be written. */
+  /**
+   * Queues a write, replacing any state that is still waiting to be written. `ticket` is passed to
+   * `onPersisted` once the state is durable; the ticket of a replaced state is never reported.
+   */
   write(state: ElectionState, ticket: number): void {
     this.#next = { state, ticket };
     this.#writeNext();

@@ -309,8 +309,8 @@ suite('reading', () => {
     assert.equal(countFileReads(log, offset), 0);
     harness.close();
     harness.open();
-    // After a restart, the first read locates the batch and the second checks for trailing zeros. Both
-    // results are cached.
+    // After a restart, the first fetch reads the file to locate the batch, and the second to check for
+    // trailing zeros. Both results are cached.
     const reopened = harness.log();
     assert.deepEqual(
       [countFileReads(reopened, offset), countFileReads(reopened, offset), countFileReads(reopened, offset)],
