@@ -238,7 +238,7 @@ suite('rolling', () => {
     assert.equal(log.segmentCount, 2);
   });
 
-  test('a roll that finds the directory removed takes it offline and fails the append', () => {
+  test('if a roll finds that the log directory was removed, the directory goes offline and the append fails', () => {
     expectErrors('log_dir.failed', 'log.append_failed');
     const harness = new LogHarness({ config: { segmentBytes: 300 } }).open();
     const log = harness.log();
@@ -254,7 +254,7 @@ suite('rolling', () => {
 });
 
 suite('reading', () => {
-  test('a read respects maxBytes and the upper bound, unless minOneBatch requires a larger batch', () => {
+  test('a read never exceeds the upper bound, and exceeds maxBytes only if minOneBatch requires it', () => {
     const harness = new LogHarness({ config: { segmentBytes: 1 << 20, indexIntervalBytes: 500 } }).open();
     const log = harness.log();
     const sizes: number[] = [];
