@@ -110,7 +110,8 @@ export class RaftClient {
     this.#listener = listener;
     const reportWriteFailure = (file: QuorumFile, reason: string): void => {
       listener.onWriteFailure(reason);
-      // Metadata cannot change without the only voter, so it can safely wait for disk space.
+      // If this node is the only voter, the metadata cannot change without it, so it can safely wait for disk
+      // space.
       if (!this.machine.isOnlyVoter) outageMonitor.recordFailure(file, reason);
     };
     this.#raftLog = new RaftLog(log, clock, {
@@ -179,7 +180,10 @@ export class RaftClient {
     return this.machine.append(count, this.#environment.clock.monotonicMs());
   }
 
-  /** See `RaftMachine.upgradeKraftVersion`. On return, the append of the control records has been started. */
+  /**
+   * Upgrades kraft.version (KIP-853), unless `validateOnly` is set. If the upgrade is accepted, the append of
+   * its control records has been started on return.
+   */
   upgradeKraftVersion(level: number, validateOnly: boolean): UpgradeOutcome {
     let outcome: UpgradeOutcome = { errorCode: ErrorCode.NOT_CONTROLLER, errorMessage: null };
     this.dispatch((nowMs) => {
@@ -212,7 +216,8 @@ export class RaftClient {
   onSnapshotsChanged(): void {
     const { machine } = this;
     this.dispatch((nowMs) => {
-      // A snapshot beyond the high watermark was fetched, and the machine decides whether to install it.
+      // Ignore a snapshot beyond the high watermark: it was fetched, and the machine decides whether to
+      // install it.
       const latest = this.#store.ids.findLast(({ endOffset }) => endOffset <= machine.highWatermark);
       if (latest !== undefined && latest.endOffset > machine.latestSnapshotEndOffset) {
         machine.onSnapshotWritten({ id: latest, sizeBytes: this.#store.sizeOf(latest) }, nowMs);
@@ -224,7 +229,8 @@ export class RaftClient {
 
   /**
    * Call before `close`. A leader resigns so that the other voters can elect a successor without waiting for
-   * an election timeout. `done` is called once, when they have acknowledged or after `HAND_OVER_TIMEOUT_MS`.
+   * an election timeout. `done` is called once: when they have acknowledged, after `HAND_OVER_TIMEOUT_MS`, or
+   * immediately if this node is not the leader or there are no other voters.
    */
   handOver(done: () => void): void {
     const { clock } = this.#environment;

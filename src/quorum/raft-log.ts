@@ -8,15 +8,19 @@ import type { LogSummary, SnapshotInfo } from '../raft/log-state.ts';
 
 /** Callbacks from `RaftLog`. They are asynchronous, except for an append that completes inline. */
 export interface RaftLogListener {
-  /** Called when the written end offset advances. */
+  /** Called after each successful append. */
   onWritten(): void;
   /** Called when the flush identified by `ticket` completes. */
   onFlushed(ticket: number): void;
   /**
-   * Called when an append fails. The log now ends at `endOffset`, and all later appends have been discarded.
+   * Called when an append fails, unless a pending truncation would have removed its records anyway. The log
+   * now ends at `endOffset`, and all later appends have been discarded.
    */
   onWriteFailed(endOffset: number, reason: string): void;
-  /** Called when a flush or truncation fails, leaving the on-disk state unknown. */
+  /**
+   * Called when a flush or truncation fails, or a failed append takes the log offline. The on-disk state is
+   * then unknown.
+   */
   onFatalError(error: Error): void;
 }
 
@@ -67,7 +71,8 @@ export class RaftLog {
   }
 
   /**
-   * The end offset of the readable records. Excludes records pending truncation, which were never committed.
+   * The end offset of the readable records. Excludes records pending truncation, which were never committed,
+   * and is 0 while a `restartAt` is pending.
    */
   get writtenEndOffset(): number {
     let endOffset = this.#writtenEndOffset;

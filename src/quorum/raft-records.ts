@@ -88,7 +88,8 @@ export function* scanQuorumRecords(
 }
 
 /**
- * Reads batches starting at `fromOffset`, or returns null if there are none. The last one may be incomplete.
+ * Reads batches starting at `fromOffset`; the last one may be incomplete. Returns null if there are none or
+ * the log rejects the read.
  */
 function readRange(
   log: PartitionLog,

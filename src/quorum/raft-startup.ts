@@ -66,7 +66,10 @@ export function metadataLogConfig(config: BrokerConfig): LogConfig {
   };
 }
 
-/** Wraps the error that took the metadata log offline. */
+/**
+ * Converts the error that took the metadata log offline to `DISK_FAILED`, unless it already is a
+ * `BrokerError`.
+ */
 export function metadataLogFailure({ directory }: QuorumOptions, cause: Error): BrokerError {
   if (cause instanceof BrokerError) return cause;
   const message = `the metadata log in ${directory.path} failed: ${cause.message}`;
@@ -191,10 +194,11 @@ function isImplicitOnlyVoter(options: QuorumOptions, election: ElectionState | n
   if (quorum === undefined) return true;
   if (quorum.voters.length > 0 || !quorum.canBecomeVoter) return false;
   if (quorum.bootstrapServers.length === 0) return true;
-  // An explicitly formatted directory has a bootstrap file. If it has no voters, the node waits to be added.
+  // A directory with a bootstrap file was formatted explicitly. Unless it was formatted with voters, the node
+  // must wait to be added to the quorum.
   const isNew = !environment.disk.exists(`${directory.path}/${BOOTSTRAP_FILE}`);
   if (isNew && config.get('odradek.auto.format')) return true;
-  // This node was already the only voter before the restart.
+  // True if this node was already the only voter before the restart.
   return election?.voterIds.length === 1 && election.voterIds[0] === config.nodeId;
 }
 

@@ -5,7 +5,10 @@ import type { RaftApis, OutboundRequest, ServedApiKey } from '../raft/raft-api.t
 export type RaftSendResult =
   /** The decoded response. The receiver owns all buffers in it. */
   | { readonly body: RaftApis[keyof RaftApis]['response'] }
-  /** No response: a connection failure, a timeout, or UNSUPPORTED_VERSION if the peer lacks `minVersion`. */
+  /**
+   * No response: a connection failure, a timeout, or UNSUPPORTED_VERSION if the peer does not support the
+   * request's `minVersion`.
+   */
   | { readonly body: null; readonly errorCode: ErrorCode };
 
 /** Carries requests between the members of a quorum. */

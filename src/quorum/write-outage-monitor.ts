@@ -5,9 +5,10 @@ import type { QuorumOptions } from './raft-startup.ts';
 export type QuorumFile = 'log' | 'quorum-state';
 
 /**
- * Fails the node if its metadata disk stays full. The node's metadata is frozen during the outage, so it
- * would otherwise keep acting as leader of partitions that have moved. The limit is the broker session
- * timeout, which is also how long the cluster tolerates an unresponsive broker.
+ * Fails the node if its metadata files stay unwritable, typically because the disk is full. The node's
+ * metadata is frozen during the outage, so it would otherwise keep acting as leader of partitions that have
+ * moved. The limit is the broker session timeout, which is also how long the cluster tolerates an
+ * unresponsive broker.
  */
 export class WriteOutageMonitor {
   readonly #options: QuorumOptions;

@@ -74,8 +74,8 @@ export interface SnapshotContent {
 const CLEANUP_INTERVAL_MS = 60_000;
 
 /**
- * A shutdown snapshot must save the next startup at least this many records. Replaying fewer is faster than
- * flushing a snapshot.
+ * A shutdown snapshot must spare the next startup the replay of at least this many records. Replaying fewer
+ * is faster than flushing a snapshot.
  */
 const FINAL_SNAPSHOT_MIN_SAVED_RECORDS = 500;
 /** A shutdown snapshot is abandoned if it takes longer than this. */
@@ -85,8 +85,8 @@ const FINAL_SNAPSHOT_TIMEOUT_MS = 1000;
 type ShouldContinue = (records: number) => boolean;
 
 /**
- * Manages the snapshots of a metadata log. Loads the latest one at startup, writes a new one when enough
- * records have accumulated, and deletes old ones along with the log prefix they cover. Snapshots are written
+ * Manages the snapshots of a metadata log. Loads the latest one at startup, writes a new one after enough
+ * bytes or time, and deletes old ones along with the log prefix they cover. Snapshots are written
  * incrementally from an immutable image, so they do not block other work.
  */
 export class MetadataSnapshots {
@@ -97,6 +97,7 @@ export class MetadataSnapshots {
   readonly #limits: SnapshotLimits;
   readonly #getContent: () => SnapshotContent | null;
   readonly #onChanged: () => void;
+  /** The timestamp of each snapshot's last record, keyed by file name. */
   readonly #timestamps = new Map<string, number>();
   readonly #pendingUnlinks = new Map<TimerHandle, () => void>();
   #bytesSinceSnapshot = 0;
@@ -109,10 +110,10 @@ export class MetadataSnapshots {
   #closed = false;
 
   /**
-   * @param options.content returns the state to snapshot, or null if none is available; it may be no newer
-   * than the latest snapshot
-   * @param options.onChanged called after a snapshot is written, or old snapshots and their log prefix are
-   * deleted
+   * @param options.content returns the state to snapshot, or null if none is available. No snapshot is
+   * written unless that state is newer than the latest snapshot.
+   * @param options.onChanged called after a snapshot is written or abandoned, and after old snapshots and
+   * their log prefix are deleted
    * @throws DiskError if the directory cannot be read
    */
   constructor(options: {
@@ -218,7 +219,8 @@ export class MetadataSnapshots {
   }
 
   /**
-   * False if the log was lost, or if the node stopped after fetching the snapshot but before installing it.
+   * Whether the log extends at least to the end of the snapshot. False if the log was lost, or if the
+   * snapshot has been fetched but not yet installed.
    */
   #logReaches(id: SnapshotId): boolean {
     const { logStartOffset, logEndOffset } = this.#log;
@@ -241,7 +243,9 @@ export class MetadataSnapshots {
     this.#bytesSinceSnapshot += bytes;
   }
 
-  /** Called after each commit. Starts a snapshot if one is due. */
+  /**
+   * Starts a snapshot if one is due. Called after each commit, and when the interval or retry timer fires.
+   */
   onCommit(): void {
     if (this.#closed || this.#bytesSinceSnapshot === 0) return;
     const { maxBytesBetweenSnapshots, maxIntervalMs } = this.#limits;
@@ -416,8 +420,8 @@ export class MetadataSnapshots {
   }
 
   /**
-   * Returns the timestamp of the snapshot's last record, or infinity if it is unreadable, so that it never
-   * expires by age.
+   * Returns the timestamp of the snapshot's last record. Returns infinity if the snapshot header is corrupt,
+   * so that the snapshot never expires by age.
    * @throws DiskError
    */
   #timestampOf(id: SnapshotId): number {

@@ -24,9 +24,10 @@ interface Download {
 }
 
 /**
- * Stores a snapshot fetched from the leader, writing its chunks in order and then freezing it. Only one
- * download is active at a time. A download discarded while freezing is deleted once the freeze completes. The
- * next freeze waits for that, because it may be for the same snapshot and file name.
+ * Stores a snapshot fetched from the leader, writing its chunks in order and then freezing it (flushing the
+ * file and giving it its final name). Only one download is active at a time. A download discarded while
+ * freezing is deleted once the freeze completes. The next freeze waits for that, because it may be for the
+ * same snapshot and file name.
  */
 export class SnapshotDownloader {
   readonly #environment: LogEnvironment;
@@ -153,7 +154,8 @@ export class SnapshotDownloader {
       const voters = preamble.voters === null ? null : new VoterSet(preamble.voters);
       return { snapshot: { id, sizeBytes }, quorumInfo: { kraftVersion: preamble.kraftVersion, voters } };
     } catch (cause) {
-      // Freezing added the snapshot to the store. Remove it, so that it is never loaded or served.
+      // Freezing added the snapshot to the store. Unless a newer snapshot supersedes it, remove it so that it
+      // is not loaded or served.
       if (compareSnapshotIds(this.#store.latest ?? id, id) === 0 && this.#store.has(id))
         this.#store.markForDeletion(id)();
       throw cause;

@@ -47,7 +47,10 @@ export interface SnapshotBatchHeader {
 /** Number of records to read before yielding to the event loop. */
 const RECORDS_PER_STEP = 64;
 const READ_CHUNK_BYTES = 256 * 1024;
-/** A larger batch indicates corruption, since Kafka always splits snapshot batches at 8 MiB. */
+/**
+ * A larger batch indicates corruption. Kafka splits snapshot batches at 8 MiB; the factor of 2 is a safety
+ * margin.
+ */
 const MAX_BATCH_BYTES = 2 * MAX_METADATA_BATCH_BYTES;
 
 /** Encodes a snapshot lazily, holding at most one batch in memory. The caller owns each yielded buffer. */
@@ -187,6 +190,7 @@ class SnapshotBatchReader {
   readonly #compute: Compute;
   readonly #view = new BatchView();
   #buffer = Buffer.allocUnsafe(READ_CHUNK_BYTES);
+  // The start of the next batch. It moves past a batch as soon as `next` has accepted that batch.
   #position = 0;
   #nextOffset = 0;
 
