@@ -68,7 +68,7 @@ test('an append that fails before a truncation does not leave a gap', () => {
   }
 });
 
-test('records pending truncation are not readable', () => {
+test('the written end offset excludes records pending truncation', () => {
   const { harness, log, raftLog, append } = openRaftLog(1, ASYNC_WRITE_LATENCY);
   for (const offset of [0, 1, 2]) append(offset, 1);
   harness.waitUntilIdle(log);

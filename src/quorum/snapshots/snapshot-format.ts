@@ -155,7 +155,7 @@ export function* readSnapshot(
     }
     yield;
   }
-  if (preamble === null || !sawFooter) throw batches.corruptionError('the footer is missing');
+  if (preamble === null || !sawFooter) throw batches.corruptionError('the file ends before the footer');
   return preamble;
 }
 
@@ -253,8 +253,8 @@ class SnapshotBatchReader {
   corruptionError(detail: string): BrokerError {
     return new BrokerError(
       'METADATA_CORRUPT',
-      `${this.#source.path} is corrupt at byte ${this.#position}: ${detail}; restore the file, or remove ` +
-        'it if the cluster no longer needs it',
+      `${this.#source.path} is corrupt (read up to byte ${this.#position}): ${detail}; if the node ` +
+        'cannot start, restore the file from a backup',
     );
   }
 
