@@ -5,7 +5,7 @@ import type { Clock, TimerHandle } from '../../io/clock.ts';
 import type { AssignReplicasToDirsRequest } from '../../protocol/messages/assign-replicas-to-dirs.ts';
 import type { ControllerChannel } from '../../metadata/channel/controller-channel.ts';
 
-/** Same limit as in Kafka. */
+/** Maximum number of assignments in one request, as in Kafka. */
 const MAX_REPLICAS_PER_REQUEST = 2250;
 const RETRY_BACKOFF_MS = 1000;
 
@@ -27,7 +27,8 @@ export interface DirectoryAssignmentsOptions {
 
 /**
  * Reports the log directories of replicas to the controller (KIP-858). Assignments are batched, with one
- * request in flight at a time, and retried until the controller accepts them.
+ * request in flight at a time. A failed request is retried, unless the metadata version does not support
+ * directory assignments.
  */
 export class DirectoryAssignments {
   readonly #options: DirectoryAssignmentsOptions;
@@ -83,8 +84,8 @@ export class DirectoryAssignments {
         if (this.#closed) return;
         const errorCode = response?.errorCode ?? code;
         if (errorCode !== ErrorCode.NONE) return this.#onError(errorCode);
-        // Per-partition errors concern deleted topics. They are ignored because a metadata update will
-        // follow.
+        // A per-partition error means that the topic was deleted or the replica was reassigned. It is
+        // ignored, because a metadata update will remove the replica.
         for (const assignment of assignments)
           if (this.#pending.get(keyOf(assignment)) === assignment) this.#pending.delete(keyOf(assignment));
         return this.flush();

@@ -48,12 +48,12 @@ export class PartitionWorkQueue {
     return !this.hasPendingDeltas && this.#nextIndex >= this.#work.length;
   }
 
-  /** Only enqueues; see `run`. */
+  /** Enqueues the steps that apply a delta. The caller must then call `run`. */
   addDelta(steps: Steps<void>): void {
     this.#deltas.push(steps);
   }
 
-  /** Only enqueues; see `run`. */
+  /** Enqueues disk work. The caller must then call `run`. */
   add(work: Work): void {
     this.#work.push(work);
   }

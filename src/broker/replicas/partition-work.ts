@@ -17,7 +17,10 @@ export interface Assignment {
   readonly partition: Partition;
   /** The latest registration. It replaces any earlier registration that has not been applied yet. */
   registration: PartitionRegistration;
-  /** Whether the topic existed before this broker started. */
+  /**
+   * Whether the log may already exist on disk: the replica predates this broker's startup, or an earlier
+   * assignment left it without a log.
+   */
   readonly existedAtStartup: boolean;
   /** Whether an earlier attempt to create the log ran out of disk space or file descriptors. */
   readonly isRetry?: boolean;

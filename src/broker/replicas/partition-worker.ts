@@ -20,7 +20,10 @@ export interface PartitionWorkerOptions {
   readonly logs: LogManager;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Called when a replica's registration changes. `directoryId` is set if the metadata lacks it. */
+  /**
+   * Called when a replica's registration has been processed. `directoryId` is the directory to report to the
+   * controller, or null if there is nothing to report.
+   */
   readonly onAssigned: (
     partition: Partition,
     registration: PartitionRegistration,
@@ -86,7 +89,7 @@ export class PartitionWorker {
     if (this.#pending.size > 0 && !partition.isLeader) this.#assignOutOfOrder(partition);
   }
 
-  /** See `WorkHandler.prepare`. */
+  /** Creates the directory of a new log in the background. Calls `done` synchronously if none is needed. */
   prepare(work: Assignment, done: () => void): void {
     if (work.partition.stopped || work.partition.log !== null) done();
     else this.#replicaLogs.prepare(logSpecOf(work), done);

@@ -15,9 +15,9 @@ import type { PartitionWorker } from './partition-worker.ts';
 import { placementOrder } from './replica-logs.ts';
 import type { TopicSettings } from './topic-settings.ts';
 
-/** Partitions processed between two yields to the event loop. */
+/** Number of partitions applied in one step. The work queue can yield to the event loop between steps. */
 const PARTITIONS_PER_STEP = 256;
-/** Maximum number of topics, and of config resources, in a delta that is applied synchronously. */
+/** Maximum number of topics, and separately of config resources, in a delta that is applied synchronously. */
 const MAX_SMALL_DELTA_ENTRIES = 64;
 
 export interface ReplicaDeltaOptions {
@@ -184,7 +184,7 @@ export class ReplicaDeltaApplier {
     partition.log?.takeOffline(
       new Error(`remote.storage.enable was set, but tiered storage is not supported; ${remedy}`),
     );
-    // Report the replica so that another one can take over.
+    // Report the replica as failed so that another replica can become the leader.
     if (registration.replicas.length > 1) this.#worker.notifyAssigned(partition, registration);
   }
 }

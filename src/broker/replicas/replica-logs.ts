@@ -19,7 +19,10 @@ export interface ReplicaLogSpec {
   readonly topicId: Uuid;
   readonly partition: number;
   readonly registration: PartitionRegistration;
-  /** Whether the topic existed before this broker started. */
+  /**
+   * Whether the log may already exist on disk: the replica predates this broker's startup, or an earlier
+   * assignment left it without a log.
+   */
   readonly existedAtStartup: boolean;
 }
 
@@ -38,8 +41,9 @@ export function* placementOrder(
 }
 
 /**
- * Returns the broker epoch to report as cleanly shut down, or -1 if the log of an electable LOST replica is
- * missing. The controller cannot detect that and would elect the empty replacement from the ELR.
+ * Returns the previous broker epoch to register with, which tells the controller that the last shutdown was
+ * clean. Returns -1 if a LOST replica that is still in the ISR or ELR has no log. The controller cannot
+ * detect the missing log, and would otherwise elect its empty replacement.
  */
 export function cleanShutdownEpoch(logs: LogManager, { topics }: MetadataImage, localId: number): number {
   for (const { name, partitions } of topics.all())
@@ -120,7 +124,7 @@ export class ReplicaLogs {
   }
 
   /**
-   * Returns the directory to report to the controller, or null if the metadata is already correct. A replica
+   * Returns the directory to report to the controller, or null if there is nothing to report. A replica
    * without a log is reported as LOST if the metadata places it in an online directory.
    */
   directoryToReport(log: PartitionLog | null, registration: PartitionRegistration): Uuid | null {
@@ -151,10 +155,12 @@ export class ReplicaLogs {
   }
 
   /**
-   * Chooses where a new log may be created: in the assigned directory, or in any directory (`{}`). Returns
-   * null if the log may already exist in an offline directory, since an empty replacement could become the
-   * leader and lose acknowledged records. At startup that applies to every offline directory, because the
-   * controller may have missed a move.
+   * Chooses where to create a new log. Returns the assigned directory if it is online, or `{}` if any
+   * directory will do. Returns null if the log may already exist in an offline directory, since an empty
+   * replacement could become the leader and lose acknowledged records.
+   *
+   * With `existedAtStartup`, any offline directory may hold the log, even one that is not assigned to it,
+   * because the controller may not have learned of a move.
    */
   #placementFor(
     registration: PartitionRegistration,

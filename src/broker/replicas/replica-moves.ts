@@ -41,7 +41,9 @@ interface Move {
   readonly partition: Partition;
   readonly log: PartitionLog;
   readonly future: PartitionLog;
+  /** False while the move waits for one of the `MAX_CONCURRENT_MOVES` slots. */
   running: boolean;
+  /** Whether the move has completed, failed or been canceled. */
   cancelled: boolean;
   /** Set while the move is throttled. */
   timer: TimerHandle | null;
@@ -182,7 +184,7 @@ export class ReplicaMoves {
     this.#copyChunk(move, onStep);
   }
 
-  /** Whether the remaining bytes fit in one step. */
+  /** Whether the future log has reached the last segment and at most `FINISH_BYTES` remain to be copied. */
   #isNearlyCaughtUp({ log, future }: Move): boolean {
     const read = log.read(future.logEndOffset, {
       maxBytes: FINISH_BYTES + 1,
@@ -342,8 +344,8 @@ function maybeTruncateFuture({ log, future }: Move, done: StepCallback): boolean
 }
 
 /**
- * Returns the offset at which a future log must start: the base offset of the first batch, or the log end
- * offset if the log is empty. Returns null if the log cannot be read.
+ * Returns the offset at which a future log must start: the lower of the first batch's base offset and the log
+ * start offset, or the log end offset if the log is empty. Returns null if the log cannot be read.
  */
 function firstBatchOffset(log: PartitionLog): number | null {
   if (log.logStartOffset === log.logEndOffset) return log.logEndOffset;

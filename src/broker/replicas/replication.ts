@@ -118,7 +118,10 @@ export class Replication implements MetadataPublisher {
     this.#scheduleIsrCheck();
   }
 
-  /** Rechecks the ISRs when brokers change, so that leaders stop waiting for fenced followers. */
+  /**
+   * Applies config and feature changes. Also rechecks the ISRs when a broker's registration changes, so that
+   * leaders stop waiting for fenced followers.
+   */
   onMetadata(delta: MetadataDelta, image: MetadataImage): void {
     this.quotas.onMetadata(delta, image);
     if (delta.configs !== null) this.#resizeFetchers(image);
@@ -133,7 +136,7 @@ export class Replication implements MetadataPublisher {
       if (partition.log !== null) this.health.onMoved(partition, partition.log.directoryId);
   }
 
-  /** Stops fetching and sending ISR changes. */
+  /** Stops the fetchers, the ISR changes and the periodic checks. */
   close(): void {
     this.health.close();
     this.#alterPartitionSender.close();
