@@ -315,7 +315,7 @@ export class ReplicaMoves {
   }
 
   #cancel(move: Move): void {
-    assert(!move.cancelled, 'move was already cancelled');
+    assert(!move.cancelled, 'move has already ended');
     this.#moves.delete(move);
     this.#drop(move, true);
     this.#runNext();
