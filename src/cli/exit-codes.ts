@@ -1,6 +1,6 @@
-/** The command failed because of an operating error or a bug. Details are written to standard error. */
+/** The command failed because of a runtime error or a bug. Details are written to standard error. */
 export const EXIT_FAILURE = 1;
-/** The command line or configuration is invalid; nothing was started. */
+/** The command line or configuration is invalid. */
 export const EXIT_USAGE = 2;
 /**
  * A process terminated by a signal exits with this value plus the signal number, following the shell

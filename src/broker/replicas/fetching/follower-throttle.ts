@@ -7,8 +7,9 @@ export interface ThrottleableState {
   readonly follower: Follower;
   /** The leader's high watermark in the last response; -1 before the first response. */
   readonly highWatermark: number;
-  /** A partition with a write in flight or a running backoff timer is already excluded by its fetcher. */
+  /** Whether a write is in flight. The throttle skips such a partition, since the fetcher manages it. */
   readonly isWriting: boolean;
+  /** Set while the fetcher has excluded the partition to back off after a failure. */
   readonly timer: object | number | null;
 }
 
@@ -95,7 +96,10 @@ export class FollowerThrottle {
   }
 }
 
-/** Before the first response, falls back to whether the replica was in the ISR when it started following. */
+/**
+ * Whether the replica has caught up with the leader's high watermark. Before the first response, uses the
+ * replica's ISR membership at the time it started following.
+ */
 function isInSync({ follower, highWatermark }: ThrottleableState): boolean {
   return highWatermark < 0 ? follower.beganInSync : follower.position.fetchOffset >= highWatermark;
 }

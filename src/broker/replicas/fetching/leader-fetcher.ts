@@ -367,6 +367,7 @@ export class LeaderFetcher {
     // Ignore data for a partition that has been removed, is still writing or is backing off; it is fetched
     // again later if needed.
     if (fetchState === undefined || fetchState.isWriting || fetchState.timer !== null) return;
+    // The data was fetched for another offset, so request it again from the current position.
     if (!this.#session.isPositionSent(fetchState.follower)) return this.#session.include(fetchState.follower);
     const { errorCode, divergingEpoch } = data;
     if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE)

@@ -160,7 +160,7 @@ class FetcherPair {
     this.#interim.remove(follower);
   }
 
-  /** Before each subsequent fetch, hands the followers that have no write in flight over to `successor`. */
+  /** Before each subsequent fetch, passes the followers that have no write in flight to `onHandover`. */
   retire(onHandover: (followers: readonly Follower[]) => void): void {
     this.#onHandover = onHandover;
   }

@@ -29,7 +29,7 @@ interface CorruptionState {
   readonly task: RepairTask;
   /** Offset at which corruption was first detected. */
   readonly offset: number;
-  /** Whether the corruption marker has been persisted for the next startup. */
+  /** Whether the attempt to write the corruption marker has finished, successfully or not. */
   isPersisted: boolean;
   /** Whether the replica has been logged as unrepairable. */
   isUnrepairable: boolean;
@@ -81,7 +81,7 @@ export class CorruptReplicas {
     const current = image().topics.byId(topicId)?.partition(index);
     if (current !== undefined && nextCorruptionStep(corrupt.task, brokerId, current) === 'report')
       partition.withhold(offset);
-    // Persist the marker before reporting the replica as lost, so that a restarted broker knows why it was
+    // Persist the marker before reporting the replica as LOST, so that a restarted broker knows why it was
     // reported.
     log.corruption.writeMarker(offset, (error) => {
       if (error !== null)
@@ -170,8 +170,8 @@ export class CorruptReplicas {
   }
 
   /**
-   * Performs the replica's next repair step (see `nextCorruptionStep`), once its corruption marker has been
-   * persisted.
+   * Performs the replica's next repair step (see `nextCorruptionStep`). Does nothing until the marker write
+   * has finished, or if the replica is stopped or offline.
    */
   #advance(partition: Partition, registration: PartitionRegistration): void {
     const corrupt = this.#corrupt.get(partition);
@@ -202,8 +202,8 @@ export class CorruptReplicas {
   }
 
   /**
-   * Keeps serving the intact records of a replica that cannot be repaired, because no other replica has all
-   * records or the metadata version cannot report it as LOST.
+   * Keeps serving the intact records of a replica that cannot be repaired, because no other replica is in
+   * sync or the metadata version does not support reporting it as LOST.
    */
   #serveWithoutRepair(
     partition: Partition,
@@ -217,8 +217,8 @@ export class CorruptReplicas {
       partition.log.corruption.acceptLogEnd();
       partition.retryRoleChange();
     }
-    // Apache Kafka's controller elects a leader based on the previous directory assignment, so the assignment
-    // must be sent twice.
+    // Without a leader, report the directory even if it is already assigned. Apache Kafka's controller bases
+    // an election on the previous assignment, so it elects the replica only on the second report.
     if (registration.leader === NO_LEADER || !isDirectoryAssigned)
       this.#assign(partition, partition.log?.directoryId);
     if (corrupt.isUnrepairable) return;

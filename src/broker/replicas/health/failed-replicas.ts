@@ -105,8 +105,9 @@ export class FailedReplicas {
   }
 
   /**
-   * Handles a change in a replica's metadata. Returns false if the replica has not failed and the caller
-   * should report its directory.
+   * Handles a change in a replica's metadata. Returns true if this class reports the replica's directory.
+   * Returns false, leaving that to the caller, if the replica is healthy, has no log or is in a failed
+   * directory.
    */
   onAssignment(partition: Partition, registration: PartitionRegistration): boolean {
     const { log } = partition;

@@ -8,8 +8,9 @@ import { FailedReplicas, type FailedReplicasOptions } from './failed-replicas.ts
 type ReplicaHealthOptions = CorruptReplicasOptions & Omit<FailedReplicasOptions, 'isCorrupt'>;
 
 /**
- * Decides which directory is reported for each replica: LOST while the replica is offline,
- * corrupt or unable to write (in that order of precedence), otherwise the directory that holds it.
+ * Chooses the directory ID that is reported to the controller for each replica (KIP-858). An offline, corrupt
+ * or unwritable replica is reported as LOST, which takes it out of service, unless the partition cannot do
+ * without it. `CorruptReplicas` and `FailedReplicas` implement these rules.
  */
 export class ReplicaHealth {
   readonly corrupt: CorruptReplicas;
@@ -24,24 +25,31 @@ export class ReplicaHealth {
 
   /**
    * Handles a change in a replica's metadata.
-   * @param directoryId the replica's directory, or null if the metadata already has it
+   * @param directoryId the directory to report if neither tracker handles the replica, or null to report
+   * nothing
    */
   onAssignment(partition: Partition, registration: PartitionRegistration, directoryId: Uuid | null): void {
+    // Each tracker returns true if it reports the directory itself. An offline log is handled as failed even
+    // if it is also corrupt.
     if (partition.log?.offline !== true && this.corrupt.onAssignment(partition, registration)) return;
     if (this.#failed.onAssignment(partition, registration)) return;
     if (directoryId !== null) this.#assign(partition, directoryId);
   }
 
   /**
-   * Called when a replica has moved to another directory. An out-of-service replica reports the move only
-   * when it returns.
+   * Called when a replica has moved to another directory. A corrupt or failed replica reports its new
+   * directory once it is back in service.
    */
   onMoved(partition: Partition, directoryId: Uuid): void {
     if (!this.corrupt.has(partition) && !this.#failed.has(partition)) this.#assign(partition, directoryId);
   }
 
-  /** Called when a log of `partition` fails. The failure of a future log affects only its move. */
+  /**
+   * Called when a log of `partition` fails. Ignores the failure of a future log, which only aborts the
+   * directory move.
+   */
   onLogFailed(partition: Partition | null, { path, error }: LogFailure): void {
+    // A future log has a different path than the current log.
     if (partition !== null && (partition.log?.path ?? path) === path)
       this.#failed.onFailure(partition, error);
   }
