@@ -11,11 +11,12 @@ const OVERRIDABLE: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Makes a single-valued option fail when it is given twice with different values, in a command and its
- * subcommands. Commander would silently keep the last one.
+ * Makes a single-valued option fail when it is given twice with different values, where Commander would
+ * silently keep the last one. Applies to the command and its subcommands, except for `OVERRIDABLE` options.
  */
 export function rejectRepeatedOptions(command: Command): void {
   for (const option of command.options) {
+    // In Commander, `required` means that the option takes a value.
     if (!option.required || option.variadic || OVERRIDABLE.has(option.long ?? '')) continue;
     // Options with a custom parser accumulate values, unless the parser comes from `choices()`.
     if (option.parseArg !== undefined && option.argChoices === undefined) continue;

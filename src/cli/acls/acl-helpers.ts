@@ -10,7 +10,10 @@ import { nearestName } from '../../config/validation/nearest-name.ts';
 import { type ConnectionFlags, UsageError } from '../command-options.ts';
 import { type Cell, formatTable } from '../output/table.ts';
 
-/** ACL resource types by CLI name. Plural forms are also accepted. */
+/**
+ * Protocol codes of the ACL resource types by kind, the name used on the command line. Plural forms are also
+ * accepted.
+ */
 const RESOURCE_TYPES: Readonly<Record<string, number>> = {
   topic: 2,
   group: 3,

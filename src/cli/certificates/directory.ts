@@ -73,8 +73,9 @@ export class CertificateDirectory {
   }
 
   /**
-   * Issues any missing certificates. Also renews development certificates that expire soon, do not cover all
-   * of `hosts`, or were signed by a previous development CA. Certificates from other CAs are left untouched.
+   * Issues any missing certificates, first creating a new CA if the current one is missing, malformed or
+   * about to expire. Also renews development certificates that expire soon, do not cover all of `hosts`, or
+   * were signed by a previous development CA. Certificates from other CAs are left untouched.
    * @throws BrokerError if a file cannot be read or written
    */
   ensureValid(names: readonly string[], requirements: CertificateRequirements): void {

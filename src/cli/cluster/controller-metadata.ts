@@ -9,9 +9,9 @@ import type { Session } from '../session.ts';
 
 /**
  * Builds a metadata image by replaying the active controller's committed log, because controllers have no API
- * for listing brokers or partitions. The image has no provenance.
- * @throws ClientError if the log cannot be fetched
- * @throws BrokerError if this version cannot replay it
+ * for listing brokers or partitions. The image does not record its offset or epoch.
+ * @throws ClientError if the log cannot be fetched or has a corrupt batch
+ * @throws BrokerError if this version cannot replay the log
  */
 export async function readControllerMetadata({ admin, ports }: Session): Promise<MetadataImage> {
   const loader = new MetadataLoader();

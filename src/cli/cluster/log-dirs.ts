@@ -62,6 +62,7 @@ async function printLogDirs(flags: LogDirsFlags): Promise<void> {
   });
 }
 
+/** Flattens the comma-separated values of a repeatable option. Returns null if the option is not set. */
 function splitCommaList(values: readonly string[] | undefined): string[] | null {
   return values?.flatMap((text) => text.split(',')).map((item) => item.trim()) ?? null;
 }

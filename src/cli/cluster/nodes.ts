@@ -8,8 +8,8 @@ import {
 import type { ControllerEndpointMap } from './controllers.ts';
 
 /**
- * Nodes fetch from the quorum leader every 500 ms. A node that has not fetched for this long is considered
- * down.
+ * Running nodes fetch from the quorum leader at least every 500 ms. A node that has not fetched for this long
+ * is considered down.
  */
 const FETCH_SILENCE_TIMEOUT_MS = 5_000;
 

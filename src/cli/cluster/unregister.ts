@@ -103,7 +103,8 @@ async function findAtRiskViaController(session: Session, ids: readonly number[])
 }
 
 /**
- * Brokers register only at startup, so a running broker would not register again.
+ * Rejects a running broker. Brokers register only at startup, so it would stay out of the cluster until it
+ * restarts.
  * @throws PreconditionError if the broker is running
  */
 async function checkBrokerStopped(
