@@ -49,7 +49,8 @@ export async function completeValue(context: ValueContext): Promise<readonly Can
   if (placeholder.startsWith('topic')) return await topicCandidates(context);
   if (placeholder.startsWith('group')) return await groupCandidates(context);
   if (command.parent?.name() === 'cluster' && option === null) return await nodeCandidates(context);
-  // Only positional names of existing resources remain. `create` takes a new name, which cannot be completed.
+  // The remaining cases complete a positional `name` argument with existing resources. `create` takes a new
+  // name, which cannot be completed.
   if (option !== null || placeholder !== 'name' || command.name() === 'create') return [];
   switch (command.parent?.name()) {
     case 'topics':

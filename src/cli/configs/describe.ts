@@ -71,7 +71,10 @@ function selectConfigs({ configs }: ResourceConfigs, flags: DescribeConfigsFlags
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** @param hasExplicitNames if true, prints a note for each resource that has no overrides */
+/**
+ * Prints the configs, and a note if none of the resources has overrides.
+ * @param hasExplicitNames if true, prints a note for each resource without overrides instead
+ */
 function printWithNotes(
   session: Session,
   resources: readonly ResourceConfigs[],

@@ -86,6 +86,7 @@ export async function removeAllQuotas(
  */
 export function isQuotaArgument(arg: string): boolean {
   const name = arg.split('=', 1)[0] ?? '';
+  // Quota names contain an underscore; entity types do not.
   return !ENTITY_TYPES.includes(name) && (name.includes('_') || nearestName(name, QUOTA_NAMES) !== null);
 }
 
@@ -115,6 +116,7 @@ function formatEntity(entity: QuotaEntity): string {
     .join(', ');
 }
 
+/** Returns the quota's new value, or null to remove the quota. */
 function parseQuotaValue(entity: QuotaEntity, { name, operation, value }: ConfigChange): number | null {
   const known = Object.keys('ip' in entity ? ipQuotaConfigs : clientQuotaConfigs);
   if (!known.includes(name)) {

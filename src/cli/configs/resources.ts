@@ -64,8 +64,9 @@ export function parseConfigResources(type: number, names: readonly string[]): Co
 }
 
 /**
- * Lists every resource of a type. For brokers, the cluster-wide default comes first.
+ * Lists the resources of a type, except internal topics. For brokers, the cluster-wide default comes first.
  * @throws ClientError
+ * @throws UsageError if the broker cannot list resources of this type
  */
 export async function listAllResources(session: Session, type: number): Promise<ConfigResource[]> {
   const { admin } = session;
@@ -87,7 +88,7 @@ export async function listAllResources(session: Session, type: number): Promise<
   }
 }
 
-/** @throws ClientError if a resource refers to a broker that is not in the cluster */
+/** @throws ClientError if a resource refers to a broker that is not among the cluster's live brokers */
 export async function checkBrokersExist(
   session: Session,
   resources: readonly ConfigResource[],

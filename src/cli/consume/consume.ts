@@ -91,7 +91,8 @@ async function consumeWithoutGroup(
 
 /**
  * Returns the requested partitions of each topic, or all of them if `partitions` is null.
- * @throws ClientError, UsageError
+ * @throws ClientError if a topic cannot be described
+ * @throws UsageError if a partition does not exist
  */
 async function resolvePartitions(
   session: Session,

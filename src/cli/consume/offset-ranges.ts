@@ -17,7 +17,7 @@ export interface StartPositionFlags {
 export type StartPosition =
   | { readonly kind: 'earliest' | 'latest' }
   | { readonly kind: 'offset'; readonly offset: number }
-  /** `count` records before the end of the partition. */
+  /** `count` offsets before the end of the partition. */
   | { readonly kind: 'newest'; readonly count: number }
   /** An absolute time, in milliseconds since the Unix epoch. */
   | { readonly kind: 'time'; readonly timeMs: number }
