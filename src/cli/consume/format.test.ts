@@ -18,7 +18,7 @@ const consumedRecord = (key: Buffer | null, value: Buffer | null): ConsumedRecor
   },
 });
 
-test('supports all kcat format specifiers and escape sequences', () => {
+test('expands format specifiers and escape sequences', () => {
   const format = compileFormat('%t/%p/%o %T %k(%K)=%s(%S) %h 100%%\\t\\x41\\\\\\n');
   assert.equal(
     format(consumedRecord(Buffer.from('k'), Buffer.from('value'))).toString(),
