@@ -23,7 +23,7 @@ const FIELDS = ['name', 'password', 'iterations', 'salt', 'saltedpassword'];
 /**
  * Builds the metadata record for a credential in `kafka-storage.sh` syntax, such as
  * `SCRAM-SHA-256=[name=alice,password=secret]`. Defaults to a random salt and 4096 iterations.
- * @throws UsageError; the message never contains the password
+ * @throws UsageError with a message that does not contain the password
  */
 export async function parseScramCredential(secrets: Secrets, text: string): Promise<MetadataRecord> {
   const [, name = '', fieldList] = /^([^=]*)=\[(.*)\]$/s.exec(text.trim()) ?? [];

@@ -58,7 +58,10 @@ interface KnownOffsets {
   readonly fileOffsets: ReadonlyMap<string, number> | null;
 }
 
-/** Computes the new offset for each partition, clamped to the partition's valid range. */
+/**
+ * Computes the new offset for each partition, clamped to the partition's valid range except with
+ * `--to-current`.
+ */
 async function planReset(
   session: GroupSession,
   partitions: readonly TopicPartition[],

@@ -26,7 +26,7 @@ export type ResetTarget =
 const TARGET_OPTIONS =
   '--to-earliest, --to-latest, --to-current, --to-offset, --shift-by, --to-datetime, --by-duration or --from-file';
 
-/** @throws UsageError unless exactly one target option is set */
+/** @throws UsageError unless exactly one target option is set and its value is valid */
 export function parseResetTarget(flags: ResetFlags): ResetTarget {
   const targets: ResetTarget[] = [];
   if (flags.toEarliest === true) targets.push({ kind: 'earliest' });
@@ -58,7 +58,8 @@ export function parseTimestampMs(option: string, text: string): number {
   if (/^\d+$/.test(text)) return parseInteger(option, text, 0, Number.MAX_SAFE_INTEGER);
   // `Date.parse` would read a time without a zone as local time.
   const zoned = /T.*(Z|[+-]\d\d(:?\d\d)?)$/i.test(text) || !text.includes('T') ? text : `${text}Z`;
-  // Normalize the zone offsets +02 and +0200 to +02:00.
+  // Normalize the zone offsets +02 and +0200 to +02:00. Without a `T`, the match is the `-DD` of a date and
+  // must stay as it is.
   const value = Date.parse(
     zoned.replace(/([+-]\d\d)(\d\d)?$/, (all, hours: string, minutes?: string) =>
       text.includes('T') ? `${hours}:${minutes ?? '00'}` : all,

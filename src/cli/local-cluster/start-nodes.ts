@@ -200,8 +200,8 @@ function settingsFile(directory: string, nodeId: number): string {
 }
 
 /**
- * Writes each node's properties file, which also allows starting the node separately, and the certificates
- * for `--secure`. The files may contain passwords, so only the owner can read them.
+ * Writes the certificates for `--secure` and a properties file for each node. A node can also be started
+ * separately from its properties file. Only the owner can read the files, because they may contain passwords.
  */
 async function writeFiles({ clock }: Ports, { directory, nodes, secureMode }: ClusterPlan): Promise<void> {
   secureMode?.ensureCertificates(

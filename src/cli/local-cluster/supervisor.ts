@@ -64,7 +64,7 @@ export class NodeSupervisor {
     this.#system = system;
   }
 
-  /** Must be called only once. */
+  /** Spawns the nodes and installs the signal handler. Must be called only once. */
   start(nodes: readonly NodeSpec[]): void {
     this.#system.onTerminationSignal((signal) => this.#handleSignal(signal));
     for (const node of nodes) {
