@@ -12,7 +12,7 @@ test('requires exactly one reset target', () => {
   assert.throws(() => parseResetTarget({ toOffset: 'x' }), UsageError);
 });
 
-test('a timestamp without a time zone is interpreted as UTC', () => {
+test('parses timestamps with and without a time zone, defaulting to UTC', () => {
   const noon = Date.UTC(2026, 0, 31, 12);
   for (const text of [
     '2026-01-31T12:00:00',
