@@ -29,6 +29,6 @@ function parseFeatureLevel(text: string): [string, number] {
   if (/^\d{1,5}$/.test(level)) return [name, Number(level)];
   const releaseLevel = name === METADATA_VERSION_FEATURE ? levelOfRelease(level) : null;
   if (releaseLevel !== null) return [name, releaseLevel];
-  const releases = name === METADATA_VERSION_FEATURE ? `or one of ${supportedReleases().join(', ')}` : '';
+  const releases = name === METADATA_VERSION_FEATURE ? ` or one of ${supportedReleases().join(', ')}` : '';
   throw new UsageError(`invalid feature "${text}": the level must be an integer${releases}`);
 }

@@ -4,7 +4,7 @@ import { UsageError } from '../command-options.ts';
 import { compileFormat, formatJsonLine, type ConsumedRecord } from './format.ts';
 
 const consumedRecord = (key: Buffer | null, value: Buffer | null): ConsumedRecord => ({
-  topic: 'spool',
+  topic: 'orders',
   partition: 2,
   record: {
     offset: 7,
@@ -22,11 +22,11 @@ test('expands format specifiers and escape sequences', () => {
   const format = compileFormat('%t/%p/%o %T %k(%K)=%s(%S) %h 100%%\\t\\x41\\\\\\n');
   assert.equal(
     format(consumedRecord(Buffer.from('k'), Buffer.from('value'))).toString(),
-    'spool/2/7 1000 k(1)=value(5) a=1,b=NULL 100%\tA\\\n',
+    'orders/2/7 1000 k(1)=value(5) a=1,b=NULL 100%\tA\\\n',
   );
   assert.equal(
     format(consumedRecord(null, Buffer.alloc(0))).toString(),
-    'spool/2/7 1000 (-1)=(0) a=1,b=NULL 100%\tA\\\n',
+    'orders/2/7 1000 (-1)=(0) a=1,b=NULL 100%\tA\\\n',
   );
 });
 
@@ -44,7 +44,7 @@ test('JSON output encodes binary data as base64', () => {
     formatJsonLine(consumedRecord(Buffer.from('k'), Buffer.from([0xff]))).toString(),
   ) as object;
   assert.deepEqual(line, {
-    topic: 'spool',
+    topic: 'orders',
     partition: 2,
     offset: 7,
     timestampMs: 1000,
