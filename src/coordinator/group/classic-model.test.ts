@@ -327,7 +327,8 @@ class Model {
   }
 
   /**
-   * Checks that a generation's membership never changes. The static member is the same under any member id.
+   * Checks that a generation's membership never changes. The static member counts as one member whatever its
+   * current member ID.
    */
   #checkMembership(generationId: number, members: readonly string[]): void {
     const membership = members

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { ClassicScript } from './testing/classic-script.ts';
 
 const TRANSCRIPT_DIR = join(import.meta.dirname, '../../../testdata/groups');
-/** Overwrites the transcripts with the actual output, so that the diff can be reviewed. */
+/** If set, the transcripts are overwritten with the actual output, so that the diff can be reviewed. */
 const REWRITE = process.env['ODRADEK_REWRITE'] === '1';
 
 /**

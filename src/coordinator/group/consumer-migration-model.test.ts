@@ -14,6 +14,7 @@ import { type AppendMode, GroupHarness, TEST_CONFIG } from './testing/group-harn
 
 const GROUP = 'g';
 const PARTITIONS = [0, 1, 2, 3, 4, 5];
+/** Size of the int16 version that precedes an encoded subscription or assignment. */
 const VERSION_BYTES = 2;
 
 type Action =

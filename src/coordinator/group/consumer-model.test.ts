@@ -37,7 +37,10 @@ class Consumer {
   memberId: string;
   memberEpoch = 0;
   owned: readonly string[] = [];
-  /** The latest assignment received. Other partitions are revoked on the next heartbeat. */
+  /**
+   * The latest assignment received. Owned partitions that are not in it are revoked before the next
+   * heartbeat.
+   */
   #target: readonly string[] = [];
   /** Null means a regex that matches all topics. */
   topics: readonly string[] | null = ['t'];
@@ -225,6 +228,9 @@ function toTopicPartitions(partitions: readonly string[]): { topicId: string; pa
 class Model {
   readonly harness: GroupHarness;
   readonly consumers: readonly Consumer[];
+  /**
+   * For each partition, the last acknowledged offset and the later attempts, any of which may have succeeded.
+   */
   readonly #committed = new Map<string, { acknowledged: number; attempted: Set<number> }>();
   readonly #epochs = new Map<string, number>();
   #nextOffset = 1;

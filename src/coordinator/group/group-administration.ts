@@ -49,7 +49,10 @@ function* list(groups: Iterable<[string, Group]>, matches: (group: Group) => boo
   return listed;
 }
 
-/** Describes a classic group. An unknown group, or a group of another type, is reported as Dead. */
+/**
+ * Describes a classic group. An unknown group, or a group of another type, is reported as Dead, and from
+ * version 6 also with GROUP_ID_NOT_FOUND.
+ */
 export function describeGroup(state: GroupState, groupId: string, apiVersion: number): DescribedGroup {
   const group = state.context.committed(state.groups).get(groupId);
   if (!(group instanceof ClassicGroup)) {
@@ -58,7 +61,7 @@ export function describeGroup(state: GroupState, groupId: string, apiVersion: nu
       group === undefined ? `Group ${groupId} not found.` : `Group ${groupId} is not a classic group.`;
     return {
       errorCode: reportsNotFound ? ErrorCode.GROUP_ID_NOT_FOUND : ErrorCode.NONE,
-      // `errorMessage` was added in the same version.
+      // `errorMessage` also exists only from version 6.
       ...(reportsNotFound ? { errorMessage: message } : {}),
       groupId,
       groupState: 'Dead',

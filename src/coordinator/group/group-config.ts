@@ -1,6 +1,6 @@
 /** Group coordinator settings. */
 export interface GroupConfig {
-  /** `offset.metadata.max.bytes`; Kafka counts UTF-16 units. */
+  /** `offset.metadata.max.bytes`. Despite its name, the limit is in UTF-16 code units, as in Kafka. */
   readonly offsetMetadataMaxLength: number;
   /** `offsets.retention.minutes`. */
   readonly offsetsRetentionMs: number;
@@ -28,7 +28,10 @@ export interface ConsumerGroupConfig {
   readonly maxSize: number;
   /** `group.consumer.assignors`, by name; the first is the default. */
   readonly assignors: readonly string[];
-  /** `group.consumer.migration.policy`. */
+  /**
+   * Whether `group.consumer.migration.policy` allows converting a classic group to a consumer group, and
+   * back.
+   */
   readonly upgradeEnabled: boolean;
   readonly downgradeEnabled: boolean;
   /** `group.consumer.regex.refresh.interval.ms`. */
@@ -46,7 +49,7 @@ export interface ConsumerGroupConfig {
  */
 export const NEW_MEMBER_JOIN_TIMEOUT_MS = 5 * 60_000;
 
-/** Limits that keep clients from exhausting the broker's memory. Kafka leaves this to the operator. */
+/** Limits that keep clients from exhausting the broker's memory or CPU. Kafka leaves this to the operator. */
 export const GROUP_LIMITS = {
   /** Groups per `__consumer_offsets` partition. */
   groupsPerShard: 200_000,

@@ -49,8 +49,8 @@ export interface SnapshotWriter {
   /** The writer owns `bytes` until `done` is called. After an error, only `abort` may be called. */
   append(bytes: Buffer, done: DiskCallback): void;
   /**
-   * Flushes and renames the file and adds it to the store, or deletes it on failure. No append may be in
-   * flight.
+   * Flushes and renames the file and adds it to the store. The file is deleted if it cannot be flushed or
+   * renamed. No append may be in flight.
    */
   freeze(done: DiskCallback): void;
   /** Closes and deletes the file. No operation may be in flight. */
@@ -204,8 +204,8 @@ class PartFileWriter implements SnapshotWriter {
 }
 
 /**
- * Runs a disk operation and returns its error instead of throwing. Leftover files are removed at the next
- * startup.
+ * Runs a disk operation and returns its error instead of throwing. A `.part` file that a failure leaves
+ * behind is removed at the next startup.
  */
 function tryDiskOperation(operation: () => void): DiskError | null {
   try {
