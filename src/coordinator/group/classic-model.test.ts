@@ -510,7 +510,7 @@ test('a group whose first write failed is dropped and can be recreated', () => {
   model.settle();
 });
 
-test('under random churn, write failures and restarts, partitions have one owner, generations increase, acknowledged commits survive and the group stabilizes', () => {
+test('under random churn, write failures and restarts, partitions have one owner, generations never decrease, acknowledged commits survive and the group stabilizes', () => {
   fc.assert(
     fc.property(fc.integer(), fc.array(action, { maxLength: 120 }), (seed, actions) => {
       const model = new Model(seed);

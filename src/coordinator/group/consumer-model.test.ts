@@ -458,7 +458,7 @@ function checkModels(assignmentStepSize: number): void {
   );
 }
 
-test('under random churn, topic changes, write failures and restarts, partitions have one owner, epochs increase, acknowledged commits survive and the group stabilizes', () => {
+test('under random churn, topic changes, write failures and restarts, partitions have one owner, epochs never decrease, acknowledged commits survive and the group stabilizes', () => {
   checkModels(2_000);
 });
 
