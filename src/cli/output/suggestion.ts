@@ -12,7 +12,8 @@ export function withSuggestion(error: ClientError, name: string, known: Iterable
 }
 
 /**
- * Appends the closest existing topic name to an unknown-topic error. Other errors are returned unchanged.
+ * Appends a "did you mean" suggestion to an unknown-topic error if an existing topic has a similar name.
+ * Other errors are returned unchanged.
  * @throws ClientError if the topics cannot be listed
  */
 export async function withTopicSuggestion(

@@ -2,10 +2,13 @@ import { printable } from '../../base/printable.ts';
 
 const MAX_CELL_LENGTH = 300;
 
-/** Strings are left-aligned, numbers are right-aligned, and null is shown as a dash. */
+/** Null and the empty string are shown as a dash. */
 export type Cell = string | number | null;
 
-/** Formats a table with a header row. Columns are sized to fit and separated by two spaces. */
+/**
+ * Formats a table with a header row. Columns are sized to fit and separated by two spaces. A column is
+ * left-aligned if it contains any string, and right-aligned otherwise.
+ */
 export function formatTable(header: readonly string[], rows: readonly (readonly Cell[])[]): string[] {
   const formattedRows = rows.map((row) => row.map(formatCell));
   const widths = header.map((title, i) =>

@@ -44,7 +44,7 @@ export class DeliveryTracker {
   }
 
   /**
-   * Records the result of a send.
+   * Counts the result of a send. Only the first `MAX_REPORTED_FAILURES` failures are printed.
    * @param lineNumber null if the entire input is one record
    */
   onDelivery(error: ClientError | null, lineNumber: number | null): void {
@@ -88,7 +88,10 @@ export class DeliveryTracker {
     session.note(`odradek: interrupted; ${writtenText}${failed}${pending}`);
   }
 
-  /** Builds the error for invalid input, including how many records were written before it. */
+  /**
+   * Builds the error for invalid input, including how many records were written before it. Unless the input
+   * failed validation up front, also prints the encoding warning and the JSON summary, where they apply.
+   */
   toUsageError(inputError: InputError): UsageError {
     if (inputError.beforeWriting) return new UsageError(`${inputError.message}; nothing was written`);
     this.#warnInvalidUtf8();
@@ -101,7 +104,10 @@ export class DeliveryTracker {
     );
   }
 
-  /** Builds the error for a failed transaction, including how many records were committed before it. */
+  /**
+   * Builds the error for a failed transaction, including how many records were committed before it. Also
+   * prints the encoding warning and the JSON summary, where they apply.
+   */
   toTransactionError(error: Error): BrokerError {
     this.#warnInvalidUtf8();
     if (this.#session.json) this.#printJsonSummary({});
@@ -133,7 +139,10 @@ export class DeliveryTracker {
       : `line ${this.#firstInvalidUtf8Line} of the input and ${pluralize(others, 'other line')} were`;
   }
 
-  /** Adds the input location to an error that the broker returned for a record. */
+  /**
+   * Adds the input location to an error that the broker returned for a record. Other errors, such as
+   * timeouts, are returned unchanged.
+   */
   withLocation(error: ClientError, lineNumber: number | null): Error {
     if (error.code !== 'BROKER_ANSWER') return error;
     const location = lineNumber === null ? 'the input' : `line ${lineNumber} of the input`;

@@ -9,7 +9,7 @@ import { minBatchBytes, type RecordTemplate } from './record-template.ts';
 /** Invalid input. The message includes the location and the reason. */
 export class InputError extends Error {
   override readonly name = 'InputError';
-  /** Whether the error was detected before any record was produced. */
+  /** Whether `validate` detected the error, before any record was produced. */
   readonly beforeWriting: boolean;
 
   constructor(message: string, beforeWriting: boolean) {
@@ -81,7 +81,8 @@ export class Input {
           );
         if (maxBatchBytes !== null && minBatchBytes(record) > maxBatchBytes)
           throw new InvalidLineError(recordTooLargeMessage(maxBatchBytes));
-        // A file with CR line endings is read as a single line, so the flag is cleared by any second line.
+        // A file with CR line endings is read as one line that contains CRs. A second line rules that out, so
+        // it clears the flag.
         hasCrLineEndings = lineCount++ === 0 && (record.value?.includes('\r') ?? false);
       }
     });
@@ -133,7 +134,7 @@ export class Input {
   }
 }
 
-/** Describes an oversized record, as a predicate that follows its location in the input. */
+/** Describes an oversized record. The caller prefixes the location, such as `line 3 of the input`. */
 export function recordTooLargeMessage(maxBatchBytes: number | null): string {
   const limit = maxBatchBytes === null ? '' : ` (${maxBatchBytes} bytes)`;
   return `exceeds the topic's max.message.bytes${limit}`;

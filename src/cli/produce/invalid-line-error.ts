@@ -1,6 +1,6 @@
 /**
- * An input line that cannot be produced. The message is a predicate that follows the line's location, such as
- * `has no value field`.
+ * An input line that cannot be produced. The message omits its subject, as in `has no value field`, because
+ * `Input` prefixes it with the line's location.
  */
 export class InvalidLineError extends Error {
   override readonly name = 'InvalidLineError';

@@ -38,8 +38,8 @@ const MAX_DISPLAY_LENGTH = 100;
 const FORMAT_HINT = 'expected one object per line, such as {"key":"k","value":"v"}';
 
 /**
- * Parses one JSON line. `template` supplies the default key and partition, and headers that precede the
- * line's own.
+ * Parses one JSON line. `template` supplies the key and partition if the line's are absent or null, and
+ * headers that precede the line's own.
  * @throws InvalidLineError
  */
 export function parseJsonRecord(line: Buffer, template: RecordTemplate): ProducerRecord {
@@ -108,7 +108,10 @@ function checkFieldNames(fields: Fields, known: readonly string[], context: stri
   }
 }
 
-/** Reads the string field `name` or its base64 variant. Returns undefined if both are absent. */
+/**
+ * Reads the string field `name` or its base64 variant. Returns null for a JSON null, and undefined if both
+ * fields are absent.
+ */
 function readBytesField(fields: Fields, name: string, description: string): Buffer | null | undefined {
   const text = fields[name];
   const base64 = fields[`${name}Base64`];

@@ -21,7 +21,7 @@ export class LineSplitter {
   /**
    * Yields the lines completed by this chunk. A line that is entirely within the chunk is a view, not a copy.
    * The caller must exhaust the generator before pushing the next chunk.
-   * @throws InvalidLineError if a line exceeds `MAX_LINE_BYTES`
+   * @throws InvalidLineError if more than `MAX_LINE_BYTES` are buffered without a line terminator
    */
   *push(chunk: Buffer): Generator<Buffer, void, void> {
     let start = 0;

@@ -26,7 +26,7 @@ export interface InputRecord {
   readonly record: ProducerRecord;
   /** Starts at 1. Null if the entire input is one record. */
   readonly lineNumber: number | null;
-  /** False if the line was expected to be UTF-8 but is not. */
+  /** False if a text line is not valid UTF-8, except with `--raw`. An invalid JSON line throws instead. */
   readonly hasValidEncoding: boolean;
 }
 
@@ -101,6 +101,7 @@ export class RecordReader {
 }
 
 function isBlank(line: Buffer): boolean {
-  // The length check avoids converting every large record to a string.
+  // The length check avoids converting every large record to a string. A longer blank line is rejected as
+  // invalid JSON.
   return line.length < 100 && line.toString('latin1').trim() === '';
 }

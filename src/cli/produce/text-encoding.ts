@@ -8,7 +8,10 @@ const BYTE_ORDER_MARKS: readonly (readonly [string, Buffer])[] = [
   ['utf-16be', Buffer.from([0xfe, 0xff])],
 ];
 
-/** Number of leading bytes inspected to detect UTF-16 without a BOM. Only the first chunk is sampled. */
+/**
+ * Maximum number of leading bytes inspected to detect UTF-16 without a BOM. Detection does not wait for
+ * further chunks to fill the sample.
+ */
 const SAMPLE_BYTES = 1024;
 const MIN_SAMPLE_BYTES = 4;
 

@@ -4,8 +4,8 @@ import type { Clock, TimerHandle } from '../../io/clock.ts';
 
 /**
  * Groups input records into consecutive transactions. A transaction begins with its first record and is
- * committed after a fixed duration, even if the input is idle, or at the end of the input. The first error
- * aborts the open transaction and prevents new ones.
+ * committed after a fixed duration, even if the input is idle, or at the end of the input. After the first
+ * error, no new transaction begins and `end` aborts the open one.
  */
 export class TransactionBatcher {
   readonly #producer: Producer;
@@ -35,7 +35,9 @@ export class TransactionBatcher {
     return this.#failureController.signal;
   }
 
-  /** Whether records may be produced. The value is valid only until the caller next yields. */
+  /**
+   * Whether records may be produced. The commit timer may reset this, so check it again after every `await`.
+   */
   get isOpen(): boolean {
     return this.#isOpen;
   }
@@ -68,7 +70,8 @@ export class TransactionBatcher {
   }
 
   /**
-   * Commits or aborts the open transaction.
+   * Ends the open transaction, if any. It is committed if `shouldCommit` is set and no error has occurred,
+   * and aborted otherwise.
    * @returns the first error that occurred, or null
    */
   async end(shouldCommit: boolean): Promise<Error | null> {

@@ -30,9 +30,12 @@ export interface ConnectionSettings {
 }
 
 /**
- * Resolves the bootstrap addresses from the command line, the environment or the current profile, in that
- * order. The current profile's credentials are used only with its own addresses, so they are never sent to
- * another cluster.
+ * Resolves the bootstrap addresses from the first source that has any: `--bootstrap-server` or
+ * `--bootstrap-controller`, `--profile` or `--command-config`, the environment, the current profile, and
+ * finally the default address.
+ *
+ * The current profile is ignored if `--profile` or `--command-config` is set. Its credentials are used only
+ * with its own addresses, so they are never sent to another cluster.
  * @throws UsageError if the options or properties are invalid
  * @throws BrokerError if a file cannot be read
  */
