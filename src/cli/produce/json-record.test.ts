@@ -118,7 +118,7 @@ test('rejects invalid records with a descriptive error', () => {
     );
 });
 
-test('parses a long string with many escapes in linear time', () => {
+test('parses a string with a million escaped characters', () => {
   const value = '\\"'.repeat(500_000);
   const line = `{"value":${JSON.stringify(value)},"key":"k"}`;
   assert.equal(read(line).value?.length, 1_000_000);

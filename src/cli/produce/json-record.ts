@@ -167,7 +167,7 @@ function parseHeaders(headers: unknown): { key: string; value: Buffer | null }[]
       throw new InvalidLineError(`has a header that is ${describeJsonType(header)}; ${expected}`);
     checkFieldNames(header, HEADER_FIELDS, ' in a header');
     const { key } = header;
-    if (typeof key !== 'string') throw new InvalidLineError(`has a header without a key; ${expected}`);
+    if (typeof key !== 'string') throw new InvalidLineError(`has a header without a string key; ${expected}`);
     // Called only to validate the key, which stays a string.
     encodeUtf8(key, 'a header key', '');
     return { key, value: readBytesField(header, 'value', 'a header value') ?? null };
