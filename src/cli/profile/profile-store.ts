@@ -89,7 +89,7 @@ export class ProfileStore {
    * @throws UsageError, BrokerError
    */
   delete(name: string): void {
-    // Throws if the profile does not exist.
+    // Throws if the profile does not exist or cannot be parsed.
     this.read(name);
     this.#wrapWriteError(() => deleteUserFile(this.path(name)));
     if (this.current() === name) this.use(null);

@@ -52,8 +52,8 @@ export async function checkConfig(
 }
 
 /**
- * These are only warnings because a config file is often checked on a different machine than it is deployed
- * to.
+ * Returns a warning for each listener whose host is not an address of this machine or cannot be resolved.
+ * These are not errors, because a config file is often checked on one machine and deployed to another.
  */
 async function addressWarnings({ listeners }: BrokerConfig): Promise<string[]> {
   const lines = await Promise.all(

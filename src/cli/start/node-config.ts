@@ -15,8 +15,8 @@ import { providerSources } from '../../io/process/provider-sources.ts';
 /**
  * Reads a node's settings. Flags override the environment, which overrides the config file or the development
  * profile.
- * @param configPath the value of `--config`. If absent, the container image looks for a file at the mount
- * path used by Kafka's image.
+ * @param configPath the value of `--config`. If it is absent and this is the container image, a file mounted
+ * at the path that Kafka's image uses is read instead.
  * @throws BrokerError `CONFIG_INVALID`, `CONFIG_UNREADABLE`
  */
 export function readNodeSettings(configPath: string | undefined, flags: ConfigFlags): Settings {
@@ -38,7 +38,8 @@ export async function resolveConfig(settings: Settings): Promise<BrokerConfig> {
 }
 
 /**
- * Like `resolveConfig`, but omits the single-node defaults for a cluster member.
+ * Like `resolveConfig`, but if the node is part of a multi-node cluster, drops the development profile's
+ * single-node defaults, such as a replication factor of 1 for internal topics.
  * @throws BrokerError `CONFIG_INVALID`
  */
 export async function resolveStartupConfig(settings: Settings): Promise<BrokerConfig> {

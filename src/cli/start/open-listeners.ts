@@ -23,7 +23,10 @@ export async function openListenerWarnings(config: BrokerConfig): Promise<string
   return lines.flat();
 }
 
-/** Resolves host names, because a machine's own name often maps to a loopback address. */
+/**
+ * Whether other machines may be able to connect to a listener on `host`. Host names are resolved first,
+ * because a machine's own name often maps to a loopback address.
+ */
 async function isRemotelyReachable(host: string): Promise<boolean> {
   if (isLoopback(host)) return false;
   if (isAddress(host)) return true;

@@ -11,8 +11,8 @@ import { formatError } from '../output/format-error.ts';
 import type { SecureMode } from './secure-mode.ts';
 
 /**
- * Signals within this window are duplicates: `timeout` and similar tools signal both the process and its
- * process group.
+ * A signal that arrives this soon after the first one is ignored as a duplicate, because `timeout` and
+ * similar tools signal both the process and its process group.
  */
 export const DUPLICATE_SIGNAL_WINDOW_MS = 300;
 
@@ -29,7 +29,10 @@ export interface RunningBroker {
   readonly adminAddress: { readonly host: string; readonly port: number } | null;
   /** Resolves when a storage failure prevents the broker from continuing. */
   readonly storageLost: Promise<Error>;
-  /** See `Broker.prepareShutdown`. */
+  /**
+   * Moves partition leadership away and drains connections. When a whole cluster stops, this is called on
+   * every node before any is closed, while a controller is still available.
+   */
   leave(): Promise<void>;
   /** Completes in-flight requests, flushes the logs and writes the clean shutdown marker. */
   close(): Promise<void>;
@@ -39,7 +42,7 @@ export interface RunningBroker {
 export interface ServeSystem {
   readonly out: (line: string) => void;
   readonly err: (line: string) => void;
-  /** The signal is null if the parent process requested the shutdown. */
+  /** Registers the shutdown handler. Its `signal` is null if the parent process requested the shutdown. */
   readonly onTerminationSignal: (handler: (signal: TerminationSignal | null) => void) => void;
   readonly onUncaught: (handler: (error: unknown) => void) => void;
   readonly exit: (code: number) => void;
@@ -77,7 +80,7 @@ export async function serve(service: Service, system: ServeSystem): Promise<void
   const startupAbort = new AbortController();
 
   system.onTerminationSignal((signal) => {
-    // Ignore a repeated request from the parent, and a duplicate of the first signal.
+    // Once stopping, ignore a shutdown request from the parent and a duplicate of the first signal.
     if (stopping && (signal === null || system.uptimeMs() < firstSignalMs + DUPLICATE_SIGNAL_WINDOW_MS))
       return;
     if (stopping && signal !== null) {

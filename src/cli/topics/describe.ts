@@ -35,7 +35,8 @@ export function describeTopics(names: readonly string[], flags: DescribeTopicsFl
     const topicNames = await selectTopics(session, names, flags);
     const metadata = await session.admin.describeTopics(topicNames.length === 0 ? null : topicNames);
     const isFiltered = hasReplicaFilter(flags);
-    // Replica health filters always include internal topics, whose availability matters just as much.
+    // With a replica health filter, include internal topics even without `--internal`, because their
+    // availability matters just as much.
     const topics =
       topicNames.length === 0 ? visibleTopics(metadata, isFiltered || (flags.internal ?? false)) : metadata;
     const existing = topics.filter(({ errorCode }) => errorCode === ErrorCode.NONE);

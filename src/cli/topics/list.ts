@@ -29,6 +29,7 @@ export async function listTopics(patterns: readonly string[], flags: ListTopicsF
   });
 }
 
+/** Summarizes a topic for output. The replication factor is the largest replica count of any partition. */
 export function topicSummary({ name, topicId, isInternal, partitions }: TopicInfo) {
   const replicationFactor = Math.max(0, ...partitions.map(({ replicas }) => replicas.length));
   return { name, topicId, internal: isInternal, partitions: partitions.length, replicationFactor };

@@ -29,7 +29,7 @@ export async function printTopicOffsets(args: readonly string[], flags: TopicOff
       partition,
       earliest: offsetOrNull(earliest[i]),
       latest: offsetOrNull(latest[i]),
-      // `at` is null if no record is at or after the timestamp.
+      // The `at` column is null if no record is at or after the timestamp.
       ...(offsetsForTime === null ? {} : { at: offsetOrNull(offsetsForTime[i]) }),
     }));
     for (const { error } of latest) if (error !== null) session.fail(error);
