@@ -111,7 +111,7 @@ test('the first signal closes the broker and exits with code 0', async () => {
   assert.match(harness.lines.at(-1) ?? '', /^INFO .* event=node\.stopped$/);
 });
 
-test('a second signal exits immediately with 128 plus the signal number', async () => {
+test('a second signal exits immediately with 128 plus the signal number, unless it is a duplicate', async () => {
   for (const [signal, code] of [
     ['SIGINT', 130],
     ['SIGTERM', 143],
