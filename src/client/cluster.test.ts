@@ -51,6 +51,8 @@ test('skips an unresponsive address and retries it if no other address responds'
   assert.equal(skipped.error, null);
   assert.ok(skipped.elapsedMs < 1_100, `${skipped.elapsedMs} ms`);
 
+  // The unresponsive host restarts after 5 seconds. The request fails with CONNECTION_CLOSED, which shows
+  // that it was waiting on that address again.
   clock.schedule(clock.monotonicMs() + 5_000, () => network.setHost(1, null));
   clock.schedule(clock.monotonicMs() + 5_000, () => network.setHost(1, broker.host));
   const retried = await refresh(['hangs:1', 'gone:2']);

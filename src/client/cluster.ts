@@ -34,8 +34,7 @@ export interface ClientOptions {
   readonly retryBackoffMs?: number;
   readonly maxResponseBytes?: number;
   /**
-   * Always connect to the first bootstrap address and ignore advertised listeners. For single-broker
-   * clusters.
+   * Connect to the first bootstrap address in place of every advertised listener. For single-broker clusters.
    */
   readonly ignoreAdvertisedListeners?: boolean;
   /**
@@ -45,7 +44,7 @@ export interface ClientOptions {
   readonly bootstrapsFromControllers?: boolean;
   /** Applies to all connections. Defaults to plaintext without SASL. */
   readonly security?: PeerSecurity;
-  /** Assert that no request can modify the cluster. */
+  /** If set, sending a request that could modify the cluster fails an assertion. */
   readonly dryRun?: boolean;
 }
 
@@ -60,7 +59,10 @@ interface Address {
 /** The DescribeCluster endpoint type for controllers. */
 const CONTROLLER_ENDPOINTS = 2;
 const DEFAULT_REQUEST_TIMEOUT_MS = 30_000;
-/** How long to wait for an address to become ready before trying the next one. */
+/**
+ * How long to wait for a connection to become ready before trying the next address. `AddressSearch` doubles
+ * it in each round.
+ */
 const INITIAL_READY_TIMEOUT_MS = 1_000;
 const DEFAULT_RETRY_BACKOFF_MS = 100;
 const DEFAULT_MAX_RESPONSE_BYTES = 256 * 1024 * 1024;
@@ -189,8 +191,8 @@ export class Cluster {
   }
 
   /**
-   * Tries each address in turn until one succeeds, because a controller that has just started cannot describe
-   * the cluster yet.
+   * Fetches the list of controllers with DescribeCluster. Tries each address in turn until one succeeds,
+   * because a controller that has just started cannot describe the cluster yet.
    */
   #refreshControllers(candidates: Address[], done: (error: ClientError | null) => void): void {
     // Version 0 has no endpoint type and always returns brokers.
@@ -307,7 +309,8 @@ class AddressSearch {
   }
 
   /**
-   * The timeout for the address last returned by `next`. The only remaining address gets no separate timeout.
+   * How long the address last returned by `next` may take to become ready. If there is no other address to
+   * try, only the request's deadline applies.
    */
   get readyTimeout(): Pick<SendOptions, 'readyWithinMs'> {
     return this.isExhausted ? {} : { readyWithinMs: this.#readyTimeoutMs };

@@ -270,7 +270,10 @@ async function fetchAssignments(
     .sort(compareTopicPartitions);
 }
 
-/** @returns false if a signal interrupted the wait */
+/**
+ * Polls until none of the partitions is being reassigned.
+ * @returns false if a signal interrupted the wait
+ */
 async function waitForReassignments(
   session: Session,
   inProgress: readonly TopicPartition[],

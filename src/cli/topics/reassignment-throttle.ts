@@ -28,7 +28,11 @@ export async function startThrottle(
   return journal;
 }
 
-/** Reverts the throttle configs recorded in the journal, provided that no reassignment is in progress. */
+/**
+ * Reverts the throttle configs recorded in the journal, provided that no reassignment is in progress. Prints
+ * a note if the throttle has to stay, or if the journal is empty but the idle cluster is throttled.
+ * @param openJournal the journal returned by `startThrottle`; by default it is read from its file
+ */
 export async function revertThrottleIfIdle(session: Session, openJournal?: ThrottleJournal): Promise<void> {
   const { admin } = session;
   const journal = openJournal ?? (await ThrottleJournal.open(session));
@@ -45,6 +49,7 @@ export async function revertThrottleIfIdle(session: Session, openJournal?: Throt
         'completes to remove it.',
     );
   } else {
+    // The configs of unreachable brokers stay in the journal, so that a later command reverts them.
     journal.save(await revertThrottle(admin, journal.configs));
     session.note('No reassignments in progress; removed the throttle.');
   }

@@ -6,7 +6,10 @@ import type { ThrottleConfig } from '../../client/admin/replication-throttles.ts
 import { deleteUserFile, readUserFile, userDirectory, writeUserFile } from '../../io/process/user-files.ts';
 import type { Session } from '../session.ts';
 
-/** If the file cannot be read or written, the journal is kept in memory for the current command only. */
+/**
+ * The journal of one cluster. If its file cannot be read or written, a note is printed and the journal is
+ * kept in memory for the current command only.
+ */
 export class ThrottleJournal {
   readonly #session: Session;
   readonly #path: string;

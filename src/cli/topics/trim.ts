@@ -48,8 +48,8 @@ export async function trimTopics(args: readonly string[], flags: TrimFlags): Pro
 }
 
 /**
- * Gives an upper bound, because compaction leaves gaps in the offsets and transaction markers also occupy
- * offsets.
+ * Describes the records to delete. The count is an upper bound, because compaction leaves gaps in the offsets
+ * and transaction markers also occupy offsets.
  */
 function describeDeletion(trims: readonly PlannedTrim[]): string {
   const offsetCount = trims.reduce((sum, { first, offset }) => sum + offset - first, 0);
