@@ -70,6 +70,6 @@ function withVersionPrefix(message: Buffer): Buffer {
 function decode<S extends MessageSpec>(schema: S, bytes: Buffer) {
   const version = bytes.length < VERSION_BYTES ? -1 : bytes.readInt16BE(0);
   if (version < 0)
-    throw new ProtocolError('version', `${schema.name} of ${bytes.length} bytes has no version`);
+    throw new ProtocolError('version', `${schema.name} of ${bytes.length} bytes has no valid version`);
   return codecOf(schema, Math.min(version, HIGHEST_VERSION)).decode(bytes, VERSION_BYTES);
 }
