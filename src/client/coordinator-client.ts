@@ -38,7 +38,8 @@ export class CoordinatorClient {
   readonly timeoutMs: number;
   readonly #kind: keyof typeof KEY_TYPES;
   /**
-   * Cached coordinator IDs. Only transactional IDs are cached, because producers send requests frequently.
+   * Coordinator broker IDs by transactional ID, cached because producers send requests frequently. Group
+   * coordinators are not cached.
    */
   readonly #coordinatorIds = new Map<string, number>();
 
@@ -59,8 +60,10 @@ export class CoordinatorClient {
   }
 
   /**
-   * Sends a request to the coordinator, retrying while the coordinator is moving or loading.
-   * @throws ClientError on a non-retriable error or a timeout.
+   * Sends a request to the coordinator. Retries on connection failures, on retriable coordinator errors and
+   * on `retriableErrors`. A response with any other error code is returned to the caller.
+   * @throws ClientError if the retries time out, or if the coordinator lookup or the send fails with a
+   * non-retriable error.
    */
   send<Request, Response>(id: string, request: CoordinatorRequest<Request, Response>): Promise<Response> {
     const { call, buildRequest, errorCodeOf, maxVersion, retriableErrors = [], waitMs = 0 } = request;
@@ -128,7 +131,10 @@ export class CoordinatorClient {
     );
   }
 
-  /** Refreshes metadata after a connection failure, since the broker may have restarted at a new address. */
+  /**
+   * Fails with `error`. If the connection could not be established, refreshes the metadata first, since the
+   * broker may have restarted at a new address.
+   */
   #failAfterRefresh(error: ClientError, done: Done<never>): void {
     if (error.reason !== 'CONNECT_FAILED') done(error);
     else this.cluster.refresh([], false, () => done(error));
@@ -168,8 +174,9 @@ function coordinatorOf(subject: string, response: FindCoordinatorResponse): numb
 }
 
 /**
- * Picks the most significant error code of a per-partition response. Coordinator errors take precedence,
- * because they can be mixed with errors for partitions that were rejected before reaching the coordinator.
+ * Picks the most significant error code of a per-partition response. Retriable coordinator errors take
+ * precedence, because they can be mixed with errors for partitions that were rejected before reaching the
+ * coordinator.
  */
 export function primaryErrorCode(
   topics: readonly { readonly partitions: readonly { readonly errorCode: ErrorCode }[] }[],

@@ -28,7 +28,10 @@ export class FinalizedFeatures {
     return this.#levels.get(name) ?? 0;
   }
 
-  /** Whether every contacted broker supports this version of the API. */
+  /**
+   * Whether this API version is within the maximum of every contacted broker that lists the API. False if no
+   * broker has listed it.
+   */
   isSupportedByAll(apiKey: number, version: number): boolean {
     return (this.#maxVersions.get(apiKey) ?? -1) >= version;
   }

@@ -6,7 +6,7 @@ import type { Cluster } from './cluster.ts';
 
 /** Special ListOffsets timestamps (KIP-79, KIP-734). */
 export const OffsetSpec = {
-  /** The offset of the next record to be appended. */
+  /** The high watermark or, with `READ_COMMITTED`, the last stable offset. */
   LATEST: -1,
   /** The log start offset. */
   EARLIEST: -2,
@@ -36,7 +36,10 @@ export interface OffsetLookupResult {
   readonly partition: number;
   /** -1 if no record matches or the lookup failed. */
   readonly offset: number;
-  /** The record's timestamp, or -1 if the query was not by timestamp. */
+  /**
+   * The timestamp of the matching record. -1 for `EARLIEST` and `LATEST`, if no record matches, or if the
+   * lookup failed.
+   */
   readonly timestampMs: number;
   readonly leaderEpoch: number;
   readonly error: ClientError | null;

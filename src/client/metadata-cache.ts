@@ -9,7 +9,7 @@ export interface BrokerAddress {
   readonly rack: string | null;
 }
 
-/** A partition as of the latest Metadata response. */
+/** A partition as of the latest Metadata response, disregarding responses with a stale leader epoch. */
 export interface PartitionInfo {
   readonly partition: number;
   readonly errorCode: ErrorCode;
@@ -40,7 +40,10 @@ type ClusterNodes = Pick<MetadataResponse, 'clusterId' | 'controllerId'> & {
 export class MetadataCache {
   /** Null until the first response. */
   clusterId: string | null = null;
-  /** The broker that accepts controller requests, or -1 if unknown. */
+  /**
+   * The broker that accepts controller requests or, when bootstrapped from controllers, the active
+   * controller. -1 if unknown.
+   */
   controllerId = -1;
   readonly brokers = new Map<number, BrokerAddress>();
   readonly #topics = new Map<string, TopicInfo>();
@@ -82,7 +85,10 @@ export class MetadataCache {
       this.brokers.set(nodeId, { nodeId, host, port, rack });
   }
 
-  /** Returns the cached topic, which may carry an error code, or undefined if it was never requested. */
+  /**
+   * Returns the cached topic, which may carry an error code, or undefined if it was never fetched or has been
+   * evicted.
+   */
   topic(name: string): TopicInfo | undefined {
     return this.#topics.get(name);
   }
@@ -114,8 +120,8 @@ export class MetadataCache {
   }
 
   /**
-   * Returns the leader's broker ID, or -1 if the partition is unknown, leaderless or led by an unknown
-   * broker.
+   * Returns the leader's broker ID, or -1 if the topic has an error or the partition is unknown, leaderless
+   * or led by an unknown broker.
    */
   leader(topic: string, partition: number): number {
     const info = this.#topics.get(topic);

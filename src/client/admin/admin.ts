@@ -80,7 +80,11 @@ export interface ClusterInfo {
   readonly brokers: readonly BrokerAddress[];
 }
 
-/** Admin client for topics and offsets. Methods retry on retriable errors until `timeoutMs` elapses. */
+/**
+ * Admin client for topics and offsets, and the transport for the other admin calls. A request that fails with
+ * a retriable error is retried until `timeoutMs` elapses. Per-topic errors of the create, delete and describe
+ * calls are returned without a retry.
+ */
 export class Admin {
   readonly #cluster: Cluster;
   readonly #timeoutMs: number;
@@ -167,7 +171,7 @@ export class Admin {
     });
   }
 
-  /** Advances the log start offsets of partitions; see `deleteRecords`. */
+  /** Advances the log start offsets of partitions. Returns the results in input order. */
   deleteRecords(deletions: readonly RecordDeletion[]): Promise<DeleteRecordsResult[]> {
     return deleteRecords(this.#cluster, this.#timeoutMs, deletions);
   }
@@ -193,8 +197,9 @@ export class Admin {
 
   /**
    * Sends a request to the active controller, retrying while there is none.
-   * @param errorOf extracts the error from a response, or returns null on success.
-   * @throws ClientError including the one returned by `errorOf`.
+   * @param errorOf extracts the error from a response, or returns null to accept the response. A retriable
+   * error causes another attempt.
+   * @throws ClientError if the request fails or `errorOf` returns an error, once no retry is possible.
    */
   requestController<Request, Response>(
     call: Call<Request, Response>,
@@ -281,7 +286,7 @@ export class Admin {
    * Looks up offsets and returns them in query order.
    * @param options with `allowLeaderless`, a partition that still has no leader after `leaderWaitMs` (default
    * 0) is returned with its error instead of being retried.
-   * @throws ClientError on the first non-retriable error.
+   * @throws ClientError if any lookup fails with a non-retriable error or still fails at the timeout.
    */
   async listOffsets(
     queries: readonly OffsetQuery[],
@@ -322,7 +327,7 @@ export class Admin {
   }
 
   async #refresh(names: readonly string[] | null): Promise<void> {
-    // A response does not mention deleted topics, so they would otherwise stay in the cache.
+    // A response for all topics does not mention deleted ones, so clear the cache first.
     if (names === null)
       for (const { name } of this.#cluster.metadata.topics()) this.#cluster.metadata.evict(name);
     await this.#withRetries((done: Done<true>) =>

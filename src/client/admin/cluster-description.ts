@@ -11,7 +11,9 @@ import type { BrokerAddress } from '../metadata-cache.ts';
 const DESCRIBE_LOG_DIRS = defineCall(DescribeLogDirsRequest, DescribeLogDirsResponse);
 
 export interface BrokerDescription extends BrokerAddress {
-  /** A fenced broker is starting, shutting down or offline, and cannot lead partitions. */
+  /**
+   * A fenced broker is starting, has shut down or has stopped sending heartbeats. It cannot lead partitions.
+   */
   readonly isFenced: boolean;
 }
 

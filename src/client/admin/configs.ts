@@ -20,8 +20,8 @@ const LIST_CONFIG_RESOURCES = defineCall(ListConfigResourcesRequest, ListConfigR
 export const ResourceType = { TOPIC: 2, BROKER: 4, BROKER_LOGGER: 8, CLIENT_METRICS: 16, GROUP: 32 } as const;
 
 /**
- * A topic, a broker (the empty name means all brokers), a broker's loggers, a client metrics subscription or
- * a group.
+ * A topic, a broker (the empty name means the cluster-wide default), a broker's loggers, a client metrics
+ * subscription or a group.
  */
 export interface ConfigResource {
   readonly type: number;

@@ -78,6 +78,7 @@ function deleteOnce(
   }
 }
 
+/** Prefers the topic's own error, such as UNKNOWN_TOPIC_OR_PARTITION, to LEADER_NOT_AVAILABLE. */
 function noLeaderError(cluster: Cluster, { topic, partition }: RecordDeletion): ClientError {
   const errorCode = cluster.metadata.topic(topic)?.errorCode ?? ErrorCode.NONE;
   return responseError(

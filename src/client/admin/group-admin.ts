@@ -101,7 +101,7 @@ export class GroupAdmin {
   }
 
   /**
-   * Returns the address of the group's coordinator.
+   * Returns the address of the group's coordinator, or null if that broker is missing from the metadata.
    * @throws ClientError if no coordinator is found within `waitMs`.
    */
   async coordinator(groupId: string, waitMs?: number): Promise<BrokerAddress | null> {
@@ -115,6 +115,7 @@ export class GroupAdmin {
    */
   async committedOffsets(groupId: string): Promise<CommittedOffset[]> {
     const buildRequest = (version: number) =>
+      // Version 8 replaced the single group with a list of groups (KIP-709).
       version >= 8 ? { groups: [{ groupId, topics: null }] } : { groupId, topics: null, groups: [] };
     const response = await this.#coordinators.send(groupId, {
       call: OFFSET_FETCH,
@@ -172,7 +173,8 @@ export class GroupAdmin {
   }
 
   /**
-   * Deletes the committed offsets of partitions that no member subscribes to.
+   * Deletes the committed offsets of the partitions. The coordinator rejects a partition if the group is
+   * subscribed to its topic.
    * @throws ClientError if the entire request fails.
    */
   async deleteOffsets(groupId: string, partitions: readonly TopicPartition[]): Promise<OffsetResult[]> {
