@@ -96,7 +96,11 @@ async function fetchSnapshot(
   }
 }
 
-/** Requests are tied to a leader epoch and a snapshot, so a retry would fail with the same error. */
+/**
+ * An error extractor for `requestController` that accepts every response, leaving the error codes to
+ * `requirePartition`. Requests are tied to a leader epoch and a snapshot, so a retry would fail with the same
+ * error.
+ */
 function noRetry(): null {
   return null;
 }

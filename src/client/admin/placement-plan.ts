@@ -1,6 +1,6 @@
 /**
  * Plans replica placement with minimal data movement. A replica stays on its broker unless that broker is
- * excluded or has more than its share.
+ * excluded or has more than its share, or the replication factor is lowered.
  */
 import type { TopicPartition } from '../consumer-protocol.ts';
 
@@ -105,6 +105,7 @@ class PlacementPlan {
       .map(({ before: { topic, partition }, replicas }) => ({ topic, partition, replicas }));
   }
 
+  /** Moves one replica to a less loaded broker. Returns false if no allowed move improves the balance. */
   #moveOneReplica(byLoad: readonly (readonly [number, ReadonlySet<Draft>])[]): boolean {
     for (const [from, sourcePartitions] of byLoad)
       for (const [to, targetPartitions] of byLoad.toReversed()) {

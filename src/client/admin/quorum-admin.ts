@@ -173,8 +173,9 @@ interface ErrorResponse {
 }
 
 /**
- * Returns an error extractor for a non-idempotent change. An earlier attempt may have succeeded, so
- * `alreadyApplied` is treated as success on retries.
+ * Returns an error extractor for a non-idempotent change. An attempt that got an error response, such as a
+ * timeout, may still have taken effect, so `alreadyApplied` is treated as success in every response but the
+ * first.
  */
 function changeErrorExtractor(
   operation: string,

@@ -19,7 +19,10 @@ const ALTER_REASSIGNMENTS = defineCall(
 const LIST_REASSIGNMENTS = defineCall(ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse);
 
 const TIMEOUT_MS = 30_000;
-/** The controller applies each request atomically, which limits its size. */
+/**
+ * Larger reassignments are split, because the controller commits each request as one atomic batch of limited
+ * size.
+ */
 const MAX_REQUEST_PARTITIONS = 1_000;
 
 export interface PartitionReassignment extends TopicPartition {

@@ -27,7 +27,7 @@ const PARTITIONS_PER_PAGE = 2000;
 
 /** Replicas outside the ISR that may be elected leader (KIP-966). */
 export interface EligibleReplicas {
-  /** Replicas that have all acknowledged records. */
+  /** Replicas that have left the ISR but are known to have every committed record. */
   readonly elr: readonly number[];
   /** The last known leader of a leaderless partition. */
   readonly lastKnownElr: readonly number[];
@@ -57,7 +57,7 @@ export async function describeEligibleReplicas(
           elr: eligibleLeaderReplicas ?? [],
           lastKnownElr: lastKnownElr ?? [],
         });
-    // Paging would never end if the cursor did not advance, so that is checked below.
+    // Reject a cursor that does not advance, because paging would never end.
     cursor = response.nextCursor;
     if (
       cursor !== null &&
@@ -80,7 +80,7 @@ function describePage(
 
 /**
  * Returns the number of replicas being added to each partition, keyed by `topic:partition`. The map is empty
- * if the cluster cannot list reassignments.
+ * if the broker lacks the API or responds with an error.
  * @throws ClientError
  */
 export async function countAddingReplicas(admin: Admin): Promise<ReadonlyMap<string, number>> {

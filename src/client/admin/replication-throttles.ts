@@ -66,7 +66,10 @@ export interface ThrottleConfig {
   readonly name: string;
   /** The value set on the resource before the reassignment, or null if there was none. */
   readonly original: string | null;
-  /** Every value set since then, newest first. A lagging broker may still report an older one. */
+  /**
+   * Every value that `planThrottle` has chosen for this config, newest first. A lagging broker may still
+   * report an older one.
+   */
   readonly values: readonly string[];
 }
 

@@ -32,7 +32,8 @@ export async function updateFeatures(
     featureUpdates: [...levels].map(([feature, maxVersionLevel]) => ({
       feature,
       maxVersionLevel,
-      // Version 0 has a downgrade flag instead of an upgrade type, and no validate-only mode.
+      // Version 0 has a downgrade flag instead of an upgrade type. It has no validate-only mode, so
+      // `validateOnly` is dropped.
       ...(version === 0 ? { allowDowngrade: downgrade } : { upgradeType }),
     })),
     ...(version === 0 ? {} : { validateOnly }),

@@ -217,7 +217,10 @@ export class Connection {
     return pending.expectsResponse ? undefined : pending.done(NO_RESPONSE);
   }
 
-  /** Nodes forward values supplied by their clients, so an encoding error must fail only this request. */
+  /**
+   * Brokers also use this class to forward values supplied by their clients, so an encoding error must fail
+   * only this request.
+   */
   #encode({ call, buildRequest, version, correlationId }: PendingRequest): readonly SendPart[] | ClientError {
     const request = buildRequest(version);
     try {
@@ -450,7 +453,10 @@ export class Connection {
     for (const pending of requests) pending.done(error);
   }
 
-  /** A method defeats type narrowing, which would miss that a callback may have closed the connection. */
+  /**
+   * Whether the connection is closed. Comparing `#state` inline would be narrowed by TypeScript, which cannot
+   * see that a callback may have closed the connection.
+   */
   #isClosed(): boolean {
     return this.#state === 'closed';
   }
