@@ -100,7 +100,7 @@ test('rejects invalid records with a descriptive error', () => {
     ['{"value":"v","headers":{"a":"1"}}', /headers field that is an object; expected an array such as/],
     ['{"value":"v","headers":null}', /headers field that is null/],
     ['{"value":"v","headers":["a","1"]}', /a header that is a string/],
-    ['{"value":"v","headers":[{"value":"1"}]}', /a header without a key/],
+    ['{"value":"v","headers":[{"value":"1"}]}', /a header without a string key/],
     [
       '{"value":"v"} x',
       /trailing text after the JSON object at character 15; expected .* \{"key":"k","value":"v"\}/,
