@@ -2,7 +2,7 @@ import { type ErrorCode, errorName, isRetriable } from '../base/errors.ts';
 
 /** Stable, machine-readable cause of a `ClientError`. */
 export type ClientErrorReason =
-  | 'CONNECT_FAILED' // no usable connection: bad address, unknown broker, or not ready
+  | 'CONNECT_FAILED' // the address is invalid or unknown, or connecting failed or took too long
   | 'CONNECTION_CLOSED' // the connection closed before the response arrived
   | 'REQUEST_TIMEOUT' // no response before the deadline
   | 'VERSION_UNSUPPORTED' // the broker and this client have no version of the API in common
