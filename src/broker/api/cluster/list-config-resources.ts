@@ -1,7 +1,9 @@
 /**
  * ListConfigResources, versions 0–1 (KIP-1142): lists the resources that have configs. Version 0 lists only
  * client metrics subscriptions.
- * Not supported: broker loggers (resource type 8).
+ *
+ * Broker loggers (resource type 8) are not supported: the type is accepted, but no resources are listed for
+ * it.
  */
 import { ErrorCode } from '../../../base/errors.ts';
 import {

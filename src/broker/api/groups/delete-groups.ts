@@ -68,7 +68,10 @@ function* authorizeGroups(
   return { rejected, byPartition };
 }
 
-/** Deletes the groups partition by partition, one step per event loop iteration. */
+/**
+ * Deletes the groups partition by partition. Each write starts in a later event loop iteration, after the
+ * previous write has completed.
+ */
 function deleteAll(
   { clock }: Services,
   groups: GroupCoordinator,

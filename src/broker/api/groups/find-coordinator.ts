@@ -30,7 +30,7 @@ const FIRST_VERSION_WITH_SHARE_GROUPS = 6;
 const CREATION_FAILURE_LOG_INTERVAL_MS = 60_000;
 const NO_NODE = { nodeId: -1, host: '', port: -1 } as const;
 
-/** Kafka's default messages for the errors this API returns. */
+/** Kafka's default error messages, which are sent only in responses to unbatched requests. */
 const ERROR_MESSAGES: ReadonlyMap<ErrorCode, string> = new Map([
   [ErrorCode.COORDINATOR_NOT_AVAILABLE, 'The coordinator is not available.'],
   [ErrorCode.GROUP_AUTHORIZATION_FAILED, 'Group authorization failed.'],
@@ -72,7 +72,8 @@ export function findCoordinatorApi(
     }
     return errorResult(ErrorCode.COORDINATOR_NOT_AVAILABLE);
   };
-  // Rate-limit the log: clients retry several times a second until enough brokers have registered.
+  // Rate-limit the warning about failed topic creation, because clients retry several times a second until
+  // enough brokers have registered.
   const { logger } = limitRepeats(services.logger, {
     maxPerInterval: 1,
     intervalMs: CREATION_FAILURE_LOG_INTERVAL_MS,
@@ -142,7 +143,10 @@ function checkKey(
     : ErrorCode.CLUSTER_AUTHORIZATION_FAILED;
 }
 
-/** Returns the broker's endpoint on the client's listener. */
+/**
+ * Returns the broker's endpoint on the client's listener, or COORDINATOR_NOT_AVAILABLE if the broker is
+ * unknown, is fenced or lacks that listener.
+ */
 function coordinatorEndpoint(
   { metadataCache }: Services,
   context: RequestContext,

@@ -91,7 +91,10 @@ function topicError({ name, topicId, partitions }: Topic, errorCode: ErrorCode):
   };
 }
 
-/** Merges the two lists into one entry per topic, with the rejected partitions first. */
+/**
+ * Combines the rejected and the processed partitions of each topic into one entry, with the rejected
+ * partitions first.
+ */
 function merge(rejected: readonly TopicResponse[], responses: readonly TopicResponse[]): TopicResponse[] {
   if (rejected.length === 0) return [...responses];
   const merged = new Map<string, TopicResponse>();

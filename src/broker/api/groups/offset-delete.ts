@@ -68,7 +68,10 @@ function validateTopics(services: Services, context: RequestContext, topics: rea
   return { allowed, rejected };
 }
 
-/** Merges the two lists into one entry per topic, with the rejected partitions first. */
+/**
+ * Combines the rejected and the processed partitions of each topic into one entry, with the rejected
+ * partitions first.
+ */
 function merge(rejected: readonly TopicResponse[], responses: readonly TopicResponse[]): TopicResponse[] {
   const merged = new Map<string, TopicResponse>();
   for (const topic of [...rejected, ...responses]) {

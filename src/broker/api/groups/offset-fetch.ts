@@ -35,8 +35,8 @@ type TopicResponse = OffsetFetchTopicResponse;
 /** Responses with more offsets than this are encoded incrementally. */
 const MAX_OFFSETS_PER_STEP = 2_000;
 /**
- * Average number of offsets per topic at which encoding also splits within topics. For many small topics the
- * overhead outweighs the benefit.
+ * A large response whose topics average at least this many offsets is encoded partition by partition. Smaller
+ * topics are encoded whole, because splitting them costs more than it saves.
  */
 const MIN_SPLIT_OFFSETS = 100;
 const BATCHED_BY_TOPIC = new SteppedEncoding(OffsetFetchResponse, ['groups', 'topics']);
@@ -143,7 +143,8 @@ class OffsetFetchCall {
       done(this.#groupError(group, ErrorCode.GROUP_AUTHORIZATION_FAILED));
       return;
     }
-    // A deposed coordinator could return offsets that its successor has already overwritten.
+    // Confirm leadership first, because a deposed coordinator could return offsets that its successor has
+    // already overwritten.
     this.#groups.confirmLeadership(group.groupId, (errorCode) => {
       if (errorCode === ErrorCode.NONE) this.#fetch(group, done);
       else done(this.#groupError(group, toRetriableError(errorCode)));
@@ -163,8 +164,8 @@ class OffsetFetchCall {
     group: OffsetFetchGroupRequest,
     done: (errorCode: ErrorCode, result: OffsetFetchGroupResponse | null) => void,
   ): void {
-    // Run as a write, which also sees the records that are not committed yet, such as pending transactional
-    // offsets.
+    // A stable fetch runs as a write operation, because writes also see uncommitted records, such as pending
+    // transactional offsets.
     if (this.#requireStable) {
       this.#groups.write(
         group.groupId,

@@ -1,7 +1,7 @@
 /**
  * DeleteRecords, versions 0–2: advances the log start offset of partitions (KIP-107). The response waits
- * until the new offset is checkpointed, so that deleted records cannot reappear, and until the followers have
- * reached it.
+ * until the new offset is checkpointed, so that deleted records cannot reappear, and until the live followers
+ * have advanced their own log start offsets.
  */
 import { ErrorCode } from '../../../base/errors.ts';
 import { Timer } from '../../../base/timer-wheel.ts';
@@ -59,8 +59,8 @@ class DeleteRecordsCall extends Timer {
     this.#completeOne();
     if (this.#pendingCount === 0) return;
     context.onCancelled = () => timerWheel.cancel(this);
-    // The request timeout is meant for replication; a short one must not interrupt the wait for the local
-    // disk.
+    // `timeoutMs` is meant for replication. Wait at least until the context's deadline, so that a short
+    // `timeoutMs` does not interrupt the local checkpoint.
     timerWheel.schedule(this, Math.max(context.deadlineMs, clock.monotonicMs() + request.timeoutMs));
   }
 
@@ -89,7 +89,10 @@ class DeleteRecordsCall extends Timer {
     if (--this.#pendingCount === 0) this.#respond();
   }
 
-  /** On timeout the records are already hidden from consumers, but the deletion may not be durable yet. */
+  /**
+   * Responds with REQUEST_TIMED_OUT for the pending partitions. Their log start offset has already advanced
+   * on this broker, but it may not be durable or replicated yet.
+   */
   override onDeadline(): void {
     this.#pendingCount = 0;
     this.#respond();

@@ -12,8 +12,9 @@ const NO_RECORDS = Buffer.alloc(0);
 /** Shared empty list of aborted transactions. */
 export const NO_TRANSACTIONS: readonly AbortedTransaction[] = [];
 /**
- * Partition errors that do not complete a delayed fetch early. They are reported when the fetch completes;
- * otherwise a client that keeps fetching a deleted topic would busy-loop.
+ * Partition errors that do not prevent a fetch from being delayed; otherwise a client that keeps fetching a
+ * deleted topic would busy-loop. They are reported when the fetch completes, which is immediately if every
+ * partition has such an error and the client has not received any of them yet.
  */
 export const DEFERRED_ERRORS: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.UNKNOWN_TOPIC_ID,
