@@ -27,8 +27,8 @@ const MAX_EPOCH = 0x7fffffff;
 const MAX_SESSION_ID = 0x7fffffff;
 const FIRST_VERSION_WITH_TOPIC_IDS = 13;
 /**
- * A session idle for this long may be evicted by any new session, and an active session this old by a larger
- * one (Kafka's `MIN_INCREMENTAL_FETCH_SESSION_EVICTION_MS`).
+ * The age at which a session becomes evictable, because it has been idle or has existed for this long; see
+ * `#evictionCandidate`. Kafka calls it `MIN_INCREMENTAL_FETCH_SESSION_EVICTION_MS`.
  */
 const MIN_EVICTION_AGE_MS = 120_000;
 
@@ -106,8 +106,8 @@ export class FetchPartition implements PartitionRead {
   }
 
   /**
-   * Records the values sent to the client. After an error, the partition is included again once the error
-   * clears.
+   * Records the values sent to the client. After an error, the high watermark is recorded as -1 so that the
+   * partition is included again when the error clears.
    */
   markSent(): void {
     this.sentHighWatermark = this.errorCode === ErrorCode.NONE ? this.highWatermark : -1;
@@ -326,9 +326,10 @@ export class FetchSessionCache {
   }
 
   /**
-   * Returns the least recently used session if it has been idle too long, otherwise the smallest session that
-   * the new one outranks. A follower outranks any consumer; among equals, a larger session outranks an old
-   * one.
+   * Returns the session to evict, or null if there is none. The least recently used session is chosen if it
+   * has been idle for more than `MIN_EVICTION_AGE_MS`. Otherwise the smallest evictable session is chosen: a
+   * follower may evict any consumer session, and any client may evict a smaller session of its own kind that
+   * is older than `MIN_EVICTION_AGE_MS`.
    */
   #evictionCandidate(fetchPlan: FetchPlan, nowMs: number): FetchSession | null {
     let stalest: FetchSession | null = null;

@@ -2,16 +2,16 @@
  * Fetch, versions 4–18: long polling, sessions (KIP-227), diverging epochs (v12), topic ids (v13) and leader
  * hints (v16).
  *
- * Records are never copied into the process: the response refers to file ranges, which the network sends from
- * the page cache. A delayed fetch registers on the timer wheel and in the progress list of each partition,
- * and rereads only the partitions that advanced.
+ * The handler does not copy records: the response refers to file ranges, which the network layer sends. A
+ * delayed fetch registers on the timer wheel and in the progress list of each partition. When woken, it
+ * rereads only the partitions that advanced to decide whether it can complete.
  *
  * A follower's fetch acknowledges everything below its fetch offsets. This is recorded once, when the request
  * arrives. While the replication quota is exceeded, throttled replicas outside the ISR receive no records and
  * their fetch is delayed (KIP-73).
  *
- * Consumers may fetch from followers (KIP-392, v11). The leader returns a preferred read replica to consumers
- * that send a rack id, and propagates high watermark changes to followers immediately.
+ * Consumers may fetch from followers (KIP-392, v11). If this is enabled, the leader redirects a consumer to a
+ * suitable follower in its rack, and propagates high watermark changes to followers immediately.
  */
 import { ErrorCode } from '../../../base/errors.ts';
 import { Timer } from '../../../base/timer-wheel.ts';
@@ -98,7 +98,7 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
    */
   readonly #propagatesHighWatermark: boolean;
   readonly #maxWaitMs: number;
-  /** Set when the fetch is first delayed. */
+  /** Monotonic time at which the maximum wait ends. 0 until the fetch is first delayed. */
   #deadlineMs = 0;
   /** Replication throttle time determined by the last read, or 0 if no partition was throttled. */
   #replicationThrottleMs = 0;
@@ -107,7 +107,7 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
   readonly #readCommitted: boolean;
   readonly #options: { -readonly [K in keyof PartitionReadOptions]: PartitionReadOptions[K] };
   #progressLinks: ProgressLink[] = NO_PROGRESS_LINKS;
-  /** Indexes of the partitions that advanced since the last read. Null unless the fetch is delayed. */
+  /** Positions in the plan of the partitions that advanced since the last read. Null until one does. */
   #advanced: Set<number> | null = null;
   /** Total bytes available across the partitions as of their last read. */
   #availableBytes = 0;
@@ -300,8 +300,9 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
 
   /**
    * Reads all partitions within the size limits. Returns true if the fetch must complete now because of an
-   * error, a diverging epoch, a redirect, a new high watermark for a follower, or no partition to wait for.
-   * If `nonBlocking` is false, reads block on the disk until some records are found.
+   * error outside `DEFERRED_ERRORS`, a diverging epoch, a redirect, a new high watermark for a follower, or
+   * no partition to wait for. If `nonBlocking` is false, reads may block on the disk until one of them
+   * returns records.
    */
   #readAll(nonBlocking: boolean): boolean {
     let mustRespond = false;
@@ -319,7 +320,7 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
       if (isFinal && !isDeferredError) mustRespond = true;
       // Without a session, the leader does not know which high watermark it last sent.
       if (this.#plan.session !== null && this.#canAdvanceHighWatermark(partition)) mustRespond = true;
-      // An error that the client has already received does not trigger another immediate response.
+      // A deferred error that the client has already received does not trigger another immediate response.
       if (!isDeferredError || partition.errorCode === partition.sentErrorCode) waitableCount++;
       if (partition.cold !== null) this.#hasColdPartitions = true;
       if (partition.lengthBytes === 0) continue;
@@ -371,7 +372,10 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
     return this.#propagatesHighWatermark && Math.min(highWatermark, fetchOffset) > sentHighWatermark;
   }
 
-  /** Redirects the consumer to a follower in its rack. Returns false if it should read from this broker. */
+  /**
+   * Redirects the consumer to a follower in its rack. Returns false if the consumer should read from this
+   * broker, and true if the partition now has a redirect, an error or a diverging epoch.
+   */
   #redirectToFollower(partition: FetchPartition, replica: Partition, location: ConsumerLocation): boolean {
     const replicaId = this.#services.replicaSelector?.select(replica, partition.fetchOffset, location) ?? -1;
     if (replicaId < 0) return false;
@@ -395,7 +399,7 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
     return waitMs > 0;
   }
 
-  /** Authorizes the read and looks up the local replica, unless the session has it cached. */
+  /** Looks up the local replica if it is not cached, and authorizes the read. */
   #resolve(partition: FetchPartition): ErrorCode {
     const { partitions, metadataCache, authorizer } = this.#services;
     if (this.#isReplica && !canReplicate(this.#services, this.#context))
@@ -484,8 +488,8 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
   }
 
   /**
-   * Looks up the aborted transactions in the range just read. If the lookup fails, the partition fails too,
-   * because the consumer would treat aborted records as committed.
+   * Looks up the aborted transactions in the range just read. Without them the consumer would treat aborted
+   * records as committed, so the records are dropped if the lookup fails or needs a background disk read.
    */
   #findAborted(partition: FetchPartition, nonBlocking = false): void {
     const { range, replica, fetchOffset, lastStableOffset } = partition;

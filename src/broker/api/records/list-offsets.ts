@@ -146,8 +146,8 @@ class ListOffsetsCall {
   }
 
   /**
-   * Whether a new leader's high watermark is still below the start of its epoch, so offsets could appear to
-   * go backward (KIP-207).
+   * Whether the client is a consumer and this new leader's high watermark is still below the start of its
+   * epoch. Offsets could then appear to go backward (KIP-207).
    */
   #isHighWatermarkLagging(partition: Partition): boolean {
     return (

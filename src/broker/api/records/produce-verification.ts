@@ -59,7 +59,10 @@ export class VerificationResult {
     this.#apiVersion = apiVersion;
   }
 
-  /** Returns `NONE` if a transactional batch may be appended, using `guardOf(partition)` as its guard. */
+  /**
+   * Returns `NONE` if a transactional batch may be appended to the partition, otherwise the error for the
+   * producer. The append must pass `guardOf(partition)` as its guard.
+   */
   errorFor(partition: Partition): ErrorCode {
     const verification = this.#verifications.get(partition);
     // This broker was not the leader when verification began, or leadership has changed since.
@@ -87,8 +90,10 @@ export class VerificationResult {
 }
 
 /**
- * Verifies with the coordinator each partition in which the request starts a transaction. Calls `done`
- * synchronously if there are none, and with null if verification does not apply.
+ * Verifies with the coordinator each partition in which the request starts a transaction. `done` is called
+ * synchronously if there is no such partition. It receives null if verification does not apply to the
+ * request.
+ *
  * @param request must have at most one producer; see `hasMultipleProducers`.
  */
 export function verifyTransaction(
@@ -110,8 +115,8 @@ export function verifyTransaction(
     for (const { index, records } of topic.partitionData) {
       if (records === null || !isTransactional(records)) continue;
       producer ??= producerOf(records);
-      // The log rejects these ids, except for -1: as in Kafka, such a batch is appended outside any
-      // transaction.
+      // An invalid producer id cannot be verified. The log rejects the batch, unless the id is -1: as in
+      // Kafka, that batch is appended outside any transaction.
       if (!Number.isSafeInteger(producer.producerId) || producer.producerId < 0) return done(null);
       const partition = partitions.find(name, index);
       if (partition === null || !partition.isLeader || verifications.has(partition)) continue;
