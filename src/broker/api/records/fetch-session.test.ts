@@ -110,7 +110,7 @@ test('a session caches its partitions and responds only with those that changed'
   sessions.checkInvariants();
 });
 
-test('a partition is included when its high watermark or log start offset changes, or an error occurs or clears', () => {
+test('a partition is included when its high watermark or log start offset changes, an error occurs or clears, or its epoch diverges', () => {
   const sessions = createCache();
   const sessionId = openSession(sessions, [0]);
   const included: boolean[] = [];
@@ -239,7 +239,7 @@ test('the epoch wraps from 2147483647 to 1', () => {
   );
 });
 
-test('a full cache admits no new session until one has been idle for two minutes', () => {
+test('a full cache admits a session of the same size only after another has been idle for two minutes', () => {
   const sessions = createCache(2);
   const first = openSession(sessions, [0], 0);
   openSession(sessions, [1], 100_000);
@@ -251,7 +251,7 @@ test('a full cache admits no new session until one has been idle for two minutes
   assert.equal(evicted.errorCode, ErrorCode.FETCH_SESSION_ID_NOT_FOUND);
 });
 
-test('a larger session evicts an active one only if that is older than two minutes', () => {
+test('an active session is evicted only by a larger session, and only when it is more than two minutes old', () => {
   const sessions = createCache(1);
   const sessionId = openSession(sessions, [0], 0);
   let epoch = 1;
