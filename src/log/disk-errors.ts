@@ -21,8 +21,9 @@ export function isResourceExhausted(error: DiskError): boolean {
 }
 
 /**
- * An fsync that fails for lack of space (thin provisioning, NFS) may have dropped the written pages, so
- * unlike a failed write it must not be retried.
+ * Converts an out-of-space error from an fsync to `EIO`, and returns any other error unchanged. Such an fsync
+ * (thin provisioning, NFS) may have dropped the written pages, so unlike a failed write it must not be
+ * retried.
  */
 export function asFatalFlushError(error: DiskError): DiskError {
   if (!OUT_OF_SPACE_CODES.has(error.code)) return error;

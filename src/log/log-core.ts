@@ -44,6 +44,7 @@ export interface LogParts {
   readonly needsMetadataWrite: boolean;
   /**
    * Whether the directory entries of the log's files, and of the partition directory, may not be durable yet.
+   * Their fsync is deferred until the log has records.
    */
   readonly directoryEntriesDirty: boolean;
   /**
@@ -82,7 +83,7 @@ export class LogCore implements IndexOwner {
   directoryDirty = false;
   parentDirty = false;
   #isDirectorySyncDeferred: boolean;
-  /** The log end offset when the partition directory was last seen to exist. */
+  /** The log end offset at the last check that the partition directory exists. -1 forces the next check. */
   #checkedEndOffset = 0;
   /** Lets work that spans event loop iterations detect that the log was truncated. */
   truncationCount = 0;
@@ -94,7 +95,10 @@ export class LogCore implements IndexOwner {
   /** The cleaner and a repair both rewrite segments, and must never do so at the same time. */
   isBeingCleaned = false;
   isRepairing = false;
-  /** See `LogParts.hasLostRecords`. Cleared by `LogCorruption.acceptLogEnd`. */
+  /**
+   * Whether records are missing from the end of the log despite a clean shutdown. Cleared by
+   * `LogCorruption.acceptLogEnd`.
+   */
   hasLostRecords: boolean;
   /** Number of segments repaired since the log was loaded. */
   repairCount = 0;
@@ -172,15 +176,18 @@ export class LogCore implements IndexOwner {
     return this.broken || this.closed || this.directory.offline;
   }
 
-  /** Notifies the replica that a write failed or the log went offline, so that it can give up leadership. */
+  /**
+   * Notifies the replica that a disk operation failed or the log went offline, so that it can give up
+   * leadership. Does nothing once the log is closed.
+   */
   reportFailure(error: Error): void {
     const { topic, partition, location } = this;
     if (!this.closed) this.resources.logFailure.listener?.({ topic, partition, path: location.path, error });
   }
 
   /**
-   * Whether the partition directory has disappeared. Checks the disk only after a write or a read error since
-   * the last call.
+   * Whether the partition directory has disappeared. Returns false without checking the disk unless the log
+   * end offset has changed or a read has failed since the last check.
    */
   hasLostDirectory(): boolean {
     if (this.offline || this.offsets.end === this.#checkedEndOffset) return false;
@@ -266,7 +273,8 @@ export class LogCore implements IndexOwner {
       this.#recordLostTail(segment, endOffset),
     );
     runSteps(clock, steps, (error, isRebuilt) => {
-      // A segment that cannot be rebuilt stays in the set, so that it is attempted and logged only once.
+      // After a success or a transient error, the segment may be rebuilt again. After any other failure it
+      // stays in `#rebuilding`, so that the rebuild is attempted and logged only once.
       if (error === null && isRebuilt === true) {
         this.#rebuilding.delete(segment);
         this.logger.warn('Rebuilt an index that did not match its segment', {
@@ -292,8 +300,8 @@ export class LogCore implements IndexOwner {
   }
 
   /**
-   * Records that the old indexes had entries in the gap after `endOffset`, which proves that records were
-   * lost.
+   * Called when the old indexes had entries at or above `endOffset`, where the segment's batches end. If an
+   * offset gap follows the segment, those entries prove that records were lost.
    */
   #recordLostTail(segment: Segment, endOffset: number): void {
     const next = this.segments.at(this.segments.floor(segment.baseOffset) + 1);

@@ -1,4 +1,7 @@
-/** A log could not be loaded or written, or went offline while its log directory stayed online. */
+/**
+ * A log could not be loaded or written, could not be read for lack of resources, or went offline while its
+ * log directory stayed online.
+ */
 export interface LogFailure {
   readonly topic: string;
   readonly partition: number;
@@ -7,5 +10,7 @@ export interface LogFailure {
   readonly error: Error;
 }
 
-/** Called for every failure, from inside the failing operation: it must not call back into the log. */
+/**
+ * Called for every failure, from inside the failing operation. The listener must not call back into the log.
+ */
 export type LogFailureListener = (failure: LogFailure) => void;

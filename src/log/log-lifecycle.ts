@@ -28,7 +28,10 @@ export class LogLifecycle {
     });
   }
 
-  /** Drains in-flight work, snapshots the producer state, flushes, and closes the files even on an error. */
+  /**
+   * Drains in-flight work, snapshots the producer state, flushes, and closes the files even on an error. An
+   * offline log is closed without a snapshot or flush.
+   */
   close(done: DiskCallback): void {
     if (this.#core.offline) return this.closeFiles(null, done);
     this.#pipeline.rejectIfPaused('The log is being closed');

@@ -171,7 +171,7 @@ export class LogManager {
     this.#resources.corruption.listener = listener;
   }
 
-  /** Sets the listener for individual logs that cannot be written or go offline. */
+  /** Sets the listener for failures of individual logs. */
   onFailure(listener: LogFailureListener): void {
     this.#resources.logFailure.listener = listener;
   }
@@ -210,7 +210,10 @@ export class LogManager {
     return log;
   }
 
-  /** Closes the log immediately and deletes its files after `file.delete.delay.ms`. */
+  /**
+   * Closes the log and renames its directory immediately, which frees the name. The files are deleted after
+   * `file.delete.delay.ms`.
+   */
   delete(topic: string, partition: number): void {
     const log = this.get(topic, partition);
     assert(log !== null, 'the log to delete must exist');
@@ -261,8 +264,8 @@ export class LogManager {
   }
 
   /**
-   * Coalesces the appends made until `uncork` into one write per log. Wraps the requests of one network poll.
-   * Calls may nest.
+   * Defers writes until `uncork`, so that the appends to each log can be coalesced. Wraps the requests of one
+   * network poll. Calls may nest.
    */
   cork(): void {
     this.#resources.gate.cork();

@@ -147,7 +147,10 @@ class Model {
     assert.deepEqual(readAll(log, from, bound, maxBytes), expected);
   }
 
-  /** Rounds `offset` to a batch boundary, like a high watermark. */
+  /**
+   * Rounds `offset` down to a batch boundary, because high watermarks and truncation offsets never split a
+   * batch.
+   */
   #boundary(offset: number): number {
     const { log } = this;
     const found = log.read(Math.max(offset, log.logStartOffset), {

@@ -20,7 +20,7 @@ export class LogOffsets {
   highWatermark: number;
   /** Everything below this offset has been compacted. */
   cleaned: number;
-  /** The target of a pending truncation. Checkpoints must not exceed it. */
+  /** The target of a pending truncation, or Infinity if there is none. Checkpoints must not exceed it. */
   pendingTruncationOffset = Number.POSITIVE_INFINITY;
   /**
    * Upper bounds for the values that a restart may find in the checkpoints. A checkpoint that is ahead of the

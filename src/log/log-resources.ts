@@ -19,18 +19,21 @@ export interface LogResources {
   readonly flushTimer: FlushTimer;
   readonly indexMemory: IndexMemory;
   readonly validation: ValidationResources;
-  /** Only for lookups that complete without yielding. */
+  /** A shared scanner, to be used only for lookups that complete without yielding. */
   readonly scanner: BatchScanner;
   readonly positionCache: BatchPositionCache;
   /** Rate-limits the messages that every request may trigger while a disk is failing or full. */
   readonly failureLimiter: RepeatLimiter;
   readonly producerExpiration: ProducerExpiration;
-  /** See `LogManagerOptions.isFullyReplicated`. */
+  /**
+   * Whether every assigned replica of the partition is known to be in sync. If not, the cleaner keeps
+   * tombstones and transaction markers.
+   */
   isFullyReplicated: (topic: string, partition: number) => boolean;
-  /** Notified when a read finds a corrupt batch. */
+  /** Notified when corruption is found in any log. */
   readonly corruption: { listener: CorruptionListener | null };
   readonly verifications: VerificationQueue;
-  /** Notified when a log cannot be written or goes offline. */
+  /** Notified of every `LogFailure`. */
   readonly logFailure: { listener: LogFailureListener | null };
 }
 
