@@ -324,7 +324,7 @@ suite('log manager', () => {
     assert.equal(harness.disk.exists('/b/.kafka_cleanshutdown'), true);
   });
 
-  test('a log rejects appends while there is no space for its checkpoints, and can still be closed', () => {
+  test('a recreated log rejects appends while a full disk blocks the checkpoint reset, and can still be closed', () => {
     const harness = new LogHarness().open();
     harness.produce(harness.log(), harness.batch(3));
     harness.close();
