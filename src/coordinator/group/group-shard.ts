@@ -222,7 +222,7 @@ export class GroupShard implements Coordinator {
 
   // Administration.
 
-  /** Lists a snapshot taken at the time of the call, however long the steps take to run. */
+  /** Lists the groups as committed at the time of the call, however long the steps take to run. */
   list(filters: Pick<ListGroupsRequest, 'statesFilter' | 'typesFilter'>): Steps<ListedGroup[]> {
     return listGroups(this.state, filters);
   }

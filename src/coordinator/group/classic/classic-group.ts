@@ -78,7 +78,7 @@ export class ClassicGroup implements Group {
   readonly pendingMembers = new Map<string, CallbackTimer>();
   /** Members of this generation that have not sent their SyncGroup. */
   readonly pendingSync = new Set<string>();
-  /** Timeouts of the join and sync phases; null before the first rebalance. */
+  /** Timeouts of the join and sync phases; null until `ClassicRebalance.initTimers` creates them. */
   joinTimer: CallbackTimer | null = null;
   syncTimer: CallbackTimer | null = null;
   #awaitingJoinCount = 0;
@@ -196,7 +196,10 @@ export class ClassicGroup implements Group {
     member.awaitingJoin = respond;
   }
 
-  /** Replaces a static member. The new member inherits the protocol counts and the leadership. */
+  /**
+   * Replaces a static member. The new member must have the same protocols, and takes over the old member's
+   * leadership and pending sync.
+   */
   replace(oldMember: ClassicMember, newMember: ClassicMember): void {
     this.members.delete(oldMember.memberId);
     if (oldMember.sessionTimer !== null) this.#context.cancel(oldMember.sessionTimer);

@@ -73,7 +73,8 @@ export class ClassicGroups {
     if (!(group instanceof ClassicGroup) || group.generationId !== generationId) return;
     for (const member of group.members.values()) {
       const memberProtocols = protocols.get(member.memberId);
-      // A member that has rejoined in the meantime has already sent its protocols again.
+      // Restore the protocols only in a stable group: once a rebalance has started, members send their
+      // protocols again.
       if (memberProtocols !== undefined && group.state === 'Stable') {
         const { rebalanceTimeoutMs, sessionTimeoutMs } = member;
         group.update(member, { protocols: memberProtocols, rebalanceTimeoutMs, sessionTimeoutMs }, null);

@@ -48,8 +48,9 @@ export class ClassicJoin {
   }
 
   /**
-   * Calls `respond` exactly once, either immediately or when the rebalance completes. Copies any request
-   * bytes that it retains.
+   * Calls `respond` either immediately or when the join phase completes. If the record of a newly created
+   * group cannot be written, `respond` is called with that error even if it has been called before. Copies
+   * any request bytes that it retains.
    */
   join(
     client: ClientInfo,
@@ -110,7 +111,8 @@ export class ClassicJoin {
       !this.#hasRoomFor(group, request.memberId) ||
       maxMetadataBytes(request) > GROUP_LIMITS.memberMetadataBytes
     ) {
-      // Evict the member, or discard its issued id, so that the rebalance does not wait for it.
+      // The group is full or the member's metadata is too large. Evict the member, or discard its issued id,
+      // so that no rebalance waits for it.
       const member = group.members.get(request.memberId);
       if (member === undefined) group.remove(request.memberId);
       else this.#rebalance.removeMember(group, member);
@@ -189,8 +191,8 @@ export class ClassicJoin {
   }
 
   /**
-   * Handles a static member that rejoins under a new member id: the old id is fenced. If the
-   * selected protocol stays the same, the group does not rebalance.
+   * Handles a static member that rejoins under a new member id: the old id is fenced. A stable group does not
+   * rebalance if the selected protocol stays the same.
    */
   #rejoinStaticMember(
     group: ClassicGroup,

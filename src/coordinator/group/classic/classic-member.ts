@@ -45,7 +45,7 @@ export class ClassicMember {
   protocols: readonly MemberProtocol[];
   assignment: Buffer;
   /**
-   * True until the member's first JoinGroup completes. Until then it does not know its id and cannot send
+   * True until the member's first join phase completes. Until then it has no generation and cannot send
    * heartbeats.
    */
   isNew = false;

@@ -48,7 +48,9 @@ export class ClassicRebalance {
     return group.canRebalance ? this.prepareRebalance(group) : this.maybeCompleteJoin(group);
   }
 
-  /** Starts a rebalance: all members must rejoin. */
+  /**
+   * Starts a rebalance: all members must rejoin. An empty group first waits for the initial rebalance delay.
+   */
   prepareRebalance(group: ClassicGroup): ClassicResult {
     const { config } = this.#state;
     if (group.state === 'CompletingRebalance') this.resetAssignment(group, ErrorCode.REBALANCE_IN_PROGRESS);
@@ -66,8 +68,8 @@ export class ClassicRebalance {
   }
 
   /**
-   * Completes the join phase if all members have joined. The rebalance of a previously empty group always
-   * waits for the initial rebalance delay.
+   * Completes the join phase if all members have joined. Does nothing if the group was previously empty, so
+   * that it keeps waiting for the initial rebalance delay.
    */
   maybeCompleteJoin(group: ClassicGroup): ClassicResult {
     if (group.state !== 'PreparingRebalance' || group.previousState === 'Empty') return EMPTY_RESULT;
@@ -86,7 +88,8 @@ export class ClassicRebalance {
     }
     if (group.state === 'Dead') return EMPTY_RESULT;
     if (!group.electJoinedLeader() && group.members.size > 0) {
-      // No member has joined: wait until the sessions expire or a member joins.
+      // Only static members remain and none has rejoined, so there is no leader. Wait until one rejoins or
+      // their sessions expire.
       this.#setJoinTimer(group, group.rebalanceTimeoutMs, () => this.completeJoin(group));
       return EMPTY_RESULT;
     }
@@ -176,7 +179,10 @@ export class ClassicRebalance {
     return this.prepareRebalance(group);
   }
 
-  /** Extends the initial rebalance delay while members keep joining, within the rebalance timeout. */
+  /**
+   * Waits for the initial rebalance delay, and extends it while members keep joining.
+   * @param remainingMs how much of the rebalance timeout is left for extensions
+   */
   #scheduleInitialDelay(group: ClassicGroup, timeoutMs: number, delayMs: number, remainingMs: number): void {
     this.#setJoinTimer(group, timeoutMs, () => {
       if (!group.newMemberAdded || remainingMs === 0) return this.completeJoin(group);
@@ -227,8 +233,8 @@ export class ClassicRebalance {
 }
 
 /**
- * Builds a successful JoinGroup response for the current generation. Only the leader's response lists the
- * members.
+ * Builds a successful JoinGroup response for the current generation.
+ * @param withMembers whether to list the members, which only the leader needs to compute the assignment
  */
 export function joinResponse(
   group: ClassicGroup,
