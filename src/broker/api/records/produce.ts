@@ -36,19 +36,19 @@ import {
 const ACKS_ALL = -1;
 const FIRST_VERSION_WITH_TOPIC_IDS = 13;
 const FIRST_VERSION_WITH_LEADER_HINTS = 10;
-/** The client id that may write to internal topics. */
+/** Only a client with this id and ALTER on the cluster may write to internal topics. */
 const ADMIN_CLIENT_ID = '__admin_client';
 /**
- * Requests up to this size are processed in a single event loop iteration; larger ones are processed in
- * steps.
+ * The batches of a request with up to this many partitions are submitted at once. Larger requests are
+ * submitted in steps.
  */
 const MAX_INLINE_PARTITIONS = 32;
 /**
- * Maximum in-flight appends for a request processed in steps, since the thread pool may complete all of them
- * in the same event loop iteration.
+ * Maximum in-flight appends for a request that is submitted in steps. Without a limit, the thread pool could
+ * complete all of them together, and their callbacks would block the event loop.
  */
 const MAX_IN_FLIGHT_APPENDS = 64;
-/** Minimum interval between checks for a pending flush once the request timeout has expired. */
+/** Minimum interval between checks for a pending flush after the request's `timeoutMs` has expired. */
 const MIN_FLUSH_CHECK_INTERVAL_MS = 10;
 
 type Response = InputOf<typeof ProduceResponse>;
@@ -73,7 +73,8 @@ export function produceApi(services: Services, verification: ProduceVerification
     handle(context, request) {
       const call = new ProduceCall(services, context, request);
       if (request.transactionalId === null || call.isRejected) return call.start(request, runner, null);
-      // Topics that the client may not write to must not be added to the transaction.
+      // A topic that the client may not write to must not be added to the transaction. The empty name matches
+      // no partition, so verification skips the topic.
       const writableTopicName = (topic: TopicData): string => {
         const { name, errorCode } = call.resolveTopic(topic);
         return errorCode === ErrorCode.NONE ? name : '';
@@ -103,8 +104,8 @@ export function produceApi(services: Services, verification: ProduceVerification
 }
 
 /**
- * A Produce request in progress. It counts pending appends (plus one for `start`), then pending
- * acknowledgments. It outlives the request frame, so it must not retain views into the frame.
+ * A Produce request in progress. It waits first for its appends and then for their acknowledgments. It
+ * outlives the request frame, so it must not retain views into the frame.
  */
 class ProduceCall extends Timer {
   readonly services: Services;
@@ -142,9 +143,10 @@ class ProduceCall extends Timer {
   }
 
   /**
-   * Submits each batch to its partition. Later requests on the connection are blocked until this finishes,
-   * which preserves per-partition ordering.
-   * @param verification the coordinator's result if the request starts a transaction in any partition.
+   * Submits each batch to its partition. Later requests on the connection are blocked until all batches are
+   * submitted, which preserves per-partition ordering.
+   *
+   * @param verification the result of transaction verification, or null if verification does not apply.
    */
   start(request: ProduceRequest, runner: StepRunner, verification: VerificationResult | null): void {
     const { context } = this;
@@ -229,7 +231,10 @@ class ProduceCall extends Timer {
     return { name, errorCode: ErrorCode.NONE };
   }
 
-  /** Coordinators trust the contents of internal topics, so a write can alter any group or transaction. */
+  /**
+   * Requires ALTER on the cluster in addition to the client id. Coordinators trust the contents of internal
+   * topics, so a write can alter any group or transaction.
+   */
   #canWriteInternalTopics(): boolean {
     return (
       this.context.clientId === ADMIN_CLIENT_ID &&
@@ -332,8 +337,8 @@ class ProduceCall extends Timer {
   }
 
   /**
-   * Extends the timer and returns true if a local flush is pending. The request timeout covers replication
-   * only; the local disk has until the context's deadline.
+   * Extends the timer and returns true if a local flush is pending and the context's deadline has not passed.
+   * The request's `timeoutMs` limits only the wait for replication.
    */
   #extendIfFlushing(): boolean {
     const nowMs = this.services.clock.monotonicMs();

@@ -85,7 +85,7 @@ class Page {
     );
   }
 
-  /** Adds as many of a topic's partitions as fit. Returns false when the page is full. */
+  /** Adds as many of a topic's partitions as fit. Returns false and sets `nextCursor` if some did not fit. */
   add(name: string, isAllTopics: boolean): boolean {
     const { authorizer, metadataCache } = this.#services;
     const canDescribe = isAllTopics

@@ -26,7 +26,10 @@ import type { Services } from '../services.ts';
 import { encodeInSteps, MAX_PARTITIONS_PER_STEP } from './metadata-encoding.ts';
 import { controllerIdFor, Reachability } from './topic-description.ts';
 
-/** Maximum wait for auto-created topics. Clients retry on LEADER_NOT_AVAILABLE. */
+/**
+ * Maximum wait for auto-created topics. A topic that is not ready by then is reported as it is, and the
+ * client retries.
+ */
 const MAX_CREATION_WAIT_MS = 3000;
 const FIRST_VERSION_WITH_TOPIC_IDS = 12;
 const FIRST_VERSION_WITH_LISTENER_ERROR = 6;
@@ -162,8 +165,8 @@ class MetadataCall {
   }
 
   /**
-   * Whether every partition of the topic has a leader, and this broker has assumed leadership of those
-   * assigned to it.
+   * Whether every partition of the topic has a leader, and this broker has finished becoming the leader of
+   * those that the metadata says it leads.
    */
   #isReady(name: string): boolean {
     const { metadataCache, partitions, nodeId } = this.#services;

@@ -50,7 +50,11 @@ export class Reachability {
     return directories !== null && isOnlineDirectory(directoryOf(registration, brokerId), directories);
   }
 
-  /** @param supportsListenerError true if the client understands LISTENER_NOT_FOUND (Metadata v6+). */
+  /**
+   * Describes a partition. A leader that is not reachable on the listener is reported as -1 with an error.
+   *
+   * @param supportsListenerError true if the client understands LISTENER_NOT_FOUND (Metadata v6+).
+   */
   describe(
     partitionIndex: number,
     registration: PartitionRegistration,
@@ -73,8 +77,8 @@ export class Reachability {
   }
 
   #leaderError(leader: number, supportsListenerError: boolean): ErrorCode {
-    // The leader is unreachable. LISTENER_NOT_FOUND tells the client that the broker exists but is not
-    // available on this listener.
+    // The leader is unreachable. If it is registered, it is fenced or lacks the listener, and both cases are
+    // reported as LISTENER_NOT_FOUND.
     const registered = this.#metadataCache.image.cluster.broker(leader) !== undefined;
     return registered && supportsListenerError
       ? ErrorCode.LISTENER_NOT_FOUND

@@ -137,8 +137,8 @@ function addForBroker(
 }
 
 /**
- * The coordinator writes no marker for a partition missing from its metadata, so it must not accept such a
- * partition.
+ * A partition that is missing from the coordinator's metadata must be rejected, because the coordinator would
+ * treat it as deleted and write no marker to it.
  */
 function checkPartitionExists(metadataCache: MetadataCache, topic: string, partition: number): ErrorCode {
   return metadataCache.hasPartition(topic, partition) ? ErrorCode.NONE : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;

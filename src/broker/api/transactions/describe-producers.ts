@@ -69,8 +69,8 @@ function describePartition(
     const errorCode =
       partition === null
         ? partitions.missingPartitionError(topic, partitionIndex)
-        : // The replica has no usable log; the leader check yields the matching error (-1 skips the epoch
-          // check).
+        : // The replica has no usable log, so the leader check returns the appropriate error.
+          // An epoch of -1 skips the epoch check.
           partition.checkLeader(-1);
     return { partitionIndex, errorCode, activeProducers: [] };
   }

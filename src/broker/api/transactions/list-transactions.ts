@@ -21,7 +21,8 @@ import type { Services } from '../services.ts';
 /** Number of transactions to examine before yielding. Pattern matching lowers it; see `PATTERN_COST`. */
 const TRANSACTIONS_PER_STEP = 500;
 /**
- * The product of pattern instructions and id length that costs about as much as examining one transaction.
+ * Matching an id against the pattern costs about (pattern instructions × id length) / `PATTERN_COST` times as
+ * much as examining one transaction.
  */
 const PATTERN_COST = 400;
 const PATTERN_BOUNDS = { maxLength: 1000, maxProgramSize: 4000 };
@@ -88,7 +89,7 @@ function* list(
   return listed;
 }
 
-/** Returns null if the pattern is invalid. */
+/** Returns null if the transactional id pattern is invalid or exceeds `PATTERN_BOUNDS`. */
 function buildFilter(request: ListTransactionsRequest, nowMs: number): Filter | null {
   const { durationFilter: minDurationMs, transactionalIdPattern } = request;
   const states = new Set(request.stateFilters);

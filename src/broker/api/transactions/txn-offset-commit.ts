@@ -83,8 +83,9 @@ export function txnOffsetCommitApi(
 }
 
 /**
- * Calls `done` with `NONE` if the offsets belong to an open transaction. The callback must then write
- * synchronously.
+ * Verifies that the offsets partition is part of the producer's transaction, or adds it from version 5.
+ * Earlier versions skip the check if verification is disabled. On `NONE`, `done` must write synchronously,
+ * before a marker can end the transaction.
  */
 function verify(
   { services, groups, verification }: Dependencies,
@@ -103,10 +104,12 @@ function verify(
   if (!addsPartitions && !verification.isEnabled()) return done(epochError);
   const producer = { producerId, producerEpoch };
   const partitionVerification = new PartitionVerification(partition, producer, addsPartitions);
-  // Check before writing: a batch that the log rejects would roll back the writes of other clients that are
-  // queued behind it.
+  // Check before writing, because a batch that the log rejects would roll back the writes of other clients
+  // that are queued behind it.
   const checkBeforeWrite = (): void => {
     if (epochError !== ErrorCode.NONE) done(epochError);
+    // A marker for this producer is still queued, so the log's producer state is out of date. Return a
+    // retriable error that makes the client retry on this broker.
     else if (groups.hasUnwrittenMarker(index, producerId)) done(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
     else done(partitionVerification.check());
   };
@@ -116,7 +119,8 @@ function verify(
     context.guard(() => {
       const code = codes(GROUP_METADATA_TOPIC, index);
       if (code === ErrorCode.NONE) checkBeforeWrite();
-      // It is the transaction coordinator that is unavailable, so the client should retry on this broker.
+      // The transaction coordinator is unavailable, not the group coordinator, so avoid a needless
+      // FindCoordinator.
       else done(code === ErrorCode.COORDINATOR_NOT_AVAILABLE ? ErrorCode.COORDINATOR_LOAD_IN_PROGRESS : code);
     }),
   );
