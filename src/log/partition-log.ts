@@ -78,8 +78,8 @@ export class PartitionLog extends ReadableLog {
   }
 
   /**
-   * Initialized from the checkpoint and then set by the log's owner. Stored here so that it can be
-   * checkpointed.
+   * Initialized from the checkpoint and then set by the log's owner. The log stores the high watermark so
+   * that it can be checkpointed.
    */
   get highWatermark(): number {
     return this.#core.offsets.highWatermark;
@@ -103,8 +103,8 @@ export class PartitionLog extends ReadableLog {
   }
 
   /**
-   * Appends batches through the `AppendPipeline`. Appends complete in order, except that a rejection may
-   * complete early.
+   * Appends batches through the `AppendPipeline`. Appends that write records complete in order. One that
+   * writes nothing, such as a rejected or duplicate batch, may complete before earlier appends.
    */
   append(request: AppendRequest, done: AppendCallback): void {
     this.#topicIdBarrier.beforeAppend();
@@ -112,7 +112,7 @@ export class PartitionLog extends ReadableLog {
   }
 
   /**
-   * Records that `epoch` starts at `startOffset`, usually the log end offset on becoming leader. It is
+   * Records that `epoch` starts at `startOffset`, usually the log end offset on becoming leader. The entry is
    * persisted by a flush once the epoch has records.
    */
   assignEpoch(epoch: number, startOffset: number): void {
@@ -147,7 +147,10 @@ export class PartitionLog extends ReadableLog {
     this.#pipeline.whenIdle(done);
   }
 
-  /** Applies a new config, effective from the next append. */
+  /**
+   * Applies a new config. Validation rules take effect from the next append, and a changed flush policy also
+   * applies to records that are not flushed yet.
+   */
   updateConfig(config: LogConfig): void {
     this.#core.config = config;
     this.#core.rules = produceRules(this.topic, this.partition, config);
@@ -201,8 +204,9 @@ export class PartitionLog extends ReadableLog {
   }
 
   /**
-   * Raises the log start offset, which must not exceed the log end offset. Segments entirely below it are
-   * deleted once it is checkpointed.
+   * Raises the log start offset, which must not exceed the log end offset. Segments entirely below the new
+   * offset are deleted once that offset is checkpointed. Does nothing if the log is offline or already starts
+   * at or above `offset`.
    */
   advanceLogStart(offset: number): void {
     const { offsets, epochs, segments } = this.#core;
@@ -261,7 +265,8 @@ export class PartitionLog extends ReadableLog {
   }
 
   /**
-   * Rolls a new segment once no append is pending, so that all records become cleanable.
+   * Waits until no append is pending, then rolls a new segment so that the records of the active segment can
+   * be rewritten. Does not roll if that segment is empty or the log is offline.
    * @throws DiskError
    */
   *sealActive(): Steps<void> {
@@ -276,7 +281,10 @@ export class PartitionLog extends ReadableLog {
     return cleaningRange(this.#core, nowMs);
   }
 
-  /** Compacts a range of the log while reads and appends continue. See `CleaningPass`. */
+  /**
+   * Compacts a range of the log while reads and appends continue (see `CleaningPass`).
+   * @returns the new first dirty offset
+   */
   *clean(range: CleaningRange, context: CleaningContext): Steps<number> {
     const endOffset = yield* new CleaningPass(this.#core, this.#deleter, range, context).run();
     this.#flusher.saveTxnChecksums();

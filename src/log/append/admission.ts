@@ -93,14 +93,18 @@ function checkFormat(view: BatchView, compute: Compute): ValidationFailure | nul
 }
 
 /**
- * A deposed leader may truncate and rewrite its log while a slow response is being sent. The rewritten
- * batches may diverge from this log (KAFKA-18723).
+ * Whether the batch was written in a later leader epoch than the fetch; a `fetchEpoch` of -1 disables the
+ * check. A deposed leader may truncate and rewrite its log while a slow response is being sent, and the
+ * rewritten batches may diverge from this log (KAFKA-18723).
  */
 function isFromLaterEpoch(view: BatchView, fetchEpoch: number): boolean {
   return fetchEpoch >= 0 && view.partitionLeaderEpoch > fetchEpoch;
 }
 
-/** Returns the size of the batch at `start`, or 0 if it is incomplete. */
+/**
+ * Returns the size of the batch at `start`, or 0 if the batch is incomplete or its length field gives no
+ * positive size.
+ */
 function completeBatchSize(buffer: Buffer, start: number, end: number): number {
   if (end - start < MIN_ENTRY_BYTES) return 0;
   const sizeBytes = buffer.readInt32BE(start + BatchField.batchLength) + BATCH_OVERHEAD_BYTES;

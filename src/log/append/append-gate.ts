@@ -7,7 +7,7 @@ export interface GatedPipeline {
 
 /**
  * Defers the writes of all logs while the requests of one network poll are handled, so that several appends
- * to a log are coalesced into one write. Shared by all logs of a `LogManager`.
+ * to a log can be coalesced into one write. Shared by all logs of a `LogManager`.
  */
 export class AppendGate {
   #depth = 0;

@@ -35,7 +35,7 @@ const MAX_WRITE_APPENDS = 256;
  * waiting to be written, so that a slow disk cannot exhaust the shared memory budget.
  */
 const MAX_REBUILT_BYTES = 8 * 1024 * 1024;
-/** Appends beyond this limit are rejected. Applies per log. */
+/** Maximum number of waiting and reserved appends per log. Further appends are rejected. */
 const MAX_QUEUED_APPENDS = 65_536;
 
 /** The operations that the pipeline needs from its log. */
@@ -51,7 +51,10 @@ export interface AppendHost {
    * @throws DiskError
    */
   segmentFor(entry: PendingAppend): Segment;
-  /** Whether `entry` still fits into `segment` after another `pendingBytes` have been written. */
+  /**
+   * Whether `entry` can be written to `segment` without a roll, after another `pendingBytes` have been
+   * written.
+   */
   hasRoom(segment: Segment, pendingBytes: number, entry: PendingAppend): boolean;
   /**
    * Applies a written batch to the indexes, leader epochs, producer state, tail cache and log end offset.
@@ -112,7 +115,9 @@ export class AppendPipeline implements GatedPipeline {
     );
   }
 
-  /** See `PartitionLog.append`. */
+  /**
+   * Queues an append. `done` is called once, possibly synchronously, when the append is published or fails.
+   */
   append(request: AppendRequest, done: AppendCallback): void {
     const entry = new PendingAppend(request, done);
     if (this.#host.offline) return this.#reject(entry, ErrorCode.KAFKA_STORAGE_ERROR, 'The log is offline');
@@ -261,6 +266,7 @@ export class AppendPipeline implements GatedPipeline {
   /**
    * Returns true if the batch may be appended. Otherwise the entry is rejected, completed as a duplicate, or
    * attached to the pending append that it retries.
+   * @param checkSequence false for a coordinator's batches, whose sequence numbers are not checked
    */
   #checkProducerState(entry: PendingAppend, view: BatchView, checkSequence: boolean): boolean {
     if (!view.hasProducerId) return true;
@@ -385,7 +391,7 @@ export class AppendPipeline implements GatedPipeline {
     });
   }
 
-  /** Dequeues the appends for one write to `segment`. Returns at least one. */
+  /** Dequeues the appends for one write to `segment`. Returns at least one append. */
   #nextWriteGroup(segment: Segment): PendingAppend[] {
     let sizeBytes = (this.#reserved[0] as PendingAppend).sizeBytes;
     let count = 1;
@@ -450,7 +456,7 @@ export class AppendPipeline implements GatedPipeline {
     for (const entry of entries) this.#reject(entry, ErrorCode.KAFKA_STORAGE_ERROR, message);
   }
 
-  /** Called when the log went offline while a write was in flight. */
+  /** Fails the in-flight appends because the log went offline before they were fully published. */
   #failInFlight(): void {
     const entries = this.#inFlight;
     this.#inFlight = [];

@@ -7,7 +7,8 @@ import type { VerificationGuard } from '../producer/verification-guard.ts';
  * - `client`: a Produce request with one batch, fully validated (docs/formats.md §9, §29).
  * - `coordinator`: a local coordinator. Control batches are allowed, and producer epochs are checked.
  * - `raft`: the metadata log leader. Batches are trusted; the pipeline assigns offsets and the epoch.
- * - `replica`: a follower. Offsets and epochs come from the leader; only CRCs and order are checked.
+ * - `replica`: a follower. Offsets and epochs come from the leader. Batch headers and CRCs are checked, but
+ *   records are not.
  */
 export type AppendOrigin = 'client' | 'coordinator' | 'raft' | 'replica';
 

@@ -21,7 +21,7 @@ export class LogWriter implements AppendHost {
   readonly #core: LogCore;
   readonly #flusher: LogFlusher;
   readonly #takeOffline: (cause: Error) => void;
-  /** Called after each publish. */
+  /** Called after each group of appends is published. */
   onAppended: (() => void) | null = null;
 
   constructor(core: LogCore, flusher: LogFlusher, takeOffline: (cause: Error) => void) {
@@ -53,8 +53,9 @@ export class LogWriter implements AppendHost {
   segmentFor(entry: PendingAppend): Segment {
     const { segments, config, scanner, offsets } = this.#core;
     if (!shouldRoll(segments.active, rollParamsOf(entry), config, scanner)) return segments.active;
-    // Start the new segment at the log end offset if possible, so that recovery can distinguish a lost tail
-    // from compaction.
+    // Start the new segment at the log end offset rather than at the batch's base offset, so that recovery
+    // can distinguish a lost tail from a compaction gap. That is impossible if the gap is too large for the
+    // index's relative offsets.
     const fitsIndex = entry.endOffset - 1 - offsets.end <= MAX_INDEX_VALUE;
     return this.roll(fitsIndex ? offsets.end : entry.baseOffset, entry.request.nowMs);
   }

@@ -20,7 +20,7 @@ export class PendingAppend {
   endOffset = -1;
   maxTimestampMs = -1;
   logAppendTimeMs = -1;
-  /** Memory budget held by a rebuilt batch until the append completes. */
+  /** Bytes of the memory budget that a rebuilt batch holds until the append completes. */
   heldBytes = 0;
   #budget: BlockBudget | null = null;
 
@@ -98,7 +98,7 @@ export class PendingAppend {
     });
   }
 
-  /** Completes the append with an error. None of its records are in the log. */
+  /** Completes the append, and any retries attached to it, with an error. */
   fail(
     errorCode: ErrorCode,
     errorMessage: string | null,

@@ -6,7 +6,10 @@ import type { LogCore } from '../log-core.ts';
 import type { LogFlusher } from '../flush/log-flusher.ts';
 import { isResourceExhausted } from '../disk-errors.ts';
 
-/** Lowers stale checkpoint entries. Retries until it succeeds or the log is offline; reports each failure. */
+/**
+ * Lowers stale checkpoint entries. Calls `onError` after each failed attempt and retries, and calls `done` on
+ * success or once the log is offline.
+ */
 export type CheckpointReset = (done: () => void, onError: (error: DiskError) => void) => void;
 
 /**
@@ -18,7 +21,10 @@ export class TopicIdBarrier {
   readonly #core: LogCore;
   readonly #flusher: LogFlusher;
   readonly #pipeline: AppendPipeline;
-  /** The write is deferred to the first append, so that creating many partitions needs no fsync for each. */
+  /**
+   * Whether `partition.metadata` still has to be written. The write is deferred to the first append, so that
+   * creating many partitions needs no fsync for each.
+   */
   #needsMetadataWrite: boolean;
   #isResettingCheckpoints = false;
 
@@ -54,7 +60,10 @@ export class TopicIdBarrier {
     });
   }
 
-  /** Blocks the next append until the topic ID is durable. */
+  /**
+   * If `partition.metadata` has not been written yet, starts the write and blocks appends until it is
+   * durable.
+   */
   beforeAppend(): void {
     if (this.#needsMetadataWrite && !this.#isResettingCheckpoints) this.#writeMetadata();
   }
@@ -69,8 +78,8 @@ export class TopicIdBarrier {
   }
 
   /**
-   * Running out of resources loses nothing: waiting appends are rejected and the next append retries. Any
-   * other error fails the log directory, as a failed fsync does.
+   * If disk space or file descriptors ran out, the waiting appends are rejected and the next append retries
+   * the write. Any other error also fails the log directory, as a failed fsync does.
    */
   #onWriteFailed(error: DiskError): void {
     this.#core.logger.warn('Failed to write partition.metadata; rejecting the pending appends', {
