@@ -34,7 +34,7 @@ test('appended records can be read before and after a clean restart', () => {
 });
 
 for (const kind of ['process', 'power'] as const) {
-  test(`flushed records survive a ${kind} failure`, () => {
+  test(`flushed records survive a ${kind === 'power' ? 'power loss' : 'process crash'}`, () => {
     for (let seed = 0; seed < 30; seed++) {
       const harness = new LogHarness({
         seed,

@@ -240,7 +240,7 @@ suite('internal appends', () => {
     assert.equal(log.latestEpoch, 4);
   });
 
-  test('a coordinator append to a LogAppendTime topic is stamped with the append time', () => {
+  test('coordinator and client appends to a LogAppendTime topic both report the append time', () => {
     const harness = new LogHarness({ config: { messageTimestampType: 'LogAppendTime' } }).open();
     const log = harness.log();
     const batch = harness.batch([{ key: null, value: null, timestampMs: 5 }]);
@@ -251,7 +251,7 @@ suite('internal appends', () => {
   });
 });
 
-suite('follower appends', () => {
+suite('follower appends and exception handling', () => {
   const FETCHED = { origin: 'replica', leaderEpoch: 4 } as const;
 
   /** Fills a leader log and returns its contents. */

@@ -22,7 +22,7 @@ function startAppends(harness: LogHarness, log: PartitionLog, count: number): nu
   return codes;
 }
 
-suite('log names, topic IDs and checkpoints', () => {
+suite('topic ID barrier', () => {
   test('a recreated log accepts records only after its old checkpoint entries are removed, even if a checkpoint write is in flight', () => {
     const harness = new LogHarness({ disk: { latency: SLOW_LATENCY } }).open();
     for (const partition of [0, 1]) {
