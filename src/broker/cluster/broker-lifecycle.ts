@@ -61,7 +61,7 @@ export interface BrokerLifecycleOptions {
   readonly logger: Logger;
 }
 
-/** See the transition table at the top of the file. */
+/** The broker's membership state. The transitions are listed at the top of this file. */
 export type LifecycleState = 'starting' | 'registered' | 'active' | 'shutting-down' | 'stopped';
 
 export class BrokerLifecycle implements MetadataPublisher {
@@ -109,7 +109,10 @@ export class BrokerLifecycle implements MetadataPublisher {
     return monotonicMs() - this.#lastHeartbeatMs < RECENT_HEARTBEAT_INTERVALS * heartbeatIntervalMs;
   }
 
-  /** The last error if no heartbeat has succeeded within the session timeout, otherwise null. */
+  /**
+   * Null if a heartbeat has succeeded within the session timeout. Otherwise the name of the last error, or
+   * REQUEST_TIMED_OUT if there was none.
+   */
   get heartbeatError(): string | null {
     const { monotonicMs, sessionTimeoutMs } = this.#options;
     if (monotonicMs() - this.#lastHeartbeatMs < sessionTimeoutMs) return null;
@@ -154,7 +157,10 @@ export class BrokerLifecycle implements MetadataPublisher {
     return this.#reportedOfflineDirs.includes(directoryId);
   }
 
-  /** Sends the next heartbeat immediately instead of waiting for the interval. */
+  /**
+   * Sends the next heartbeat without waiting for the interval. If a heartbeat is in flight, the next one
+   * follows shortly after it. Does nothing unless the state is `registered` or `active`.
+   */
   heartbeatNow(): void {
     if (this.#state !== 'registered' && this.#state !== 'active') return;
     this.#options.timerWheel.cancel(this.#timer);
@@ -176,8 +182,8 @@ export class BrokerLifecycle implements MetadataPublisher {
 
   onMetadata(_delta: MetadataDelta, image: MetadataImage): void {
     this.#refreshRegistration(image);
-    // Another broker's controlled shutdown completes only after all brokers report that they have seen the
-    // new leaders.
+    // Report the new metadata offset promptly, because another broker's controlled shutdown completes only
+    // after all brokers have seen the new leaders.
     for (const { inControlledShutdown, fenced } of image.cluster.brokers.values()) {
       if (inControlledShutdown && !fenced) return this.heartbeatNow();
     }
@@ -374,7 +380,8 @@ export class BrokerLifecycle implements MetadataPublisher {
       return;
     }
     this.#state = 'active';
-    // Measured from the send time so that slow responses do not stretch the interval.
+    // The delay is measured from the last heartbeat's send time so that slow responses do not stretch the
+    // interval.
     const delayMs = this.#hasPendingUpdate ? Math.min(RETRY_MS, heartbeatIntervalMs) : heartbeatIntervalMs;
     this.#options.timerWheel.schedule(this.#timer, this.#lastHeartbeatMs + delayMs);
     this.#completeStartup(null);

@@ -122,7 +122,10 @@ const DESCRIBE_METADATA_LOG_REQUEST = {
   topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }],
 };
 
-/** These requests are never retried; the broker sends a new one with its current state instead. */
+/**
+ * The controller channel never retries these requests. The broker instead sends a new request with its
+ * current state.
+ */
 const SESSION_APIS: ReadonlySet<ControllerApiKey> = new Set([
   ApiKey.BROKER_REGISTRATION,
   ApiKey.BROKER_HEARTBEAT,
@@ -204,8 +207,8 @@ export class ControllerLink extends RequestChannel {
         deadlineMs: context?.deadlineMs,
       },
       (errorCode, response, source) => {
-        // A forwarded request and the creation of an internal topic have callers that use the result
-        // immediately.
+        // The caller of a forwarded request or of an internal topic creation expects to see the change in the
+        // local metadata.
         const needsCatchUp = context !== null || apiKey === ApiKey.CREATE_TOPICS;
         if (!needsCatchUp || response === null) done(errorCode, response);
         else this.#catchUp(sender, source, () => done(errorCode, response));
@@ -214,9 +217,9 @@ export class ControllerLink extends RequestChannel {
   }
 
   /**
-   * Delays a remote controller's response until the local metadata reflects the change, since the caller may
-   * use it immediately. The response carries no offset, so this waits for the quorum's high watermark, which
-   * is past the change.
+   * Delays a remote controller's response until the local metadata reflects the change, or for at most
+   * `CATCH_UP_MS`. The response carries no offset, so this waits for the quorum's high watermark, which is
+   * past the change.
    */
   #catchUp(sender: ControllerRequestSender, source: ControllerLocation, done: () => void): void {
     const { clock, oncePublished } = this.#options;

@@ -14,7 +14,10 @@ import { EnvelopeRejection } from './envelope.ts';
 /** Backoff between attempts to reach the active controller. */
 const RETRY_MS = 50;
 
-/** Failures that would recur with any controller. All others are treated as NOT_CONTROLLER and retried. */
+/**
+ * Failures that would recur with any controller. All others are treated as NOT_CONTROLLER, so that a
+ * retriable request is sent again.
+ */
 const PERMANENT_FAILURES: Readonly<Partial<Record<ClientErrorReason, ErrorCode>>> = {
   VERSION_UNSUPPORTED: ErrorCode.UNSUPPORTED_VERSION,
   MALFORMED_REQUEST: ErrorCode.INVALID_REQUEST,
@@ -27,7 +30,8 @@ export type ControllerLocation = 'local' | PeerAddress | null;
 export interface ControllerRequestSenderOptions {
   readonly leader: () => ControllerLocation;
   /**
-   * Must not be shared. Their request timeout bounds a single attempt and closes the connection on expiry.
+   * Connections that no other component may use. Their request timeout bounds a single attempt and closes the
+   * connection on expiry.
    */
   readonly peerConnections: PeerConnections;
   readonly clock: Clock;
@@ -104,7 +108,10 @@ export class ControllerRequestSender {
     return this.#attempt(request, pending, complete);
   }
 
-  /** Abandons in-flight requests if the leader has changed. They are retried or fail with NOT_CONTROLLER. */
+  /**
+   * Disconnects from the previous leader if the leader has changed. Requests in flight to it are retried or
+   * fail with NOT_CONTROLLER.
+   */
   checkLeaderChange(): void {
     const leader = this.#options.leader();
     const isRemote = leader !== null && leader !== 'local';

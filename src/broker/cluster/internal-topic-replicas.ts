@@ -34,8 +34,8 @@ export class InternalTopicReplicationWarner implements MetadataPublisher {
   #check(topic: string, setting: InternalReplicationFactor, image: MetadataImage): void {
     const firstPartition = image.topics.byName(topic)?.partition(0);
     if (firstPartition?.leader !== this.#config.nodeId || this.#warned.has(topic)) return;
-    // The only controller of a cluster cannot know at startup whether more brokers will join, so it defaults
-    // to one replica. Compare with the multi-node default in that case.
+    // If this node is the only controller, it cannot know at startup whether more brokers will join, so the
+    // config defaults to 1. In that case, compare the topic with the multi-node default instead.
     const isSingleNodeDefault = this.#config.isFromProfile(setting) && this.#config.get(setting) === 1;
     const configured = isSingleNodeDefault ? CLUSTER_REPLICATION_FACTOR : this.#config.get(setting);
     const replicas = firstPartition.replicas.length;

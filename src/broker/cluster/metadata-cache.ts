@@ -10,13 +10,16 @@ export interface ReachableNode {
   readonly rack: string | null;
 }
 
-/** A partition's leader and leader epoch, for error responses. Both are -1 if unknown. */
+/**
+ * A partition's leader and leader epoch, for error responses. The id is -1 if there is no leader, and both
+ * are -1 if the partition is unknown.
+ */
 export interface LeaderHint {
   readonly leaderId: number;
   readonly leaderEpoch: number;
 }
 
-/** Called after every change. Returns true when it is done waiting. */
+/** A callback for `MetadataCache.wait`. Returns true when it is done waiting. */
 export type MetadataWaiter = () => boolean;
 
 /** Holds the latest published metadata image for request handlers and lets them wait for a newer one. */
@@ -28,7 +31,7 @@ export class MetadataCache implements MetadataPublisher {
     return this.#image;
   }
 
-  /** The cache must be registered before any publisher that acts on the metadata. */
+  /** Stores the image. The cache must be registered before any publisher that acts on the metadata. */
   onMetadata(_delta: MetadataDelta, image: MetadataImage): void {
     this.#image = image;
   }

@@ -51,8 +51,9 @@ export class OverriddenConfigWarner implements MetadataPublisher {
   }
 
   /**
-   * The transaction log keeps the `min.insync.replicas` it was created with. Warns if the configured value is
-   * higher and the topic has enough replicas for it.
+   * Warns if `transaction.state.log.min.isr` is higher than the `min.insync.replicas` stored for the
+   * transaction log, and the topic has enough replicas for the higher value. The topic keeps the value that
+   * it was created with.
    */
   #checkTransactionLog({ topics, configs }: MetadataImage): void {
     const configured = this.#config.get(TRANSACTION_MIN_ISR);

@@ -73,7 +73,7 @@ export class ProducerIdManager {
 
   #serveWaiting(): void {
     for (const done of this.#waiting.splice(0)) {
-      // The request failed or the new block is already used up. Producers retry on this error.
+      // The block request failed or the new block is already used up. Producers retry on this error.
       if (this.#nextId >= this.#blockEnd && this.#nextBlock === null)
         done(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, -1);
       else this.allocate(done);

@@ -12,7 +12,10 @@ const TIMEOUT_MS = 30_000;
 const CREATE_TOPICS_VERSION = 7;
 /** Selects the broker's `num.partitions` or `default.replication.factor`. */
 const USE_BROKER_DEFAULT = -1;
-/** Errors that are returned to the client unchanged. All others are mapped to a retriable error. */
+/**
+ * Topic errors that are returned to the client unchanged. Other failures become UNKNOWN_TOPIC_OR_PARTITION,
+ * which is retriable.
+ */
 const PASS_THROUGH_ERRORS: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.INVALID_TOPIC_EXCEPTION,
   ErrorCode.INVALID_REPLICATION_FACTOR,

@@ -24,7 +24,7 @@ export interface CoordinatorHostOptions<C extends Coordinator> extends ShardHost
 export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
   readonly #options: CoordinatorHostOptions<C>;
   readonly #shards = new Map<number, HostedShard<C>>();
-  /** Partitions that this broker is about to lead, by partition index. */
+  /** Watches on the partitions that this broker is about to lead, by partition index. */
   readonly #awaitingLeadership = new Map<number, ProgressLink>();
   /** Shards load sequentially, so that an event loop iteration runs the load steps of at most one shard. */
   #loadQueue: HostedShard<C>[] = [];
@@ -58,7 +58,10 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
     return [...this.#shards.keys()].sort((a, b) => a - b);
   }
 
-  /** See `Shard.write`. Fails with `NOT_COORDINATOR` if this broker does not lead the partition. */
+  /**
+   * Runs an operation on the partition's shard; see `Shard.write`. Fails with `NOT_COORDINATOR` if the shard
+   * is not hosted here.
+   */
   write<R>(
     partition: number,
     operation: (coordinator: C) => CoordinatorResult<R>,
@@ -69,12 +72,14 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
     return hosted.shard.write(operation, hosted.now(), done);
   }
 
-  /** See `Shard.hasUnwrittenMarker`. */
+  /** Whether the partition's shard has a marker for this producer that is queued or being appended. */
   hasUnwrittenMarker(partition: number, producerId: number): boolean {
     return this.#shards.get(partition)?.shard.hasUnwrittenMarker(producerId) === true;
   }
 
-  /** See `Shard.endTransaction`. */
+  /**
+   * Writes a transaction marker, which commits or discards the producer's records in the partition's shard.
+   */
   endTransaction(partition: number, end: TransactionMarker, done: OperationCallback<null>): void {
     const hosted = this.#shards.get(partition);
     if (hosted === undefined) return done(ErrorCode.NOT_COORDINATOR, null);
@@ -126,8 +131,8 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
   }
 
   /**
-   * A follower becomes the leader only after its in-flight appends complete, which may be later than the
-   * metadata change.
+   * Watches a partition that the metadata says this broker leads, so that its shard is loaded later. A
+   * follower becomes the leader only after its in-flight appends complete.
    */
   #awaitLeadership(index: number, partition: Partition): void {
     if (partition.leaderId !== partition.localId || this.#awaitingLeadership.has(index)) return;

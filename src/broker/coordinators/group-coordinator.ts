@@ -33,7 +33,7 @@ export interface GroupCoordinatorOptions {
   readonly random: Random;
   /** Returns false once leadership may have moved to another broker without this broker knowing. */
   readonly hasRecentHeartbeat: () => boolean;
-  /** See `ConsumerGroupConfig`. */
+  /** Amount of work per step of a consumer group assignment; see `ConsumerGroupConfig`. */
   readonly assignmentStepSize: number | undefined;
 }
 
@@ -89,12 +89,12 @@ export class GroupCoordinator implements MetadataPublisher {
     operation: (shard: GroupShard) => CoordinatorResult<R>,
     done: OperationCallback<R>,
   ): void {
-    // A group that is created in memory but has no valid key could never be deleted.
+    // The id does not fit in a record key, so the group could be created in memory but never deleted.
     if (Buffer.byteLength(groupId) > MAX_GROUP_ID_BYTES) done(ErrorCode.INVALID_GROUP_ID, null);
     else this.#host.write(this.partitionFor(groupId), operation, done);
   }
 
-  /** See `Shard.hasUnwrittenMarker`. */
+  /** Whether the partition's shard has a marker for this producer that is queued or being appended. */
   hasUnwrittenMarker(partition: number, producerId: number): boolean {
     return this.#host.hasUnwrittenMarker(partition, producerId);
   }
@@ -164,7 +164,8 @@ export class GroupCoordinator implements MetadataPublisher {
   #notifyTopicChanges(delta: MetadataDelta, image: MetadataImage): void {
     if (delta.topics === null) return;
     const hasNewTopic = [...delta.topics.changedTopics.values()].some(({ before }) => before === null);
-    // Only a new topic can add a match to a regex subscription.
+    // Only a new topic can add a match to a regex subscription, so null spares the shards from reevaluating
+    // their regexes.
     const version = hasNewTopic ? image.provenance.offset : null;
     for (const shard of this.#host.active()) shard.onTopicsChanged(version);
   }

@@ -22,8 +22,8 @@ import type { Services } from '../services.ts';
 
 const ACKS_ALL = -1;
 /**
- * Group coordinator errors that must be mapped, because Apache Kafka's transaction coordinator retries only
- * partition leader errors.
+ * Group coordinator errors that are returned as NOT_LEADER_OR_FOLLOWER, because Apache Kafka's transaction
+ * coordinator retries only partition leader errors.
  */
 const COORDINATOR_ERRORS: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
@@ -83,8 +83,8 @@ export function writeTxnMarkersApi(
                 : errorCode;
               context.guard(completeOne);
             };
-            // The group coordinator writes these markers itself because it must commit or discard the pending
-            // offsets.
+            // The group coordinator writes the markers of `__consumer_offsets` itself, because it must commit
+            // or discard the pending offsets.
             if (name === GROUP_METADATA_TOPIC)
               groups.endTransaction(partitionIndex, toTransactionMarker(marker), done);
             else appendMarker(partition, marker, { compute, nowMs }, done);
