@@ -17,7 +17,7 @@ import { UncleanableLogError } from './cleaning-error.ts';
 
 /** Records processed between yields. */
 const RECORDS_PER_STEP = 64;
-/** A block is the records section of a batch, after its header. */
+/** An empty block. A block is the records section of a batch, after its header. */
 const NO_BLOCK = Buffer.alloc(0);
 
 /** Batch-level decisions, made before the records are examined. */
@@ -44,7 +44,10 @@ export interface FilterRules {
 }
 
 export interface FilteredBatch {
-  /** `kept` unchanged, `dropped`, or `replaced` by `bytes`, a batch with the same offsets. */
+  /**
+   * Whether the batch is `kept` unchanged, `dropped`, or `replaced` by `bytes`, a batch with the same
+   * offsets. `bytes` is empty unless the batch is replaced.
+   */
   readonly kind: 'kept' | 'dropped' | 'replaced';
   readonly bytes: Buffer;
   readonly recordsRead: number;

@@ -67,7 +67,7 @@ export class ChunkReader {
   }
 
   /**
-   * Reads the next chunk, which holds at least one complete batch. Returns false at the end.
+   * Reads the next chunk, which holds at least one complete batch. Returns false at the end of the range.
    * @throws DiskError, UncleanableLogError, or any error from `checkUsable`
    */
   *fill(): Steps<boolean> {
@@ -89,8 +89,8 @@ export class ChunkReader {
   }
 
   /**
-   * Moves to the next complete batch in the chunk. Returns false if there is none. @throws
-   * UncleanableLogError
+   * Moves to the next complete batch in the chunk. Returns false if there is none.
+   * @throws UncleanableLogError if the batch header is invalid
    */
   next(): boolean {
     const start = this.#nextStart;

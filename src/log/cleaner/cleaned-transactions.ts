@@ -52,8 +52,8 @@ export class CleanedTransactions {
   }
 
   /**
-   * Records a control batch, which must be fully loaded, and returns whether its transaction has no data
-   * left.
+   * Records a control batch, which must be fully loaded, and returns whether it is a marker whose transaction
+   * has no data left.
    */
   isObsoleteMarker(batch: BatchView): boolean {
     this.#advanceTo(batch.lastOffset);

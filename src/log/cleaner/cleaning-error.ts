@@ -1,14 +1,14 @@
 /**
- * Thrown when a pass is abandoned because the log was truncated, closed or moved, or is no longer compacted.
- * It does not indicate corruption.
+ * Thrown when a pass is abandoned: the cleaner was stopped, the topic is no longer compacted, or the log was
+ * truncated, closed, moved, repaired or had segments deleted. It does not indicate corruption.
  */
 export class CleaningAbortedError extends Error {
   override readonly name = 'CleaningAbortedError';
 }
 
 /**
- * Thrown when corruption prevents cleaning: an incomplete batch, an invalid CRC, or records that cannot be
- * decompressed.
+ * Thrown when corruption prevents cleaning, such as a malformed batch, an invalid CRC or offset, or records
+ * that cannot be decompressed.
  */
 export class UncleanableLogError extends Error {
   override readonly name = 'UncleanableLogError';

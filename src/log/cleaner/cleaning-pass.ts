@@ -208,13 +208,17 @@ export class CleaningPass {
     this.#reader.over(segment.file, position, segment.sizeBytes);
   }
 
-  /** Returns false if the map is full. The map is then complete up to its `latestOffset`. */
+  /**
+   * Adds the keys of the current batch to the offset map. Returns false if the map is full; it then covers
+   * only the records up to its `latestOffset`.
+   */
   *#mapBatch(transactions: CleanedTransactions): Steps<boolean> {
     const view = this.#view;
     const { firstDirtyOffset } = this.#range;
     const map = this.#map;
     this.#context.stats.addMapRecordsRead(view.recordCount);
-    // Markers and aborted records are not mapped. A marker is passed on only to end its transaction.
+    // Markers and aborted records are not mapped. `isObsoleteMarker` is called only to end the marker's
+    // transaction.
     if (view.isControl) transactions.isObsoleteMarker(view);
     else if (!transactions.isAborted(view) && view.recordCount > 0) {
       const { baseOffset } = view;
@@ -303,15 +307,15 @@ export class CleaningPass {
     const discardRecords = view.isControl
       ? isObsoleteMarker && this.#hasExpired(horizonMs)
       : transactions.isAborted(view);
-    // Keep at least the header of the last batch, so that a cleaned segment still ends where the next one
-    // begins.
+    // Keep at least the header of the group's last batch, so that the cleaned segment still ends where the
+    // next segment begins.
     const retainIfEmpty = this.#isLastBatchOfProducer() || view.endOffset === endOffset;
     return { discardRecords, retainIfEmpty, isObsoleteMarker };
   }
 
   /**
-   * Whether the batch holds the last sequence of an active producer, or the epoch of a producer that has no
-   * data batches.
+   * Whether the producer state depends on the current batch: it is an active producer's last data batch, or a
+   * marker with the current epoch of a producer that has no data batches.
    */
   #isLastBatchOfProducer(): boolean {
     const view = this.#view;
@@ -328,6 +332,7 @@ export class CleaningPass {
     // Markers are removed at the batch level, and records beyond the map must not be compacted yet.
     if (this.#view.isControl || offset > this.#map.latestOffset) return true;
     if (cursor.keyStart < 0) {
+      // A record without a key is invalid in a compacted log. Drop it, as Kafka does.
       this.#context.stats.addInvalidRecord();
       return false;
     }

@@ -10,7 +10,7 @@ export interface CleaningRange {
   /** Size of the section that has already been cleaned. */
   readonly cleanBytes: number;
   readonly cleanableBytes: number;
-  /** How far the oldest dirty record is past `max.compaction.lag.ms`, or 0 if it is not. */
+  /** How far the oldest dirty sealed segment is past `max.compaction.lag.ms`, or 0 if none is overdue. */
   readonly overdueMs: number;
 }
 
@@ -66,9 +66,13 @@ function largestTimestamp(segment: Segment): number {
   return segment.maxTimestampMs >= 0 ? segment.maxTimestampMs : segment.createdMs;
 }
 
-/** See `CleaningRange.overdueMs`. A segment's age is that of its first batch. */
+/**
+ * Returns how far the oldest dirty sealed segment is past `max.compaction.lag.ms`, or 0. A segment's age is
+ * that of its first batch.
+ */
 function overdueMs({ segments, config, scanner }: LogCore, firstDirtyIndex: number, nowMs: number): number {
   const deadlineMs = nowMs - config.maxCompactionLagMs;
+  // The lag is effectively unlimited, as it is by default, so avoid reading the segments.
   if (deadlineMs < 0) return 0;
   let overdue = 0;
   for (let i = firstDirtyIndex; i < segments.count - 1; i++) {

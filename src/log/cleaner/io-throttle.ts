@@ -29,7 +29,7 @@ export class IoThrottle {
   *acquire(bytes: number): Steps<void> {
     this.#refill();
     this.#requestedBytes += bytes;
-    // Callers are served in order: this one proceeds once all bytes requested up to here are allowed.
+    // Callers are served in order: each proceeds once its own bytes and all earlier requests are allowed.
     const endBytes = this.#requestedBytes;
     for (;;) {
       const waitMs = ((endBytes - this.#allowedBytes) / this.#bytesPerSecond) * 1000;

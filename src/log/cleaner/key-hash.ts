@@ -75,7 +75,7 @@ function wordAt(bytes: Uint8Array, at: number): number {
   );
 }
 
-/** Returns the word at `at`, zero-padded from `end` on. */
+/** Returns the little-endian word at `position`, zero-padded from `end` on. */
 function tailWord(bytes: Uint8Array, at: number, end: number): number {
   let word = 0;
   for (let i = Math.min(end - at, 4) - 1; i >= 0; i--) word = (word << 8) | (bytes[at + i] as number);
