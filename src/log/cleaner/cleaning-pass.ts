@@ -196,8 +196,8 @@ export class CleaningPass {
     const { baseOffset, endOffset } = this.#view.at(buffer, start);
     if (baseOffset < this.#nextOffset || endOffset > this.#endOffset || endOffset <= baseOffset)
       throw new UncleanableLogError(
-        `Batch at offset ${baseOffset} is outside the expected offset range ${this.#nextOffset} to ` +
-          `${this.#endOffset}`,
+        `Batch at offset ${baseOffset} has invalid offsets; they must be in the range ` +
+          `[${this.#nextOffset}, ${this.#endOffset})`,
       );
     this.#nextOffset = endOffset;
   }
@@ -355,7 +355,8 @@ export class CleaningPass {
     const core = this.#core;
     const isRemoved = (segment: Segment): boolean =>
       core.segments.at(core.segments.floor(segment.baseOffset)) !== segment;
-    if (this.#context.isStopped() || core.offline) throw new CleaningAbortedError('the log is closed');
+    if (this.#context.isStopped() || core.offline)
+      throw new CleaningAbortedError('the cleaner was stopped, or the log is offline or being moved');
     if (core.truncationCount !== this.#truncationCount)
       throw new CleaningAbortedError('the log was truncated');
     if (core.isRepairing) throw new CleaningAbortedError('the log is being repaired');
