@@ -35,7 +35,7 @@ test('without a recent heartbeat, a coordinator confirms its leadership by repli
   clock.runFor(100);
   assert.deepEqual(outcomes.splice(0), ['NONE']);
 
-  // The follower has become the leader and no longer fetches.
+  // Simulate a deposed leader, whose follower no longer fetches.
   confirm();
   clock.runFor(6000);
   assert.equal(outcomes.length, 1);

@@ -54,7 +54,7 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
   readonly #options: ShardHostOptions<C>;
   readonly #link = new ProgressLink(this, 0);
   readonly #timer = new CallbackTimer(() => this.#guard(() => this.#tick()));
-  /** Called when the shard has to be reloaded, because its state may differ from its log. */
+  /** Closes this shard and loads a new one from the log. */
   readonly #reload: () => void;
 
   constructor(options: ShardHostOptions<C>, partition: Partition, reload: () => void) {
@@ -119,7 +119,10 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
     });
   }
 
-  /** An exception outside an operation leaves the state undefined, so the shard is reloaded. */
+  /**
+   * Runs `work` and reloads the shard after a backoff if it throws, because the shard's state is then
+   * undefined.
+   */
   #guard(work: () => void): void {
     try {
       work();
@@ -287,7 +290,10 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
     this.#options.wakeQueue.wake(this);
   }
 
-  /** Deadlines usually move later, so an earlier timer is kept and rescheduled when it fires. */
+  /**
+   * Schedules the timer for the shard's next deadline. Deadlines usually move later, so a timer that is
+   * already set to fire earlier is kept, and is rescheduled when it fires.
+   */
   #armTimer(): void {
     const { timerWheel } = this.#options;
     const deadlineMs = this.shard.nextDeadlineMs();

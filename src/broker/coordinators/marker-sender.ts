@@ -199,8 +199,9 @@ export class MarkerSender {
   }
 
   /**
-   * Reroutes the markers of partitions whose leader has changed, since the previous leader may never respond.
-   * Other markers stay in flight, because a duplicate marker could end the producer's next transaction.
+   * Reroutes the markers of partitions whose leader or leader address has changed, since the previous leader
+   * may never respond. Other markers stay in flight, because a duplicate marker could end the producer's next
+   * transaction.
    */
   #rerouteMovedMarkers(): void {
     const { metadataCache, addressOf, peerConnections } = this.#options;
@@ -271,7 +272,7 @@ export class MarkerSender {
   }
 }
 
-/** Builds one request entry per transaction, listing all of its partitions. */
+/** Builds one request entry per transaction, listing the partitions that it has in `pending`. */
 function toMarkerEntries(pending: readonly PendingMarker[]): MarkerEntry[] {
   const byTransaction = new Map<PendingTransaction, Map<string, number[]>>();
   for (const { transaction, topic, partition } of pending) {

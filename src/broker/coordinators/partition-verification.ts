@@ -15,7 +15,10 @@ export class PartitionVerification {
   readonly #producer: ProducerIdentity;
   readonly #leaderEpoch: number;
 
-  /** @param partition must be led by this broker */
+  /**
+   * @param partition must be led by this broker.
+   * @param bumpsEpoch whether each transaction has its own producer epoch (transaction version 2).
+   */
   constructor(partition: Partition, producer: ProducerIdentity, bumpsEpoch: boolean) {
     const { log } = partition;
     this.partition = partition;
@@ -31,7 +34,10 @@ export class PartitionVerification {
     return this.guard.verifiedAtOffset !== NONE;
   }
 
-  /** False after a leader change: another leader may have written the marker, or truncated the log. */
+  /**
+   * False once the leader epoch has ended. Another leader may then have written the marker or truncated the
+   * log.
+   */
   get isCurrent(): boolean {
     return this.partition.isLeader && this.partition.leaderEpoch === this.#leaderEpoch;
   }

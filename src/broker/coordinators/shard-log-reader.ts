@@ -9,7 +9,7 @@ import { BATCH_HEADER_BYTES, BatchView, isCrcValid } from '../../records/batch.t
 /**
  * Iterates over the batches of a shard's log. Nothing else validates them after a clean shutdown, and a
  * flipped byte could change a committed offset, so the reader checks each CRC. The CRC does not cover a
- * batch's offset and length, so the reader also checks that batches are contiguous.
+ * batch's offset and length, so the reader also checks that offsets increase and that no bytes are skipped.
  */
 export class ShardLogReader {
   /** End offset of the current batch, where the search for the next batch starts. */
@@ -53,8 +53,8 @@ export class ShardLogReader {
     if (!this.#hasCompleteBatch() || batchView.sizeBytes < BATCH_HEADER_BYTES)
       throw this.#invalidBatch('is incomplete');
     const { baseOffset, endOffset, sizeBytes } = batchView;
-    // A read may start in the middle of a batch, so only the first batch in the buffer may begin before
-    // `offset`.
+    // A read returns the batch that contains `offset`, so the first batch in the buffer may begin before
+    // `offset`. Later batches may not.
     const isInRange = endOffset > this.offset && endOffset <= log.logEndOffset;
     if (!isInRange || (!isFirstInBuffer && baseOffset < this.offset))
       throw this.#invalidBatch('has an invalid offset');
@@ -106,9 +106,9 @@ export class ShardLogReader {
   }
 
   /**
-   * Called when no batch exists at or after `offset`. This is legal if the active segment is empty and the
-   * previous segment was read to its end: older versions of Apache Kafka remove a tombstone that is the last
-   * record of a log.
+   * Called when no batch exists at or after `offset`. Returns false if all segments have been read to their
+   * end, and reports corruption otherwise. A log can end with a gap because older versions of Apache Kafka
+   * remove a tombstone that is its last record.
    */
   #checkEnd(offset: number): false {
     const { segments } = this.#log;

@@ -101,7 +101,8 @@ export class TransactionCoordinator {
   }
 
   /**
-   * Records that all markers are written. The producer cannot start another transaction until this succeeds.
+   * Completes a transaction whose markers have all been written, retrying while this broker is the
+   * coordinator. The producer cannot start another transaction until this succeeds.
    */
   #complete(statePartition: number, ended: EndedTransaction): void {
     this.#host.write(
@@ -160,7 +161,7 @@ export class TransactionCoordinator {
     const add = (callback: OperationCallback<ErrorCode>): void =>
       this.write(
         transactionalId,
-        // Transaction version 0: version 2 clients do not add partitions themselves (KIP-890).
+        // Pass transaction version 0, because version 2 clients do not add partitions themselves (KIP-890).
         (shard) => shard.addPartitions(transactionalId, producer, partitions, 0),
         callback,
       );

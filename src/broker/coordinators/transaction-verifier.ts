@@ -20,7 +20,10 @@ const MIN_INTER_BROKER_VERSION = 4;
  * transaction are usually written within a few milliseconds.
  */
 const INITIAL_BACKOFF_MS = 1;
-/** The timeout is short because a verification blocks its producer's connection and is safe to repeat. */
+/**
+ * Upper bound on the timeout of one request. It is short because a verification blocks its producer's
+ * connection and is safe to repeat.
+ */
 const MAX_TIMEOUT_MS = 5_000;
 /** Errors that leave the state of the transaction unknown, so the client should retry. */
 const INCONCLUSIVE_ERRORS: ReadonlySet<number> = new Set([
@@ -47,10 +50,13 @@ export interface VerificationRequest {
 
 export interface TransactionVerifierOptions {
   readonly metadataCache: MetadataCache;
-  /** See `TransactionCoordinator.partitionFor`. */
+  /**
+   * Returns the `__transaction_state` partition that owns a transactional id, or -1 if the topic does not
+   * exist.
+   */
   readonly partitionFor: (transactionalId: string) => number;
   readonly addressOf: (brokerId: number) => PeerAddress | null;
-  /** Dedicated connections. */
+  /** Connections used only for verification. */
   readonly peerConnections: PeerConnections;
   /** `request.timeout.ms`. */
   readonly requestTimeoutMs: number;
@@ -62,8 +68,9 @@ export interface TransactionVerifierOptions {
 }
 
 /**
- * The coordinator's result for a partition: `NONE` if it was in the transaction, `COORDINATOR_NOT_AVAILABLE`
- * if that is unknown. The transaction may have ended since; see `VerificationGuard`.
+ * The coordinator's result for a partition: `NONE` if it is in the transaction, `COORDINATOR_NOT_AVAILABLE`
+ * if that is unknown, or another error if the write must be rejected. After `NONE`, the transaction may still
+ * end before the append; see `VerificationGuard`.
  */
 export type VerificationCodes = (topic: string, partition: number) => ErrorCode;
 
@@ -172,7 +179,8 @@ export class TransactionVerifier {
     const stale = [...this.#inFlight]
       .filter(({ verification, address }) => !isSameAddress(address, this.#coordinatorOf(verification)))
       .map(({ address }) => address);
-    // Responses arrive in order, so every request on the same connection would wait for the abandoned one.
+    // Also resend the other requests on those connections. Responses arrive in order, so they would wait
+    // behind the abandoned request.
     const moved = [...this.#inFlight].filter(({ address }) =>
       stale.some((staleAddress) => isSameAddress(staleAddress, address)),
     );

@@ -18,7 +18,10 @@ const REJECTION_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode.INVALID_REQUEST,
 ]);
 
-/** The controller's metadata is older than this broker's, or the outcome is unknown. */
+/**
+ * Errors after which the proposal is resent, because the controller's metadata is older than this broker's or
+ * the outcome is unknown.
+ */
 const RETRIABLE_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode.NOT_CONTROLLER,
   ErrorCode.UNKNOWN_SERVER_ERROR,
@@ -40,7 +43,7 @@ export interface AlterPartitionSenderOptions {
 
 /**
  * Sends the ISR changes proposed by this broker's leaders to the controller (AlterPartition). Proposals are
- * batched, with one request in flight at a time, and retried until the controller responds.
+ * batched, with one request in flight at a time, and retried until the controller returns a definite result.
  */
 export class AlterPartitionSender {
   readonly #options: AlterPartitionSenderOptions;
