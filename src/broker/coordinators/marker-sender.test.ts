@@ -23,7 +23,7 @@ function endedTransaction(producerId: number): EndedTransaction {
   };
 }
 
-test('a marker is sent even when queued after more than a full request of cancelled markers', () => {
+test('the leader is contacted for a marker that is queued after a full request of cancelled markers', () => {
   const metadata = new InternalPartition();
   metadata.publishTopic();
   const clock = new VirtualClock();
