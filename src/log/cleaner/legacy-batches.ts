@@ -18,7 +18,10 @@ const MIN_MESSAGE_BYTES = 26;
 const KEY_POSITION = [18, 26] as const;
 
 interface Message {
-  /** Within a magic 1 wrapper, this is relative to the first inner message. */
+  /**
+   * Within a magic 1 wrapper, the stored offset is relative to the first inner message. `innerMessages` makes
+   * it absolute.
+   */
   readonly offset: number;
   readonly record: RecordInput;
 }

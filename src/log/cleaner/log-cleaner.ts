@@ -95,10 +95,13 @@ export class LogCleaner {
    * Logs that are skipped until a restart or repair, each with its repair count at the time of the failure.
    */
   readonly #uncleanable = new Map<PartitionLog, number>();
-  /** Logs whose last pass failed or made no progress. */
+  /**
+   * The next retry time and current backoff of each log whose last pass failed, was aborted or made no
+   * progress.
+   */
   readonly #retries = new WeakMap<PartitionLog, { readonly atMs: number; readonly backoffMs: number }>();
   readonly #timers = new Set<TimerHandle>();
-  /** Number of cleaners that are currently running rather than backing off. */
+  /** Number of cleaners that are running rather than backing off, including `cleanNow` calls. */
   #runningCount = 0;
   #onStopped: (() => void) | null = null;
   #isStarted = false;
@@ -204,8 +207,8 @@ export class LogCleaner {
   }
 
   /**
-   * Fully compacts the logs now, including their active segments, regardless of the dirty ratio. `done`
-   * receives the error of the first log that cannot be cleaned.
+   * Rolls each log and compacts its whole cleanable range now, regardless of the dirty ratio. `done` receives
+   * the error of the first log that cannot be cleaned, and the remaining logs are skipped.
    */
   cleanNow(logs: readonly PartitionLog[], done: (error: unknown) => void): void {
     this.#run(this.#cleanFully(logs), done);
@@ -361,7 +364,11 @@ export class LogCleaner {
     } else throw error;
   }
 
-  /** Skips the log for a while. The backoff grows after disk errors: each attempt fills the disk again. */
+  /**
+   * Skips the log for at least `log.cleaner.backoff.ms`.
+   * @param exponential whether to double the previous backoff. Set after a disk error, because each attempt
+   * on a nearly full disk fills it again.
+   */
   #backOff(log: PartitionLog, exponential: boolean): void {
     const previousMs = exponential ? (this.#retries.get(log)?.backoffMs ?? 0) : 0;
     const backoffMs = Math.max(Math.min(2 * previousMs, MAX_RETRY_BACKOFF_MS), this.#settings.backoffMs, 1);

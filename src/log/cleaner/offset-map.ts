@@ -27,7 +27,7 @@ export class OffsetMap {
   readonly #hash: KeyHash;
 
   /**
-   * @param sizeBytes size of the table
+   * @param bytes size of the table
    * @param loadFactor fraction of the slots that may be used, strictly between 0 and 1
    * @param secret 16 random bytes
    */
@@ -47,8 +47,8 @@ export class OffsetMap {
   }
 
   /**
-   * Maps the key `[start, end)` of `bytes` to `offset`, which must exceed its previous offset. Returns false
-   * if the map is full.
+   * Maps the key `[start, end)` of `bytes` to `offset`, which must exceed the key's previous offset. Returns
+   * false if the key is new and the map is full.
    */
   put(bytes: Uint8Array, start: number, end: number, offset: number): boolean {
     const slot = this.#find(bytes, start, end);

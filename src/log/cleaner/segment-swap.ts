@@ -54,8 +54,8 @@ function* completeSwap(core: LogCore, deleter: SegmentDeleter, cleaned: Segment)
     yield* renameDurably(core, () => cleaned.indexes.rename(SWAP_SUFFIX, ''));
     core.snapshots.removeStrays(new Set(core.segments.all().map(({ baseOffset }) => baseOffset)));
   } catch (error) {
-    // The log stays readable and the next startup completes the swap, but the disk must not be written to
-    // again.
+    // The next startup completes the swap. Until then the directory is taken offline, unless the log is
+    // closed or the error is only a lack of resources.
     if (error instanceof DiskError && !core.closed && !isResourceExhausted(error)) core.directory.fail(error);
     throw error;
   }

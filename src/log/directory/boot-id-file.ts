@@ -8,7 +8,8 @@ import { type Disk, type DiskCallback, DiskError } from '../../io/disk.ts';
 export const BOOT_ID_FILE = 'boot-id';
 
 /**
- * Whether the system has rebooted since logs were last written here, so that unflushed writes may be lost.
+ * Whether the system has rebooted since the boot ID was recorded, so that unflushed writes may be lost.
+ * Returns false if no boot ID is recorded.
  * @throws DiskError
  */
 export function mayHaveLostWrites(disk: Disk, directory: string): boolean {
@@ -16,7 +17,7 @@ export function mayHaveLostWrites(disk: Disk, directory: string): boolean {
   return recorded !== null && recorded !== disk.bootId;
 }
 
-/** Durably records the current boot ID. Writes nothing if the boot ID is unknown. */
+/** Durably records the current boot ID. Writes nothing if the boot ID is unknown or already recorded. */
 export function writeBootId(disk: Disk, directory: string, done: DiskCallback): void {
   try {
     if (disk.bootId === '' || readBootId(disk, directory) === disk.bootId) return done(null);

@@ -55,8 +55,9 @@ interface Job {
 
 /**
  * Writes the checkpoint files of one log directory, one at a time, skipping files whose contents are
- * unchanged. Each log tracks the highest offsets that the files may hold for it. A truncation, or a new log
- * that reuses a name, can thus wait until the checkpoints are no longer ahead of the log.
+ * unchanged. `LogOffsets.checkpointed` tracks the highest offsets that the files may hold for each log. A
+ * truncation, or a new log that reuses a name, can thus wait until the checkpoints are no longer ahead of the
+ * log.
  */
 export class DirectoryCheckpoints {
   readonly directory: LogDirectory;
@@ -274,7 +275,8 @@ export class DirectoryCheckpoints {
 }
 
 /**
- * Omits a cleaner offset of 0, and a log start offset that the first segment's base offset already implies.
+ * Whether the checkpoint needs an entry for `log`. A cleaner offset of 0 is omitted. So is a log start offset
+ * that the first segment's base offset implies, unless older segments may still be on disk.
  */
 function needsEntry(log: PartitionLog, field: CheckpointKind['field'], offset: number): boolean {
   if (field === 'cleaned') return offset > 0;

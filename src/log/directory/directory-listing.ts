@@ -38,20 +38,20 @@ export class DirectoryListing {
   }
 
   /**
-   * Returns the entries of the log directory, listing it synchronously if they were not prefetched. @throws
-   * DiskError
+   * Returns the entries of the log directory, listing it synchronously if they were not prefetched.
+   * @throws DiskError
    */
   entries(): readonly DirectoryEntry[] {
     // The empty name denotes the log directory itself.
     const listed = this.#entries ?? this.#prefetched?.('') ?? null;
-    // Cached because startup reads them more than once.
+    // Cache the entries, because startup reads them more than once.
     this.#entries = listed;
     return listed ?? this.#disk.list(this.#path);
   }
 
   /**
-   * Returns the entries of a subdirectory, listing it synchronously if they were not prefetched. @throws
-   * DiskError
+   * Returns the entries of a subdirectory, listing it synchronously if they were not prefetched.
+   * @throws DiskError
    */
   entriesOf(name: string): DirectoryEntry[] {
     return this.#prefetched?.(name) ?? this.#disk.list(`${this.#path}/${name}`);

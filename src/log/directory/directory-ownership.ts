@@ -34,7 +34,11 @@ function parentOf(path: string): string {
   return path.slice(0, Math.max(1, path.lastIndexOf('/')));
 }
 
-/** @throws BrokerError `DIRECTORY_LOCKED`, DiskError */
+/**
+ * Acquires the directory's lock file.
+ * @throws BrokerError `DIRECTORY_LOCKED` if the lock is already held
+ * @throws DiskError
+ */
 export function lockDirectory(disk: Disk, path: string): DiskLock {
   try {
     return disk.lock(`${path}/${LOCK_FILE}`);
@@ -51,7 +55,8 @@ export function lockDirectory(disk: Disk, path: string): DiskLock {
 
 /**
  * Returns the directory's `meta.properties`, or null if there is none.
- * @throws BrokerError `DIRECTORY_UNREADABLE` if the file is corrupt, DiskError
+ * @throws BrokerError `DIRECTORY_UNREADABLE` if the file is corrupt
+ * @throws DiskError
  */
 export function readMetaProperties(disk: Disk, path: string): MetaProperties | null {
   const file = `${path}/${META_PROPERTIES_FILE}`;
@@ -94,7 +99,10 @@ export function checkOwnership(
   return clusterId;
 }
 
-/** A copied directory has the same ID as the original, so the controller could not distinguish them. */
+/**
+ * Rejects duplicate directory IDs. A copied directory has the same ID as the original, so the controller
+ * could not distinguish them.
+ */
 function checkDirectoryIds(metas: ReadonlyMap<string, MetaProperties | null>): void {
   const paths = new Map<string, string>();
   for (const [path, meta] of metas) {

@@ -89,8 +89,8 @@ export class FutureLogs {
 
   /**
    * Replaces `log` with `future`. Both must be flushed, idle and identical, and must receive no appends
-   * meanwhile. On failure, `log` remains the current log.
-   *
+   * meanwhile. On failure, `log` remains the current log, unless only the final directory flush fails:
+   * `future` has then already been promoted.
    * The destination's checkpoints are updated first, since they may describe an earlier log with this name.
    * Then `log` is durably renamed to `-delete`, from which point `recoverInterruptedMoves` completes the
    * promotion after a crash.
@@ -154,8 +154,8 @@ export class FutureLogs {
   }
 
   /**
-   * Makes the rename of a log durable. It cannot be rolled back, so resource exhaustion is retried
-   * indefinitely.
+   * Makes the rename of a log durable. An unflushed rename cannot be undone safely, so a flush that fails for
+   * lack of resources is retried until it succeeds or the log goes offline.
    */
   #flushRename(log: PartitionLog, done: DiskCallback): void {
     const { clock, disk, logger } = this.#options.environment;
