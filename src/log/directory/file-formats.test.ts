@@ -174,7 +174,7 @@ suite('files written by Kafka', () => {
 });
 
 suite('checkpoint files', () => {
-  test('malformed checkpoints are rejected', () => {
+  test('malformed checkpoints are rejected, and empty ones are accepted', () => {
     for (const text of [
       '1\n0\n',
       '0\n',

@@ -42,7 +42,7 @@ function createFutureLog(harness: LogHarness, log: PartitionLog): PartitionLog {
 }
 
 suite('promoting a future log', () => {
-  test("waits until a deleted log of the same name is removed from the destination's checkpoints", () => {
+  test("loses no records in a crash, even if the destination's checkpoints list a deleted log of the same name", () => {
     // Crash at every stage of the promotion.
     for (let waitMs = 1; waitMs < 60; waitMs++) {
       const harness = openWithStaleCheckpoints();
@@ -62,7 +62,7 @@ suite('promoting a future log', () => {
     }
   });
 
-  test('preserves the log start offset', () => {
+  test('preserves the log start offset across a crash at any stage', () => {
     for (let waitMs = 1; waitMs < 60; waitMs++) {
       const harness = new LogHarness({ paths: ['/a', '/b'], disk: { latency: SLOW_LATENCY } }).open();
       const [a] = harness.directories;
