@@ -18,8 +18,8 @@ export class ClassicSync {
   }
 
   /**
-   * Calls `respond` exactly once, either immediately or when the leader's assignment is committed. Copies any
-   * request bytes that it retains.
+   * Calls `respond` exactly once: immediately, or when the wait for the leader's assignment ends, because the
+   * assignment is committed or the rebalance is abandoned. Copies any request bytes that it retains.
    */
   sync(request: SyncGroupRequest, respond: ResponseCallback<SyncGroupResponseData>): ClassicResult {
     const reject = (errorCode: ErrorCode): ClassicResult => {
@@ -49,8 +49,8 @@ export class ClassicSync {
   }
 
   /**
-   * Handles the leader's assignment. Once it is committed the group becomes stable, if the generation is
-   * still the same.
+   * Writes the leader's assignment. Once it is committed the group becomes stable, unless another rebalance
+   * has started in the meantime.
    */
   #storeAssignment(group: ClassicGroup, request: SyncGroupRequest): ClassicResult {
     const assignments = new Map<string, Buffer>();

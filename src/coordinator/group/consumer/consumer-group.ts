@@ -109,7 +109,10 @@ export class ConsumerGroup implements Group {
     return epochOf(this.data.partitionEpochs, topicId, partition);
   }
 
-  /** Returns the assignor that most members prefer, or `fallback` if no member has a preference. */
+  /**
+   * Returns the assignor that most members prefer, or `fallback` if no member has a preference. A tie goes to
+   * the name that sorts first.
+   */
   preferredAssignor(fallback: string): string {
     let best: string | null = null;
     for (const name of [...this.data.serverAssignors.keys()].sort()) {
@@ -119,7 +122,10 @@ export class ConsumerGroup implements Group {
     return best ?? fallback;
   }
 
-  /** True if all members subscribe to the same topics. */
+  /**
+   * True if all members have the same subscription. A group that mixes regexes, or regexes and topic names,
+   * is treated as heterogeneous even if its members end up with the same topics.
+   */
   get isHomogeneous(): boolean {
     const { members, subscribedTopics, subscribedRegexes } = this.data;
     const regexCount = subscribedRegexes.values().next().value;

@@ -63,7 +63,7 @@ export class ConsumerGroups {
     });
   }
 
-  /** The request must already have passed `validateHeartbeat`. */
+  /** Handles ConsumerGroupHeartbeat. The request must already have passed `validateHeartbeat`. */
   heartbeat(
     client: HeartbeatClientInfo,
     request: ConsumerGroupHeartbeatRequest,
@@ -71,6 +71,10 @@ export class ConsumerGroups {
     return this.#heartbeat.heartbeat(client, request);
   }
 
+  /**
+   * Returns a draft of the consumer group. For a joining member, creates the group or converts a classic
+   * group if necessary.
+   */
   #openGroup(groupId: string, isJoining: boolean): GroupDraft | Rejection {
     const { groups } = this.#state;
     const group = groups.get(groupId);
@@ -117,8 +121,8 @@ export class ConsumerGroups {
     if (!(existing instanceof ConsumerGroup)) {
       // The group has already been deleted, or is not a consumer group.
       if (record.value === null) return true;
-      // Only a simple group may be replaced: it was created by offset commits that precede the group's
-      // records.
+      // A classic group may be replaced only if it is a simple group, which was created implicitly by offset
+      // commits that precede the consumer group's records.
       if (existing instanceof ClassicGroup && !existing.isSimple) return true;
     }
     const group = existing instanceof ConsumerGroup ? existing : ConsumerGroup.empty(groupId);
@@ -131,8 +135,8 @@ export class ConsumerGroups {
   }
 
   /**
-   * Starts the session timers and invalidates resolved regexes, since topics may have been created while the
-   * shard was unloaded.
+   * Starts the session and rebalance timeouts. Also marks the resolved regexes as stale, since topics may
+   * have been created while the shard was unloaded.
    */
   onLoaded(): void {
     this.#regexes.onTopicsCreated(this.#state.metadata().provenance.offset);
@@ -144,7 +148,10 @@ export class ConsumerGroups {
     }
   }
 
-  /** @param createdVersion the metadata image version if topics were created, otherwise null */
+  /**
+   * Called when the cluster's topics have changed.
+   * @param createdVersion the metadata image version if topics were created, otherwise null
+   */
   onTopicsChanged(createdVersion: number | null): void {
     this.#membership.onTopicsChanged();
     if (createdVersion !== null) this.#regexes.onTopicsCreated(createdVersion);

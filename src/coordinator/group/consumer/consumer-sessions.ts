@@ -9,17 +9,17 @@ import { type ConsumerMember, MemberState } from './consumer-member.ts';
 /** Removes a member that has left or timed out. */
 export type FenceMember = (group: ConsumerGroup, member: ConsumerMember) => CoordinatorResult<unknown>;
 
-/** Delay before retrying a revocation timeout whose write failed. */
+/** Delay before retrying to fence a member that missed its rebalance timeout, if the write failed. */
 const FENCE_RETRY_MS = 500;
 
 type TimeoutKind = 'session' | 'rebalance' | 'join' | 'sync';
 
-/** A member's timers; null if never started. */
+/** A member's timers. Each is null until it is first scheduled. */
 type MemberTimers = Record<TimeoutKind, CallbackTimer | null>;
 
 /**
- * Tracks the timeouts of consumer group members. Timers are neither durable nor rolled back, so a timer that
- * fires first checks that its condition still holds. Requests from the member restart them.
+ * Tracks the timeouts of consumer group members. Timers are not persisted or rolled back, so each timer
+ * rechecks its condition when it fires. Heartbeats restart only the session timer.
  */
 export class ConsumerSessions {
   readonly #state: GroupState;
@@ -54,7 +54,10 @@ export class ConsumerSessions {
     this.#schedule(groupId, memberId, 'session', timeoutMs, () => true);
   }
 
-  /** Starts the timeout for revoking partitions. Classic members get a join timeout instead. */
+  /**
+   * Starts the rebalance timeout, within which the member must revoke its partitions. Does nothing if the
+   * member has none to revoke, or is a classic member, which gets a join timeout instead.
+   */
   scheduleRevocationTimeout(groupId: string, member: ConsumerMember): void {
     if (member.classic !== null || member.state !== MemberState.UNREVOKED_PARTITIONS) return;
     const { memberEpoch } = member;
@@ -79,7 +82,10 @@ export class ConsumerSessions {
     );
   }
 
-  /** Starts the timeout for a classic member to send SyncGroup after it has joined. */
+  /**
+   * Starts the timeout for a classic member to send SyncGroup after it has joined, and cancels its join
+   * timeout.
+   */
   scheduleSyncTimeout(groupId: string, memberId: string, timeoutMs: number): void {
     this.#cancel(groupId, memberId, 'join');
     this.#schedule(groupId, memberId, 'sync', timeoutMs, ({ classic }) => classic !== null);
@@ -89,7 +95,7 @@ export class ConsumerSessions {
     this.#cancel(groupId, memberId, 'sync');
   }
 
-  /** Cancels the timers of a member that has left. */
+  /** Cancels all of a member's timers and removes its entry. */
   cancelTimers(groupId: string, memberId: string): void {
     const key = memberKey(groupId, memberId);
     for (const timer of Object.values(this.#timersByMember.get(key) ?? {})) {
@@ -109,8 +115,9 @@ export class ConsumerSessions {
   }
 
   /**
-   * An uncommitted record may have removed the member, and a rollback would restore it without a timer. Wait
-   * for the pending records and restart the session timeout if they fail.
+   * Called when a timer fires for a member that is not in the group. The removal may be uncommitted, and a
+   * rollback would restore the member without a timer, so this waits for the pending records and restarts the
+   * session timeout if they fail.
    */
   #awaitRemoval(groupId: string, memberId: string): CoordinatorResult<unknown> {
     return {
@@ -136,7 +143,7 @@ export class ConsumerSessions {
     return this.#fence(group as ConsumerGroup, member);
   }
 
-  /** Heartbeats never restart the revocation timeout, so it must survive a rollback. */
+  /** Retries the fencing if its write fails, because no heartbeat would restart the rebalance timer. */
   #retryOnFailure(
     key: string,
     timer: CallbackTimer,
@@ -174,6 +181,7 @@ export class ConsumerSessions {
     }
     if (timers[kind] !== null) context.cancel(timers[kind]);
     const timer: CallbackTimer = new CallbackTimer(() => {
+      // The timers of a removed member keep running, so its entry is cleaned up when its session expires.
       if (kind === 'session') this.cancelTimers(groupId, memberId);
       context.perform(() => {
         const result = this.#expire(groupId, memberId, stillApplies);

@@ -30,7 +30,8 @@ import { groupHash } from './subscription/topic-hash.ts';
 export interface SubscriptionChange {
   readonly namesChanged: boolean;
   /**
-   * `updated` if the member's new regex has yet to be resolved; `resolved` if its topics are already known.
+   * `updated` if the member's new regex has yet to be resolved; `resolved` if its topics are already known or
+   * the member has dropped its regex.
    */
   readonly regex: 'none' | 'updated' | 'resolved';
 }
@@ -80,7 +81,10 @@ export class Membership {
     );
   }
 
-  /** @param before the group's state before the request */
+  /**
+   * Writes the member's metadata if it is new or has changed, and returns how its subscription changed.
+   * @param before the group's state before the request
+   */
   updateSubscription(
     draft: GroupDraft,
     before: ConsumerGroup,
@@ -115,17 +119,23 @@ export class Membership {
     const hash = groupHash(this.#state.metadata(), group.data);
     const epoch = bump || hash !== metadataHash ? groupEpoch + 1 : groupEpoch;
     if (epoch > groupEpoch) draft.push(groupEpochRecord(groupId, epoch, hash));
-    // If the write fails, the group epoch rolls back below this value and the hash is recomputed.
+    // If the write is rolled back, the group epoch drops below this value and the hash is recomputed.
     this.#hashEpochs.set(groupId, epoch);
     if (group.data.hasPartitionMetadataRecord) draft.push(partitionMetadataTombstone(groupId));
   }
 
-  /** Computes the target assignment if it is older than the group epoch. */
+  /**
+   * Starts computing the target assignment if it is older than the group epoch. See `TargetAssigner` for when
+   * the result is written.
+   */
   maybeUpdateTargetAssignment(draft: GroupDraft): void {
     this.#assigner.assign(draft);
   }
 
-  /** Performs one reconciliation step for a member. */
+  /**
+   * Performs one reconciliation step for a member. Returns a rejection if the member must rejoin, otherwise
+   * null.
+   */
   reconcile(
     draft: GroupDraft,
     memberId: string,

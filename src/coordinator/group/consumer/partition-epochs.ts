@@ -12,7 +12,7 @@ export const NO_EPOCH = -1;
  */
 export type PartitionEpochs = PersistentMap<Uuid, Int32Array>;
 
-/** Upper bound on a topic's partition count. */
+/** Maximum length of a topic's epoch array. Epochs of higher partitions are not tracked. */
 const MAX_PARTITIONS = 1 << 20;
 
 /** Returns the epoch of the partition's owner, or `NO_EPOCH` if it has none. */
@@ -20,7 +20,10 @@ export function epochOf(partitionEpochs: PartitionEpochs, topicId: Uuid, partiti
   return partitionEpochs.get(topicId)?.[partition] ?? NO_EPOCH;
 }
 
-/** Clears the epochs of `partitions`, except those that another member has taken over in the meantime. */
+/**
+ * Clears the epochs of those `partitions` that are still at `epoch`. A different epoch means that another
+ * member has taken over the partition.
+ */
 export function withoutEpochs(
   partitionEpochs: PartitionEpochs,
   partitions: Partitions,

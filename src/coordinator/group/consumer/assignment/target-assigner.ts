@@ -24,7 +24,8 @@ interface TargetWrite {
 interface Job {
   readonly timer: CallbackTimer;
   /**
-   * Snapshot of the group's committed state, so it is never rolled back. Null until that state is committed.
+   * Snapshot of the group that the assignment is computed for. It is taken from committed state, which is
+   * never rolled back, and is null until the group's pending records are committed.
    */
   group: ConsumerGroup | null;
   /** The running computation; null before it starts and after it finishes. */
@@ -57,14 +58,17 @@ export class TargetAssigner {
     this.#stepSize = state.config.consumer.assignmentStepSize ?? GROUP_LIMITS.assignmentStepSize;
   }
 
-  /** Computes the target assignment if it is older than the group epoch. */
+  /**
+   * Computes the target assignment if it is older than the group epoch and none is in progress. The records
+   * are added to `draft` if the assignment finishes right away; otherwise a background job writes them.
+   */
   assign(draft: GroupDraft): void {
     const { group } = draft;
     const { groupId } = group;
     if (group.groupEpoch <= group.assignmentEpoch || this.#jobs.has(groupId)) return;
     const slices = this.#computeChanges(group);
-    // The first member of a group needs an assignment epoch immediately, so the first assignment runs to
-    // completion.
+    // A member cannot join without an assignment epoch, so a group's first assignment runs to completion
+    // regardless of its size.
     const slice =
       group.assignmentEpoch > 0 ? slices.next() : ({ done: true, value: finishSteps(slices) } as const);
     if (slice.done !== true) {
@@ -121,7 +125,10 @@ export class TargetAssigner {
     if (this.#jobs.get(groupId) === job) context.schedule(job.timer, STEP_DELAY_MS);
   }
 
-  /** Starts the computation once all of the group's records are committed. */
+  /**
+   * Starts the computation once all of the group's records are committed. Cancels the job if they fail or the
+   * group no longer needs an assignment.
+   */
   #startWhenCommitted(groupId: string, job: Job): CoordinatorResult<null> {
     const { context, groups } = this.#state;
     return {
@@ -140,6 +147,9 @@ export class TargetAssigner {
     };
   }
 
+  /**
+   * Writes one step's worth of target assignment records, and the assignment epoch after the last of them.
+   */
   #write(groupId: string, job: Job, snapshot: ConsumerGroup): CoordinatorResult<null> {
     const group = this.#state.groups.get(groupId);
     // The group was deleted or recreated, or another assignment has been written.
@@ -175,7 +185,10 @@ export class TargetAssigner {
   }
 }
 
-/** Orders the writes so that no member receives a partition that another target still contains. */
+/**
+ * Orders the writes so that no member receives a partition that another target still contains. A member that
+ * both loses and gains partitions is written twice: first with only the partitions that it keeps.
+ */
 function orderWrites(changes: readonly TargetChange[]): readonly TargetWrite[] {
   const losses: TargetWrite[] = [];
   const gains: TargetWrite[] = [];
