@@ -11,13 +11,13 @@ function revokingGroup(): (...commands: string[]) => string {
   return run;
 }
 
-test('a member that misses its revocation timeout is fenced even if the first write fails', () => {
+test('a member that misses its rebalance timeout is fenced even if the first write fails', () => {
   const run = revokingGroup();
   run('append fail', 'advance 12000', 'append commit', 'advance 1000');
   assert.match(run('heartbeat A'), /UNKNOWN_MEMBER_ID/);
 });
 
-test('a revocation timeout that expires during a leave that is rolled back still fences the member', () => {
+test('a rebalance timeout that expires during a leave that is rolled back still fences the member', () => {
   const run = revokingGroup();
   run(
     'append hold',
