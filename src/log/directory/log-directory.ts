@@ -14,8 +14,7 @@ export interface DirectoryProperties {
 }
 
 /**
- * A locked log directory. Its state is shared by all logs in it: a disk failure in one log takes them all
- * offline.
+ * A locked log directory. Its state is shared by all logs in it: if the directory fails, they all go offline.
  */
 export class LogDirectory {
   /** Absolute path. */
@@ -24,9 +23,9 @@ export class LogDirectory {
   readonly clusterId: string;
   /** Whether the clean shutdown marker was present at startup. It has since been durably removed. */
   readonly hadCleanShutdown: boolean;
-  /** The broker epoch in the clean shutdown marker, or -1 if there was none. */
+  /** The broker epoch in the clean shutdown marker, or -1 if the marker was missing or malformed. */
   readonly markerBrokerEpoch: number;
-  /** See `DirectoryProperties`. */
+  /** Whether the system rebooted without a clean broker shutdown, so that unflushed writes may be lost. */
   readonly mayHaveLostWrites: boolean;
   /** The listing prefetched when the directory was opened. The initial load consumes it. */
   listing: DirectoryListing | null = null;

@@ -36,8 +36,8 @@ export interface OpenDirectoriesOptions {
   /** Whether to format unformatted directories (development profile) instead of rejecting them. */
   readonly formatIfBlank: boolean;
   /**
-   * The only directory whose failure is fatal; others are opened offline after a disk error. If omitted, any
-   * failure is fatal.
+   * The only directory in which a disk error is fatal; others are opened offline instead, unless file
+   * descriptors ran out. If omitted, every disk error is fatal.
    */
   readonly essentialPath?: string;
 }
@@ -154,9 +154,7 @@ function offlineDirectory(
   return directory;
 }
 
-/**
- * Returns `error` if it is a disk error that the other directories can survive, and rethrows it otherwise.
- */
+/** Returns `error` if the broker can start with this directory offline, and rethrows it otherwise. */
 function toleratedFailure(options: OpenDirectoriesOptions, path: string, error: unknown): DiskError {
   const isTolerated = options.essentialPath !== undefined && options.essentialPath !== path;
   if (isTolerated && error instanceof DiskError && !isOutOfDescriptors(error)) return error;

@@ -53,8 +53,8 @@ export function* renameStaleDuplicates(
 }
 
 /**
- * Renames the duplicates that belong to a deleted topic, and then empty ones without a topic ID until one log
- * remains.
+ * Renames the duplicates that belong to a deleted topic to `-stray`. Then renames empty duplicates without a
+ * topic ID, as long as more than one log remains.
  */
 function resolveDuplicates(
   environment: LogEnvironment,

@@ -2,8 +2,8 @@ import { assert } from '../../base/assert.ts';
 import type { DiskCallback, DiskError } from '../../io/disk.ts';
 
 /**
- * Counts a log's in-flight background I/O: flushes, index writes and snapshot writes. Files must not be
- * truncated or closed while any is running.
+ * Counts a log's in-flight background I/O: flushes, index writes and rebuilds, snapshot writes and segment
+ * swaps. Files must not be truncated or closed while any is running.
  */
 export class BackgroundWork {
   #inFlightCount = 0;

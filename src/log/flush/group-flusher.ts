@@ -19,11 +19,14 @@ export interface FlushHost {
   /** Called when no flush is in flight any more and all callbacks have run. */
   onIdle(): void;
   /**
-   * Called when an auxiliary file could not be written for lack of resources. No data is lost, and the flush
-   * may be retried.
+   * Called when a flush fails for lack of disk space or file descriptors. No data is lost, and the flush may
+   * be retried.
    */
   onFlushPostponed(error: DiskError): void;
-  /** Called when a flush fails. It is then impossible to know whether the data reached the disk. */
+  /**
+   * Called when a flush fails for any other reason. It is then impossible to know whether the data reached
+   * the disk.
+   */
   onFlushFailed(error: DiskError): void;
 }
 

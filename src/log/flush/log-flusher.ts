@@ -61,7 +61,8 @@ export class LogFlusher implements FlushHost {
       () => `${core.location.path}/${IRREGULARITIES_FILE}`,
       () => core.irregularities.text,
     );
-    // Save immediately: the operating system may write the batches back long before the next flush.
+    // Save a new irregularity immediately: the operating system may write back the batches that it describes
+    // long before the next flush.
     core.irregularities.onChange = () => this.#irregularitiesFile.save();
     if (core.irregularities.hasChanged) this.#irregularitiesFile.save();
   }
@@ -115,8 +116,8 @@ export class LogFlusher implements FlushHost {
   }
 
   /**
-   * Writes `partition.metadata` and calls `done` once it is durable. After an error, the next call or flush
-   * retries.
+   * Writes `partition.metadata` if it is dirty, and calls `done` once it is durable. After an error, the next
+   * call or flush retries.
    */
   whenMetadataSaved(done: DiskCallback): void {
     this.#saveMetadata();
@@ -132,7 +133,10 @@ export class LogFlusher implements FlushHost {
     this.#metadataFile.close();
   }
 
-  /** Called after the last append. From now on, flushes treat the active segment as final. */
+  /**
+   * Called after the last append. From now on, a flush also saves the active segment's transaction index
+   * checksum, and writes `partition.metadata` even if the log is empty.
+   */
   markClosing(): void {
     this.#isClosing = true;
   }
@@ -186,8 +190,8 @@ export class LogFlusher implements FlushHost {
         onPartDone(error);
       });
     }
-    // An empty log defers the write until it closes. It cannot skip it, because Apache Kafka treats a log
-    // without a topic ID as a stray.
+    // An empty log defers writing `partition.metadata` until it closes. The write cannot be skipped, because
+    // Apache Kafka treats a log without a topic ID as a stray.
     if (core.offsets.end > 0 || this.#isClosing) this.#saveMetadata();
     this.#saveEpochs();
     this.#epochFile.whenSaved(onPartDone);
@@ -217,7 +221,10 @@ export class LogFlusher implements FlushHost {
     this.#txnChecksumFile.save();
   }
 
-  /** Omits the active segment until the log closes, because a crash rebuilds its index anyway. */
+  /**
+   * Omits the active segment until the log closes, because recovery after a crash rebuilds its transaction
+   * index anyway.
+   */
   #txnChecksumContent(): string {
     const all = this.#core.segments.all();
     return formatTxnChecksums(this.#isClosing ? all : all.slice(0, -1));
@@ -236,7 +243,7 @@ export class LogFlusher implements FlushHost {
   }
 
   onFlushPostponed(error: DiskError): void {
-    // With flush.messages=1 nothing is acknowledged until the flush succeeds.
+    // With flush.messages=1 nothing is acknowledged until the flush succeeds, so report it as a failed write.
     if (this.#core.config.flushMessages <= 1) this.#core.reportFailure(error);
     this.#core.resources.flushTimer.schedule(this, FLUSH_RETRY_MS);
   }

@@ -22,7 +22,7 @@ export class SmallFileWriter {
     this.#content = content;
   }
 
-  /** Writes the current content. After a failure, the next `whenSaved` retries. */
+  /** Starts writing the current content. After a failure, the next `save` or `whenSaved` retries. */
   save(): void {
     this.#dirty = true;
     this.#write();
@@ -40,8 +40,8 @@ export class SmallFileWriter {
   }
 
   /**
-   * Calls `done` once the current content is durable, or on error. Completes synchronously if the file is up
-   * to date or paused.
+   * Calls `done` once the current content is durable, or on error. If writes are paused, reports success
+   * immediately without writing.
    */
   whenSaved(done: (error: DiskError | null) => void): void {
     if (this.#paused || (!this.#dirty && !this.#writing)) return done(null);

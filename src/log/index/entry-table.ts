@@ -91,7 +91,10 @@ export class EntryTable implements SpillableTable {
     return table;
   }
 
-  /** Creates an empty table for a rebuild. The file is untouched until `persist` or `replace`. */
+  /**
+   * Creates an empty table, for a rebuild or to defer creating the file. The file is untouched until
+   * `persist` or `replace`.
+   */
   static forRebuild(disk: Disk, path: string, entryBytes: number): EntryTable {
     const table = new EntryTable(disk, path, entryBytes, EMPTY_BUFFER);
     // Treat the table as truncated, so that `persist` discards the file's old entries even if none are added.
@@ -158,7 +161,8 @@ export class EntryTable implements SpillableTable {
   }
 
   /**
-   * Returns the position of entry `index` in `bytes()`, which must be called afterwards.
+   * Returns the position of entry `index` within `bytes()`. Call `bytes()` after this method, which may
+   * switch buffers.
    * @throws DiskError
    */
   locate(index: number): number {
@@ -297,7 +301,10 @@ export class EntryTable implements SpillableTable {
     });
   }
 
-  /** A failed spill is retried when the tail next grows. */
+  /**
+   * Ends the spill and, if it succeeded, frees the written entries. A failed spill is retried when the tail
+   * next grows.
+   */
   #endSpill(error: DiskError | null): void {
     const bytes = this.#spillingBytes;
     if (bytes === 0) return;
@@ -354,7 +361,8 @@ export class EntryTable implements SpillableTable {
   }
 
   /**
-   * Atomically and durably replaces the file with all entries. For a rebuilt table that is not attached yet.
+   * Atomically and durably replaces the file with all entries, which must be in memory. Used for a rebuilt
+   * table that is not attached yet.
    */
   replace(done: DiskCallback): void {
     assert(!this.#persisting && this.inMemory, 'a rebuilt index must be in memory and idle');
@@ -392,6 +400,7 @@ export class EntryTable implements SpillableTable {
 
   #hasExactFileSize(): boolean {
     return (
+      // Only a truncation can leave extra entries in the file.
       this.#truncationCount === 0 || this.#open('open-or-create').sizeBytes === this.count * this.entryBytes
     );
   }

@@ -20,8 +20,8 @@ export interface SpillableTable {
 
 /**
  * Keeps the memory used by index tables within a budget, by evicting the oldest cached pages and spilling the
- * largest tails. Tails that are being written, or cannot be, may exceed the budget. The excess is small,
- * because each entry corresponds to kilobytes of log written to the same disk.
+ * largest tails. Tails may exceed the budget while they are being written or if their writes fail. The excess
+ * is small, because each entry corresponds to kilobytes of log written to the same disk.
  */
 export class IndexMemory {
   readonly maxBytes: number;
@@ -58,7 +58,10 @@ export class IndexMemory {
     if (canSpill) this.#sizeClassOf(bytes).add(table);
   }
 
-  /** Spills the largest tails until another `requiredBytes` fit. No table may have an unfilled entry. */
+  /**
+   * Spills the largest tails until another `requiredBytes` fit. Every entry added by `grow` must have been
+   * filled in, since a spill may write it.
+   */
   makeRoom(requiredBytes: number): void {
     const limit = this.maxBytes * (1 - PAGE_SHARE) - requiredBytes;
     for (let sizeClass = SIZE_CLASSES - 1; sizeClass >= 0; sizeClass--) {
@@ -89,8 +92,8 @@ export class IndexMemory {
 
   /** Records a page load and evicts the pages of other tables if the cache is over budget. */
   onPageLoaded(table: SpillableTable, bytes: number): void {
-    // Deleting and re-adding the key on every read would leave a chain of old Map tables that survives
-    // young-generation GC.
+    // Skip the update if nothing changes. Deleting and re-adding the key on every read would make V8 keep
+    // reallocating the Map's hash table, and the old tables survive young-generation GC.
     if (table === this.#lastReader && this.#pages.get(table) === bytes) return;
     this.onPagesEvicted(table);
     this.#lastReader = table;
