@@ -117,7 +117,7 @@ test('a flush is retried later if there is no space for an auxiliary file', () =
   assert.equal(log.flushedEndOffset, 1);
 });
 
-test('a write that was in flight when the log went offline is not acknowledged', () => {
+test('appends that are pending when the directory goes offline fail and are not published', () => {
   expectErrors('log_dir.failed');
   const harness = new LogHarness({ disk: { latency: { ...SSD_LATENCY, inlineAppends: 0 } } }).open();
   const log = harness.log();
