@@ -16,7 +16,7 @@ export interface MemberSpec {
 /** An assignor's view of a group. The order of the members depends only on their ids. */
 export interface GroupSpec {
   readonly members: readonly MemberSpec[];
-  /** True if all members subscribe to the same topics. */
+  /** True if all members are known to subscribe to the same topics. */
   readonly isHomogeneous: boolean;
   /** Returns the partition count of a subscribed topic. */
   partitionCount(topicId: Uuid): number;

@@ -13,7 +13,9 @@ const TOPICS = ['a', 'b', 'c', 'd'];
 
 type Targets = ReadonlyMap<string, Partitions>;
 
-/** Runs an assignor to completion, and checks that the step size does not affect the result. */
+/**
+ * Wraps an assignor so that it runs to completion and checks that the step size does not affect the result.
+ */
 function runToCompletion(assign: Assignor): (spec: GroupSpec) => Targets {
   return (spec) => {
     const targets = finishSteps(assign(spec, new WorkBudget(1)));

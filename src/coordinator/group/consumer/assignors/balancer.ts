@@ -91,7 +91,10 @@ export class Balancer {
     this.#mostLoadedEnd--;
   }
 
-  /** True if the highest and the lowest load differ by at most one. */
+  /**
+   * True if the loads of the most and least loaded ranges differ by at most one. The ranges are updated only
+   * when a member is picked.
+   */
   get isBalanced(): boolean {
     return this.#maxLoad - this.#minLoad <= 1;
   }

@@ -15,8 +15,9 @@ interface Range {
 /**
  * The `range` assignor. Each topic is divided into one contiguous partition range per subscriber, and the
  * first subscribers get one extra partition if the division is uneven. Static members come first, ordered by
- * instance id, followed by dynamic members ordered by member id. As a result, topics with equal partition
- * counts are co-partitioned and static members keep their partitions.
+ * instance id, followed by dynamic members ordered by member id. As a result, topics with the same partition
+ * count and subscribers are co-partitioned, and a static member keeps its partitions when it rejoins under a
+ * new member id.
  */
 export function* assignRange(spec: GroupSpec, budget: WorkBudget): Steps<ReadonlyMap<string, Partitions>> {
   const members = [...spec.members].sort(byInstanceThenMember);

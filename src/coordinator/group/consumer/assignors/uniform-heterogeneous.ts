@@ -13,17 +13,17 @@ const NO_MEMBER = -1;
 /** Assignment state of one topic. */
 interface Topic {
   readonly topicId: Uuid;
-  /** Index of the member that owns each partition. */
+  /** Index of the member that owns each partition, or `NO_MEMBER`. */
   readonly owners: Int32Array;
   /** Indexes of the subscribed members. */
   readonly subscribers: number[];
 }
 
 /**
- * The `uniform` assignor for members with different subscriptions. Members keep their partitions of topics
- * they still subscribe to. Unassigned partitions go to the least loaded subscriber, starting with the topics
- * that have the most partitions per subscriber. Each topic is then balanced by moving partitions from its
- * most to its least loaded subscribers, until a full pass moves nothing.
+ * The `uniform` assignor for members with different subscriptions. Members start with their previous
+ * partitions of topics they still subscribe to. Unassigned partitions go to the least loaded subscriber,
+ * starting with the topics that have the most partitions per subscriber. Each topic is then balanced by
+ * moving partitions from its most to its least loaded subscribers.
  */
 export function* assignUniformHeterogeneous(
   spec: GroupSpec,
@@ -101,7 +101,7 @@ function assignPartition({ owners }: Topic, partition: number, member: number, l
   loads[member] = (loads[member] as number) + 1;
 }
 
-/** Balances the topics repeatedly until a full pass moves no partition. */
+/** Balances the topics repeatedly until a full pass moves no partition, for at most `MAX_ROUNDS` passes. */
 function* balance(
   topics: readonly Topic[],
   { balancer, loads }: { readonly balancer: Balancer; readonly loads: Int32Array },

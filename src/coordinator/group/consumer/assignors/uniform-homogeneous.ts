@@ -19,9 +19,10 @@ interface UnfilledMember {
 
 /**
  * The `uniform` assignor for members with identical subscriptions. The quota is the total partition count
- * divided by the member count. Members keep their partitions up to the quota, and the remainder goes, one
- * each, to the first members that already own more than the quota. Unassigned partitions then fill up the
- * members below their quota. Runs in O(partitions + members).
+ * divided by the member count, and members keep their partitions up to the quota. The remainder of the
+ * division raises some quotas by one: first for members that already own more than the quota, then for the
+ * last members. Unassigned partitions then fill up the members below their quota. Runs in O(partitions +
+ * members).
  */
 export function* assignUniformHomogeneous(
   spec: GroupSpec,
@@ -117,7 +118,7 @@ function retainUpToQuota(
   let changed: Map<Uuid, readonly number[]> | null = null;
   for (const [topicId, owned] of assignment) {
     const partitionCount = partitionCounts.get(topicId) ?? 0;
-    // The log may name partitions that do not exist; they are ignored.
+    // Drop the partitions of unsubscribed or deleted topics, and any that are beyond the partition count.
     const existing =
       (owned.at(-1) ?? 0) < partitionCount ? owned : owned.filter((partition) => partition < partitionCount);
     const retained = existing.length <= remainingQuota ? existing : existing.slice(0, remainingQuota);

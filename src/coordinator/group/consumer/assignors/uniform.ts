@@ -6,8 +6,8 @@ import { assignUniformHeterogeneous } from './uniform-heterogeneous.ts';
 import { assignUniformHomogeneous } from './uniform-homogeneous.ts';
 
 /**
- * The `uniform` assignor: balances the number of partitions for each member and moves as few as possible.
- * Racks are ignored, as in Kafka 4.2.
+ * The `uniform` assignor: balances the number of partitions per member, while keeping partitions with their
+ * previous owners where it can. Racks are ignored, as in Kafka 4.2.
  */
 export function* assignUniform(spec: GroupSpec, budget: WorkBudget): Steps<ReadonlyMap<string, Partitions>> {
   if (spec.members.length === 0) return new Map();

@@ -93,7 +93,7 @@ export class ClassicMembers {
     this.#remove = deps.remove;
   }
 
-  /** Calls `respond` exactly once. */
+  /** Handles JoinGroup. Calls `respond` exactly once. */
   join(
     group: ConsumerGroup,
     client: ClientInfo,
@@ -159,6 +159,7 @@ export class ClassicMembers {
     this.#membership.maybeBumpGroupEpoch(draft, hasChanged);
     // After a downgrade the group leader computes the assignment, so no new target is needed.
     if (!shouldDowngrade) this.#membership.maybeUpdateTargetAssignment(draft);
+    // A downgrade with a changed subscription starts a classic rebalance, which replaces reconciliation.
     if (!shouldDowngrade || !hasChanged) {
       const rejection = this.#membership.reconcile(draft, memberId, {
         hasSubscriptionChanged: hasChanged,
@@ -168,7 +169,8 @@ export class ClassicMembers {
     }
     const reconciled = draft.group.members.get(memberId) as ConsumerMember;
     const deps = { state: this.#state, downgradeHandler: this.#downgradeHandler };
-    // Only a rebalance can finish an incomplete reconciliation; Kafka does not start one here.
+    // After a downgrade, only a rebalance can finish an incomplete reconciliation. Unlike Kafka, start one in
+    // that case too.
     const rebalance = hasChanged || !isReconciled(draft.group);
     const downgradeOptions = { leavingIds: new Set<string>(), rebalance };
     return {
@@ -202,7 +204,8 @@ export class ClassicMembers {
   ): ClassicResult {
     const { draft, member, downgradeRecords } = joined;
     const { groupId, sessionTimeoutMs, rebalanceTimeoutMs } = request;
-    // Start the session timeout now, since the client may never learn whether the records were committed.
+    // Start the session timeout now rather than on success, because a write that times out may still be
+    // committed.
     if (downgradeRecords === null)
       this.#sessions.resetSessionTimeout(groupId, member.memberId, sessionTimeoutMs);
     return {
@@ -229,7 +232,10 @@ export class ClassicMembers {
     };
   }
 
-  /** Calls `respond` once the member's assignment is committed. */
+  /**
+   * Handles SyncGroup. Calls `respond` immediately if the request is rejected, and otherwise waits for the
+   * member's assignment to be committed.
+   */
   sync(
     group: ConsumerGroup,
     request: SyncGroupRequest,
@@ -340,7 +346,10 @@ function updatedMember(
   };
 }
 
-/** Finds the member that sent a request and checks its generation. */
+/**
+ * Finds the member that sent a request, and checks that it uses the classic protocol and has the current
+ * generation.
+ */
 function findClassicMember(
   group: ConsumerGroup,
   request: {

@@ -17,8 +17,8 @@ import {
 /** Takes over a consumer group that has been downgraded to a classic group. */
 export interface DowngradeHandler {
   /**
-   * Once the records are replayed, starts the session timers and, if `rebalance` is set, a rebalance. Does
-   * nothing if the records are rolled back.
+   * On the next tick, when the records have been replayed, starts the session timers and, if `rebalance` is
+   * set, a rebalance. Does nothing unless the group is then a classic group with this generation.
    * @param init `protocols` has all protocols that each member supports, since the record stores only one
    */
   scheduleDowngradeCompletion(
@@ -28,7 +28,10 @@ export interface DowngradeHandler {
   ): void;
 }
 
-/** True if all remaining members use the classic protocol and the config allows a downgrade. */
+/**
+ * True if at least one member remains, all remaining members use the classic protocol, and the migration
+ * policy and the maximum classic group size allow a downgrade.
+ */
 export function canDowngrade(
   state: GroupState,
   group: ConsumerGroup,

@@ -111,7 +111,7 @@ function updateDerivedState(
   after: ConsumerMember | undefined,
 ): ConsumerGroup {
   const { data } = group;
-  // Members are immutable, so comparing references is enough to skip the update.
+  // Partition sets are immutable, so equal references mean that the partitions are unchanged.
   const sameEpochs =
     before?.assigned === after?.assigned &&
     before?.pendingRevocation === after?.pendingRevocation &&

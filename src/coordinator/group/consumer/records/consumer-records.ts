@@ -98,7 +98,7 @@ export function partitionMetadataTombstone(groupId: string): CoordinatorRecord {
   return coordinatorRecord(CONSUMER_GROUP_PARTITION_METADATA, { groupId }, null);
 }
 
-/** Sets a member's subscription. */
+/** Sets a member's metadata, including its subscription. */
 export function memberRecord(groupId: string, member: ConsumerMember): CoordinatorRecord {
   return coordinatorRecord(
     CONSUMER_GROUP_MEMBER,
@@ -173,7 +173,7 @@ export function regexRecord(groupId: string, regex: string, resolved: ResolvedRe
   );
 }
 
-/** Deletes a regex that no member uses anymore. */
+/** Deletes a resolved regex. */
 export function regexTombstone(groupId: string, regex: string): CoordinatorRecord {
   return coordinatorRecord(CONSUMER_GROUP_REGEX, { groupId, regularExpression: regex }, null);
 }
