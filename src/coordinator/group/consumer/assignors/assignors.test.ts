@@ -202,7 +202,7 @@ test('uniform balances members with different subscriptions', () => {
   assert.deepEqual(loads, [4, 4, 4]);
 });
 
-test('range co-partitions topics, ordering members by instance id and then by member id', () => {
+test('range co-partitions topics and orders static members before dynamic ones', () => {
   const members: MemberSpec[] = [
     { memberId: 'a', instanceId: null, topicIds: new Set(['a', 'b']), assignment: NO_PARTITIONS },
     { memberId: 'z', instanceId: 'i', topicIds: new Set(['a', 'b']), assignment: NO_PARTITIONS },
