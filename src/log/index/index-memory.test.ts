@@ -159,7 +159,7 @@ test('a single table spills when it exceeds the per-table limit', () => {
     subject.grow(i);
     peakBytes = Math.max(peakBytes, memory.usedBytes);
   }
-  // The first batch of a segment has no index entry.
+  // A table spills once its tail holds 1024 entries.
   assert.ok(peakBytes <= 1024 * ENTRY_BYTES, `${peakBytes} bytes`);
   assert.ok(memory.usedBytes >= MIN_TAIL_BYTES);
   subject.checkAll();
@@ -229,5 +229,6 @@ test('a promoted future log writes its indexes to its new directory', () => {
   assert.ok(harness.clock.runUntilTrue(() => moved));
   for (let i = 0; i < 5; i++) harness.produce(future, harness.batch(1));
   harness.flush(future);
+  // Five batches give four entries, because the first batch of a segment has no index entry.
   assert.equal(harness.disk.readFile(`${other.path}/t-0/${'0'.repeat(20)}.index`).length, 4 * ENTRY_BYTES);
 });

@@ -38,7 +38,7 @@ export function* rebuildIndexes(
     scanner.over(segment.file, position, segment.sizeBytes);
     while (scanner.next()) {
       const { maxTimestampHigh, maxTimestampLow, baseOffset, lastOffset, sizeBytes } = scanner;
-      // A batch with a corrupt header overlaps the following offsets, so no valid index can be built.
+      // Offsets that overlap or run backward indicate a corrupt header, so no valid index can be built.
       if (baseOffset < nextOffset || lastOffset < baseOffset) return false;
       nextOffset = lastOffset + 1;
       if (compareHalves(maxTimestampHigh, maxTimestampLow, max.high, max.low) > 0)
