@@ -9,8 +9,9 @@ import type { GroupState } from '../group-state.ts';
 const ENTRIES_PER_STEP = 1000;
 
 /**
- * Deletes the committed offsets of deleted topics in bounded steps. A topic may be recreated under the same
- * name in the meantime, so each round deletes only offsets that existed when it started.
+ * Deletes the committed and pending offsets of deleted topics. Each round scans all groups in bounded steps.
+ * A topic may be recreated under the same name during a round, so the round deletes only the offsets of
+ * partitions that had one when it started.
  */
 export class DeletedTopicCleaner {
   readonly #state: GroupState;
@@ -26,7 +27,10 @@ export class DeletedTopicCleaner {
     this.#timer = new CallbackTimer(() => state.context.perform(() => this.#step()));
   }
 
-  /** Queues deleted topics. The first step runs immediately and the rest run from a timer. */
+  /**
+   * Queues deleted topics and runs one step, which starts a round unless one is in progress. The remaining
+   * steps run from a timer.
+   */
   add(topics: readonly string[]): CoordinatorResult<null> {
     this.#queuedTopics = this.#queuedTopics.concat(topics);
     return this.#step();

@@ -2,7 +2,7 @@ import type { Uuid } from '../../../base/uuid.ts';
 
 /** An immutable committed offset and its metadata. */
 export interface OffsetAndMetadata {
-  /** Offset of the commit record in `__consumer_offsets`; -1 until it is written. */
+  /** Offset of the commit record in `__consumer_offsets`; -1 until the record is replayed. */
   readonly recordOffset: number;
   readonly committedOffset: number;
   /** -1 if the client did not send one. */
@@ -10,7 +10,10 @@ export interface OffsetAndMetadata {
   readonly metadata: string;
   /** Wall-clock time. */
   readonly commitTimestampMs: number;
-  /** Wall-clock time; -1 if the broker's retention time applies. */
+  /**
+   * Wall-clock time at which the offset expires, if the request set a retention time; -1 if the broker's
+   * retention time applies.
+   */
   readonly expireTimestampMs: number;
   /** The zero UUID when the client sent only the topic name. */
   readonly topicId: Uuid;

@@ -79,8 +79,9 @@ function validateCommitRequest(
         ? ErrorCode.GROUP_ID_NOT_FOUND
         : ErrorCode.ILLEGAL_GENERATION;
     }
-    // A consumer that does not use group management: the records create a simple group. At the group limit,
-    // return a retriable error, because deleted or expired groups will make room.
+    // The client does not use group management, so the records implicitly create a classic group without
+    // members. At the group limit, return a retriable error, because deleted or expired groups will make
+    // room.
     return state.groups.size < GROUP_LIMITS.groupsPerShard
       ? ErrorCode.NONE
       : ErrorCode.COORDINATOR_NOT_AVAILABLE;

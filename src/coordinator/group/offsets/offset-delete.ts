@@ -40,7 +40,7 @@ export function deleteOffsets(
 
 /**
  * Appends tombstones for a group's committed and pending transactional offsets until `records` has
- * `maxRecords` entries. Returns true if no offsets remain.
+ * `maxRecords` entries. Returns true if the tombstones cover all of the group's offsets.
  */
 export function addOffsetTombstones(
   state: GroupState,

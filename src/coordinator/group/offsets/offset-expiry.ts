@@ -7,13 +7,13 @@ import type { GroupState } from '../group-state.ts';
 import type { Group } from '../group.ts';
 import type { OffsetAndMetadata } from './offset-and-metadata.ts';
 
-/** Number of offsets scanned per step, which also bounds the tombstones written. */
+/** Number of groups and offsets scanned per step, which also bounds the tombstones written. */
 const OFFSETS_PER_STEP = 1000;
 
 /**
  * Deletes offsets that have been unused for `offsets.retention.minutes`, and groups that have no offsets or
- * members left (KIP-211). A round starts every `offsets.retention.check.interval.ms` and scans, in bounded
- * steps, the groups and offsets that existed when it started.
+ * members left (KIP-211). A round starts `offsets.retention.check.interval.ms` after the previous one has
+ * finished. It scans, in bounded steps, the groups that existed when it started.
  */
 export class OffsetExpiry {
   readonly #state: GroupState;

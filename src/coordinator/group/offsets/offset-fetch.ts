@@ -38,8 +38,8 @@ interface OffsetSnapshot {
 }
 
 /**
- * Fetches a group's committed offsets, or all of them if `topics` is null. The caller must have resolved
- * topic ids to names.
+ * Fetches a group's committed offsets for the requested partitions, or for all partitions if `topics` is
+ * null. The caller must have resolved topic ids to names.
  */
 export function fetchCommittedOffsets(
   state: GroupState,

@@ -15,7 +15,8 @@ export type OpenTransactions = PersistentMap<string, PersistentMap<number, Persi
 /**
  * Stores a shard's committed offsets and pending transactional offsets. A pending offset is kept under its
  * producer id. A COMMIT marker promotes it unless a later commit exists, and an ABORT marker discards it.
- * Commits are ordered by their record offsets, since compaction may have removed the records between them.
+ * Commits are ordered by their record offsets rather than by their markers, because compaction keeps the
+ * record with the highest offset.
  */
 export class OffsetStore {
   readonly #offsets: TimelineMap<string, GroupOffsets>;

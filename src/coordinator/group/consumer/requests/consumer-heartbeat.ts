@@ -60,7 +60,9 @@ export class ConsumerHeartbeat {
     this.#fence = deps.fence;
   }
 
-  /** The request must already have passed `validateHeartbeat`. */
+  /**
+   * Handles a join, a regular heartbeat or a leave. The request must already have passed `validateHeartbeat`.
+   */
   heartbeat(
     client: HeartbeatClientInfo,
     request: ConsumerGroupHeartbeatRequest,
@@ -95,7 +97,8 @@ export class ConsumerHeartbeat {
     });
     if (change instanceof Rejection) return change;
     const { namesChanged, regex } = change;
-    // A new group must leave epoch 0. An unresolved regex bumps the epoch later, when its topics are known.
+    // A new group must advance from epoch 0. An unresolved regex bumps the epoch later, when its topics are
+    // known.
     this.#membership.maybeBumpGroupEpoch(
       draft,
       previous.groupEpoch === 0 || namesChanged || regex === 'resolved',
@@ -155,8 +158,8 @@ export class ConsumerHeartbeat {
     previous: ConsumerMember,
     reconciled: ConsumerMember,
   ): ConsumerHeartbeatResponseData {
-    // A client sends all fields after an error, when it may have missed a response, so the assignment is
-    // resent.
+    // After an error a client sends all fields. It may have missed a response, so a full request gets the
+    // assignment again.
     const isFullRequest =
       request.rebalanceTimeoutMs !== -1 &&
       (request.subscribedTopicNames !== null || request.subscribedTopicRegex !== null) &&

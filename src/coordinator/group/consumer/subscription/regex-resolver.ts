@@ -56,7 +56,10 @@ interface Job {
 export class RegexResolver {
   readonly #state: GroupState;
   readonly #jobs = new Map<string, Job>();
-  /** Version of the latest metadata image that added topics; initially that of the first image seen. */
+  /**
+   * Version of the latest metadata image that may have added topics. Regexes resolved against an earlier
+   * image are stale. -1 until the first version is known.
+   */
   #newTopicsVersion = -1;
 
   constructor(state: GroupState) {
@@ -70,6 +73,8 @@ export class RegexResolver {
   /**
    * Handles a change to a member's regex, which must already be in the draft, and starts a resolution if one
    * is due.
+   * @param change `from` and `to` are empty for no regex; `filterAuthorizedTopics` is null for a classic
+   * member
    */
   update(
     draft: GroupDraft,
@@ -131,8 +136,8 @@ export class RegexResolver {
     const patterns: { regex: string; pattern: RE2JS; matches: string[] }[] = [];
     for (const regex of regexes) {
       const pattern = compile(regex);
-      // A stored regex that this version cannot compile, such as one accepted by a newer version, matches
-      // nothing.
+      // Skip a stored regex that this version cannot compile, such as one accepted by a newer version. It
+      // keeps its previous resolution, if it has one.
       if (!(pattern instanceof Rejection)) patterns.push({ regex, pattern, matches: [] });
     }
     const timer = new CallbackTimer(() => this.#step(groupId));

@@ -4,6 +4,6 @@ export interface ResolvedRegex {
   readonly topics: readonly string[];
   /** Metadata log offset of the image that the regex was resolved against. */
   readonly version: number;
-  /** Wall-clock time of the resolution. */
+  /** Wall-clock time at which the resolution started. */
   readonly timestampMs: number;
 }

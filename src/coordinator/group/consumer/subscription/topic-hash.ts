@@ -9,7 +9,7 @@ class HashInput {
   #bytes: Buffer;
   #length = 0;
 
-  /** @param sizeBytes expected size */
+  /** @param sizeBytes initial capacity */
   constructor(sizeBytes: number) {
     this.#bytes = Buffer.allocUnsafe(sizeBytes);
   }
@@ -53,7 +53,10 @@ class HashInput {
   }
 }
 
-/** Cached topic hashes. A changed topic gets a new `TopicImage`, which invalidates its entry. */
+/**
+ * Cached topic hashes. A changed topic gets a new `TopicImage`, which invalidates its entry. A change to a
+ * broker's rack does not.
+ */
 const topicHashCache = new WeakMap<TopicImage, bigint>();
 
 /**
