@@ -70,7 +70,7 @@ test('offsets committed for a recreated topic survive the cleanup of the deleted
   assert.equal(harness.shard.coordinator.state.offsets.size, 2 * GROUPS);
 });
 
-test('a large number of offsets expire in bounded steps and batches', () => {
+test('offsets and their groups expire even if the tombstones exceed one batch', () => {
   const harness = harnessWithOffsets();
   harness.advance(8 * 86_400_000);
   const { groups, offsets } = harness.shard.coordinator.state;

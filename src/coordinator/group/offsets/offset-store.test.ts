@@ -89,7 +89,7 @@ test('a rollback restores committed and pending offsets', () => {
   offsets.checkInvariants();
 });
 
-test("loading a log with transactional commits in Apache Kafka's format applies their markers", () => {
+test('loading applies commit and abort markers, and reports the offset of an open transaction as unstable', () => {
   const harness = new GroupHarness();
   const { shard } = harness;
   const loading = harness.createLoadingShard();
@@ -124,7 +124,7 @@ test("loading a log with transactional commits in Apache Kafka's format applies 
   shard.close(ErrorCode.NOT_COORDINATOR);
 });
 
-test('stable offsets are returned in slices from a snapshot taken at request time', () => {
+test('stable offsets are read in steps from a snapshot taken at request time', () => {
   const count = 5_000;
   const harness = new GroupHarness();
   const { coordinator } = harness.shard;
@@ -135,7 +135,7 @@ test('stable offsets are returned in slices from a snapshot taken at request tim
   for (const topics of [null, requestedTopics]) {
     const request = { groupId: 'g', memberId: null, memberEpoch: -1, topics };
     const slices = coordinator.fetchStableOffsets(request).response ?? assert.fail('expected a response');
-    assert.equal(slices.next().done, false, 'expected more than one slice');
+    assert.equal(slices.next().done, false, 'expected more than one step');
     for (let partition = 0; partition < count; partition++) {
       const key = { ...KEY, partition };
       coordinator.replay(offsetCommitRecord(key, offset(6)), count, 7);
