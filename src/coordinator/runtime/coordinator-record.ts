@@ -81,8 +81,8 @@ export class RecordTypes {
   }
 
   /**
-   * Decodes a record. Returns null for an unknown type, which a newer broker wrote and which is skipped, as
-   * in Kafka.
+   * Decodes a record. Returns null for an unknown type, such as one written by a newer broker; the caller
+   * skips it, as Kafka does.
    * @throws ProtocolError if the key or value is malformed, or the value version is unknown
    */
   decode(key: Buffer, value: Buffer | null): CoordinatorRecord | null {

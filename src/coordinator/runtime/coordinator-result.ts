@@ -24,8 +24,9 @@ export interface CoordinatorResult<R> {
   /** If set, the records belong to this producer's transaction and take effect when it commits. */
   readonly producer: TransactionalProducer | null;
   /**
-   * Called once, when the records are committed (`NONE`) or the write has failed. On failure, the replayed
-   * changes have already been rolled back.
+   * Called once, when the records are committed (`NONE`) or the write has failed, but not if the operation
+   * was rejected with `errorCode`. After a failed append, the replayed changes have already been rolled back.
+   * After a timeout or the close of the shard they have not, and the records may still be committed.
    */
   readonly onSettled: ((errorCode: ErrorCode) => void) | null;
 }

@@ -7,9 +7,10 @@ import type { CoordinatorRecord } from './coordinator-record.ts';
 import type { CoordinatorResult } from './coordinator-result.ts';
 
 /**
- * The state machine for one partition of an internal topic. Operations read the state and return records.
- * Only `replay` mutates the state, both when records are appended and when the partition is loaded.
- * Non-durable state (sessions, pending requests) is kept separately and set up in `onLoaded`.
+ * The state machine for one partition of an internal topic. Operations read the state and return records, and
+ * `replay` applies them, both when they are written and when the partition is loaded. The exception is an
+ * operation that returns `appliedWriteResult`, which changes the state itself. Non-durable state (sessions,
+ * pending requests) is kept separately and set up in `onLoaded`.
  */
 export interface Coordinator {
   /**
@@ -22,8 +23,8 @@ export interface Coordinator {
   /** Called after the whole log has been replayed. Timers may start from here on. */
   onLoaded(): void;
   /**
-   * Called when this broker loses leadership of the partition. The coordinator must complete its pending
-   * requests and drop its timers.
+   * Called when a loaded shard is closed, for example because this broker lost leadership of the partition.
+   * The coordinator must complete its pending requests and drop its timers.
    */
   onUnloaded(): void;
   /** Asserts the invariants that must hold between events. */
@@ -44,6 +45,9 @@ export interface ShardContext {
   /** Schedules or reschedules a timer. Its `onDeadline` must use `perform` to change state. */
   schedule(timer: Timer, delayMs: number): void;
   cancel(timer: Timer): void;
-  /** Runs an internal operation that has no client request, such as handling a timeout. */
+  /**
+   * Runs an internal operation that has no client request, such as handling a timeout. Does nothing unless
+   * the shard is active.
+   */
   perform(operation: () => CoordinatorResult<unknown>): void;
 }

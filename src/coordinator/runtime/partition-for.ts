@@ -20,7 +20,10 @@ export class FixedPartitionCount {
   #topicId: Uuid | null = null;
   #count = 0;
 
-  /** @param topic from the latest metadata; a recreated topic is treated as a new one */
+  /**
+   * Returns the pinned partition count, or 0 if the topic does not exist.
+   * @param topic from the latest metadata; a recreated topic is treated as a new one
+   */
   of(topic: { readonly id: Uuid; readonly partitionCount: number } | undefined): number {
     if (topic === undefined) return 0;
     if (this.#topicId !== topic.id) {

@@ -35,7 +35,7 @@ export class ShardBatch {
   readonly baseOffset: number;
   /** Wall-clock time at which the batch was created, used as the timestamp of its records. */
   readonly timestampMs: number;
-  /** Monotonic time by which the batch must be appended. */
+  /** Monotonic time at which the batch stops lingering for more records. */
   readonly dueMs: number;
   readonly records: EncodedRecord[] = [];
   /** The transactional producer of the records; null for a non-transactional batch. */

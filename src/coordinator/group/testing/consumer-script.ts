@@ -390,6 +390,7 @@ export class ConsumerScript {
           const { memberId, memberEpoch, subscribedTopicNames: names, subscribedTopicRegex: regex } = member;
           const current = formatPartitions(member.assignment.topicPartitions);
           const target = formatPartitions(member.targetAssignment.topicPartitions);
+          // Member type 0 is a classic member.
           const type = member.memberType === 0 ? ' classic' : '';
           this.#lines.push(
             `    ${memberId}${type} epoch=${memberEpoch} instance=${member.instanceId ?? '-'} rack=${member.rackId ?? '-'} topics=${names.join(',')} regex=${regex ?? '-'} has [${current}] target [${target}]`,
@@ -512,6 +513,7 @@ function formatPartitions(topics: TopicPartitionList): string {
     .join(' ');
 }
 
+/** An embedded subscription or assignment starts with this version in 2 bytes, followed by the message. */
 const EMBEDDED_PROTOCOL_VERSION = 1;
 
 function classicSubscription(topics: readonly string[], owns: string): Buffer {

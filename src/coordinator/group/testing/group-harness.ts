@@ -137,7 +137,10 @@ export class GroupHarness {
     this.shard.checkInvariants();
   }
 
-  /** Simulates a graceful restart or a crash, then loads a new shard from the log. */
+  /**
+   * Loads a new shard from the log. A graceful restart closes the old shard first; otherwise it is abandoned,
+   * as in a crash.
+   */
   restart(options: { readonly graceful: boolean } = { graceful: true }): void {
     if (options.graceful) this.shard.close(ErrorCode.NOT_COORDINATOR);
     this.#heldBatch = null;
