@@ -5,7 +5,7 @@ import { compileBoundedPattern } from './bounded-pattern.ts';
 
 const BOUNDS = { maxLength: 100, maxProgramSize: 1000 };
 
-test('patterns within the limits compile, including those with unusual syntax, but an unmatched parenthesis is rejected', () => {
+test('valid patterns within the limits compile, even with unusual syntax, and an unmatched parenthesis is rejected', () => {
   for (const text of [
     '',
     'a.*b|c+',
