@@ -26,7 +26,7 @@ export interface ShardOptions<C extends Coordinator> {
   readonly lingerMs: number;
   /** Timeout for committing an operation's records. */
   readonly writeTimeoutMs: number;
-  /** Called when there is a batch to append or an earlier deadline. */
+  /** Called when there may be a batch to append or an earlier deadline. */
   readonly onWork: () => void;
   /** Reports a bug: an operation, its replay or its callback threw. The shard keeps running. */
   readonly onError: (error: unknown) => void;
@@ -46,7 +46,10 @@ export type ShardState = 'loading' | 'active' | 'closed';
  */
 export type OperationCallback<R> = (errorCode: ErrorCode, response: R | null) => void;
 
-/** Maximum bytes of records waiting to be appended. Further operations are rejected. */
+/**
+ * Maximum bytes of records waiting to be appended. Further writes are rejected with
+ * `COORDINATOR_NOT_AVAILABLE`.
+ */
 const MAX_QUEUED_BYTES = 64 << 20;
 
 /**
@@ -167,7 +170,8 @@ export class Shard<C extends Coordinator> {
   }
 
   /**
-   * Reads committed state. Fails with `COORDINATOR_LOAD_IN_PROGRESS` until all loaded records are committed.
+   * Runs a read-only query, which must use `ShardContext.committed` to see only committed state. Fails with
+   * `COORDINATOR_LOAD_IN_PROGRESS` until all loaded records are committed.
    */
   read<R>(query: (coordinator: C) => R, now: Now, done: OperationCallback<R>): void {
     if (this.#state !== 'active') return done(this.#admissionError(), null);
@@ -259,7 +263,10 @@ export class Shard<C extends Coordinator> {
     }
   }
 
-  /** Rolls back the open batch after its records were only partially replayed. */
+  /**
+   * Rolls back the whole open batch after a record failed to replay. The other operations in the batch get a
+   * retriable error.
+   */
   #discardOpen(batch: ShardBatch): void {
     this.#open = null;
     this.#queuedBytes -= batch.sizeBytes - EMPTY_BATCH_BYTES;
@@ -273,7 +280,10 @@ export class Shard<C extends Coordinator> {
     return this.#open ?? this.#sealed.at(-1) ?? this.#appending ?? this.#written.at(-1) ?? null;
   }
 
-  /** Returns a batch with room for the records, or null if they exceed the maximum batch size. */
+  /**
+   * Returns a batch with room for the records, or null if they exceed the maximum batch size. A batch has a
+   * single producer, so a different producer starts a new one.
+   */
   #batchFor(encoded: readonly EncodedRecord[], producer: TransactionalProducer | null): ShardBatch | null {
     const maxBytes = this.#options.maxBatchBytes();
     let addedBytes = 0;

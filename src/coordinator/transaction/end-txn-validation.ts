@@ -9,7 +9,10 @@ import {
   FIRST_VERSION_WITH_EPOCH_BUMP,
 } from './transaction.ts';
 
-/** `end`: end the transaction now. `done`: the request is a retry of one that already succeeded. */
+/**
+ * `end`: end the transaction now. `done`: the transaction has already ended with the requested outcome, so
+ * the request succeeds as a retry.
+ */
 export type EndTxnDecision = 'end' | 'done' | ErrorCode;
 
 /** Returns true for a commit state, false for an abort state, and null otherwise. */
@@ -50,8 +53,9 @@ export function validateEndTxnWithEpochBump(
     transaction.producerId !== producer.producerId &&
     isExhausted(producer.producerEpoch) &&
     producerEpoch === 0;
-  // Accept the previous epoch only if an EndTxn caused the bump. Under the old protocol it belongs to a
-  // fenced producer, which would otherwise learn the current epoch and keep writing.
+  // Accept the previous epoch only if the last transaction used the epoch-bumping protocol. Otherwise that
+  // epoch belongs to a fenced producer, which would learn the current epoch from the response and keep
+  // writing.
   const isRetryAfterBump =
     transaction.version >= FIRST_VERSION_WITH_EPOCH_BUMP && producerEpoch === producer.producerEpoch + 1;
   const isRetry = isRetryAfterRotation || isRetryAfterBump;

@@ -63,7 +63,7 @@ export interface EndedTransaction {
   readonly producerEpoch: number;
   readonly isCommitted: boolean;
   readonly partitions: TransactionPartitions;
-  /** See `Transaction.version`. */
+  /** The transaction version that the markers are written with. */
   readonly version: number;
 }
 
@@ -115,7 +115,10 @@ export class TransactionShard implements Coordinator {
    * record. Keyed by the record's value.
    */
   readonly #lastEpochs = new WeakMap<object, number>();
-  /** The transaction state for which each set of markers was requested. */
+  /**
+   * The prepared transaction that each `writeMarkers` call belongs to, so that `onMarkersWritten` can
+   * recognize a stale call.
+   */
   readonly #decisions = new WeakMap<EndedTransaction, Transaction>();
   readonly #abortTimer = new CallbackTimer(() => this.#abortTimedOut());
   readonly #expiryTimer = new CallbackTimer(() => this.#expireTransactionalIds());
@@ -208,7 +211,10 @@ export class TransactionShard implements Coordinator {
     return this.#producerError(ErrorCode.PRODUCER_FENCED);
   }
 
-  /** Adds partitions to the producer's transaction, starting a new one if none is open. */
+  /**
+   * Adds partitions to the producer's transaction, starting a new one if none is open.
+   * @param version the client's transaction version
+   */
   addPartitions(
     transactionalId: string,
     producer: ProducerIdentity,
@@ -235,7 +241,11 @@ export class TransactionShard implements Coordinator {
     return writeResult([this.#record(transactionalId, updated)], ErrorCode.NONE);
   }
 
-  /** Returns the partitions of the producer's open transaction, or an error if the producer is not valid. */
+  /**
+   * Returns the partitions of the producer's open transaction, or an error if the producer is not valid or
+   * its last transaction is still ending. A missing `requested` partition makes the caller reject a write, so
+   * that response also needs the leadership check.
+   */
   verifyPartitions(
     transactionalId: string,
     producer: ProducerIdentity,
@@ -329,7 +339,10 @@ export class TransactionShard implements Coordinator {
 
   // Ending transactions.
 
-  /** Aborts the producer's open transaction and bumps the epoch to fence the producer. */
+  /**
+   * Aborts the producer's open transaction and bumps the epoch to fence the producer.
+   * @param errorCode the error in the response, which is sent once the abort decision is committed
+   */
   #fence(
     transactionalId: string,
     current: Transaction,
@@ -422,7 +435,8 @@ export class TransactionShard implements Coordinator {
   #writeMarkers(transactionalId: string, ended: Transaction): void {
     const { producerId, producerEpoch, partitions } = ended;
     const isCommitted = ended.state === TransactionState.PREPARE_COMMIT;
-    // A version 2 marker needs a higher epoch than its records, which may already be at the maximum.
+    // A version 2 marker needs a higher epoch than the transaction's records. At the maximum epoch the
+    // records may have the same epoch, so fall back to version 1.
     const version = producerEpoch === MAX_EPOCH ? Math.min(ended.version, 1) : ended.version;
     const markers = { transactionalId, producerId, producerEpoch, isCommitted, partitions, version };
     this.#decisions.set(markers, this.#transactions.get(transactionalId) ?? ended);
@@ -558,8 +572,8 @@ function isValidProducerId(current: Transaction, { producerId, producerEpoch }: 
 }
 
 /**
- * The producer is checked only after the previous transaction has completed, because completion may rotate
- * the producer id.
+ * Validates the producer id and epoch. A transaction that is still ending gets CONCURRENT_TRANSACTIONS before
+ * either is checked, because its completion may rotate the producer id.
  */
 function validateProducer(current: Transaction | undefined, producer: ProducerIdentity): ErrorCode {
   if (current === undefined) return ErrorCode.INVALID_PRODUCER_ID_MAPPING;

@@ -51,10 +51,13 @@ export interface Transaction {
   readonly timeoutMs: number;
   readonly state: TransactionState;
   readonly partitions: TransactionPartitions;
-  /** Wall-clock time at which the first partition was added; -1 if there is no transaction. */
+  /** Wall-clock time at which the latest transaction started; -1 in the Empty state. */
   readonly startMs: number;
   readonly updatedMs: number;
-  /** The client's transaction version. From 2 on, each transaction gets a new epoch. */
+  /**
+   * The transaction version of the latest transaction: the client's, or the cluster's if the coordinator
+   * aborted it. From 2 on, each transaction gets a new epoch.
+   */
   readonly version: number;
 }
 
@@ -65,7 +68,7 @@ export function isExhausted(producerEpoch: number): boolean {
   return producerEpoch >= LAST_EPOCH;
 }
 
-/** True while the transaction's markers are being written. */
+/** True from the decision to commit or abort until all markers are written. */
 export function isEnding({ state }: Transaction): boolean {
   return state === TransactionState.PREPARE_COMMIT || state === TransactionState.PREPARE_ABORT;
 }
