@@ -23,6 +23,7 @@ export class TransactionHarness {
   nowMs = 1_000;
   /** If false, batches are appended but not committed. */
   autoCommit = true;
+  /** Marker writes that the coordinator has requested and `writeMarkers` has not completed yet. */
   readonly markers: EndedTransaction[] = [];
   readonly #log: { readonly baseOffset: number; readonly records: ShardBatch['records'] }[] = [];
   #endOffset = 0;
@@ -41,7 +42,7 @@ export class TransactionHarness {
     return result;
   }
 
-  /** Runs InitProducerId and returns `id/epoch` or the error name. */
+  /** Runs InitProducerId and returns `id/epoch`, the error name, or `pending`. */
   init(id: string, expected: ProducerIdentity | null = null, timeoutMs = TIMEOUT_MS): string {
     const attempt = (newProducerId: number | null): ProducerIdResult | null =>
       this.run((shard) => shard.initProducerId({ transactionalId: id, timeoutMs, expected, newProducerId }));
@@ -51,6 +52,7 @@ export class TransactionHarness {
     );
   }
 
+  /** Runs AddPartitionsToTxn and returns the error name, which is also `NONE` while the write is pending. */
   add(id: string, producer: ProducerIdentity, topics: Readonly<Record<string, readonly number[]>>): string {
     const partitions = new Map(
       Object.entries(topics).map(([topic, partitionIds]) => [topic, new Set(partitionIds)]),
@@ -60,6 +62,7 @@ export class TransactionHarness {
     );
   }
 
+  /** Runs EndTxn and returns its result in the same form as `init`. */
   end(id: string, producer: ProducerIdentity, isCommitted: boolean, version = this.version): string {
     const attempt = (newProducerId: number | null): ProducerIdResult | null =>
       this.run((shard) => shard.endTransaction(id, producer, isCommitted, version, newProducerId));
@@ -74,7 +77,7 @@ export class TransactionHarness {
     for (const ended of this.markers.splice(0)) this.run((shard) => shard.onMarkersWritten(ended));
   }
 
-  /** Returns the committed state formatted as `State id/epoch`. */
+  /** Returns the committed state formatted as `State id/epoch`, or `unknown` if there is none. */
   stateOf(id: string): string {
     let text = 'unknown';
     this.#shard.read(
