@@ -89,7 +89,7 @@ async function setUp() {
   return { world: env, broker, send, allowed, viewer, unauthorized, existing };
 }
 
-test('every API denies unauthorized clients without revealing which resource names exist', async () => {
+test('APIs enforce their ACLs without revealing to unauthorized clients which resource names exist', async () => {
   const { world: env, send, allowed, viewer, unauthorized, existing } = await setUp();
   const { apiKeys } = (await send(allowed, [
     ApiKey.API_VERSIONS,
@@ -159,7 +159,7 @@ test('a restarted broker loads its ACLs before serving the first client', async 
   await env.end();
 });
 
-test('the audit log records topic creation and deletion authorized at the cluster level', async () => {
+test('the audit log records one decision each for an allowed topic creation and deletion', async () => {
   const env = createVirtualEnv();
   const broker = await env.start({ ...SETTINGS, 'super.users': 'User:ANONYMOUS' });
   const client = await env.connect(broker);
