@@ -39,7 +39,7 @@ const FIRST_VERSION_WITH_LEADER_HINTS = 10;
 /** Only a client with this id and ALTER on the cluster may write to internal topics. */
 const ADMIN_CLIENT_ID = '__admin_client';
 /**
- * The batches of a request with up to this many partitions are submitted at once. Larger requests are
+ * The batches of a request with up to this many partitions are submitted inline. Larger requests are
  * submitted in steps.
  */
 const MAX_INLINE_PARTITIONS = 32;
