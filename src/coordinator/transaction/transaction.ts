@@ -5,7 +5,10 @@ import type { TransactionLogValue } from '../../protocol/records/transaction-log
  *
  *     Empty ──▶ Ongoing ──▶ PrepareCommit ──▶ CompleteCommit
  *                  │
- *                  └──────▶ PrepareAbort ────▶ CompleteAbort       either Complete ──▶ Ongoing, Empty
+ *                  └──────▶ PrepareAbort ────▶ CompleteAbort
+ *
+ * From either Complete state, a new transaction leads to Ongoing and InitProducerId leads to Empty. From
+ * transaction version 2 on, an abort without an open transaction also leads to PrepareAbort.
  */
 export const TransactionState = {
   EMPTY: 0,

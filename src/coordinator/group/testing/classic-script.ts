@@ -30,10 +30,13 @@ const ERROR_NAMES = new Map<number, string>(Object.entries(ErrorCode).map(([name
  *
  *     join A [new] [v=9] [group=g] [session=10000] [rebalance=20000] [type=consumer]
  *            [protocols=range:x,sticky:y] [instance=i] [as=NAME]
- *     sync A gen=1 [A=x] [B=y]         heartbeat A gen=1 [instance=i]    leave A B [instance=i] [as=NAME]
+ *     sync A gen=1 [A=x] [B=y]         heartbeat A gen=1 [instance=i]    leave A B [instance=i]
  *     commit A|- gen=1 t-0=5 [v=9]     offsets [group=g] [stable]        delete-offsets t-0 [group=g]
  *     list [states=Stable] [types=..]  describe [group=g] [v=6]          delete g
  *     advance MS                       append commit|write|fail|hold     committed      restart
+ *
+ * `commit` commits offsets, without a member id if the client is `-`. `append` sets the `AppendMode` for log
+ * writes, and `committed` advances the high watermark to the log end offset.
  */
 export class ClassicScript {
   readonly harness: GroupHarness;

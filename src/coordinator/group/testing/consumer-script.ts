@@ -24,15 +24,19 @@ const STATE_NAMES = new Map<number, string>(
 
 /**
  * Runs transcript commands against a shard with consumer groups and returns the resulting records, responses
- * and group state changes. A member's id is the name of its client. `topics` replaces the cluster's topics.
+ * and group state changes. A member that uses the consumer protocol has the name of its client as its id.
+ * `topics` replaces the cluster's topics.
  *
  *     topics t=4 u=2
  *     join A [topics=t,u] [regex=r] [instance=i] [rack=r] [assignor=range] [rebalance=60000] [v=1] [as=ID]
  *     heartbeat A [owns=t-0,t-1|nothing] [epoch=2] [topics=t] [regex=r] [instance=i]
  *     leave A [instance=i] [epoch=-2]
- *     commit A t-0=5 [epoch=1] [v=9]   offsets [A] [epoch=1]             delete-offsets t-0
+ *     commit A|- t-0=5 [epoch=1] [v=9] offsets [A] [epoch=1]             delete-offsets t-0
  *     describe                         list [states=..] [types=..]       delete
  *     advance MS                       append commit|write|fail|hold     committed      restart
+ *
+ * `commit` commits offsets, without a member id if the client is `-`. `append` sets the `AppendMode` for log
+ * writes, and `committed` advances the high watermark to the log end offset.
  *
  * The following commands use the classic protocol. `cjoin` rejoins automatically after MEMBER_ID_REQUIRED.
  *

@@ -22,12 +22,14 @@ export interface ReconciliationInput {
  *     state                  condition                             next state
  *     STABLE                 at the target epoch                   unchanged, but revokes unsubscribed topics
  *     STABLE                 below the target epoch                (next)
- *     UNREVOKED_PARTITIONS   still owns partitions to revoke       unchanged
+ *     UNREVOKED_PARTITIONS   still owns partitions to revoke       unchanged, but revokes unsubscribed topics
  *     UNREVOKED_PARTITIONS   has revoked them                      (next)
  *     UNRELEASED_PARTITIONS                                        (next)
  *     UNKNOWN                reports that it owns nothing          (next)
  *
- *     (next)  partitions to revoke            UNREVOKED_PARTITIONS at its current epoch
+ * (next) is the first of these cases that applies:
+ *
+ *     (next)  owns partitions to revoke       UNREVOKED_PARTITIONS at its current epoch
  *             a target partition is not free  UNRELEASED_PARTITIONS at the target epoch, with the free partitions
  *             else                            STABLE at the target epoch
  */
