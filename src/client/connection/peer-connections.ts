@@ -8,7 +8,7 @@ import type { PeerSecurity } from '../../security/peer-security.ts';
 
 /** Receive budget shared by one instance's connections. It is raised if a single response may be larger. */
 const MAX_BYTES_IN_FLIGHT = 64 << 20;
-/** Snapshots and the metadata log are fetched in 8 MB chunks, but a single batch may exceed that. */
+/** Snapshots and the metadata log are fetched in 8 MiB chunks, but a single batch may exceed that. */
 const MAX_RESPONSE_BYTES = 32 << 20;
 const MAX_BACKOFF_EXPONENT = 32;
 
@@ -28,7 +28,7 @@ export interface PeerConnectionsOptions {
   readonly clientId: string;
   readonly requestTimeoutMs: number;
   readonly security: PeerSecurity;
-  /** Defaults to 32 MB. */
+  /** Defaults to 32 MiB. */
   readonly maxResponseBytes?: number;
 }
 
@@ -41,7 +41,10 @@ export class PeerConnections {
   readonly #maxResponseBytes: number;
   readonly #budget: ReceiveBudget;
   readonly #connections = new Map<string, Connection>();
-  /** Consecutive connection failures by address. */
+  /**
+   * Consecutive failed connection attempts by address. Each one doubles the setup timeout of the next
+   * attempt.
+   */
   readonly #connectFailures = new Map<string, number>();
   #closed = false;
 
@@ -73,7 +76,8 @@ export class PeerConnections {
   }
 
   /**
-   * Releases the response buffer that contains `bytes` for reuse. No references to any part of it may remain.
+   * Releases the response buffer that contains `bytes` for reuse. The caller must not keep a reference to any
+   * part of that buffer.
    */
   recycle(bytes: Buffer): void {
     this.#options.network.recycle(bytes);

@@ -34,7 +34,8 @@ export class AbortedTransactionFilter {
       this.#abortedProducerIds.add(transaction.producerId);
     }
     if (this.#abortedProducerIds.size === 0) return false;
-    // An abort marker ends the producer's aborted transaction. Markers are never returned to the application.
+    // An abort marker ends the producer's aborted transaction. The caller skips all control batches, whatever
+    // this method returns.
     if (batch.isControl) {
       if (readTransactionMarker(batch)?.type === 'ABORT') this.#abortedProducerIds.delete(batch.producerId);
       return true;

@@ -19,7 +19,7 @@ function createConsumer(fixture: ClientFixture, options: Partial<ConsumerOptions
   return new Consumer(fixture.ports, { bootstrap: MOCK_BOOTSTRAP, maxWaitMs: 20, ...options });
 }
 
-/** Produces `count` numbered records to a partition, in batches of ten. */
+/** Produces `count` numbered records to a partition, in batches of about 300 bytes. */
 async function writeNumbers(
   fixture: ClientFixture,
   count: number,

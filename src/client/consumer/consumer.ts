@@ -1,10 +1,11 @@
 /**
  * A consumer for manually assigned partitions. It keeps one fetch in flight per broker, using fetch sessions,
- * and prefetches at most one chunk per partition while the caller processes the previous one.
+ * and prefetches at most one response's records (a chunk) per partition while the caller processes the
+ * previous chunk.
  *
  * Each partition resolves its offset with ListOffsets if necessary, then loops: fetch, decode, wait for
- * `poll`. Retriable errors such as a leader change or a broker restart are retried after a backoff. Any other
- * error fails the next `poll`, after which the partition is retried.
+ * `poll`. Retriable errors such as a leader change or a broker restart are retried after a backoff. A
+ * non-retriable error or an unknown topic also fails the next `poll`.
  */
 import { ErrorCode, invalidatesMetadata, isRetriable } from '../../base/errors.ts';
 import { ZERO_UUID } from '../../base/uuid.ts';
@@ -30,7 +31,9 @@ export interface ConsumerOptions extends ClientOptions {
   /** Soft limit on the bytes per partition in a response. Defaults to 1 MiB. */
   readonly partitionMaxBytes?: number;
   /**
-   * What to do when an offset is out of range. The default, `error`, fails `poll` with OFFSET_OUT_OF_RANGE.
+   * What to do when an offset is out of range. The default, `error`, fails `poll` with OFFSET_OUT_OF_RANGE,
+   * or with LOG_TRUNCATED if consumed records were truncated. With the other values, the consumer resumes at
+   * the truncation offset in that case.
    */
   readonly offsetReset?: 'earliest' | 'latest' | 'error';
   /**
@@ -62,7 +65,7 @@ export interface FetchedRecords {
   /** Never empty. */
   readonly records: readonly RecordView[];
   readonly highWatermark: number;
-  /** The leader epoch of the last record, to be committed along with the next offset. */
+  /** The leader epoch of the last fetched batch, to be committed along with the next offset. */
   readonly leaderEpoch: number;
 }
 
@@ -77,7 +80,7 @@ interface PartitionState {
   lastEpoch: number;
   /** The current leader epoch sent in the latest fetch. */
   fetchEpoch: number;
-  /** The offset after the last record returned by `poll`, or -1 until the starting offset is resolved. */
+  /** The offset of the next record for `poll` to return, or -1 until the starting offset is resolved. */
   position: number;
   highWatermark: number;
   readonly source: ReadSource;
@@ -161,7 +164,10 @@ export class Consumer {
     this.#scheduleRun();
   }
 
-  /** Returns the offset after the last record returned by `poll`, or -1 if it is not yet known. */
+  /**
+   * Returns the offset from which `poll` continues, or -1 if it is not yet known. It can be past the last
+   * returned record, because transaction markers and aborted records are skipped.
+   */
   position(topic: string, partition: number): number {
     return this.#partitions.get(`${topic}-${partition}`)?.position ?? -1;
   }
@@ -312,8 +318,8 @@ export class Consumer {
   }
 
   /**
-   * Returns the partitions that are ready for a request: not busy, not backing off, with no buffered chunk
-   * and a known broker.
+   * Returns the partitions that are not busy or backing off, have no buffered chunk and have a known broker.
+   * If a partition's broker is unknown, marks its topic for a metadata refresh.
    */
   #readyPartitions(nowMs: number): PartitionState[] {
     return [...this.#partitions.values()].filter((state) => {
@@ -475,10 +481,10 @@ export class Consumer {
   }
 
   /**
-   * Handles a response in which the leader does not know the last fetched epoch (KIP-320). `endOffset` is
-   * where the preceding epoch ends on the leader. If it is below `fetchOffset`, an unclean election truncated
-   * the log. Otherwise only the epoch numbers differ, as happens with partitions migrated from another
-   * cluster.
+   * Handles a response that reports that the leader's log diverges from the last fetched epoch (KIP-320).
+   * `epoch` is the leader's latest epoch at or below that one, and `endOffset` is where it ends. If
+   * `endOffset` is below `fetchOffset`, an unclean election truncated the log. Otherwise only the epoch
+   * numbers differ, as happens with partitions migrated from another cluster.
    */
   #onDivergence(state: PartitionState, { epoch, endOffset }: PartitionResponse['divergingEpoch']): void {
     const { topic, partition, fetchOffset } = state;
@@ -496,7 +502,10 @@ export class Consumer {
     state.lastEpoch = epoch;
   }
 
-  /** Retries the partition after a backoff. A non-retriable error also fails the next poll. */
+  /**
+   * Retries the partition after a backoff. A non-retriable error also fails the next poll, unless it came
+   * from a preferred replica or `offsetReset` handles it.
+   */
   #onError(state: PartitionState, error: ClientError): void {
     const nowMs = this.#cluster.ports.clock.monotonicMs();
     // An error from a preferred replica is retried immediately on the leader.

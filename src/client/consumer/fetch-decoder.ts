@@ -19,7 +19,7 @@ export interface DecodedRecords {
   readonly records: readonly RecordView[];
   /** The next offset to fetch. */
   readonly nextOffset: number;
-  /** The leader epoch of the batch before `nextOffset`, or -1 if there was none. */
+  /** The leader epoch of the batch that ends at `nextOffset`, or -1 if no batch advanced the offset. */
   readonly lastEpoch: number;
 }
 
@@ -27,7 +27,7 @@ export interface DecodeRequest {
   /** Raw batches from the log. The first may start before `fetchOffset`, and the last may be incomplete. */
   readonly bytes: Buffer;
   readonly fetchOffset: number;
-  /** The aborted transactions to skip, or null to return all records. */
+  /** The aborted transactions to skip, or null for `read_uncommitted`. */
   readonly aborted: readonly AbortedTransaction[] | null;
   /** Used in error messages. */
   readonly partitionName: string;
@@ -62,7 +62,10 @@ class FetchDecoder {
     this.#filter = request.aborted === null ? null : new AbortedTransactionFilter(request.aborted);
   }
 
-  /** Decodes batches until one completes asynchronously. That batch's callback resumes the loop. */
+  /**
+   * Decodes batches until the data ends, an error occurs or a batch is decompressed asynchronously. In the
+   * last case, that batch's callback resumes the loop.
+   */
   run(): void {
     const { bytes } = this.#request;
     for (;;) {
@@ -80,7 +83,8 @@ class FetchDecoder {
   }
 
   /**
-   * Validates the batch at the current position. Returns null if it is valid or is a trailing partial batch.
+   * Returns the reason why the batch at the current position is invalid, or null if it is valid, is a
+   * trailing partial batch or the data has ended.
    */
   #validateBatch(): string | null {
     const { bytes, compute } = this.#request;

@@ -7,8 +7,8 @@ export class FetchError extends ClientError {
   readonly topic: string;
   readonly partition: number;
   /**
-   * The leader epoch sent in the request, or -1 if unknown. A stale epoch means that a deposed leader
-   * responded.
+   * The leader epoch sent in the request, or -1 if unknown. If the partition now has a newer epoch, the error
+   * may come from a former leader.
    */
   readonly leaderEpoch: number;
 

@@ -40,7 +40,10 @@ const MAX_EPOCH = 2_147_483_647;
 export class ClientFetchSession {
   #sessionId = 0;
   #epoch = 0;
-  /** The partitions cached by the broker, keyed by `topicId/topic-partition`. */
+  /**
+   * The partitions that the broker has cached once it processes the latest request, keyed by
+   * `topicId/topic-partition`.
+   */
   #sessionPartitions = new Map<string, FetchTarget>();
 
   /** Builds the request that makes the session contain exactly `targets`. */
