@@ -52,7 +52,7 @@ const authResponse = (text: string, sessionLifetimeMs = 0) => ({
   sessionLifetimeMs,
 });
 
-test('exchanges tokens until authentication completes and schedules re-authentication', () => {
+test('exchanges tokens until authentication completes and returns the re-authentication delay', () => {
   const { sent, result } = runExchange([HANDSHAKE_OK, authResponse('continue'), authResponse('', 1000)]);
   assert.deepEqual(sent, [
     { mechanism: 'TEST' },

@@ -20,7 +20,7 @@ function markerBatch(type: 'COMMIT' | 'ABORT', producerId: number, baseOffset: n
   return new BatchView().at(buildControlBatch(input, compute), 0);
 }
 
-test("skips exactly the batches between an aborted transaction's first offset and its marker", () => {
+test("skips only the data batches between an aborted transaction's first offset and its marker", () => {
   const filter = new AbortedTransactionFilter([
     { producerId: 2, firstOffset: 3 },
     { producerId: 1, firstOffset: 1 },
