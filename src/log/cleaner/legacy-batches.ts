@@ -102,7 +102,10 @@ function messageAt(buffer: Buffer, start: number): Message {
 function bytesAt(buffer: Buffer, position: number, limit: number): { bytes: Buffer | null; end: number } {
   const length = position + 4 <= limit ? buffer.readInt32BE(position) : Number.POSITIVE_INFINITY;
   const end = position + 4 + Math.max(length, 0);
-  if (end > limit) throw new UncleanableLogError(`Malformed legacy message at position ${position}`);
+  if (end > limit)
+    throw new UncleanableLogError(
+      `Malformed legacy message: the field at buffer position ${position} is truncated`,
+    );
   return { bytes: length < 0 ? null : buffer.subarray(position + 4, end), end };
 }
 
