@@ -7,7 +7,10 @@ import type { EpochEnd } from '../read/read-types.ts';
  * offsets are strictly increasing.
  */
 export class LeaderEpochCache {
-  /** Called when an epoch starts after records with a higher epoch, as can happen in an imported log. */
+  /**
+   * Called when a new epoch is lower than that of earlier records, as can happen in a log imported from
+   * another topic.
+   */
   onDecrease: (() => void) | null = null;
   readonly #entries: EpochEntry[] = [];
   #onChange: () => void = () => {};
@@ -32,8 +35,9 @@ export class LeaderEpochCache {
   }
 
   /**
-   * Records that `epoch` starts at `startOffset`, the log end offset. Conflicting entries are removed,
-   * including epochs without records. Reassigning the current epoch keeps its original start offset.
+   * Records that `epoch` starts at `startOffset`, the log end offset. Removes the entries with a higher epoch
+   * and those that start at or after `startOffset` (epochs without records). Reassigning the current epoch
+   * keeps its original start offset.
    */
   assign(epoch: number, startOffset: number): void {
     // Batches without a leader epoch carry -1.
@@ -105,8 +109,8 @@ export class LeaderEpochCache {
 
   /**
    * Returns the largest known epoch <= `epoch` and its end offset. If `epoch` precedes all known epochs,
-   * returns it with the start offset of the first one. Returns null if the cache is empty or `epoch` is above
-   * all known epochs.
+   * returns `epoch` itself with the start offset of the first one. Returns null if `epoch` is negative or
+   * above all known epochs, or if the cache is empty.
    */
   endOffsetFor(epoch: number, logEndOffset: number): EpochEnd | null {
     if (epoch < 0 || epoch > this.latestEpoch) return null;

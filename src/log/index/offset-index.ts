@@ -32,7 +32,7 @@ export class OffsetIndex {
     return new OffsetIndex(EntryTable.create(disk, path, OFFSET_ENTRY_BYTES), baseOffset);
   }
 
-  /** Creates an empty index for a rebuild, leaving the file untouched for now. */
+  /** Creates an empty index for a rebuild. The file is untouched until the table is persisted or replaced. */
   static forRebuild(disk: Disk, path: string, baseOffset: number): OffsetIndex {
     return new OffsetIndex(EntryTable.forRebuild(disk, path, OFFSET_ENTRY_BYTES), baseOffset);
   }
@@ -84,13 +84,17 @@ export class OffsetIndex {
     return this.#floor(offset - this.baseOffset, OFFSET_FIELD);
   }
 
-  /** Returns the last entry whose field at `fieldStart` is <= `value`. Checks the entries in memory first. */
+  /**
+   * Returns the last entry whose field at `fieldStart` is <= `value`, or -1 if there is none. Checks the
+   * entries in memory first.
+   */
   #floor(value: number, fieldStart: number): number {
     const { table } = this;
     let low = -1;
     let high = table.count - 1;
     const { tailFirst, pageFirst, pageEnd } = table;
-    // Narrow the range using the tail and then the current page, neither of which needs a disk read.
+    // Narrow the range using the newest entries (the tail) and then the page that was read last. Both are in
+    // memory.
     if (tailFirst < table.count) {
       if (this.#field(tailFirst, fieldStart) <= value) low = tailFirst;
       else high = tailFirst - 1;

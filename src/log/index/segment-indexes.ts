@@ -5,7 +5,7 @@ import type { OffsetIndex } from './offset-index.ts';
 import type { TimeIndex } from './time-index.ts';
 import type { TransactionIndex } from './transaction-index.ts';
 
-/** The file operations common to all indexes. See `EntryTable` for their contracts. */
+/** The file operations common to all indexes. `EntryTable` documents each of them. */
 interface IndexFile {
   readonly path: string;
   renameTo(path: string): void;
@@ -113,7 +113,7 @@ export class SegmentIndexes {
   }
 
   /**
-   * Replaces the suffix of the file names. No I/O may be in flight.
+   * Replaces the suffix `from` of the file names with `to`. No I/O may be in flight.
    * @throws DiskError
    */
   rename(from: string, to: string): void {

@@ -27,7 +27,7 @@ export class TimeIndex {
     return new TimeIndex(EntryTable.create(disk, path, TIME_ENTRY_BYTES), baseOffset);
   }
 
-  /** Creates an empty index for a rebuild, leaving the file untouched for now. */
+  /** Creates an empty index for a rebuild. The file is untouched until the table is persisted or replaced. */
   static forRebuild(disk: Disk, path: string, baseOffset: number): TimeIndex {
     return new TimeIndex(EntryTable.forRebuild(disk, path, TIME_ENTRY_BYTES), baseOffset);
   }
@@ -88,7 +88,10 @@ export class TimeIndex {
     return compareHalves(bytes.readInt32BE(at), bytes.readUInt32BE(at + 4), high, low);
   }
 
-  /** Adds an entry unless the timestamp equals the last entry's or is negative (no timestamp). */
+  /**
+   * Adds an entry unless the timestamp equals the last entry's, or the index is empty and the timestamp is
+   * negative (no timestamp). The timestamp must not be below the last entry's.
+   */
   maybeAppend(high: number, low: number, offset: number): void {
     const last = this.count - 1;
     if (last < 0 ? high < 0 : this.compareAt(last, high, low) >= 0) {

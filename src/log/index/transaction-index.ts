@@ -44,7 +44,7 @@ export class TransactionIndex {
   #path: string;
   readonly #disk: Disk;
   #table: EntryTable | null;
-  /** Whether the file's directory entry needs no separate fsync. */
+  /** Whether the file's directory entry is known to be durable. If not, `flush` also fsyncs the directory. */
   #isDirectoryEntryDurable: boolean;
   #memory: IndexMemory | null = null;
   #owner: IndexOwner | null = null;
@@ -72,7 +72,7 @@ export class TransactionIndex {
     return new TransactionIndex(disk, path, null);
   }
 
-  /** Creates an empty index for a rebuild, leaving the existing file untouched for now. */
+  /** Creates an empty index for a rebuild. The existing file is untouched until `persist` or `replace`. */
   static forRebuild(disk: Disk, path: string): TransactionIndex {
     return new TransactionIndex(disk, path, EntryTable.forRebuild(disk, path, TXN_ENTRY_BYTES));
   }
@@ -106,14 +106,14 @@ export class TransactionIndex {
     return isValid ? index : null;
   }
 
-  /** See `EntryTable`. */
+  /** Starts charging this index to the shared memory limit. */
   attach(memory: IndexMemory, owner: IndexOwner): void {
     this.#memory = memory;
     this.#owner = owner;
     this.#table?.attach(memory, owner);
   }
 
-  /** See `EntryTable`. */
+  /** Stops charging this index to the shared memory limit. */
   detach(): void {
     this.#memory = null;
     this.#owner = null;
@@ -126,7 +126,10 @@ export class TransactionIndex {
     this.#table?.moveTo(directory);
   }
 
-  /** See `EntryTable`. The index must have a file. */
+  /**
+   * Renames the file within its directory. The index must have a file, and no write may be in flight.
+   * @throws DiskError
+   */
   renameTo(path: string): void {
     this.#table?.renameTo(path);
     this.path = path;
@@ -154,6 +157,7 @@ export class TransactionIndex {
   }
 
   get hasFile(): boolean {
+    // Also true for a new file that has not been written yet.
     return this.#table !== null;
   }
 
@@ -215,6 +219,7 @@ export class TransactionIndex {
   }
 
   #createTable(): EntryTable {
+    // `forRebuild` defers creating the file until the first `persist`.
     const table = EntryTable.forRebuild(this.#disk, this.path, TXN_ENTRY_BYTES);
     if (this.#memory !== null && this.#owner !== null) table.attach(this.#memory, this.#owner);
     return table;
@@ -253,8 +258,8 @@ export class TransactionIndex {
   }
 
   /**
-   * Atomically and durably replaces the file with the rebuilt entries. Does nothing if the index was not
-   * rebuilt.
+   * Atomically and durably replaces the file. Does nothing unless all entries are in memory, as after a
+   * rebuild.
    */
   replace(done: DiskCallback): void {
     if (this.#table === null || !this.#table.inMemory) return done(null);
@@ -279,7 +284,7 @@ export class TransactionIndex {
   }
 
   /**
-   * Returns the first entry whose marker is at or above `offset`.
+   * Returns the first entry whose marker is at or above `offset`, or `count` if there is none.
    * @throws DiskError
    */
   #firstEndingAtOrAbove(offset: number): number {

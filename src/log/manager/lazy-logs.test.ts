@@ -25,7 +25,7 @@ function managerOf(harness: LogHarness): LogManager {
   return harness.manager ?? assert.fail('the manager is not open');
 }
 
-/** Loads a lazy log. This completes synchronously unless the log needs recovery. */
+/** Loads a lazy log and asserts that the load completes synchronously. */
 function loadLog(harness: LogHarness, partition: number): PartitionLog {
   let isLoaded = false;
   managerOf(harness).load('t', partition, () => {

@@ -15,7 +15,8 @@ import { runSteps } from '../../base/steps.ts';
 const MAX_LOADING = 8;
 
 /**
- * The `firstSliceFactor` for `runSteps`. A caller is waiting for the log, and most loads finish quickly.
+ * Lengthens the first time slice of a load by this factor, so that most loads finish without yielding. A
+ * caller is waiting for the log.
  */
 const FIRST_SLICE_FACTOR = 16;
 /** Delay before retrying a load that ran out of file descriptors or disk space. */
@@ -73,9 +74,9 @@ export class LazyLogs {
   }
 
   /**
-   * Loads a log and calls `done`, synchronously unless its files need recovery. Retries while file
-   * descriptors or disk space are exhausted. If its directory fails, the log is dropped and `done` is still
-   * called.
+   * Loads a log and calls `done`. This is usually synchronous, but not if the files need recovery, the load
+   * is slow, or all load slots are in use. Retries while file descriptors or disk space are exhausted. If the
+   * log directory fails, the log is dropped and `done` is still called.
    */
   load(name: string, done: () => void): void {
     const waiters = this.#loadWaiters.get(name);
@@ -94,8 +95,8 @@ export class LazyLogs {
   }
 
   /**
-   * Stops loading, without notifying waiters. Returns the directories with a load in progress, which must not
-   * be marked as cleanly shut down.
+   * Stops loading, without notifying waiters. Returns the log directories with a running or queued load,
+   * which must not be marked as cleanly shut down.
    */
   close(): LogDirectory[] {
     this.#closed = true;

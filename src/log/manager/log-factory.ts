@@ -30,7 +30,10 @@ export class LogFactory {
   readonly #countIn: (directory: LogDirectory) => number;
   /** The preferred directory for logs that do not exist yet, by partition directory name. */
   readonly #preferred = new Map<string, LogDirectory>();
-  /** The log directory in which `prepare` has created, or is creating, each partition directory. */
+  /**
+   * By partition directory name, the log directory in which `prepare` has created, or is creating, that
+   * directory.
+   */
   readonly #prepared = new Map<string, LogDirectory>();
 
   constructor(
@@ -57,7 +60,7 @@ export class LogFactory {
     const { disk } = this.#resources.environment;
     const name = partitionDirectoryName(topic, partition);
     const directory = this.#chooseDirectory(name, directoryId);
-    // An existing partition directory is dealt with in `create`.
+    // `create` handles these cases, including a leftover partition directory.
     if (directory === null || this.#prepared.has(name) || disk.exists(`${directory.path}/${name}`))
       return done();
     this.#prepared.set(name, directory);
@@ -150,7 +153,10 @@ export class LogFactory {
     return best;
   }
 
-  /** Includes prepared directories, so that logs created concurrently are spread evenly. */
+  /**
+   * Returns the number of logs in `directory`. Includes prepared partition directories, so that logs created
+   * concurrently are spread evenly.
+   */
   #logCount(directory: LogDirectory): number {
     let prepared = 0;
     for (const candidate of this.#prepared.values()) if (candidate === directory) prepared++;
@@ -158,8 +164,9 @@ export class LogFactory {
   }
 
   /**
-   * Never recreates a missing log directory, because that would hide the loss of its logs.
-   * @throws DiskError
+   * Creates the partition directory at `path`. Never recreates a missing log directory, because that would
+   * hide the loss of its logs.
+   * @throws DiskError, BrokerError
    */
   #createDirectory(directory: LogDirectory, path: string): void {
     const { disk } = this.#resources.environment;
@@ -168,7 +175,10 @@ export class LogFactory {
     disk.makeDirectory(path);
   }
 
-  /** Removes a partition directory left by a failed attempt, provided that it contains no records. */
+  /**
+   * Removes a partition directory left by a failed attempt.
+   * @throws BrokerError `DISK_FAILED` if the directory contains records
+   */
   #removeLeftoverDirectory(path: string): void {
     const { disk } = this.#resources.environment;
     const nonEmptySegment = disk
