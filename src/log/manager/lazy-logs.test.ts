@@ -46,7 +46,7 @@ suite('lazy logs', () => {
     assert.equal(harness.produce(log, harness.batch(1)).baseOffset, 10);
   });
 
-  test('are only used after a clean shutdown', () => {
+  test('are loaded at startup instead after a crash', () => {
     const harness = closedHarness();
     harness.open();
     harness.crash('process');
@@ -96,7 +96,7 @@ suite('lazy logs', () => {
     assert.deepEqual([manager.get('t', 1)?.logStartOffset, manager.get('t', 1)?.logEndOffset], [7, 7]);
   });
 
-  test('make a shutdown unclean if they are still being recovered', () => {
+  test('make a shutdown unclean if one is still being recovered', () => {
     expectErrors('log.records_missing_at_end');
     const harness = closedHarness({ disk: { latency: SSD_LATENCY } }).open();
     loadLog(harness, 1).advanceLogStart(7);

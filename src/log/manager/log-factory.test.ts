@@ -23,7 +23,7 @@ test('prepare spreads partition directories evenly over the log directories, and
   assert.deepEqual([partitionDirs('/a').length, partitionDirs('/b').length], [5, 5]);
 });
 
-test('a prepared directory is removed if the log is canceled or created in another log directory', () => {
+test('a prepared directory is removed if the creation is canceled or the log is created in another log directory', () => {
   const { harness, manager } = twoDirectories();
   const [a, b] = manager.directories;
   assert.ok(a && b);
