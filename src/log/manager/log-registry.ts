@@ -48,7 +48,7 @@ export class LogRegistry {
     return this.#open.size;
   }
 
-  /** Includes unloaded logs. */
+  /** Returns the number of logs in `directory`, including lazy logs. */
   countIn(directory: LogDirectory): number {
     return (this.#openCounts.get(directory) ?? 0) + this.lazyLogs.countIn(directory);
   }
@@ -62,7 +62,8 @@ export class LogRegistry {
   }
 
   /**
-   * Connects the log to its directory's checkpoints. Returns `LOG_DUPLICATED` if the name is already in use.
+   * Registers the log and connects it to its directory's checkpoints. Returns `LOG_DUPLICATED` if the
+   * partition already has a log; the new log is registered even then.
    */
   add(log: PartitionLog): BrokerError | null {
     const name = partitionDirectoryName(log.topic, log.partition);

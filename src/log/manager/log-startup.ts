@@ -20,9 +20,12 @@ export interface LogStartupOptions {
   readonly directories: readonly LogDirectory[];
   /** Called once per log, when it is loaded or created. Later changes use `PartitionLog.updateConfig`. */
   readonly configOf: (topic: string) => LogConfig;
-  /** The current ID of a topic, undefined if it does not exist. Decides between logs with the same name. */
+  /**
+   * Returns the current ID of a topic, or undefined if it does not exist. Used to identify the stale log if a
+   * partition exists in several directories.
+   */
   readonly topicIdOf?: (topic: string) => Uuid | undefined;
-  /** Whether a topic uses tiered storage. Its logs are not loaded, even after a crash. */
+  /** Whether a topic uses tiered storage. Its logs are not loaded at startup, even after a crash. */
   readonly isTiered?: (topic: string) => boolean;
   /** Whether to load cleanly closed logs only on `LogManager.load`. Until then, `get` and `all` omit them. */
   readonly loadLazily?: boolean;
@@ -111,8 +114,9 @@ export class LogStartup {
   }
 
   /**
-   * Once the boot ID is recorded, a gap between segments after a system crash means lost writes. Logs that
-   * already have gaps are therefore flushed and checkpointed first, in the background.
+   * Writes the boot ID file, which lets the next startup detect a system crash. After such a crash, recovery
+   * may take a gap between segments for lost writes. Logs that already have gaps are therefore flushed and
+   * checkpointed first, in the background, so that their gaps are below the recovery point.
    */
   #recordBootId(directory: LogDirectory, logsWithGaps: readonly PartitionLog[], done: () => void): void {
     const { disk, logger } = this.#resources.environment;

@@ -1,6 +1,6 @@
 /**
- * Out-of-order batches attributed to one failed write. Idempotent clients keep at most five batches in
- * flight.
+ * Maximum out-of-order batches attributed to one failed write. This leaves a margin over the five batches
+ * that an idempotent client keeps in flight.
  */
 const MAX_SUCCESSORS = 8;
 const MAX_PRODUCERS = 10_000;
@@ -15,12 +15,12 @@ export class FailedWrites {
 
   /** Called when a batch of the producer fails with KAFKA_STORAGE_ERROR. */
   add(producerId: number, epoch: number): void {
-    // Bound the memory. A producer that is evicted gets the regular out-of-order error.
+    // Bound the memory by forgetting all producers. They then get the regular out-of-order error.
     if (this.#byProducer.size >= MAX_PRODUCERS) this.#byProducer.clear();
     this.#byProducer.set(producerId, { epoch, successors: 0 });
   }
 
-  /** Called when a batch of the producer is admitted. */
+  /** Called when a batch of the producer passes validation and is reserved. */
   delete(producerId: number): void {
     this.#byProducer.delete(producerId);
   }

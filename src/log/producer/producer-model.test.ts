@@ -116,7 +116,8 @@ function run(seed: number): void {
     harness.log().checkInvariants();
   }
   while (clearFaultCallbacks.length > 0) clearFaultCallbacks.pop()?.();
-  // Checkpoint writes that failed for lack of space are retried after one second.
+  // Keep resending for up to two seconds, because checkpoint writes that failed for lack of space are retried
+  // after one second.
   for (let round = 0; round < 40 && producers.some((producer) => producer.pending > 0); round++) {
     for (const producer of producers) producer.resend();
     harness.clock.runFor(50);

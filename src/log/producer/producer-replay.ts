@@ -37,8 +37,9 @@ export function applyCurrentBatch(
 }
 
 /**
- * Rebuilds the producer state as of `endOffset` from the newest usable snapshot and the batch headers after
- * it. Snapshots omit completed transactions, so one at or below the high watermark is preferred.
+ * Rebuilds the producer state as of `endOffset` from a snapshot and the batch headers after it. A snapshot at
+ * or below the high watermark is preferred, because snapshots omit completed transactions, and those with a
+ * marker at or above the high watermark still limit the last stable offset.
  * @param segments all segments below `endOffset`, in order
  * @throws DiskError
  */
@@ -52,8 +53,8 @@ export function* replayProducers(
     endOffset,
     Math.max(source.highWatermark, segments[0]?.baseOffset ?? endOffset),
   );
-  // Without a committed snapshot, replay the whole log if the committed offset is in its first segment.
-  // Otherwise fall back to the newest snapshot.
+  // If there is no snapshot at or below the high watermark, replay the whole log if the high watermark is in
+  // the first segment. Otherwise fall back to the newest snapshot.
   const isCommittedInFirstSegment = committedOffset < (segments[1]?.baseOffset ?? Number.POSITIVE_INFINITY);
   const committedSnapshot = yield* snapshots.newest(committedOffset);
   const snapshot =

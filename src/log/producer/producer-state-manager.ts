@@ -23,8 +23,8 @@ interface EffectiveState extends GuardedProducer {
 }
 
 /**
- * A batch or marker that is reserved but not yet published, with the producer's state after it. `ticket`
- * identifies the append to the pipeline.
+ * A batch or marker that is reserved (accepted for writing) but not yet published (written and visible to
+ * reads), with the producer's state after it. `ticket` is the caller's handle for the append.
  */
 interface PendingBatch<Ticket> extends EffectiveState {
   /** -1 for a marker. */
@@ -66,8 +66,8 @@ export interface ProducerExpiration {
 
 /**
  * Tracks the producers of one log: sequences and epochs for idempotence, and open transactions
- * (docs/formats.md §29). Reserved batches are tracked separately from published ones, so that a failed write
- * can roll them back.
+ * (docs/formats.md §29). A batch is reserved when it is accepted and published once it is written. Reserved
+ * batches are tracked separately, so that a failed write can roll them back.
  */
 export class ProducerStateManager<Ticket> {
   /** The maps are allocated lazily, because most logs on a large broker are idle. */
@@ -122,7 +122,9 @@ export class ProducerStateManager<Ticket> {
   }
 
   /**
-   * Validates a data batch with a producer ID as the next append. `checkSequence` is set for client batches.
+   * Validates a data batch with a producer ID as the next append.
+   * @param checkSequence whether to check sequences and detect duplicates; set for client batches
+   * @param guard if set, the batch must also belong to the transaction that was verified with the coordinator
    */
   check(batch: BatchView, checkSequence: boolean, guard?: VerificationGuard): ProducerCheckResult<Ticket> {
     const result = this.#validate(batch, checkSequence, guard);
@@ -311,7 +313,10 @@ export class ProducerStateManager<Ticket> {
     (this.#failedWrites ??= new FailedWrites()).add(batch.producerId, batch.producerEpoch);
   }
 
-  /** Skips producers that have an entry, because their last sequence already enforces the order. */
+  /**
+   * Records the sequence that the producer's later batches must not overtake. Skips producers that have an
+   * entry, because their last sequence already enforces the order.
+   */
   #expectSequence(producerId: number, epoch: number, sequence: number): void {
     if (this.#entries.has(producerId)) return;
     if (this.#expectedSequences === NO_ENTRIES || this.#expectedSequences.size >= MAX_EXPECTED)
@@ -428,8 +433,8 @@ export class ProducerStateManager<Ticket> {
   }
 
   /**
-   * Whether truncating to `offset` requires rebuilding the state. Marker offsets are not always known, so
-   * this is true if any producer has had a marker.
+   * Whether truncating to `offset` may remove a batch or marker that the state reflects, so that it must be
+   * rebuilt. Marker offsets are not always known, so this is true if any producer has had a marker.
    */
   needsRebuildAfterTruncation(offset: number): boolean {
     if (this.transactions.hasMarkerAtOrAbove(offset)) return true;

@@ -30,7 +30,10 @@ export class SnapshotStore {
     return this.#offsets;
   }
 
-  /** Durably writes the current producer state as the snapshot for `offset`, encoding it incrementally. */
+  /**
+   * Durably writes the current producer state as the snapshot for `offset`, encoding it incrementally. If
+   * that snapshot is already being written, calls `done` immediately, without waiting for it.
+   */
   write(
     offset: number,
     producers: ProducerStateManager<unknown>,
