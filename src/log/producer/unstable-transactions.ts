@@ -25,7 +25,7 @@ export class UnstableTransactions {
    * transactions.
    */
   #open: Map<number, number> = NO_TRANSACTIONS;
-  /** Sorted by marker offset. */
+  /** Completed transactions whose markers are at or above the high watermark, sorted by marker offset. */
   #unreplicated: CompletedTransaction[] = [];
   #firstUnreplicatedOffset = NONE;
   #highWatermark = 0;
@@ -71,7 +71,10 @@ export class UnstableTransactions {
     return this.#open.size > 0 ? this.#firstOpenOffset() : lastOffset + 1;
   }
 
-  /** The high watermark decreases only when the log is truncated. */
+  /**
+   * Drops the completed transactions whose markers are below `offset`. The high watermark decreases only when
+   * the log is truncated.
+   */
   setHighWatermark(offset: number): void {
     this.#highWatermark = offset;
     const first = this.#unreplicated[0];

@@ -2,8 +2,8 @@ import { NONE } from '../../records/batch.ts';
 
 /**
  * What the leader verified with the transaction coordinator before a transactional append (KIP-890). A marker
- * may reach the log between the verification and the append, so the log checks the guard on admission. It is
- * valid within one leader epoch.
+ * may reach the log between the verification and the append, so the log checks the guard before it accepts
+ * the batch. A guard is valid within one leader epoch.
  */
 export interface VerificationGuard {
   /** Log end offset when the verification started; -1 if it was skipped because the transaction was open. */

@@ -12,7 +12,10 @@ const SIZE_BYTES = 4;
 /** The `maxBytes` of the last read from this batch, and the length that it returned. */
 const MAX_BYTES = 5;
 const LENGTH_BYTES = 6;
-/** The length of a read whose following bytes were checked: positive if they are zeros, negative if not. */
+/**
+ * The length of the last read for which the bytes after it were inspected, negated if they were not zeros. 0
+ * if there was no such read.
+ */
 const TRAILING_ZEROS = 7;
 /** 2^32 divided by the golden ratio. Spreads evenly spaced offsets over the rows (Fibonacci hashing). */
 const HASH_MULTIPLIER = 0x9e3779b1;
@@ -93,7 +96,8 @@ export class BatchPositionCache {
   }
 
   /**
-   * Returns whether zero bytes follow a read of exactly `lengthBytes` from this batch, or null if unknown.
+   * Returns whether zero bytes follow a read of exactly `lengthBytes` from this batch, or null if unknown. If
+   * they do, they can be sent as the trailer of the Fetch response.
    */
   hasTrailingZeros(row: number, lengthBytes: number): boolean | null {
     const cached = this.#fields[row + TRAILING_ZEROS] as number;

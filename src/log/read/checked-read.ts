@@ -23,8 +23,9 @@ export function checkedRead(core: LogCore, offset: number, options: ReadOptions)
 }
 
 /**
- * A read error during `sendfile` closes the connection and stalls every partition on it. After a read error
- * in a segment, its bytes are therefore test-read first, so that only this partition fails.
+ * Reads at most `CHUNK_BYTES` (or one batch) and checks that the bytes are readable before returning the
+ * range. Used after a read error in the segment: an error during `sendfile` would close the connection and
+ * stall every partition on it, whereas an error here fails only this partition.
  * @throws DiskError, ColdRead
  */
 function readAndProbe(core: LogCore, offset: number, options: ReadOptions): ReadResult {

@@ -25,8 +25,8 @@ export interface IndexedSegment {
 }
 
 /**
- * Moves `scanner` to the first batch that ends at or above `offset`, or returns false if there is none. Costs
- * an index lookup and usually one read.
+ * Moves `scanner` to the first batch whose last offset is >= `offset`, or returns false if there is none.
+ * Costs an index lookup and usually one read.
  * @throws DiskError
  */
 export function findOffset(segment: IndexedSegment, scanner: BatchScanner, offset: number): boolean {
@@ -62,9 +62,10 @@ function isAtNextEntry(segment: IndexedSegment, scanner: BatchScanner, offset: n
 }
 
 /**
- * Moves `scanner` to an indexed batch at or before the one that contains `offset`. Invalid entries are
- * skipped, so a corrupt index costs time but never gives a wrong result. An entry's batch may end below its
- * offset, because older Kafka versions index the last offset of a multi-batch append.
+ * Moves `scanner` to an indexed batch at or before the one that contains `offset`, or else to the first
+ * batch. Returns false if the segment has no readable batch. Invalid entries are skipped, so a corrupt index
+ * costs time but never gives a wrong result. The last offset of a batch may be below the offset in its index
+ * entry, because older Kafka versions index the last offset of a multi-batch append.
  */
 function seekToFloorEntry(segment: IndexedSegment, scanner: BatchScanner, offset: number): boolean {
   let i = segment.offsetIndex.floorOfOffset(offset);

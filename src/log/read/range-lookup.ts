@@ -122,7 +122,7 @@ function isEmptyLastBatch(segment: Segment): boolean {
   );
 }
 
-/** Whether segment `from` or a later one may have a batch below `upperBound`. */
+/** Whether the segment at index `from` or a later one may have a batch below `upperBound`. */
 function hasMoreData(segments: SegmentList, from: number, upperBound: number): boolean {
   for (let i = from; i < segments.count; i++) {
     const { baseOffset, sizeBytes } = segments.at(i) as Segment;
@@ -132,7 +132,10 @@ function hasMoreData(segments: SegmentList, from: number, upperBound: number): b
   return false;
 }
 
-/** Sets `located` to the segment's first batch that ends above `offset`. Returns false if there is none. */
+/**
+ * Sets `located` to the segment's first batch whose last offset is >= `offset`. Returns false if there is
+ * none.
+ */
 function findBatch(log: ReadContext, segment: Segment, offset: number): boolean {
   const { tail, scanner, positionCache } = log;
   const row = positionCache.find(segment, offset);

@@ -82,8 +82,8 @@ export abstract class ReadableLog {
   }
 
   /**
-   * The upper bound for READ_COMMITTED: the high watermark, or the first offset of a transaction that is
-   * still open or whose marker is above the high watermark.
+   * The upper bound for READ_COMMITTED: the high watermark or, if lower, the first offset of a transaction
+   * that is still open or whose marker is at or above the high watermark.
    */
   get lastStableOffset(): number {
     return this.#core.lastStableOffset;
@@ -129,7 +129,10 @@ export abstract class ReadableLog {
     lookUpTimestamp(this.#coreIfOnline, this.#core.resources.environment, timestampMs, done);
   }
 
-  /** Finds the first record with the largest timestamp (ListOffsets -3), or null if no record has one. */
+  /**
+   * Finds the first record with the largest timestamp (ListOffsets -3). The result is null if no record has a
+   * timestamp, and may be null if the record with the largest one is below the log start offset.
+   */
   offsetForMaxTimestamp(done: LookupCallback): void {
     lookUpMaxTimestamp(this.#coreIfOnline, this.#core.resources.environment, done);
   }
@@ -140,8 +143,8 @@ export abstract class ReadableLog {
   }
 
   /**
-   * The largest known epoch <= `epoch` and its end offset. Null if `epoch` is above all known epochs. See
-   * docs/formats.md §25.
+   * The largest known epoch <= `epoch` and its end offset. Null if `epoch` is negative or above all known
+   * epochs. See docs/formats.md §25.
    */
   endOffsetForEpoch(epoch: number): EpochEnd | null {
     return this.#core.epochs.endOffsetFor(epoch, this.logEndOffset);

@@ -33,7 +33,9 @@ export class TailPositions {
     this.#count = 0;
   }
 
-  /** Returns the age of the first batch that ends above `offset`, or 0 if it is not tracked. */
+  /**
+   * Returns the age of the first batch whose last offset is >= `offset`, or 0 if that batch is not tracked.
+   */
   ageOf(offset: number): number {
     let age = 0;
     while (age < this.#count && (this.#endOffsets[this.#slot(age + 1)] as number) > offset) age++;

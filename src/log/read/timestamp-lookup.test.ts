@@ -79,6 +79,8 @@ test('timestamp lookups match a linear scan, even if timestamps are out of order
     assert.equal(find(currentLog, base + 1_000_000), null);
     const max = Math.max(...visible.map((record) => record.timestampMs));
     const expected = visible.find((record) => record.timestampMs === max);
+    // A segment's max timestamp also covers its records below the log start offset, so the result may differ
+    // once the log start has moved.
     if (currentLog.logStartOffset === 0) assert.deepEqual(findMax(currentLog), expected);
   }
 });

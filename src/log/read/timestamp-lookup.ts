@@ -90,7 +90,7 @@ function* searchMax(lookup: Lookup): Steps<LookupResult> {
 
 /**
  * Runs one step of verifying the segments' max timestamps. Returns the offset to continue at, or -1 after the
- * last segment.
+ * last segment or if the log is offline.
  * @throws DiskError, ColdRead
  */
 function verifyMaxTimestampAt(lookup: Lookup, offset: number): number {
@@ -116,7 +116,7 @@ function isLater(segment: Segment, other: Segment): boolean {
 }
 
 /**
- * Searches incrementally from the first batch that ends at or above `offset`. Worker threads read any data
+ * Searches incrementally from the first batch whose last offset is >= `offset`. Worker threads read any data
  * that is not in the page cache.
  */
 function* search(lookup: Lookup, timestampMs: number, offset: number): Steps<LookupResult> {
@@ -164,8 +164,9 @@ function searchStep(lookup: Lookup, timestampMs: number, offset: number): StepRe
 }
 
 /**
- * Moves the scanner to the first batch that ends at or above `from` and has a max timestamp >= `timestampMs`.
- * Returns the offset to continue at if the step's byte limit is reached first.
+ * Moves the scanner to the first batch that has a last offset >= `from` and a max timestamp >= `timestampMs`.
+ * @returns `found`, `end` if the segment has no such batch, or the offset to continue at if the step's byte
+ * limit is reached first
  * @throws DiskError, ColdRead
  */
 function findBatch(
@@ -175,7 +176,7 @@ function findBatch(
   timestampMs: number,
 ): 'found' | 'end' | number {
   let entry = segment.timeIndex.lastBelow(timestampMs);
-  // If the time index entry is corrupt, scan from the start of the segment.
+  // If the time index entry is corrupt, scan without it.
   if (entry >= 0 && !verifyTimeIndexEntry(segment, scanner, entry)) entry = -1;
   const first = entry < 0 ? segment.baseOffset : segment.timeIndex.offsetAt(entry) + 1;
   if (!findOffset(segment, scanner, Math.max(first, from))) return 'end';
