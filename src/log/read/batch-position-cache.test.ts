@@ -14,7 +14,7 @@ test('a batch is found only by its base offset', () => {
   for (const offset of [0, 14, 16, 15 + 2 ** 32]) assert.equal(cache.find(segment, offset), -1);
 });
 
-test('offsets that differ only above 32 bits do not collide', () => {
+test('offsets that differ only above the low 32 bits are not confused', () => {
   const cache = new BatchPositionCache();
   const segment = createSegment();
   cache.put(segment, 2 ** 40 + 7, 1, 5000);
@@ -48,7 +48,7 @@ test('a cached read length applies to one byte limit and is cleared when the ent
   assert.equal(cache.readLength(cache.find(segment, 0), 65_536), 0);
 });
 
-test('the trailing zeros flag applies to one read length', () => {
+test('the trailing zeros flag applies to a single read length', () => {
   const cache = new BatchPositionCache();
   const segment = createSegment();
   cache.put(segment, 0, 0, 5000);
