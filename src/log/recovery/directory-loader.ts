@@ -42,7 +42,10 @@ export interface LoadedDirectory {
 
 export interface DirectoryLoadOptions {
   readonly configOf: (topic: string) => LogConfig;
-  /** Whether a topic uses tiered storage. Loading its logs would discard the epochs of remote segments. */
+  /**
+   * Whether a topic uses tiered storage. Its logs are not loaded, because that would discard the leader
+   * epochs of remote segments.
+   */
   readonly isTiered: (topic: string) => boolean;
   /** Whether to defer loading the logs after a clean shutdown. */
   readonly loadLazily: boolean;
@@ -175,8 +178,8 @@ function* findLogs(
 }
 
 /**
- * Returns the offsets by partition directory name, or none if the file is missing or malformed. @throws
- * DiskError
+ * Returns the offsets by partition directory name. The map is empty if the file is missing or malformed.
+ * @throws DiskError
  */
 function readCheckpoint(resources: LogResources, directory: LogDirectory, file: string): Map<string, number> {
   const { disk, logger } = resources.environment;

@@ -68,7 +68,7 @@ suite('leader epochs of a compacted log after a crash', () => {
       const records = readAll(harness.log());
       for (const kind of ['process', 'power', 'process'] as const) {
         harness.crash(kind);
-        // Without recovery points every segment is checked.
+        // Empty the recovery point checkpoint, so that every segment is recovered.
         if (kind === 'process') writeFile(harness, '/data/recovery-point-offset-checkpoint', '0\n0\n');
         const log = harness.open().log();
         assert.deepEqual(epochEndOffsets(log), ends);
@@ -97,6 +97,7 @@ suite('leader epochs of a compacted log after a crash', () => {
         const log = harness.open().log();
         checkRecords(log);
         assert.equal(log.latestEpoch, EPOCHS - 1);
+        // Only the checkpoint that is newer than the log still has the original start offset of every epoch.
         if (entries.length > EPOCHS) assert.deepEqual(epochEndOffsets(log), ends);
       }
     });

@@ -22,8 +22,8 @@ const TEMP_SUFFIX_PATTERN = /\.(deleted|tmp|cleaned|swap)$/;
 
 /**
  * Completes or rolls back the file operations that were in progress in a partition directory when the broker
- * stopped (docs/formats.md §14, steps 1 to 3). Only committed deletions and fully written swaps are
- * completed.
+ * stopped (docs/formats.md §14, steps 1 to 3). Files marked for deletion are removed. A segment swap is
+ * completed if its `.swap` files are valid or it has already begun to delete the source segments.
  * @param entries the current directory listing
  * @returns the remaining entries by name
  * @throws DiskError
@@ -65,7 +65,10 @@ export function* completeInterruptedOperations(
   return removeOrphanedIndexes(disk, path, disk.list(path));
 }
 
-/** Returns the base offsets of the time indexes that have no segment file, under any suffix. */
+/**
+ * Returns the base offsets of the time indexes that have no `.log` file, not even one with a temporary
+ * suffix.
+ */
 export function orphanedIndexOffsets(entries: readonly DirectoryEntry[]): number[] {
   const names = new Set(entries.map(({ name }) => name.replace(TEMP_SUFFIX_PATTERN, '')));
   return entries
@@ -89,7 +92,10 @@ function removeOrphanedIndexes(
   return remaining;
 }
 
-/** Deletes incomplete cleaner output, and any `.swap` files at or after its offset. */
+/**
+ * Deletes incomplete cleaner output (`.cleaned` files), and any `.swap` files at or after its lowest base
+ * offset, which may belong to the same unfinished swap.
+ */
 function removeIncompleteCleanerOutput(disk: Disk, path: string, names: readonly string[]): void {
   let minOffset = Number.POSITIVE_INFINITY;
   for (const name of names) {

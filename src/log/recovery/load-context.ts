@@ -42,9 +42,9 @@ export interface LoadRequest {
   /** Whether corruption fails the load and leaves the files unchanged, instead of truncating the log. */
   readonly failOnCorruption?: boolean;
   /**
-   * Which segments recovery keeps after an offset gap; none by default. Use `all` if no write can have been
-   * lost, so that any gap is due to compaction. Use `compacted` after a possible power loss, to keep them
-   * only if there is evidence of compaction.
+   * Whether recovery keeps the segments after an offset gap; by default it deletes them. Use `all` if no
+   * write can have been lost, so that any gap is due to compaction. Use `compacted` after a possible power
+   * loss, to keep them only if there is evidence of compaction.
    */
   readonly keepAfterGaps?: 'all' | 'compacted';
   /** Called when segments after a gap are kept. */
@@ -103,7 +103,10 @@ export interface LoadedSegments {
   readonly logEndOffset: number;
 }
 
-/** A last batch that follows a gap is trusted if it ends at or below this offset. */
+/**
+ * Returns the offset below which the log's last batch is trusted even if it follows an offset gap. Such a gap
+ * could otherwise be a corrupt base offset, which no CRC covers.
+ */
 export function trustedEndOffset({ request, irregularities }: LoadContext): number {
   const { config, checkpointed } = request;
   if (isCompacted({ config, offsets: checkpointed }) || irregularities.has('offset-gap'))
@@ -111,7 +114,10 @@ export function trustedEndOffset({ request, irregularities }: LoadContext): numb
   return Math.max(checkpointed.recoveryPoint, checkpointed.highWatermark);
 }
 
-/** See `RecoveryOptions.staleFromOffset`. */
+/**
+ * Returns the offset from which a decrease in the leader epoch indicates a stale batch, left over from a
+ * truncation that a power loss undid.
+ */
 function staleFromOffset({ request, irregularities }: LoadContext): number {
   // Epochs never decrease in the metadata log, so a lower one is always stale.
   if (request.topic === METADATA_TOPIC) return 0;
@@ -169,7 +175,8 @@ export function openUnindexed(context: LoadContext, baseOffset: number, txnIndex
   });
   opened.push(segment);
   const timeIndexName = offsetFileName(baseOffset, TIME_INDEX_SUFFIX);
-  // After a crash, an empty file may be the result of a truncation that an earlier startup never flushed.
+  // An empty segment needs no flush after a clean shutdown. After a crash, it may be the result of a
+  // truncation that an earlier startup never flushed.
   const isEmpty = segment.file.sizeBytes === 0 && files.get(timeIndexName)?.sizeBytes === 0;
   if (isEmpty && context.request.trusted) segment.markFlushed();
   return segment;

@@ -142,8 +142,8 @@ function reportMissingTail(context: LoadContext, logEndOffset: number): boolean 
 }
 
 /**
- * The checkpoint omits a log start offset that equals the first segment's base offset, so the file name must
- * be durable.
+ * Makes the name of a new first segment durable. The checkpoint omits a log start offset that equals that
+ * segment's base offset, so the name may be its only record.
  * @throws DiskError
  */
 function* flushPartitionDirectory({ resources, path }: LoadContext): Steps<void> {
@@ -215,8 +215,9 @@ function* createLoadContext(
 }
 
 /**
- * Returns the checkpointed log start offset. After a clean shutdown, the first leader epoch starts there too.
- * A higher checkpoint is corrupt, and is ignored because it would delete valid records.
+ * Returns the checkpointed log start offset, unless it is corrupt. After a clean shutdown, the first leader
+ * epoch starts at the log start offset. A higher checkpointed offset would delete valid records, so the start
+ * of that epoch is returned instead.
  */
 function validatedLogStartOffset(
   request: LoadRequest,
@@ -254,8 +255,9 @@ function readEpochs(text: string | null, logger: Logger): LeaderEpochCache | nul
 }
 
 /**
- * Returns the initial epoch cache, or null if it must be rebuilt from the batches. That is the case if the
- * checkpoint is missing, or starts later than the log because a crash undid a segment deletion.
+ * Returns the initial epoch cache, or null if it must be rebuilt from the batches. That is the case if a
+ * non-empty log has a missing or malformed checkpoint, or if the checkpoint starts later than the log because
+ * a crash undid a segment deletion.
  */
 function usableEpochs(
   checkpointed: LeaderEpochCache | null,

@@ -249,6 +249,7 @@ suite('startup after a clean shutdown', () => {
       return file;
     };
     harness.open();
+    // The limit allows for scanning the tail of the last segment, but is well below the size of the log.
     assert.ok(bytesRead <= 1200, `${bytesRead} bytes read`);
     assert.equal(harness.log().logEndOffset, records.length);
   });
@@ -276,8 +277,8 @@ suite('startup after a clean shutdown', () => {
         harness.close();
         assert.equal(harness.disk.openFiles, 0);
         harness.open();
-        // An emptied offset index looks like one that has no entries yet, so it is not rebuilt. Lookups scan
-        // the segment instead.
+        // An empty offset index is valid, because it looks like one that has no entries yet. It is not
+        // rebuilt, and lookups scan the segment instead.
         if (suffix === '.timeindex' || condition !== 'empty')
           assert.deepEqual(indexesOf(harness.log()), original);
         assert.deepEqual(readAll(harness.log()), records);
@@ -427,6 +428,7 @@ suite('leftover files', () => {
     );
     const names = harness.disk.list(DIRECTORY).map((entry) => entry.name);
     assert.ok(!names.some((name) => /swap$|log\.deleted$|tmp$/.test(name) || name.includes('999')));
+    // Raft snapshot files are not managed by log recovery.
     assert.ok(names.includes('00000000000000000005-0000000001.checkpoint.deleted'));
   });
 
@@ -434,7 +436,8 @@ suite('leftover files', () => {
     const { harness, baseOffsets, records } = closedLog();
     const [first] = baseOffsets as [number];
     const original = harness.disk.readFile(pathOf(first, '.log'));
-    // Corrupt the last offset, so that the swap file appears to cover later segments too.
+    // Corrupt the last offset delta or the base offset, so that the swap file appears to cover later segments
+    // too.
     for (const position of [BatchField.lastOffsetDelta, BatchField.lastOffsetDelta + 1, 7]) {
       const corrupt = Buffer.from(original);
       corrupt[position] = (corrupt[position] as number) ^ 0x40;
@@ -516,6 +519,8 @@ suite('checkpoints', () => {
       const records = readAll(log);
       harness.close();
       const path = '/data/log-start-offset-checkpoint';
+      // The checkpoint has no entry if the log start offset equals the first segment's base offset. Add one
+      // in that case.
       const text = harness.disk.readFile(path).toString();
       writeFile(
         harness,

@@ -28,8 +28,8 @@ function* recoverSegmentAt(
   const baseOffset = baseOffsets[i] as number;
   const durableOffset = request.checkpointed.recoveryPoint;
   const expected = txnChecksums.get(baseOffset);
-  // Unflushed writes survive a process crash, though not a system crash. A sealed index with a matching
-  // checksum is then kept, as it may list markers that the segment has lost.
+  // If only the process crashed, no write was lost, so keep all entries of a sealed segment's transaction
+  // index if its checksum matches. They may describe markers that are now corrupt or missing in the segment.
   const keepsIndex = request.keepAfterGaps === 'all' && i + 1 < baseOffsets.length;
   const indexedOffset = keepsIndex ? (baseOffsets[i + 1] as number) : durableOffset;
   const txnIndex = openTransactionIndexForRecovery(
@@ -107,7 +107,8 @@ export function* recoverFrom(
     request.onChecked?.(segment.file.sizeBytes);
     if (tornBytes > 0) {
       truncateInvalidTail(context, segment, logEndOffset, tornBytes);
-      // Unused preallocated space leaves no offset gap, so the later segments are kept in that case.
+      // If the next segment starts at the new log end offset, no records were cut off (the tail was unused
+      // preallocated space, for example), so the later segments are kept.
       if (baseOffsets[i + 1] !== logEndOffset) {
         removeSegments(context, baseOffsets.slice(i + 1));
         break;
@@ -178,12 +179,13 @@ function checkTruncationAllowed({ request, path }: LoadContext, baseOffset: numb
 }
 
 /**
- * Whether a segment at `baseOffset` may follow `logEndOffset`. An overlapping segment is left over from a
- * truncation that a crash undid.
+ * Whether a segment at `baseOffset` may follow `logEndOffset`. An overlapping segment may not: it is left
+ * over from a truncation that a crash undid.
  *
- * A gap is legal if Apache Kafka's cleaner created it; this broker's cleaner leaves none between segments.
- * After a power loss, a gap may instead be the unflushed tail of the previous segment. It is then accepted
- * only if the checkpoints reach past it, or if `previousMayBeCompacted` is set.
+ * A gap is accepted only if the request sets `keepAfterGaps`. It is legal if Apache Kafka's cleaner created
+ * it; this broker's cleaner leaves none between segments. After a power loss, a gap may instead be the
+ * unflushed tail of the previous segment. It is then accepted only if a checkpointed offset reaches the end
+ * of the gap, or if `previousMayBeCompacted` is set.
  */
 function canFollow(
   baseOffset: number,
