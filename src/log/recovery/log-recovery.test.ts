@@ -85,7 +85,7 @@ suite('crash recovery', () => {
     }
   });
 
-  test('batches with sizes around the scan buffer are recovered with their leader epochs and producer state', () => {
+  test('batches with sizes near the scan buffer size are recovered with their leader epochs and producer state', () => {
     const sizes = [100, 1_000, 4_096, 65_536, CHUNK_BYTES - 1, CHUNK_BYTES, CHUNK_BYTES + 1, 1_048_000];
     const harness = new LogHarness().open();
     const log = harness.log();
@@ -177,7 +177,7 @@ suite('crash recovery', () => {
     assert.equal(harness.produce(harness.log(), idempotent, epoch).duplicate, true);
   });
 
-  test('after a power loss, the log ends at a batch whose epoch decreases, since it predates a truncation', () => {
+  test('after a power loss, recovery truncates at a batch with a lower leader epoch (left over from an undone truncation)', () => {
     const harness = new LogHarness().open();
     const log = harness.log();
     for (let i = 0; i < 3; i++) harness.produce(log, harness.batch(2), { leaderEpoch: 3 });
@@ -233,7 +233,7 @@ suite('crash recovery', () => {
 });
 
 suite('startup after a clean shutdown', () => {
-  test('batches before the last index entry are not read', () => {
+  test('only a small part of the log is read', () => {
     const { harness, records } = closedLog();
     let bytesRead = 0;
     const open = harness.disk.open.bind(harness.disk);
@@ -261,7 +261,7 @@ suite('startup after a clean shutdown', () => {
       ['of an invalid size', Buffer.alloc(13)],
       ['filled with garbage', Buffer.alloc(24, 0xee)],
     ] as const) {
-      test(`a ${suffix} that is ${condition} is rebuilt`, () => {
+      test(`a log whose ${suffix} files are ${condition} stays readable, and invalid indexes are rebuilt`, () => {
         const { harness, records } = closedLog();
         harness.open();
         const original = indexesOf(harness.log());
@@ -297,7 +297,7 @@ suite('startup after a clean shutdown', () => {
     harness.produce(harness.log(), harness.batch(2), { leaderEpoch: 5 });
   });
 
-  test('untrimmed index files preallocated by Apache Kafka are rebuilt', () => {
+  test('a log with untrimmed index files preallocated by Apache Kafka can be loaded and recovered', () => {
     const { harness, baseOffsets, records } = closedLog();
     for (const suffix of ['.index', '.timeindex']) {
       const path = pathOf(baseOffsets.at(-1) as number, suffix);
@@ -327,7 +327,7 @@ suite('corruption after a clean shutdown', () => {
     return { harness, indexes, records };
   }
 
-  test('a corrupt offset index entry does not affect reads, and the index is rebuilt', () => {
+  test('a corrupt offset index entry does not affect reads, and the index is rebuilt if a read detects it', () => {
     const { harness, indexes, records } = indexedLog();
     const original = harness.disk.readFile(pathOf(0, '.index'));
     assert.ok(original.length >= 64);
@@ -449,7 +449,7 @@ suite('leftover files', () => {
     }
   });
 
-  test('a swap file above an incomplete cleaned file is deleted with it', () => {
+  test('a .swap file is ignored if a .cleaned file with a lower base offset remains', () => {
     const { harness, baseOffsets, records } = closedLog();
     const [, second, third] = baseOffsets as [number, number, number];
     writeFile(harness, pathOf(second, '.log.cleaned'), 'half');
@@ -540,7 +540,7 @@ suite('checkpoints', () => {
     }
   });
 
-  test('a log that ends below its checkpointed start offset restarts empty at that offset', () => {
+  test('a log that ends below its checkpointed start offset is fully truncated to that offset', () => {
     expectErrors('log.records_missing_at_end');
     const { harness } = closedLog();
     const { logEndOffset } = harness.open().log();
@@ -557,7 +557,7 @@ suite('checkpoints', () => {
     assert.deepEqual([harness.log().logStartOffset, harness.log().logEndOffset], [1000, 1001]);
   });
 
-  test('a log that restarted empty keeps its start offset across a power loss without a checkpoint entry', () => {
+  test('a fully truncated log keeps its start offset across a power loss without a checkpoint entry', () => {
     expectErrors('log.records_missing_at_end');
     for (let seed = 0; seed < 20; seed++) {
       const { harness } = closedLog(seed);
