@@ -11,9 +11,9 @@ export interface SegmentEnd {
 }
 
 /**
- * Finds the end of a segment by scanning from its last index entry. Appends continue from there, so both the
- * index entries and the batch offsets, which no CRC covers, are validated.
- * @param trustedEndOffset a batch that follows a gap must end at or below this offset
+ * Finds the end of a segment by scanning from its last offset index entry. Appends will continue at that end,
+ * so both the index entries and the batch offsets, which no CRC covers, are validated.
+ * @param trustedEndOffset a batch that follows an offset gap must be entirely below this offset
  * @throws DiskError
  */
 export function findSegmentEnd(

@@ -22,11 +22,14 @@ export interface RecoveryOptions {
   readonly previousEndOffset: number;
   /** The producer state to apply the batches to, or null if it needs no update. */
   readonly producers: ProducerStateManager<unknown> | null;
-  /** Batches that end at or below this offset were flushed, so only their headers are checked. */
+  /**
+   * Batches entirely below this offset were flushed, so their CRCs are not checked, unless they are
+   * transactional and are applied to `producers`.
+   */
   readonly durableOffset: number;
   /** Base offset of the next segment, or -1 if there is none. */
   readonly nextSegmentOffset: number;
-  /** A last batch that follows a gap is trusted if it ends at or below this offset. */
+  /** The log's last batch is trusted even after an offset gap if it is entirely below this offset. */
   readonly trustedEndOffset: number;
   /**
    * From this offset on, a power loss may have undone a truncation, so a lower leader epoch indicates a stale
@@ -45,7 +48,8 @@ export interface RecoveredSegment {
   /** Whether there are offset gaps before or between the batches, which indicates compaction. */
   readonly hasGaps: boolean;
   /**
-   * Offset of a flushed transactional batch that is corrupt and was not applied to the producer state, or -1.
+   * Base offset of the last flushed transactional batch that is corrupt and was not applied to the producer
+   * state, or -1 if there is none.
    */
   readonly corruptOffset: number;
 }
@@ -79,8 +83,8 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
 }
 
 /**
- * Returns false for a corrupt transactional batch, which is skipped because it could leave a transaction open
- * forever.
+ * Applies the scanner's current batch to the producer state and the transaction index. Skips a corrupt
+ * transactional batch and returns false, because applying it could leave a transaction open forever.
  */
 function applyToProducerState(
   segment: Segment,
@@ -109,8 +113,8 @@ function isValidNextBatch(
   if (baseOffset > endOffset && !isGapLegal(options, hasGaps)) return false;
   const isEpochLower = leaderEpoch < lastEpoch && leaderEpoch !== NO_EPOCH;
   if (isEpochLower && baseOffset >= options.staleFromOffset) return false;
-  // No CRC covers the epoch. A corrupt epoch that is too high is detected by comparing it with the next
-  // batch.
+  // No CRC covers the epoch. If epochs never decrease, a corrupt epoch that is too high can be detected by
+  // comparing it with that of the next batch.
   const shouldCheckEpoch = options.hasOrderedEpochs && leaderEpoch > lastEpoch;
   const nextEpoch = shouldCheckEpoch ? (scanner.peekNext()?.leaderEpoch ?? NO_EPOCH) : NO_EPOCH;
   if (nextEpoch !== NO_EPOCH && nextEpoch < leaderEpoch) return false;
@@ -119,8 +123,9 @@ function isValidNextBatch(
 
 /**
  * Whether the gap before the scanner's current batch is legal. No CRC covers the base offset, but a corrupt
- * one that is too high makes the batch overlap the next. Legacy entries only record their last offset and
- * always pass.
+ * one that is too high makes the batch overlap the next. The log's last batch has no successor, so it needs
+ * earlier gaps in the segment or must be below `trustedEndOffset`. Legacy entries only record their last
+ * offset and always pass.
  */
 function isGapLegal(
   { scanner, nextSegmentOffset, trustedEndOffset }: RecoveryOptions,

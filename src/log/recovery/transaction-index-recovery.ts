@@ -37,9 +37,9 @@ export function openTransactionIndex(
 
 /**
  * Returns the initial transaction index for a segment that is being recovered. If the file matches
- * `expected`, its entries below `durableOffset` are kept: recovery skips the CRCs there, and a corrupt marker
- * would expose aborted records as committed. Otherwise the index is empty and the file is deleted. @throws
- * DiskError
+ * `expected`, its entries below `durableOffset` are kept, because rebuilding them from a corrupt marker would
+ * expose aborted records as committed. If no entry is kept, the file is deleted.
+ * @throws DiskError
  */
 export function openTransactionIndexForRecovery(
   { disk, path, files }: PartitionFiles,
@@ -62,7 +62,8 @@ export function openTransactionIndexForRecovery(
 /**
  * Fills the empty transaction index of segment `i` from its batches, which must be valid. The earlier
  * segments are replayed to find the transactions that are open at its start.
- * @throws DiskError
+ * @returns the error if the rebuilt index could not be written, otherwise null
+ * @throws DiskError if a read fails
  */
 export function* rebuildTransactionIndex(
   source: Omit<ReplaySource, 'producers' | 'highWatermark'>,

@@ -24,8 +24,10 @@ import { openTransactionIndex, rebuildTransactionIndex } from './transaction-ind
 import type { TransactionIndex } from '../index/transaction-index.ts';
 
 /**
- * Reports a sealed segment that has lost its tail. Its valid batches and the later segments are still served.
+ * Checks whether a sealed segment has lost its tail, and if so records and logs the loss. Its valid batches
+ * and the later segments are still served.
  * @param indexedOffset the last offset in its index files before they were rebuilt
+ * @param nextOffset the base offset of the next segment
  */
 export function checkSealedEnd(
   context: LoadContext,
@@ -134,8 +136,9 @@ interface ScannedSegment extends SegmentEnd {
 }
 
 /**
- * Scans a trusted segment to find its end, or to rebuild missing indexes or leader epochs. The preceding
- * batch ends at `previousEndOffset`.
+ * Scans trusted segment `i` to find its end, or to rebuild missing indexes or leader epochs.
+ * @param indexed the segment if it could be opened with its existing indexes, otherwise null
+ * @param previousEndOffset the end offset of the last batch before the segment
  */
 export function* scanSegment(
   context: LoadContext,

@@ -21,16 +21,17 @@ interface Verification {
 }
 
 /**
- * Verifies the batches that a read of `maxBytes` at `offset` returns, since `sendfile` sends them unchecked,
- * and reports corruption to the log. Worker threads read any data that is not in the page cache.
+ * Verifies the batches that a fetch of `maxBytes` at `offset` returns, and calls `reportCorruption` for the
+ * first corrupt one. Fetches use `sendfile` and skip CRC checks, so this runs when a client keeps refetching
+ * the same records. Worker threads read any data that is not in the page cache.
  */
 export function* verifyBatches(core: LogCore, offset: number, maxBytes: number): Steps<void> {
   const verification = { core, offset, maxBytes: Math.min(Math.max(maxBytes, 1), MAX_VERIFIED_BYTES) };
   try {
     if (yield* verify(verification)) return;
   } catch (error) {
-    // `ChunkReader` uses the cleaner's errors: this one means that the log changed, and `UncleanableLogError`
-    // that a batch is malformed.
+    // `ChunkReader` is shared with the cleaner. `CleaningAbortedError` means that the log changed;
+    // `UncleanableLogError` means that a batch is malformed.
     if (error instanceof CleaningAbortedError) return;
     if (error instanceof DiskError) return core.onReadFailed(verification.offset, error);
     if (!(error instanceof UncleanableLogError)) throw error;
@@ -58,7 +59,7 @@ function* verify(verification: Verification): Steps<boolean> {
     while (verifiedBytes < range.lengthBytes && reader.next()) {
       const { buffer, start, sizeBytes, magic, view } = reader;
       if (magic === CURRENT_MAGIC) {
-        // The checksum does not cover the offsets.
+        // The CRC does not cover the base offset, so check it separately.
         const isInOrder = verifiedBytes === 0 || view.baseOffset >= verification.offset;
         if (!isInOrder || !isCrcValid(compute, buffer, start, sizeBytes)) return false;
         if (view.endOffset > core.offsets.end) return false;

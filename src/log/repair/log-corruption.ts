@@ -34,7 +34,10 @@ export class LogCorruption {
     return this.#core.repairCount;
   }
 
-  /** The offset in the corruption marker, or null if there is no marker. An unreadable marker yields 0. */
+  /**
+   * The offset in the corruption marker, or null if there is no marker. An unreadable or malformed marker
+   * yields 0, so that the whole log is checked.
+   */
   get markedOffset(): number | null {
     const { disk } = this.#core.resources.environment;
     try {

@@ -27,7 +27,7 @@ const CLEANER_POLL_INTERVAL_MS = 5;
 
 export interface RepairContext {
   readonly deleter: SegmentDeleter;
-  /** See `PartitionLog.sealActive`. */
+  /** Rolls a new segment once no append is pending, so that the former active segment can be rewritten. */
   readonly seal: () => Steps<void>;
 }
 
@@ -37,7 +37,10 @@ export interface RepairContext {
  */
 export type UnrecoverableRanges = Map<number, number>;
 
-/** Receives `NONE` if the step succeeded. */
+/**
+ * Receives `NONE` if the step succeeded, and also if it was aborted because the repair was stopped or the log
+ * changed.
+ */
 export type RepairCallback = (errorCode: ErrorCode, errorMessage: string | null) => void;
 
 /** The state of a segment that is being rewritten. */
@@ -69,7 +72,10 @@ interface Rewrite {
  * Calls must not overlap, and the log must receive no appends during the repair.
  */
 export class LogRepair {
-  /** Everything below this offset is valid, so a later repair may start here. */
+  /**
+   * Everything below this offset has been checked and, where possible, repaired, so a later repair may start
+   * here.
+   */
   verifiedOffset: number;
   /** The offset to fetch from the leader, or -1 if no batches are needed. */
   fetchOffset = -1;
@@ -105,14 +111,14 @@ export class LogRepair {
     return this.#isComplete;
   }
 
-  /** Runs until the repair needs batches from the leader or is complete. */
+  /** Runs until the repair needs batches from the leader (see `fetchOffset`), is complete, or is aborted. */
   advance(done: RepairCallback): void {
     this.#run(this.#advance(), done);
   }
 
   /**
    * Applies the leader's batches from `fetchOffset` on and continues like `advance`. Fails with
-   * `CORRUPT_MESSAGE` if they are corrupt too.
+   * `CORRUPT_MESSAGE` if the first batch needed is corrupt too.
    * @param records owned by the repair until `done` is called
    */
   applyLeaderBatches(records: Buffer, done: RepairCallback): void {
@@ -184,7 +190,10 @@ export class LogRepair {
     }
   }
 
-  /** Returns the first segment from `verifiedOffset` on that has a corrupt batch. */
+  /**
+   * Returns the first segment from `verifiedOffset` on that has a corrupt batch or has lost its tail, or null
+   * if there is none.
+   */
   *#findCorruptSegment(): Steps<Segment | null> {
     const { segments, offsets } = this.#core;
     const from = Math.max(this.verifiedOffset, offsets.start);
@@ -294,7 +303,7 @@ export class LogRepair {
       const { nextOffset, corruptOffset, resumePoint } = rewrite;
       const localBatch = this.#findLocalBatch(rewrite);
       // Without a readable header, it is unknown which corrupt bytes the leader's batches have already
-      // replaced.
+      // replaced. In that case, mark the whole range as unrecoverable and restart the rewrite.
       const isPartlyReplaced = localBatch === null && nextOffset > corruptOffset;
       this.unrecoverableRanges.set(
         isPartlyReplaced ? corruptOffset : nextOffset,

@@ -20,7 +20,7 @@ export interface OffsetBounds {
 export interface ResumePoint {
   /** Its file position, or the segment size if no valid batch follows. */
   readonly position: number;
-  /** Its base offset. */
+  /** Its base offset, or the segment's end offset if no valid batch follows. */
   readonly offset: number;
 }
 
@@ -43,14 +43,16 @@ export function isValidBatch(
 /** Whether the batch's epoch is consistent with the leader epoch cache. */
 function isEpochValid({ epochs, irregularities }: LogCore, baseOffset: number, leaderEpoch: number): boolean {
   const epoch = epochs.epochOf(baseOffset);
-  // The cache drops the epochs of imported batches when a lower one begins.
+  // In a log imported from another topic, epochs may decrease. The cache then drops the higher epochs of the
+  // imported batches.
   if (leaderEpoch > epoch && irregularities.has('epoch-decrease')) return true;
   return epoch < 0 || leaderEpoch === NONE || epoch === leaderEpoch;
 }
 
 /**
- * Whether a batch that follows a gap ends before the next batch. A corrupt base offset would make them
- * overlap.
+ * Whether a batch that follows an offset gap is plausible: the next batch must be valid and start after it,
+ * since a corrupt base offset would make them overlap. Always true in a compacted log and for the last batch
+ * of a segment.
  * @throws DiskError
  */
 export function fitsAfterGap(

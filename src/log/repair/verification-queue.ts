@@ -1,6 +1,9 @@
 import { runSteps, type Steps, type StepClock } from '../../base/steps.ts';
 
-/** Further verifications are dropped. A consumer that is really stuck will trigger another one. */
+/**
+ * Maximum queued verifications. Further ones are dropped; a consumer that is really stuck will trigger
+ * another.
+ */
 const MAX_QUEUED = 1024;
 
 /** Runs a broker's verifications one at a time, and never inside the request that triggered one. */
@@ -13,7 +16,10 @@ export class VerificationQueue {
     this.#clock = clock;
   }
 
-  /** Queues `steps`, which must handle their own operating errors. */
+  /**
+   * Queues a verification, or drops it if the queue is full. `steps` must handle expected errors such as
+   * `DiskError` itself, because anything that it throws is rethrown.
+   */
   add(steps: Steps<void>): void {
     if (this.#queue.length < MAX_QUEUED && this.#queue.push(steps) === 1) this.#runFirst();
   }

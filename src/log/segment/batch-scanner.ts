@@ -76,7 +76,8 @@ export class BatchScanner {
   }
 
   /**
-   * Moves to the next batch. Returns false at the end or at an incomplete batch.
+   * Moves to the next batch. Returns false at the end, or at an incomplete or malformed batch; `stopReason`
+   * tells which.
    * @throws DiskError
    */
   next(): boolean {
@@ -121,7 +122,8 @@ export class BatchScanner {
   }
 
   /**
-   * Loads the entire current batch into the chunk and returns its position there, or -1 if it does not fit.
+   * Loads the entire current batch into the chunk and returns its position there, or -1 if it does not fit or
+   * the file is too short.
    * @throws DiskError
    */
   loadBatch(): number {
@@ -137,7 +139,8 @@ export class BatchScanner {
   }
 
   /**
-   * Returns the entire current batch, in the chunk if it fits and otherwise in a new buffer.
+   * Returns the entire current batch, in the chunk if it fits and otherwise in a new buffer. Returns null if
+   * the file is too short.
    * @throws DiskError
    */
   readBatch(): { readonly buffer: Buffer; readonly start: number } | null {
@@ -156,7 +159,8 @@ export class BatchScanner {
   isValid(compute: Compute): boolean {
     const at = this.loadBatch();
     if (this.magic !== CURRENT_MAGIC) return this.#isLegacyValid(at);
-    // The CRC covers the batch from its attributes on. A batch that fits into the chunk is checked in one go.
+    // The CRC covers the batch from its attributes on. A batch that fits into the chunk is checked in one
+    // pass.
     if (at >= 0) return isCrcValid(compute, this.#chunk, at, this.sizeBytes);
     const storedCrc = this.view.crc;
     let crc = 0;
