@@ -82,7 +82,7 @@ suite('segments after an offset gap', () => {
       assert.deepEqual(readAll(harness.open().log()), [...before, ...after]);
     });
 
-    test(`are kept on a power loss that follows a successful recovery, cleanup.policy=${policy.join()}`, () => {
+    test(`are kept after a power loss that follows a successful recovery, cleanup.policy=${policy.join()}`, () => {
       const { harness, before, after } = logWithGap(policy);
       harness.open();
       harness.clock.runFor(1);

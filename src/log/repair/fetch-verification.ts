@@ -36,7 +36,10 @@ export function* verifyBatches(core: LogCore, offset: number, maxBytes: number):
     if (error instanceof DiskError) return core.onReadFailed(verification.offset, error);
     if (!(error instanceof UncleanableLogError)) throw error;
   }
-  core.reportCorruption(verification.offset, 'fetched data contains a batch with an invalid CRC');
+  core.reportCorruption(
+    verification.offset,
+    'fetched data contains a corrupt batch (invalid CRC, size or offsets)',
+  );
 }
 
 /**
@@ -93,5 +96,5 @@ function locate(
 
 function checkSegmentUnchanged(core: LogCore, segment: Segment, truncationCount: number): void {
   if (core.offline || core.truncationCount !== truncationCount || !core.segments.all().includes(segment))
-    throw new CleaningAbortedError('the segment was truncated, replaced or deleted');
+    throw new CleaningAbortedError('the log is offline, or the segment was truncated, replaced or deleted');
 }

@@ -427,7 +427,8 @@ export class LogRepair {
   #checkNotAborted(): void {
     const { segments, offline, truncationCount } = this.#core;
     const source = this.#rewrite?.source;
-    if (this.#isStopped || offline) throw new CleaningAbortedError('the repair was stopped');
+    if (this.#isStopped || offline)
+      throw new CleaningAbortedError('the repair was stopped or the log is offline');
     if (truncationCount !== this.#truncationCount) throw new CleaningAbortedError('the log was truncated');
     if (source !== undefined && !segments.all().includes(source))
       throw new CleaningAbortedError('the segment was deleted');
