@@ -1,4 +1,5 @@
-// Valid logs that a leader's own appends never produce: imported, formerly compacted, or in a legacy format.
+// Logs that a leader's own appends never produce (imported from another topic, formerly compacted, or in a
+// legacy format), and how their offset gaps are told apart from lost records.
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { crc32 } from 'node:zlib';
@@ -217,6 +218,8 @@ suite('offset gaps with cleanup.policy=delete', () => {
       const harness = openSegments({ 0: [0, 1, 2, 3, 4] });
       const reported = watchCorruption(harness);
       const log = harness.log();
+      // The second batch starts after the first one's length and the 12 bytes of its offset and length
+      // fields.
       const position = harness.disk.readFile(`${DIRECTORY}/${'0'.repeat(20)}.log`).readInt32BE(8) + 12;
       const header = Buffer.alloc(8);
       header.writeBigInt64BE(BigInt(corruptOffset));
