@@ -170,7 +170,7 @@ suite('offset gaps with cleanup.policy=delete', () => {
     }
   });
 
-  test('are not corruption where a truncation leaves the log end offset in one', () => {
+  test('are not corruption if the log is truncated to an offset within a gap', () => {
     const harness = logWithGaps();
     const reported = watchCorruption(harness);
     let isTruncated = false;
@@ -194,8 +194,8 @@ suite('offset gaps with cleanup.policy=delete', () => {
   });
 
   for (const [name, segments] of Object.entries({
-    'dense segments': { 0: [0, 1], 8: [8, 9] },
-    'a segment that the cleaner emptied and a dense one': { 0: [], 8: [8, 9] },
+    'segments without internal gaps': { 0: [0, 1], 8: [8, 9] },
+    'a segment that the cleaner emptied and one without internal gaps': { 0: [], 8: [8, 9] },
   }))
     test(`between ${name} are not corruption`, () => {
       const harness = openSegments(segments);
@@ -343,7 +343,7 @@ suite('a gap before the next segment', () => {
       assert.deepEqual(offsetsOf(harness.log()), [...batches.keys()]);
     });
 
-  test('only logs a single warning if a segment was removed together with its indexes', (t) => {
+  test('causes a single warning and no corruption report if a segment was removed together with its indexes', (t) => {
     const warn = t.mock.method(nullLogger, 'warn');
     const { harness } = closedLog(1);
     for (const suffix of ['.log', '.index', '.timeindex'])
@@ -375,7 +375,7 @@ suite('a gap before the next segment', () => {
     assert.deepEqual(reported, [5]);
   });
 
-  test('is no longer reported once the leader has the same gap', () => {
+  test("is no longer reported after a repair finds the same gap in the leader's log", () => {
     expectErrors(
       'log.records_missing_in_segment',
       'log.records_missing_at_end',
