@@ -229,7 +229,7 @@ export class ProducerStateManager<Ticket> {
     // Accept lower sequences: an earlier batch may arrive late because it was first sent to the previous
     // leader.
     if (expected?.epoch !== epoch || !isLaterSequence(baseSequence, expected.sequence)) return ACCEPTED;
-    return outOfOrder(batch, `${expected.sequence} (not written)`);
+    return outOfOrder(batch, `the batch with sequence ${expected.sequence} has not been written`);
   }
 
   /** Records a reserved batch or marker. `check` takes it into account until `publish` or `dropPending`. */
@@ -496,7 +496,7 @@ function checkGuard(
     );
   // With transaction version 2, every transaction has a new epoch and so starts at sequence 0.
   if (guard.bumpsEpoch && state.epoch === NONE && batch.baseSequence !== 0)
-    return outOfOrder(batch, 'no producer state (expected 0)');
+    return outOfOrder(batch, 'a new producer must start at 0');
   return ACCEPTED;
 }
 
@@ -515,12 +515,12 @@ function checkNextSequence(
     );
   }
   if (isNextSequence(lastSequence, baseSequence)) return ACCEPTED;
-  return outOfOrder(batch, `${lastSequence} (last)`);
+  return outOfOrder(batch, `the last sequence is ${lastSequence}`);
 }
 
-function outOfOrder(batch: BatchView, after: string): ProducerCheckResult<never> {
+function outOfOrder(batch: BatchView, reason: string): ProducerCheckResult<never> {
   return rejected(
     ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
-    `Out of order sequence number for producer ${batch.producerId}: ${batch.baseSequence} (incoming) after ${after}`,
+    `Out of order sequence number for producer ${batch.producerId}: got ${batch.baseSequence}, but ${reason}`,
   );
 }

@@ -120,15 +120,15 @@ suite('crash recovery', () => {
       writeFile(harness, pathOf(0, '.log'), bytes);
       harness.open();
       const corruptBatch = ends.findIndex((end) => at < end);
-      const end = harness.log().logEndOffset / 2;
+      const recoveredBatches = harness.log().logEndOffset / 2;
       // The CRC does not cover the base offset or the epoch, so corruption there is detected only if it
       // breaks their order.
       const start = corruptBatch === 0 ? 0 : (ends[corruptBatch - 1] as number);
       const isAlwaysDetected =
         at - start >= BatchField.magic ||
         (at - start >= BatchField.batchLength && at - start < BatchField.partitionLeaderEpoch);
-      if (isAlwaysDetected) assert.equal(end, corruptBatch, `byte ${at}`);
-      else assert.ok(end >= corruptBatch);
+      if (isAlwaysDetected) assert.equal(recoveredBatches, corruptBatch, `byte ${at}`);
+      else assert.ok(recoveredBatches >= corruptBatch);
     }
   });
 
