@@ -27,6 +27,7 @@ export class UnstableTransactions {
   #open: Map<number, number> = NO_TRANSACTIONS;
   /** Completed transactions whose markers are at or above the high watermark, sorted by marker offset. */
   #unreplicated: CompletedTransaction[] = [];
+  /** The lowest first offset in `#unreplicated`, or -1 if it is empty. */
   #firstUnreplicatedOffset = NONE;
   #highWatermark = 0;
 
