@@ -1,7 +1,7 @@
 /** An entry of `controller.quorum.voters`. */
 export interface QuorumVoter {
   readonly nodeId: number;
-  /** An IPv6 address has no brackets here. */
+  /** Without brackets, even for an IPv6 address. */
   readonly host: string;
   readonly port: number;
 }
@@ -22,7 +22,7 @@ export function parseVoters(texts: readonly string[], report: (problem: string) 
 
 /** An entry of `controller.quorum.bootstrap.servers`. */
 export interface QuorumServer {
-  /** An IPv6 address has no brackets here. */
+  /** Without brackets, even for an IPv6 address. */
   readonly host: string;
   readonly port: number;
 }

@@ -16,7 +16,7 @@ export interface Setting {
   readonly earlierOrigin?: string;
   /** The value before `config.providers` variables were resolved. Messages show only this form. */
   readonly unresolvedText?: string;
-  /** The values that the variables resolved to. They must never appear in a message. */
+  /** The values that the variables resolved to. `redactSecrets` masks them in messages. */
   readonly secrets?: readonly string[];
 }
 
@@ -50,7 +50,10 @@ const HIDDEN = '[hidden]';
 /** Shorter values are assumed to be numbers or flags rather than secrets. */
 const MIN_SECRET_LENGTH = 4;
 
-/** Masks every value that a config provider resolved, ignoring case. */
+/**
+ * Masks the values that config providers resolved, ignoring case. Values shorter than `MIN_SECRET_LENGTH` are
+ * not masked.
+ */
 export function redactSecrets(settings: Settings, message: string): string {
   // Longest first, so that a secret that contains another one is masked completely.
   const secrets = [...settings.values()]
@@ -64,14 +67,17 @@ export function redactSecrets(settings: Settings, message: string): string {
   );
 }
 
-/** Returns the value in a form that is safe to print. */
+/**
+ * Returns the value escaped and truncated for a message, with config provider variables left unresolved.
+ * Passwords are not masked.
+ */
 export function displayValue(setting: Setting): string {
   return printable(setting.unresolvedText ?? setting.text, MAX_SHOWN_LENGTH);
 }
 
 /**
- * Adds a setting from a single source. A duplicate replaces the earlier setting and, if their values differ,
- * records the earlier origin.
+ * Adds a setting while a single source is being read. A duplicate replaces the earlier setting and, if their
+ * values differ, records the earlier origin.
  */
 export function addSetting(settings: Map<string, Setting>, name: string, setting: Setting): void {
   const earlier = settings.get(name);

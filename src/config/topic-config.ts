@@ -36,7 +36,10 @@ export interface ResolvedTopicConfig {
   readonly cleanupPolicy: readonly ('compact' | 'delete')[];
   /** `compression.type`: `producer` keeps the producer's codec. */
   readonly compressionType: 'producer' | 'uncompressed' | 'gzip' | 'snappy' | 'lz4' | 'zstd';
-  /** `compression.{gzip,lz4,zstd}.level` for `compressionType`; null means the codec's default. */
+  /**
+   * `compression.{gzip,lz4,zstd}.level` for `compressionType`. Null for gzip's default level (-1) and for
+   * compression types without levels.
+   */
   readonly compressionLevel: number | null;
   /**
    * `flush.messages`: number of records that triggers a flush. With 1, records are acknowledged only after

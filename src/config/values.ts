@@ -141,7 +141,10 @@ export function formatDouble(value: number): string {
   return `${digits.includes('.') ? digits : `${digits}.0`}E${Number(exponent)}`;
 }
 
-/** Removes duplicate elements from a list. Existing Kafka configuration files may contain duplicates. */
+/**
+ * Removes duplicate elements from a comma-separated list, which `parseValue` would reject. Existing Kafka
+ * configuration files may contain duplicates.
+ */
 export function withoutDuplicates(list: string): string {
   return [...new Set(list.split(',').map((item) => item.trim()))].join(',');
 }

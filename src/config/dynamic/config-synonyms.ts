@@ -43,8 +43,8 @@ const MECHANISM_CONFIGS = [
 const LISTENER_CONFIG = /^listener\.name\.[^.]*\.(.*)$/s;
 
 /**
- * Returns all names under which a broker config can be set, including `name` itself. A listener config falls
- * back to the broker-wide config.
+ * Returns `name` and its synonyms in order of precedence. A listener config falls back to the broker-wide
+ * config.
  */
 export function synonymsOf(name: string): readonly string[] {
   const units = UNIT_SYNONYMS.find((names) => names.includes(name));

@@ -150,8 +150,8 @@ export class DynamicBrokerConfigs {
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
     }
-    // The values conflict, so they were accepted under different rules or a different static configuration.
-    // Apply them one by one and skip those that fail.
+    // The values conflict, which can happen if they were accepted by another version or under a different
+    // static configuration. Apply them one by one and skip those that fail.
     let config = this.staticConfig;
     for (const setting of settings) {
       try {
@@ -201,8 +201,8 @@ function valueProblem(name: string, definition: ConfigDefinition, text: string):
 }
 
 /**
- * Converts dynamic configs to settings that override the static ones. Unknown names and invalid values are
- * dropped.
+ * Converts dynamic configs to settings that override the static ones. Unknown names, invalid values and
+ * configs that cannot be updated in their scope are dropped.
  */
 function toOverrides(clusterConfigs: RawConfigs, perBrokerConfigs: RawConfigs): Settings {
   const settings = new Map<string, Setting>();
@@ -241,7 +241,10 @@ function transitionProblem(current: BrokerConfig, next: BrokerConfig): string | 
   return retention !== null && localRetentionProblem(current) === null ? retention : null;
 }
 
-/** Returns why a listener cannot use the keystore or truststore named in `next`, or null if all can. */
+/**
+ * Returns an error message if `next` points a listener to a keystore or truststore outside the allowed
+ * directories, or null otherwise.
+ */
 function keystoreProblem(
   configs: Readonly<Record<'staticConfig' | 'current' | 'next', BrokerConfig>>,
 ): string | null {
@@ -253,8 +256,9 @@ function keystoreProblem(
 }
 
 /**
- * Keystore errors quote the path, and a variable in the path can resolve to any secret that a provider can
- * read. The client controls the rest of the text, so masking the value would not be reliable.
+ * Replaces `problem` with a generic message if a keystore or truststore path contains a variable. Keystore
+ * errors quote the path, and the variable can resolve to any secret that a provider can read. The client
+ * controls the rest of the path, so masking only the value would not be reliable.
  */
 function withoutResolvedPaths(problem: string | null, settings: Settings): string | null {
   if (problem === null) return null;
@@ -289,7 +293,10 @@ function listenerProblem(listener: string, current: BrokerConfig, next: BrokerCo
   );
 }
 
-/** With tiered storage, local retention must not exceed total retention. */
+/**
+ * Checks that the local retention limits of tiered storage do not exceed the total limits. Returns an error
+ * message, or null.
+ */
 function localRetentionProblem(config: BrokerConfig): string | null {
   const limits = [
     [
@@ -306,7 +313,8 @@ function localRetentionProblem(config: BrokerConfig): string | null {
     ],
   ] as const;
   for (const [localName, local, name, total] of limits) {
-    // A negative total and a local -1 mean unlimited; a local -2 means the same as the total.
+    // A negative total limit and a local limit of -1 mean unlimited. A local limit of -2 means the same as
+    // the total.
     if (total < 0 || local === -2) continue;
     if (local === -1) return `Invalid value -1 for ${localName}: ${name} is ${total}`;
     if (local > total)

@@ -1,6 +1,7 @@
 /**
- * Defaults for the container image. They have the lowest precedence; as `ENV KAFKA_...` lines they would
- * override a mounted configuration file, including its secured listeners.
+ * Defaults for the container image. They are applied here, below all user settings, because as `ENV
+ * KAFKA_...` lines in the Dockerfile they would override a mounted configuration file, including its secured
+ * listeners.
  */
 import { type Endpoint, formatEndpoint, isWildcard, parseEndpoint } from '../endpoints.ts';
 import type { ProviderSources } from './providers.ts';
@@ -44,9 +45,9 @@ export function containerSettings(
 }
 
 /**
- * Older images stored data in the volume unless `KAFKA_LOG_DIRS` or a flag named other directories. If that
- * volume is formatted and the directories named by a file or another variable are not, keep using the volume:
- * formatting the new directories would hide the existing data.
+ * Older images stored data in the `DATA_DIRECTORY` volume unless `KAFKA_LOG_DIRS` or a flag named other
+ * directories. If that volume is formatted and the directories named by a file or another variable are not,
+ * keep using the volume: formatting the new directories would hide the existing data.
  * @returns settings that take precedence over `userSettings`
  */
 export function existingVolumeSettings(

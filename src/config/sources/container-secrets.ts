@@ -1,4 +1,7 @@
-/** Supports the variables that Kafka's container images use to name keystores and their password files. */
+/**
+ * Supports the environment variables that Kafka's container images use to name keystores and their password
+ * files.
+ */
 import { posix } from 'node:path';
 import { decodePropertiesFile } from './properties.ts';
 import type { ProviderSources } from './providers.ts';
@@ -18,7 +21,9 @@ export const SECRET_VARIABLES: ReadonlyMap<string, string> = new Map([
 
 /**
  * Returns the settings provided by `SECRET_VARIABLES`.
- * @param explicit settings that take precedence; no file is read for them
+ * @param explicit settings from the environment and the flags, which take precedence; no password file is
+ * read for them
+ * @param fromFile settings from the configuration file, used only to detect TLS listeners
  * @throws BrokerError `CONFIG_INVALID` if a password file cannot be read and a listener may use TLS
  */
 export function secretSettings(

@@ -46,8 +46,8 @@ const SERVICE_VARIABLE = /_SERVICE_(HOST|PORT)(_\w+)?$|_PORT_\d+_(TCP|UDP|SCTP)(
 const SERVICE_ADDRESS = /^(tcp|udp|sctp):\/\//;
 
 /**
- * Set from the first non-empty variable in `CLUSTER_ID_VARIABLES`. As in Kafka's images, that id is used only
- * for formatting; an already formatted directory keeps its own.
+ * The setting that the first non-empty variable in `CLUSTER_ID_VARIABLES` provides. As in Kafka's images,
+ * that id is used only for formatting; an already formatted directory keeps its own.
  */
 const CLUSTER_ID_CONFIG = 'odradek.cluster.id';
 const CLUSTER_ID_VARIABLES = ['KAFKA_CLUSTER_ID', 'KAFKA_KRAFT_CLUSTER_ID', 'CLUSTER_ID'];
@@ -69,7 +69,7 @@ export function environmentSettings(variables: Readonly<Record<string, string | 
   ]) {
     if (text === undefined || isIgnored(variable, text)) continue;
     const name = isBitnami(variable)
-      ? // Bitnami's names use only single underscores.
+      ? // Bitnami's names use only single underscores, so restore the one in `sasl_ssl` and `sasl_plaintext`.
         settingName(variable.slice(BITNAMI_PREFIX.length)).replace(/sasl\.(ssl|plaintext)/g, 'sasl_$1')
       : settingName(variable.slice(PREFIX.length));
     if (name !== '') addSetting(settings, name, { text, origin: variable, isFromEnvironment: true });
