@@ -114,7 +114,7 @@ test('a topic config is validated by name, type and range', () => {
   }
 });
 
-test("a topic's configs are validated against each other", () => {
+test("a topic's configs are validated individually and in combination, and tiered storage is rejected", () => {
   assert.equal(validateTopicConfigs(createBrokerConfig(), new Map([['retention.ms', '1']])), null);
   assert.match(
     validateTopicConfigs(createBrokerConfig(), new Map([['retention.ms', 'x']])) ?? '',

@@ -72,7 +72,7 @@ test('an update can at most double or halve the effective thread count', () => {
   assert.match(validate('all-brokers', listenerConfig) ?? '', /double the current value 3/);
 });
 
-test('keystore configs can only be set per listener and per broker', () => {
+test('keystore configs need a listener prefix and a broker id, read-only configs are rejected, and unknown names are accepted', () => {
   assert.match(validate('one-broker', { 'ssl.keystore.password': 'hunter2' }) ?? '', /per-listener/);
   const listenerConfig = { 'listener.name.internal.ssl.keystore.password': 'hunter2' };
   assert.equal(validate('one-broker', listenerConfig), null);

@@ -108,7 +108,7 @@ test("the FILENAME and CREDENTIALS variables of Kafka's image name files in /etc
   });
 });
 
-test('existing data in the volume is kept in use if older images ignored the configured directories', () => {
+test('a formatted volume stays in use if the directories named by a file, KAFKA_LOG_DIR or KAFKA_CFG_LOG_DIRS are unformatted', () => {
   const volume = '/var/lib/odradek';
   const file = `${NODE_PROPERTIES}log.dirs=/data`;
   for (const config of [
