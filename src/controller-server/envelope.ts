@@ -30,7 +30,8 @@ export function envelopeApi(table: DispatchTable, authorizer: Authorizer, logger
     keepsFrame: true,
     handle(context, { requestData, requestPrincipal, clientHostAddress }) {
       const reject = (errorCode: ErrorCode) => context.respond({ responseData: null, errorCode });
-      // The broker retries NOT_CONTROLLER, whereas an authorization failure would be final for the client.
+      // The ACLs are not loaded yet. The broker retries on NOT_CONTROLLER, whereas an authorization failure
+      // would be final for the client.
       if (authorizer.isLoading) return reject(ErrorCode.NOT_CONTROLLER);
       const isAllowed = authorizer.authorize(
         context,
@@ -45,6 +46,7 @@ export function envelopeApi(table: DispatchTable, authorizer: Authorizer, logger
       // A request header starts with its API key, an int16.
       const apiKey = requestData.length < 2 ? -1 : requestData.readInt16BE(0);
       if (peerHost === null || apiByKey(apiKey)?.forwardable !== true)
+        // PLACEHOLDER
         return reject(ErrorCode.INVALID_REQUEST);
       const { id, listener } = context.connection;
       const client = {

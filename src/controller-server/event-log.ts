@@ -18,7 +18,7 @@ const MAX_EXAMPLES = 5;
 /** Why the controller made a change. */
 export interface ChangeCause {
   readonly reason: string;
-  /** See `MetadataChange`. */
+  /** Whether the change was caused by a broker's shutdown request. */
   readonly isShutdown: boolean;
 }
 

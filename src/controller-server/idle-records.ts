@@ -2,8 +2,8 @@ import type { Clock, TimerHandle } from '../io/clock.ts';
 
 /**
  * Makes the active controller append a no-op record after `metadata.max.idle.interval.ms` without a write
- * (KIP-835), so that followers can tell an idle cluster from a network partition. Nothing is written if the
- * log has no followers.
+ * (KIP-835), so that followers can tell an idle cluster from a network partition. Only an append to a log
+ * that has followers starts the timer.
  */
 export class IdleRecords {
   readonly #clock: Clock;

@@ -7,8 +7,8 @@ import type { ResponseSink } from '../server/request-context.ts';
 const SIZE_PREFIX_BYTES = 4;
 
 /**
- * Handles requests forwarded by the broker in this process. They go through the same handlers as the contents
- * of a remote broker's Envelope; only the authorization of the Envelope itself is skipped.
+ * Handles requests forwarded by the broker in this process. They go through the same handlers as the inner
+ * request of a remote broker's Envelope, but there is no Envelope to authorize or unwrap.
  */
 export class LocalForwarding {
   readonly #table: DispatchTable;

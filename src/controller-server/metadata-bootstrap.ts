@@ -9,8 +9,9 @@ import { readSnapshot, encodeSnapshotBatches } from '../quorum/snapshots/snapsho
 
 /**
  * Returns the records that bootstrap a new cluster. They come from `bootstrap.checkpoint` if the directory
- * has one (Kafka's `format` writes it), otherwise from this version's defaults. If `isNew` is set, the
- * defaults are also written to that file, which Kafka's tools and nodes expect.
+ * has one (Kafka's `format` writes it), otherwise from this version's defaults. If the file is missing and
+ * `isNew` is set (the metadata log is new), the defaults are written to it, because Kafka's tools and nodes
+ * expect the file.
  * @throws BrokerError if the file is corrupt or unsupported
  * @throws DiskError if it cannot be read or written
  */

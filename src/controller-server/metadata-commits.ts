@@ -2,7 +2,7 @@ import { assert } from '../base/assert.ts';
 import { ErrorCode } from '../base/errors.ts';
 import type { MetadataPublication } from '../metadata/metadata-loader.ts';
 
-/** Maximum number of requests waiting for a commit. Further requests are rejected. */
+/** Maximum number of callbacks waiting for a commit. While it is reached, new requests are rejected. */
 export const MAX_PENDING_RESPONSES = 10_000;
 
 /** Called once, with `NONE` when the awaited offset is committed or with the error that ended the wait. */
@@ -10,7 +10,7 @@ export type CommitCallback = (errorCode: ErrorCode) => void;
 
 /** Holds images and responses until the metadata log has committed the records that they depend on. */
 export class MetadataCommits {
-  /** Exclusive. */
+  /** End offset of the committed part of the log (exclusive). */
   committedEndOffset = 0;
   #publications: { readonly endOffset: number; readonly publication: MetadataPublication }[] = [];
   #responses: { readonly endOffset: number; readonly done: CommitCallback }[] = [];
@@ -39,7 +39,10 @@ export class MetadataCommits {
     this.#publications.push({ endOffset, publication });
   }
 
-  /** Calls `done` once `endOffset` (exclusive) is committed. Offsets must not decrease between calls. */
+  /**
+   * Queues `done` until `endOffset` (exclusive) is committed. It is called by a later `commit` or
+   * `completeReady`, even if the offset is already committed. Offsets must not decrease between calls.
+   */
   awaitCommit(endOffset: number, done: CommitCallback): void {
     const last = this.#responses.at(-1);
     assert(last === undefined || last.endOffset <= endOffset, 'responses must be added in offset order');

@@ -56,7 +56,7 @@ test('a corrupt metadata log after a clean shutdown fails startup, is left untou
   const original = machine.disk.readFile(path);
   write(machine, marker, Buffer.from('{"version":0,"brokerEpoch":7}'));
   for (const start of batchPositions(original)) {
-    // Byte 70 is in the records, just after the 61-byte batch header.
+    // Byte 70 is in the records, which follow the 61-byte batch header.
     const corrupt = withFlippedBit(original, start + 70);
     write(machine, path, corrupt);
     for (const attempt of [1, 2]) {
