@@ -89,7 +89,7 @@ test("quorum-state is byte-identical to Kafka's", () => {
   }
 });
 
-test('atomic records form a single batch, and other records are split', () => {
+test('atomic records form a single batch or are rejected as too large, and other records are split', () => {
   const count = 2 * MAX_RECORDS_PER_BATCH + 1;
   const records = Array.from({ length: count }, (_, i) =>
     metadataRecord('FeatureLevelRecord', { name: `f${i}`, featureLevel: 1 }),

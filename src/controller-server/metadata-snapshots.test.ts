@@ -137,7 +137,7 @@ test('a snapshot with voters round-trips', () => {
   assert.deepEqual(read(content), { preamble, records: [] });
 });
 
-test('a snapshot that is corrupt or truncated at any byte is rejected', () => {
+test("a truncated snapshot is rejected, as is corruption of any byte except a batch's leader epoch", () => {
   const good = golden();
   for (let byteIndex = 0; byteIndex < good.length; byteIndex++) {
     const bad = Buffer.from(good);
