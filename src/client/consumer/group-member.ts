@@ -38,8 +38,8 @@ export interface GroupMemberOptions extends ClientOptions {
   /** Defaults to a third of the session timeout, capped at 3 s. */
   readonly heartbeatIntervalMs?: number;
   /**
-   * How often the leader checks for new topics and partitions, which trigger a rebalance. Defaults to 5
-   * minutes, as in Kafka.
+   * How often the group leader checks the subscribed topics for a changed partition count, which triggers a
+   * rebalance. Defaults to 5 minutes, as in Kafka.
    */
   readonly metadataMaxAgeMs?: number;
 }
@@ -63,7 +63,10 @@ export interface GroupMetadata {
 const PROTOCOL_TYPE = 'consumer';
 const PROTOCOL_NAME = 'range';
 const MAX_HEARTBEAT_INTERVAL_MS = 3000;
-/** Maximum join attempts. An attempt fails when another member joins or leaves during the rebalance. */
+/**
+ * Maximum join attempts. An attempt is repeated if the coordinator assigns or rejects the member ID, or if
+ * another rebalance starts.
+ */
 const MAX_JOIN_ATTEMPTS = 100;
 /** The last version that identifies topics by name. Later versions require topic IDs. */
 const OFFSET_COMMIT_MAX_VERSION = 9;
@@ -101,7 +104,10 @@ export class GroupMember {
     this.#metadataMaxAgeMs = options.metadataMaxAgeMs ?? 300_000;
   }
 
-  /** True before the first `join` and whenever the group is rebalancing. */
+  /**
+   * True before the first `join`, and from the moment the member learns that it must rejoin until `join`
+   * succeeds.
+   */
   get mustRejoin(): boolean {
     return this.#mustRejoin;
   }
@@ -134,8 +140,10 @@ export class GroupMember {
   }
 
   /**
-   * Commits offsets. Returns false if the generation has ended, so other members may now own the partitions.
-   * @throws ClientError
+   * Commits offsets.
+   * @returns false if the group is rebalancing or the member was removed, in which case other members may now
+   * own the partitions.
+   * @throws ClientError if the commit fails, or if a heartbeat has failed since the last `join`.
    */
   async commit(offsets: readonly OffsetToCommit[]): Promise<boolean> {
     if (this.#heartbeatError !== null) throw this.#heartbeatError;
@@ -174,8 +182,9 @@ export class GroupMember {
   }
 
   /**
-   * Leaves the group so that the other members can take over immediately.
-   * @throws ClientError
+   * Leaves the group so that the other members can take over immediately. Error codes in the response are
+   * ignored.
+   * @throws ClientError if the coordinator cannot be reached.
    */
   async leave(): Promise<void> {
     this.#stopHeartbeats();
@@ -200,7 +209,7 @@ export class GroupMember {
     this.#cluster.close();
   }
 
-  /** Returns null if the join must be retried. */
+  /** Sends JoinGroup. Returns null if the join must be retried. */
   async #joinOnce(): Promise<JoinGroupResponse | null> {
     const metadata = encodeSubscription(this.#topics);
     const response = await this.#coordinators.send(this.#groupId, {
@@ -229,7 +238,7 @@ export class GroupMember {
     return response;
   }
 
-  /** Returns null if another rebalance has started. */
+  /** Sends SyncGroup and returns this member's assignment, or null if the member must rejoin. */
   async #sync(joinResponse: JoinGroupResponse): Promise<TopicPartition[] | null> {
     const isLeader = joinResponse.leader === joinResponse.memberId && !joinResponse.skipAssignment;
     this.#assignedCounts = null;
@@ -313,6 +322,7 @@ export class GroupMember {
       if (generationId !== this.#generationId || this.#memberId === '') return;
       if (!this.#handleRejoinError(errorCode) && errorCode !== ErrorCode.NONE)
         this.#heartbeatError = responseError(`heartbeat in group ${this.#groupId}`, errorCode);
+      // Only the group leader performs this check.
       if (!this.#mustRejoin) await this.#checkPartitionCounts();
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;

@@ -47,8 +47,8 @@ export class ReadSource {
   }
 
   /**
-   * Starts the expiration timer on the first fetch from a preferred replica, which may be delayed by another
-   * fetch to the same broker.
+   * Called for every fetch. The lifetime of a preferred replica starts with the first fetch from it, because
+   * that fetch may have to wait for one already in flight to the same broker.
    */
   onFetch(nowMs: number): void {
     if (this.#expiresAtMs === Number.POSITIVE_INFINITY) this.#expiresAtMs = nowMs + this.#maxAgeMs;

@@ -25,7 +25,7 @@ export type RecordCallback<E> = (error: E | null, offset: number, timestampMs: n
 
 /** Records that are sent as one record batch. */
 export class ProducerBatch<E> {
-  /** The batch's position in the partition's creation order. */
+  /** The batch's index in the partition's creation order. */
   readonly ordinal: number;
   /** When the first record was added, on the monotonic clock. */
   readonly createdMs: number;
@@ -165,8 +165,8 @@ export class PartitionQueue<E> {
   }
 
   /**
-   * Removes a queued or in-flight batch that will not be retried. Its sequence is reused unless the broker
-   * may have appended it.
+   * Removes a queued or in-flight batch that will not be retried. Its sequence is reused unless
+   * `outcomeUnknown` is set.
    */
   drop(batch: ProducerBatch<E>): void {
     if (this.#inFlight.includes(batch)) this.#removeInFlight(batch);

@@ -5,8 +5,9 @@ import type { Cluster } from '../cluster.ts';
 
 /**
  * The producer ID and epoch of an idempotent producer. They are requested before the first batch, and again
- * after they are invalidated, which happens when a batch fails with an unknown outcome. For a transactional
- * producer, `TransactionManager` requests them instead.
+ * after they are invalidated, which happens when a batch fails with an unknown outcome or the broker rejects
+ * the producer's ID, epoch or sequence. For a transactional producer, `TransactionManager` requests them
+ * instead.
  */
 export class ProducerIdentity {
   /** If false, no producer ID is requested and batches have no sequence numbers. */
@@ -45,7 +46,10 @@ export class ProducerIdentity {
     this.#invalidationReason = null;
   }
 
-  /** Requests a new ID unless a request is already in flight. `done` receives null on success. */
+  /**
+   * Requests a new ID. `done` receives null on success. If a request is already in flight, this does nothing
+   * and `done` is not called.
+   */
   acquire(done: (error: ClientError | null) => void): void {
     if (this.#requestInFlight) return;
     this.#requestInFlight = true;

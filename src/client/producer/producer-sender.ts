@@ -24,7 +24,10 @@ export interface SenderSettings {
   readonly maxInFlight: number;
   /** Limit on the batch bytes in one request. A single batch may exceed it. */
   readonly maxRequestBytes: number;
-  /** A record fails if it is not acknowledged within this time after `produce`. */
+  /**
+   * A queued batch fails once this time has passed since its first record was produced. A batch in flight is
+   * not interrupted.
+   */
   readonly deliveryTimeoutMs: number;
 }
 
@@ -34,7 +37,7 @@ export interface SenderCallbacks {
   isFlushing(): boolean;
   /** Schedules another send pass. */
   scheduleRun(): void;
-  /** Called when a leader of the topic is unknown or has changed. */
+  /** Called when a leader of the topic is unknown or may have changed. */
   requestMetadataRefresh(topic: string): void;
   /**
    * Called when a batch is acknowledged or fails. `offset` is its base offset, or -1 if unknown.
@@ -52,8 +55,9 @@ interface QueuedBatch {
 }
 
 /**
- * These errors guarantee that the batch was not appended. Others do not: a leader that is deposed while
- * waiting for replication returns NOT_LEADER_OR_FOLLOWER, and the new leader may or may not have the batch.
+ * Among the errors that are retried, these guarantee that the batch was not appended. Others do not: a leader
+ * that is deposed while waiting for replication returns NOT_LEADER_OR_FOLLOWER, and the new leader may or may
+ * not have the batch.
  */
 const REJECTED_BEFORE_APPEND: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.NOT_ENOUGH_REPLICAS,
@@ -149,7 +153,7 @@ export class ProducerSender {
         this.#fail({ queue, batch }, new ClientError('COMPRESSION_FAILED', message, { cause: error }));
         return;
       }
-      // The batch may have been renumbered or dropped during compression.
+      // Discard the result if the batch was renumbered or the producer ID changed during compression.
       if (batch.baseSequence === baseSequence && this.#identity.producerId === producerId)
         batch.bytes = bytes;
       if (!isSynchronous) this.#callbacks.scheduleRun();
@@ -284,7 +288,8 @@ export class ProducerSender {
       return;
     }
     if (invalidatesMetadata(errorCode)) this.#callbacks.requestMetadataRefresh(queue.topic);
-    // A sequence error caused by a known gap is retriable, because the batch will fit once the gap is closed.
+    // A sequence error is retried if its cause is known: an earlier batch is missing, or the producer ID is
+    // about to be replaced. In both cases a later attempt will have the expected sequence.
     const isKnownGap = queue.hasGapBefore(batch) || this.#identity.invalidated;
     if ((errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER && isKnownGap) || isRetriable(errorCode)) {
       this.#retry(entry, !REJECTED_BEFORE_APPEND.has(errorCode));
