@@ -26,7 +26,7 @@ test('uses a preferred replica until it expires, fails or leaves the cluster', (
   source.setPreferredReplica(2);
   assert.equal(source.fallBackToLeader(150), true);
   assert.equal(nodeAt(150), -1);
-  assert.equal(source.fallBackToLeader(150), false, "the second failure is the leader's");
+  assert.equal(source.fallBackToLeader(150), false, 'the source has already fallen back to the leader');
   assert.deepEqual(
     [source.canUsePreferredReplica(5_149), source.canUsePreferredReplica(5_150)],
     [false, true],
