@@ -1,4 +1,7 @@
-/** Thrown when an internal invariant is violated. Always indicates a bug, never bad input. */
+/**
+ * Thrown when an invariant or a precondition is violated. Indicates a bug in the calling code, never invalid
+ * data from a peer or a file.
+ */
 export class AssertionFailure extends Error {
   override readonly name = 'AssertionFailure';
 }

@@ -63,7 +63,10 @@ export class CharacterSets {
       : `[^${this.#ranges(LINE_TERMINATORS, false)}]`;
   }
 
-  /** Code points from `first` to `last` inclusive. Java ignores case in ASCII only. */
+  /**
+   * Returns the class members for the code points from `first` to `last` inclusive. With `ignoresCase`, adds
+   * the opposite case of ASCII letters only, as Java does.
+   */
   range(first: number, last: number, ignoresCase: boolean): string {
     let members = first === last ? this.#escape(first) : `${this.#escape(first)}-${this.#escape(last)}`;
     for (const [low, high, distance] of ignoresCase ? ASCII_CASES : []) {
@@ -74,15 +77,16 @@ export class CharacterSets {
   }
 
   /**
-   * Translates a predefined class such as `\d`, or the name in `\p{...}`. Unicode properties are supported
-   * only in the JavaScript dialect.
+   * Returns the class members for a predefined class such as `\d`, or for the name in `\p{...}`. `isUnicode`
+   * is true for a Unicode property, which the caller must reject in the RE2 dialect.
    * @throws Error if the class is not supported
    */
   named(name: string, ignoresCase: boolean): { readonly members: string; readonly isUnicode: boolean } {
     const ranges = RANGES.get(name);
     if (ranges !== undefined) return { members: this.#ranges(ranges, ignoresCase), isUnicode: false };
     const bare = name.replace(/^(Is|gc=|general_category=|sc=|script=)/, '');
-    // A one- or two-letter name is a general category; anything else is assumed to be a script.
+    // A name that is not in `PROPERTIES` is a general category if it has one or two letters, and is otherwise
+    // assumed to be a script.
     const property = PROPERTIES.get(bare) ?? (/^[A-Z][a-z]?$/.test(bare) ? bare : `Script=${bare}`);
     try {
       RegExp(`\\p{${property}}`, 'v');

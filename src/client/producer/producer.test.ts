@@ -116,8 +116,8 @@ test('an idempotent producer never loses, duplicates or reorders records when re
     {
       numRuns: 150,
       examples: [
-        // The retry of the first batch gets two retriable errors. If more than five later batches were
-        // appended meanwhile, the broker could no longer deduplicate it.
+        // The response to the first batch is lost, and retriable errors follow. If five later batches were
+        // appended before its retry succeeded, the broker could no longer deduplicate it.
         [
           {
             script: [

@@ -21,7 +21,7 @@ import { TransactionManager } from './transaction-manager.ts';
 export interface ProducerOptions extends ClientOptions {
   /** -1 (default) waits for all in-sync replicas, 1 for the leader only, and 0 for no acknowledgment. */
   readonly acks?: -1 | 0 | 1;
-  /** Requires `acks` -1, in which case it defaults to true. */
+  /** Whether retries are deduplicated. Requires `acks` to be -1, and defaults to true in that case. */
   readonly idempotent?: boolean;
   readonly compression?: CompressionCodec;
   /** The uncompressed size at which a batch is closed. Defaults to 128 KiB. */
@@ -33,11 +33,11 @@ export interface ProducerOptions extends ClientOptions {
    * preserve ordering.
    */
   readonly maxInFlight?: number;
-  /** Defaults to 1 MiB. */
+  /** Limit on the batch bytes in one Produce request. A single batch may exceed it. Defaults to 1 MiB. */
   readonly maxRequestBytes?: number;
   /** Limit on the total size of unacknowledged records. Defaults to 64 MiB. */
   readonly maxBufferedBytes?: number;
-  /** Defaults to two minutes. */
+  /** How long a record is retried before it fails. Defaults to two minutes. */
   readonly deliveryTimeoutMs?: number;
   /** Whether the broker may create missing topics. Defaults to true. */
   readonly allowAutoCreateTopics?: boolean;
@@ -181,7 +181,7 @@ export class Producer {
 
   /**
    * Queues a record. The caller must not modify its buffers until `done` is called. A record that would
-   * exceed `maxBufferedBytes` is rejected with `BUFFER_FULL`.
+   * exceed `maxBufferedBytes` is rejected with `BUFFER_FULL`, unless the buffer is empty.
    */
   produce(record: ProducerRecord, done: DeliveryCallback): void {
     const input = toInput(record, this.#cluster.ports.clock.wallMs());
@@ -268,7 +268,7 @@ export class Producer {
   }
 
   /**
-   * Aborts the transaction and fails its unacknowledged records.
+   * Aborts the transaction. Records that have not been sent fail, and those in flight are awaited first.
    * @throws ClientError
    */
   async abort(): Promise<void> {
@@ -405,7 +405,7 @@ export class Producer {
     this.#armTimer(nowMs);
   }
 
-  /** Fails all unsent records once the transaction can no longer be committed. */
+  /** Fails all records that are not in flight once the transaction can no longer be committed. */
   #dropIfAborted(): void {
     const reason = this.#transactions?.dropReason ?? null;
     if (reason === null) return;
@@ -470,7 +470,8 @@ export class Producer {
   }
 
   /**
-   * Requests a producer ID if there is none, or if it was invalidated and no requests are still in flight.
+   * Requests a producer ID if there is no usable one. Waits for the Produce requests in flight first, because
+   * a new ID resets the sequence numbers.
    */
   #maybeRequestProducerId(nowMs: number): void {
     // A transactional producer gets its ID from the transaction manager.
@@ -529,7 +530,7 @@ export class Producer {
     for (const records of this.#awaitingMetadata.values()) {
       nextMs = Math.min(nextMs, (records[0]?.createdMs ?? nowMs) + this.#deliveryTimeoutMs);
     }
-    // Leaders found missing in this run are requested in the next one.
+    // Topics that were marked stale during this run are refreshed in a run after the backoff.
     if (this.#staleTopics.size > 0 && !this.#refreshing) nextMs = Math.min(nextMs, this.#backoffUntilMs);
     if (!this.#identity.usable && this.#backoffUntilMs > nowMs)
       nextMs = Math.min(nextMs, this.#backoffUntilMs);

@@ -87,7 +87,7 @@ export class TransactionManager {
   #state: State = 'idle';
   /** If set, the open transaction can only be aborted. */
   #abortableError: ClientError | null = null;
-  /** If set, the producer cannot start another transaction. */
+  /** If set, `begin`, `commit`, `abort` and all new records fail with this error. */
   #fatalError: ClientError | null = null;
   #isAborting = false;
   #isV2 = false;
@@ -152,8 +152,8 @@ export class TransactionManager {
     try {
       if (this.#needsInitProducerId) await this.#initProducerId();
       const isV2 = this.#supportsV2();
-      // The brokers' producer state belongs to the other protocol version, so switching needs a new epoch,
-      // unless one was just obtained above.
+      // The brokers' producer state was written under the other protocol version, so switching needs a new
+      // epoch, unless one was just obtained above.
       if (isV2 !== this.#isV2 && !this.#needsInitProducerId) await this.#initProducerId();
       this.#isV2 = isV2;
       this.#needsInitProducerId = false;
@@ -212,7 +212,8 @@ export class TransactionManager {
   }
 
   /**
-   * Returns whether records may be sent to the partition now. If not, starts adding it to the transaction.
+   * Returns whether records may be sent to the partition now. If not, starts adding it to the transaction. In
+   * V2 this is always true, because the Produce request adds the partition.
    */
   ensurePartitionAdded(topic: string, partition: number): boolean {
     if (this.#isV2) {
@@ -239,7 +240,8 @@ export class TransactionManager {
    * Called when a record fails or its outcome is unknown. The transaction can then no longer be committed.
    */
   onRecordFailed(error: ClientError): void {
-    // The failure may leave a sequence gap, which only an epoch bump can close.
+    // The failure may leave a sequence gap, which only an epoch bump can close. V2 bumps the epoch at the end
+    // of every transaction anyway.
     if (!this.#isV2) this.#needsInitProducerId = true;
     if (!this.#isAborting) this.#fail(error);
   }
@@ -435,6 +437,7 @@ export class TransactionManager {
     throw error;
   }
 
+  /** Marks the current transaction, if any, as failed, so that it can only be aborted. */
   #fail(error: ClientError): void {
     if (this.#state === 'idle') return;
     if (error.errorCode === ErrorCode.PRODUCER_FENCED) this.#markFenced();
@@ -472,6 +475,7 @@ function isFenced(errorCode: ErrorCode): boolean {
   return errorCode === ErrorCode.PRODUCER_FENCED || errorCode === ErrorCode.INVALID_PRODUCER_EPOCH;
 }
 
+/** Converts an AddPartitionsToTxn topic result to the shape that `primaryErrorCode` expects. */
 function asTopic(topic: {
   readonly resultsByPartition: readonly { readonly partitionErrorCode: ErrorCode }[];
 }): { readonly partitions: readonly { readonly errorCode: ErrorCode }[] } {
