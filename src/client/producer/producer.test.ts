@@ -204,7 +204,7 @@ test('UNKNOWN_PRODUCER_ID fails the batch, and the remaining batches use a new p
   assert.deepEqual(
     failed,
     failed.map((_, i) => i),
-    'the first batch failed',
+    'only the records of the first batch fail',
   );
   assert.ok(failed.length > 0 && failed.length < 10);
   assert.deepEqual(valuesIn(fixture), numbers(30).slice(failed.length));
