@@ -46,7 +46,6 @@ export function envelopeApi(table: DispatchTable, authorizer: Authorizer, logger
       // A request header starts with its API key, an int16.
       const apiKey = requestData.length < 2 ? -1 : requestData.readInt16BE(0);
       if (peerHost === null || apiByKey(apiKey)?.forwardable !== true)
-        // PLACEHOLDER
         return reject(ErrorCode.INVALID_REQUEST);
       const { id, listener } = context.connection;
       const client = {
