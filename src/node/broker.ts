@@ -36,7 +36,7 @@ export interface BrokerOptions {
   readonly onStorageLost?: ((error: BrokerError) => void) | undefined;
   /** Receives every metadata image, starting with the first, before any other subscriber. */
   readonly metadataObserver?: MetadataPublisher | undefined;
-  /** Aborts a startup that is waiting for other controllers. */
+  /** Aborts a startup that is waiting for the controllers. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -92,7 +92,10 @@ export class Broker {
     return this.#parts.listeners;
   }
 
-  /** The controller listeners. Empty on a single-node quorum without a controller listener. */
+  /**
+   * The controller listeners. Empty on a broker-only node, and on a single-node quorum without a controller
+   * listener.
+   */
   get controllerAddresses(): readonly BoundListener[] {
     return this.#parts.quorumMember?.addresses ?? [];
   }

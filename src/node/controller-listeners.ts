@@ -55,6 +55,7 @@ export class ControllerListeners {
     this.endpoints = advertisedController.map(({ listenerName, host, port, securityProtocol }, i) => ({
       name: listenerName,
       host,
+      // Port 0 means that the OS chose the port, so advertise the one that was bound.
       port: port === 0 ? (this.addresses[i]?.port ?? 0) : port,
       securityProtocol: SECURITY_PROTOCOLS.indexOf(securityProtocol),
     }));

@@ -34,7 +34,8 @@ export class LogMaintenance {
 
   /**
    * Compacts the logs of one topic, or of all compacted topics.
-   * @throws BrokerError if the topic is unknown or not compacted, or the cleaner is disabled
+   * @throws BrokerError if this node has no replica of the topic, the topic is not compacted, or the cleaner
+   * is disabled
    */
   compact(topic?: string): Promise<void> {
     const { cleaner } = this.#logs;

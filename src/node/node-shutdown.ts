@@ -7,7 +7,8 @@ import type { NodeParts } from './node-parts.ts';
 /** How long shutdown waits for pending requests before it closes their connections. */
 const DRAIN_TIMEOUT_MS = 10_000;
 /**
- * Used if this broker may still lead partitions, whose pending writes would wait for disconnected followers.
+ * The drain timeout if this broker may still lead partitions. It is short because pending writes would wait
+ * in vain for the disconnected followers.
  */
 const LEADER_DRAIN_TIMEOUT_MS = 1000;
 
@@ -32,13 +33,13 @@ export class NodeShutdown {
     this.#options = options;
   }
 
-  /** See `Broker.prepareShutdown`. */
+  /** Moves partition leadership away and drains the broker listeners. Runs only once. */
   prepare(): Promise<void> {
     this.#preparing ??= this.#prepare();
     return this.#preparing;
   }
 
-  /** See `Broker.close`. */
+  /** Runs `prepare`, leaves the quorum and closes the logs. Runs only once. */
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;

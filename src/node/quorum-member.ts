@@ -40,7 +40,7 @@ export interface QuorumMemberOptions {
   /** The metadata log directory; null if it was not opened. */
   readonly directory: LogDirectory | null;
   readonly metadataCache: MetadataCache;
-  /** See `BrokerOptions.metadataObserver`. */
+  /** Receives every metadata image before any other subscriber. */
   readonly observer: MetadataPublisher | undefined;
   /** Aborts a startup that is waiting for the other controllers. */
   readonly signal: AbortSignal | undefined;
@@ -65,7 +65,7 @@ export class QuorumMember {
   readonly #failure = Promise.withResolvers<BrokerError>();
 
   /**
-   * Binds the controller listeners.
+   * Binds the controller listeners, if the node has any.
    * @throws BrokerError `LISTEN_FAILED`
    */
   constructor(options: QuorumMemberOptions) {
@@ -131,7 +131,10 @@ export class QuorumMember {
     return this.#transport === null ? quorum : new QuorumLink(this.#controllerConnections.forwarding, quorum);
   }
 
-  /** See `QuorumWatch.problem`. */
+  /**
+   * Why the quorum is unavailable, or null. Outages shorter than `broker.session.timeout.ms` are not
+   * reported.
+   */
   get quorumProblem(): string | null {
     return this.#watch?.problem ?? null;
   }

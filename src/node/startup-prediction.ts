@@ -67,9 +67,10 @@ export function predictStartup(config: BrokerConfig, ports: PredictionPorts): St
 }
 
 /**
- * Returns warnings. An unformatted directory is only a warning, because configurations are usually checked
- * before formatting.
- * @throws BrokerError if a directory belongs to another node
+ * Checks the node's directories and returns warnings. An unformatted directory is only a warning, because
+ * configurations are usually checked before formatting.
+ * @throws BrokerError if a directory belongs to another node or cluster, or its `meta.properties` is invalid
+ * or was lost
  * @throws DiskError if the metadata directory is unreadable
  */
 function checkDirectories(config: BrokerConfig, disk: Disk): string[] {

@@ -50,7 +50,7 @@ export class StorageWatch {
     for (const unsubscribe of this.#unsubscribes) unsubscribe();
   }
 
-  /** Reports a fatal error to the owner, unless an error was already reported. */
+  /** Reports a fatal error to the owner, unless an error was already reported or the watch is closed. */
   report(error: BrokerError): void {
     if (this.#closed) return;
     this.close();
@@ -76,7 +76,10 @@ export class StorageWatch {
     });
   }
 
-  /** Checks a directory without writing to it. Returns null unless it is known to be unwritable. */
+  /**
+   * Checks a directory without writing to it. Returns an error if the directory is missing, read-only or has
+   * an I/O error, and null otherwise.
+   */
   #probe(path: string): DiskError | null {
     const { disk } = this.#options;
     if (!disk.exists(path)) return new DiskError('ENOENT', path, 'find');

@@ -48,7 +48,9 @@ export interface FormatOptions {
    * that joins an existing quorum.
    */
   readonly voters?: readonly InitialVoter[];
-  /** See `initialFeatureLevels`. Defaults to the latest level of each feature. */
+  /**
+   * The initial feature levels. Defaults to the latest level of each feature (see `initialFeatureLevels`).
+   */
   readonly levels?: FeatureLevels;
   /** Additional bootstrap records, such as SCRAM credentials. */
   readonly records?: readonly MetadataRecord[];
@@ -141,8 +143,8 @@ function scanDirectories(
 }
 
 /**
- * Rejects formatting a sole voter whose other directories contain logs, because the new cluster would know
- * none of their topics.
+ * Rejects formatting the metadata log directory of a sole voter if its other directories contain logs,
+ * because the new metadata log would know none of their topics.
  */
 function checkNewQuorum({ config, ports, voters }: FormatOptions, metaByPath: MetaByPath): void {
   if (metaByPath.get(config.metadataLogDir) !== null || voters?.length !== 1) return;
@@ -172,8 +174,8 @@ function newDirectoryIds(
 }
 
 /**
- * Returns the files to write, by directory. The metadata log directory comes last, because the cluster can
- * start once it exists.
+ * Returns the files to write, by directory. The metadata log directory comes last, because the node can start
+ * once that directory is formatted.
  */
 function planFiles(
   options: FormatOptions,
