@@ -53,7 +53,7 @@ test('a node survives the failure of one of several log directories once the con
   assert.match(errors[0] ?? '', /^All log directories have failed \(\/a, \/b\)/);
 });
 
-test('a node fails if the controller cannot be notified in time', () => {
+test('storage is reported as lost if the controller cannot be notified of a directory failure in time', () => {
   const { a, clock, errors } = setup(false);
   a.fail(cause);
   clock.runFor(FAILURE_TIMEOUT_MS - 1);
