@@ -95,7 +95,8 @@ test('a response is sent only after its records are flushed and published', () =
   const outcome = machine.send(ApiKey.CREATE_TOPICS, createTopicRequest('a'), CREATE_TOPICS_VERSION);
   assert.equal(controller.image.topics.size, 1, 'the next request must see the uncommitted topic');
   while (outcome.errorCode === null) {
-    // The topic's records start at offset 12, after those of the bootstrap and the broker registration.
+    // Offsets 0 to 11 hold the leader change, the bootstrap records, and the broker's registration and
+    // unfencing. The topic's records start at 12.
     assert.equal(machine.subscriber.image.topics.size, controller.committedEndOffset > 12 ? 1 : 0);
     assert.ok(machine.clock.step());
   }
@@ -163,7 +164,8 @@ test('a heartbeat queued after a large request still extends the session', () =>
   const { clock } = machine;
   const brokerEpoch = machine.joinBroker();
   const heartbeat = { brokerId: 1, brokerEpoch, currentMetadataOffset: brokerEpoch, offlineLogDirs: [] };
-  // Queue order: the large request, the session expiry check, the heartbeat.
+  // A disconnected broker's session expires after 3 seconds. The queue order at that time is the large
+  // request, the session expiry check, and the heartbeat.
   const expiryMs = clock.monotonicMs() + 3000;
   const large = createTopics([{ name: 'large', numPartitions: 5000, replicationFactor: 1 }]);
   clock.schedule(expiryMs, () => machine.send(ApiKey.CREATE_TOPICS, large, CREATE_TOPICS_VERSION));

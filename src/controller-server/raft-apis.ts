@@ -35,7 +35,10 @@ const UNAUTHORIZED_RESPONSE = {
   topics: [],
 };
 
-/** Receives the requests of other quorum members; see `NetworkTransport.receive`. */
+/**
+ * Receives the requests of other quorum members. `receive` returns false if this node has not joined the
+ * quorum yet.
+ */
 export interface RaftReceiver {
   receive(request: PeerRequest, done: PeerResponseCallback): boolean;
 }
@@ -46,7 +49,7 @@ export interface RaftReceiver {
  */
 export function raftApis(authorizer: Authorizer, receiver: RaftReceiver): ApiHandler[] {
   return APIS.map(([apiKey, request, response]) => {
-    // The machine always fills in `nodeEndpoints`, which older response versions cannot encode.
+    // The Raft machine always fills in `nodeEndpoints`, which older response versions cannot encode.
     const { versions } = response.fields()['nodeEndpoints'] ?? {};
     const minVersionWithEndpoints = versions === undefined ? 0 : parseVersions(versions).low;
     return api({

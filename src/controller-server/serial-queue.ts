@@ -2,8 +2,8 @@ import type { Clock } from '../io/clock.ts';
 import { runSteps, type Steps } from '../base/steps.ts';
 
 /**
- * Runs tasks one at a time, even if a task spans several event loop iterations. A short task runs
- * synchronously if the queue is idle.
+ * Runs tasks one at a time, even if a task spans several event loop iterations. If the queue is idle, a task
+ * starts synchronously.
  */
 export class SerialQueue {
   readonly #clock: Clock;

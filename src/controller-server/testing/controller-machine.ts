@@ -84,7 +84,10 @@ export class ControllerMachine {
     return `${this.config.metadataLogDir}/__cluster_metadata-0`;
   }
 
-  /** Starts a controller and runs until it is the leader. Returns the startup error, or null. */
+  /**
+   * Starts a controller and runs the clock until startup succeeds or fails. Returns the startup error, or
+   * null.
+   */
   tryStart(): BrokerError | null {
     this.#hostClock.stop();
     this.#hostClock = this.clock.forHost();
@@ -140,7 +143,10 @@ export class ControllerMachine {
     this.controller = null;
   }
 
-  /** Writes the snapshot that precedes a clean shutdown. */
+  /**
+   * Runs the controller's shutdown snapshot step, which writes a snapshot only if that shortens the next
+   * replay.
+   */
   writeFinalSnapshot(): void {
     let done = false;
     this.controller?.writeFinalSnapshot(() => {
@@ -188,7 +194,7 @@ export class ControllerMachine {
     return outcome;
   }
 
-  /** Registers and unfences broker 1, and returns its broker epoch. */
+  /** Registers and unfences broker 1. Returns its broker epoch, or -1 if the registration failed. */
   joinBroker(incarnation = 1): number {
     const brokerEpoch =
       this.call(ApiKey.BROKER_REGISTRATION, registration(1, { incarnation }), BROKER_REGISTRATION_VERSION)

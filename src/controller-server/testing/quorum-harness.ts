@@ -217,7 +217,10 @@ export class QuorumHarness {
     );
   }
 
-  /** Sends a request to the current leader, retrying until it succeeds. */
+  /**
+   * Sends a request to the current leader and retries on NOT_CONTROLLER. Fails the test on any other error,
+   * or after 60 seconds of virtual time.
+   */
   call<K extends ControllerApiKey>(
     apiKey: K,
     version: number,

@@ -22,7 +22,10 @@ interface BrokerChange {
 
 const NO_BROKER_CHANGE: BrokerChange = { removed: null, added: null, unclean: null };
 
-/** Maximum partition changes per batch, so that one batch does not block the event loop. */
+/**
+ * Maximum partition changes per batch for the transitions that run incrementally, so that they do not block
+ * the event loop.
+ */
 const MAX_CHANGES_PER_BATCH = 512;
 
 /** One batch of partition changes. `isComplete` is false if more batches may be needed. */
@@ -48,8 +51,8 @@ export function fenceBrokerIncrementally(
 }
 
 /**
- * Generates the records that fence a broker, moving its leaderships first. In controlled shutdown, the only
- * registered broker retains leadership of its single-replica partitions (see `retainsLeadership`).
+ * Generates all records that fence a broker at once, moving its leaderships first. In controlled shutdown,
+ * the only registered broker retains leadership of its single-replica partitions (see `retainsLeadership`).
  */
 export function fenceBroker(context: ControllerContext, broker: BrokerRegistration): MetadataRecord[] {
   const isrPartitions = context.state.index.withIsrMember(broker.id);
@@ -107,7 +110,10 @@ export function retainsLeadership({ state }: ControllerContext, brokerId: number
   return brokers.size === 1 && brokers.has(brokerId);
 }
 
-/** Takes offline the partitions that a stopped broker still leads. Called when a second broker registers. */
+/**
+ * Takes offline the partitions whose leadership a fenced broker has retained (see `retainsLeadership`).
+ * Called when a second broker registers.
+ */
 export function releaseRetainedLeadership(context: ControllerContext): MetadataRecord[] {
   const { image, index } = context.state;
   return [...image.cluster.brokers.values()].flatMap(({ id, fenced }) =>
@@ -205,9 +211,9 @@ export function removeBroker(context: ControllerContext, broker: BrokerRegistrat
 }
 
 /**
- * Generates the partition changes for a new incarnation of a broker. After a clean shutdown, it keeps any
- * retained leadership whose log directory is still online. Replicas in a missing directory may be recreated
- * empty, so they are handled as after an unclean shutdown.
+ * Generates the partition changes for a new incarnation of a broker, which is removed from every ISR. After a
+ * clean shutdown, it keeps any retained leadership whose log directory is still online. Replicas in a missing
+ * directory may be recreated empty, so they are handled as after an unclean shutdown.
  */
 export function replaceIncarnation(
   context: ControllerContext,
@@ -248,7 +254,10 @@ export function replaceIncarnation(
   ];
 }
 
-/** Removes the broker from the ISR of every partition that it hosts in a failed log directory. */
+/**
+ * Removes the broker from the ISR of every partition that it hosts in a failed log directory, and removes the
+ * directory from its registration.
+ */
 export function handleOfflineDirectories(
   context: ControllerContext,
   broker: BrokerRegistration,

@@ -20,7 +20,10 @@ interface HeartbeatState {
    * resume.
    */
   pendingTransition: 'none' | 'shutdown' | 'fence';
-  /** Retained partitions that still need a leader epoch bump; null until the first bump. */
+  /**
+   * Partitions whose leadership the broker retains while shut down (see `retainsLeadership`) and that still
+   * need a leader epoch bump; null until the first bump.
+   */
   pendingEpochBumps: Iterator<TopicIdPartition> | null;
   /** Whether the leader epochs of all retained partitions have been bumped. */
   hasBumpedEpochs: boolean;
@@ -143,7 +146,10 @@ export class BrokerHeartbeats {
     return this.#getOrCreate(brokerId, epoch).controlledShutdownOffset;
   }
 
-  /** Lowest metadata offset reported by an active broker; Infinity if there are no active brokers. */
+  /**
+   * Lowest metadata offset reported by an active broker, which is one that is neither fenced nor in
+   * controlled shutdown; Infinity if there are none.
+   */
   lowestActiveOffset(image: MetadataImage): number {
     let lowest = Infinity;
     for (const broker of image.cluster.brokers.values()) {
@@ -153,7 +159,10 @@ export class BrokerHeartbeats {
     return lowest;
   }
 
-  /** Returns the ids of unfenced brokers whose session has expired, in ascending order. */
+  /**
+   * Returns the ids of the unfenced brokers whose session has expired or whose fencing is in progress, in
+   * ascending order.
+   */
   staleBrokers(image: MetadataImage, nowMs: number): number[] {
     const stale: number[] = [];
     for (const broker of image.cluster.brokers.values()) {
@@ -163,7 +172,8 @@ export class BrokerHeartbeats {
   }
 
   /**
-   * Returns the next session expiry, 0 if a controlled shutdown has work pending, or null if neither applies.
+   * Returns the earliest session expiry of an unfenced broker, or null if there is none. Returns a time in
+   * the past if a controlled shutdown or a fencing has work pending.
    */
   nextDeadlineMs(image: MetadataImage): number | null {
     if (this.brokerWithPendingShutdown(image) !== null) return 0;
@@ -184,7 +194,10 @@ export class BrokerHeartbeats {
     }
   }
 
-  /** Returns `-Infinity` if the broker has no session or is already being fenced. */
+  /**
+   * Returns the time at which the session expires, or `-Infinity` if the broker has no session or is already
+   * being fenced.
+   */
   #sessionDeadlineMs(brokerId: number, epoch: number): number {
     const state = this.#getOrCreate(brokerId, epoch);
     const { lastContactMs, pendingTransition } = state;
