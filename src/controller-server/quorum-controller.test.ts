@@ -104,7 +104,7 @@ test('a response is sent only after its records are flushed and published', () =
   assert.equal(machine.subscriber.image.topics.size, 1);
 });
 
-test('requests that arrive in the same iteration or during a flush share a flush', () => {
+test('requests that arrive in the same event loop iteration are committed in at most two flushes', () => {
   const machine = new ControllerMachine();
   const controller = machine.start();
   machine.joinBroker();
@@ -158,7 +158,7 @@ test('an idle controller fences a broker whose session expires', () => {
   assert.equal(machine.subscriber.image.topics.byName('a')?.partition(0)?.leader, -1);
 });
 
-test('a heartbeat queued after a large request still extends the session', () => {
+test('a heartbeat queued behind a large request extends the session as soon as it arrives', () => {
   const machine = new ControllerMachine();
   const controller = machine.start();
   const { clock } = machine;
@@ -412,7 +412,11 @@ test('acknowledged changes survive every crash, and a restart recovers a state t
         );
       }
       const rebuilt = MetadataDelta.fromEmpty(image).apply(image.provenance);
-      assert.deepEqual(contentOf(rebuilt), contentOf(image), `seed ${seed}: image from scratch`);
+      assert.deepEqual(
+        contentOf(rebuilt),
+        contentOf(image),
+        `seed ${seed}: the image rebuilt from scratch differs`,
+      );
       machine.controller?.checkInvariants();
       machine.stop();
       restarts++;
