@@ -13,7 +13,7 @@ export interface RaftTimeouts {
 export const FETCH_MAX_WAIT_MS = 500;
 /** Maximum bytes of records or snapshot data in one response. */
 export const MAX_FETCH_BYTES = 8 * 1024 * 1024;
-/** The leader evicts an observer that has not fetched for this long. */
+/** An observer that has not fetched for this long is evicted when the leader next handles DescribeQuorum. */
 export const OBSERVER_SESSION_MS = 300_000;
 
 /**

@@ -5,7 +5,10 @@ import { runTranscript } from './testing/transcript-runner.ts';
 
 const TRANSCRIPTS_DIR = new URL('../../testdata/raft/', import.meta.url);
 
-/** The transitions in `role-states.ts` that are visible between events. Any role yields to a higher epoch. */
+/**
+ * The transitions in `role-states.ts` that are visible between events. Every role can become unattached or
+ * follower, because it must move to any higher epoch that it learns of.
+ */
 const TRANSITIONS = [
   ...['unattached', 'prospective', 'candidate', 'leader', 'resigned', 'follower'].flatMap((from) => [
     `${from} to unattached`,

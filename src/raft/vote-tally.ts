@@ -10,7 +10,7 @@ export class VoteTally {
     this.#voters = voters;
   }
 
-  /** Records a vote. Later responses from the same voter are ignored. */
+  /** Records a vote. Votes from non-voters and repeated responses from the same voter are ignored. */
   record(voterId: number, granted: boolean): void {
     if (this.#voters.get(voterId) === null || this.#votes.has(voterId)) return;
     this.#votes.set(voterId, granted);

@@ -35,7 +35,10 @@ export class VoterHistory {
     return this.#versions.at(-1)?.value ?? 0;
   }
 
-  /** Offset of the latest voter set: -1 if it comes from the bootstrap snapshot, or null if there is none. */
+  /**
+   * Offset of the latest voter set. It is -1 if the set comes from the bootstrap snapshot, and null if only
+   * the configured voters are known.
+   */
   get votersOffset(): number | null {
     return this.#voters.at(-1)?.offset ?? null;
   }

@@ -43,6 +43,7 @@ export function transitionToLeader(quorum: Quorum): void {
   // A negative offset means that the voter set comes from the bootstrap snapshot, which is never replicated.
   const hasVotersInLog = voterHistory.votersOffset !== null && voterHistory.votersOffset >= 0;
   if (voterHistory.kraftVersion === 0) {
+    // A static voter set is not in the log, so voter details are kept in memory for a later upgrade.
     state.volatileVoters = quorum.voters.withUpdatedById(quorum.localVoter);
   } else if (!hasVotersInLog || quorum.voters.needsUpdate(quorum.localVoter)) {
     const voters = quorum.voters.withUpdated(quorum.localVoter);
@@ -168,7 +169,7 @@ function maybeAdvanceHighWatermark(quorum: Quorum, state: LeaderState): void {
   }
 }
 
-/** Evicts observers whose session has expired. */
+/** Evicts observers that have not fetched within `OBSERVER_SESSION_MS`. */
 export function expireObservers(quorum: Quorum, state: LeaderState): void {
   for (const [observerKey, { lastFetchMs }] of state.observers) {
     if (quorum.nowMs - lastFetchMs >= OBSERVER_SESSION_MS) state.observers.delete(observerKey);
@@ -180,6 +181,7 @@ function requiredContacts(quorum: Quorum): number {
   return quorum.voters.majority - (quorum.isVoter ? 1 : 0);
 }
 
+/** Returns the other voters, the most up-to-date first. */
 function preferredSuccessors(quorum: Quorum, state: LeaderState): ReplicaKey[] {
   return [...state.voters.values()]
     .filter(({ key }) => key.id !== quorum.options.nodeId)

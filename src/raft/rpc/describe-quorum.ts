@@ -12,8 +12,8 @@ type DescribeQuorumResponseBody = RaftApis[typeof ApiKey.DESCRIBE_QUORUM]['respo
 const FIRST_VERSION_WITH_DIRECTORIES = 2;
 
 /**
- * Reports the progress of every replica. `wallClockOffsetMs` converts the machine's monotonic times to
- * wall-clock timestamps.
+ * Reports the progress of every replica. Adding `wallClockOffsetMs` to one of the state machine's monotonic
+ * times gives a wall-clock timestamp.
  */
 export function handleDescribeQuorum(
   quorum: Quorum,

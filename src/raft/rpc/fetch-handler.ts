@@ -89,9 +89,10 @@ export function handleFetch(quorum: Quorum, request: RaftRequest<typeof ApiKey.F
 
 /**
  * Called when a replica fetches with a newer epoch than this leader's. The candidate of that epoch may be
- * gone and a replica never returns to an older epoch, so an observer, which cannot start an election, would
- * be stuck until the next one. The leader therefore steps down, as standard Raft does for any request with a
- * higher term. A voter could force the same through Vote. Apache Kafka leaves the observer waiting.
+ * gone, and a replica never returns to an older epoch. An observer cannot start an election, so it would be
+ * stuck until a voter started one. The leader therefore steps down, as standard Raft does for any request
+ * with a higher term. A voter could force the same with a Vote request. Apache Kafka leaves the observer
+ * waiting.
  */
 function stepDownToEpoch(quorum: Quorum, epoch: number): void {
   quorum.becomeUnattached(epoch);

@@ -79,8 +79,8 @@ function fetchRequest(quorum: Quorum): RaftApis[typeof ApiKey.FETCH]['requestInp
 }
 
 /**
- * Handles a Fetch response, which carries records, a diverging epoch or a snapshot ID. `batches` holds its
- * complete, valid batches.
+ * Handles a Fetch response, which carries records, a diverging epoch or a snapshot ID.
+ * @param batches the complete, valid batches in the response
  */
 export function handleFetchResponse(
   quorum: Quorum,
@@ -126,8 +126,9 @@ export function recordSuccessfulFetch(quorum: Quorum, role: FollowerState): void
 }
 
 /**
- * Truncates, starts a snapshot download or appends, as the leader directs. Returns false if that is not
- * possible.
+ * Truncates the log, starts a snapshot download or appends records, as the leader directs.
+ * @returns false if the truncation would remove committed records, or the snapshot ID is malformed or
+ * obsolete
  */
 function applyFetchedPartition(
   quorum: Quorum,
@@ -159,7 +160,7 @@ function applyFetchedPartition(
   return true;
 }
 
-/** Appends the fetched batches, stopping at the first one that is not contiguous with the log. */
+/** Appends the fetched batches, stopping at the first one whose offset or epoch does not follow the log. */
 function appendFetched(quorum: Quorum, correlationId: number, batches: readonly FetchedBatch[]): void {
   const { log } = quorum;
   const baseOffset = log.endOffset;

@@ -69,8 +69,9 @@ function bootstrapDestinations(quorum: Quorum): readonly Destination[] {
 }
 
 /**
- * Returns the bootstrap servers to fetch from now: one random responsive server, unless such a request is
- * already in flight, plus all unresponsive servers, so that their timeouts do not delay discovery.
+ * Returns the bootstrap servers to fetch from now. Responsive servers are queried one at a time, in random
+ * order. Unresponsive servers are queried in parallel whenever they are ready, so that their timeouts do not
+ * delay discovery.
  */
 export function readyBootstrapServers(quorum: Quorum): Destination[] {
   const { requests, nowMs, options } = quorum;
