@@ -10,7 +10,10 @@ import type { RequestHandling } from '../startup/request-handling.ts';
 import type { Gauges, QuorumGauges } from './metric.ts';
 import { replicaGauges } from './replica-gauges.ts';
 
-/** Time beyond the maximum transaction timeout after which an open transaction is considered late. */
+/**
+ * Added to `transaction.max.timeout.ms` to get the time after which an idle open transaction is considered
+ * late.
+ */
 const LATE_TRANSACTION_MARGIN_MS = 5 * 60_000;
 
 /** The components that the gauges sample. A component is null until it has started. */

@@ -3,7 +3,7 @@ import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { PartitionRegistration } from '../../metadata/topics/partition-registration.ts';
 import type { Partition } from '../../replication/partition.ts';
 
-/** Replica health of one broker. Partition counts include only the partitions that it leads. */
+/** Replica health of one broker. The ISR and transaction counts include only the partitions that it leads. */
 export interface ReplicaGauges {
   /** Partitions with at least one out-of-sync replica. */
   readonly underReplicated: number;
@@ -13,13 +13,16 @@ export interface ReplicaGauges {
   readonly atMinIsr: number;
   /** Local replicas whose log is offline or cannot be created. */
   readonly offlineReplicas: number;
-  /** Partitions with a transaction that is still open well past the maximum transaction timeout. */
+  /**
+   * Partitions whose earliest open transaction has had no write for well over the maximum transaction
+   * timeout.
+   */
   readonly lateTransactions: number;
   /** Local replicas with a corrupt log. */
   readonly corruptReplicas: number;
   /** Corrupt replicas that no other replica can currently repair. */
   readonly unrepairableReplicas: number;
-  /** See `Replication.fetcherLags`. */
+  /** Maximum follower lag in offsets, by fetcher name. */
   readonly fetcherLags: ReadonlyMap<string, number>;
   readonly byteRates: ReplicationByteRates;
 }
@@ -42,7 +45,7 @@ export interface ReplicaSources {
   readonly minInsyncReplicasOf: (topic: string) => number;
   readonly fetcherLags: ReadonlyMap<string, number>;
   readonly byteRates: ReplicationByteRates;
-  /** See `CorruptReplicas`. */
+  /** The number of corrupt replicas, and how many of them cannot currently be repaired. */
   readonly corruption: { readonly corrupt: number; readonly unrepairable: number };
   /** An open transaction is late if its producer last wrote before this wall-clock time. */
   readonly lateBeforeMs: number;

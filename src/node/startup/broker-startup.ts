@@ -15,7 +15,7 @@ import { RequestHandling } from './request-handling.ts';
 export interface BrokerStartupOptions {
   /** Must already have published its first metadata image. */
   readonly quorumMember: QuorumMember;
-  /** See `BrokerOptions`. */
+  /** Partitions and members processed per step of a group assignment; undefined selects the default. */
   readonly groupAssignmentStepSize: number | undefined;
   readonly signal: AbortSignal | undefined;
 }
@@ -56,12 +56,14 @@ export class BrokerStartup {
     }
     const server = this.#createServer(logs, replicas);
     parts.listeners = server.listen(config.listeners.broker);
-    // Older metadata may still name this broker as the leader of partitions that have since moved.
+    // Defer becoming leader or follower until the metadata contains this registration. Older metadata may
+    // still name this broker as the leader of partitions that have since moved.
     void this.#waitForMetadata(() => this.#isRegistered()).then(() => partitions.enableRoles());
     await unlessAborted(quorumMember.unlessFailed(this.#register(logs)), ports.clock, signal);
     // Directory assignments can be sent only once the broker has registered.
     replication.assignments.flush();
     await quorumMember.unlessFailed(
+      // After a crash, also wait for the disk work that was started above.
       this.#waitForMetadata(() => (isClean ? partitions.hasAppliedDeltas : partitions.settled)),
     );
     parts.state = 'serving';

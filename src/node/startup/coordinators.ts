@@ -15,7 +15,7 @@ export interface CoordinatorsOptions {
   readonly brokerEpoch: () => number;
   /** Returns false while this broker's heartbeats are failing or it is not receiving metadata. */
   readonly hasRecentHeartbeat: () => boolean;
-  /** See `BrokerOptions`. */
+  /** Partitions and members processed per step of a group assignment; undefined selects the default. */
   readonly groupAssignmentStepSize: number | undefined;
 }
 

@@ -15,7 +15,7 @@ export interface DataLogsOptions {
 export function openDataLogs(context: NodeContext, options: DataLogsOptions): Promise<LogManager> {
   const { config, dynamicConfigs, environment, logger, topicSettings, metadataCache } = context;
   const isFullyReplicated = (topic: string, partition: number): boolean => {
-    // Metadata from before this broker's registration may be outdated.
+    // Until the metadata contains this broker's registration, its ISRs may be outdated.
     if (!options.isRegistered()) return false;
     const registration = metadataCache.image.topics.byName(topic)?.partition(partition);
     return registration !== undefined && registration.isr.length === registration.replicas.length;
