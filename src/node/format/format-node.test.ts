@@ -258,5 +258,5 @@ test('after a power failure each directory is formatted or blank, and the next f
     assert.equal(machine.voterSnapshot().voters?.length, 3);
     assert.equal(readMetaProperties(machine.disk, '/data/metadata')?.directoryId, VOTERS[0]?.directoryId);
   }
-  assert.ok(partialFormats > 0, 'some power failures must occur between two directories');
+  assert.ok(partialFormats > 0, 'some power failures must leave only some of the directories formatted');
 });
