@@ -44,7 +44,7 @@ const EXPLAINED_DETAILS: Readonly<Record<ErrorCause, readonly RegExp[]>> = {
   corruption: [/damaged|corrupt/i],
   'lost-writes': [/records are missing|missing records/i],
   'no-quorum': [
-    /quorum is unavailable/,
+    /no contact with the metadata quorum leader/,
     /rejected this broker's registration: (NOT_CONTROLLER|REQUEST_TIMED_OUT)/,
   ],
 };

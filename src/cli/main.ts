@@ -35,9 +35,9 @@ Examples:
   odradek topics create orders -p 3
 
 Configuration:
-  Command-line options override environment variables (KAFKA_LOG_DIRS sets log.dirs), which override the
-  config file or the built-in development defaults. For all settings, see docs/configuration.md in the
-  Odradek repository.
+  Precedence, highest first: options, environment variables (e.g. KAFKA_LOG_DIRS
+  for log.dirs), the config file or development defaults. For all settings, see
+  docs/configuration.md in the Odradek repository.
 
 Exit codes:
   0         success or clean shutdown

@@ -40,9 +40,9 @@ export const CLUSTER_EVENTS = {
   },
   'controller.isr_shrunk': { level: 'info', message: 'ISR shrunk' },
   'controller.isr_expanded': { level: 'info', message: 'ISR expanded' },
-  'controller.reassignment_started': { level: 'info', message: 'Reassignment started' },
-  'controller.reassignment_completed': { level: 'info', message: 'Reassignment completed' },
-  'controller.reassignment_cancelled': { level: 'info', message: 'Reassignment cancelled' },
+  'controller.reassignment_started': { level: 'info', message: 'Partition reassignment started' },
+  'controller.reassignment_completed': { level: 'info', message: 'Partition reassignment completed' },
+  'controller.reassignment_cancelled': { level: 'info', message: 'Partition reassignment canceled' },
 } as const;
 
 export interface ClusterEvent {

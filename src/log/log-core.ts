@@ -225,15 +225,12 @@ export class LogCore implements IndexOwner {
   onOffsetGap(segment: Segment, next: Segment, missingOffset: number): void {
     if (segment.isGapLogged) return;
     segment.isGapLogged = true;
-    this.logger.warn(
-      'Found an offset gap between segments; records may have been lost unless the topic was once compacted',
-      {
-        event: 'log.offset_gap',
-        segment: segment.file.path,
-        missingOffset,
-        nextBaseOffset: next.baseOffset,
-      },
-    );
+    this.logger.warn('Found an offset gap between segments, caused by either past compaction or data loss', {
+      event: 'log.offset_gap',
+      segment: segment.file.path,
+      missingOffset,
+      nextBaseOffset: next.baseOffset,
+    });
   }
 
   /**

@@ -231,7 +231,7 @@ export class LogManager {
     const { topic, partition, directory } = log;
     const target = `${directory.path}/${strayDirectoryName(topic, partition, this.#environment.random)}`;
     this.#environment.logger.warn(
-      'Renaming stray log that belongs to no topic in the cluster metadata; delete it if its data is not needed',
+      'Renaming stray log of a partition that is not assigned to this broker; delete it if its data is not needed',
       {
         event: 'log.stray_renamed',
         path: log.path,
@@ -310,7 +310,7 @@ export class LogManager {
     const onClosed = (log: PartitionLog, error: DiskError | null): void => {
       if (error !== null || log.directory.offline) uncleanDirectories.add(log.directory);
       if (error !== null)
-        logger.error('Failed to close log cleanly; the next startup will run log recovery', {
+        logger.error('Failed to close log cleanly; log recovery will run at the next startup', {
           event: 'log.close_failed',
           path: log.path,
           error,

@@ -40,7 +40,7 @@ function metrics({ metrics: page, logger }: AdminSources, respond: (response: Ht
   page.render().then(
     ({ contentType, body }) => respond({ status: 200, contentType, body }),
     (error: unknown) => {
-      logger.error('Failed to render metrics; the scrape failed', { event: 'metrics.render_failed', error });
+      logger.error('Failed to render metrics', { event: 'metrics.render_failed', error });
       respond(textResponse(500, 'failed to collect metrics\n'));
     },
   );

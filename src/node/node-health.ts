@@ -11,7 +11,7 @@ export function unhealthyReason({ state, lifecycle, directories }: NodeParts): s
 /** Returns why `/readyz` fails, or null while the node is healthy and connected to the cluster. */
 export function notReadyReason(parts: NodeParts): string | null {
   const quorumProblem = parts.quorumMember?.quorumProblem ?? null;
-  if (quorumProblem !== null) return `the metadata quorum is unavailable: ${quorumProblem}`;
+  if (quorumProblem !== null) return `no contact with the metadata quorum leader: ${quorumProblem}`;
   const unhealthy = unhealthyReason(parts);
   if (unhealthy !== null) return unhealthy;
   const heartbeatProblem = parts.lifecycle?.heartbeatError ?? null;

@@ -50,7 +50,9 @@ export class QuorumWatch {
 
   #onAvailable(): void {
     if (this.#problem !== null)
-      this.#options.logger.info('Metadata quorum is available again', { event: 'quorum.available' });
+      this.#options.logger.info('Restored contact with the metadata quorum leader', {
+        event: 'quorum.available',
+      });
     this.#problem = null;
     this.#lostSinceMs = null;
   }
@@ -69,11 +71,14 @@ export class QuorumWatch {
       });
       this.#nextErrorMs = this.#lostSinceMs + ERROR_AFTER_MS;
     } else if (nowMs >= this.#nextErrorMs) {
-      logger.error('Metadata quorum is unavailable; leader elections and topic changes are blocked', {
-        event: 'quorum.unavailable',
-        durationMs,
-        reason,
-      });
+      logger.error(
+        'Still no contact with the metadata quorum leader; check the controllers and the network',
+        {
+          event: 'quorum.unavailable',
+          durationMs,
+          reason,
+        },
+      );
       this.#nextErrorMs = nowMs + ERROR_AFTER_MS;
     }
     this.#problem = reason;

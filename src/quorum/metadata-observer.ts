@@ -128,10 +128,13 @@ export class MetadataObserver implements MetadataSource {
     this.#removeOfflineListener();
     this.#log.close((error) => {
       if (error !== null)
-        this.#logger.error('Failed to close the metadata log cleanly; the next startup will recover it', {
-          event: 'metadata.log_close_failed',
-          error,
-        });
+        this.#logger.error(
+          'Failed to close the metadata log cleanly; log recovery will run at the next startup',
+          {
+            event: 'metadata.log_close_failed',
+            error,
+          },
+        );
       done();
     });
   }

@@ -42,7 +42,8 @@ const REJECTIONS: Readonly<Partial<Record<number, string>>> = {
   [ErrorCode.CLUSTER_AUTHORIZATION_FAILED]:
     "returned CLUSTER_AUTHORIZATION_FAILED: add this node's principal to super.users on that node or, " +
     'for a broker, grant it ClusterAction',
-  [ErrorCode.INCONSISTENT_CLUSTER_ID]: 'returned INCONSISTENT_CLUSTER_ID: it belongs to another cluster',
+  [ErrorCode.INCONSISTENT_CLUSTER_ID]:
+    'returned INCONSISTENT_CLUSTER_ID: the peer belongs to a different cluster',
 };
 
 /** Sends Raft requests over the network. Inbound requests are passed in through `receive`. */

@@ -81,7 +81,7 @@ function restoreCleanShutdownMarker(
   environment.disk.replaceFile(path, marker, (error) => {
     if (error !== null)
       environment.logger.warn(
-        'Failed to restore the clean shutdown marker of the metadata log directory; the next startup may truncate the metadata log',
+        'Failed to restore the clean shutdown marker; the corrupt metadata log may be truncated at the next startup',
         {
           event: 'metadata.shutdown_marker_restore_failed',
           path,

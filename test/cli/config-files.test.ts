@@ -52,7 +52,7 @@ async function runCheck(
   });
   // Drop the expected warnings. These configs have open listeners and unformatted directories.
   const stderr = result.stderr.replaceAll(
-    /^odradek: \S+ (accepts unauthenticated connections|is not formatted: run) .*\n/gm,
+    /^odradek: (Listener \S+ accepts unauthenticated connections|\S+ is not formatted: run) .*\n/gm,
     '',
   );
   return { ...result, stderr, directory: directory.path };

@@ -17,7 +17,7 @@ test('prints one warning with a remedy for each exposed listener', async () => {
   const [line = '', ...otherLines] = await warningsOf('--set', 'listeners=PLAINTEXT://:9092');
   assert.equal(
     line,
-    'odradek: PLAINTEXT://:9092 accepts unauthenticated connections from other machines; map PLAINTEXT to SASL_SSL or SSL in listener.security.protocol.map, or ' +
+    'odradek: Listener PLAINTEXT://:9092 accepts unauthenticated connections from other machines; map PLAINTEXT to SASL_SSL (or to SSL with ssl.client.auth=required) in listener.security.protocol.map, or ' +
       'listen on 127.0.0.1',
   );
   assert.deepEqual(otherLines, []);

@@ -19,7 +19,7 @@ test('losing the quorum is logged and fails /readyz until the quorum recovers', 
   for (const node of survivors) {
     const { status, body } = await node.http('/readyz');
     assert.equal(status, 503);
-    assert.match(String(body), /metadata quorum is unavailable: .*n[89]:9093/);
+    assert.match(String(body), /no contact with the metadata quorum leader: .*n[89]:9093/);
     assert.equal((await node.http('/healthz')).status, 200);
     assert.deepEqual(node.loggedEvents('error'), ['quorum.unavailable']);
   }

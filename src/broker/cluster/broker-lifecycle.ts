@@ -211,7 +211,7 @@ export class BrokerLifecycle implements MetadataPublisher {
       const code = response?.errorCode ?? errorCode;
       if (code !== ErrorCode.NONE)
         logger.warn(
-          "Failed to register this broker's log directories with the controller, which cannot track log directory failures on this broker yet",
+          'Failed to register log directories with the controller; it cannot track their failures until registration succeeds',
           {
             event: 'broker.registration_update_failed',
             error: errorName(code),
@@ -310,7 +310,7 @@ export class BrokerLifecycle implements MetadataPublisher {
     const nowMs = monotonicMs();
     const waitedMs = nowMs - this.#shutdownStartMs;
     if (this.#lastError === ErrorCode.STALE_BROKER_EPOCH) return 'this broker is no longer registered';
-    if (isQuorumDown()) return 'a majority of the controllers is down';
+    if (isQuorumDown()) return 'a majority of the controllers is unreachable';
     if (waitedMs >= MAX_SHUTDOWN_MS) return `timed out after ${MAX_SHUTDOWN_MS} ms`;
     // After a session timeout, a running controller will have fenced this broker and moved its leaderships.
     const isUnresponsive = waitedMs >= MIN_SHUTDOWN_MS && nowMs - this.#lastHeartbeatMs >= sessionTimeoutMs;

@@ -36,9 +36,7 @@ export class IneffectiveConfigWarner implements MetadataPublisher {
     const baseName = name.replace(LISTENER_PREFIX, '');
     const isStatic =
       RESTART_REQUIRED_CONFIGS.has(baseName) || brokerConfigDefinition(name)?.updateMode === 'read-only';
-    const reason = isStatic
-      ? "it can only be set in this node's static configuration"
-      : ignoredReason('broker', baseName);
+    const reason = isStatic ? 'this config cannot be updated dynamically' : ignoredReason('broker', baseName);
     if (reason === null) return;
     this.#warned.add(name);
     this.#logger.warn('Ignoring a dynamic broker config that is set in the cluster metadata', {

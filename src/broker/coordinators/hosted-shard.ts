@@ -161,7 +161,7 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
     return runSteps(clock, loadShard(load, progress), (error, endOffset) => {
       if (this.shard.state === 'closed') return done();
       if (error instanceof BrokerError && error.code === 'COORDINATOR_LOG_UNREADABLE') {
-        logger.warn('Failed to read coordinator partition; retrying', {
+        logger.warn('Failed to read coordinator partition; its requests are rejected until it is loaded', {
           event: 'coordinator.read_failed',
           topic,
           partition,

@@ -265,7 +265,7 @@ export class MarkerSender {
     if (transaction.cancelled) return;
     const { transactionalId } = transaction.ended;
     this.#options.logger.info(
-      'Transaction marker was fenced by a newer epoch; cancelling the remaining markers',
+      'Transaction marker was fenced by a newer epoch; canceling the remaining markers',
       { event: 'transaction.marker_fenced', transactionalId, error: errorName(errorCode) },
     );
     this.#cancel(transaction);

@@ -115,7 +115,7 @@ export class ReplicaLogs {
       this.#logs.delete(topic, partition);
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
-      this.#logger.error('Failed to delete the log of a removed replica; its files remain on disk', {
+      this.#logger.error('Failed to delete the log of a removed replica', {
         event: 'replica.delete_failed',
         path: log.path,
         error,

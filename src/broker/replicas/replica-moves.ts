@@ -138,15 +138,12 @@ export class ReplicaMoves {
       return ErrorCode.NONE;
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      logger.warn(
-        'Failed to start moving replica to another log directory; it stays in its current directory',
-        {
-          event: 'replica.move_start_failed',
-          path: log.path,
-          to: directory.path,
-          error,
-        },
-      );
+      logger.warn('Failed to start moving replica to another log directory', {
+        event: 'replica.move_start_failed',
+        path: log.path,
+        to: directory.path,
+        error,
+      });
       return ErrorCode.KAFKA_STORAGE_ERROR;
     }
   }

@@ -8,12 +8,15 @@ import { type Example, withExamples } from '../help-examples.ts';
 
 const HELP = `
 Resource types:
-  topic, group, cluster, transaction (TransactionalId), token (DelegationToken), user
-  The cluster resource takes no name. The name "*" matches every resource of a type.
+  topic, group, cluster, transaction (TransactionalId),
+  token (DelegationToken), user
+  The cluster resource takes no name. An ACL on the name "*" applies to every
+  resource of its type. The list and remove commands compare names literally:
+  "orders" does not select ACLs on "*" or on a shorter prefix.
 
 Operations:
-  read, write, create, delete, alter, describe, describe-configs, alter-configs, cluster-action,
-  idempotent-write, create-tokens, describe-tokens, all
+  read, write, create, delete, alter, describe, describe-configs, alter-configs,
+  cluster-action, idempotent-write, create-tokens, describe-tokens, all
   Allowing read, write, delete or alter also allows describe.`;
 
 const EXAMPLES: readonly Example[] = [
@@ -42,12 +45,12 @@ export function aclsCommand(): Command {
     .description('Add ACLs that allow or deny operations on resources. DENY overrides ALLOW.')
     .requiredOption(
       '-u, --user <name>',
-      'principal the ACL applies to, or "*" for all users (repeatable)',
+      'principal the ACL applies to, or "*" for all users (required; repeatable)',
       collectValues,
     )
     .requiredOption(
       '-o, --operation <operation,...>',
-      'operations to allow or deny (repeatable)',
+      'operations to allow or deny (required; repeatable)',
       collectValues,
     )
     .option(
@@ -64,7 +67,7 @@ export function aclsCommand(): Command {
   withFilterOptions(
     withConfirmationOption(withConnectionOptions(acls.command('remove <resource-type> [name...]'))),
   )
-    .description('Remove matching ACLs. If no name is given, all resources of that type match.')
+    .description('Remove matching ACLs. Without a name, ACLs on all resources of that type are removed.')
     .option('--dry-run', 'show the matching ACLs without removing them')
     .addHelpText('after', HELP)
     .action(removeAcls);

@@ -70,7 +70,7 @@ export function clusterCommand(): Command {
     .option('--force', 'unregister even if the broker is running or has the only replica of a partition')
     .action(unregisterBrokers);
   withControllerOptions(cluster.command('upgrade <feature=level...>'))
-    .description('Set feature levels, for example kraft.version=1 or metadata.version=4.2.')
+    .description('Set feature levels, e.g. kraft.version=1 or metadata.version=4.2.')
     .option('--downgrade', 'allow downgrades that do not lose metadata')
     .option('--dry-run', 'validate the change without applying it')
     .action(upgradeFeatures);

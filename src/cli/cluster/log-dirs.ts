@@ -27,7 +27,7 @@ export interface LogDirsFlags extends ConnectionFlags {
 export function logDirsCommand(): Command {
   const command = withConnectionOptions(new Command('log-dirs'))
     .description(
-      'Show disk usage for each log directory, with the size and lag of its partitions (largest first).',
+      'Show disk usage for each log directory, with the size and offset lag of each replica (largest first).',
     )
     .option('--broker <id,...>', 'show only these brokers', collectValues)
     .option('-t, --topic <topic,...>', 'show only partitions of these topics', collectValues)

@@ -11,7 +11,7 @@ import { completeValue } from './values.ts';
 const HELP = `
 To enable completion in every new shell:
   bash  echo 'source <(odradek completion bash)' >> ~/.bashrc
-  zsh   echo 'source <(odradek completion zsh)' >> ~/.zshrc     # must come after compinit
+  zsh   echo 'source <(odradek completion zsh)' >> ~/.zshrc  # after compinit
   fish  odradek completion fish > ~/.config/fish/completions/odradek.fish`;
 
 /** @param commands all commands except `start` */

@@ -9,12 +9,14 @@ import { type Example, withExamples } from '../help-examples.ts';
 const HELP = `
 Resource types:
   topic NAME           topic configs
-  broker ID            configs of one broker; use "broker default" for cluster-wide defaults
+  broker ID            configs of one broker; use "broker default" for
+                       cluster-wide defaults
   broker-logger ID     log levels of one broker (Apache Kafka brokers only)
   group NAME           consumer group configs
   client-metrics NAME  a client metrics subscription
-  client ENTITY        client quotas. ENTITY is user=NAME and/or client-id=ID, or ip=ADDRESS. Omit the
-                       value (just "user") to select the default entity. See "odradek quotas --help".`;
+  client ENTITY        client quotas. ENTITY is user=NAME and/or
+                       client-id=ID, or ip=ADDRESS. Omit "=NAME" to select the
+                       default entity. See "odradek quotas --help".`;
 
 const EXAMPLES: readonly Example[] = [
   ['Show the non-default configs of a topic', 'odradek configs describe topic orders'],

@@ -34,7 +34,7 @@ export function consumeCommand(): Command {
     .option('--newest <count>', 'start this many records before the end of each partition')
     .option(
       '--since <time>',
-      'start at a timestamp (e.g. 2026-01-31T12:00:00, UTC by default) or a duration ago (e.g. 90m, 7d)',
+      'start at this time: a timestamp (e.g. 2026-01-31T12:00:00, UTC by default) or an age (e.g. 90m, 7d)',
     )
     .option('-F, --follow', 'keep waiting for new records until interrupted')
     .option('-n, --max-messages <count>', 'exit after this many records')

@@ -4,11 +4,14 @@ import { collectValues } from '../command-options.ts';
 import type { FormatFlags } from './flags.ts';
 
 const HELP = `
-Format every node with the same cluster ID, and choose the initial voters in one of three ways:
-  controller.quorum.voters  Static quorum. List the voters in every node's config and omit -s, -I and -N.
+Format every node with the same cluster ID, and choose the initial voters in one
+of three ways:
+  controller.quorum.voters  Static quorum. List the voters in every node's
+                            config and omit -s, -I and -N.
   --initial-controllers     Dynamic quorum. Pass the same list on every node.
-  --standalone              Dynamic quorum with this node as its only voter. Format the other controllers
-                            with --no-initial-controllers, then run "odradek cluster add-controller".
+  --standalone              Dynamic quorum with this node as its only voter.
+                            Format the other controllers with -N, then run
+                            "odradek cluster add-controller".
 
 Examples:
   # Format the first controller of a new cluster
@@ -36,7 +39,7 @@ export function formatCommand(): Command {
     .option('-c, --config <file>', 'Kafka server properties file, as passed to "odradek start"')
     .option(
       '-t, --cluster-id <id>',
-      'cluster ID, identical on every node (generate one with "odradek random-uuid")',
+      'cluster ID, identical on every node; generate one with "odradek random-uuid" (required)',
     )
     .addOption(
       exclusive(

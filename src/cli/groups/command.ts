@@ -54,8 +54,14 @@ export function groupsCommand(): Command {
     .description('Delete groups and their committed offsets. The groups must have no active members.')
     .action(deleteGroups);
   withConfirmationOption(withConnectionOptions(groups.command('delete-offsets <group>')))
-    .description("Delete a group's committed offsets for topics that it is not subscribed to.")
-    .requiredOption(TOPIC_OPTION, 'topic, optionally with a list of partitions (repeatable)', collectValues)
+    .description(
+      "Delete a group's committed offsets for the given topics. The group must not be subscribed to them.",
+    )
+    .requiredOption(
+      TOPIC_OPTION,
+      'topic whose offsets to delete, optionally with a list of partitions (required; repeatable)',
+      collectValues,
+    )
     .action(deleteOffsets);
   return withExamples(groups, EXAMPLES);
 }
@@ -64,7 +70,8 @@ function addResetOffsetsCommand(groups: Command): void {
   withConnectionOptions(groups.command('reset-offsets <group>'))
     .description(
       "Reset a group's committed offsets. The group must have no active members. This is a dry run " +
-        'unless --execute is given.',
+        'unless --execute is given. Specify one reset option and, except with --from-file, --topic or ' +
+        '--all-topics.',
     )
     .option(TOPIC_OPTION, 'topic to reset, optionally with a list of partitions (repeatable)', collectValues)
     .option('--all-topics', 'reset all topics for which the group has committed offsets')
@@ -77,10 +84,7 @@ function addResetOffsetsCommand(groups: Command): void {
       '--to-datetime <time>',
       'reset to the first offset at or after a timestamp, e.g. 2026-01-31T12:00:00 (UTC by default)',
     )
-    .option(
-      '--by-duration <duration>',
-      'reset to the first offset at or after now minus this duration, e.g. 90m, 7d or PT1H30M',
-    )
+    .option('--by-duration <duration>', 'reset to the offset as of this long ago, e.g. 90m, 7d or PT1H30M')
     .option('--from-file <file>', 'reset to the offsets in a CSV file of topic,partition,offset lines')
     .option('--export', 'print the new offsets as CSV for use with --from-file')
     .option('--execute', 'apply the reset instead of previewing it')

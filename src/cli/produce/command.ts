@@ -16,9 +16,10 @@ const EXAMPLES: readonly Example[] = [
 
 const TRANSACTION_HELP = `
 Transactions:
-  With --transactional-id, records are written in a series of transactions. Each one is committed after
-  --transaction-duration or at the end of the input. An error or a signal aborts the open transaction and
-  stops the command. Starting another producer with the same ID fences this one.`;
+  With --transactional-id, records are written in a series of transactions. Each
+  one is committed after --transaction-duration or at the end of the input. An
+  error or a signal aborts the open transaction and stops the command. Starting
+  another producer with the same ID fences this one.`;
 
 export function produceCommand(): Command {
   const command = withConnectionOptions(
@@ -41,10 +42,10 @@ export function produceCommand(): Command {
       '-K, --key-separator <text>',
       'split each line into key and value at the first occurrence of this string',
     )
-    .option('-k, --key <key>', 'key for all records')
+    .option('-k, --key <key>', 'key for records that do not have their own')
     .option(
       '-p, --partition <partition>',
-      'partition for all records (default: chosen by key hash, or arbitrary if there is no key)',
+      'partition to produce to (default: chosen by key hash, or arbitrary if there is no key)',
     )
     .option('--repartition', 'with --json, ignore the partition field of each line')
     .option('-H, --header <name=value>', 'header to add to all records (repeatable)', collectValues)

@@ -1,8 +1,10 @@
 /** Describes the JSON record format in the help of `produce` and `consume`. */
 export const JSON_HELP = `
-JSON record format (one object per line; the output of consume --json is valid input for produce --json):
+JSON record format (one object per line; the output of consume --json is valid
+input for produce --json):
   {"key":"k","value":"v","headers":[{"key":"h","value":"x"}],"partition":0,"timestampMs":1767225600000}
 
   value          a string, or null for a tombstone; the only required field
-  valueBase64    use instead of value for binary data, also in headers; the equivalent for keys is keyBase64
+  valueBase64    a binary record or header value, in Base64; replaces value
+  keyBase64      a binary key, in Base64; replaces key
   topic, offset  printed by consume and ignored by produce`;

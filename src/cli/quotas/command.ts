@@ -9,9 +9,9 @@ const HELP = `
 Entities:
   user=NAME, client-id=ID  a user, a client ID, or the combination of both
   ip=ADDRESS               a client IP address
-  user, client-id, ip      the default entity of that type (no value given)
+  user, client-id, ip      the default entity of that type
 
-Quotas:
+Quotas (per broker):
   producer_byte_rate        bytes produced per second
   consumer_byte_rate        bytes fetched per second
   request_percentage        CPU time for handling requests; 100 equals one core

@@ -27,19 +27,16 @@ export function startCommand(): Command {
     )
     .option('-p, --port <port>', 'client listener port, or 0 for any free port (default: 9092)')
     .option('-d, --data-dir <directory>', 'data directory (default: ./odradek-data)')
-    .addOption(
-      new Option(
-        '-s, --set <name=value>',
-        'override a broker config, e.g. log.retention.hours=24 (repeatable)',
-      )
-        .argParser(collect)
-        .default([], 'none'),
+    .option(
+      '-s, --set <name=value>',
+      'override a broker config, e.g. log.retention.hours=24 (repeatable)',
+      collect,
     )
     .option('--admin-port <port>', 'serve /metrics, /healthz and /readyz over HTTP on this port')
     .option(
       '--nodes <count>',
-      'start a development cluster with this many nodes, on consecutive ports from --port, with data ' +
-        'in ./odradek-cluster',
+      'start a development cluster of this many nodes on consecutive ports starting at --port (default ' +
+        'data directory: ./odradek-cluster)',
     )
     .option(
       '--racks <names>',

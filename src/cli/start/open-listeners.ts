@@ -15,8 +15,8 @@ export async function openListenerWarnings(config: BrokerConfig): Promise<string
     unauthenticatedListeners(config).map(async ({ host, endpoint, remedy }) => {
       if (!(await isRemotelyReachable(host))) return [];
       return [
-        `${endpoint} accepts unauthenticated connections from other machines; ${remedy}, or listen on ` +
-          '127.0.0.1',
+        `Listener ${endpoint} accepts unauthenticated connections from other machines; ${remedy}, or ` +
+          'listen on 127.0.0.1',
       ];
     }),
   );

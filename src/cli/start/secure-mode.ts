@@ -74,7 +74,7 @@ export class SecureMode {
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
       logger.warn(
-        'Failed to write the bootstrap servers to the client configuration files; pass --bootstrap-server to clients',
+        'Failed to write the bootstrap servers to the client configuration files; run clients with --bootstrap-server',
         {
           event: 'tls.client_config_write_failed',
           error,

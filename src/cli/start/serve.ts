@@ -113,7 +113,7 @@ export async function serve(service: Service, system: ServeSystem): Promise<void
     broker = await service.startBroker(startupAbort.signal);
   } catch (error) {
     if (stopping && error instanceof BrokerError && error.code === START_ABANDONED) {
-      logger.info('Startup aborted by a shutdown request while waiting for the controller quorum', {
+      logger.info('Startup aborted by a shutdown request while waiting for the metadata quorum', {
         event: 'node.startup_aborted',
       });
       system.exit(0);
@@ -183,7 +183,7 @@ async function shutDown(running: RunningBroker, logger: Logger, system: ServeSys
     logger.info('Shutdown complete', { event: 'node.stopped' });
     system.exit(0);
   } catch (error) {
-    logger.error('Failed to shut down cleanly; the next startup may run log recovery', {
+    logger.error('Failed to shut down cleanly; log recovery may run at the next startup', {
       event: 'node.shutdown_failed',
       error,
     });

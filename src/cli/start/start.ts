@@ -83,7 +83,7 @@ async function startWithPorts(
   { config, logger, signal }: Pick<BrokerOptions, 'config' | 'logger' | 'signal'>,
 ): Promise<RunningBroker> {
   if (ports.reason !== null)
-    logger.warn('Native addon is not in use; falling back to slower Node.js I/O', {
+    logger.warn('Native addon is unavailable; falling back to slower Node.js I/O', {
       event: 'node.native_addon_unavailable',
       reason: ports.reason,
     });

@@ -87,8 +87,8 @@ export function topicsCommand(): Command {
     .description(`Show the earliest and latest offsets of topics. ${PARTITIONS_HELP}`)
     .option(
       '--at <time>',
-      'also show the first offset at or after a timestamp (e.g. 2026-01-31T12:00:00, UTC by default) ' +
-        'or a duration ago (e.g. 90m, 7d)',
+      'also show the first offset at or after this time: a timestamp (e.g. 2026-01-31T12:00:00, UTC by ' +
+        'default) or an age (e.g. 90m, 7d)',
     )
     .action(printTopicOffsets);
   withConfigChangeOptions(withConnectionOptions(topics.command('alter <name...>')))
@@ -111,7 +111,10 @@ export function topicsCommand(): Command {
 
 function addTrimCommand(topics: Command): void {
   withConfirmationOption(withConnectionOptions(topics.command('trim [topic...]')))
-    .description(`Delete records from the beginning of topics. ${PARTITIONS_HELP}`)
+    .description(
+      'Delete records from the beginning of topics. Specify one of --offset, --before, --all or ' +
+        `--from-file. ${PARTITIONS_HELP}`,
+    )
     .option('-o, --offset <offset>', 'delete records before this offset')
     .option(
       '--before <time>',
@@ -131,10 +134,14 @@ function addReassignCommand(topics: Command): void {
   withConnectionOptions(topics.command('reassign [topic...]'))
     .description(
       'Balance replicas across brokers with minimal data movement, and wait for the reassignment to ' +
-        `complete. ${PARTITIONS_HELP}`,
+        `complete. Specify topics, --all or --internal. ${PARTITIONS_HELP}`,
     )
     .option('--all', 'reassign all topics, including internal topics')
-    .option('--internal', 'reassign internal topics that have fewer replicas than configured')
+    .option(
+      '--internal',
+      'increase the replication factor of internal topics to the value in the broker config, e.g. ' +
+        'offsets.topic.replication.factor',
+    )
     .option('--brokers <ids>', 'target brokers, e.g. 1,2,3 (default: all live brokers)', joinValues)
     .option('--away-from <ids>', 'move all replicas off these brokers', joinValues)
     .option('-r, --replication-factor <count>', 'new replication factor (default: unchanged)')
@@ -149,8 +156,14 @@ function addReassignCommand(topics: Command): void {
 
 function addElectLeadersCommand(topics: Command): void {
   withConfirmationOption(withConnectionOptions(topics.command('elect-leaders [topic...]')))
-    .description(`Move leadership to each partition's preferred replica if it is in sync. ${PARTITIONS_HELP}`)
+    .description(
+      "Move leadership to each partition's preferred replica if it is in sync. Specify topics or --all. " +
+        PARTITIONS_HELP,
+    )
     .option('--all', 'run the election for all topics')
-    .option('--unclean', 'elect any live replica for leaderless partitions; may lose data')
+    .option(
+      '--unclean',
+      'allow an out-of-sync replica to become leader of a leaderless partition; may lose data',
+    )
     .action(electTopicLeaders);
 }

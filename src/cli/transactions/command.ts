@@ -48,7 +48,8 @@ export function transactionsCommand(): Command {
     )
     .option(
       '--older-than <duration>',
-      "minimum time since the last write; should match the brokers' transaction.max.timeout.ms",
+      "report only transactions idle for longer than this; should match the brokers' " +
+        'transaction.max.timeout.ms',
       '15m',
     )
     .action(findHanging);

@@ -31,8 +31,9 @@ const DEFAULT_MECHANISM = 'SCRAM-SHA-512';
 const PASSWORD_BYTES = 18;
 
 const HELP = `
-SCRAM credentials work on every listener whose sasl.enabled.mechanisms includes their mechanism.
-PLAIN users are defined in the broker config and cannot be managed with this command.`;
+SCRAM credentials work on SASL listeners whose sasl.enabled.mechanisms includes
+their mechanism. PLAIN users are defined in the broker config and cannot be
+managed with this command.`;
 
 const EXAMPLES: readonly Example[] = [
   ['Create a user and print a generated password', 'odradek users add alice'],

@@ -27,14 +27,14 @@ test('the control flag is case-insensitive and comments are skipped', () => {
 
 test('syntax errors do not reveal option values', () => {
   const cases: readonly (readonly [string, RegExp])[] = [
-    ['', /names no login module/],
+    ['', /missing login module name/],
     [`${PLAIN} username="u";`, /not followed by one of required/],
-    [`${PLAIN} required username="u"`, /does not end with a semicolon/],
+    [`${PLAIN} required username="u"`, /missing semicolon/],
     [`${PLAIN} required username="u" password=hun#ter2;`, /does not|expected name="value" after/],
     [`${PLAIN} required username="u" password "hunter2";`, /expected name="value" after option username/],
     [`${PLAIN} required username "hunter2";`, /first option/],
     [`${PLAIN} required password="hunter2;`, /quote is not closed/],
-    [`${PLAIN} required a=b; ${PLAIN} required c=d;`, /more than one login module/],
+    [`${PLAIN} required a=b; ${PLAIN} required c=d;`, /exactly one login module/],
   ];
   for (const [text, message] of cases)
     assert.throws(

@@ -45,7 +45,7 @@ interface Token {
 export function parseJaasEntry(text: string): JaasEntry {
   const tokens = tokenize(text);
   const entry = consumeEntry(tokens);
-  if (tokens.length > 0) throw new JaasError('it has more than one login module');
+  if (tokens.length > 0) throw new JaasError('expected exactly one login module');
   return entry;
 }
 
@@ -60,7 +60,7 @@ export function parseJaasFile(text: string): Map<string, JaasEntry[]> {
     const name = tokens.shift()?.text ?? null;
     if (name === null || tokens.shift()?.punctuation !== '{')
       throw new JaasError('a section does not begin with NAME {');
-    if (sections.has(name)) throw new JaasError(`it has two sections named ${name}`);
+    if (sections.has(name)) throw new JaasError(`duplicate section ${name}`);
     const entries: JaasEntry[] = [];
     while (tokens.length > 0 && tokens[0]?.punctuation !== '}') entries.push(consumeEntry(tokens));
     if (tokens.shift()?.punctuation !== '}' || tokens.shift()?.punctuation !== ';')
@@ -74,20 +74,20 @@ export function parseJaasFile(text: string): Map<string, JaasEntry[]> {
 function consumeEntry(tokens: Token[]): JaasEntry {
   const next = (): Token => tokens.shift() ?? { text: null, punctuation: '' };
   const module = next().text;
-  if (module === null) throw new JaasError('it names no login module');
+  if (module === null) throw new JaasError('missing login module name');
   const flag = next().text;
   if (flag === null || !CONTROL_FLAGS.includes(flag.toLowerCase()))
     throw new JaasError(`the login module is not followed by one of ${CONTROL_FLAGS.join(', ')}`);
   const options = new Map<string, string>();
   for (let token = next(); token.punctuation !== ';'; token = next()) {
     const name = token.text;
-    if (name === null) throw new JaasError('it does not end with a semicolon');
+    if (name === null) throw new JaasError('missing semicolon at the end of the entry');
     const punctuation = next().punctuation;
     const value = next().text;
     if (punctuation !== '=' || value === null)
       throw new JaasError(
         options.size === 0
-          ? 'its first option is not written as name="value"'
+          ? 'expected name="value" as the first option'
           : `expected name="value" after option ${[...options.keys()].at(-1) ?? ''}; quote values that ` +
               'contain characters other than letters, digits, ".", "_" and "-"',
       );

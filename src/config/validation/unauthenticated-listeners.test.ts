@@ -21,8 +21,14 @@ test('PLAINTEXT broker and controller listeners are reported as unauthenticated'
     'controller.quorum.voters': '1@here:9094',
   };
   assert.deepEqual(findUnauthenticated(settings), [
-    ['CLIENTS://:9092', `map CLIENTS to SASL_SSL or SSL in ${PROTOCOL_MAP}`],
-    ['CONTROLLER://:9094', `map CONTROLLER to SASL_SSL or SSL in ${PROTOCOL_MAP}`],
+    [
+      'CLIENTS://:9092',
+      `map CLIENTS to SASL_SSL (or to SSL with ssl.client.auth=required) in ${PROTOCOL_MAP}`,
+    ],
+    [
+      'CONTROLLER://:9094',
+      `map CONTROLLER to SASL_SSL (or to SSL with ssl.client.auth=required) in ${PROTOCOL_MAP}`,
+    ],
   ]);
 });
 

@@ -35,7 +35,10 @@ export function isAddress(host: string): boolean {
 function remedyFor(config: BrokerConfig, listener: ListenerEndpoint): string | null {
   const { listenerName, securityProtocol } = listener;
   if (securityProtocol === 'PLAINTEXT')
-    return `map ${listenerName} to SASL_SSL or SSL in listener.security.protocol.map`;
+    return (
+      `map ${listenerName} to SASL_SSL (or to SSL with ssl.client.auth=required) in ` +
+      'listener.security.protocol.map'
+    );
   if (securityProtocol !== 'SSL') return null;
   const clientAuth = config.getForListener(listenerName, 'ssl.client.auth');
   if (clientAuth === 'required') return null;

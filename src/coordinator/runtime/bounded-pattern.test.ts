@@ -25,8 +25,8 @@ test('valid patterns within the limits compile, even with unusual syntax, and an
 test('an oversized pattern is rejected, without being compiled if it is far over the limit', (t) => {
   const compile = t.mock.method(RE2JS, 'compile');
   for (const text of ['(a{1000}){1000}', '((a{0,100}b){100}){100}', '(?:[a-z]{999}|b){999,}'])
-    assert.equal(compileBoundedPattern(text, BOUNDS), 'its compiled program is too large', text);
+    assert.equal(compileBoundedPattern(text, BOUNDS), 'the compiled pattern is too large', text);
   assert.equal(compile.mock.callCount(), 0);
-  assert.equal(compileBoundedPattern('a{1000}', BOUNDS), 'its compiled program is too large');
-  assert.equal(compileBoundedPattern('a'.repeat(101), BOUNDS), 'it has more than 100 characters');
+  assert.equal(compileBoundedPattern('a{1000}', BOUNDS), 'the compiled pattern is too large');
+  assert.equal(compileBoundedPattern('a'.repeat(101), BOUNDS), 'the pattern is longer than 100 characters');
 });

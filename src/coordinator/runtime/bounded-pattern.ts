@@ -17,8 +17,8 @@ export function compileBoundedPattern(
   text: string,
   { maxLength, maxProgramSize }: PatternBounds,
 ): RE2JS | string {
-  if (text.length > maxLength) return `it has more than ${maxLength} characters`;
-  const tooLarge = 'its compiled program is too large';
+  if (text.length > maxLength) return `the pattern is longer than ${maxLength} characters`;
+  const tooLarge = 'the compiled pattern is too large';
   // Estimate the size first, because compiling a million instructions would take a second. The estimate is
   // rough, so it rejects only patterns that are far over the limit.
   if (estimateProgramSize(text) > 2 * maxProgramSize) return tooLarge;

@@ -379,7 +379,7 @@ export class CleaningPass {
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       if (!this.#core.offline)
-        this.#core.logger.warn('Failed to delete temporary log cleaner files; they remain on disk', {
+        this.#core.logger.warn('Failed to delete temporary log cleaner files', {
           event: 'cleaner.temp_file_delete_failed',
           error,
         });

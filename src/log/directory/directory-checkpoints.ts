@@ -165,7 +165,7 @@ export class DirectoryCheckpoints {
           // file.
           removeBootId(disk, this.directory.path);
         } catch (failure) {
-          logger.warn('Failed to delete the boot ID file during shutdown; record data is not affected', {
+          logger.warn('Failed to delete the boot ID file during shutdown', {
             event: 'log_dir.boot_id_delete_failed',
             path: this.directory.path,
             error: failure,
@@ -173,11 +173,14 @@ export class DirectoryCheckpoints {
         }
         return disk.replaceFile(path, Buffer.from(formatCleanShutdown(brokerEpoch)), (markerError) => {
           if (markerError !== null) {
-            logger.warn('Failed to write the clean shutdown marker; the next startup will run log recovery', {
-              event: 'log_dir.shutdown_marker_write_failed',
-              path,
-              error: markerError,
-            });
+            logger.warn(
+              'Failed to write the clean shutdown marker; log recovery will run at the next startup',
+              {
+                event: 'log_dir.shutdown_marker_write_failed',
+                path,
+                error: markerError,
+              },
+            );
           }
           done();
         });
@@ -265,10 +268,7 @@ export class DirectoryCheckpoints {
       this.#lastWritten.set(file, text);
       return null;
     }
-    logger.warn(
-      'Failed to write checkpoint file; the log directory goes offline unless the cause is a lack of disk space or file descriptors',
-      { event: 'log_dir.checkpoint_write_failed', path, error },
-    );
+    logger.warn('Failed to write checkpoint file', { event: 'log_dir.checkpoint_write_failed', path, error });
     if (!isResourceExhausted(error)) this.directory.fail(error);
     return error;
   }

@@ -25,7 +25,7 @@ export class DirectoryDeleter {
       runSteps(clock, this.#remove(path), (error) => {
         if (error === null) return;
         if (!(error instanceof DiskError)) throw error;
-        logger.warn('Failed to remove the directory of a deleted log; the next startup will retry', {
+        logger.warn('Failed to delete partition directory; will retry at the next startup', {
           event: 'log.directory_delete_failed',
           path,
           error,

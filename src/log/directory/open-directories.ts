@@ -95,7 +95,7 @@ function* openAll(
   const clusterId = checkOwnership(metas, options) ?? options.newClusterId ?? randomUuid(random);
   const directories: LogDirectory[] = [];
   for (const [path, meta] of metas) {
-    if (meta === null && !options.formatIfBlank) throw notFormattedError(path, 'it has no meta.properties');
+    if (meta === null && !options.formatIfBlank) throw notFormattedError(path, 'meta.properties is missing');
     const directoryId = meta?.directoryId ?? randomUuid(random);
     if (meta?.directoryId === null)
       environment.logger.warn('meta.properties has no directory.id; generating one', {

@@ -123,14 +123,11 @@ export class LogStartup {
     const writeFile = (onWritten: () => void): void =>
       writeBootId(disk, directory.path, (error) => {
         if (error !== null)
-          logger.warn(
-            'Failed to write the boot ID file; writes lost in an operating system crash may go undetected',
-            {
-              event: 'log_dir.boot_id_write_failed',
-              path: directory.path,
-              error,
-            },
-          );
+          logger.warn('Failed to write the boot ID file; data loss after an OS crash may go undetected', {
+            event: 'log_dir.boot_id_write_failed',
+            path: directory.path,
+            error,
+          });
         onWritten();
       });
     if (logsWithGaps.length === 0) return writeFile(done);

@@ -309,14 +309,11 @@ function* loadSegments(context: LoadContext): Steps<LoadedSegments> {
     const end = needsScan || isLast ? yield* scanSegment(context, i, segment, endOffset) : null;
     if (end !== null && end.isTorn) {
       // A clean shutdown never leaves a segment in this state.
-      context.logger.warn(
-        'Segment is inconsistent although the last shutdown was clean; discarding any invalid data at its end',
-        {
-          event: 'log.corrupt_after_clean_shutdown',
-          segment: end.segment.file.path,
-          logEndOffset: end.endOffset,
-        },
-      );
+      context.logger.warn('Found invalid data in a flushed segment; truncating it to the last valid batch', {
+        event: 'log.corrupt_after_clean_shutdown',
+        segment: end.segment.file.path,
+        logEndOffset: end.endOffset,
+      });
       if (isLast) {
         end.segment.close();
         return yield* recoverLastSegment(context, baseOffsets, {

@@ -87,7 +87,7 @@ export function* recoverFrom(
       checkTruncationAllowed(
         context,
         baseOffset,
-        `it is not contiguous with the previous segment, which ends at offset ${logEndOffset}`,
+        `the segment is not contiguous with the previous one, which ends at offset ${logEndOffset}`,
       );
       logger.warn('Deleting segments that are not contiguous with the log end offset', {
         event: 'log.noncontiguous_segments_deleted',
@@ -139,7 +139,7 @@ function truncateInvalidTail(
   checkTruncationAllowed(
     context,
     baseOffset,
-    `its last ${tornBytes} bytes, from offset ${logEndOffset} on, are not valid batches`,
+    `the last ${tornBytes} bytes, starting at offset ${logEndOffset}, are not valid batches`,
   );
   context.logger.warn('Truncating log at the first invalid batch', {
     event: 'log.truncated',

@@ -47,6 +47,7 @@ export function checkSealedEnd(
       event: 'log.records_missing_between_segments',
       segment: file.path,
       offset: endOffset,
+      nextOffset,
     });
 }
 

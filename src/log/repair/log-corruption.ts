@@ -65,7 +65,7 @@ export class LogCorruption {
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       this.#core.logger.warn(
-        'Failed to delete the corruption marker of a repaired log; the next startup will check it again',
+        'Failed to delete the corruption marker of a repaired log; the log will be verified again after a restart',
         { event: 'replica.corruption_marker_delete_failed', error },
       );
     }

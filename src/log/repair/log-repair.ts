@@ -150,7 +150,7 @@ export class LogRepair {
       rewrite.output.segment.removeFiles();
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      this.#core.logger.debug('Failed to delete temporary repair files; the next startup will delete them', {
+      this.#core.logger.debug('Failed to delete temporary repair files; will retry at the next startup', {
         event: 'replica.repair_cleanup_failed',
         error,
       });

@@ -115,7 +115,7 @@ export class LogStartDeletion {
       yield* snapshots.removeBelow(segments.first.baseOffset);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      logger.warn('Failed to delete old producer state snapshot; the file remains on disk', {
+      logger.warn('Failed to delete old producer state snapshot', {
         event: 'log.producer_snapshot_delete_failed',
         error,
       });

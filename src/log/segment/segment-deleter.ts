@@ -140,7 +140,7 @@ export class SegmentDeleter {
       // Expected if a segment was cleaned twice within the delay: the second `.deleted` file replaced the
       // first.
       if (error.code === 'ENOENT') return;
-      this.#environment.logger.warn('Failed to remove a file of a deleted segment; it remains on disk', {
+      this.#environment.logger.warn('Failed to delete segment file', {
         event: 'log.segment_delete_failed',
         error,
       });

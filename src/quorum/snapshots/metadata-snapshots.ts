@@ -163,7 +163,7 @@ export class MetadataSnapshots {
         return { id, preamble };
       } catch (error) {
         if (!(error instanceof BrokerError) || error.code !== 'METADATA_CORRUPT') throw error;
-        this.#logger.warn('Metadata snapshot is corrupt; falling back to an older snapshot or the log', {
+        this.#logger.warn('Skipping corrupt metadata snapshot', {
           event: 'metadata.snapshot_corrupt',
           error,
         });
@@ -452,7 +452,7 @@ export class MetadataSnapshots {
         unlink();
       } catch (error) {
         if (!(error instanceof DiskError)) throw error;
-        this.#logger.warn('Failed to remove the file of a deleted metadata snapshot; it remains on disk', {
+        this.#logger.warn('Failed to delete old metadata snapshot file', {
           event: 'metadata.snapshot_delete_failed',
           error,
         });

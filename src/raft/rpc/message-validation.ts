@@ -138,7 +138,7 @@ export function maybeTransition(quorum: Quorum, reported: ReportedLeader): boole
     return false;
   }
   if (!hasConsistentLeader(quorum, reported)) {
-    quorum.warn('Ignoring a Raft message that names a different leader than the one known for its epoch', {
+    quorum.warn('Ignoring a Raft message whose leader ID conflicts with the known leader of the epoch', {
       event: 'raft.leader_conflict',
       reportedLeaderId: reported.leaderId,
       reportedEpoch: reported.epoch,
@@ -221,7 +221,7 @@ export function handleCommonResponse(
   if (errorCode === ErrorCode.BROKER_NOT_AVAILABLE || errorCode === ErrorCode.INVALID_VOTER_KEY)
     return 'failed';
   if (errorCode === ErrorCode.INVALID_REQUEST) {
-    quorum.warn("Peer rejected a Raft request with INVALID_REQUEST; check the peer's log", {
+    quorum.warn('Peer rejected a Raft request with INVALID_REQUEST', {
       event: 'raft.invalid_request',
     });
     return 'failed';

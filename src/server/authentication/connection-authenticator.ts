@@ -40,7 +40,7 @@ export class ConnectionAuthenticator {
       image: () => table.metadata,
       onProblem: (problem) =>
         peerLogger.warn(
-          'Request to the OAuth identity provider failed; OAUTHBEARER clients may be unable to authenticate',
+          'Failed to load the JWKS from sasl.oauthbearer.jwks.endpoint.url; OAUTHBEARER authentication may fail',
           {
             event: 'sasl.identity_provider_failed',
             problem,

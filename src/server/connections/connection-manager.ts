@@ -73,7 +73,7 @@ export class ConnectionManager {
       onDrain: (id) => this.#pipeline.onSent(id),
       onAcceptFailed: (detail) =>
         this.#options.peerLogger.warn(
-          'Failed to accept connections: out of file descriptors or memory; raise the open file limit (ulimit -n, LimitNOFILE)',
+          'Failed to accept connections: out of file descriptors or memory; check the open file limit (ulimit -n, LimitNOFILE)',
           { event: 'connection.accept_failed', detail, listener },
         ),
     };

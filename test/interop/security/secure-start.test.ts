@@ -184,7 +184,7 @@ const REJECTED_OPTIONS: readonly (readonly [extraArgs: string, message: RegExp])
   ['--config server.properties', /--secure cannot be combined with --config/],
   [
     '--set listeners=PLAINTEXT://:9092',
-    /PLAINTEXT:\/\/:9092 allows anonymous clients; map PLAINTEXT to SASL_SSL or SSL/,
+    /PLAINTEXT:\/\/:9092 allows anonymous clients; map PLAINTEXT to SASL_SSL \(or to SSL with ssl\.client\.auth=required\)/,
   ],
   [
     '--nodes 3 --set ssl.client.auth=none',

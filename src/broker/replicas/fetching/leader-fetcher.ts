@@ -373,7 +373,7 @@ export class LeaderFetcher {
     if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE)
       return this.#handleOutOfRange(fetchState, this.#beginWrite(fetchState, round));
     if (errorCode !== ErrorCode.NONE)
-      return this.#onPartitionError(fetchState, errorCode, 'the leader returned an error for the partition');
+      return this.#onPartitionError(fetchState, errorCode, 'error in the Fetch response');
     fetchState.highWatermark = data.highWatermark;
     const bytes = data.records?.length ?? 0;
     if (bytes > 0) round.records ??= data.records;
@@ -419,7 +419,7 @@ export class LeaderFetcher {
     this.#session.exclude(follower);
     if (fetchState.failures === 0 && !TRANSIENT_ERRORS.has(errorCode)) {
       const { topic, partition } = follower;
-      logger.warn('Failed to replicate partition from its leader; retrying unless the local log is offline', {
+      logger.warn('Failed to replicate partition from its leader', {
         event: 'replica.fetch_failed',
         topic,
         partition,

@@ -86,7 +86,7 @@ export class CorruptReplicas {
     log.corruption.writeMarker(offset, (error) => {
       if (error !== null)
         logger.warn(
-          'Failed to write the corruption marker file; after a restart the broker will not know that this replica is corrupt',
+          'Failed to write the corruption marker file; the replica will not stay marked as corrupt across a restart',
           {
             event: 'replica.corruption_marker_write_failed',
             topic,

@@ -157,7 +157,7 @@ export class FailedReplicas {
       history.backoffMs = Math.min(Math.max(2 * history.backoffMs, INITIAL_BACKOFF_MS), MAX_BACKOFF_MS);
       const { topic, partition: index } = partition;
       logger.warn(
-        'Replica cannot write to its log and is leaving the ISR; check the disk and the open file limit',
+        'Replica is leaving the ISR after a storage error; check the disk and the open file limit',
         {
           event: 'replica.failed',
           topic,

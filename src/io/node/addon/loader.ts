@@ -30,7 +30,7 @@ export function loadAddon(): LoadedAddon {
 function load(setting: string): LoadedAddon {
   if (setting === 'off') return unavailable('disabled by ODRADEK_ADDON=off');
   const path = setting === 'on' || setting === '' ? findBinary() : setting;
-  if (path === null) return unavailable(`${BINARY} was not found next to the program`);
+  if (path === null) return unavailable(`${BINARY} was not found in or above ${import.meta.dirname}`);
   const module = { exports: {} };
   try {
     process.dlopen(module, path, constants.dlopen.RTLD_NOW);

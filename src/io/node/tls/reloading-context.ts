@@ -142,17 +142,17 @@ export class ReloadingContext<Settings extends TlsSettings> {
     const nowMs = Date.now();
     const subject = subjectLine(certificate);
     if (Date.parse(validTo) < nowMs)
-      this.#endpoint.report('warn', 'TLS certificate has expired and peers will reject it; renew it', {
+      this.#endpoint.report('warn', 'TLS certificate has expired; renew it', {
         event: 'tls.certificate_expired',
         subject,
         validTo,
       });
     else if (Date.parse(validFrom) > nowMs)
-      this.#endpoint.report(
-        'warn',
-        'TLS certificate is not yet valid and peers will reject it; check the system clock',
-        { event: 'tls.certificate_not_yet_valid', subject, validFrom },
-      );
+      this.#endpoint.report('warn', 'TLS certificate is not yet valid; check the system clock', {
+        event: 'tls.certificate_not_yet_valid',
+        subject,
+        validFrom,
+      });
   }
 }
 

@@ -76,7 +76,7 @@ export class KeySet {
       this.#keys = createLocalJWKSet(jwks);
       this.#problem = '';
     } catch (error) {
-      this.#problem = `the key set cannot be used: ${(error as Error).message}`;
+      this.#problem = `cannot load the JWKS: ${(error as Error).message}`;
       this.#settings.onProblem?.(this.#problem);
     }
   }
@@ -87,8 +87,9 @@ async function fetchKeys(resources: Resources, request: ResourceRequest): Promis
   const { status, text } = await readResource(resources, request);
   if (status !== 200) throw new Error(`the endpoint responded with status ${status}`);
   const keys = parseKeys(text);
-  if (keys === null) throw new Error('it is not a JSON object with a "keys" array');
-  if (keys.length === 0 || keys.length > MAX_KEYS) throw new Error(`it has ${keys.length} keys`);
+  if (keys === null) throw new Error('expected a JSON object with a "keys" array');
+  if (keys.length === 0) throw new Error('the "keys" array is empty');
+  if (keys.length > MAX_KEYS) throw new Error(`found ${keys.length} keys; the maximum is ${MAX_KEYS}`);
   return { keys };
 }
 

@@ -178,7 +178,7 @@ test('fetches a new key on first use, and made-up key IDs cause only one request
   const rotated = await sign(claims(), second, 'second');
   assert.match(
     await subjectOrError(validator, rotated),
-    /the key "second" that is not in the key set/,
+    /the key "second" that is not in the JWKS/,
     'the keys were fetched too recently',
   );
   nowMs += 5000;
@@ -187,7 +187,7 @@ test('fetches a new key on first use, and made-up key IDs cause only one request
     [rotated, ...Array(50).fill(madeUp)].map((token) => subjectOrError(validator, token)),
   );
   assert.equal(outcomes[0], 'anna');
-  assert.match(outcomes[1] ?? '', /the key "invented" that is not in the key set/);
+  assert.match(outcomes[1] ?? '', /the key "invented" that is not in the JWKS/);
   assert.equal(count(), 2);
 });
 
@@ -207,23 +207,20 @@ test('keeps using cached keys while the provider is down', async (t) => {
   assert.equal(count(), 2);
   assert.deepEqual(
     problems,
-    ['the key set cannot be used: the endpoint responded with status 503'],
+    ['cannot load the JWKS: the endpoint responded with status 503'],
     'the failure is reported',
   );
   const unknown = await subjectOrError(validator, await sign(claims(), second, 'second'));
-  assert.match(
-    unknown,
-    /not in the key set; the key set cannot be used: the endpoint responded with status 503/,
-  );
+  assert.match(unknown, /not in the JWKS; cannot load the JWKS: the endpoint responded with status 503/);
 });
 
 test('rejects all tokens, in bounded time and memory, if the provider returns no usable keys', async (t) => {
   const keys = await keySetOf({ first });
   const redirectTarget = await serve(t, (response) => response.end(keys));
   const cases: readonly (readonly [string, (response: ServerResponse) => void, RegExp])[] = [
-    ['an HTML page', (response) => response.end('<html>'), /is not a JSON object with a "keys" array/],
-    ['unexpected JSON', (response) => response.end('[1]'), /is not a JSON object with a "keys" array/],
-    ['no keys', (response) => response.end('{"keys":[]}'), /has 0 keys/],
+    ['an HTML page', (response) => response.end('<html>'), /expected a JSON object with a "keys" array/],
+    ['unexpected JSON', (response) => response.end('[1]'), /expected a JSON object with a "keys" array/],
+    ['no keys', (response) => response.end('{"keys":[]}'), /"keys" array is empty/],
     [
       'a redirect',
       (response) => response.writeHead(302, { location: redirectTarget.url }).end(),
@@ -279,5 +276,5 @@ test('reloads a key set file after it changes', async (t) => {
   writeFileSync(path, await keySetOf({ second }));
   nowMs += 200_000;
   assert.equal(await subjectOrError(validator, await sign(claims(), second, 'second')), 'anna');
-  assert.match(await subjectOrError(validator, await sign(claims())), /not in the key set/);
+  assert.match(await subjectOrError(validator, await sign(claims())), /not in the JWKS/);
 });

@@ -50,7 +50,7 @@ async function validate(
   const id = ownField(parseJwt(token)?.header ?? {}, 'kid');
   const key = typeof id === 'string' ? `the key "${printable(id, MAX_LOGGED_KEY_ID_LENGTH)}"` : 'a key';
   const suffix = keySet.problem === '' ? '' : `; ${keySet.problem}`;
-  return invalidToken(`the token is signed with ${key} that is not in the key set${suffix}`);
+  return invalidToken(`the token is signed with ${key} that is not in the JWKS${suffix}`);
 }
 
 async function verify(
