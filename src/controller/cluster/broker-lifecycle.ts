@@ -56,7 +56,7 @@ export function registerBroker(
     isMigratingZkBroker: false,
     logDirs: request.logDirs,
   });
-  // Before v3, a broker cannot report a clean shutdown.
+  // After a clean shutdown, the broker reports its previous epoch. The field exists only from v3.
   const wasClean = apiVersion >= 3 && existing?.epoch === request.previousBrokerEpoch;
   const cleanupRecords: MetadataRecord[] = [
     ...(existing === undefined ? releaseRetainedLeadership(context) : []),
@@ -94,10 +94,11 @@ export function processBrokerHeartbeat(
   }
   const directoryRecords = handleOfflineDirectories(context, broker, request.offlineLogDirs);
   const current = stateOf(broker);
-  // Handle offline directories first and defer any transition to the next heartbeat, because they affect
-  // which partitions the broker may lead.
+  // Offline directories affect which partitions the broker may lead, so handle them first and defer any
+  // transition to the next heartbeat.
   const next = directoryRecords.length > 0 ? current : nextState(context, broker, request);
-  // Resume a controlled shutdown that was started under the previous controller.
+  // A broker that is already in controlled shutdown may still lead partitions, for example if the shutdown
+  // started under the previous controller. Continue it even though the state does not change.
   const hasLeadershipsToMove = next === 'controlled-shutdown' && context.state.index.leadsAny(broker.id);
   const needsTransition = next !== current || (hasLeadershipsToMove && directoryRecords.length === 0);
   const records = needsTransition ? transition(context, broker, next) : directoryRecords;
@@ -116,7 +117,10 @@ export function processBrokerHeartbeat(
   };
 }
 
-/** Generates the next batch of records for fencing a broker whose session has expired. */
+/**
+ * Generates the next batch of records for fencing one broker whose session has expired. Returns no records if
+ * there is no such broker.
+ */
 export function fenceStaleBrokers(context: ControllerContext, nowMs: number): MetadataRecord[] {
   const { cluster } = context.state.image;
   // Fence one broker per call, because its records affect the elections for the next broker's partitions.
@@ -125,8 +129,8 @@ export function fenceStaleBrokers(context: ControllerContext, nowMs: number): Me
   if (broker === undefined) return [];
   const { records, isComplete } = fenceBrokerIncrementally(context, broker);
   if (isComplete) context.heartbeats.timedOutCount++;
-  // Once started, fencing always completes. Partitions that went offline get a leader when the broker is
-  // unfenced.
+  // Once started, fencing completes even if heartbeats resume. Partitions that went offline get a leader
+  // again when the broker is unfenced.
   context.heartbeats.setPendingTransition(broker.id, broker.epoch, isComplete ? 'none' : 'fence');
   return records;
 }
@@ -183,6 +187,7 @@ function stateOf(broker: BrokerRegistration): BrokerState {
   return broker.inControlledShutdown ? 'controlled-shutdown' : 'unfenced';
 }
 
+/** Returns the state that the broker moves to in response to a heartbeat. */
 function nextState(
   context: ControllerContext,
   broker: BrokerRegistration,
@@ -201,8 +206,9 @@ function nextState(
       }
       return request.wantFence ? 'fenced' : 'unfenced';
     default: {
-      // The broker is in controlled shutdown. It may exit once its leaderships have been handed over and all
-      // active brokers have applied those changes, so that they no longer direct clients to it.
+      // The broker is in controlled shutdown. It may exit once its leaderships have been handed over (or
+      // their epochs bumped, if it retains them) and all active brokers have applied those changes, so that
+      // they no longer direct clients to it.
       if (index.leadsAny(broker.id) && !hasBumpedRetainedEpochs(context, broker))
         return 'controlled-shutdown';
       const shutdownOffset = context.heartbeats.controlledShutdownOffset(broker.id, broker.epoch);

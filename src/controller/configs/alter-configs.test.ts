@@ -17,7 +17,10 @@ const UNKNOWN_RESOURCE_TYPE = 7;
 const DYNAMIC_BROKER_CONFIG = 2;
 const DYNAMIC_DEFAULT_BROKER_CONFIG = 3;
 const SAFE_DOWNGRADE = 2;
-/** In the order in which an Apache Kafka 4.2.1 controller registers them. */
+/**
+ * The features in the order in which an Apache Kafka 4.2.1 controller registers them. `clearElrEpochBump`
+ * recognizes a Kafka controller by its registered features.
+ */
 const KAFKA_FEATURES = [
   'group.version',
   'kraft.version',

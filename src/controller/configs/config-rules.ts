@@ -32,7 +32,7 @@ const ConfigSource = {
 export interface DescribedConfig {
   readonly name: string;
   readonly value: string | null;
-  /** One of `ConfigSource`. */
+  /** A `ConfigSource` value. */
   readonly configSource: number;
   readonly readOnly: boolean;
   readonly isSensitive: boolean;
@@ -70,8 +70,8 @@ export class ConfigRules {
   }
 
   /**
-   * Session timeout after a broker's connection is lost. A live broker reconnects with its next heartbeat, so
-   * this allows one heartbeat interval plus a 50% margin.
+   * How long a broker's session survives after its connection is lost. A live broker reconnects with its next
+   * heartbeat, so this allows one heartbeat interval plus a 50% margin.
    */
   get brokerDisconnectTimeoutMs(): number {
     return 1.5 * this.#brokerConfig.get('broker.heartbeat.interval.ms');

@@ -53,6 +53,7 @@ export function alterPartition(
   return { records, response: { throttleTimeMs: 0, errorCode: ErrorCode.NONE, topics: topicResponses } };
 }
 
+/** Validates one proposal and appends its change record, if any, to `records`. */
 function alterSinglePartition(
   context: ControllerContext,
   brokerId: number,

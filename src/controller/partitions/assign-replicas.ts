@@ -44,6 +44,7 @@ export function assignReplicasToDirs(
   return { records, response: { throttleTimeMs: 0, errorCode: ErrorCode.NONE, directories } };
 }
 
+/** Assigns one replica to the directory `id` and appends the change record, if any, to `records`. */
 function assignReplica(
   context: ControllerContext,
   broker: { readonly id: number; readonly logDirs: readonly Uuid[] },
