@@ -152,7 +152,7 @@ test('broker sessions restart after a controller stall', () => {
   assert.equal(harness.controller.nextDeadlineMs(), harness.nowMs + 9000);
 });
 
-test('a replica that leaves an ISR below the minimum joins the ELR and is elected when it returns', () => {
+test('a replica whose removal takes the ISR below min.insync.replicas joins the ELR and is elected when it returns', () => {
   const harness = cluster();
   for (const id of [1, 2, 3]) harness.heartbeat(id, { wantFence: true });
   assert.equal(harness.partition('a', 0), '-1 e3 isr=[] elr=[3] last=[3]');
@@ -297,7 +297,7 @@ suite('a broker with more partitions than fit in one batch', () => {
     assert.equal(leaderCount(harness), 0);
   });
 
-  test('is fenced completely even if heartbeats resume midway, and regains leadership afterwards', () => {
+  test('is fenced completely even if heartbeats resume midway, and then regains its single-replica partitions', () => {
     const harness = largeCluster();
     harness.nowMs += 5000;
     harness.heartbeat(2);
@@ -368,7 +368,7 @@ suite('the only registered broker', () => {
     assert.equal(harness.partition('a', 0), '1 e3 isr=[1] elr=[] last=[]');
   });
 
-  test('does not lead a partition whose directory is missing after a restart until the replica is assigned to another', () => {
+  test('does not lead a partition whose directory is missing after a restart until the replica is assigned to an online directory', () => {
     const { harness, epoch } = stoppedBroker();
     const id = 'dirNxxxxxxxxxxxxxxxxxA';
     harness.send(ApiKey.BROKER_REGISTRATION, registration(1, { previousBrokerEpoch: epoch, logDirs: [id] }));
@@ -461,7 +461,7 @@ test('producer id blocks are consecutive and require a current broker epoch', ()
   );
 });
 
-test('fencing, re-registration and leadership release handle 150,000 partitions without exceeding the argument limit', () => {
+test('fencing, re-registration and leadership release handle 150,000 partitions, more than a call can take as spread arguments', () => {
   const harness = new ControllerHarness();
   const brokerEpoch = harness.startBroker(1);
   const { controller, nowMs } = harness;

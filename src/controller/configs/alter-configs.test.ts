@@ -79,7 +79,7 @@ test('IncrementalAlterConfigs supports SET, DELETE, APPEND and SUBTRACT', () => 
   assert.equal(value('retention.ms'), undefined);
 });
 
-test('invalid config alterations are rejected', () => {
+test('invalid config alterations are rejected, and a valid group config is accepted', () => {
   const harness = harnessWithTopic();
   assert.equal(
     alter(harness, TOPIC, 'b', ['retention.ms', SET, '5']).code,

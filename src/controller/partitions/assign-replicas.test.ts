@@ -43,7 +43,7 @@ test('a broker with several directories reports replica assignments without losi
   assert.equal(harness.partition('a', 0), '1 e0 isr=[1,2] elr=[] last=[]');
 });
 
-test('assignments for an unknown topic, partition, replica or broker epoch are rejected', () => {
+test('assignments are rejected for an unknown topic or partition, a broker without a replica, or a stale broker epoch', () => {
   const harness = cluster();
   assert.deepEqual(assign(harness, DIRS[0] as string, [0], { topicId: 'nosuchnosuchnosuchnosA' }), [
     ErrorCode.UNKNOWN_TOPIC_ID,
