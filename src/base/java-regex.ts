@@ -7,14 +7,20 @@ import { CharacterSets, type Dialect } from './java-regex-sets.ts';
 export interface JavaRegex {
   /** Source for a `RegExp` with the `v` flag. Java's group N becomes the named group `gN`. */
   readonly javascript: string;
-  /** Null if the pattern needs lookaround, backreferences, atomic groups or set operations. */
+  /**
+   * Null if the pattern uses lookaround, backreferences, atomic groups, possessive quantifiers, multiline
+   * anchors, Unicode properties, or nested or intersected character classes.
+   */
   readonly re2: string | null;
   readonly groupCount: number;
   /** Maps group names to group numbers. */
   readonly groupNames: ReadonlyMap<string, number>;
 }
 
-/** @throws Error if the pattern is invalid or uses unsupported syntax */
+/**
+ * Translates a Java pattern to JavaScript and, if possible, to RE2.
+ * @throws Error if the pattern is invalid or uses unsupported syntax
+ */
 export function translateJavaRegex(pattern: string): JavaRegex {
   const translator = new Translator(pattern, 'javascript');
   const javascript = translator.translate();
@@ -40,7 +46,7 @@ const CONTROL_ESCAPES: Readonly<Record<string, number>> = { t: 9, n: 10, f: 12, 
 class Translator {
   readonly groupNames = new Map<string, number>();
   groupCount = 0;
-  /** Whether the pattern uses a construct that cannot be translated to RE2. */
+  /** Whether the pattern uses a construct that is not translated to RE2. */
   needsBacktracking = false;
   readonly #dialect: Dialect;
   readonly #sets: CharacterSets;
@@ -85,7 +91,10 @@ class Translator {
     return mode === '+' ? this.#atomic(`(?:${atom})${quantifier}`) : `(?:${atom})${quantifier}${mode}`;
   }
 
-  /** JavaScript never backtracks into a lookahead, so capturing one and matching the capture is atomic. */
+  /**
+   * Emulates an atomic group. JavaScript never backtracks into a lookahead, so the text is captured inside a
+   * lookahead and then consumed by a backreference.
+   */
   #atomic(text: string): string {
     this.needsBacktracking = true;
     const name = `a${this.#atomicCount++}`;
@@ -114,6 +123,10 @@ class Translator {
     return text;
   }
 
+  /**
+   * Translates an anchor. Unlike in Java, `\Z` and a single-line `$` do not match before a final line
+   * terminator.
+   */
   #anchor(anchor: string): string {
     if (/[bB]/.test(anchor)) return anchor;
     if (!this.#flags.includes('m') || anchor.length > 1) return /[\^A]/.test(anchor) ? '^' : '$';

@@ -45,7 +45,9 @@ export interface LoggerOptions {
 
 /** In UTF-16 code units. Longer messages are truncated. */
 const MAX_MESSAGE_LENGTH = 2000;
-/** Maximum length of a field value. Stack traces are limited by `MAX_MESSAGE_LENGTH` instead. */
+/**
+ * Maximum length of a field value before escaping. Stack traces are limited by `MAX_MESSAGE_LENGTH` instead.
+ */
 export const MAX_FIELD_LENGTH = 400;
 /** Maximum fields per line, not counting `event`; the rest are dropped. */
 export const MAX_FIELDS = 32;
@@ -114,7 +116,10 @@ export class LineLogger implements Logger {
 /** A field value reduced to a JSON primitive. */
 type FlatValue = string | number | boolean | null;
 
-/** Escapes and truncates every field. Unexpected errors also get a field with their stack trace. */
+/**
+ * Escapes and truncates the fields, dropping undefined ones and those beyond `MAX_FIELDS`. An unexpected
+ * error also gets a field with its stack trace.
+ */
 function flatten({ event, ...fields }: LogFields): [string, FlatValue][] {
   const out: [string, FlatValue][] = [];
   for (const [name, value] of Object.entries(fields)) {

@@ -25,8 +25,8 @@ function escapeCharacter(character: string): string {
 
 /**
  * Whether the error has a system code (`EIO`) or a broker code (`CONFIG_INVALID`) and is therefore fully
- * described by its message. Any other error is a bug and needs a stack trace. That includes Node's `ERR_…`
- * codes, which indicate API misuse.
+ * described by its message. Any other error is treated as a bug and needs a stack trace. That includes Node's
+ * `ERR_…` codes, which usually indicate API misuse.
  */
 export function isOperatingError(error: Error): boolean {
   const code: unknown = (error as { code?: unknown }).code;

@@ -6,7 +6,7 @@ import { SampledRate, SteadyRate } from './sampled-rate.ts';
 test('a burst may use the quota of the entire window, and any excess is delayed', () => {
   const rate = new SampledRate(11, 1000);
   let nowMs = 5000;
-  // Ten full samples at 10 per second.
+  // The window is padded to ten seconds, which allows 100 units at 10 per second.
   for (let i = 0; i < 100; i++) rate.record(1, nowMs);
   assert.equal(rate.delayMs(10, nowMs), 0);
   rate.record(1, nowMs);

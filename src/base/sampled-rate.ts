@@ -83,7 +83,8 @@ export class SampledRate {
 }
 
 /**
- * A rate measured from the start of the oldest sample, which allows no bursts. Used to throttle replication.
+ * A rate measured from the start of the oldest sample. Unlike `SampledRate`, it does not pad the window, so a
+ * burst after an idle period is limited to one sample's quota. Used to throttle replication.
  */
 export class SteadyRate {
   readonly #window: SampleWindow;
@@ -98,6 +99,7 @@ export class SteadyRate {
     this.#window.record(value, nowMs);
   }
 
+  /** Returns the current rate. The elapsed time counts as at least one sample period. */
   perSecond(nowMs: number): number {
     const oldest = this.#window.evictExpired(nowMs);
     if (oldest === undefined) return 0;

@@ -1,16 +1,15 @@
 import { assert } from './assert.ts';
 
 /**
- * Long work as a generator. It yields where it may be interrupted, or yields a `Wait` to wait for a callback.
- * Everything runs on the event loop, so the code between two yields is atomic.
+ * A long-running task written as a generator. It yields where it may be interrupted, or yields a `Wait` to
+ * wait for a callback. Everything runs on the event loop, so the code between two yields (a step) is atomic.
  *
  * `runStep` executes one step. The schedulers built on it differ only in when the next step runs:
+ * - `runSteps`: immediately, or in the next event loop iteration once the task has used its time slice.
+ * - `StepRunner`: round robin, with one time slice shared by all tasks.
+ * - `runStepsDeferred`: in the next event loop iteration, for steps that each fill a time slice.
  *
- *     runSteps          until the task has used its time slice, then in the next event loop iteration
- *     StepRunner        round robin, with one time slice shared by all tasks
- *     runStepsDeferred  in the next event loop iteration, for steps that each fill a time slice
- *
- * `finishSteps` drains steps synchronously, where no scheduling is needed.
+ * `finishSteps` runs all steps synchronously, where no scheduling is needed.
  */
 export type Steps<T> = Generator<Wait | undefined, T, void>;
 
@@ -37,7 +36,8 @@ export const MAX_STEPS_PER_SLICE = 256;
 
 /**
  * Runs `steps` up to their next yield, and calls `done` if they return or throw instead.
- * @returns the `Wait` that must complete before the next step, if there is one
+ * @returns `done` if the steps have ended, `ready` if the next step can run, or the `Wait` that must complete
+ * first
  */
 export function runStep<T>(steps: Steps<T>, done: StepsCallback<T>): Wait | 'ready' | 'done' {
   let step: IteratorResult<Wait | undefined, T>;
@@ -91,7 +91,10 @@ export function runSteps<T>(
   advance();
 }
 
-/** Runs the first step now, and defers the next one at every plain yield. */
+/**
+ * Runs the first step now. Each later step runs in a later event loop iteration or, after a `Wait`, as soon
+ * as the wait completes.
+ */
 export function runStepsDeferred<T>(defer: Defer, steps: Steps<T>, done: StepsCallback<T>): void {
   const next = runStep(steps, done);
   if (next === 'done') return;
@@ -109,7 +112,10 @@ export function finishSteps<T>(steps: Steps<T>): T {
   }
 }
 
-/** Delegates to `steps`, but abandons them and returns undefined if `condition` is false after a yield. */
+/**
+ * Delegates to `steps`, but abandons them and returns undefined if `condition` is false after a yield. The
+ * `finally` blocks of abandoned steps do not run.
+ */
 export function* stepsWhile<T>(condition: () => boolean, steps: Steps<T>): Steps<T | undefined> {
   do {
     const step = steps.next();

@@ -103,8 +103,8 @@ export class TimerWheel {
   }
 
   /**
-   * `#currentTick` does not advance while the wheel is idle. Catch up so that near deadlines land in low
-   * levels.
+   * `#currentTick` advances only when the clock timer fires. Catches up if no slot is due, so that near
+   * deadlines land in low levels.
    */
   #catchUp(): void {
     const nowTick = Math.floor(this.#clock.monotonicMs());
@@ -211,7 +211,7 @@ export class TimerWheel {
 
   /**
    * Returns the next occupied slot and its first tick (infinity if the wheel is empty). Higher levels win
-   * ties.
+   * ties, because they must cascade before that tick fires.
    */
   #nextSlot(): { slot: number; tick: number } {
     const result = this.#nextSlotResult;
