@@ -23,7 +23,7 @@ const CASES = [
   [String.raw`\A\x41\u0042\0103\z`, 'ABC', 'AABCz'],
 ] as const;
 
-test('translated patterns match the same strings as in Java, in both engines', () => {
+test('translated patterns match as in Java, in JavaScript and, where translatable, in RE2', () => {
   for (const [pattern, matching, nonMatching] of CASES) {
     const { re2 } = translateJavaRegex(pattern);
     const regex = fullMatchRegExp(pattern);

@@ -61,7 +61,7 @@ class RecordingTimer extends Timer {
   }
 }
 
-test('a timer fires once, no earlier than its deadline and at most one tick late', () => {
+test('a timer fires once, no earlier than its deadline and at most 2 ms late', () => {
   const clock = new ManualClock();
   const timerWheel = new TimerWheel(clock);
   for (const delayMs of [0, 0.1, 1, 63, 64, 65, 4095, 4096, 4097, 262144, 262145, 20_000_000]) {
