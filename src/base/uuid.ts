@@ -76,7 +76,7 @@ function slotOf(a: number, b: number, c: number, d: number): number {
 
 /**
  * Writes the UUID at `position` and returns the position after it.
- * @throws AssertionFailure if `text` is not a UUID; validate user input with `isValidUuid` first
+ * @throws AssertionFailure if `text` is not a UUID, so validate user input with `isValidUuid` first
  */
 export function writeUuid(buffer: Buffer, position: number, text: Uuid): number {
   if (text.length !== TEXT_LENGTH) throw invalidUuidError(text);
@@ -119,6 +119,7 @@ export function isValidUuid(text: string): boolean {
   return (digit(text, TEXT_LENGTH - 1) & 0x0f) === 0;
 }
 
+/** Whether the UUID, read as a 128-bit integer, is below `RESERVED_DIRECTORY_IDS`. */
 export function isReservedDirectoryId(text: Uuid): boolean {
   const bytes = Buffer.from(text, 'base64url');
   return (

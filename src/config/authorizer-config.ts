@@ -17,7 +17,10 @@ export interface AuthorizerConfig {
   readonly allowEveryoneIfNoAcl: boolean;
 }
 
-/** Returns why the configured authorizer is unsupported, or null if it is supported. */
+/**
+ * Returns why the configured authorizer is unsupported, or null if it is the standard authorizer or none is
+ * set.
+ */
 export function authorizerProblem(config: { get(name: 'authorizer.class.name'): string }): string | null {
   const name = config.get('authorizer.class.name').trim();
   if (name === '' || name === STANDARD_AUTHORIZER) return null;

@@ -86,8 +86,8 @@ export function trieGet(root: TrieNode, hash: number, key: TimelineKey): unknown
 }
 
 /**
- * Returns the trie with `key` set to `value`, or `root` itself if nothing changes. `hashOf` rehashes an
- * existing key that has to move down a level.
+ * Returns the trie with `key` set to `value`. The result is `root` itself if nothing changes or if `root` is
+ * updated in place. `hashOf` rehashes an existing key that has to move down a level.
  */
 export function trieSet(
   root: TrieNode,
@@ -101,7 +101,10 @@ export function trieSet(
   return setInNode(root, 0, { hash, key, value, owner, hashOf });
 }
 
-/** Returns the trie without `key`, or `root` itself if the key is absent. */
+/**
+ * Returns the trie without `key`. The result is `root` itself if the key is absent or if `root` is updated in
+ * place.
+ */
 export function trieDelete(
   root: TrieNode,
   hash: number,
@@ -188,7 +191,7 @@ function setInNode(node: TrieNode, shift: number, insertion: Insertion): TrieNod
   return target;
 }
 
-/** Moves the existing pair and the new pair, which both map to `bit`, into a new child. */
+/** Moves the existing pair and the new pair, which both map to `bit`, into a new child of `node`. */
 function splitPair(node: Branch, shift: number, bit: number, insertion: Insertion): TrieNode {
   const index = 2 * rank(node.pairMap, bit);
   const existingKey = node.pairs[index] as TimelineKey;
@@ -208,6 +211,7 @@ function splitPair(node: Branch, shift: number, bit: number, insertion: Insertio
   return target;
 }
 
+/** Builds the subtree for two pairs whose hashes agree in all bits below `shift`. */
 function mergePairs(a: Insertion, b: Insertion, shift: number): TrieNode {
   if (shift >= HASH_BITS) {
     const [low, high] = compareKeys(a.key, b.key) < 0 ? [a, b] : [b, a];
@@ -302,6 +306,7 @@ function keyPosition(node: Collision, key: TimelineKey): number {
   return -1;
 }
 
+/** Returns `node` if `owner` may update it in place, and otherwise a copy that belongs to `owner`. */
 function ensureOwned(node: Branch, owner: TrieOwner | null): Branch {
   if (owner !== null && node.owner === owner) return node;
   return new Branch(node.pairMap, node.childMap, copyOf(node.pairs), copyOf(node.children), owner);

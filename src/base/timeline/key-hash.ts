@@ -2,8 +2,8 @@
 export type TimelineKey = string | number;
 
 /**
- * Returns a 32-bit hash that is stable across processes. Small non-negative integers hash to themselves, so
- * that dense IDs fill the trie evenly.
+ * Returns a 32-bit hash that is stable across processes. Unsigned 32-bit integers hash to themselves, so that
+ * dense IDs fill the trie evenly.
  */
 export function hashKey(key: TimelineKey): number {
   return typeof key === 'string' ? hashString(key) : hashNumber(key);

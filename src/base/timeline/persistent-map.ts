@@ -116,10 +116,10 @@ export class PersistentMap<K extends TimelineKey, V> extends TrieMap<K, V> {
  */
 export class MutableMap<K extends TimelineKey, V> extends TrieMap<K, V> {
   #owner: TrieOwner = {};
-  /** Cached result of `freeze()`, or null if the map has been modified since. */
+  /** Cached result of `freeze()`, or null if the map may have been modified since. */
   #frozen: PersistentMap<K, V> | null;
 
-  /** Use `PersistentMap.toMutable`. */
+  /** Internal. Callers create a `MutableMap` with `PersistentMap.toMutable`. */
   constructor(frozen: PersistentMap<K, V>, root: TrieNode, hash: KeyHash) {
     super(root, frozen.size, hash);
     this.#frozen = frozen;
@@ -150,7 +150,10 @@ export class MutableMap<K extends TimelineKey, V> extends TrieMap<K, V> {
     return this.#frozen;
   }
 
-  /** Replaces the contents with those of `frozen` in O(1). The snapshot may come from any map. */
+  /**
+   * Replaces the contents with those of `frozen` in O(1). It may come from any map with the same hash
+   * function.
+   */
   restore(frozen: PersistentMap<K, V>): void {
     this.#owner = {};
     this.#frozen = frozen;

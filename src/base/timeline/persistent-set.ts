@@ -61,7 +61,7 @@ export class MutableSet<K extends TimelineKey> {
   readonly #members: MutableMap<K, true>;
   readonly #toPersistent: (members: PersistentMap<K, true>) => PersistentSet<K>;
 
-  /** Use `PersistentSet.toMutable`. */
+  /** Internal. Callers create a `MutableSet` with `PersistentSet.toMutable`. */
   constructor(
     members: MutableMap<K, true>,
     toPersistent: (members: PersistentMap<K, true>) => PersistentSet<K>,

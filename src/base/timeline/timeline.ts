@@ -36,7 +36,7 @@ export class Timeline {
     this.#snapshots.push({ position, states: this.#parts.map((part) => part.save()) });
   }
 
-  /** Restores the snapshot at `position` and discards all later snapshots. */
+  /** Restores the snapshot at `position`, which must exist, and discards all later snapshots. */
   rollbackTo(position: number): void {
     for (let top = this.#snapshots.length - 1; top >= this.#first; top--) {
       const snapshot = this.#snapshots[top] as Snapshot;
