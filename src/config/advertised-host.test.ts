@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { configureForHost } from './advertised-host.ts';
 import { developmentConfig } from './sources/development-profile.ts';
 
-test('the canonical host name is looked up and advertised only for listeners bound to all interfaces', async () => {
+test('an empty listener host is advertised as the canonical host name, and a loopback listener needs no lookup', async () => {
   let lookups = 0;
   const advertisedHosts = async (settings: Record<string, string>) => {
     const config = await configureForHost(
