@@ -115,6 +115,7 @@ test('plugin and per-listener settings are recognized by their prefixes', () => 
     'remote.log.storage.manager.impl.prefix': 'my.rsm.',
   });
   assert.deepEqual(parsed.warnings, [
+    // The default prefix `rsm.config.` is no longer recognized, because it was changed to `my.rsm.`.
     'Unknown setting rsm.config.bucket (given) is ignored',
     'remote.log.storage.manager.impl.prefix (given) has no effect: tiered storage is not supported',
   ]);

@@ -32,7 +32,7 @@ const HOUR_MS = 3_600_000;
 const MINUTE_MS = 60_000;
 
 /**
- * The configuration of one node. The constructor validates the type and range of every value and the
+ * The configuration of one node. The constructor validates the type and range of every value, as well as the
  * constraints between values.
  */
 export class BrokerConfig implements ConfigReader {
@@ -62,6 +62,7 @@ export class BrokerConfig implements ConfigReader {
   readonly #values: ReadonlyMap<string, TypedValue>;
 
   /**
+   * Parses and validates the settings.
    * @throws BrokerError `CONFIG_INVALID`, with one line per problem giving the setting's name, value and
    * origin, and the allowed values
    */
@@ -287,13 +288,16 @@ export class BrokerConfig implements ConfigReader {
   }
 }
 
-/** `broker.id` and `node.id` are synonyms; setting either one sets both. */
+/** `broker.id` and `node.id` are synonyms. If only one of them is set, its value is copied to the other. */
 function withSynonyms(values: ReadonlyMap<string, TypedValue>): ReadonlyMap<string, TypedValue> {
   const id = values.get('node.id') ?? values.get('broker.id');
   return id === undefined ? values : new Map([['node.id', id], ['broker.id', id], ...values]);
 }
 
-/** Reports required configs that are not set. Configs set to an invalid value have already been reported. */
+/**
+ * Returns a message for each required config that is not set. Skips configs that are set to an invalid value,
+ * because those have already been reported.
+ */
 function missingConfigProblems(
   settings: Settings,
   values: ReadonlyMap<string, TypedValue>,

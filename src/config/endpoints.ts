@@ -2,7 +2,7 @@
 
 export type SecurityProtocol = 'PLAINTEXT' | 'SSL' | 'SASL_PLAINTEXT' | 'SASL_SSL';
 
-/** Indexed by the protocol's id in the Kafka wire protocol. */
+/** Indexed by the protocol's ID in the Kafka wire protocol. */
 export const SECURITY_PROTOCOLS: readonly SecurityProtocol[] = [
   'PLAINTEXT',
   'SSL',
@@ -72,7 +72,7 @@ export function parseProtocolMap(text: string): Map<string, SecurityProtocol> | 
   return map;
 }
 
-/** Whether the host means all interfaces and therefore cannot be advertised. */
+/** Whether the host means all interfaces, so that clients cannot use it as an address. */
 export function isWildcard(host: string): boolean {
   return host === '' || host === '0.0.0.0' || /^[0:]+$/.test(host);
 }
@@ -90,7 +90,7 @@ export function endpointConflict(endpoints: readonly Endpoint[]): string | null 
   return null;
 }
 
-/** Two listeners can share a port only if they bind to different, non-wildcard addresses. */
+/** Whether two listeners on these hosts would conflict if they used the same port. */
 function addressesOverlap(a: string, b: string): boolean {
   return a === b || isWildcard(a) || isWildcard(b);
 }

@@ -26,7 +26,7 @@ export interface ListenerSettings {
   readonly interBrokerProtocol: string;
   readonly interBrokerProtocolIsSet: boolean;
   readonly isBroker: boolean;
-  /** The host name to advertise for listeners bound to all interfaces. */
+  /** The host name to advertise in place of an empty host, or of a controller listener's wildcard address. */
   readonly hostName: string;
 }
 
@@ -115,7 +115,10 @@ function withProtocols(
   });
 }
 
-/** Checks that the listeners match `process.roles`. A controller that is the only voter needs no listener. */
+/**
+ * Checks that the listeners match `process.roles`. The controller listeners must be either all present or all
+ * absent, as on a broker-only node or on the only voter.
+ */
 function checkRoles(
   settings: ListenerSettings,
   broker: readonly Endpoint[],
@@ -193,7 +196,11 @@ function unroutableMessage(endpoint: Endpoint): string {
   );
 }
 
-/** Returns the name of the inter-broker listener. If only one listener is advertised, it is the default. */
+/**
+ * Returns the name of the inter-broker listener, or null if it is not advertised. Without
+ * `inter.broker.listener.name`, this is the listener named after `security.inter.broker.protocol`, or else
+ * the only advertised listener.
+ */
 function interBrokerName(
   settings: ListenerSettings,
   advertised: readonly ListenerEndpoint[],
