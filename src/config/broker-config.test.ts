@@ -153,7 +153,7 @@ test('the time config with the finest unit takes precedence', () => {
   assert.match(problems(() => createConfig({ 'log.retention.ms': '0' })).join(), /1 or more, or -1/);
 });
 
-test('data directories are resolved to absolute paths and must be distinct', () => {
+test('data directories are resolved to absolute paths; repeats are dropped, but aliases are rejected', () => {
   assert.deepEqual(createConfig({ 'log.dirs': 'a, /b/../c ,../d/' }).logDirs, ['/work/a', '/c', '/d']);
   assert.deepEqual(createConfig({ 'log.dir': '/one' }).logDirs, ['/one']);
   assert.deepEqual(createConfig({ 'log.dir': '/one', 'log.dirs': '/two' }).logDirs, ['/two']);
@@ -238,7 +238,7 @@ test('invalid listener configurations are rejected', () => {
     assert.match(problems(() => createConfig(overrides)).join('\n'), expected);
 });
 
-test('unsupported settings that affect safety fail startup, and Java classes produce a warning', () => {
+test('unsupported or incomplete configurations fail startup, and a policy class produces a warning', () => {
   const cases: [Record<string, string>, RegExp][] = [
     [{ 'authorizer.class.name': 'X' }, /does not load Java classes; allowed: .*StandardAuthorizer/],
     [{ 'process.roles': 'broker' }, /needs the addresses of the controllers/],

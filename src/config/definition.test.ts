@@ -37,7 +37,7 @@ test('values of every type and rule are accepted, formatted and rejected as in K
   }
 });
 
-test('a default that is not in canonical form fails an assertion', () => {
+test('a default that is invalid for its type fails an assertion, and a DOUBLE default has a decimal point', () => {
   assert.throws(() => int({ default: 0.5, importance: 'LOW', doc: 'No.' }), /default 0.5/);
   assert.equal(double({ default: 1, importance: 'LOW', doc: 'Yes.' }).defaultText, '1.0');
 });
