@@ -65,7 +65,7 @@ export function addToSequence(sequence: number, increment: number): number {
 
 /**
  * A flyweight view of a batch header. Getters read directly from the buffer, so the view is valid only as
- * long as the bytes are. Use `at` to move it between batches without allocating.
+ * long as the bytes are. Use `moveTo` to point it at another batch without allocating.
  */
 export class BatchView {
   buffer: Buffer = EMPTY;
@@ -184,7 +184,7 @@ export class BatchView {
     return (this.attributes & BatchAttribute.logAppendTime) !== 0;
   }
 
-  /** Whether the producer ID is not -1. Compares the two halves of the int64. */
+  /** Whether the batch has a producer ID, which is any value other than -1. */
   get hasProducerId(): boolean {
     return (
       this.buffer.readInt32BE(this.start + BatchField.producerId) !== NONE ||

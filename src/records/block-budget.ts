@@ -33,7 +33,7 @@ export class BlockBudget {
   /** Calls `onGranted`, synchronously or later, once `bytes` have been reserved. */
   acquire(bytes: number, onGranted: () => void): void {
     assert(bytes <= this.#maxBytes, 'a request must not exceed the budget');
-    // A request made from a grant callback is queued even if it fits, so that callbacks never nest.
+    // While `#grant` runs, queue the request even if it fits, so that its loop grants it without recursion.
     if (this.#waiters.length === 0 && !this.#granting && this.#fits(bytes)) {
       this.#usedBytes += bytes;
       return onGranted();

@@ -2,7 +2,9 @@ import { readVarint, varintEnd } from '../base/varint.ts';
 import { type Compute, emptyRecordWalk, type RecordWalk } from '../io/compute.ts';
 import type { Steps } from '../base/steps.ts';
 
-/** Maximum bytes scanned per event loop iteration, about 2 ms for minimal records. */
+/**
+ * Bytes scanned per event loop iteration, rounded up to a whole record. Takes about 2 ms for minimal records.
+ */
 export const MAX_WALK_BYTES = 1024 * 1024;
 
 /**

@@ -121,7 +121,8 @@ export function handleFetchSnapshotResponse(
 export function handleSnapshotFrozen(quorum: Quorum, frozen: FrozenSnapshot | null): void {
   const { role } = quorum;
   if (role.name !== 'follower' || role.download === null || !role.download.isFreezing) {
-    // The role changed in the meantime, and the driver has already been told to discard the snapshot.
+    // The download was abandoned in the meantime, and the driver has already been told to discard the
+    // snapshot.
     return;
   }
   const { download } = role;

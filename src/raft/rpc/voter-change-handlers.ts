@@ -28,7 +28,7 @@ interface VoterChangeResult {
  * Handles AddRaftVoter (KIP-853). Voter changes happen one at a time, and only after the leader has committed
  * a record in its own epoch. Each change is a KRAFT_VOTERS record that takes effect as soon as it is
  * appended. The response is sent when the record is committed (or appended, if `ackWhenCommitted` is false),
- * or when the request times out.
+ * or after the leader's own request timeout. The request's `timeoutMs` is not used.
  */
 export function handleAddVoter(quorum: Quorum, request: RaftRequest<typeof ApiKey.ADD_RAFT_VOTER>): void {
   const { body, requestId } = request;

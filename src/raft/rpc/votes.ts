@@ -67,9 +67,9 @@ function processVoteRequest(quorum: Quorum, body: RaftApis[typeof ApiKey.VOTE]['
 }
 
 /**
- * A node grants pre-votes only if it is not the leader and has not recently fetched from one. This includes
- * an observer whose fetch timeout has expired: it remains a follower, but it may be a voter without knowing
- * it yet, and the other voters may need its vote.
+ * The leader never grants a pre-vote, and a follower does not while it is in contact with the leader. An
+ * observer remains a follower after its fetch timeout expires, but it does grant pre-votes then: it may be a
+ * voter without knowing it yet, and the other voters may need its vote.
  */
 function canGrantPreVote(quorum: Quorum): boolean {
   const { role } = quorum;
@@ -81,7 +81,8 @@ function canGrantVote(quorum: Quorum, candidate: ReplicaKey, isUpToDate: boolean
   const { role, vote } = quorum;
   if (role.name !== 'unattached' && role.name !== 'prospective') return false;
   if (candidate.id === quorum.options.nodeId) return false;
-  // A vote may be repeated for the same candidate. One restored from data version 0 has no directory ID.
+  // A vote may be repeated for the same candidate. A vote from a version 0 quorum-state file has no directory
+  // ID.
   if (vote !== null) {
     return isSameReplica(vote, candidate) || (vote.id === candidate.id && vote.directoryId === ZERO_UUID);
   }
@@ -103,8 +104,9 @@ function buildVoteResponse(quorum: Quorum, errorCode: ErrorCode, voteGranted: bo
 }
 
 /**
- * Requests a vote or pre-vote from every voter that has not responded. A candidate first waits until its log
- * is durable, because after a restart it campaigns in the same epoch and voters repeat their earlier votes.
+ * Requests a vote or pre-vote from every voter that has not responded, unless the election is already lost. A
+ * candidate first waits until its log is durable. After a crash it would campaign in the same epoch with a
+ * shorter log, and voters would repeat their earlier votes without comparing logs again.
  */
 export function sendVoteRequests(quorum: Quorum): void {
   const { role, log, options } = quorum;

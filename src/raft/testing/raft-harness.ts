@@ -113,7 +113,10 @@ export class HarnessNode {
       .slice(0, maxBatches);
   }
 
-  /** Writes a snapshot at the last committed batch, and deletes the log prefix if that batch is durable. */
+  /**
+   * Writes a snapshot at the last committed batch, and deletes the log prefix if that batch is durable.
+   * @returns false if disk operations are pending or nothing has been committed since the last snapshot
+   */
   snapshot(): boolean {
     const { machine, nowMs } = this;
     const batch = this.disk.batches.findLast((existing) => existing.endOffset <= machine.highWatermark);

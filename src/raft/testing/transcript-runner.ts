@@ -178,7 +178,10 @@ class TranscriptRunner {
     }
   }
 
-  /** Returns the ticket of the latest effect of this type, or of the one `back` effects earlier. */
+  /**
+   * Returns the ticket of the latest effect of this type, skipping the `back` most recent ones (none if
+   * empty).
+   */
   #ticket(type: string, back: string): number {
     const found = this.#tickets.filter((entry) => entry.type === type).at(-1 - Number(back || 0));
     assert(found !== undefined, `no ${type} effect has been emitted`);
@@ -577,6 +580,7 @@ function parseLog(text: string | undefined): {
   return { epochs, endOffset: Number(end) };
 }
 
+/** Parses `offset@epoch`. A missing part is 0. */
 function parsePair(text: string | undefined): [number, number] {
   const [offset, epoch] = (text ?? '').split('@').map(Number);
   return [offset ?? 0, epoch ?? 0];
