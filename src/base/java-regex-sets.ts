@@ -78,7 +78,7 @@ export class CharacterSets {
 
   /**
    * Returns the class members for a predefined class such as `\d`, or for the name in `\p{...}`. `isUnicode`
-   * is true for a Unicode property, which the caller must reject in the RE2 dialect.
+   * is true for a Unicode property, which is translated only for JavaScript.
    * @throws Error if the class is not supported
    */
   named(name: string, ignoresCase: boolean): { readonly members: string; readonly isUnicode: boolean } {

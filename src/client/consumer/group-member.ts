@@ -182,9 +182,9 @@ export class GroupMember {
   }
 
   /**
-   * Leaves the group so that the other members can take over immediately. Error codes in the response are
+   * Leaves the group so that the other members can take over immediately. Non-retriable error codes are
    * ignored.
-   * @throws ClientError if the coordinator cannot be reached.
+   * @throws ClientError if the request fails or its retries time out.
    */
   async leave(): Promise<void> {
     this.#stopHeartbeats();
