@@ -40,7 +40,9 @@ function elect(
   );
 }
 
-/** Fences and unfences broker 1, then adds it back to the ISR of `partitions`. */
+/**
+ * Fences and unfences broker 1, which loses its leaderships, then adds it back to the ISR of `partitions`.
+ */
 function bounceBroker(harness: ControllerHarness, partitions: readonly (readonly [string, number])[]): void {
   harness.heartbeat(1, { wantFence: true });
   harness.heartbeat(1);

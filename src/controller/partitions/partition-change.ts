@@ -18,7 +18,7 @@ import {
 
 /** The desired state of a partition. Omitted fields are left unchanged. */
 export interface PartitionTarget {
-  /** An election may still shrink the ISR to just the new leader. */
+  /** The desired ISR. An election may still shrink it to just the new leader. */
   readonly isr?: readonly number[];
   /** Replicas that may have lost acknowledged records and must be excluded from the ELR. */
   readonly uncleanShutdown?: readonly number[];
@@ -58,11 +58,12 @@ type ChangeValue = { -readonly [K in keyof ChangeRecord['value']]: ChangeRecord[
  * With eligible leader replicas (ELR, KIP-966), the ISR may become empty. A replica that leaves the ISR
  * remains eligible while the ISR is below `min.insync.replicas`, because no new records can be committed.
  *
- * The leader is the first acceptable candidate in this order:
+ * The leader is the first acceptable candidate in the order below. Candidates 1 to 3 must be in the ISR, or
+ * in the ELR if the ISR is empty. Electing 4 or 5 may lose data and marks the partition as RECOVERING.
  * 1. The preferred replica, in a preferred election.
  * 2. The current leader.
- * 3. The first replica in the ISR, or in the ELR if the ISR is empty.
- * 4. The last known leader, if both the ISR and the ELR are empty. The partition becomes RECOVERING.
+ * 3. Another replica, in assignment order.
+ * 4. The last known leader, if ELR is enabled and both the ISR and the ELR are empty.
  * 5. Any replica, in an unclean election.
  */
 export function changePartition(
@@ -105,9 +106,10 @@ export function changePartition(
   const removesReplicas = partition.replicas.some((replica) => !replicas.includes(replica));
   if (change.leader === NO_LEADER_CHANGE && removesReplicas) change.leader = partition.leader;
   if (!sameList(elr, partition.elr)) change.eligibleLeaderReplicas = [...elr];
-  // Without ELR, the ISR never becomes empty: its last member is the only record of which replica may lead.
+  // Without ELR, the ISR never becomes empty, because nothing else would record which replica may lead next.
   if (!sameList(isr, partition.isr) && (isr.length > 0 || rules.elrEnabled)) change.isr = [...isr];
   if (
+    // Older metadata versions also require a leader epoch bump when the ISR shrinks.
     needsEpochBumpOnIsrShrink(rules.metadataVersion) &&
     change.isr !== null &&
     change.leader === NO_LEADER_CHANGE &&
@@ -142,8 +144,8 @@ export function bumpLeaderEpoch(
 }
 
 /**
- * The ELR is empty while the ISR has at least `minIsr` members. Otherwise it also gains the replicas that
- * just left the ISR, and excludes any that shut down uncleanly.
+ * Returns the new ELR. It is empty if the ISR has at least `minIsr` members. Otherwise it consists of the
+ * previous ELR and ISR members that are not in the new ISR and did not shut down uncleanly.
  */
 function targetElr(
   partition: PartitionRegistration,

@@ -6,7 +6,7 @@ import { changePartition } from './partition-change.ts';
 import type { TopicIdPartition } from './replica-index.ts';
 
 const MAX_ELECTIONS_PER_BATCH = 512;
-/** Maximum number of partitions examined per call. */
+/** Maximum number of partitions that one batch of preferred elections examines. */
 const MAX_PARTITIONS_SCANNED = 4096;
 
 /**
@@ -44,7 +44,7 @@ export class PeriodicElections {
     return Math.min(uncleanMs, this.#nextPreferredElectionMs);
   }
 
-  /** Returns the next batch of election records, or null if no round is due. */
+  /** Returns the next batch of election records, which may be empty, or null if no round is due. */
   run(nowMs: number): MetadataRecord[] | null {
     if (this.#context.state.index.hasLeaderlessPartitions && this.#nextUncleanElectionMs <= nowMs) {
       const { records, isComplete } = electUncleanLeaders(this.#context);

@@ -68,6 +68,10 @@ export function* alterReassignments(
   return { records, isAtomic: true, response };
 }
 
+/**
+ * Starts a reassignment, or cancels it if `replicas` is null, and appends the change record, if any, to
+ * `records`.
+ */
 function alterReassignment(
   context: ControllerContext,
   name: string,
@@ -134,7 +138,7 @@ function cancellationTarget(
   if (!isReassigning(partition)) return apiError(ErrorCode.NO_REASSIGNMENT_IN_PROGRESS);
   const { election, minIsr } = topicRules(context, name);
   const { addingReplicas, isr } = partition;
-  // Only new replicas are in sync. Rejected for compatibility with Apache Kafka, although
+  // Only new replicas are in sync, or none at all. Reject the cancellation as Apache Kafka does, although
   // `revertReassignment` would lose no data.
   if (election !== 'unclean' && isr.every((replica) => addingReplicas.includes(replica))) {
     const message = `Unable to revert partition assignment for ${name}:${partitionId} because it would require an unclean leader election.`;

@@ -34,9 +34,9 @@ export function startReassignment(partition: Assignment, replicas: readonly numb
 }
 
 /**
- * Cancels a reassignment. The new replicas are removed immediately if none of them is in sync or if at least
- * `minIsr` original replicas are. Otherwise they may hold the only copy of acknowledged records, so they stay
- * until all original replicas are in sync.
+ * Cancels a reassignment. The new replicas are removed immediately if none of them is in sync, or if enough
+ * original replicas are (`minIsr`, capped at their number). Otherwise the new replicas may hold the only copy
+ * of acknowledged records, so they stay until all original replicas are in sync.
  */
 export function revertReassignment(
   partition: Pick<PartitionRegistration, keyof Assignment | 'isr'>,
@@ -62,7 +62,8 @@ export function completeReassignment(
   if (!isReassigning(assignment)) return null;
   const { replicas, addingReplicas, removingReplicas } = assignment;
   const remaining = { replicas: without(replicas, removingReplicas), isr: without(isr, removingReplicas) };
-  // Replicas from an abandoned target are in both lists. They count as removals only if they are in sync.
+  // Replicas that only a replaced reassignment needed are in both lists (see `startReassignment`). They count
+  // as removals only if they are in sync.
   const added = without(addingReplicas, removingReplicas);
   const removed = without(removingReplicas, without(addingReplicas, isr));
   const required = added.length > 0 && added.length >= removed.length ? added : remaining.replicas;

@@ -14,12 +14,15 @@ type Entry = ControllerApis[typeof ApiKey.ALTER_CLIENT_QUOTAS]['request']['entri
 type Entity = Entry['entity'];
 
 const ENTITY_TYPES: readonly string[] = ['user', 'client-id', 'ip'];
-/** Maximum value of each integer config type. */
+/** Maximum value of each integer config type. As a double, the largest LONG rounds up to 2 ** 63. */
 const MAX_VALUES: Readonly<Partial<Record<ConfigType, number>>> = { INT: 2 ** 31 - 1, LONG: 2 ** 63 };
 /** Tolerance for accepting a floating-point value as an integer, as in Kafka. */
 const INTEGER_TOLERANCE = 1e-6;
 
-/** Handles AlterClientQuotas (KIP-546). Each entity is altered atomically and independently of the others. */
+/**
+ * Handles AlterClientQuotas (KIP-546). If any operation on an entity is invalid, that entity is left
+ * unchanged; the other entities are not affected.
+ */
 export function alterClientQuotas(
   context: ControllerContext,
   request: ControllerApis[typeof ApiKey.ALTER_CLIENT_QUOTAS]['request'],
