@@ -62,7 +62,7 @@ function changedFields(change: Change): Record<string, unknown> | null {
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== null));
 }
 
-test('a preferred election only elects the first replica, and only if it is in sync and active', () => {
+test('a preferred election moves leadership to the first replica only if it is in sync and active, and is never unclean', () => {
   const partition = { leader: 2 };
   assert.deepEqual(changedFields({ partition, election: 'preferred' }), { leader: 1 });
   assert.equal(changedFields({ partition, election: 'online' }), null);
