@@ -258,6 +258,7 @@ test('ignored settings produce one warning per reason unless they have their def
     'num.network.threads': ' 3',
     'background.threads': '20',
     'transaction.two.phase.commit.enable': 'true',
+    // Not the default, but exempt from the warning because Kafka's sample configurations set it.
     'share.coordinator.state.topic.replication.factor': '1',
     'ssl.provider': 'hunter2',
   });
