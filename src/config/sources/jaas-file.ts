@@ -23,7 +23,8 @@ export function jaasFileOf({ environment, readFile }: ProviderSources): JaasFile
     /(?:^|[\s"'])-D([^\s=]+)=(\S*)/g,
   ))
     properties.set(name, value.replace(/^["']|["']$/g, ''));
-  // The value may be a URL. A second equals sign tells Java to read no other file.
+  // The value may be a `file:` URL. It may also start with a second equals sign, which tells Java to read no
+  // other JAAS file.
   const path = properties.get(JAAS_FILE_PROPERTY)?.replace(/^=?(file:(\/\/)?)?/, '');
   if (!path) return null;
   // As in Java, `${name}` in an option value refers to a system property.
@@ -49,7 +50,10 @@ export function jaasFileOf({ environment, readFile }: ProviderSources): JaasFile
   };
 }
 
-/** Returns the entry whose login module implements the mechanism, or null if the section has none. */
+/**
+ * Returns the entry whose login module implements the mechanism, or null if the section has none. The module
+ * is recognized by its class name.
+ */
 export function entryForMechanism(section: readonly JaasEntry[], mechanism: string): JaasEntry | null {
   // For example, SCRAM-SHA-256 is implemented by `ScramLoginModule`.
   const suffix = `.${mechanism.replace(/-.*/, '')}LoginModule`.toLowerCase();
@@ -58,7 +62,8 @@ export function entryForMechanism(section: readonly JaasEntry[], mechanism: stri
 
 /**
  * Returns the entry that a client authenticates with. As in Kafka, the first module with a `username` option
- * supplies the credentials for both PLAIN and SCRAM.
+ * supplies the credentials for both PLAIN and SCRAM. For OAUTHBEARER, or if no module has that option, falls
+ * back to `entryForMechanism`.
  */
 export function clientEntryFor(section: readonly JaasEntry[], mechanism: string): JaasEntry | null {
   const withUsername =

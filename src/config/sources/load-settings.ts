@@ -1,6 +1,6 @@
 /**
  * Merges the configuration sources. From lowest to highest precedence: development profile, container image,
- * file, environment, flags.
+ * file, environment, flags. `existingVolumeSettings` is the one exception.
  */
 import { containerSettings, existingVolumeSettings } from './container-profile.ts';
 import { environmentSettings } from './environment.ts';
@@ -17,7 +17,10 @@ export interface ConfigSources {
   readonly file: { readonly name: string; readonly content: Buffer } | null;
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly flags: ConfigFlags;
-  /** Sources for `config.providers`. If omitted, variables stay unresolved. */
+  /**
+   * Environment and file access for `config.providers` and for the container image's secrets and volume. If
+   * omitted, variables stay unresolved and those files are not read.
+   */
   readonly providers?: ProviderSources;
 }
 
@@ -50,7 +53,7 @@ export function loadSettings(sources: ConfigSources): Settings {
   );
   const settings = providers === undefined ? userSettings : resolveVariables(userSettings, providers);
   const profile = file === null ? developmentSettings(settings) : new Map();
-  // The only layer that overrides the user's settings; see `existingVolumeSettings`.
+  // The only layer that overrides the user's settings: it keeps an already formatted container volume in use.
   const volume = providers === undefined ? new Map() : existingVolumeSettings(providers, settings);
   const merged = overlay(profile, containerSettings(environment, settings), settings, volume);
   return flags.port === undefined ? merged : withPort(merged, flags.port);

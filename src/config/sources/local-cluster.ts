@@ -51,12 +51,13 @@ const LOCAL_TIMEOUTS: Readonly<Record<string, string>> = {
 /** Default data directory. It differs from the single-node default to keep their data apart. */
 const DEFAULT_DIRECTORY = 'odradek-cluster';
 
-/** Capped at the number of nodes. */
+/** The default replication factor, if there are at least this many nodes. */
 const REPLICATION_FACTOR = 3;
 
 /**
- * Replication settings that tolerate the loss of any one node: an acks=all write reaches at least two of
- * three replicas, and two replicas are enough to keep accepting writes.
+ * Returns the default replication settings. With three or more nodes they tolerate the loss of any one: an
+ * acks=all write reaches at least two of three replicas, and two replicas are enough to keep accepting
+ * writes.
  */
 function replicationSettings(nodeCount: number): Readonly<Record<string, string>> {
   const replicas = String(Math.min(nodeCount, REPLICATION_FACTOR));
@@ -108,8 +109,10 @@ export function freePortCount({ listeners }: BrokerConfig, nodeCount: number): n
 
 /**
  * Returns the settings of each node, starting with node 1. Node 1 uses the configured ports, and each further
- * node increments them. Data goes in `node1`, `node2` and so on under the configured directories.
- * @throws BrokerError `CONFIG_INVALID` for a setting that the nodes cannot share
+ * node adds one to them. A listener with port 0 gets a port from `freePorts` instead. Data goes in `node1`,
+ * `node2` and so on under the configured directories.
+ * @throws BrokerError `CONFIG_INVALID` if a per-node setting is set, the racks are invalid or the ports
+ * cannot be assigned
  */
 export function localNodeSettings(options: LocalClusterOptions): Settings[] {
   const { settings, config, nodeCount, origin } = options;
@@ -184,7 +187,10 @@ export function nodeEnvironment(
   return Object.fromEntries(Object.entries(variables).filter(([variable]) => isShared(variable)));
 }
 
-/** Always odd: an even number of voters needs a larger majority without tolerating more failures. */
+/**
+ * Returns the number of nodes that act as controllers. It is always odd, because an even number of voters
+ * needs a larger majority without tolerating more failures.
+ */
 function controllerCount(nodeCount: number): number {
   return Math.min(nodeCount % 2 === 0 ? nodeCount - 1 : nodeCount, MAX_CONTROLLERS);
 }
@@ -205,7 +211,10 @@ function directorySettings({ settings, config }: LocalClusterOptions, index: num
     : values;
 }
 
-/** The name cannot be mistaken for a partition directory. */
+/**
+ * Returns the name of a node's data directory. It has no hyphen, so it cannot be mistaken for a partition
+ * directory.
+ */
 export function nodeDirectoryName(nodeId: number): string {
   return `node${nodeId}`;
 }
@@ -221,7 +230,10 @@ function addressSettings({ settings, config }: LocalClusterOptions, index: numbe
   return { ...adminPort, 'advertised.listeners': shifted.map(formatEndpoint).join() };
 }
 
-/** Also enables rack-aware fetching by default, since trying it out is the reason to assign racks locally. */
+/**
+ * Assigns the node's rack, if there are racks. Also enables rack-aware fetching by default, since trying it
+ * out is the reason to assign racks locally.
+ */
 function rackSettings({ settings, racks = [] }: LocalClusterOptions, index: number): Record<string, string> {
   const rack = racks[index % racks.length];
   if (rack === undefined) return {};

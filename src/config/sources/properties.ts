@@ -67,9 +67,9 @@ const isBlank = (character: string | undefined) =>
   character === ' ' || character === '\t' || character === '\f';
 
 /**
- * Joins continued lines and drops comments and leading whitespace. A continuation of an empty line starts a
- * new logical line. Unlike in Java, a final line with only a backslash does not produce an entry with an
- * empty key.
+ * Joins continued lines and drops comments and leading whitespace. A line with only a backslash adds nothing,
+ * so the next line is treated as the start of an entry and may be a comment. Unlike in Java, such a line at
+ * the end of the input does not produce an entry with an empty key.
  */
 function logicalLines(text: string): LogicalLine[] {
   const lines: LogicalLine[] = [];

@@ -45,8 +45,9 @@ const PROVIDER_FACTORIES: Readonly<Record<string, ProviderFactory>> = {
 };
 
 /**
- * Substitutes provider variables in the settings. Does nothing unless `config.providers` is set.
- * @throws BrokerError `CONFIG_INVALID` if a provider is unknown or cannot read its source
+ * Substitutes provider variables in all settings except the providers' own. Does nothing unless
+ * `config.providers` names a provider that has a class.
+ * @throws BrokerError `CONFIG_INVALID` if a provider is unknown or misconfigured, or cannot read its source
  */
 export function resolveVariables(settings: Settings, sources: ProviderSources): Settings {
   const providers = createProviders(settings, sources);
@@ -76,8 +77,8 @@ export function resolveProperties(
 
 /**
  * Resolves variables in dynamic configs using the statically configured providers. Clients control these
- * variables, so only regular files are read, and only for settings whose values are never echoed in a
- * response.
+ * variables, so only regular files are read, and variables are resolved only in a listener's keystore and
+ * truststore configs, whose resolved values are never sent back to the client.
  * @throws BrokerError `CONFIG_INVALID` if a provider cannot read its source
  */
 export function resolveDynamicVariables(

@@ -29,7 +29,8 @@ const PROFILE: Readonly<Record<string, string>> = {
 };
 
 /**
- * Adds the secure defaults to the development settings. Values that the user set are kept.
+ * Adds the secure defaults to the development settings. Values that the user set are kept, except for a
+ * single PLAINTEXT listener on 127.0.0.1, which is always replaced.
  * @param tls the `ssl.*` settings for the node certificate
  */
 export function secureSettings(settings: Settings, tls: Readonly<Record<string, string>>): Settings {
@@ -45,8 +46,8 @@ export function secureSettings(settings: Settings, tls: Readonly<Record<string, 
 }
 
 /**
- * Replaces the development listener, on any port, with an SSL and a SASL_SSL listener. Other listeners are
- * left unchanged.
+ * Returns the settings that replace the development listener, on any port, with an SSL and a SASL_SSL
+ * listener. Empty if `listeners` has any other value.
  */
 function secureListeners(settings: Settings): Record<string, string> {
   const endpoint = parseEndpoint(settings.get('listeners')?.text ?? '');
