@@ -57,7 +57,7 @@ test("an image's cluster id variable applies only to formatting and is ignored i
   assert.deepEqual(idOf({ CLUSTER_ID: '', KAFKA_CLUSTER_ID: '' }), { id: null, isRequired: false });
 });
 
-test('client, script and Kubernetes service variables produce at most one warning', () => {
+test('script and Kubernetes service variables produce no warning, and client variables share a single one', () => {
   const { warnings } = configOf({
     KAFKA_HOME: '/opt/kafka',
     KAFKA_HEAP_OPTS: '-Xmx1G',
