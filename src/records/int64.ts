@@ -7,8 +7,8 @@
 const TWO_POW_32 = 0x1_0000_0000;
 
 /**
- * Reads an int64 as a number. Values beyond ±2^53 are rounded to the nearest double, which preserves
- * ordering.
+ * Reads an int64 as a number. Values beyond ±2^53 are rounded to the nearest double, so close values may
+ * compare equal, but their order is never reversed.
  */
 export function readInt64(buffer: Buffer, position: number): number {
   return buffer.readInt32BE(position) * TWO_POW_32 + buffer.readUInt32BE(position + 4);

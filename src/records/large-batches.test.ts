@@ -35,7 +35,7 @@ const RULES: ProduceRules = {
 
 interface BlockOptions {
   readonly count: number;
-  /** Returns a record's offset delta. Defaults to its index. */
+  /** Returns a record's offset delta. Defaults to the record's index. */
   readonly delta?: (index: number) => number;
   readonly valueBytes?: number;
   readonly timestampDelta?: (index: number) => number;

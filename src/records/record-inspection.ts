@@ -90,8 +90,8 @@ function checkTimestamp(
   rules: InspectionRules,
   nowMs: number,
 ): string | null {
-  // As in Kafka, a CreateTime topic checks only the range of a timestamp. The LogAppendTime flag is rejected
-  // only if there is no range to check.
+  // As in Kafka, if the topic uses CreateTime and the record has a timestamp, only the range is checked. In
+  // all other cases, a batch with the LogAppendTime flag is rejected.
   if (!rules.logAppendTime && timestamp !== BigInt(NONE)) {
     const ageMs = Number(BigInt(nowMs) - timestamp);
     if (ageMs <= rules.timestampBeforeMaxMs && -ageMs <= rules.timestampAfterMaxMs) return null;

@@ -12,7 +12,10 @@ export interface TransactionMarker {
   readonly coordinatorEpoch: number;
 }
 
-/** Returns the transaction marker in the complete batch under `view`, or null if it does not contain one. */
+/**
+ * Returns the transaction marker in the batch that `view` points at, or null if there is none or it is
+ * malformed. The buffer must contain the entire batch.
+ */
 export function readTransactionMarker(view: BatchView): TransactionMarker | null {
   if (!view.isControl || !view.hasProducerId) return null;
   const { buffer, start } = view;

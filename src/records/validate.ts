@@ -76,7 +76,7 @@ const NO_RECORD_ERRORS: readonly RecordError[] = [];
 
 /**
  * Validates one batch at a time and keeps the result in its fields until the next call. Each append pipeline
- * reuses one instance, so a valid uncompressed batch causes no allocation.
+ * reuses one instance, so a valid uncompressed batch normally needs no new buffers.
  */
 export class ProduceValidator {
   /** `NONE` if the batch is valid, otherwise the reason for rejecting it. */
@@ -272,8 +272,8 @@ export class ProduceValidator {
   #maxTimestampLow = 0xffffffff;
 
   /**
-   * Validates the uncompressed records. Small valid blocks, the common case, are handled synchronously; all
-   * others are processed in steps.
+   * Validates the uncompressed records. A small block that passes the fast path (the common case) or is
+   * malformed is handled synchronously. All other blocks are processed in steps.
    */
   #validateBlock(buffer: Buffer, start: number, end: number): void {
     const rules = this.#rules as ProduceRules;
@@ -436,7 +436,7 @@ export class ProduceValidator {
 
 const EMPTY = Buffer.alloc(0);
 const ZSTD = 4;
-/** KIP-110. */
+/** The first Produce version that allows zstd (KIP-110). */
 const MIN_ZSTD_PRODUCE_VERSION = 7;
 
 function noop(): void {}
