@@ -156,7 +156,7 @@ test('offset deltas of a large batch are renumbered incrementally into a valid b
   );
 });
 
-test('a wrong offset delta in a later chunk is detected', async () => {
+test('a wrong offset delta in a later chunk is corrected', async () => {
   const bytes = await batch(block({ count: COUNT, delta: (i) => (i === COUNT - 1 ? 5 : i) }), COUNT, 3);
   const { code, bytes: after } = await validate(bytes, { maxMessageBytes: 1 << 24 });
   assert.equal(code, ErrorCode.NONE);
@@ -203,7 +203,7 @@ test('a batch that decompresses beyond the limit is rejected and its budget is r
   }
 });
 
-test("a batch that would be too large in the topic's codec is rejected before it is rebuilt", async () => {
+test("the size limit applies to the batch after conversion to the topic's codec", async () => {
   const bytes = await batch(block({ count: COUNT }), COUNT, 4);
   assert.ok(bytes.length < 1_048_588);
   assert.equal((await validate(bytes, { targetCodec: 0 })).code, ErrorCode.MESSAGE_TOO_LARGE);
@@ -243,7 +243,7 @@ test('concurrent validators stay within the shared budget and all complete', asy
   assert.equal(budget.usedBytes, 0);
 });
 
-test('a CRC mismatch is detected before decompression', async () => {
+test('a compressed batch with a CRC mismatch is rejected as corrupt', async () => {
   const bytes = await batch(block({ count: 10 }), 10, 4);
   const before = computeBatchCrc(compute, bytes, 0, bytes.length);
   bytes.writeUInt32BE((before ^ 1) >>> 0, BatchField.crc);
