@@ -64,6 +64,10 @@ function guessBoolean(text: string): { mistake: string; value: string } | null {
   return FALSE_WORDS.includes(word) ? { mistake: 'other words', value: 'false' } : null;
 }
 
+/**
+ * Converts a number written with separators or a unit to a plain integer. The unit is a time unit if the
+ * config's name ends in one, and a size unit otherwise. Returns null if the text has another form.
+ */
 function guessNumber(name: string, text: string): { mistake: string; value: string } | null {
   if (/^\d{1,3}([,_ ]\d{3})+$/.test(text)) return { mistake: 'separators', value: text.replace(/\D/g, '') };
   const [, digits = '', unit = ''] = /^(\d+(?:\.\d+)?) ?([a-z]+)$/i.exec(text) ?? [];

@@ -3,13 +3,15 @@ import { parseConfigValue, defaultOf } from '../definition.ts';
 import { dynamicGroupConfigs, type GroupConfigDefinition } from '../tables/group.ts';
 
 /**
- * Group protocols whose session timeout must exceed the heartbeat interval, so a member can miss a heartbeat.
+ * Group protocols that have a session timeout and a heartbeat interval. The timeout must exceed the interval,
+ * or sessions would expire between heartbeats.
  */
 const PROTOCOLS = ['consumer', 'share', 'streams'];
 
 /**
- * Validates a group's configs together against the broker's bounds, like Kafka's `GroupConfig.validate`.
- * Unset configs take their defaults. Returns an error message for the client, or null.
+ * Validates a group's configs together against the broker's bounds, like Kafka's `GroupConfig.validate`. An
+ * unset config takes the default from its definition, not the broker's configured value. Returns an error
+ * message for the client, or null.
  */
 export function validateGroupConfigs(
   broker: BrokerConfig,

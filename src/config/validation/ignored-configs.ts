@@ -169,8 +169,9 @@ const HARMLESS_VALUES: ReadonlyMap<string, string> = new Map([
 
 /**
  * Returns one warning per reason for broker settings that have no effect, followed by the warnings about
- * callback handlers and unsecured tokens.
- * @param isDefault whether a setting is empty or equal to its default
+ * callback handlers and unsigned OAuth tokens.
+ * @param isDefault whether a setting equals its default or has no parsed value; such settings cause no
+ * warning
  */
 export function ignoredConfigWarnings(settings: Settings, isDefault: (name: string) => boolean): string[] {
   const byReason = new Map<string, string[]>();
@@ -186,7 +187,8 @@ export function ignoredConfigWarnings(settings: Settings, isDefault: (name: stri
 }
 
 /**
- * Warns about SASL server callback handlers. OAUTHBEARER handlers are exempt: they are recognized by name.
+ * Warns that custom SASL server callback handlers have no effect. OAUTHBEARER handlers are exempt because
+ * they are recognized by class name.
  */
 function callbackHandlerWarnings(settings: Settings): string[] {
   return [...settings]

@@ -157,7 +157,10 @@ function asSettingName(name: string): string {
     .replaceAll('_', '.');
 }
 
-/** Suggests the broker equivalent of a topic config, or else the most similar broker config. */
+/**
+ * Suggests the broker equivalent of a topic config, or for any other name the most similar broker config.
+ * Returns null if there is none.
+ */
 function suggest(name: string, maxDistanceRatio?: number): string | null {
   if (Object.hasOwn(topicConfigs, name)) {
     const topicConfig = topicConfigs[name as keyof typeof topicConfigs];

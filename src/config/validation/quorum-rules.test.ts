@@ -16,7 +16,8 @@ controller.listener.names=CONTROLLER
 type DiskState = 'blank' | 'formatted' | 'sole-voter';
 
 /**
- * Runs `checkMembership` on the host `kafka-1`. The name `alias` resolves to it, and `unresolvable` does not.
+ * Runs `checkMembership` on the host `kafka-1`. The name `alias` resolves to that host, `unresolvable` does
+ * not resolve at all, and other names resolve to other hosts.
  */
 async function check(file: string, diskState: DiskState = 'blank'): Promise<string[]> {
   const config = new BrokerConfig(fileSettings('f', Buffer.from(file)), {

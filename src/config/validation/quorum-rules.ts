@@ -69,7 +69,10 @@ export interface QuorumHostInfo {
   readonly isLocalHost: (host: string) => Promise<boolean | null>;
 }
 
-/** Whether the settings name other controllers and the node does not already run a single-node cluster. */
+/**
+ * Whether the settings refer to controllers on other nodes and this node does not already run a single-node
+ * cluster.
+ */
 export async function isClusterMember(config: QuorumSettings, hostInfo: QuorumHostInfo): Promise<boolean> {
   return !hasStandaloneCluster(config, hostInfo) && (await otherControllers(config, hostInfo)) !== null;
 }
@@ -106,7 +109,11 @@ function hasStandaloneCluster(config: QuorumSettings, hostInfo: QuorumHostInfo):
   );
 }
 
-/** As in Kafka's image, the cluster id suffices except for a controller of a dynamic quorum. */
+/**
+ * Whether startup can format a cluster member. As in Kafka's image, this requires a configured cluster id. A
+ * controller of a dynamic quorum also needs the initial voters, so it must be formatted with `odradek
+ * format`.
+ */
 function canFormatAsMember(config: QuorumSettings): boolean {
   return (
     config.get('odradek.cluster.id') !== null && (!config.isController || config.quorumVoters.length > 0)

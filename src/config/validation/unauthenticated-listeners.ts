@@ -42,7 +42,8 @@ function remedyFor(config: BrokerConfig, listener: ListenerEndpoint): string | n
   if (securityProtocol !== 'SSL') return null;
   const clientAuth = config.getForListener(listenerName, 'ssl.client.auth');
   if (clientAuth === 'required') return null;
-  // Clients without a certificate are then anonymous and can do only what ACLs grant that principal.
+  // With ACLs that deny by default, a client without a certificate is anonymous and can do only what is
+  // granted to that principal.
   if (clientAuth === 'requested' && authorizerConfig(config)?.allowEveryoneIfNoAcl === false) return null;
   return `set listener.name.${listenerName.toLowerCase()}.ssl.client.auth=required`;
 }
