@@ -24,7 +24,10 @@ export interface ActiveControllerOptions {
   readonly commits: MetadataCommits;
   /** Returns the Raft client while this controller is the leader and may append, otherwise null. */
   readonly raftClient: () => RaftClient | null;
-  /** Called after each request or tick, which may have appended records or queued a response. */
+  /**
+   * Called after each tick, and after each request that was not rejected, since either may have appended
+   * records or queued a response.
+   */
   readonly onWork: () => void;
 }
 
@@ -70,7 +73,7 @@ export class ActiveController {
     const result = yield* this.#whileLeader(controller.handleInSteps(request, clock.monotonicMs()));
     if (result?.kraftVersionUpgrade !== undefined)
       raftClient()?.upgradeKraftVersion(result.kraftVersionUpgrade, false);
-    // A failed append may have ended the leadership synchronously.
+    // If the append for the `kraft.version` upgrade failed, leadership may already have ended.
     if (result === undefined || raftClient() === null) return reject(ErrorCode.NOT_CONTROLLER);
     const cause = causeOf(request);
     const batches = yield* this.#whileLeader(this.#buildRequestBatches(result, cause));
@@ -111,7 +114,10 @@ export class ActiveController {
       this.append({ records: [metadataRecord('NoOpRecord', {})], response: null });
   }
 
-  /** Returns null if a field or an atomic batch would exceed the limits of the metadata log. */
+  /**
+   * Builds the batches for a request's records. Logs a warning and returns null if a field or an atomic batch
+   * would exceed the limits of the metadata log.
+   */
   *#buildRequestBatches(
     result: ControllerResult<unknown>,
     { reason }: ChangeCause,
@@ -140,7 +146,10 @@ export class ActiveController {
     return yield* buildMetadataBatches(records, isAtomic, header, compute);
   }
 
-  /** An append that fails synchronously ends the leadership during this call. */
+  /**
+   * Appends and replays the batches, and logs the change once it is committed. Stops early if an append fails
+   * synchronously, which ends the leadership.
+   */
   #appendAll(batches: readonly MetadataBatch[], cause: ChangeCause): void {
     const { controller, commits } = this.#options;
     const before = controller.image;
@@ -174,7 +183,7 @@ export class ActiveController {
 
   /**
    * Schedules a timer at or before the controller's next deadline. Deadlines usually move later, so an
-   * earlier timer is kept and rescheduled when it fires.
+   * existing earlier timer is kept, and the next one is scheduled when it fires.
    */
   armTimer(): void {
     const { environment, controller, raftClient } = this.#options;
@@ -188,7 +197,6 @@ export class ActiveController {
     this.#timer = { handle, deadlineMs };
   }
 
-  /** Cancels the timer. */
   stop(): void {
     if (this.#timer !== null) this.#options.environment.clock.cancel(this.#timer.handle);
     this.#timer = null;

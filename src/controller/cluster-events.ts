@@ -168,7 +168,7 @@ function reassignmentEvent(
     sameList(before.removingReplicas, after.removingReplicas);
   if (isUnchanged) return null;
   if (isReassigning(after)) return 'controller.reassignment_started';
-  // The reassignment has ended, or needed no copying. It was canceled if the original replicas are back.
+  // The reassignment has ended, or needed no copying. It was canceled if the original replicas are restored.
   const original = before.replicas.filter((id) => !before.addingReplicas.includes(id));
   const isReverted = isReassigning(before) && sameList(original, after.replicas);
   return isReverted ? 'controller.reassignment_cancelled' : 'controller.reassignment_completed';

@@ -22,7 +22,10 @@ export class ControllerState {
   readonly #timeline = new Timeline();
   readonly #loader = new MetadataLoader();
   readonly #loaderState: TimelineValue<LoaderState>;
-  /** Topic names that could collide, keyed by normalized name. */
+  /**
+   * Names of the topics that contain `.` or `_`, keyed by normalized name. Two names collide if they differ
+   * only in those characters.
+   */
   readonly #collisions: TimelineMap<string, PersistentSet<string>>;
 
   constructor() {

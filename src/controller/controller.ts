@@ -131,8 +131,8 @@ export class Controller {
   }
 
   /**
-   * Incremental version of `completeBatch` for large backlogs on a standby controller. No other method may be
-   * called until it finishes.
+   * Incremental version of `completeBatch` for large backlogs on a standby controller. Until it finishes, the
+   * state must not be changed, except by calling `rollbackTo` to abandon it.
    */
   *completeBatchInSteps(provenance: MetadataProvenance): Steps<MetadataPublication> {
     assert(!this.#active, 'the active controller must complete batches synchronously');
@@ -190,7 +190,10 @@ export class Controller {
     this.#context.heartbeats.onDisconnect(brokerId, brokerEpoch, nowMs);
   }
 
-  /** See `BrokerHeartbeats.onHeartbeatReceived`. May be called while another request is being handled. */
+  /**
+   * Extends a broker's session as soon as its heartbeat arrives, since the request may be queued for a long
+   * time. May be called while another request is being handled.
+   */
   onHeartbeatReceived(brokerId: number, brokerEpoch: number, nowMs: number): void {
     this.#context.heartbeats.onHeartbeatReceived(brokerId, brokerEpoch, nowMs);
   }
@@ -232,9 +235,9 @@ export class Controller {
     if (tokenRecords !== null) return { records: tokenRecords, response: null };
     const deadlineMs = heartbeats.nextDeadlineMs(this.#state.image);
     if (deadlineMs === null || deadlineMs > nowMs) return { records: [], response: null };
-    // A timer this late means that the controller itself stalled and may have unread heartbeats, so do not
-    // fence. A deadline of 0 or less is not a session expiry; it means that a shutdown or fencing is due
-    // immediately.
+    // A timer that is more than half a session timeout late means that the controller itself stalled and may
+    // have unread heartbeats, so do not fence. A deadline of 0 or less is not a session expiry; it means that
+    // a shutdown or fencing is due immediately.
     if (deadlineMs > 0 && nowMs - deadlineMs > configRules.brokerSessionTimeoutMs / 2) {
       heartbeats.extendAll(nowMs);
       return { records: [], response: null };
@@ -258,7 +261,10 @@ export class Controller {
     return nextMs === Infinity ? null : nextMs;
   }
 
-  /** Costs O(state). Used by tests and the simulator. */
+  /**
+   * Asserts that the indexes are consistent with the image. Costs O(image), so it is used only by tests and
+   * the simulator.
+   */
   checkInvariants(): void {
     this.#state.checkInvariants();
   }

@@ -15,7 +15,8 @@ export function unsignedTokenWarnings(settings: Settings): string[] {
     .split(',')
     .flatMap((text) => parseEndpoint(text.trim())?.listenerName ?? [])
     .filter((name) => {
-      // A parse error (a string) is reported elsewhere. An unmapped listener is named after its protocol.
+      // If the protocol map is malformed, `protocols` is an error message, which is reported elsewhere. For
+      // an unmapped listener, the name is the protocol.
       const protocol = (typeof protocols === 'string' ? undefined : protocols.get(name)) ?? name;
       const prefix = `listener.name.${name.toLowerCase()}.`;
       const mechanisms = firstValue(`${prefix}sasl.enabled.mechanisms`, 'sasl.enabled.mechanisms').split(',');

@@ -11,7 +11,10 @@ import type { QuorumVoter } from '../quorum-voters.ts';
 import { quorumProblems } from './quorum-rules.ts';
 import { selectorProblem } from '../replica-selector.ts';
 
-/** Returns the unsupported settings as pairs of config name and problem. */
+/**
+ * Returns the unsupported settings, and the inconsistent quorum settings, as pairs of config name and
+ * problem.
+ */
 export function findUnsupported(
   config: ConfigReader,
   listeners: NodeListeners,
