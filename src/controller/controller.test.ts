@@ -90,7 +90,7 @@ test('after random requests and rollbacks, the state equals a fresh replay of th
   }
 });
 
-test('leaders are in the ISR, ISR and ELR members are replicas, and only a sole broker leads while fenced', () => {
+test('leaders are in the ISR, ISR and ELR are disjoint sets of replicas, and a fenced broker leads only if it is the only broker', () => {
   for (let seed = 1; seed <= 15; seed++) {
     const harness = new ControllerHarness({ 'default.replication.factor': '2' }, seed);
     const random = new Random(seed);
