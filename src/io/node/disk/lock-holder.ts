@@ -12,8 +12,8 @@ const MAX_SEARCHES = 10;
 const RETRY_DELAY_MS = 20;
 
 /**
- * Describes the holder of a record lock on a file, such as `process 4711 (java)`. Returns null if `/proc` is
- * unavailable or the holder belongs to another user or container.
+ * Describes the holder of a record lock on a file, such as `process 4711 (java)`. Returns null if the holder
+ * cannot be identified, for example because `/proc` is unavailable or the holder runs in another container.
  */
 export function describeLockHolder(path: string): string | null {
   try {

@@ -22,7 +22,8 @@ import { processLocks } from './process-locks.ts';
 import { systemCode } from '../system-code.ts';
 
 /**
- * By default the disk keeps at most this many files open, and at most this fraction of the process's limit.
+ * By default the disk keeps at most this many files open, or this fraction of the process's descriptor limit
+ * if that is lower.
  */
 const DEFAULT_MAX_DESCRIPTORS = 1024;
 const DESCRIPTOR_LIMIT_FRACTION = 1 / 4;
@@ -326,7 +327,7 @@ function defaultMaxDescriptors(): number {
     const [, soft] = /^Max open files +(\d+)/m.exec(fs.readFileSync('/proc/self/limits', 'utf8')) ?? [];
     if (soft !== undefined) limit = Number(soft);
   } catch {
-    // Not Linux. The limit on other systems is rarely below the default.
+    // Not Linux. Assume that the descriptor limit is high enough for the default.
   }
   return Math.max(8, Math.min(DEFAULT_MAX_DESCRIPTORS, Math.floor(limit * DESCRIPTOR_LIMIT_FRACTION)));
 }

@@ -37,7 +37,7 @@ export interface NodeFileOwner {
   remove(path: string): void;
   /** Whether reads must throw `ColdRead` instead of blocking. */
   readonly isNonBlocking: boolean;
-  /** See `Disk.nonBlocking`. */
+  /** Runs `work` with `isNonBlocking` set, so that a read that misses the page cache throws `ColdRead`. */
   nonBlocking<T>(work: () => T): T;
   /** Called once the handle is closed and has nothing in flight. */
   unregister(file: NodeFile): void;
@@ -231,7 +231,8 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
   }
 
   /**
-   * Called when the file is unlinked or replaced by a rename. From then on it is only readable while pinned.
+   * Called when the file is unlinked or replaced by a rename. It stays readable only until its descriptor is
+   * closed, which a lease prevents.
    */
   markUnlinked(): void {
     // Resolve the path one last time; the getter stops following renames once the file is unlinked.
@@ -410,8 +411,8 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
   }
 
   /**
-   * Pins the descriptor, or returns -1 and calls `onError`. If `retry` is provided and descriptors ran out,
-   * schedules it instead of failing.
+   * Pins and returns the descriptor. On failure, returns -1 and calls `onError`, unless descriptors ran out
+   * and `retry` is provided, in which case `retry` is scheduled instead.
    */
   #tryPin(onError: (code: string, writtenBytes: number) => void, retry?: () => void): number {
     try {

@@ -19,8 +19,8 @@ function isSegment(descriptor: number): boolean {
 }
 
 /**
- * Starts flushing `segments` data files, then waits for a log and a small file in a metadata directory to be
- * flushed.
+ * Starts flushing `segments` data files, then checks that a log flush and a file replacement in the metadata
+ * directory still complete.
  */
 async function flushBehindSegments(
   t: TestContext,
@@ -76,6 +76,7 @@ test('portable flushes and reads together leave one libuv pool thread free', (t)
   const operations = new PortableFileOperations();
   for (let i = 0; i < SEGMENTS; i++) operations.sync(-1, PRIORITY_QUEUE_ID + 1, () => {});
   for (let i = 0; i < SEGMENTS; i++) operations.readAsync(-1, Buffer.alloc(1), 0, () => {});
+  // Of the four pool threads, syncs may use two, and syncs and reads together three.
   assert.deepEqual(started, ['sync', 'sync', 'read']);
 });
 

@@ -12,7 +12,7 @@ export class ChunkPool {
     return this.#free.pop() ?? Buffer.allocUnsafeSlow(CHUNK_BYTES);
   }
 
-  /** Returns a chunk that is no longer in use. */
+  /** Puts a chunk that is no longer in use back into the pool. */
   release(chunk: Buffer): void {
     if (this.#free.length < MAX_POOLED_CHUNKS) this.#free.push(chunk);
   }

@@ -104,7 +104,10 @@ export class PortableConnection implements ReceiveSource {
     this.#handler.onOpen(this.id, { ...peer, ...tlsInfo });
   }
 
-  /** See `Network.idleMs`. */
+  /**
+   * Milliseconds since the last read or completed write; 0 once the connection is closed, but not while it is
+   * draining.
+   */
   get idleMs(): number {
     return this.#closeCause !== null && !this.#draining
       ? 0

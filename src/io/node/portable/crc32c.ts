@@ -23,7 +23,9 @@ function createTables(): Int32Array {
   return tables;
 }
 
-/** See `Compute.crc32c`. */
+/**
+ * Returns the unsigned CRC-32C of `[start, end)`. To continue a checksum, pass the previous result as `seed`.
+ */
 export function crc32c(buffer: Uint8Array, start: number, end: number, seed = 0): number {
   const t = TABLES;
   const b = buffer;

@@ -141,7 +141,10 @@ export class PortableFileOperations implements FileOperations {
     });
   }
 
-  /** This and `disableReadAhead` are optimizations that need the addon. */
+  /**
+   * `reserveDescriptors` and `disableReadAhead` are optimizations that need the addon, so they do nothing
+   * here.
+   */
   reserveDescriptors(): void {}
 
   disableReadAhead(): void {}
