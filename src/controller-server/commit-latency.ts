@@ -52,7 +52,7 @@ export class CommitLatency {
     }
   }
 
-  /** Discards the pending appends, which may never be committed. */
+  /** Called when leadership ends. Discards the pending appends, which may never be committed. */
   abandon(): void {
     this.#pending.length = 0;
   }

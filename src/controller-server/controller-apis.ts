@@ -29,7 +29,7 @@ export interface ControllerApisOptions extends Omit<AdminServices, 'partitions'>
   readonly configs: DynamicBrokerConfigs;
   readonly channel: ControllerChannel;
   readonly quorum: QuorumChannel;
-  /** See `NodeApisServices`. */
+  /** Called when the connection that carried a broker's heartbeats closes. */
   readonly onBrokerLost: (brokerId: number, brokerEpoch: number) => void;
 }
 
