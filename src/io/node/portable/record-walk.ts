@@ -20,7 +20,7 @@ export class RecordWalker {
   /** Set when a read overruns its bounds or a varint is unterminated. */
   #isMalformed = false;
 
-  /** See `Compute.walkRecords`. */
+  /** Validates that exactly `expectedCount` records fill `[start, end)`. Implements `Compute.walkRecords`. */
   walk(
     buffer: Uint8Array,
     start: number,

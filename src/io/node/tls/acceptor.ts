@@ -84,7 +84,8 @@ export class TlsAcceptor {
       ...options,
       handshakeTimeout: this.#limits.timeoutMs,
       requestCert: requestsCertificate,
-      // In all other cases `#onSecureConnection` decides whether to accept the certificate.
+      // OpenSSL rejects a client only if a certificate is required and no recheck is needed. Otherwise
+      // `#onSecureConnection` decides.
       rejectUnauthorized: clientAuth === 'required' && trust?.needsRecheck !== true,
       // Disable session tickets, because a resumed session would skip client certificate verification.
       secureOptions:

@@ -26,7 +26,7 @@ export class TlsConnector {
       ...address,
       secureContext,
       ...(process.getBuiltinModule('node:net').isIP(address.host) === 0 && { servername: address.host }),
-      // If OpenSSL may reject a valid server, `recheckServer` makes the decision instead.
+      // If OpenSSL might wrongly reject a server that the truststore trusts, `recheckServer` decides instead.
       rejectUnauthorized: trust?.needsRecheck !== true,
       allowHalfOpen: true,
       ...(!settings.checksHostName && { checkServerIdentity: () => undefined }),

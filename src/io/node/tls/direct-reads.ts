@@ -19,7 +19,8 @@ let symbols: ReadSymbols | null | undefined;
  * allocating a buffer and emitting an event per record, which costs several times more than the decryption.
  * Node only exposes this (`onread`) for outgoing connections, so internal APIs are used.
  * @param buffer may be shared by all sockets, because each record is consumed before the next is decrypted
- * @returns false for plaintext sockets and unsupported Node versions, which emit `data` events as usual
+ * @returns false if the socket is plaintext or has already buffered data, or if this Node version lacks the
+ * internal APIs. The socket then emits `data` events as usual.
  */
 export function readDirectly(
   socket: net.Socket,

@@ -30,7 +30,7 @@ const ATTRIBUTE_KEYWORDS: ReadonlyMap<string, string> = new Map([
  */
 export function subjectOf(certificate: Buffer): string {
   const body = childAt(parseDer(certificate), 0);
-  // [version], serial number, algorithm, issuer, validity, subject
+  // The fields are: version (optional), serial number, algorithm, issuer, validity and subject.
   const subject = childAt(body, tagOf(childAt(body, 0)) === Tag.CONTEXT_0 ? 5 : 4);
   return childrenOf(subject)
     .toReversed()

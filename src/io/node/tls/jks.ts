@@ -41,8 +41,8 @@ class Reader {
 /**
  * Parses a JKS keystore.
  * @param password store password; null skips the integrity check, as Java does for truststores
- * @param keyPassword password of the private keys; null skips them
- * @returns null if a password is wrong
+ * @param keyPassword password of the private keys; null skips the keys
+ * @returns null if a digest does not match, which means that a password is wrong or the file is corrupt
  * @throws Error if the keystore is malformed
  */
 export function readJks(

@@ -36,6 +36,7 @@ export function readIdentity(store: TlsKeyStore): Identity {
   }
   const entries = decodeStore(bytes, store, 'ssl.keystore');
   const [key] = entries.keys;
+  // If the store has several keys, the first is used.
   if (key === undefined) throw invalidTlsError(`${origin} (ssl.keystore.location) contains no private key`);
   return buildIdentity(
     parsePrivateKey({ key, format: 'der', type: 'pkcs8' }, origin),
@@ -93,7 +94,10 @@ function isPem(bytes: Buffer): boolean {
   return bytes[0] !== DER_SEQUENCE && bytes.includes('-----BEGIN ');
 }
 
-/** Reads a password-protected JKS or PKCS12 store. */
+/**
+ * Reads a JKS or PKCS12 store. The format is detected from the content; the configured type only appears in
+ * errors.
+ */
 function decodeStore(
   bytes: Buffer,
   store: TlsStore & { readonly keyPassword: string | null },

@@ -1,4 +1,5 @@
-// Runs the network conformance suites over TLS, on the same network as the addon's plaintext connections.
+// Runs the network conformance suites over TLS, on the network that `createPorts` returns. The addon does not
+// support TLS, so it delegates these connections to a `PortableNetwork`.
 import { networkFlowSuite } from '../../../../test/conformance/suites/network-flow-control.ts';
 import { networkFramesSuite } from '../../../../test/conformance/suites/network-frames.ts';
 import { networkLifecycleSuite } from '../../../../test/conformance/suites/network-lifecycle.ts';
