@@ -137,7 +137,7 @@ function pemKey(text: string, origin: string, passphrase: string | null): KeyObj
       checkKeyIterations(Buffer.from(pem.replace(/-----[^-]*-----/g, ''), 'base64'));
     return createPrivateKey({ key: pem, passphrase: passphrase ?? '' });
   } catch (cause) {
-    const text = `ssl.key.password is incorrect for the private key in ${origin}`;
+    const text = `Cannot decrypt the private key in ${origin}; check ssl.key.password`;
     throw new BrokerError('TLS_INVALID', text, { cause });
   }
 }
