@@ -3,7 +3,7 @@ const PERIOD_MS = 0x7fff_ffff;
 
 /**
  * A reference count that keeps the process alive while it is positive. Needed with `PortsOptions.background`,
- * whose handles do not.
+ * under which open sockets and timers do not keep it alive.
  */
 export class ProcessKeepAlive {
   #references = 0;

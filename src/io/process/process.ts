@@ -1,6 +1,4 @@
-/**
- * The CLI's interface to the current process. All of its side effects on the process go through this module.
- */
+/** The CLI's interface to the current process: output, environment, signals and exit. */
 import { readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { isatty } from 'node:tty';
@@ -106,7 +104,7 @@ export function onUncaught(handler: (error: unknown) => void): void {
   process.on('unhandledRejection', handler);
 }
 
-/** Exits immediately. Output to a terminal, file or pipe has already been written by then. */
+/** Exits immediately. Output that is still queued for a full pipe is lost. */
 export function exit(code: number): never {
   clearStatus();
   process.exit(code);

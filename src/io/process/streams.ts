@@ -54,7 +54,7 @@ function standardInputPosition(): number | null {
 
 /** Binary output to stdout. */
 export interface ByteSink {
-  /** False once the reader has closed the stream. */
+  /** False after a write error, typically because the reader has closed the stream. */
   readonly open: boolean;
   /** Resolves when the stream is ready for more data. */
   write(bytes: Buffer): Promise<void>;

@@ -45,8 +45,9 @@ const LEGACY_CIPHERS: ReadonlyMap<string, Cipher> = new Map([
 ]);
 
 /**
- * Decrypts data under the given AlgorithmIdentifier. Returns null if the password is wrong.
- * @throws Error for an unknown algorithm
+ * Decrypts data under the given AlgorithmIdentifier.
+ * @returns null if the padding is invalid, which is how a wrong password usually shows
+ * @throws Error if the algorithm is unsupported or its parameters are invalid
  */
 export function decrypt(algorithm: Asn1, encrypted: Buffer, password: string): Buffer | null {
   const name = objectId(childAt(algorithm, 0));
@@ -71,7 +72,10 @@ export function checkKeyIterations(bytes: Buffer): void {
   parseIterations(isPbes2 ? childAt(parameters, 0, 1, 1) : childAt(parameters, 1));
 }
 
-/** Computes the MAC that verifies a store's integrity and password. */
+/**
+ * Computes the MAC that verifies a store's integrity and password.
+ * @param hashId OID of the hash algorithm
+ */
 export function storeMac(
   hashId: string,
   password: string,
@@ -104,7 +108,7 @@ function hashOf(id: string): string {
 }
 
 function derivePbes2Key(parameters: Asn1, password: string): [Cipher, Buffer, Buffer] {
-  // salt, iteration count, [key length], [pseudorandom function]
+  // The PBKDF2 parameters: salt and iteration count, then an optional key length and pseudorandom function.
   const derivation = childAt(parameters, 0, 1);
   const prf = childrenOf(derivation)
     .slice(2)
@@ -135,7 +139,7 @@ function deriveLegacyKey(name: string, parameters: Asn1, password: string): [Cip
   ];
 }
 
-/** RFC 7292 appendix B.2. */
+/** Derives a key or IV with the PKCS12 key derivation function (RFC 7292 appendix B.2). */
 function deriveKey(
   hash: string,
   purpose: number,

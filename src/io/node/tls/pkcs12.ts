@@ -85,12 +85,13 @@ function verifyMac(mac: Asn1, content: Buffer, password: string): boolean {
 function decryptPart(part: Asn1, password: string | null): Buffer | null {
   const data = dataOf(part);
   if (objectId(childAt(part, 0)) !== ENCRYPTED_DATA) return contentOf(data);
-  // content type, algorithm, encrypted content
+  // The fields of `EncryptedContentInfo` are the content type, the algorithm and the encrypted content.
   const info = childAt(data, 1);
   if (password === null) return null;
   return decrypt(childAt(info, 1), contentOf(childAt(info, 2)), password);
 }
 
+/** Parses a bag, decrypting it if it holds an encrypted key. Returns null if none of the passwords works. */
 function readBag(bag: Asn1, passwords: readonly (string | null)[] | null): Bag | null {
   const kind = objectId(childAt(bag, 0));
   const value = childAt(bag, 1, 0);

@@ -97,6 +97,7 @@ export class ReloadingContext<Settings extends TlsSettings> {
     }
   }
 
+  /** Returns the reason why a proposed reconfiguration must be rejected, or null. Changes nothing. */
   #validate(settings: Settings, isInterNode: boolean): string | null {
     try {
       const next = load(settings, () => undefined);

@@ -2,7 +2,9 @@
 export interface StoreEntries {
   /** Private keys (PKCS #8). */
   readonly keys: readonly Buffer[];
-  /** All certificates that belong to the keys, in unspecified order. */
+  /**
+   * Candidates for the keys' certificate chains, in unspecified order. May include unrelated certificates.
+   */
   readonly certificates: readonly Buffer[];
   /** The certificates to trust when the store is used as a truststore. */
   readonly trusted: readonly Buffer[];

@@ -71,8 +71,8 @@ export class TrustAnchors {
   }
 
   /**
-   * Whether any certificate in the chain is trusted or signed by a trusted certificate. Only for this node's
-   * own chains.
+   * Whether any certificate in the chain is trusted or signed by a trusted certificate. The chain itself is
+   * not verified, so use this only for this node's own certificates, never for a peer's.
    */
   trustsChain(chain: readonly X509Certificate[]): boolean {
     return chain.some((certificate) =>
