@@ -59,7 +59,7 @@ test('keeps the previous certificate while the file is incomplete', (t) => {
   assert.notEqual(serial(), before);
 });
 
-test('rejects a certificate with a different subject or fewer names unless that is allowed', (t) => {
+test('rejects a certificate that changes the subject or drops a SAN, and accepts one that adds a SAN', (t) => {
   const strict = createContext(t, certificateFor('node', ['a.example', 'b.example']));
   const before = strict.serial();
   strict.write(certificateFor('other', ['a.example', 'b.example']));
@@ -102,7 +102,7 @@ test('keeps the previous certificate and logs the reason when reconfigured with 
   assert.equal(reported.length, paths.length);
 });
 
-test('skips Java-only cipher suites and protocols as long as one remains', () => {
+test('skips unsupported cipher suites and Java-only protocols, and fails if no suite remains', () => {
   const reported: TlsReport[] = [];
   const cipherSuites = ['TLS_AES_256_GCM_SHA384', 'TLS_EMPTY_RENEGOTIATION_INFO_SCSV', 'TLS_NO_SUCH_SUITE'];
   const { options } = new ReloadingContext(
