@@ -47,7 +47,7 @@ export class Codec<S extends MessageSpec> {
   }
 
   /**
-   * Returns the encoded size in bytes.
+   * Returns the encoded size in bytes. Numeric ranges are not checked until the value is encoded.
    * @throws ProtocolError if this version cannot represent the value.
    */
   sizeOf(value: InputOf<S>): number {
@@ -74,6 +74,7 @@ export class Codec<S extends MessageSpec> {
   /**
    * Encodes into a sequence of parts. The first is a buffer that starts with `headroomBytes` uninitialized
    * bytes. File ranges and large record buffers become separate parts and are neither copied nor retained.
+   * Only the first part may be modified, because the others may be shared.
    * @throws ProtocolError if this version cannot represent the value.
    */
   encodeParts(value: InputOf<S>, headroomBytes = 0): Part[] {

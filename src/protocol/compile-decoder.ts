@@ -116,7 +116,8 @@ function fixedField(field: FieldLayout, offset: number, target: string, paths: P
 }
 
 /**
- * Emits a read of an int64 as a number. With `allowsMaxInt64`, `Long.MAX_VALUE` is accepted despite its size.
+ * Emits a read of an int64 as a number. Values beyond ±2^53 are rejected, except for `Long.MAX_VALUE` if
+ * `allowsMaxInt64` is set.
  */
 function int64Statement(
   offset: number,

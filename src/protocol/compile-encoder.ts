@@ -16,13 +16,17 @@ export interface Encoder {
    * @throws ProtocolError if the value cannot be encoded.
    */
   size(value: object): number;
-  /** Writes the message at `position` and returns the position after it. The buffer must be large enough. */
+  /**
+   * Writes the message at `position` and returns the position after it. The buffer must be large enough.
+   * @throws ProtocolError if a number is out of range for its type.
+   */
   write(buffer: Buffer, position: number, value: object): number;
 }
 
 /**
- * Compiles the encoder for one message version. The generated source has three functions per struct:
- * `size0(o)`, `write0(b, p, o)` and `isDefault0(o)`.
+ * Compiles the encoder for one message version. The generated source has three functions per struct, named
+ * after the struct's ID: `size0(o)`, `write0(b, p, o)` and `isDefault0(o)` for struct 0. `o` is the value,
+ * `b` the buffer and `p` the position.
  */
 export function compileEncoder(layout: MessageLayout): Encoder {
   const paths = new PathTable(layout);

@@ -5,8 +5,10 @@ import type { PathTable } from './path-table.ts';
 import type { PrimitiveName } from './schema.ts';
 
 /**
- * Emits `size0(o)`, the size pass. It computes the encoded size of a struct and rejects values that the
- * version cannot represent. Fixed sizes are summed at compile time.
+ * Emits the size pass for a struct: `size0(o)` for the struct with ID 0. The function computes the encoded
+ * size of the value `o` and rejects nulls, lengths and fields that the version does not allow. Numeric ranges
+ * are checked by the write pass. Fixed sizes are summed at compile time.
+ * In the generated code, `s` is the running total, `v` the current field's value and `n` a temporary length.
  */
 export function sizerSource(struct: StructLayout, paths: PathTable): string {
   let fixed = 0;

@@ -5,8 +5,9 @@ import type { PathTable } from './path-table.ts';
 import type { PrimitiveName } from './schema.ts';
 
 /**
- * Emits `write0(b, p, o)`, the write pass. It writes a struct at position `p` of buffer `b` and returns the
- * new position. It relies on the size pass for the buffer size and for null checks.
+ * Emits the write pass for a struct: `write0(b, p, o)` for the struct with ID 0. The function writes the
+ * value `o` at position `p` of buffer `b` and returns the new position. It checks numeric ranges, and relies
+ * on the size pass for the buffer size and for null checks.
  */
 export function writerSource(struct: StructLayout, paths: PathTable): string {
   const lines = struct.inline.flatMap((field) => [`v = o.${field.name};`, ...writeStatements(field, paths)]);
