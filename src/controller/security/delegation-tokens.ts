@@ -9,7 +9,8 @@ import type { ApiKey } from '../../protocol/api-keys.ts';
 import { splitPrincipal } from '../../protocol/principal-bytes.ts';
 
 /**
- * Attached to each token request by the server, because the controller has no clock, secret key or principal.
+ * Attached to each token request by the server, because the controller has no access to the wall clock, the
+ * secret key or the client's principal.
  */
 interface TokenRequestContext {
   /** Whether `delegation.token.secret.key` is set. */
@@ -22,9 +23,12 @@ interface TokenRequestContext {
    * Id of the token to create, or of the token that matches the request's HMAC. Empty if there is no match.
    */
   readonly tokenId: string;
-  /** `delegation.token.max.lifetime.ms` */
+  /** Upper bound on a token's total lifetime (`delegation.token.max.lifetime.ms`). */
   readonly maxLifetimeMs: number;
-  /** `delegation.token.expiry.time.ms` */
+  /**
+   * How long a token stays valid after its creation, and at most after a renewal
+   * (`delegation.token.expiry.time.ms`).
+   */
   readonly renewLifetimeMs: number;
 }
 
@@ -97,7 +101,10 @@ export function renewDelegationToken(
   );
 }
 
-/** Handles ExpireDelegationToken. A negative period removes the token immediately. */
+/**
+ * Handles ExpireDelegationToken, which sets the expiry to the given period from now, capped at the token's
+ * maximum lifetime. A negative period removes the token immediately, even if it has expired.
+ */
 export function expireDelegationToken(
   context: ControllerContext,
   request: ControllerApis[typeof ApiKey.EXPIRE_DELEGATION_TOKEN]['request'],

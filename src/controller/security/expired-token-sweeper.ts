@@ -6,8 +6,9 @@ const SWEEP_INTERVAL_MS = 60_000;
 const MAX_REMOVALS_PER_BATCH = 1000;
 
 /**
- * Removes expired delegation tokens. The controller has no wall clock, so it uses the timestamp of the
- * metadata log, to which the active controller writes continuously.
+ * Removes expired delegation tokens. The controller has no wall clock, so it uses the timestamp of the latest
+ * metadata record. If the log has followers, no-op records keep that timestamp current (see `IdleRecords`).
+ * Otherwise an expired token is removed only after the next metadata change.
  */
 export class ExpiredTokenSweeper {
   readonly #context: ControllerContext;
@@ -27,7 +28,7 @@ export class ExpiredTokenSweeper {
     return this.#context.state.image.delegationTokens.records.size > 0 ? this.#nextSweepMs : Infinity;
   }
 
-  /** Returns the next batch of removal records, or null if no sweep is due. */
+  /** Returns the next batch of removal records, which may be empty, or null if no sweep is due. */
   run(nowMs: number): MetadataRecord[] | null {
     if (this.nextDeadlineMs() > nowMs) return null;
     const { delegationTokens, provenance } = this.#context.state.image;

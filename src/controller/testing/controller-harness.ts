@@ -73,7 +73,7 @@ export class ControllerHarness {
     return records;
   }
 
-  /** Runs one due task and returns its records. */
+  /** Runs at most one due task, commits its records and returns them. */
   tick(): string[] {
     return this.#commit(this.controller.tick(this.nowMs));
   }
@@ -95,7 +95,7 @@ export class ControllerHarness {
     return brokerEpoch;
   }
 
-  /** Sends a heartbeat from a broker that is fully caught up. */
+  /** Sends a heartbeat. By default, the broker uses its current epoch and is fully caught up. */
   heartbeat(
     brokerId: number,
     options: Partial<ControllerApis[typeof ApiKey.BROKER_HEARTBEAT]['request']> = {},
@@ -124,7 +124,7 @@ export class ControllerHarness {
 
   /**
    * Formats a partition as `<leader> e<leaderEpoch> isr=[...] elr=[...] last=[...]` for assertions. `last` is
-   * the last known leader, and ` recovering` is appended after an unclean election.
+   * the last known leader, and ` recovering` is appended while the leader recovers from an unclean election.
    */
   partition(topic: string, partitionId: number): string {
     const registered = this.controller.image.topics.byName(topic)?.partition(partitionId);
@@ -179,7 +179,8 @@ export function harnessRules(configs: Readonly<Record<string, string>> = {}): Co
 }
 
 /**
- * Builds a registration request. Passing `incarnation` or `previousBrokerEpoch` yields a new incarnation id.
+ * Builds a registration request. The incarnation id is derived from `incarnation`, or else from
+ * `previousBrokerEpoch`, so a different value yields a new incarnation.
  */
 export function registration(
   brokerId: number,
@@ -239,7 +240,10 @@ export function manualAssignments(replicas: readonly number[][]): CreatableTopic
   return replicas.map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds }));
 }
 
-/** Sends AlterPartition from the leader of `partitions` and asserts the resulting error code. */
+/**
+ * Proposes `isr` for `partitions`, which must all have the same leader, and asserts that each gets the
+ * `expected` error code.
+ */
 export function alterIsr(
   harness: ControllerHarness,
   partitions: readonly (readonly [topic: string, partition: number])[],

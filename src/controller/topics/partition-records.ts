@@ -9,8 +9,8 @@ import { type ApiError, apiError } from '../controller-request.ts';
 import { PARTITIONS_PER_STEP, placeReplicas } from './placement.ts';
 
 /**
- * Returns the log directory for a new replica. A broker with several directories picks one and reports it
- * later.
+ * Returns the log directory for a new replica: the broker's only directory, or otherwise
+ * `UNASSIGNED_DIRECTORY`, in which case the broker picks one and reports it later.
  */
 export function defaultDirectory(context: ControllerContext, brokerId: number): Uuid {
   const logDirs = context.state.image.cluster.broker(brokerId)?.logDirs ?? [];
@@ -18,8 +18,8 @@ export function defaultDirectory(context: ControllerContext, brokerId: number): 
 }
 
 /**
- * Returns the record for a new partition. The active replicas form the ISR and the first becomes the leader,
- * so at least one replica must be active.
+ * Returns the record for a new partition. The active replicas form the ISR and the first of them becomes the
+ * leader, so at least one replica must be active.
  */
 export function newPartitionRecord(
   context: ControllerContext,
@@ -73,7 +73,8 @@ export function* placePartitions(
   partitionCount: number,
   replicationFactor: number,
 ): Steps<number[][] | ApiError> {
-  // Skip brokers in controlled shutdown. Fenced brokers remain usable because they may come back.
+  // Skip brokers that are still shutting down. Fenced brokers, including those that have completed a
+  // shutdown, remain usable because they may come back.
   const brokers = [...context.state.image.cluster.brokers.values()].filter(
     ({ fenced, inControlledShutdown }) => fenced || !inControlledShutdown,
   );

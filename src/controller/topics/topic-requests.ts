@@ -52,7 +52,7 @@ export function* createTopics(
         ? apiError(ErrorCode.POLICY_VIOLATION, 'Excessively large number of partitions per request.')
         : yield* createTopic(context, topic));
     if ('errorCode' in outcome) {
-      if (reported.has(topic.name)) continue; // Report a duplicate only once.
+      if (reported.has(topic.name)) continue; // Report the error for a duplicated name only once.
       reported.add(topic.name);
       results.push({ name: topic.name, ...outcome });
     } else {
@@ -136,7 +136,10 @@ export function* createPartitions(
   };
 }
 
-/** Returns an error for each name that is duplicated, reserved, malformed, already in use or colliding. */
+/**
+ * Returns an error for each name that is duplicated, reserved, malformed or already in use, or that collides
+ * with another name because they differ only in `.` versus `_`.
+ */
 function validateTopicNames(
   context: ControllerContext,
   topics: readonly CreatableTopic[],
@@ -266,8 +269,8 @@ function* automaticPlacements(
 }
 
 /**
- * Skips ids that are in use, ids below 100, which are reserved for topics as for directories, and ids
- * starting with `-`, which look like command-line flags.
+ * Generates a random topic id. Skips ids that are in use, ids below 100 (the same range is reserved for topic
+ * ids and directory ids), and ids starting with `-`, which look like command-line flags.
  */
 function newTopicId(context: ControllerContext): Uuid {
   for (;;) {
