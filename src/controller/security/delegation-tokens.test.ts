@@ -47,7 +47,7 @@ function expire(harness: ControllerHarness, expiryTimePeriodMs: number, override
 
 const tokenCount = (harness: ControllerHarness) => harness.controller.image.delegationTokens.records.size;
 
-test("renewal extends a token's expiry up to its maximum lifetime", () => {
+test("renewal extends a token's expiry up to its maximum lifetime, and an expire request shortens it or removes the token", () => {
   const harness = new ControllerHarness();
   const { nowMs } = harness;
   const created = create(harness);
@@ -64,7 +64,7 @@ test("renewal extends a token's expiry up to its maximum lifetime", () => {
   assert.equal(tokenCount(harness), 0);
 });
 
-test('requests are rejected for other principals, for expired tokens, and when no secret key is set', () => {
+test('requests are rejected without a secret key, for other principals and for unknown or expired tokens, but an expired token can be removed', () => {
   const harness = new ControllerHarness();
   assert.equal(create(harness, { isEnabled: false }).errorCode, ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED);
   create(harness);

@@ -16,7 +16,7 @@ function placeOrFail(usable: UsableBroker[], count: number, replicationFactor: n
   return placements;
 }
 
-test('every partition has distinct replicas and an unfenced leader, and spans as many racks as possible', () => {
+test('every partition has distinct replicas and an unfenced leader, and spans as many racks as possible, unless there are too few brokers', () => {
   const cluster = fc.array(fc.record({ rack: fc.constantFrom('a', 'b', 'c', null), fenced: fc.boolean() }), {
     minLength: 1,
     maxLength: 12,
