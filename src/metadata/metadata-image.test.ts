@@ -393,7 +393,7 @@ test('recordsBetween transforms one image into another and is empty for equal im
     for (const [i, from] of images.entries()) {
       // A snapshot is never older than the image it replaces.
       for (const to of images.slice(Math.max(i, 1))) {
-        // Rebuild the image as loading a snapshot would.
+        // Use a copy of the image, so that the two sides are distinct objects even if `from` is `to`.
         const target = MetadataDelta.fromEmpty(to).apply(to.provenance);
         const delta = new MetadataDelta(from);
         for (const record of recordsBetween(from, target)) delta.replay(record);

@@ -56,7 +56,9 @@ export class MetadataLoader {
     return this.#transaction?.startOffset ?? null;
   }
 
-  /** State to pass to `restore`. Valid only between batches. */
+  /**
+   * The state to pass to `restore`. Read it only after `complete`, because it omits records replayed since.
+   */
   get state(): LoaderState {
     return { image: this.#image, transaction: this.#transaction };
   }

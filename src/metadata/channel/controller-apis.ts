@@ -76,8 +76,8 @@ import type {
 import type { InputOf } from '../../protocol/schema.ts';
 
 /**
- * Request and response types of the controller APIs, by API key. Requests are decoder output and responses
- * are `encode` input.
+ * Request and response types of the controller APIs, by API key. A request has the type that the decoder
+ * returns, and a response the type that `encode` accepts.
  */
 export interface ControllerApis {
   [ApiKey.CREATE_TOPICS]: { request: CreateTopicsRequest; response: InputOf<typeof CreateTopicsResponse> };
