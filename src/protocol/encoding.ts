@@ -5,7 +5,8 @@ import type { RecordsInput, RecordsRange, UnknownTaggedField } from './schema.ts
 
 /**
  * Runtime helpers for generated encoders, which refer to these exports by name. The size pass runs first and
- * validates the value; the write pass then fills a buffer of exactly that size.
+ * validates nulls, lengths and tags. The write pass then checks numeric ranges and fills a buffer of exactly
+ * that size.
  */
 
 /** Up to this length, writing character by character is faster than calling the UTF-8 encoder. */

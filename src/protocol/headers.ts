@@ -80,8 +80,8 @@ interface RequestApi<Q extends MessageSpec> {
 }
 
 /**
- * Encodes a complete response frame. The caller owns the returned parts; file ranges in `body` are passed
- * through.
+ * Encodes a complete response frame. File ranges and large record buffers in `body` are returned as separate
+ * parts without being copied.
  * @throws ProtocolError if this version cannot represent the body.
  */
 export function encodeResponse<R extends MessageSpec>(

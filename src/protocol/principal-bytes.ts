@@ -42,7 +42,10 @@ export function decodePrincipal(bytes: Buffer | null): ForwardedPrincipal | null
   }
 }
 
-/** Encodes an IP address as 4 or 16 bytes. Falls back to 0.0.0.0 if `host` is not an IP address. */
+/**
+ * Encodes an IP address as 4 or 16 bytes. Falls back to 0.0.0.0 if `host` does not have the form of an IP
+ * address. The values of the individual groups are not validated.
+ */
 export function encodeAddress(host: string): Buffer {
   const unspecified = Buffer.alloc(IPV4_BYTES);
   if (/^\d{1,3}(\.\d{1,3}){3}$/.test(host)) return Buffer.from(host.split('.').map(Number));

@@ -16,7 +16,10 @@ export class SplitEncoder {
   readonly #middle: MessageSpec;
   readonly #after: MessageSpec;
 
-  /** @param array Name of the array field to split on. It must not be null or tagged in any version. */
+  /**
+   * @param array Name of the array field to split on. Neither it nor any field before it may be tagged, and
+   * the array must not be null.
+   */
   constructor(spec: SplitSpec, array: string) {
     const fields = Object.entries(spec.fields());
     const index = fields.findIndex(([name]) => name === array);
@@ -74,7 +77,10 @@ function partialSpec(spec: SplitSpec, fields: readonly (readonly [string, FieldS
   return { name, versions, flexible, kind: 'data', fields: () => picked };
 }
 
-/** Strips the trailing tagged field count of a flexible version, which is always 0 for a partial schema. */
+/**
+ * Strips the trailing tagged field count of a flexible version. The count must be 0, because only `tail` can
+ * encode tagged fields.
+ */
 function withoutTags(codec: Codec<MessageSpec>, bytes: Buffer): Buffer {
   return codec.flexible ? bytes.subarray(0, -1) : bytes;
 }

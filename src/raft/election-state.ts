@@ -31,7 +31,7 @@ export const INITIAL_ELECTION_STATE: ElectionState = {
   voterIds: [],
 };
 
-/** Compares the fields that must survive a restart. */
+/** Compares all fields except `voterIds`, a change of which does not require a write. */
 export function isSameElectionState(a: ElectionState, b: ElectionState): boolean {
   return (
     a.epoch === b.epoch &&
