@@ -118,7 +118,7 @@ suite('headers', () => {
     }
   });
 
-  test('the hand-written response header codec matches the schema and skips tagged fields', () => {
+  test("a response header's tagged fields are skipped only in flexible versions", () => {
     const unknownTaggedFields = [{ tag: 3, data: Buffer.from('abc') }];
     const header = codecOf(ResponseHeader, 1).encode({ correlationId: 9, unknownTaggedFields });
     const api = apiByKey(ApiKey.FETCH);
