@@ -34,9 +34,9 @@ import { metadataLogConfig, metadataLogFailure, type QuorumOptions } from '../qu
 
 /**
  * Lifecycle of a `QuorumController`.
- * - `claiming`: replaying the log, either as the new leader or while waiting for leadership
+ * - `claiming`: has not been the leader yet, or was just elected and is replaying the log before activation
  * - `leading`: the controller is active and handles requests
- * - `resigned`: leadership was lost
+ * - `resigned`: lost leadership and follows the log until it is elected again
  * - `offline`: the log can no longer be trusted; permanent
  * - `closed`: shut down
  */
@@ -85,7 +85,7 @@ export class QuorumController extends RequestChannel implements MetadataSource {
   readonly #removeOfflineListener: () => void;
   /** Covers the records that this node appended as the leader. */
   readonly commitLatency: CommitLatency;
-  /** Number of failures to read or write the metadata log. */
+  /** Number of failures to load or replay the metadata log. */
   metadataErrors = 0;
   /** Exposes quorum state and operations to other components. */
   readonly quorum: QuorumAccess;
@@ -96,7 +96,7 @@ export class QuorumController extends RequestChannel implements MetadataSource {
   #lastPublished: MetadataPublication | null = null;
   #isHandoverEnabled = true;
   #workScheduled = false;
-  /** Receives the outcome of `open`; null once it has been called. */
+  /** Receives the outcome of `open`; null once the outcome has been reported. */
   #onOpened: ((error: BrokerError | null) => void) | null = null;
 
   private constructor(options: QuorumOptions, log: PartitionLog) {
@@ -232,7 +232,7 @@ export class QuorumController extends RequestChannel implements MetadataSource {
 
   /**
    * If this node is the leader, asks the other voters to elect a successor and calls `done` once they are
-   * notified.
+   * notified or a timeout expires. Calls `done` synchronously if no handover is needed.
    */
   handOver(done: () => void): void {
     if (this.#raftClient === null || !this.#isHandoverEnabled) done();
@@ -262,7 +262,10 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     });
   }
 
-  /** Costs O(size of the metadata). */
+  /**
+   * Asserts that the controller, the commit state and the Raft machine are consistent. Takes time
+   * proportional to the size of the metadata.
+   */
   checkInvariants(): void {
     // A replay that spans time slices is consistent only when it completes.
     if (!this.#follower.isReplaying) this.#controller.checkInvariants();
@@ -311,7 +314,10 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     );
   }
 
-  /** Called before a batch of this leader is written. An active controller has already replayed it. */
+  /**
+   * Called before a batch appended by this node is written. If the controller is active, it has already
+   * replayed the batch.
+   */
   #onLeaderAppend(buffer: Buffer, position: BatchPosition): void {
     const { endOffset, epoch, timestampMs } = position;
     this.#snapshots.addBytes(buffer.length);
@@ -375,7 +381,7 @@ export class QuorumController extends RequestChannel implements MetadataSource {
 
   /**
    * Loads the node's persistent state and joins the quorum.
-   * @throws BrokerError, DiskError
+   * @throws BrokerError or DiskError if the state cannot be loaded
    */
   *#startSteps(): Steps<void> {
     const joined = yield* joinQuorum({
@@ -454,8 +460,8 @@ export class QuorumController extends RequestChannel implements MetadataSource {
   }
 
   /**
-   * A controller that was unreachable during the election may have been a combined node, so its broker is
-   * suspect too.
+   * A controller that this node cannot reach may be a combined node that has crashed. Treats the broker with
+   * the same id as disconnected, so that it is fenced soon unless it sends a heartbeat.
    */
   #suspectUnreachableBrokers(): void {
     const transport = this.#options.quorum?.transport;
