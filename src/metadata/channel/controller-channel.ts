@@ -34,9 +34,9 @@ export type ControllerCallback<K extends ControllerApiKey> = (
  * Sends requests to the active controller, either in process or over the network. All methods except
  * `forward` send the node's own requests.
  *
- * Each `done` callback is called exactly once, asynchronously, and only after the request's records are
- * committed. If this node holds the metadata, the changes are published to subscribers before the callback
- * runs.
+ * Each `done` callback is called exactly once, asynchronously. A response is delivered only after the
+ * request's records are committed. If this node holds the metadata, the changes are published to subscribers
+ * before the callback runs.
  */
 export interface ControllerChannel {
   register(

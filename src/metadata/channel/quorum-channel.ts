@@ -13,8 +13,8 @@ import type { InputOf } from '../../protocol/schema.ts';
 import type { ForwardContext } from './controller-channel.ts';
 
 /**
- * Request and response types of the quorum APIs that clients can call through a broker, by API key. Requests
- * are decoder output and responses are `encode` input.
+ * Request and response types of the quorum APIs that clients can call through a broker, by API key. A request
+ * has the type that the decoder returns, and a response the type that `encode` accepts.
  */
 export interface ClientQuorumApis {
   [ApiKey.DESCRIBE_QUORUM]: {
@@ -44,8 +44,8 @@ export interface QuorumChannel {
   readonly leaderId: number;
   /**
    * Sends an authorized client request to the quorum. Unless the node shuts down, `done` is called exactly
-   * once, possibly synchronously, with NOT_CONTROLLER if no quorum node is available. The caller must enforce
-   * its own deadline.
+   * once, possibly synchronously. It receives NOT_CONTROLLER if no quorum node is available. The caller must
+   * enforce its own deadline.
    */
   send<K extends ClientQuorumApiKey>(
     apiKey: K,

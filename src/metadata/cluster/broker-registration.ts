@@ -34,7 +34,7 @@ export interface BrokerRegistration {
   readonly fenced: boolean;
   readonly inControlledShutdown: boolean;
   readonly isMigratingZkBroker: boolean;
-  /** Sorted ids of the online log directories; empty if unknown (metadata.version below 17). */
+  /** Ids of the online log directories; empty if unknown (metadata.version below 17). */
   readonly logDirs: readonly Uuid[];
 }
 

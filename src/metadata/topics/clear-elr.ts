@@ -16,10 +16,11 @@ export function clearElrEpochBump(controllers: Iterable<ControllerRegistration>)
 }
 
 /**
- * Whether the active controller is Apache Kafka, whose AssignReplicasToDirs handler clears the partition's
- * ELR without electing a leader from it.
- * @param activeId id of the active controller, or -1 if unknown, in which case all registered controllers are
- * checked
+ * Whether reporting a replica's directory may clear the partition's ELR. This is the case if the active
+ * controller is Apache Kafka, whose AssignReplicasToDirs handler clears the ELR without electing a leader
+ * from it.
+ * @param activeId id of the active controller. If it is -1 or not registered, any registered Kafka controller
+ * counts.
  */
 export function directoryReportClearsElr({ controllers }: ClusterImage, activeId: number): boolean {
   const active = controllers.get(activeId);

@@ -53,7 +53,7 @@ export interface PartitionRegistration {
   readonly leaderRecoveryState: number;
   /** Incremented by every change record that sets the leader. */
   readonly leaderEpoch: number;
-  /** Incremented by every change. */
+  /** Incremented by every PartitionChangeRecord. For ClearElrRecord, see `clearElrEpochBump`. */
   readonly partitionEpoch: number;
 }
 

@@ -15,7 +15,7 @@ class TopicDelta {
   readonly before: TopicImage | null;
   readonly name: string;
   readonly id: Uuid;
-  /** Null for a new topic, where every partition is new. */
+  /** The changed and added partitions. Null for a new topic, where every partition is new. */
   readonly #changed: Map<number, PartitionRegistration> | null;
   readonly #partitions: MutableMap<number, PartitionRegistration>;
 
@@ -163,6 +163,7 @@ export class TopicsDelta {
   /**
    * Clears the ELRs of a topic, or of all topics if the name is empty.
    * @param epochBump added to the epoch of each changed partition; see `clearElrEpochBump`
+   * @throws BrokerError if the topic does not exist
    */
   replayClearElr(topicName: string, epochBump: number): void {
     const names = topicName === '' ? [...this.#idsByName.freeze().keys()] : [topicName];
