@@ -306,7 +306,8 @@ export class Quorum {
 
   /**
    * Called when a candidate that considers this node a voter is rejected because its log is behind. Makes
-   * this node eligible to start an election itself.
+   * this node eligible to start an election itself, provided that it has the controller role and the voter
+   * set is dynamic.
    */
   markPresumedVoter(): void {
     if (this.canStartElection || !this.options.canBecomeVoter || this.voterHistory.kraftVersion === 0) return;
@@ -350,9 +351,9 @@ export class Quorum {
   }
 
   /**
-   * Drops the records that could not be written. A follower can learn that records are committed before it
-   * has written them, so some may be below its high watermark. Those are safe in the quorum and will be
-   * refetched.
+   * Drops the records that could not be written. A leader then resigns, and any other node pauses fetching. A
+   * follower can learn that records are committed before it has written them, so some may be below its high
+   * watermark. Those are safe in the quorum and will be refetched.
    */
   discardUnwritten(endOffset: number): void {
     const { leaderState } = this;
@@ -410,7 +411,7 @@ export class Quorum {
     const due = this.#heldMessages.filter((message) => message.ticket <= this.#durableTicket);
     this.#heldMessages = this.#heldMessages.filter((message) => message.ticket > this.#durableTicket);
     for (const { effect, generation } of due) {
-      // The role has changed since, so the request is obsolete.
+      // The request was abandoned while it was held, for example by a role transition.
       if (effect.type === 'send' && !this.requests.isInFlight(effect.correlationId)) continue;
       // The log was truncated in the meantime, so these offsets may now hold different records.
       const isStale = effect.type === 'respond' && generation !== this.log.generation;

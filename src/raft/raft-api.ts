@@ -54,7 +54,10 @@ interface Api<Request extends MessageSpec, Response extends MessageSpec> {
 }
 
 export type RaftApiKey = keyof RaftApis;
-/** The APIs that the machine serves. It only ever sends ApiVersions. */
+/**
+ * The APIs that the machine serves. ApiVersions is excluded because the machine sends that request but never
+ * receives it.
+ */
 export type ServedApiKey = Exclude<RaftApiKey, typeof ApiKey.API_VERSIONS>;
 
 export interface RaftOptions {

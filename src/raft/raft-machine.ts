@@ -136,7 +136,7 @@ export class RaftMachine {
     return this.#quorum.leaderHighWatermark;
   }
 
-  /** Whether this node is not the leader and every voter has acknowledged its resignation, if any. */
+  /** Whether this node is not the leader and is not waiting for any voter to acknowledge its resignation. */
   get hasHandedOver(): boolean {
     const { role } = this.#quorum;
     return role.name !== 'leader' && (role.name !== 'resigned' || role.unacknowledged.size === 0);
@@ -167,7 +167,10 @@ export class RaftMachine {
     return leaderState !== null && (leaderState.observers.size > 0 || !voters.isOnlyVoter(this.#quorum.key));
   }
 
-  /** Whether this node is the leader, or has fetched from the leader within the fetch timeout. */
+  /**
+   * Whether this node is the leader, has fetched from the leader within the fetch timeout, or is freezing a
+   * snapshot that it has just fetched.
+   */
   hasLeaderContact(nowMs: number): boolean {
     const { role } = this.#quorum;
     if (role.name !== 'follower') return role.name === 'leader';
@@ -293,7 +296,8 @@ export class RaftMachine {
   }
 
   /**
-   * Reserves `count` offsets in the current epoch for the controller's records, and returns the base offset.
+   * Reserves `count` offsets in the current epoch for the controller's records.
+   * @returns the base offset, or -1 if the machine has stopped after a fatal error
    */
   append(count: number, nowMs: number): number {
     let baseOffset = -1;

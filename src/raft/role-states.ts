@@ -49,10 +49,13 @@ export interface ResignedState {
   readonly preferredSuccessors: readonly ReplicaKey[];
 }
 
-/** Knows the epoch but not its leader, and tries to discover the leader through the bootstrap servers. */
+/**
+ * Knows the epoch, but either does not know its leader or lacks the leader's endpoints. Tries to discover the
+ * leader through the bootstrap servers.
+ */
 export interface UnattachedState {
   readonly name: 'unattached';
-  /** Infinity for an observer. */
+  /** Infinity if this node cannot start an election. */
   readonly electionDeadlineMs: number;
 }
 
