@@ -302,7 +302,7 @@ class Cluster {
     const partition = effect.body.topics[0]?.partitions[0];
     const vote = node.durable.election;
     if (partition?.voteGranted !== true || vote === null || vote.votedId < 0) return;
-    const key = `${node.nodeId} in ${vote.epoch}`;
+    const key = `node ${node.nodeId} in epoch ${vote.epoch}`;
     assert.equal(this.#votes.get(key) ?? vote.votedId, vote.votedId, `${key} voted twice`);
     this.#votes.set(key, vote.votedId);
   }
@@ -328,7 +328,7 @@ class Cluster {
 }
 
 function describe(batch: HarnessBatch): string {
-  return `${batch.baseOffset}..${batch.endOffset} of ${batch.epoch}: ${batch.value}`;
+  return `offsets ${batch.baseOffset}..${batch.endOffset} in epoch ${batch.epoch}: ${batch.value}`;
 }
 
 function run(seed: number, nodes: number, observers: number, isDynamic: boolean): void {
