@@ -20,7 +20,7 @@ export interface QuorumWatchOptions {
 export class QuorumWatch {
   readonly #options: QuorumWatchOptions;
   #timer: TimerHandle;
-  /** Time of the first check that found no leader; null while there is a leader. */
+  /** Time of the first check that found no leader in the current outage; null while there is a leader. */
   #lostSinceMs: number | null = null;
   #nextErrorMs = Infinity;
   #problem: string | null = null;
