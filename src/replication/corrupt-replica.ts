@@ -22,7 +22,7 @@ import {
   type PartitionRegistration,
 } from '../metadata/topics/partition-registration.ts';
 
-/** See the table at the top of the file. */
+/** The next action for a corrupt replica, as defined by the table at the top of the file. */
 export type CorruptionStep = 'report' | 'serve' | 'repair' | 'wait' | 'restore' | 'done';
 
 export interface CorruptLogState {

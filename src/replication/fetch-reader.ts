@@ -21,7 +21,10 @@ export interface FetchBounds {
 export class FetchReader {
   readonly #bounds: FetchBounds;
   readonly #leader: Pick<PartitionLeader, 'state' | 'onFollowerFetch'>;
-  /** Records at or above this offset are hidden, because one is corrupt and leadership is about to move. */
+  /**
+   * Records at or above this offset are hidden, because the log is corrupt there and leadership is about to
+   * move.
+   */
   #withheldFrom = Number.POSITIVE_INFINITY;
   /** Created on first use. */
   #abandonedReads: AbandonedReads | null = null;
@@ -50,7 +53,7 @@ export class FetchReader {
    */
   read(log: PartitionLog, fetchOffset: number, options: PartitionReadOptions, result: PartitionRead): void {
     const { state } = this.#leader;
-    // A follower may be behind the leader, which may already have this offset. OFFSET_OUT_OF_RANGE would make
+    // This replica is a follower, and the leader may already have this offset. OFFSET_OUT_OF_RANGE would make
     // the consumer reset its position.
     if (state === null && fetchOffset > log.logEndOffset)
       return failRead(result, ErrorCode.OFFSET_NOT_AVAILABLE);

@@ -4,15 +4,18 @@ import type { UnrecoverableRanges, LogRepair } from '../log/repair/log-repair.ts
 import type { FetchedRecords, FollowerCallback, FollowerPosition } from './fetched-records.ts';
 
 /**
- * Number of corrupt responses after which a batch is considered corrupt on the leader too, and is skipped.
+ * After this many corrupt responses, the current batch is considered corrupt on the leader too, and is
+ * skipped. The count restarts only when a batch is skipped.
  */
 const MAX_CORRUPT_RESPONSES = 8;
-/** Number of empty responses after which the leader's log is assumed to end at the fetch offset. */
+/**
+ * Number of consecutive empty responses after which the leader's log is assumed to end at the fetch offset.
+ */
 const MAX_EMPTY_RESPONSES = 3;
 
 /** The progress of repairing a corrupt log. It is preserved across leader changes. */
 export interface RepairTask {
-  /** All batches below this offset are valid. */
+  /** All batches below this offset are valid, except for those in `unrecoverableRanges`. */
   verifiedOffset: number;
   /** Whether the log has no corruption left that a leader could repair. */
   isComplete: boolean;

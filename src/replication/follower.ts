@@ -30,10 +30,13 @@ export class Follower {
   readonly #onProgress: () => void;
   #ended = false;
   #busy = false;
-  /** The checkpointed log start offset. Only this value is reported to the leader. */
+  /**
+   * The checkpointed log start offset. Except during a repair, fetches never report a higher one to the
+   * leader.
+   */
   #durableLogStartOffset: number;
   #idleCallbacks: (() => void)[] = [];
-  /** Null unless the log is corrupt. */
+  /** Null unless the log needed repair when this epoch began. */
   #repair: FollowerRepair | null = null;
 
   /** @param onProgress called when the range of readable offsets may have changed */
@@ -229,7 +232,10 @@ export class Follower {
     });
   }
 
-  /** Adopts the leader's high watermark and log start offset, capped at the local log end offset. */
+  /**
+   * Adopts the leader's high watermark, capped at the local log end offset, and its log start offset, capped
+   * at the local high watermark.
+   */
   #applyLeaderOffsets({ highWatermark, logStartOffset }: FetchedRecords, done: () => void): void {
     const log = this.#log;
     if (this.#ended || log.offline) return done();
