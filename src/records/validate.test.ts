@@ -164,7 +164,7 @@ const rejections: [string, ErrorCode, Buffer, Partial<ProduceRules>?, number?][]
     edited(compressed(1), (b) => b.fill(7, BATCH_HEADER_BYTES, 70)),
   ],
   [
-    'a compressed block with malformed records',
+    'a compressed block with more records than declared',
     ErrorCode.INVALID_RECORD,
     edited(compressed(1), (b) => {
       b.writeInt32BE(2, BatchField.recordCount);

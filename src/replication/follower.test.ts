@@ -56,7 +56,7 @@ class ReplicaPair {
       beganInSync: false,
     });
     for (let fetches = 1; ; fetches++) {
-      assert.ok(fetches < 500, 'the follower catches up');
+      assert.ok(fetches < 500, 'the follower did not catch up');
       const { fetchOffset, lastFetchedEpoch, logStartOffset } = follower.position;
       const result = {} as PartitionRead;
       const replicaState = { replicaId: 2, brokerEpoch: 12, fetchOffset, logStartOffset };
@@ -315,7 +315,7 @@ test('an empty batch at the end of a segment is replicated, and skipped for cons
   result.range?.release();
 });
 
-test('an offset reset that changes nothing returns an error, so that the fetcher backs off', () => {
+test('an out-of-range response that requires no truncation returns an error, so that the fetcher backs off', () => {
   const log = new LogHarness().open().log();
   const results: string[] = [];
   const follower = new Follower(log, { leaderId: 1, leaderEpoch: 0, beganInSync: true });
