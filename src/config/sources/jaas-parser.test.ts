@@ -30,7 +30,7 @@ test('syntax errors do not reveal option values', () => {
     ['', /missing login module name/],
     [`${PLAIN} username="u";`, /not followed by one of required/],
     [`${PLAIN} required username="u"`, /missing semicolon/],
-    [`${PLAIN} required username="u" password=hun#ter2;`, /does not|expected name="value" after/],
+    [`${PLAIN} required username="u" password=hun#ter2;`, /unexpected punctuation/],
     [`${PLAIN} required username="u" password "hunter2";`, /expected name="value" after option username/],
     [`${PLAIN} required username "hunter2";`, /first option/],
     [`${PLAIN} required password="hunter2;`, /quote is not closed/],

@@ -81,7 +81,7 @@ function consumeEntry(tokens: Token[]): JaasEntry {
   const options = new Map<string, string>();
   for (let token = next(); token.punctuation !== ';'; token = next()) {
     const name = token.text;
-    if (name === null) throw new JaasError('missing semicolon at the end of the entry');
+    if (name === null) throw new JaasError('missing semicolon, or unexpected punctuation outside quotes');
     const punctuation = next().punctuation;
     const value = next().text;
     if (punctuation !== '=' || value === null)
