@@ -62,7 +62,7 @@ export class ClusterNode {
    */
   async start(): Promise<void> {
     await this.#options.keepAlive.holdWhile(async () => {
-      // Wait for a stop or kill in progress, which still holds the ports and the directory lock.
+      // Wait for a stop or kill in progress, which still holds the listening sockets and the directory lock.
       while (this.#incarnation !== null && this.#incarnation.termination !== null)
         await this.#incarnation.termination.catch(() => undefined);
       const incarnation = (this.#incarnation ??= this.#launch());
@@ -98,7 +98,7 @@ export class ClusterNode {
     );
   }
 
-  /** Prepares the node for a shutdown of the whole cluster. Called by `Cluster.close`. */
+  /** Makes the node's broker leave the cluster, without stopping the node. Called by `Cluster.close`. */
   async leave(): Promise<void> {
     if (this.isRunning) await this.#incarnation?.started?.prepareShutdown();
   }

@@ -46,7 +46,7 @@ export interface ClusterOptions extends StartOptions {
 interface ClusterResources {
   readonly configs: readonly BrokerConfig[];
   readonly nodes: readonly ClusterNode[];
-  /** Used by the built-in client. Each node has separate ports. */
+  /** The I/O interfaces of the built-in client. Each node creates its own. */
   readonly ports: Ports;
   readonly lock: DiskLock;
   readonly keepAlive: ProcessKeepAlive;

@@ -53,8 +53,8 @@ export class EmbeddedClient {
   #closed = false;
 
   /**
-   * @param options `addresses` has the `host:port` of every node; a single broker is contacted there
-   * regardless of its advertised address. `autoCreateTopics` mirrors `auto.create.topics.enable`.
+   * @param options `addresses` has the `host:port` of every node. If there is only one, the broker's
+   * advertised address is ignored. `autoCreateTopics` mirrors `auto.create.topics.enable`.
    */
   constructor(
     ports: ClientPorts,
@@ -99,7 +99,7 @@ export class EmbeddedClient {
    * @throws BrokerError for the first failure
    */
   async produce(topic: string, records: readonly ProducerRecord[]): Promise<ProducedRecord[]> {
-    // Fail immediately for an unknown topic instead of retrying until the timeout.
+    // Without auto-creation, fail immediately for an unknown topic instead of retrying until the timeout.
     if (!this.#autoCreateTopics) await this.#listPartitions(topic);
     return await asBrokerErrors(() => {
       const producer = this.#getProducer();
@@ -156,6 +156,7 @@ export class EmbeddedClient {
     const offsets = await this.#getAdmin().listOffsets(queries, IsolationLevel.READ_COMMITTED);
     return partitions
       .map((item, i) => {
+        // Each partition has two results: its earliest offset, then its latest.
         const offset = Math.max(from, offsets[2 * i]?.offset ?? 0);
         return { topic, partition: item, offset, endOffset: offsets[2 * i + 1]?.offset ?? 0 };
       })
@@ -217,7 +218,9 @@ function send(producer: Producer, record: ProducerRecord): Promise<ProducedRecor
   });
 }
 
-/** Drops records that were produced after the end offsets were fetched. */
+/**
+ * Converts fetched records, dropping those at or beyond the end offset that was listed when the read began.
+ */
 function toTopicRecords(
   { topic, partition, records }: FetchedRecords,
   ranges: readonly OffsetRange[],

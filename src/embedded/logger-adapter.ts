@@ -5,7 +5,8 @@ export type LoggerLike = Pick<Logger, 'debug' | 'info' | 'warn' | 'error'>;
 
 /**
  * Adapts an application's logger to `Logger`. Loggers with a `fatal` method (pino, bunyan) are passed the
- * fields before the message; all others get the message first.
+ * fields before the message; all others get the message first, and are returned unchanged if they have a
+ * `child` method.
  */
 export function adaptLogger(logger: LoggerLike | undefined): Logger {
   if (logger === undefined) return nullLogger;

@@ -10,7 +10,7 @@ export function temporaryDirectory(random: Random): string {
   return `${environment()['TMPDIR'] ?? '/tmp'}/odradek-${randomUuid(random)}`;
 }
 
-/** Closes the network and disk ports of a stopped node. */
+/** Shuts down the network and disk interfaces of a stopped node. */
 export async function closePorts(ports: { readonly network: Network; readonly disk: Disk }): Promise<void> {
   await new Promise<void>((done) => ports.network.shutdown(done));
   await new Promise<void>((done) => ports.disk.close(done));

@@ -17,7 +17,7 @@ export interface RecordToProduce {
     | readonly { readonly key: string; readonly value: Bytes | null }[];
   /** A `Date` or milliseconds since the Unix epoch. Defaults to the current time. */
   readonly timestamp?: number | Date;
-  /** Defaults to the partition that Kafka's default partitioner chooses for the key. */
+  /** Defaults to the partition that Kafka's default partitioner chooses. */
   readonly partition?: number;
 }
 
@@ -95,7 +95,7 @@ function toBuffer(field: string, input: Bytes | null): Buffer | null {
   throw invalidRecordError(field, input);
 }
 
-/** JavaScript callers can pass values of any type. */
+/** Describes the rejected input by its type, because JavaScript callers can pass anything. */
 function invalidRecordError(field: string, input: unknown): BrokerError {
   const description = typeof input === 'number' ? String(input) : `of type ${typeof input}`;
   const hint =

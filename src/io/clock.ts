@@ -7,8 +7,8 @@ export type TimerHandle = object;
  */
 export interface Clock {
   /**
-   * Wall-clock time in whole milliseconds since the Unix epoch. May jump; use it only for timestamps in
-   * records and logs.
+   * Wall-clock time in whole milliseconds since the Unix epoch. May jump, so use it only for timestamps and
+   * for comparisons with them, such as retention.
    */
   wallMs(): number;
   /**

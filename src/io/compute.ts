@@ -6,8 +6,8 @@
 export type CompressionCodec = 0 | 1 | 2 | 3 | 4;
 
 /**
- * Compression or decompression failed. The reason `bounded` means that a limit on the output size or the
- * number of frames was exceeded.
+ * Compression or decompression failed. The reason `limit-exceeded` refers to a limit on the output size or
+ * the number of frames.
  */
 export class ComputeError extends Error {
   override readonly name = 'ComputeError';

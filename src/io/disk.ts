@@ -62,8 +62,8 @@ export interface FileRange {
   /** Always positive. */
   readonly lengthBytes: number;
   /**
-   * Number of bytes after the range that are zero unless the file is truncated. Set by the lease holder so
-   * that the network can send zero padding directly from the file.
+   * Number of bytes after the range that are known to be zero as long as the file is not truncated. Set by
+   * the lease holder so that the network can send a response's trailing zeros directly from the file.
    */
   trailingZeroBytes: number;
   /** Whether the bytes may no longer be sent, because the range was truncated or the lease expired. */

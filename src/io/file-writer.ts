@@ -82,7 +82,7 @@ export class FileWriter {
     this.#sizeBytes = sizeBytes;
   }
 
-  /** See `DiskFile.append`. */
+  /** Queues an append. See `DiskFile.append` for the failure semantics. */
   append(parts: readonly Buffer[], done: DiskCallback): void {
     let remainingBytes = 0;
     for (const part of parts) remainingBytes += part.length;
@@ -92,8 +92,8 @@ export class FileWriter {
   }
 
   /**
-   * See `DiskFile.flush`. After a failed sync every later flush fails too: the kernel may have dropped the
-   * pages.
+   * Syncs the file once all earlier appends have finished. After a failed sync, every later flush fails too,
+   * because the kernel may have dropped the dirty pages.
    */
   flush(done: DiskCallback): void {
     if (this.appending) this.#flushesAwaitingAppends.push({ appendNumber: this.#appendsSubmitted, done });
@@ -109,7 +109,7 @@ export class FileWriter {
   #pump(): void {
     if (this.#pumping) return;
     this.#pumping = true;
-    // The writer's state is consistent whenever it invokes a callback, so it survives one that throws.
+    // Clear the flag even if a callback throws, so that later appends are still written.
     try {
       while (this.#appends.length > 0 && !this.#writing) this.#writeHead(this.#appends[0] as Append);
     } finally {
