@@ -41,7 +41,7 @@ test('a pino-style logger receives the fields before the message', () => {
   assert.deepEqual(calls, [['error', { a: 1, b: 2 }, 'broken']]);
 });
 
-test('returns a native Logger unchanged and defaults to the null logger', () => {
+test('returns a Logger from this package unchanged and defaults to the null logger', () => {
   const logger = createLogger({ sink: () => undefined, wallMs: () => 0, format: 'human' });
   assert.equal(adaptLogger(logger), logger);
   assert.equal(adaptLogger(undefined), nullLogger);
