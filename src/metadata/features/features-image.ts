@@ -51,7 +51,6 @@ export class FeaturesDelta {
 
   /** @throws BrokerError `METADATA_UNSUPPORTED` if `metadata.version` is outside the supported range */
   replay(record: Readonly<FeatureLevelRecord>): void {
-    //
     const { name, featureLevel } = record;
     // Some Kafka versions wrote this record, but the quorum's control records are authoritative
     // (KAFKA-18979).
