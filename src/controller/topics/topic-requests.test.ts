@@ -22,7 +22,10 @@ function cluster(brokers = 3, configs: Record<string, string> = {}): ControllerH
 
 type Topics = Parameters<typeof createTopics>[0];
 
-/** Sends CreateTopics and returns the name, error code and message of each topic, in order. */
+/**
+ * Sends CreateTopics and returns the name, error code and message of each result, in order. Asserts that no
+ * records are written if every topic fails.
+ */
 function createAll(harness: ControllerHarness, topics: Topics): [string, number, string | null][] {
   const { response, records } = harness.send(ApiKey.CREATE_TOPICS, createTopics(topics));
   const results = response.topics.map(
