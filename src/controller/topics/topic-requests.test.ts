@@ -353,7 +353,7 @@ test('DeleteTopics is rejected if topic deletion is disabled', () => {
 
 type NewPartitions = ControllerApis[typeof ApiKey.CREATE_PARTITIONS]['request']['topics'][number];
 
-test('CreatePartitions appends partitions with the replication factor of partition 0', () => {
+test('CreatePartitions rejects invalid counts and assignments, and appends partitions with the replication factor of partition 0', () => {
   const harness = cluster(3);
   harness.createTopic('a', [[1, 2]]);
   const add = (...topics: Partial<NewPartitions>[]) =>
