@@ -20,7 +20,7 @@ const MAX_BUFFER_BYTES = 4 * 1024 * 1024;
 const MARKER_BYTES = 32;
 /** Maximum bytes kept for reuse; enough for the in-flight requests of a few producers. */
 const MAX_POOLED_BYTES = 32 * 1024 * 1024;
-/** The pool is emptied after being idle for this long. */
+/** The pool is emptied when no buffer has been returned to it for this long. */
 const IDLE_TIMEOUT_MS = 1000;
 
 /** Pools frame buffers in power-of-two sizes to reduce GC pressure. */

@@ -7,10 +7,11 @@ const PREFIX_BYTES = 4;
 
 /**
  * Splits the byte stream of one connection into frames. A frame contained in a single chunk is delivered as a
- * view of that chunk. A frame that spans chunks is reassembled in a dedicated buffer, which grows to at most
- * twice the bytes received or 64 KiB, whichever is larger. Nothing is parsed without credits.
+ * view of that chunk. A frame that spans chunks is reassembled in a dedicated buffer, which grows as bytes
+ * arrive, so that a large size prefix alone cannot cause a large allocation. Nothing is parsed without
+ * credits.
  *
- *     [size: int32 big-endian][frame: size bytes] …
+ *   [size: int32 big-endian][frame: size bytes] …
  */
 export class FrameReceiver {
   /** Size limit, checked when a frame's size prefix is read. */
@@ -46,7 +47,7 @@ export class FrameReceiver {
     this.#credits = credits;
   }
 
-  /** Whether bytes remain unparsed because credits ran out. */
+  /** Whether received bytes remain unparsed. After `drainTo`, this means that credits ran out. */
   get hasBacklog(): boolean {
     return this.#chunks.length > 0;
   }
@@ -131,7 +132,10 @@ export class FrameReceiver {
     this.#prefixBytes = 0;
   }
 
-  /** Parses a size prefix that is entirely within the chunk, and its frame if that is too. */
+  /**
+   * Parses a size prefix that lies entirely within the chunk. Delivers the frame if the chunk also contains
+   * all of it; otherwise starts reassembly.
+   */
   #parseFrame(chunk: Buffer, batch: FrameBatch): void {
     const sizeBytes = chunk.readInt32BE(this.#position);
     if (!this.#checkSize(sizeBytes)) return;

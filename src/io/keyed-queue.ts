@@ -1,6 +1,6 @@
 /** Runs callback-style tasks in FIFO order per key. Tasks with different keys run concurrently. */
 export class KeyedQueue {
-  /** Queued tasks for each key that has a running task. */
+  /** Maps each key that has a running task to the tasks queued behind it. */
   readonly #waiting = new Map<string, (() => void)[]>();
   #idleCallbacks: (() => void)[] = [];
 

@@ -23,8 +23,9 @@ export class Liveness {
 }
 
 /**
- * The disk of `KillablePorts`. Once the node is killed, appends, flushes and file replacements are dropped
- * and no callback reaches the node. Synchronous calls are passed through.
+ * The disk of `KillablePorts`. Once the node is killed, appends, file flushes and file replacements are
+ * dropped and their callbacks, like those of other operations in flight, are never called. Synchronous calls
+ * and `close` are passed through.
  */
 export class KillableDisk implements Disk {
   readonly #disk: Disk;

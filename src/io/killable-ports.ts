@@ -160,6 +160,7 @@ export class KillablePorts implements NodePorts {
     return {
       listen: (options, done) =>
         http.listen(options, (error, listener) => {
+          // Listening failed.
           if (listener === null) return this.#liveness.guard(done)(error, null);
           // The node was killed while the listener was binding, so `kill` could not close it.
           if (!this.#liveness.isAlive) return listener.close(() => undefined);

@@ -75,7 +75,7 @@ export interface Handshake {
 export interface NetworkHandler {
   /** Called when a connection is accepted or established. The connection starts with no credits. */
   onOpen(connection: ConnectionId, peer: Peer): void;
-  /** Delivers received frames, at most one per credit of each connection. */
+  /** Delivers received frames. Each frame uses one of its connection's credits; see `Network.setCredits`. */
   onFrames(frames: FrameTable): void;
   /** Called once for each `onOpen`, and for each failed `connect`. `detail` is intended for logging. */
   onClose(connection: ConnectionId, reason: CloseReason, detail: string): void;
@@ -109,7 +109,7 @@ export interface ConnectionLimits {
 
 /** Frames up to this size are never delayed by a `ReceiveBudget`. */
 export const SMALL_FRAME_BYTES = 64 * 1024;
-/** See `ReceiveBudget.stallMs`. */
+/** Default value of `ReceiveBudget.stallMs`. */
 export const DEFAULT_STALL_MS = 10_000;
 
 /**
@@ -120,7 +120,7 @@ export const DEFAULT_STALL_MS = 10_000;
 export interface ReceiveBudget {
   readonly maxBytes: number;
   /**
-   * A connection whose large frame makes no progress for this long is closed if others are waiting for
+   * A connection whose partial frame makes no progress for this long may be closed if others are waiting for
    * memory.
    */
   readonly stallMs?: number;
@@ -197,7 +197,7 @@ export interface Network {
   prioritize?(connection: ConnectionId): void;
   /**
    * Returns a buffer obtained from `FrameTable.retain` for reuse. Neither the buffer nor any view of it may
-   * be used afterward. Optional: buffers that are not recycled are garbage collected.
+   * be used afterward. Buffers that are not recycled are simply garbage collected.
    */
   recycle(frame: Buffer): void;
   /** Bytes passed to `send` that have not yet been written to the kernel. */

@@ -19,9 +19,9 @@ export interface BudgetUser {
 }
 
 /**
- * Enforces a `ReceiveBudget` on the connections of one network. While it is exceeded, connections that need
- * more memory wait in FIFO order until some is freed. To guarantee progress, one connection at a time is
- * exempt and may keep reading until it holds no memory.
+ * Enforces a `ReceiveBudget` on the connections of one network. While the budget is exceeded, connections
+ * that need more memory wait in FIFO order until some is freed. To guarantee progress, one connection at a
+ * time is exempt and may keep reading until it holds no memory or runs out of credits.
  */
 export class BudgetGate {
   readonly #budget: ReceiveBudget;

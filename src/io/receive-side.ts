@@ -72,8 +72,9 @@ export class ReceiveSide implements BudgetUser {
   }
 
   /**
-   * Like `onData`, but the caller reuses `buffer` after this returns. Optimized for short lengths, since a
-   * TLS record is only as large as the peer's write.
+   * Like `onData`, but the caller reuses `buffer` after this returns. Bytes in the middle of a frame are
+   * copied straight into its reassembly buffer, which matters for TLS, where a large frame arrives in many
+   * small records.
    */
   onBorrowedData(buffer: Buffer, lengthBytes: number): void {
     if (!this.#closed && !this.#delivering && this.#receiver.append(buffer, lengthBytes)) {
@@ -91,7 +92,10 @@ export class ReceiveSide implements BudgetUser {
     this.#update();
   }
 
-  /** See `Network.setCredits`. */
+  /**
+   * Sets how many more frames may be delivered. Frames that are already buffered are delivered
+   * asynchronously.
+   */
   setCredits(credits: number): void {
     this.#receiver.credits = credits;
     if (this.#delivering || this.#closed) return;
@@ -102,7 +106,7 @@ export class ReceiveSide implements BudgetUser {
     this.#update();
   }
 
-  /** See `Network.setLimits`. `gate` must be the gate for `limits.budget`. */
+  /** Applies new limits and moves the held memory to `gate`, which must be the gate for `limits.budget`. */
   setLimits(limits: ConnectionLimits, gate: BudgetGate): void {
     if (this.#closed) return;
     this.#receiver.maxFrameBytes = limits.maxFrameBytes;

@@ -12,7 +12,10 @@ const COMPACTION_THRESHOLD = 64;
 export class SendQueue {
   readonly #onRevoked: (range: FileRange) => void;
   readonly #onLoaded: (() => void) | null;
-  /** Whether a worker thread is loading the next bytes from disk, or has just finished. */
+  /**
+   * `loading` while a worker thread loads the next bytes after a page cache miss, and `loaded` from then
+   * until they are read.
+   */
   #loadState: 'none' | 'loading' | 'loaded' = 'none';
   /** Created on demand for ranges that must be read asynchronously. */
   #readAhead: ReadAhead | null = null;
@@ -95,9 +98,13 @@ export class SendQueue {
     }
   }
 
-  /** Returns false on a page cache miss; `#onLoaded` is called later. */
+  /**
+   * Reads the next bytes of `range` into `target`. Returns false if they must first be loaded in the
+   * background, in which case `#onLoaded` is called later.
+   */
   #read(range: FileRange, target: Buffer): boolean {
-    // Block on a second consecutive miss, so that memory pressure cannot stall the connection forever.
+    // Use a blocking read after a background load. The pages may have been evicted again, and retrying could
+    // stall the connection forever.
     if (this.#onLoaded === null || this.#loadState === 'loaded' || range.readNonBlocking === undefined) {
       this.#loadState = 'none';
       range.read(target, 0, this.#takenBytes, target.length);
@@ -112,7 +119,7 @@ export class SendQueue {
     }
   }
 
-  /** Returns true if loading completed synchronously. */
+  /** Starts loading the bytes that missed the page cache. Returns true if loading completed synchronously. */
   #startLoading(miss: ColdRead): boolean {
     let isInline = true;
     let isDone = false;
@@ -166,8 +173,8 @@ export function releaseParts(parts: readonly SendPart[]): void {
 }
 
 /**
- * Tests for `Uint8Array` because `Buffer` is a getter on the global object and costs more than the check
- * itself.
+ * Whether the part is a buffer. Tests for `Uint8Array` because looking up the global `Buffer`, which is a
+ * getter, costs more than the check itself.
  */
 export function isBytes(part: SendPart): part is Buffer {
   return part instanceof Uint8Array;
