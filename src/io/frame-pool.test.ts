@@ -24,7 +24,7 @@ test('reuses a large buffer for frames of the same size class until the pool goe
   assert.notEqual(pool.acquire(1 << 20).buffer, first.buffer, 'the pool was idle for over a second');
 });
 
-test('does not pool very small or very large frames, and keeps at most 32 MB', () => {
+test('does not pool very small or very large frames, and keeps at most 32 MiB', () => {
   const pool = new FramePool(new VirtualClock());
   for (const lengthBytes of [0, 1, 1000, 4095, 4_194_305]) {
     const acquired = pool.acquire(lengthBytes);

@@ -154,7 +154,7 @@ export class ReceiveSide implements BudgetUser {
   onStalled(): void {
     this.#source.abort(
       'frame-timeout',
-      'the peer stalled in the middle of a message while other connections were waiting for memory',
+      'the peer stalled in the middle of a frame while other connections were waiting for memory',
     );
   }
 
