@@ -29,9 +29,9 @@ export type Decoder = (
  *
  * `function read0(b, p, end) { …; at = p; return { topic: f0, partitions: f1 }; }`
  *
- * `b` is the buffer, `p` the position and `f0…` the fields. `at` returns the new position to the caller, and
- * `objects` is the remaining allocation budget. Adjacent fixed-size fields share one bounds check. Counts and
- * lengths are checked against the remaining bytes before anything is allocated.
+ * `b` is the buffer, `p` the position and `f0…` the fields. Each function leaves its end position in the
+ * shared variable `at`, and `objects` counts down from `MAX_OBJECTS`. Adjacent fixed-size fields share one
+ * bounds check. Counts and lengths are checked against the remaining bytes before anything is allocated.
  */
 export function compileDecoder(layout: MessageLayout): Decoder {
   const paths = new PathTable(layout);

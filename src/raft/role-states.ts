@@ -17,13 +17,14 @@ import type { VoteTally } from './vote-tally.ts';
  *     candidate     leader        a majority votes for it (its own vote counts only once durable)
  *     candidate     prospective   the election timeout expires
  *     follower      prospective   the fetch timeout expires (voters only)
- *     leader        resigned      check-quorum or a write fails, it is removed as a voter, or it shuts down
+ *     leader        resigned      check-quorum or a write fails, it is removed as a voter, it shuts down,
+ *                                 or the driver calls `resign`
  *     resigned      unattached    the election timeout expires; it moves to the next epoch
  *     resigned      candidate     as above, if it is the only voter
  *
- * "Voters" here means nodes that may start an election (`Quorum.canStartElection`). This includes a voter
- * whose removal is not known to be committed, and an observer that other voters still consider a voter. Any
- * other node is always unattached or a follower.
+ * "Voters" here means nodes that may start an election (`Quorum.canStartElection`). This includes a
+ * non-voter that a candidate with a stale log still considers a voter. Any other node is unattached or a
+ * follower, except for a leader that was removed from the voter set and has yet to finish resigning.
  *
  * At startup a node is resigned if it led the epoch, a candidate if it voted for itself in an epoch without
  * records, a follower if the leader's endpoints are known, and otherwise unattached. The epoch never
@@ -39,7 +40,7 @@ export type RoleState =
 
 export type RoleName = RoleState['name'];
 
-/** The former leader of this epoch, which is announcing its resignation. It neither votes nor appends. */
+/** The former leader of this epoch, which is announcing its resignation. It accepts no appends. */
 export interface ResignedState {
   readonly name: 'resigned';
   readonly electionDeadlineMs: number;
