@@ -17,8 +17,8 @@ const SYSTEM_RESOLVER: DnsResolver = {
 
 /**
  * Returns what Java calls the canonical host name: the result of a reverse lookup of this host's address,
- * such as `broker1.example.com` for `broker1`. Falls back to `name` if the lookup fails, times out, returns a
- * loopback name or returns a name that resolves to a different address.
+ * such as `broker1.example.com` for `broker1`. Falls back to `name` if the lookup fails or times out, or if
+ * its result is the address itself, a loopback name or a name that resolves to a different address.
  */
 export async function canonicalHostName(name: string, resolver = SYSTEM_RESOLVER): Promise<string> {
   let timer: NodeJS.Timeout | undefined;

@@ -38,7 +38,7 @@ export class NodeClock implements Clock {
 
 /**
  * `setTimeout` counts whole milliseconds from the event loop's cached time and can fire up to 1 ms early.
- * This timer rearms itself when that happens.
+ * This timer rearms itself when that happens, or when the delay exceeds `MAX_DELAY_MS`.
  */
 class NodeTimer {
   readonly #deadlineMs: number;

@@ -32,8 +32,8 @@ type Codec =
     };
 
 /**
- * Indexed by codec ID. Large gzip and zstd inputs use the thread pool; the block codecs run in steps on the
- * main thread.
+ * Indexed by codec ID. Large gzip and zstd inputs use the thread pool; LZ4 and framed snappy run in steps on
+ * the main thread.
  */
 const CODECS: readonly Codec[] = [
   { kind: 'stored' },
@@ -43,7 +43,7 @@ const CODECS: readonly Codec[] = [
   { kind: 'zlib', zlib: zstdCodec },
 ];
 
-/** See `Compute.decompress`. */
+/** Implements `Compute.decompress` for both the addon and the portable ports. */
 export function decompress(
   id: CompressionCodec,
   input: Buffer,
@@ -87,7 +87,7 @@ export function decompressSync(id: CompressionCodec, input: Buffer, maxOutputByt
   return input;
 }
 
-/** See `Compute.compress`. */
+/** Implements `Compute.compress` for both the addon and the portable ports. */
 export function compress(
   id: CompressionCodec,
   input: Buffer,
@@ -126,8 +126,7 @@ function runCodecSteps(steps: CodecSteps, done: ComputeCallback): void {
 function runLargeJob(done: ComputeCallback, start: (finish: ComputeCallback) => void): void {
   largeJobs.run((finish) =>
     start((error, output) => {
-      // Release the slot first, so that the next job starts even if `done` throws, and ahead of any job that
-      // `done` submits.
+      // Release the slot first, so that it is not leaked if `done` throws.
       finish();
       done(error, output);
     }),

@@ -1,7 +1,10 @@
 import { createServer, type Server } from 'node:net';
 import { entropy } from './entropy.ts';
 
-/** Below the ephemeral port range, so that the OS does not reassign a port while its node is stopped. */
+/**
+ * The range lies below the ephemeral ports, so that the OS does not reassign a port while its node is
+ * stopped.
+ */
 const FIRST_PORT = 20_000;
 const END_PORT = 32_000;
 const MAX_ATTEMPTS = 1_000;

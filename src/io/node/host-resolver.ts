@@ -30,7 +30,10 @@ function systemLookup(host: string, done: ResolveCallback): void {
  * thread.
  */
 export class HostResolver {
-  /** For Node's own sockets; see also `watch`. */
+  /**
+   * Options that make Node's own sockets use this resolver. Pass the socket to `watch` to record failed
+   * addresses.
+   */
   readonly socketOptions: LookupOptions = {
     lookup: (host, _options, done) => this.resolve(host, done),
     autoSelectFamily: true,
@@ -47,7 +50,10 @@ export class HostResolver {
     this.#lookup = lookup;
   }
 
-  /** Calls `done` in a later event loop iteration. */
+  /**
+   * Resolves a host, sharing a lookup that is already in flight. Calls `done` in a later event loop
+   * iteration, with previously unreachable addresses last.
+   */
   resolve(host: string, done: ResolveCallback): void {
     const waiting = this.#waiting.get(host);
     if (waiting !== undefined) return void waiting.push(done);

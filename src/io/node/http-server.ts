@@ -25,7 +25,7 @@ export class NodeHttpServer implements HttpServer {
     done: (error: BrokerError | null, listener: HttpListener | null) => void,
   ): void {
     const { host, port, handler } = options;
-    // Loaded lazily: it takes 15 ms, which a node without an admin port should not pay at startup.
+    // Loading `node:http` takes 15 ms, which a node without an admin port should not pay at startup.
     const server = process.getBuiltinModule('node:http').createServer({
       headersTimeout: HEADERS_TIMEOUT_MS,
       requestTimeout: REQUEST_TIMEOUT_MS,

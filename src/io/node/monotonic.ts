@@ -1,6 +1,6 @@
 /**
- * `process` is a getter on the global object, so avoid it on a path that runs hundreds of thousands of times
- * per second.
+ * Cached because `process` is a getter on the global object and `monotonicMs` runs hundreds of thousands of
+ * times per second.
  */
 const { hrtime } = process;
 

@@ -40,7 +40,7 @@ export interface Ports {
 export interface PortsOptions {
   /** Defaults to `addon`, and falls back to `portable` if the addon cannot be loaded. */
   readonly prefer?: 'addon' | 'portable';
-  /** Maximum open files, excluding pinned files. */
+  /** Maximum open file descriptors. Exceeded only while files are pinned by leases or I/O in flight. */
   readonly maxDescriptors?: number;
   /** Age at which a lease is revoked because its reader is assumed to be stuck. */
   readonly maxLeaseAgeMs?: number;

@@ -143,7 +143,10 @@ function fetchOnce(url: URL, { form, authorization, tls, ...timeouts }: Resource
   });
 }
 
-/** `node:http` rejects other protocols. TLS is still used, because `createConnection` supplies the socket. */
+/**
+ * Returns the URL with the protocol `http:`, because `node:http` rejects any other. An `https:` request still
+ * uses TLS, because `createConnection` supplies the socket.
+ */
 function httpUrl(url: URL): URL {
   const result = new URL(url);
   result.protocol = 'http:';

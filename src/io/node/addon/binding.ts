@@ -42,9 +42,9 @@ export interface NetworkBinding {
   ): number;
   /** Returns the peer address as `host port`. */
   networkPeer(handle: NativeHandle, slot: number, generation: number): string;
-  /** See `Network.idleMs`. */
+  /** Returns the connection's idle time in milliseconds, as defined by `Network.idleMs`. */
   networkIdle(handle: NativeHandle, slot: number, generation: number): number;
-  /** See `Network.setLimits`. */
+  /** Changes the connection's frame size limit and receive budget (an index from `networkAddBudget`). */
   networkLimit(
     handle: NativeHandle,
     slot: number,
@@ -128,8 +128,8 @@ export interface FilesBinding {
    */
   fileWarmth(descriptor: number, position: number, lengthBytes: number, probe: boolean): number;
   /**
-   * Starts a thread pool. Job IDs and results are written to `results`, and `completed` is called with the
-   * number of rows.
+   * Starts a thread pool for the `file…Later` functions, which each queue a job. A row with the ID and result
+   * of each finished job is written to `results`, and `completed` is called with the number of rows.
    */
   fileThreadsOpen(completed: (rows: number) => void, results: Float64Array): NativeHandle;
   fileThreadsClose(handle: NativeHandle): void;

@@ -14,8 +14,8 @@ interface Entry {
 }
 
 /**
- * Tracks the receive budgets in use. Each has a shared cell in which the native side records its usage. A
- * budget may also be shared with another network.
+ * Tracks the receive budgets in use. Each has a cell, a small array shared with the native side, that holds
+ * its limits and usage. The TLS network may charge memory to the same budgets.
  */
 export class BudgetTable {
   readonly #cells: Float64Array[];

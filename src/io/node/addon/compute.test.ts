@@ -133,7 +133,10 @@ function encode(
   return Buffer.from(out);
 }
 
-/** Asserts that the native and portable walks agree, ignoring timestamps outside the safe integer range. */
+/**
+ * Asserts that the native and portable walks agree, ignoring timestamps outside the safe integer range.
+ * Returns their status.
+ */
 function walkBoth(bytes: Buffer, start: number, end: number, count: number): string {
   assert.ok(binding);
   const expected = { ...new RecordWalker().walk(bytes, start, end, count) };

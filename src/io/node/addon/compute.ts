@@ -9,7 +9,7 @@ import type { ChecksumBinding, RecordsBinding } from './binding.ts';
  * ns.
  */
 const NATIVE_CRC_BYTES = 96;
-/** The corresponding threshold for `walkRecords`. */
+/** Below this size, `walkRecords` likewise uses the JavaScript implementation. */
 const NATIVE_WALK_BYTES = 160;
 
 /** Result fields, in the order used by native/records.c. */

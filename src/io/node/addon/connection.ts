@@ -52,8 +52,9 @@ export class Connection {
   #endRange = 0;
   /** A range that must be read in chunks, followed by the parts queued after it. Usually null. */
   queue: SendQueue | null = null;
-  /** Whether the next read from `queue` is scheduled. */
+  /** Whether `Sender` has scheduled the next read from `queue`. */
   isFeedScheduled = false;
+  /** Whether a draining close is waiting for `queue` to be sent. */
   closesAfterQueue = false;
   /**
    * Tries the next address of an outgoing connection after the current attempt fails with the given error
