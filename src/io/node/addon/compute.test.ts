@@ -29,7 +29,7 @@ test('hardware and table checksums match the standard test vectors', { skip }, (
   }
 });
 
-test('checksums match the portable implementation for all lengths and alignments', { skip }, () => {
+test('checksums match the portable implementation across lengths and alignments', { skip }, () => {
   assert.ok(binding);
   const bytes = new Random(3).bytes(70_000);
   // The larger lengths straddle the three-block thresholds in native/checksum.c (768 and 12,288 bytes).
@@ -174,7 +174,7 @@ test('well-formed records give the same result as the portable walk', { skip }, 
   assert.deepEqual([...seen].sort(), ['ok', 'overflow']);
 });
 
-test('corrupt records give the same result as the portable walk and cause no out-of-bounds reads', {
+test('corrupt records give the same result as the portable walk', {
   skip,
 }, () => {
   const corruptions = fc.array(fc.tuple(fc.nat(), fc.nat({ max: 255 })), { maxLength: 4 });
