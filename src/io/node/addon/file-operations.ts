@@ -6,7 +6,7 @@ import type { FilesBinding, NativeHandle } from './binding.ts';
 import { parseSubdirectoryListing, parseDirectoryListing } from './directory-listing.ts';
 import { errorName, systemError } from './system-error.ts';
 
-/** Values of `enum file_mode`. */
+/** Values of `enum file_mode` in the native code. */
 const MODES: Readonly<Record<OpenMode, number>> = {
   create: 0,
   'open-or-create': 1,
@@ -22,8 +22,8 @@ const RESULT_FIELDS = 3;
  */
 const MAX_INLINE_WRITE_BYTES = 1 << 20;
 /**
- * Two writes this slow within `SLOW_QUEUE_MS` indicate that the kernel is throttling writers. A single
- * slow write may be noise.
+ * Two writes this slow within `SLOW_QUEUE_MS` indicate that the kernel is throttling writers. A single slow
+ * write may be noise.
  */
 const SLOW_WRITE_MS = 4;
 /** How long a throttled queue sends its writes to its thread. Extended while the writes remain slow. */
@@ -49,8 +49,9 @@ interface PendingJob {
 }
 
 /**
- * File system calls through the addon. Calls that only touch the page cache run inline. The rest run on the
- * queue's threads: several for syncs, and one for writes that would block the event loop.
+ * File system calls through the addon. Syncs, cache warming, subdirectory listings and writes that are large
+ * or throttled run on worker threads; everything else runs inline. Each I/O queue (one per device, plus one
+ * for prioritized directories) has its own threads.
  */
 export class AddonFileOperations implements FileOperations {
   readonly name = 'addon';
@@ -188,7 +189,7 @@ export class AddonFileOperations implements FileOperations {
     const queue = (this.#syncs[queueId] ??= new JobQueue(SYNC_THREADS));
     queue.run((slot, onSynced) => {
       const id = this.#addPending({ parts: null, done: onSynced, queueId });
-      // Native queues have one sync thread each.
+      // A native queue has only one sync thread, so each concurrent slot maps to a separate native queue.
       const error = this.#binding.fileSyncLater(
         this.#threadPool(),
         queueId * SYNC_THREADS + slot,

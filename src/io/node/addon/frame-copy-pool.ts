@@ -1,6 +1,6 @@
 /** Smaller frames come from Node's shared buffer pool, which is cheaper than a dedicated buffer. */
 const MIN_FRAME_BYTES = 2048;
-/** Larger frames already have a dedicated native buffer and are not copied. */
+/** Larger frames already have a dedicated native buffer, so their sizes are not pooled here. */
 const MAX_FRAME_BYTES = 64 * 1024;
 /** Added to each capacity so that buffers from this pool can be recognized by their length. */
 const MARKER_BYTES = 64;
@@ -27,7 +27,10 @@ export class FrameCopyPool {
     return memory.subarray(0, lengthBytes);
   }
 
-  /** Returns an unused copy to the pool. Returns false if the buffer did not come from this pool. */
+  /**
+   * Returns a copy that is no longer needed to the pool, or drops it if its size class is full. Returns false
+   * if the buffer did not come from this pool.
+   */
   release(copy: Buffer): boolean {
     const sizeClass = CAPACITIES.indexOf(copy.buffer.byteLength);
     if (sizeClass < 0) return false;

@@ -8,7 +8,7 @@ const SLOT = 0;
 const BUFFER_ID = 1;
 const START = 2;
 const END = 3;
-/** The shared receive buffer. ID `1 + i` refers to `pool[i]`. */
+/** ID of the shared receive buffer. Any other ID `1 + i` refers to `pool[i]`. */
 const SHARED_BUFFER_ID = 0;
 
 /**

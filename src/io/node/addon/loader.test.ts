@@ -10,7 +10,10 @@ const { skip } = addonOrSkip();
 
 type BuildResult = { readonly path?: string; readonly reason?: string };
 type BuildAddon = (options: { root: string; log: (line: string) => void }) => Promise<BuildResult>;
-/** Plain JavaScript, because it must run on Node versions without type stripping. */
+/**
+ * The script is plain JavaScript without type declarations, because it must run on Node versions without type
+ * stripping.
+ */
 const BUILD_SCRIPT = join(import.meta.dirname, '../../../../tools/build-addon.mjs');
 const { buildAddon } = (await import(BUILD_SCRIPT)) as { buildAddon: BuildAddon };
 

@@ -20,7 +20,7 @@ let loaded: LoadedAddon | undefined;
 
 /**
  * Loads the addon once per process, from the bundle's directory (`dist/`) or from `.build/` in a checkout.
- * `ODRADEK_ADDON=off` disables it; any value other than `on` is the path of the binary to load.
+ * `ODRADEK_ADDON=off` disables it; any other non-empty value except `on` is the path of the binary to load.
  */
 export function loadAddon(): LoadedAddon {
   loaded ??= load(process.env['ODRADEK_ADDON'] ?? 'on');

@@ -22,7 +22,7 @@ import {
 
 const { binding, skip } = addonOrSkip();
 
-/** Increase the seeds or clients for a longer run. */
+/** Increase `CHAOS_SEEDS` for a longer run. */
 const SEEDS = Number(process.env['CHAOS_SEEDS'] ?? 4);
 const CLIENTS = 30;
 const CONTENT = pattern(2_000_000, 8);
@@ -183,7 +183,7 @@ for (let seed = 1; seed <= SEEDS; seed++) {
     const receivedBytes = clients.reduce((bytes, { received }) => bytes + received.length, 0);
     assert.ok(receivedBytes > 5_000_000, `only ${receivedBytes} bytes were received in total`);
     for (const { received, written } of clients) {
-      // Match each client to a connection by its frames. A client that sent no frames received no response.
+      // Match each client to a connection by the traffic in both directions.
       const connectionLog = [...server.connectionLog.values()].find((candidate) =>
         matchesClient(candidate, written, received),
       );

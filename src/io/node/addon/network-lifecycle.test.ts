@@ -70,7 +70,8 @@ test('tries each address of a host name', { skip }, async (t) => {
   assert.ok(binding);
   const { network, recorder, port } = startServer(t, binding);
   const client = new Recorder();
-  // If localhost also has an IPv6 address, nothing is listening on it.
+  // If localhost also has an IPv6 address, nothing is listening on it, and the IPv4 address must be tried
+  // next.
   network.connect({ host: 'localhost', port, limits: limits(), handler: client });
   await waitUntil(() => client.opened.length === 1 && recorder.opened.length === 1, 'the connection to open');
 });
