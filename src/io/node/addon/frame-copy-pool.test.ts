@@ -41,5 +41,5 @@ test('limits the number of idle buffers', () => {
   const allocations = new Set(firstRound.map((copy) => copy.buffer));
   const secondRound = Array.from({ length: 100 }, () => pool.copy(source, 0, 60_000));
   const reused = secondRound.filter((copy) => allocations.has(copy.buffer)).length;
-  assert.equal(reused, 7, '512 KB worth of 64 KB buffers');
+  assert.equal(reused, 7, 'only seven 64 KiB buffers and their markers fit in 512 KiB');
 });

@@ -44,7 +44,9 @@ test('an outgoing connection exchanges frames with a listener, and both sides re
   assert.equal(recorder.closed[0]?.reason, 'peer');
 });
 
-test('a failed connection attempt closes with reason connect and never opens', { skip }, async (t) => {
+test('a failed or canceled connection attempt reports its close reason and never opens', {
+  skip,
+}, async (t) => {
   assert.ok(binding);
   const { network, port } = startServer(t, binding);
   const spare = net.createServer().listen(0, '127.0.0.1');
@@ -66,7 +68,7 @@ test('a failed connection attempt closes with reason connect and never opens', {
   assert.equal(client.opened.length, 0);
 });
 
-test('tries each address of a host name', { skip }, async (t) => {
+test('connects to a host by name', { skip }, async (t) => {
   assert.ok(binding);
   const { network, recorder, port } = startServer(t, binding);
   const client = new Recorder();
@@ -98,7 +100,7 @@ test('listen errors name their cause, and a wildcard listener accepts connection
   assert.equal(recorder.closed.length, 0, 'connections survive closing their listener');
 });
 
-test('close, send and setCredits are safe in every callback', { skip }, async (t) => {
+test('close, send and setCredits are safe in onOpen, onFrames and onClose', { skip }, async (t) => {
   assert.ok(binding);
   const { network, recorder, port } = startServer(t, binding);
   recorder.onOpenHook = (connection) => {

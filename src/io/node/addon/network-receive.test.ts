@@ -230,7 +230,7 @@ for (const size of [-1, -2147483648, 1_000_001, 2147483647]) {
   });
 }
 
-test('when the budget is exhausted, one connection proceeds at a time until all frames arrive', {
+test('when the budget is exhausted, memory stays bounded and all frames arrive', {
   skip,
 }, async (t) => {
   assert.ok(binding);
@@ -378,7 +378,7 @@ test('a muted connection that holds budget memory does not block other connectio
   assert.equal(budget.usedBytes, 0);
 });
 
-test('a large frame sent in many chunks takes few reads and does not delay the small frame after it', {
+test('a large frame sent in many chunks takes few reads', {
   skip,
 }, (t) => {
   if (!hasStrace(t)) return;
@@ -387,7 +387,7 @@ test('a large frame sent in many chunks takes few reads and does not delay the s
   assert.ok(calls > 0 && calls <= 24, `${calls} reads returned data`);
 });
 
-test('the number of receive budgets is not limited', { skip }, async (t) => {
+test('supports hundreds of receive budgets', { skip }, async (t) => {
   assert.ok(binding);
   const { network, recorder, port } = startServer(t, binding);
   const connections = 300;
