@@ -17,7 +17,10 @@ import {
 const { skip } = addonOrSkip();
 const RESPONSE_BYTES = 1 << 20;
 const RESPONSES = 100;
-/** The event loop stalls before each response, long enough in total for a rate estimator to react. */
+/**
+ * How long the event loop stalls before each response. In total, this is long enough to trigger any pacing
+ * based on the measured send rate.
+ */
 const STALL_MS = 12;
 
 /** Fakes kernel counters to report that the process is mostly throttled or losing CPU time to steal. */

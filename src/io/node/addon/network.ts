@@ -32,7 +32,7 @@ import {
 import { Sender, totalUnsentBytes } from './sender.ts';
 import { errorName } from './system-error.ts';
 
-/** Length of the kernel's accept queue. */
+/** Default length of the kernel's accept queue. */
 const LISTEN_BACKLOG = 511;
 /** Minimum size of a large-frame buffer. Anything smaller is either a copy or a view of shared memory. */
 const LARGE_FRAME_BUFFER_BYTES = 128 * 1024;
@@ -61,12 +61,14 @@ export interface AddonNetworkOptions {
 }
 
 /**
- * `Network` implementation on the addon's reactor. Each wakeup delivers all frames and events in one
- * `#onWakeup` call. Operations issued by handlers are batched and passed to the native side when the wakeup
- * ends; operations issued outside a wakeup are flushed in a microtask.
+ * `Network` implementation on the addon's reactor, its native event loop. In each wakeup, the reactor
+ * delivers all pending frames and events in one `#onWakeup` call. Operations issued by handlers are batched
+ * and passed to the native side when the wakeup ends; operations issued outside a wakeup are flushed in a
+ * microtask.
  *
- * `send` and `unsentBytes` only count bytes that the kernel has not accepted, and exclude batched bytes. A
- * connection is flushed as soon as it has batched more than 64 KiB, which bounds the undercount.
+ * `send` and `unsentBytes` exclude bytes that are still batched, and those sent before the connection was
+ * established. A connection is flushed as soon as it has batched more than 64 KiB, which bounds the
+ * undercount on an open connection.
  */
 export class AddonNetwork implements Network {
   readonly #binding: NetworkBinding;
@@ -313,8 +315,8 @@ export class AddonNetwork implements Network {
   }
 
   /**
-   * Delivers each run of consecutive rows that share a handler in one call. Skips connections closed by an
-   * earlier run.
+   * Delivers each run of consecutive frames that share a handler in one call. Skips connections that an
+   * earlier callback closed.
    */
   #deliverFrames(frames: number): void {
     for (let first = 0; first < frames && !this.#isShutDown; ) {
@@ -455,7 +457,8 @@ export class AddonNetwork implements Network {
   }
 
   /**
-   * Times out the attempt, so that an address that drops packets does not block the host's other addresses.
+   * Demotes the address if the attempt fails. If other addresses remain, also times out the attempt, so that
+   * an address that drops packets does not block them.
    */
   #watchAttempt(connection: Connection, host: string, address: string, hasOthers: boolean): void {
     const abandon = (): void => this.#sender.close(connection, CloseMode.NOW);
@@ -509,7 +512,10 @@ function preConnectState(connection: Connection): NonNullable<Connection['preCon
   return (connection.preConnect ??= { parts: [], credits: 0 });
 }
 
-/** `value` is the frame size for `frame-size`; otherwise it is an errno or 0. */
+/**
+ * Returns the `detail` for `onClose`. `value` is the frame size for `frame-size`; otherwise it is an errno or
+ * 0.
+ */
 function closeDetail(reason: CloseReason, value: number, limits: ConnectionLimits): string {
   if (reason === 'frame-size')
     return `frame size ${value} is outside the allowed range of 0 to ${limits.maxFrameBytes} bytes`;

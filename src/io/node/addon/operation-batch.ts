@@ -12,8 +12,9 @@ import {
 } from './layout.ts';
 
 /**
- * Batches operations so that a single call passes them all to the native side. Calls `flush` when the tables
- * are full; the owner flushes at the end of each wakeup.
+ * Batches operations so that a single call passes them all to the native side. Calls `flush` when the
+ * operations array or the arena (the buffer for small send parts) is full; `Sender` triggers all other
+ * flushes.
  */
 export class OperationBatch {
   readonly #memory: SharedMemory;
@@ -22,7 +23,10 @@ export class OperationBatch {
   count = 0;
   /** Bytes used in the arena. */
   arenaBytes = 0;
-  /** Index of the current send's part count, and the connection it belongs to. */
+  /**
+   * Index of the current send's part count in the operations array, and the connection that the send belongs
+   * to.
+   */
   #partCountIndex = -1;
   #sendConnection: Connection | null = null;
 
@@ -101,7 +105,10 @@ export class OperationBatch {
     operations[this.#partCountIndex] = (operations[this.#partCountIndex] as number) + 1;
   }
 
-  /** Extends the current send's last part if it is contiguous with the next bytes in the arena. */
+  /**
+   * Extends the current send's last part if it is contiguous with the next bytes in the arena. Returns false
+   * if a new part is needed.
+   */
   #extendArenaPart(length: number): boolean {
     const { operations } = this.#memory;
     const last = this.count - PART_FIELDS;

@@ -11,7 +11,10 @@ import { OperationBatch } from './operation-batch.ts';
  * A connection that batches more than this is flushed immediately, so that `send` can report backpressure.
  */
 const MAX_BATCHED_BYTES = 64 * 1024;
-/** Per-connection read-ahead limit for ranges that have no descriptor. */
+/**
+ * Ranges without a descriptor are "fed": read into buffers that are then sent. A feed reads about this many
+ * bytes, and is only scheduled while the connection has fewer unsent.
+ */
 const FEED_BYTES = 256 * 1024;
 const FEED_CHUNK_BYTES = 64 * 1024;
 
@@ -35,7 +38,10 @@ export class Sender {
   #flushId = 0;
   #isFlushScheduled = false;
   #inWakeup = false;
-  /** A flush may run inside a `Network` method, where handlers must not be called. */
+  /**
+   * Set while flush results are applied. `onDrain` is deferred then, because a flush may run inside a
+   * `Network` method, where handlers must not be called.
+   */
   #isFlushing = false;
   #isShutDown = false;
 
@@ -44,7 +50,7 @@ export class Sender {
     this.#operations = new OperationBatch(options.memory, () => this.flush());
   }
 
-  /** Postpones flushing until `endWakeup`. */
+  /** Suppresses the microtask flush, because `endWakeup` will flush. */
   beginWakeup(): void {
     this.#inWakeup = true;
   }
@@ -59,7 +65,7 @@ export class Sender {
     this.#isShutDown = true;
   }
 
-  /** See `Network.send`. The connection must be open. */
+  /** Queues parts on an open connection and returns its unsent bytes, as in `Network.send`. */
   send(connection: Connection, parts: readonly SendPart[]): number {
     for (let i = 0; i < parts.length; i++) {
       const part = parts[i] as SendPart;
@@ -82,7 +88,7 @@ export class Sender {
     this.#scheduleFlush();
   }
 
-  /** See `Network.prioritize`. */
+  /** Marks the connection as latency-sensitive, as in `Network.prioritize`. */
   prioritize(connection: Connection): void {
     this.#operations.add(Operation.PRIORITIZE, connection, 0);
     this.#scheduleFlush();
@@ -235,7 +241,9 @@ export class Sender {
   }
 }
 
-/** Returns the bytes queued on a connection that the kernel has not accepted yet. */
+/**
+ * Returns a connection's unsent bytes on the native side and in its `queue`. Batched bytes are not included.
+ */
 export function totalUnsentBytes(connection: Connection): number {
   return connection.unsentBytes + (connection.queue?.unsentBytes ?? 0);
 }

@@ -8,8 +8,8 @@ export const MAX_LARGE_JOBS = 2;
 type Job = (done: () => void) => void;
 
 /**
- * Limits the number of running jobs and queues the rest in FIFO order. The queue is bounded by its callers:
- * each partition submits one job at a time.
+ * Limits the number of running jobs and queues the rest in FIFO order. The queue has no size limit; it relies
+ * on each partition submitting one job at a time.
  */
 export class ConcurrencyLimiter {
   readonly #maxRunning: number;

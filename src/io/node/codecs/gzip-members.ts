@@ -15,8 +15,8 @@ const FLAG_COMMENT = 0x10;
 
 /**
  * Returns the position of the deflate data in the gzip member (RFC 1952) at the start of `input`, or null if
- * there is no member. Java treats such bytes as the end of the stream, so a batch with trailing garbage is
- * valid.
+ * `input` does not start with a member. Java treats trailing bytes that are not a member as the end of the
+ * stream, so a batch with trailing garbage is valid.
  */
 export function findDeflateData(input: Buffer): number | null {
   // A member starts with the magic number 0x1f8b and compression method 8 (deflate).

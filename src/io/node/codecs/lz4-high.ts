@@ -20,7 +20,7 @@ const MAX_ATTEMPTS = 4096;
 
 /**
  * Compresses one block of at most 64 KiB, yielding periodically. Each `level` in 1..17 doubles the candidates
- * tried per position. The output may be larger than the input.
+ * tried per position, up to `MAX_ATTEMPTS`. The output may be larger than the input.
  */
 export function* compressBlockHigh(uncompressed: Buffer, level: number): CodecSteps {
   const search = new MatchSearch(uncompressed, Math.min(2 ** (level - 1), MAX_ATTEMPTS));
@@ -36,7 +36,8 @@ export function* compressBlockHigh(uncompressed: Buffer, level: number): CodecSt
       continue;
     }
     let { start, length } = search;
-    // Lazy matching: a longer match that starts one byte later is worth an extra literal.
+    // Lazy matching: a match that starts one byte later and is at least two bytes longer is worth an extra
+    // literal.
     if (position + 1 < matchEnd && search.find(position + 1) && search.length > length + 1) {
       position++;
       ({ start, length } = search);
@@ -66,7 +67,10 @@ class MatchSearch {
     this.#previous = new Int32Array(uncompressed.length);
   }
 
-  /** Searches for the longest match at `position`, after adding all earlier positions to the chains. */
+  /**
+   * Searches for the longest match at `position`, after adding all earlier positions to the chains. Returns
+   * true and sets `start` and `length` if there is one.
+   */
   find(position: number): boolean {
     this.#insertBefore(position);
     const uncompressed = this.#uncompressed;
@@ -75,6 +79,7 @@ class MatchSearch {
     let candidate = this.#heads[this.#hash(position)] as number;
     for (let remaining = this.#attempts; remaining > 0 && candidate !== NONE; remaining--) {
       this.candidatesTried++;
+      // A candidate can only beat the best match so far if this byte matches too.
       if (uncompressed[candidate + this.length] === uncompressed[position + this.length]) {
         let length = 0;
         while (
@@ -120,8 +125,8 @@ class SequenceWriter {
   }
 
   /**
-   * Writes a sequence: the literals since the previous match, followed by a match of `length` bytes at
-   * `position`.
+   * Writes a sequence: the literals since the previous match, followed by a match at `position` that repeats
+   * `length` bytes from `offset` bytes earlier.
    */
   writeMatch(position: number, offset: number, length: number): void {
     const extra = length - MIN_MATCH_BYTES;

@@ -16,7 +16,7 @@ const HEADER_BYTES = 16;
 const LENGTH_BYTES = 4;
 const MAGIC_START = HEADER.readInt32BE(0);
 const BLOCK_BYTES = 32 * 1024;
-/** Three bytes of a raw block expand to at most 64 bytes. */
+/** Upper bound on output bytes per input byte: three bytes of a raw block expand to at most 64. */
 const MAX_EXPANSION = 22;
 
 /**
@@ -84,7 +84,10 @@ function decompressBlock(block: Buffer, maxBytes: number, maxOutputBytes: number
   return library().uncompressSync(block) as Buffer;
 }
 
-/** Validates the block's declared length before the library allocates that much memory. */
+/**
+ * Validates the block's declared length before the library allocates that much memory. `remainingBytes` is
+ * the limit for this block; `maxOutputBytes` is only used in the error message.
+ */
 function checkDeclaredLength(block: Buffer, maxBytes: number, maxOutputBytes: number): void {
   const uncompressedBytes = declaredLength(block);
   if (uncompressedBytes > block.length * MAX_EXPANSION)

@@ -1,7 +1,7 @@
 import { finishSteps, runStepsDeferred, type Steps, type StepsCallback } from '../../../base/steps.ts';
 import { ComputeError, type ComputeCallback } from '../../compute.ts';
 
-/** A codec running on the main thread yields after producing this many bytes. */
+/** A codec running on the main thread yields after about this many uncompressed bytes. */
 export const STEP_BYTES = 256 * 1024;
 
 /** A codec operation that runs on the main thread in steps. Returns the output or throws. */
