@@ -142,7 +142,7 @@ test('sending a long range does not delay responses on other connections', { ski
   assert.ok(responses >= 10, `only ${responses} responses were sent during the transfer`);
 });
 
-test('limits the bytes sent per event loop iteration, but always sends small responses', {
+test('limits the bytes sent per event loop iteration, but does not defer the start of a small response', {
   skip,
 }, async (t) => {
   assert.ok(binding);
@@ -156,7 +156,10 @@ test('limits the bytes sent per event loop iteration, but always sends small res
   assert.ok(unsent >= 20_000_000, `only ${unsent} bytes were deferred to later iterations`);
   const small = recorder.opened[30] as number;
   network.send(small, [pattern(60_000), pattern(10_000)]);
-  assert.ok(network.unsentBytes(small) <= 10_000, 'the small response is not deferred');
+  assert.ok(
+    network.unsentBytes(small) <= 10_000,
+    'at least the first part of the small response is sent immediately',
+  );
   await waitUntil(
     () => clients.reduce((bytes, client) => bytes + client.receivedBytes, 0) === 30_070_000,
     'all bytes',
@@ -373,7 +376,7 @@ test('while other clients are active, a large range is sent in small chunks inte
   assert.ok(responses >= 4, `only ${responses} responses were sent between ${chunks.length} chunks`);
 });
 
-test('the bytes after a range are pushed together with it, and a later small response is not left corked', {
+test('each response with a file range is pushed at once from a corked socket, and a later small response uncorks it', {
   skip,
 }, (t) => {
   if (!hasStrace(t)) return;

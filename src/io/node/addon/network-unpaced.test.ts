@@ -40,7 +40,7 @@ function reportCpuStarvation(t: TestContext): void {
 
 // Measures progress in round trips of a second client, each at least one event loop iteration, instead of in
 // time.
-test('after CPU stalls a large response never waits while its socket is empty', { skip }, async (t) => {
+test('after CPU stalls, a large response never waits while its socket is empty', { skip }, async (t) => {
   reportCpuStarvation(t);
   const { network } = createPorts();
   t.after(() => new Promise<void>((done) => network.shutdown(done)));

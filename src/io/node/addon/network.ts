@@ -37,7 +37,7 @@ const LISTEN_BACKLOG = 511;
 /** Minimum size of a large-frame buffer. Anything smaller is either a copy or a view of shared memory. */
 const LARGE_FRAME_BUFFER_BYTES = 128 * 1024;
 const STALLED_DETAIL =
-  'the peer stalled in the middle of a message while other connections were waiting for memory';
+  'the peer stalled in the middle of a frame while other connections were waiting for memory';
 /** TLS connection IDs start here, far above any ID that the addon will assign. */
 const FIRST_TLS_ID = 2 ** 48;
 /** In tests, this byte overwrites frames that are no longer valid. */

@@ -91,14 +91,15 @@ function readHeader(input: Buffer): FrameHeader {
   const flags = input[4] as number;
   const descriptor = input[5] as number;
   if ((flags & FLG_VERSION_MASK) !== FLG_VERSION || (flags & FLG_RESERVED) !== 0)
-    throw corrupt('unknown frame version');
+    throw corrupt('unknown frame version or reserved flag set');
   if ((flags & FLG_INDEPENDENT) === 0)
     throw new ComputeError('unsupported', 'dependent LZ4 blocks are not supported');
   if ((flags & FLG_DICTIONARY) !== 0)
     throw new ComputeError('unsupported', 'LZ4 dictionaries are not supported');
   const sizeId = descriptor >> 4;
   // All bits of BD other than the block size are reserved and must be zero.
-  if ((descriptor & 0x8f) !== 0 || sizeId < 4) throw corrupt('invalid maximum block size');
+  if ((descriptor & 0x8f) !== 0 || sizeId < 4)
+    throw corrupt('invalid maximum block size or reserved bits set');
   // HC follows the magic number, FLG, BD and the optional content size.
   const checksumPosition = (flags & FLG_CONTENT_SIZE) === 0 ? 6 : 14;
   if (checksumPosition >= input.length) throw corrupt('header is truncated');

@@ -37,7 +37,8 @@ export function* decompressSnappy(input: Buffer, maxOutputBytes: number): CodecS
     }
     const start = position + LENGTH_BYTES;
     position = start + sizeBytes;
-    if (sizeBytes < 0 || position > input.length) throw corrupt('block is truncated');
+    if (sizeBytes < 0 || position > input.length)
+      throw corrupt('block is truncated or has a negative length');
     const bytes = decompressBlock(input.subarray(start, position), output.remainingBytes, maxOutputBytes);
     if (output.add(bytes)) yield;
   }
