@@ -35,7 +35,10 @@ interface Job {
 
 /** A codec backed by `node:zlib`. */
 export interface ZlibCodec {
-  /** @throws ComputeError, with reason `bounded` if either limit is exceeded */
+  /**
+   * Decompresses on the calling thread.
+   * @throws ComputeError with reason `limit-exceeded` if either limit is exceeded, or `corrupt`
+   */
   decompressSync(input: Buffer, maxOutputBytes: number, maxFrames?: number): Buffer;
   /** Runs on the thread pool. */
   decompress(input: Buffer, maxOutputBytes: number, done: ComputeCallback): void;
@@ -46,8 +49,9 @@ export interface ZlibCodec {
 }
 
 /**
- * Producers write one frame per batch. Each frame costs a zlib call, about as expensive as a small request,
- * so the limit is a fixed allowance plus one frame per small request's worth of input bytes.
+ * Limits the frames (or gzip members) in one input. Producers write one per batch, but each costs a zlib
+ * call, which is about as expensive as a small request. The limit is therefore a fixed allowance plus one
+ * frame per `BYTES_PER_FRAME` input bytes, the size of a small request.
  */
 const BASE_MAX_FRAMES = 256;
 const BYTES_PER_FRAME = 64;
@@ -80,7 +84,7 @@ export const zstdCodec: ZlibCodec = {
 };
 
 /**
- * A single zlib call handles all members but fails on trailing garbage. In that case, retry with only the
+ * A single zlib call handles all members but fails on trailing garbage. In that case, retries with only the
  * members.
  */
 function* gunzip(input: Buffer, job: Job): CodecSteps {
@@ -95,6 +99,7 @@ function* gunzip(input: Buffer, job: Job): CodecSteps {
   }
 }
 
+/** Returns the position after the last consecutive gzip member, or 0 if there is none. */
 function* endOfMembers(input: Buffer, job: Job): Steps<number> {
   let endPosition = 0;
   for (let count = 0; ; count++) {
@@ -107,7 +112,7 @@ function* endOfMembers(input: Buffer, job: Job): Steps<number> {
   }
 }
 
-/** Each zlib call decompresses only one frame. */
+/** Decompresses frame by frame, because a zlib call stops at the end of the first zstd frame. */
 function* unzstd(input: Buffer, job: Job): CodecSteps {
   const output = new ChunkedOutput(job.maxOutputBytes);
   let rest = input;

@@ -46,7 +46,10 @@ export class DescriptorCache {
     return this.#openCount;
   }
 
-  /** Returns the file's descriptor, which is only valid until the next call to the cache. */
+  /**
+   * Returns the file's descriptor, opening the file if necessary. Unless the file is pinned, the descriptor
+   * is only valid until the next call to the cache.
+   */
   acquire(file: CachedDescriptor): number {
     if (file.descriptor < 0) this.#openFile(file);
     else if (file.pins === 0 && this.#newest !== file) {
@@ -109,8 +112,8 @@ export class DescriptorCache {
 
   endIo(): void {
     this.#inFlight--;
-    // Each completion frees about one descriptor. The last one wakes all waiters, since no later completion
-    // will.
+    // A completion frees about one descriptor, so only a few waiters are woken. The last completion wakes all
+    // of them, since no later one will.
     const count = this.#inFlight === 0 ? this.#waiters.length : 2;
     for (const retry of this.#waiters.splice(0, count)) setImmediate(retry);
   }
