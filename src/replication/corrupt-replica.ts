@@ -12,7 +12,11 @@
  *     LOST       no leader                may lack records   wait     wait for a replica that has all records
  *     assigned   any                      repaired           done
  *
- * The controller never elects a replica whose directory is LOST, and this state survives a broker crash.
+ * The first column is the replica's directory in the metadata; "assigned" means anything but LOST. The
+ * controller never elects a replica whose directory is LOST, and this state survives a broker crash.
+ *
+ * The table shows the usual cases. Without a leader, an assigned replica is never reported, and
+ * `shouldBecomeElectable` makes the exact choice between `restore` and `wait` for a LOST one.
  */
 import type { Uuid } from '../base/uuid.ts';
 import { LOST_DIRECTORY } from '../metadata/cluster/directory-id.ts';
