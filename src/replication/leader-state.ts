@@ -164,7 +164,10 @@ export class LeaderState {
     return this.#isr.length >= this.effectiveMinInsyncReplicas;
   }
 
-  /** The lowest log start offset of all live followers, or Infinity if there are none. */
+  /**
+   * The lowest log start offset of the live followers (those eligible for the ISR), or Infinity if there are
+   * none. It is -1 until each of them has fetched.
+   */
   get lowWatermark(): number {
     let lowWatermark = Number.POSITIVE_INFINITY;
     for (const [id, { logStartOffset }] of this.#followers)
@@ -269,8 +272,8 @@ export class LeaderState {
   }
 
   /**
-   * Returns the ISR with `replicaId` added, or null if the follower cannot join yet. To join, it must have
-   * reached both the high watermark and the start of this leader epoch.
+   * Returns the ISR with `replicaId` added, or null if the follower cannot join now or is already a member.
+   * To join, it must be eligible and have reached both the high watermark and the start of this leader epoch.
    */
   expandedIsr(replicaId: number): readonly IsrMember[] | null {
     const follower = this.#followers.get(replicaId);
@@ -280,7 +283,10 @@ export class LeaderState {
     return this.#isEligible(replicaId, follower) ? this.#members([...this.#isr, replicaId]) : null;
   }
 
-  /** Returns the ISR without its lagging followers, or null if none is lagging. */
+  /**
+   * Returns the ISR without its lagging followers, or null if none is lagging or an ISR change is already
+   * pending.
+   */
   shrunkIsr(): readonly IsrMember[] | null {
     if (this.hasPendingIsrChange || this.#isr.length === 1) return null;
     const isr = this.#isr.filter((id) => {
@@ -391,7 +397,7 @@ export class LeaderState {
   }
 
   #advanceHighWatermark(): boolean {
-    // Nothing is committed below the minimum ISR, so that eligible leader replicas keep every committed
+    // Commit nothing while the ISR is too small, so that eligible leader replicas keep every committed
     // record.
     if (!this.hasMinIsr) return false;
     const isr = this.maximalIsr;

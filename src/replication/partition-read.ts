@@ -17,11 +17,14 @@ export interface PartitionReadOptions {
   readonly currentLeaderEpoch: number;
   /** The epoch of the fetcher's last record, or -1 to skip the divergence check (docs/formats.md §25). */
   readonly lastFetchedEpoch: number;
-  /** Whether to return `PartitionRead.cold` instead of blocking on the disk. */
+  /** Whether to set `PartitionRead.cold` instead of blocking on the disk. */
   readonly nonBlocking?: boolean;
   /** Whether the consumer may also fetch from a follower (KIP-392). */
   readonly anyReplica?: boolean;
-  /** The follower's state, set on the first read for its request. Null for consumers and for later reads. */
+  /**
+   * The follower's fetch state. Set only on the first read of a Fetch request, so that it is recorded once.
+   * Null for consumers.
+   */
   readonly follower?: FollowerFetch | null;
 }
 

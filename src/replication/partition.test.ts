@@ -32,8 +32,8 @@ class FakeLog {
   }
 
   /**
-   * Completes the oldest pending append, if any, and adds one record to the log, which is also flushed by
-   * default.
+   * Adds one record to the log and completes the oldest pending append, if any. The record counts as flushed
+   * unless `flushed` is false.
    */
   publish(flushed = true): void {
     const append = this.appends.shift();

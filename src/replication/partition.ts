@@ -42,7 +42,10 @@ export class Partition {
   readonly #reader: FetchReader;
   /** The most recent follower role. It may have ended but still have an operation in progress. */
   #follower: Follower | null = null;
-  /** The repair to run when another broker is the leader, or null if the log is not corrupt. */
+  /**
+   * The repair to run when another broker is the leader. Null until corruption is found, and ignored once
+   * complete.
+   */
   #repair: RepairTask | null = null;
   /** While set, the partition is neither leader nor follower and waits for in-flight operations to finish. */
   #isChangingRole = false;
@@ -122,7 +125,10 @@ export class Partition {
     return this.#log?.lastStableOffset ?? this.highWatermark;
   }
 
-  /** See `LeaderState.readReplicas`. Empty if this broker is not the leader. */
+  /**
+   * Returns the in-sync followers that can serve a consumer at `fetchOffset`, or none if this broker is not
+   * the leader.
+   */
   readReplicas(fetchOffset: number): readonly ReadReplica[] {
     return this.#leader.state?.readReplicas(fetchOffset) ?? [];
   }
@@ -321,12 +327,15 @@ export class Partition {
     return this.#log.offline ? ErrorCode.KAFKA_STORAGE_ERROR : ErrorCode.NONE;
   }
 
-  /** See `PartitionLeader.append`. */
+  /** Appends as the leader. Calls `done` only if it returns `NONE`; see `PartitionLeader.append`. */
   append(append: LeaderAppend, done: (outcome: AppendResult) => void): ErrorCode {
     return this.#leader.append(append, done);
   }
 
-  /** See `PartitionLeader.awaitAcknowledgement`. */
+  /**
+   * Waits for the ISR to replicate an append. Returns null if the result is delayed; see
+   * `PartitionLeader.awaitAcknowledgement`.
+   */
   awaitAcknowledgement(waiter: AcknowledgementWaiter, leaderEpoch: number): ErrorCode | null {
     return this.#leader.awaitAcknowledgement(waiter, leaderEpoch);
   }
@@ -348,7 +357,7 @@ export class Partition {
     else this.#reader.read(this.#log as PartitionLog, fetchOffset, options, result);
   }
 
-  /** See `PartitionLeader.deleteRecords`. */
+  /** Advances the log start offset and waits for the live followers; see `PartitionLeader.deleteRecords`. */
   deleteRecords(offset: number, done: (errorCode: ErrorCode, lowWatermark: number) => void): void {
     this.#leader.deleteRecords(offset, done);
   }

@@ -8,8 +8,9 @@ export interface ReadReplica {
 }
 
 /**
- * Selects the most caught-up follower in the consumer's `rack`. Returns -1 to use the leader if the leader is
- * in that rack or no follower is. Same policy as Kafka's RackAwareReplicaSelector (KIP-392).
+ * Selects the most caught-up follower in the consumer's `rack`. Returns -1, which means the leader, if the
+ * consumer has no rack, the leader is in that rack, or no follower is. Same policy as Kafka's
+ * RackAwareReplicaSelector (KIP-392).
  */
 export function selectReplicaInRack(
   rack: string,

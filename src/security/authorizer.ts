@@ -66,7 +66,9 @@ export interface Authorizer {
   authorizedOperations(requester: Requester, resourceType: number, resourceName: string): number;
 }
 
-/** The operations that apply to each resource type. */
+/**
+ * The operations that `authorizedOperations` reports, for the resource types whose responses include them.
+ */
 const OPERATIONS: Readonly<Record<number, readonly number[]>> = {
   [ResourceType.TOPIC]: [
     AclOperation.READ,
