@@ -270,8 +270,11 @@ export class PartitionLeader {
     state?.checkInvariants();
     this.#delayedProduces.checkInvariants(state?.highWatermark ?? null);
     if (state === null || log === null) return;
-    assert(state.highWatermark <= log.logEndOffset, 'high watermark <= log end offset');
-    assert(this.#partition.lastStableOffset <= state.highWatermark, 'last stable offset <= high watermark');
+    assert(state.highWatermark <= log.logEndOffset, 'the high watermark must not exceed the log end offset');
+    assert(
+      this.#partition.lastStableOffset <= state.highWatermark,
+      'the last stable offset must not exceed the high watermark',
+    );
   }
 }
 
