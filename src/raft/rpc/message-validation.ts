@@ -115,7 +115,9 @@ function hasConsistentLeader(quorum: Quorum, reported: ReportedLeader): boolean 
   return reported.leaderId === quorum.leaderId;
 }
 
-/** Whether this node leads a static quorum while a non-voter leads the same or a newer epoch. */
+/**
+ * Whether this node leads a static quorum while a node outside its voter set leads the same or a newer epoch.
+ */
 function hasVoterSetMismatch(
   { leaderState, voters, voterHistory, epoch }: Quorum,
   reported: ReportedLeader,
@@ -194,8 +196,9 @@ export function handlePartitionResponse(
 }
 
 /**
- * Handles the error code, epoch and leader that every Raft response carries. A rejection is treated as a
- * failure unless it changes this node's role, because an immediate retry would be rejected again.
+ * Handles the error code, epoch and leader that every Raft response carries. FENCED_LEADER_EPOCH and
+ * NOT_LEADER_OR_FOLLOWER count as failures unless the response causes a transition, because an immediate
+ * retry would be rejected again.
  */
 export function handleCommonResponse(
   quorum: Quorum,
