@@ -28,7 +28,7 @@ const RESOURCE_TYPES: readonly string[] = [
   'USER',
 ];
 
-/** The wildcard code. Concrete operations follow it. */
+/** The code of `ANY`, which is used only in filters. The operations that an ACL can name follow it. */
 const ANY = 1;
 
 /** Returns an operation's name, such as `DESCRIBE_CONFIGS`, or its code if it is unknown. */
@@ -36,7 +36,10 @@ export function operationName(operation: number): string {
   return OPERATIONS[operation] ?? String(operation);
 }
 
-/** Looks up an operation by name, ignoring case and accepting `-` for `_`. Returns null if it is unknown. */
+/**
+ * Looks up one of `OPERATION_NAMES`, ignoring case and accepting `-` for `_`. Returns null for any other
+ * name.
+ */
 export function operationByName(name: string): number | null {
   const operation = OPERATIONS.indexOf(name.toUpperCase().replaceAll('-', '_'));
   return operation > ANY ? operation : null;

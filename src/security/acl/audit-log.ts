@@ -11,8 +11,9 @@ const MAX_TRACKED_ENTRIES = 1_024;
 /** Resource names are truncated to this length, since clients can send very long ones. */
 const MAX_NAME_LENGTH = 300;
 /**
- * Maximum entries per interval for one principal, host and operation, since a single request can name
- * thousands of topics. The limit is per operation so that a flood of one operation cannot hide another.
+ * Maximum entries per interval for one combination of principal, host, operation, resource type and result,
+ * since a single request can name thousands of topics. The limit is per operation so that a flood of one
+ * operation cannot hide another.
  */
 const MAX_ENTRIES_PER_CLIENT = 500;
 
@@ -29,14 +30,14 @@ export interface AuditedDecision {
   readonly isAllowed: boolean;
 }
 
-/** A logged entry. `heldBack` counts its suppressed duplicates. */
+/** A logged entry. `heldBack` counts the entries that were suppressed after it. */
 interface LoggedEntry {
   readonly atMs: number;
   readonly fields: Readonly<Record<string, string>>;
   heldBack: number;
 }
 
-/** The entries logged for one client and operation in the current interval. */
+/** The entries logged in the current interval for one combination that `MAX_ENTRIES_PER_CLIENT` limits. */
 interface ClientEntries extends LoggedEntry {
   count: number;
 }
@@ -100,7 +101,10 @@ export class AuditLog {
     return entries;
   }
 
-  /** Evicts expired entries and logs how many duplicates each one suppressed. */
+  /**
+   * Evicts expired entries, and the oldest entry if the map is full. Logs the number of entries that each
+   * evicted one suppressed, if any.
+   */
   #evictExpired(entries: Map<string, LoggedEntry>, nowMs: number): void {
     for (const [key, { atMs, fields, heldBack }] of entries) {
       // Entries are ordered oldest first, so the first one that can stay ends the scan.
