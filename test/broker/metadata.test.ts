@@ -153,6 +153,7 @@ testInEnvs('Metadata can request all topics, no topics, or topics by name or ID'
       [null, ErrorCode.UNKNOWN_TOPIC_ID],
     ],
   );
+  // Versions 10 and 11 have a topic ID field, but lookup by ID is supported only from version 12.
   const oldVersion = await env.wait(
     harness.client.call(Metadata, 10, { topics: [{ topicId: ids.get('c'), name: 'c' }] }),
   );

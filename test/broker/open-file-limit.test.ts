@@ -1,4 +1,4 @@
-// With more partitions and clients than the open file limit allows, connections wait and logs stay writable.
+// Logs must stay writable even if there are more partitions and clients than the open file limit allows.
 import assert from 'node:assert/strict';
 import process from 'node:process';
 import { test } from 'node:test';

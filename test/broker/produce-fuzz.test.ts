@@ -1,6 +1,6 @@
 /**
  * Produces randomly corrupted batches of every codec. The broker must survive, store nothing that it rejects,
- * and return intact everything it accepts. The seed is fixed; set `ODRADEK_SEED` to try another.
+ * and store everything it accepts as a valid batch. The seed is fixed; set `ODRADEK_SEED` to try another.
  */
 import assert from 'node:assert/strict';
 import process from 'node:process';
@@ -138,7 +138,7 @@ function validBatch(random: Random, nowMs: number): Buffer {
     ? { producerId: 1_000 + random.below(2 ** 30), producerEpoch: 0, baseSequence: 0 }
     : {};
   let batch: Buffer | null = null;
-  // Small batches are compressed inline.
+  // Small batches are compressed inline, so the callback runs synchronously.
   buildCompressedBatch({ records, ...producer }, { codec, level: null }, compute, (_error, built) => {
     batch = built;
   });
@@ -147,8 +147,8 @@ function validBatch(random: Random, nowMs: number): Buffer {
 }
 
 /**
- * Changes, removes or inserts some bytes. Usually repairs the length and CRC afterward, so that the
- * corruption reaches the deeper validation.
+ * Changes, removes or inserts some bytes, except in one batch out of ten, which is returned intact. Usually
+ * repairs the length and CRC afterward, so that the corruption reaches record validation.
  */
 function corrupt(random: Random, batch: Buffer): Buffer {
   if (random.chance(0.1)) return batch;

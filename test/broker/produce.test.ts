@@ -233,6 +233,7 @@ testInEnvs('a transactional write is accepted only after the coordinator verifie
   // There is no coordinator until FindCoordinator creates the transaction state topic.
   assert.equal((await init('tx')).errorCode, ErrorCode.NOT_COORDINATOR);
   await env.wait(client.call(FindCoordinator, 4, { keyType: KeyType.TRANSACTION, coordinatorKeys: ['tx'] }));
+  // 1 ms above the default transaction.max.timeout.ms.
   assert.equal((await init('tx', 900_001)).errorCode, ErrorCode.INVALID_TRANSACTION_TIMEOUT);
   const { errorCode, producerId, producerEpoch } = await init('tx');
   assert.deepEqual([errorCode, producerEpoch], [ErrorCode.NONE, 0]);
@@ -290,7 +291,7 @@ testInEnvs('min.insync.replicas is capped at the replication factor', async (env
   assert.equal((await harness.produce('t', batchOf(['x']))).errorCode, ErrorCode.NONE);
 });
 
-/** Builds a Produce request with one batch for each partition of topic `wide`. */
+/** Builds a Produce request with one batch for each of the first `count` partitions of topic `wide`. */
 function wideRequest(count: number, baseSequence: number, acks = -1) {
   const partitionData = Array.from({ length: count }, (_, index) => ({
     index,

@@ -73,7 +73,10 @@ class TransactionFixture {
     return offsets.map(({ topic, partition, offset }) => `${topic}-${partition} ${offset}`);
   }
 
-  /** Reads a partition with read_committed until it has at least `count` values. */
+  /**
+   * Reads a partition with read_committed until it has at least `count` values, or gives up after 200
+   * fetches.
+   */
   async read(topic: string, partition: number, count: number): Promise<Buffer[]> {
     const isolationLevel = 'read_committed';
     const consumer = new Consumer(this.env.clientPorts, { ...this.options, isolationLevel, maxWaitMs: 50 });
@@ -270,7 +273,7 @@ test('a transaction continues after its coordinator is killed and restarted', as
         const values = Array.from({ length: 20 }, (_, i) => `${round}/${i}`);
         const sent = values.map((value) => producer.send({ topic: 'a', partition: 0, value }));
         const isAborted = round % 4 === 3;
-        // Across rounds, the kill happens before, during and after the requests that end the transaction.
+        // The delay grows with each round, so that the kill hits different stages of the transaction.
         const ended = Promise.all(sent).then(() => (isAborted ? producer.abort() : producer.commit()));
         await env.advance(round * 0.4);
         env.kill();
