@@ -161,7 +161,7 @@ testInEnvs('Metadata can request all topics, no topics, or topics by name or ID'
 });
 
 testInEnvs(
-  'a large response built incrementally matches a small one and keeps the response order',
+  'a large response built incrementally is consistent with a small one and is not overtaken by it',
   async (env) => {
     const harness = await BrokerHarness.open(env);
     const topics = [
@@ -262,7 +262,8 @@ testInEnvs(
 );
 
 testInEnvs(
-  'a topic with many partitions is usable as soon as CreateTopics returns, and is deleted completely',
+  'a topic with many partitions is usable as soon as CreateTopics returns, and is empty after being ' +
+    'deleted and recreated',
   async (env) => {
     const harness = await BrokerHarness.open(env);
     const count = 150;

@@ -13,7 +13,7 @@ import { TestClient } from './helpers/test-client.ts';
 const PARTITIONS = 150;
 
 for (const limit of [72, 200]) {
-  test(`with at most ${limit} open files, all partitions accept writes and excess clients wait`, async (t) => {
+  test(`with at most ${limit} open files and 240 idle clients, all partitions accept writes`, async (t) => {
     const temporary = temporaryDirectory('few');
     const port = await freePort();
     const startArgs = [

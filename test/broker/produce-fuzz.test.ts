@@ -47,7 +47,7 @@ const EXPECTED_ERRORS: ReadonlySet<ErrorCode> = new Set([
 ]);
 
 testInEnvs(
-  `${BATCHES} corrupted batches are either rejected or stored intact (seed ${SEED})`,
+  `${BATCHES} fuzzed batches are either rejected or stored as valid batches (seed ${SEED})`,
   async (env) => {
     const harness = await BrokerHarness.open(env);
     for (const [name, configs] of Object.entries(TOPICS)) await harness.createTopic(name, 1, configs);

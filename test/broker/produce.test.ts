@@ -125,7 +125,7 @@ testInEnvs('Produce v13 identifies topics by ID', async (env) => {
   assert.deepEqual(await harness.readAll('t'), ['x']);
 });
 
-testInEnvs('every supported Produce version appends records', async (env) => {
+testInEnvs('Produce v3 to v12 append records', async (env) => {
   const harness = await BrokerHarness.open(env);
   await harness.createTopic('t');
   for (let version = 3; version <= 12; version++) {
@@ -255,7 +255,7 @@ testInEnvs('a transactional write is accepted only after the coordinator verifie
   assert.equal(await produce(11, 'tx'), ErrorCode.TRANSACTION_ABORTABLE);
   assert.equal(await produce(12, 'tx', 1), ErrorCode.INVALID_PRODUCER_EPOCH);
   assert.deepEqual(await harness.readAll('t'), []);
-  assert.equal(await produce(12, 'tx'), ErrorCode.NONE, 'the broker adds the partition');
+  assert.equal(await produce(12, 'tx'), ErrorCode.NONE, 'from v12 the broker adds the partition implicitly');
   const end = { transactionalId: 'tx', producerId, producerEpoch, committed: true };
   const ended = await env.wait(client.call(EndTxn, 5, end));
   assert.deepEqual([ended.errorCode, ended.producerId, ended.producerEpoch], [ErrorCode.NONE, producerId, 1]);
