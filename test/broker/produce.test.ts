@@ -198,7 +198,7 @@ testInEnvs(
     const after = await send(0, ['next epoch'], 1);
     assert.equal(after.errorCode, ErrorCode.NONE);
     assert.equal(after.baseOffset, 3);
-    assert.equal((await send(1, ['on'], 1)).baseOffset, 4);
+    assert.equal((await send(1, ['after restart'], 1)).baseOffset, 4);
   },
 );
 
