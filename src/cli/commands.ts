@@ -19,17 +19,17 @@ export const COMMANDS: readonly LazyCommand[] = [
   },
   {
     name: 'groups',
-    summary: 'List, describe and delete consumer groups, and reset their offsets',
+    summary: 'List, describe and delete consumer groups, and reset offsets',
     load: async () => (await import('./groups/command.ts')).groupsCommand(),
   },
   {
     name: 'transactions',
-    summary: 'Inspect transactions and producers, and abort hanging transactions',
+    summary: 'Inspect transactions and producers; abort hanging transactions',
     load: async () => (await import('./transactions/command.ts')).transactionsCommand(),
   },
   {
     name: 'configs',
-    summary: 'Describe and alter configs for topics, brokers, groups and other resources',
+    summary: 'Describe and alter topic, broker, group and other configs',
     load: async () => (await import('./configs/command.ts')).configsCommand(),
   },
   {
@@ -44,7 +44,7 @@ export const COMMANDS: readonly LazyCommand[] = [
   },
   {
     name: 'quotas',
-    summary: 'List, set and remove quotas for users, client IDs and IP addresses',
+    summary: 'Manage quotas for users, client IDs and IP addresses',
     load: async () => (await import('./quotas/command.ts')).quotasCommand(),
   },
   {
@@ -54,7 +54,7 @@ export const COMMANDS: readonly LazyCommand[] = [
   },
   {
     name: 'cluster',
-    summary: 'Describe the cluster and manage its nodes, features and controller quorum',
+    summary: 'Describe the cluster and manage its nodes, features and quorum',
     load: async () => (await import('./cluster/command.ts')).clusterCommand(),
   },
   {

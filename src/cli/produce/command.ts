@@ -45,7 +45,7 @@ export function produceCommand(): Command {
     .option('-k, --key <key>', 'key for records that do not have their own')
     .option(
       '-p, --partition <partition>',
-      'partition to produce to (default: chosen by key hash, or arbitrary if there is no key)',
+      'partition for records that do not specify one (default: chosen by key hash, or arbitrary if there is no key)',
     )
     .option('--repartition', 'with --json, ignore the partition field of each line')
     .option('-H, --header <name=value>', 'header to add to all records (repeatable)', collectValues)

@@ -71,11 +71,11 @@ export function topicsCommand(): Command {
   withConnectionOptions(topics.command('describe [name...]'))
     .description(
       "Show each topic's configs and its partitions' leaders, replicas and offsets. By default, all " +
-        'topics are described.',
+        'non-internal topics are described.',
     )
     .option('--internal', 'include internal topics')
     .option('--regex', REGEX_HELP)
-    .option('--all-configs', "show all configs, not only the topic's overrides")
+    .option('--all-configs', 'include configs that have their default value')
     .option('--under-replicated', 'show only partitions with out-of-sync replicas')
     .option('--under-min-isr', 'show only partitions whose ISR is smaller than min.insync.replicas')
     .option('--at-min-isr', 'show only partitions whose ISR size equals min.insync.replicas')

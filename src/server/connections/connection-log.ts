@@ -38,7 +38,7 @@ export function logClosed(
       event: 'connection.receive_timed_out',
     });
   else
-    logger.warn('Closed connection: a log segment became unavailable while the response was being sent', {
+    logger.warn('Closed connection: could not finish sending a response from a log segment', {
       ...fields,
       event: 'connection.segment_unavailable',
     });
