@@ -10,8 +10,8 @@ const BATCHES = 6;
 const RECORDS = 2;
 
 /**
- * A compacted topic. Every surviving record must match what was written at its offset, and the newest record
- * of each key must be present.
+ * A compacted topic. Every surviving record must match what was written at its offset. The data is complete
+ * if the newest record of each key is present.
  */
 export class CompactedTopic implements Dataset {
   readonly topic = 'compacted';

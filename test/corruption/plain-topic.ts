@@ -41,8 +41,8 @@ interface WrittenBatch {
 }
 
 /**
- * A topic of ordinary batches in several segments. Every batch must read back unchanged and be found by
- * offset and by timestamp.
+ * A topic of ordinary batches in several segments. Every surviving batch must read back unchanged. If none is
+ * missing, each must also be found by offset and by timestamp.
  */
 export class PlainTopic implements Dataset {
   readonly topic: string;

@@ -18,8 +18,8 @@ export interface Sample {
   readonly image: DirectoryImage;
   readonly datasets: readonly Dataset[];
   /**
-   * Whether startup skips validation of a segment. That holds for all segments after a clean shutdown, and
-   * otherwise for those below the recovery point.
+   * Whether `path` is a log segment that startup does not validate: any segment after a clean shutdown, and
+   * otherwise a segment whose base offset is below the recovery point.
    */
   isTrusted(path: string): boolean;
 }

@@ -7,7 +7,10 @@ import { DATA } from './sample.ts';
 /** A batch header field, or the start of the records. */
 export type BatchPart = keyof typeof BatchField | 'records';
 
-/** Corrupts byte `byte` of a field in the batch of `topic` that contains `offset`. */
+/**
+ * Returns a corruption of a field in the batch of `topic` that contains `offset`. By default it inverts the
+ * first byte of the field; `change` selects another byte or kind.
+ */
 export function corruptBatchField(
   image: DirectoryImage,
   topic: string,
@@ -28,7 +31,10 @@ export function corruptBatchField(
   return assert.fail(`${topic} has no batch at offset ${offset}`);
 }
 
-/** Corrupts byte `byte` of the last entry in the topic's last non-empty file with the given suffix. */
+/**
+ * Returns a corruption that inverts byte `byte` of the last entry in the topic's last non-empty file with the
+ * given suffix.
+ */
 export function corruptLastEntry(
   image: DirectoryImage,
   topic: string,
@@ -43,7 +49,7 @@ export function corruptLastEntry(
   return { path, kind: 'inverted', position: content.length - entryBytes + byte, bit: 0 };
 }
 
-/** Corrupts one byte of a committed offset. */
+/** Returns a corruption that inverts one byte of the committed offset `offset` in `__consumer_offsets`. */
 export function corruptCommittedOffset(image: DirectoryImage, offset: number): Corruption {
   const value = Buffer.alloc(8);
   value.writeBigInt64BE(BigInt(offset));

@@ -10,7 +10,7 @@ import {
 } from '../broker/helpers/broker-harness.ts';
 import type { Outcome } from './dataset.ts';
 
-/** Maximum fetches needed to read a whole topic. */
+/** Limit on the fetches used to read a topic, so that a read that makes no progress fails. */
 const MAX_FETCHES = 100;
 /** Maximum retries while a partition has no leader. */
 const MAX_TRIES = 5;
@@ -25,8 +25,8 @@ const NOT_SERVED_ERRORS: ReadonlySet<number> = new Set([
 ]);
 
 /**
- * Called for each batch with a valid CRC, at `position` in the fetched bytes. `aborted` lists the response's
- * aborted transactions.
+ * Called for each batch with a valid CRC, except those written by `assertWritable`. The batch starts at
+ * `position` in the fetched bytes. `aborted` lists the response's aborted transactions.
  */
 export type OnBatch = (
   view: BatchView,
@@ -36,8 +36,9 @@ export type OnBatch = (
 ) => void;
 
 /**
- * Reads partition 0 of a topic from start to end like a consumer. Stops with `detectable` if a response is
- * visibly invalid.
+ * Reads partition 0 of a topic from start to end like a consumer.
+ * @returns `incomplete` if the partition is not served, `detectable` if a response is visibly invalid, and
+ * otherwise `complete`. The caller must check for missing records.
  * @throws AssertionError if the end is not reached within `MAX_FETCHES`
  */
 export async function readTopic(
@@ -71,7 +72,7 @@ export async function readTopic(
       if (!records.subarray(position, position + view.sizeBytes).includes(POST_RECOVERY_KEY))
         onBatch(view, records, position, data.abortedTransactions ?? []);
       next = Math.max(next, view.endOffset);
-      // No client could fetch this offset.
+      // An offset this large can only come from a corrupt base offset.
       if (next > Number.MAX_SAFE_INTEGER / 2) return 'detectable';
     }
     // The response does not contain a complete batch.
@@ -80,7 +81,10 @@ export async function readTopic(
   return assert.fail(`reading ${topic} did not reach the end of the log`);
 }
 
-/** Checks that the log still accepts a record and returns it at the acknowledged offset. */
+/**
+ * Checks that the log still accepts a record and returns it at the acknowledged offset. Passes if the broker
+ * does not serve the partition.
+ */
 export async function assertWritable(harness: BrokerHarness, topic: string): Promise<void> {
   const timestampMs = harness.env.wallMs();
   const records = [{ key: POST_RECOVERY_KEY, value: Buffer.from(`at ${timestampMs}`), timestampMs }];

@@ -41,8 +41,8 @@ export async function verifyStartup(sample: Sample, corruption: Corruption): Pro
     return 'rejected';
   }
   const outcome = await readAll(harness, sample, corruption);
-  // A different but well-formed directory id is accepted, and the replicas then appear to belong to another
-  // directory.
+  // A corrupt meta.properties is exempt: a different but well-formed directory ID is accepted, and the
+  // replicas then appear to belong to another directory.
   if (outcome === 'incomplete' && !corruption.path.endsWith('/meta.properties'))
     assert.ok(env.lines.some(isWarningOrError), 'data loss must be logged as a warning or error');
   for (const { topic } of affectedDatasets(sample, corruption)) {

@@ -72,7 +72,7 @@ test('a broker on an explicit port keeps the process alive', async (t) => {
   t.after(directory.remove);
   const port = await freePort();
   // Neither a signal handler nor an unref'd timer keeps a process alive, so the signal is sent and handled
-  // only if the broker does.
+  // only if the broker keeps the process alive.
   const { stdout } = await runModule(
     `const broker = await Broker.start({ port: ${port} });
     process.once('SIGTERM', () => {
