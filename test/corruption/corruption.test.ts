@@ -32,7 +32,7 @@ const CASES = rounds(100);
 const LARGE_CASES = rounds(12);
 const SEED = Number(process.env.ODRADEK_DAMAGE_SEED ?? DEFAULT_SEED);
 
-suite('with one corrupt file, the broker serves the valid data or fails to start with an error naming the file', () => {
+suite('with one corrupt file, the broker serves no undetectably wrong records, or fails to start with an error naming the file', () => {
   for (const mode of SHUTDOWN_MODES) {
     test(`random corruptions after a ${mode}`, async (t) => {
       t.diagnostic(`ODRADEK_DAMAGE_SEED=${SEED}`);
@@ -48,7 +48,7 @@ suite('with one corrupt file, the broker serves the valid data or fails to start
   }
 });
 
-suite('with one corrupt segment of very large batches, the broker serves the valid data', () => {
+suite('with one corrupt segment of very large batches, the broker serves no undetectably wrong records', () => {
   for (const mode of SHUTDOWN_MODES) {
     test(`random corruptions after a ${mode}`, async (t) => {
       t.diagnostic(`ODRADEK_DAMAGE_SEED=${SEED}`);
@@ -126,7 +126,7 @@ const TARGETED_CASES: readonly {
     outcome: 'incomplete',
   },
   {
-    title: 'a metadata batch whose epoch is too high is truncated and replaced by the snapshot',
+    title: 'no topic data is lost when a metadata batch has a leader epoch that is too high',
     mode: 'crash',
     corrupt: (image) =>
       corruptBatchField(image, '__cluster_metadata', 1, 'partitionLeaderEpoch', { byte: 1 }),

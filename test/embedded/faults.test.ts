@@ -95,7 +95,7 @@ test('a disconnect after the request keeps its records, and a disconnect before 
   assert.deepEqual(await valuesFrom(from), ['written']);
 });
 
-test('a consumer recovers from failed fetches and lookups', async () => {
+test('a consumer recovers from failed Metadata, ListOffsets and Fetch requests', async () => {
   await broker.produce(TOPIC, 'for the consumer');
   const faults = [
     broker.failNext('Metadata', { error: 'LEADER_NOT_AVAILABLE' }),
@@ -141,7 +141,7 @@ test('a kafkajs group forms despite coordinator errors', async () => {
 
 test('a fault affects only the specified topic and client, and can be cleared', async () => {
   const topicFault = broker.failNext('Produce', { error: 'TOPIC_AUTHORIZATION_FAILED', topic: 'others' });
-  const clientFault = broker.failNext('Metadata', { disconnect: 'before', clientId: 'somebody else' });
+  const clientFault = broker.failNext('Metadata', { disconnect: 'before', clientId: 'other-client' });
   await withProducer(async (producer) => {
     await producer.send({ topic: TOPIC, value: 'x' });
     await assert.rejects(producer.send({ topic: 'others', value: 'x' }), /TOPIC_AUTHORIZATION_FAILED/);
