@@ -113,7 +113,8 @@ export class ConnectionManager {
 
   /**
    * Stops processing new frames and closes each connection once its in-flight requests have completed. Calls
-   * `done` when all are closed. Does not wait for clients that are not reading their responses.
+   * `done` when all are closed. A client that stops reading its responses is disconnected after a short
+   * timeout.
    */
   drain(done: () => void): void {
     this.#pipeline.drain();
@@ -153,8 +154,8 @@ export class ConnectionManager {
   }
 
   /**
-   * The inter-broker listener may exceed the broker-wide limit; the least recently active client connections
-   * are closed to compensate.
+   * Closes the least recently active client connections until the broker-wide limit is met. The limit is
+   * exceeded when it is lowered or when the inter-broker listener, which is exempt, admits a connection.
    */
   #closeExcess(): void {
     const { quotas } = this.#options;

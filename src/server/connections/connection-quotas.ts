@@ -28,7 +28,7 @@ export interface ConnectionQuotaSettings extends ListenerQuota {
 
 export interface ConnectionQuotasOptions {
   readonly settings: ConnectionQuotaSettings;
-  /** Exempt from the broker-wide limits, unless it is the only listener. */
+  /** This listener is exempt from the broker-wide limits, unless it is the only one. */
   readonly interBrokerListener: string | null;
   /** `quota.window.num`, and `quota.window.size.seconds` in milliseconds. */
   readonly sampleCount: number;
@@ -99,8 +99,8 @@ export class ConnectionQuotas {
   }
 
   /**
-   * Counts a connection until `remove` is called. Returns false if its address is over the limit and it must
-   * be closed.
+   * Counts a connection until `remove` is called. Returns false if its address is over the limit. The
+   * connection is counted even then, and the caller must close it.
    */
   add(listener: string, address: string): boolean {
     const count = this.#countByAddress.get(address) ?? 0;
@@ -146,7 +146,7 @@ export class ConnectionQuotas {
 
   #recordAndGetDelayMs(rate: SampledRate, maxRate: number, nowMs: number): number {
     rate.record(1, nowMs);
-    // As in Kafka, the delay is capped at one quota window.
+    // As in Kafka, the delay is capped at `quota.window.size.seconds`.
     return Math.min(rate.delayMs(maxRate, nowMs), this.#options.sampleMs);
   }
 }

@@ -43,7 +43,7 @@ export class ConnectionScheduler {
     }
   }
 
-  /** Together with `end`, delimits an iteration without allocating a closure. */
+  /** Starts an iteration that `end` finishes. Unlike `run`, this allocates no closure. */
   begin(): void {
     this.#depth++;
   }

@@ -57,6 +57,8 @@ export class Connection implements ConnectionInfo {
   /** Set while the connection is throttled by a quota. */
   muteTimer: CallbackTimer | null = null;
   onClosed: (() => void) | null = null;
+  // Set once an authorized follower has fetched over this connection, which exempts it from the fetch and
+  // request quotas.
   isReplica = false;
   /** Whether the network has been asked to prioritize this replica connection. */
   isPrioritized = false;
@@ -105,8 +107,8 @@ export class Connection implements ConnectionInfo {
   }
 
   /**
-   * Whether new requests must wait because a non-overlapping request is in flight or the last request is
-   * blocking them.
+   * Whether new requests must wait: either a request that cannot run concurrently with others is in flight,
+   * or the newest request has set `blocksLaterRequests`.
    */
   get isSerialized(): boolean {
     return this.#hasSerialRequest || this.#tail?.blocksLaterRequests === true;

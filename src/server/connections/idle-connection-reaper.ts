@@ -45,7 +45,10 @@ export class IdleConnectionReaper {
     this.#options.timerWheel.cancel(this.#drainTimer);
   }
 
-  /** @param oldestMs last activity of the longest-idle connection. */
+  /**
+   * Schedules the next sweep for when the longest-idle connection would expire.
+   * @param oldestMs the time of that connection's last activity.
+   */
   #scheduleSweep(oldestMs: number): void {
     const { maxIdleMs, timerWheel, monotonicMs } = this.#options;
     if (maxIdleMs < 0) return;
@@ -55,8 +58,8 @@ export class IdleConnectionReaper {
   }
 
   /**
-   * Closes connections that have been idle too long. As in Kafka, partial requests and outgoing responses
-   * count as activity.
+   * Closes connections that have been idle too long and have no request in flight. As in Kafka, partial
+   * requests and outgoing responses count as activity.
    */
   #closeIdle(): void {
     const { connections, maxIdleMs, monotonicMs, network } = this.#options;

@@ -33,7 +33,10 @@ export class IpConnectionRates {
     }
   }
 
-  /** Returns the quota for a peer address, or null if it has none. */
+  /**
+   * Returns the lowest quota among the hosts that resolve to `address`, or else the default quota, or null if
+   * there is neither.
+   */
   quotaFor(address: string): number | null {
     const rates = this.#byAddress.get(address);
     return rates === undefined ? this.#defaultRate : Math.min(...rates.values());

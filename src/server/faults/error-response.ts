@@ -41,8 +41,9 @@ export function buildErrorResponse(
 }
 
 /**
- * Sets the error code throughout a response. Clients do not look for topic and partition errors at the top
- * level, so those go there only if the response has no nested error field.
+ * Sets the error code in every error field of a response. The exception is a topic-level or partition-level
+ * error, which clients do not expect at the top level: it is set there only if no nested entry could carry
+ * it.
  */
 export function setErrorCode(
   response: MessageSpec,
@@ -57,7 +58,7 @@ export function setErrorCode(
   if (errorField !== undefined && !(isPartitionLevel && count > 0)) body[errorField.name] = code;
 }
 
-/** Returns the number of fields set. */
+/** Sets the error code in the array entries of `body`, at any depth. Returns the number of fields set. */
 function setNestedErrorCodes(struct: StructLayout, body: UntypedMessage, code: ErrorCode): number {
   let count = 0;
   for (const { field, element } of arraysWithErrorCodes(struct)) {
@@ -123,7 +124,7 @@ function isKey(field: FieldLayout): boolean {
  */
 function requestValue(field: FieldLayout, { element, value }: RequestNode, isKeyField: boolean): unknown {
   if (typeof element === 'string') return isKeyField && element === field.type ? value : undefined;
-  // Offsets and timestamps of a request do not identify anything, and may be sentinels.
+  // Never copy int64 fields: they hold offsets and timestamps, which identify nothing and may be sentinels.
   if (!isMessage(value) || ['array', 'struct', 'int64'].includes(field.type)) return undefined;
   const hasSameType = (other: FieldLayout): boolean => other.present && other.type === field.type;
   const match =

@@ -15,7 +15,7 @@ import { buildErrorResponse, setErrorCode } from './error-response.ts';
 
 /** A fault to inject into matching requests. */
 export interface Fault {
-  /** NONE lets the request succeed. */
+  /** The error to respond with. NONE injects no error. Ignored if `disconnect` is set. */
   readonly errorCode: ErrorCode;
   /** Closes the connection instead of responding, either before or after the request is executed. */
   readonly disconnect: 'before' | 'after' | null;
@@ -88,7 +88,10 @@ export class FaultInjector {
     return pending;
   }
 
-  /** Removes a fault, or all faults if none is given. Requests that are already delayed stay delayed. */
+  /**
+   * Removes a fault, or all faults if none is given. Requests that are already delayed are still affected by
+   * their fault.
+   */
   clear(fault?: PendingFault): void {
     for (const [handler, faults] of this.#pending)
       this.#setFaults(handler, fault === undefined ? [] : faults.filter((candidate) => candidate !== fault));
