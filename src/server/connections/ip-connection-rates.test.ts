@@ -41,7 +41,7 @@ function createRates() {
   };
 }
 
-test('an address uses the quota of any host that resolves to it, or else the default quota', () => {
+test('an address uses the lowest quota among the hosts that resolve to it, or else the default quota', () => {
   const { rates, set, resolveHosts } = createRates();
   assert.equal(rates.quotaFor('127.0.0.1'), null);
   set(null, 50);
@@ -107,7 +107,7 @@ test("connections over their IP's rate quota are closed after a delay while othe
     return connection;
   };
   for (let id = 0; id < 10; id++) connect(id, '127.0.0.1');
-  assert.equal(admitted.length, 10, "ten seconds' worth of quota");
+  assert.equal(admitted.length, 10, 'the rate is averaged over ten seconds, which allows a burst of ten');
   const throttled = [10, 11].map((id) => connect(id, '127.0.0.1'));
   connect(12, '::1');
   assert.deepEqual([admitted.length, closed], [11, []]);
