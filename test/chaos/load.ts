@@ -131,7 +131,10 @@ export class Load {
     return new Load(testbed, history, partitions, { clients, random, rateMultiplier });
   }
 
-  /** Stops producing, waits for in-flight records to be acknowledged, then rereads every partition. */
+  /**
+   * Stops producing and waits until all records are acknowledged and consumed, then audits every partition.
+   * The remaining checks are skipped once a violation has been reported.
+   */
   async finish(): Promise<void> {
     const { history } = this.#context;
     for (const producer of this.#producers) producer.drain();

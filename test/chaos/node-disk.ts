@@ -15,8 +15,8 @@ import { runSystemCommand } from './system-command.ts';
 /** The image is a sparse file, so it uses no disk space until it is written. */
 const SIZE_BYTES = 32 * 1024 ** 3;
 /**
- * Space left by the preallocated ballast file, because the file system needs some itself. It is filled by
- * writing.
+ * Space that `fill` does not preallocate, because the file system needs some for its own metadata. Ordinary
+ * writes then use up whatever remains.
  */
 const REMAINDER_BYTES = 16 * 1024 ** 2;
 
@@ -63,7 +63,7 @@ export class NodeDisk {
     for (const name of ['large', 'small']) rmSync(this.#ballast(name), { force: true });
   }
 
-  /** Not needed in a mount namespace that is destroyed at the end of the run. */
+  /** Unmounts the file system. Not needed in a mount namespace that is destroyed at the end of the run. */
   unmount(): void {
     runSystemCommand('umount', ['--lazy', this.path]);
   }

@@ -151,7 +151,7 @@ export class NodeNetwork {
     return runSystemCommand('nsenter', [`--net=${NETNS_DIRECTORY}/node${id}`, ...command]);
   }
 
-  /** @param reader null for the clients */
+  /** Returns the path of the hosts file of node `reader`, or that of the clients if `reader` is null. */
   #hostsFile(reader: number | null): string {
     return join(this.#directory, `hosts-${reader ?? 'clients'}`);
   }

@@ -11,14 +11,14 @@ export interface ProducerPlan {
   readonly partition: number;
   readonly isIdempotent: boolean;
   readonly compression: CompressionCodec;
-  /** Records sent every `everyMs`. A burst is skipped if this many are still in flight. */
+  /** Number of records sent every `everyMs`. A burst is skipped if at least this many are still in flight. */
   readonly burst: number;
   readonly everyMs: number;
   /** Size at which a batch is closed; 1 puts each record in a separate batch. */
   readonly batchBytes: number;
 }
 
-/** Longer than any run, so that a permanent failure is always a violation. */
+/** Far longer than any fault lasts, so a record that fails is always a violation. */
 const DELIVERY_TIMEOUT_MS = 4 * 3600_000;
 const REQUEST_TIMEOUT_MS = 5_000;
 

@@ -46,7 +46,7 @@ export class PartitionReader {
   readonly #expectedOffsets = new Map<string, number>();
   readonly #onRecord: ((partition: string, offset: number, record: RecordIdentity) => void) | null;
 
-  /** @param onRecord if set, receives each record instead of the history */
+  /** @param onRecord if set, valid records are passed to this callback and not reported to the history */
   constructor(
     context: ReaderContext,
     onRecord: ((partition: string, offset: number, record: RecordIdentity) => void) | null = null,
@@ -77,7 +77,8 @@ export class PartitionReader {
   }
 
   /**
-   * Fetches once and processes the records. Backs off after an error and reports it unless it is retriable.
+   * Fetches once and processes the records. Backs off after an error, and reports it as a violation unless it
+   * is retriable or comes from a deposed leader.
    */
   async poll(): Promise<void> {
     let chunks: readonly FetchedRecords[] = [];
@@ -98,8 +99,9 @@ export class PartitionReader {
   }
 
   /**
-   * As with Kafka, a new consumer that gets its metadata from a deposed leader may seek past that leader's
-   * log end offset. The same error from the leader of the latest consumed epoch is a violation.
+   * Whether the error is OFFSET_OUT_OF_RANGE from a leader whose epoch is older than that of records already
+   * consumed. This is expected, as with Kafka: a new consumer with stale metadata may fetch past a deposed
+   * leader's log end offset.
    */
   #isFromDeposedLeader(error: ClientError): boolean {
     if (!(error instanceof FetchError) || error.errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE) return false;

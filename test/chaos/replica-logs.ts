@@ -15,8 +15,9 @@ export interface ReplicaLocations {
 }
 
 /**
- * Compares the logs of all replicas batch by batch and returns the number of batches. The nodes must have
- * shut down cleanly.
+ * Compares the logs of all replicas batch by batch and reports differences to the history. The nodes must
+ * have shut down cleanly.
+ * @returns the number of batches, counting one replica per partition
  */
 export function compareReplicas(
   { ids, replicationFactor, dataDirectoryOf }: ReplicaLocations,

@@ -13,7 +13,7 @@ const DIRECTORY_VARIABLE = 'ODRADEK_CHAOS_DIRECTORY';
  */
 const UNSHARE = ['--net', '--pid', '--mount', '--fork', '--kill-child', '--mount-proc'];
 
-/** Subdirectory of the run directory. It is preserved if the run fails. */
+/** Subdirectory of the run directory that holds the node logs. It is copied out if the run fails. */
 export const LOG_DIRECTORY = 'logs';
 
 /** Returns the run directory, or null outside the sandbox. */
@@ -71,8 +71,8 @@ export function exitWithParent(): void {
 }
 
 /**
- * Without a PID namespace the child must clean up its own processes, so close its stdin instead of killing
- * it.
+ * Returns a function that ends the run. Without a PID namespace the child must stop its own processes, so its
+ * stdin is closed to make it exit rather than killing it.
  */
 function terminatorFor(child: ChildProcess, isolated: boolean): () => void {
   return () => {

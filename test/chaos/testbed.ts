@@ -23,7 +23,9 @@ const KAFKA_HEAP_MEGABYTES = 400;
 /** Timeout of a single admin operation. */
 const ADMIN_TIMEOUT_MS = 10_000;
 const STOP_TIMEOUT_MS = 5_000;
-/** The leader may append a few records while the quorum is described. */
+/**
+ * Lag in records that still counts as caught up, because the leader may append while the quorum is described.
+ */
 const MAX_QUORUM_LAG = 2;
 
 /** Short timeouts detect dead nodes within seconds, and small segments make logs roll. */
@@ -208,8 +210,9 @@ export class Testbed {
   }
 
   /**
-   * Returns the leaderless or under-replicated partitions, or null if a broker does not respond. Queries
-   * every broker, because one that was partitioned away still reports stale state.
+   * Describes missing brokers and leaderless or under-replicated partitions, or returns null if a broker does
+   * not respond. Queries every broker, because a broker that was cut off from the others may still have stale
+   * metadata.
    */
   async unhealthyPartitions(): Promise<string[] | null> {
     const reports = await Promise.all(

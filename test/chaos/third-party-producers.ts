@@ -9,12 +9,12 @@ import type { History } from './history.ts';
 
 /** Separates the key from the value in an input line. */
 const SEPARATOR = '|';
-/** Each process receives `records` records every `everyMs`, and is replaced after `times` such bursts. */
+/** Each process receives `records` records every `everyMs`, and is replaced after `bursts` such bursts. */
 const FEED = { records: 50, everyMs: 500, times: 120 };
 const POLL_INTERVAL_MS = 50;
 /** Maximum length of the output reported for a failed process. */
 const MAX_OUTPUT_LENGTH = 1_000;
-/** Longer than any run. */
+/** Far longer than any fault lasts, so a record that fails is always a violation. */
 const DELIVERY_TIMEOUT_MS = 4 * 3600_000;
 
 /** A third-party program that produces each input line as a record. */
@@ -35,8 +35,8 @@ export interface SaslAccess {
 }
 
 /**
- * Returns the third-party clients installed on this machine.
- * @throws Error if one is missing
+ * Returns the librdkafka (kcat) and Java clients.
+ * @throws Error if either is unavailable
  */
 export async function thirdPartyClients(sasl: SaslAccess | null = null): Promise<ThirdPartyClient[]> {
   const kcat = findTool('kcat');
@@ -133,7 +133,7 @@ export class ThirdPartyProducer {
     return `${this.#client.name} in ${this.#topic}-0`;
   }
 
-  /** Number of records whose outcome is not yet known. */
+  /** Number of records fed to the current process. Their outcome is unknown until it exits. */
   get inFlight(): number {
     return this.#current?.count ?? 0;
   }
@@ -161,8 +161,8 @@ export class ThirdPartyProducer {
     this.#current = lineProducer;
     let failure: unknown = null;
     try {
-      // Wait for the first record. Without producer state, the broker could accept the second batch and then
-      // reject the first.
+      // If the client sends it immediately, wait until the first record has been consumed. While it has no
+      // producer state, the broker could accept the second batch and then reject the first.
       await lineProducer.feed(1);
       while (sendsImmediately && !this.#history.hasSeen(producer) && !lineProducer.hasFailed)
         await sleep(POLL_INTERVAL_MS);

@@ -13,7 +13,8 @@ export type Victims = ReadonlyMap<number, Pick<Fault, 'recovery' | 'keepsSession
 export function allowedOutageMs(replicas: readonly number[], victims: Victims, timeouts: Timeouts): number {
   const [fault, ...others] = replicas.flatMap((id) => victims.get(id) ?? []);
   if (fault === undefined) return outageBoundMs(timeouts, 'uninterrupted');
-  // Recovery is guaranteed only if exactly one replica is faulty and the partition has a healthy one.
+  // Recovery is guaranteed only if the fault defines a recovery, exactly one replica is faulty, and the
+  // partition has a healthy replica.
   if (fault.recovery === null || others.length > 0 || replicas.length === 1) return Number.POSITIVE_INFINITY;
   return outageBoundMs(timeouts, fault.recovery);
 }
