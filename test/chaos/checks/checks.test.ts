@@ -57,7 +57,7 @@ test('only a broker whose fault interrupts its heartbeats may be fenced', () => 
   );
 });
 
-test('a storage fault explains a logged error but never a failed assertion', () => {
+test('a storage fault explains a logged error, but never a failed assertion or a TypeError', () => {
   // The `AssertionFailure` below is logged on purpose.
   expectErrors(/offsets increase/);
   const broken = { hasBrokenStorage: true, mayHaveLostQuorum: true };
