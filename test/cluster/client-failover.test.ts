@@ -20,8 +20,9 @@ function valueAt(partition: number, offset: number): string {
 }
 
 /**
- * Produces until stopped and at least ten windows have been sent. Every record must get the next offset of
+ * Produces until stopped, but at least `10 * MAX_IN_FLIGHT` records. Every record must get the next offset of
  * its partition.
+ * @returns the number of records written
  */
 async function write(producer: Producer, isStopped: () => boolean): Promise<number> {
   const sent: Promise<void>[] = [];

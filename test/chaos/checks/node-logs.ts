@@ -4,14 +4,20 @@ import { eventOf, isEvent } from '../../harness/logged-events.ts';
 import type { Testbed } from '../testbed.ts';
 import type { History } from '../history.ts';
 
-/** The logger adds a stack to errors that are bugs; Node prints one when the process crashes. */
+/**
+ * Matches a failed assertion or a stack trace. The logger adds a stack only to errors that are bugs, and Node
+ * prints one when the process crashes.
+ */
 const BUG = /AssertionFailure|"\w+Stack":|^\s+at /;
 const ERROR = /"level":"error"/;
 /** Events logged when a node loses contact with the quorum or a partition has no in-sync replica to elect. */
 const isOutageEvent = isEvent('quorum.unavailable', 'controller.load_failed', 'controller.offline');
 /** Matches the same errors in releases that predate event codes, which run during a rolling upgrade. */
 const OUTAGE_MESSAGE = /"message":"[^"]*(quorum|controller)/i;
-/** Summarizes repeats of a line that was already checked. It may be logged long after the fault. */
+/**
+ * Matches the logger's summary of suppressed repeats. Their first occurrence was already checked, and the
+ * summary may be logged long after the fault.
+ */
 const REPEAT_SUMMARY = /"suppressed":\d/;
 const MAX_SHOWN_CHARACTERS = 1_500;
 
@@ -44,7 +50,10 @@ export class NodeLogs {
     this.#history = history;
   }
 
-  /** Reports the first anomaly that each node has logged since the last call. */
+  /**
+   * For each node that has logged unexplained lines since the last call, reports their number and the first
+   * one.
+   */
   check(contextOf: (id: number) => FaultContext = () => HEALTHY): void {
     // The patterns match only Odradek's log format.
     if (this.#testbed.plan.target === 'kafka') return;

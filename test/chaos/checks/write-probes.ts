@@ -11,7 +11,7 @@ import { realPorts } from '../../harness/clients/real-ports.ts';
 import type { Testbed } from '../testbed.ts';
 
 const TICK_MS = 200;
-/** A request that has no response after this time is retried on a new connection. */
+/** A request without a response after this time is abandoned, and the next request uses a new connection. */
 const REQUEST_TIMEOUT_MS = 1_000;
 const compute = new FastCompute();
 
@@ -69,8 +69,8 @@ class ProbeConnection {
 }
 
 /**
- * Writes to probe partitions. Each broker leads one fully replicated partition and one that is replicated
- * only to the next broker.
+ * Writes to probe partitions. Each broker is the preferred leader of one partition with the full replication
+ * factor and, if that factor is above 2, of one that is replicated only to the next broker.
  */
 export class WriteProbes {
   readonly #ports = realPorts();
@@ -112,6 +112,7 @@ export class WriteProbes {
       [...topics].map(([name, assignments]) => ({
         name,
         assignments: assignments.map((ids, partitionIndex) => ({ partitionIndex, brokerIds: ids })),
+        // Allows writes to continue with one replica out of the ISR.
         configs: { 'min.insync.replicas': String(Math.max(1, (assignments[0]?.length ?? 0) - 1)) },
       })),
     );

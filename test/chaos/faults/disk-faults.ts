@@ -82,7 +82,7 @@ export const DISK_FAULTS: readonly Fault[] = [
     needsBroker: true,
     skipReason: requireReplication,
     inject: (testbed, id, random) => {
-      // Remove a random half of the workloads' partitions while the broker is running.
+      // While the broker is running, remove each partition of these topics with a probability of 50%.
       const names = globSync('{records,flushed,transactions,probes}*-*', {
         cwd: testbed.dataDirectoryOf(id),
       });
@@ -111,7 +111,10 @@ function requireReplication({ plan }: Testbed): string | null {
   return plan.replicationFactor === 1 ? 'partitions have only one replica' : null;
 }
 
-/** Uses strace to inject a fault into system calls on a disk's existing segment files. */
+/**
+ * Uses strace to inject a fault into system calls on a disk's existing segment files. Segments created later
+ * are not affected.
+ */
 function straceFault(
   disk: 'data' | 'metadata',
   calls: string,

@@ -30,7 +30,8 @@ export const NETWORK_FAULTS: readonly Fault[] = [
     kind: 'outbound',
     title: 'one-way partition, cannot reach its peers',
     weight: 2,
-    // The active controller does not fence its own broker.
+    // If the node is the active controller, it still receives its own broker's heartbeats and does not fence
+    // it.
     recovery: 'isr-shrink',
     ...firewallFault((network, _, id) => network.connections(id, 'outbound')),
   },

@@ -24,9 +24,9 @@ import { JAVA_CLIENT_ID } from './third-party-transactions.ts';
 /** The highest epoch that a producer can use; the coordinator reserves 32,767 for fencing. */
 const LAST_EPOCH = 32_766;
 const ID_COUNT = 300;
-/** Index of the id reserved for the Java producer. */
+/** Index of the transactional id reserved for the Java producer. */
 const JAVA_INDEX = 3;
-/** Far above the ids that the controller allocates. */
+/** Far above the producer ids that the controller allocates. */
 const FIRST_PRODUCER_ID = 2 ** 40;
 /** Each transaction bumps the epoch, so this many take every seeded id past `LAST_EPOCH`. */
 const TRANSACTIONS_PER_ID = 6;
@@ -150,6 +150,7 @@ function seedRecordOf(i: number): { readonly key: Buffer; readonly value: Buffer
     producerEpoch: LAST_EPOCH - (timesOut(i) ? 1 : i % 5),
     nextProducerEpoch: -1,
     transactionTimeoutMs: ABANDONED_TIMEOUT_MS,
+    // 0 is the code of state Empty.
     transactionStatus: 0,
     transactionPartitions: null,
     transactionLastUpdateTimestampMs: Date.now(),

@@ -17,7 +17,7 @@ import type { History } from '../history.ts';
 /** The transactional id and group id of the Java clients. */
 export const JAVA_CLIENT_ID = 'java';
 
-/** Longer than any run, so that a failed record or transaction is always a violation. */
+/** Far longer than any fault lasts, so a record or transaction that fails is always a violation. */
 const CLIENT_TIMEOUT_MS = 4 * 3600_000;
 const JAVA_PROPERTIES = {
   'transactional.id': JAVA_CLIENT_ID,
@@ -137,7 +137,7 @@ export class ThirdPartyTransactions {
         return { partition: `${TRANSACTIONS.name}-${index}`, key };
       });
       const shouldCommit = !random.chance(ABORT_CHANCE);
-      // The transaction id must be unique across all producers of the history.
+      // Identifies the transaction in the history, so it must be unique across all producers.
       const id = producer * 1_000_000 + this.committedCount;
       if (shouldCommit)
         this.#history.emit({ kind: 'commit-request', transaction: { id, records, consumed: null } });

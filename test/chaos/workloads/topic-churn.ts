@@ -38,7 +38,7 @@ export class TopicChurn {
           step % 2 === 0 ? admin.createTopics([topic]) : admin.deleteTopics([NAME]),
         );
       } catch (error) {
-        // There may be no active controller.
+        // Client errors are expected, because a fault may leave the cluster without an active controller.
         if (!(error instanceof ClientError)) throw error;
       }
       await Promise.race([sleep(random.between(PAUSE_MS.min, PAUSE_MS.max)), this.#stopped.promise]);
