@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { readAll } from '../../src/log/testing/log-harness.ts';
 import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 
-test('every replica keeps a tombstone until all assigned replicas have it', async () => {
+test('a tombstone is kept while a replica is down, and is removed once all replicas have it', async () => {
   const cluster = await VirtualBrokers.start({ 'log.cleaner.backoff.ms': '100' });
   await cluster.createTopic('t', [[1, 2, 3]], {
     'cleanup.policy': 'compact',

@@ -131,7 +131,7 @@ test('corruption at different offsets of every replica is repaired under load, a
   assert.deepEqual(read.trimEnd().split('\n'), written);
 });
 
-test('a replica whose log was truncated after a clean shutdown stays out of the ISR until it has caught up', async (t) => {
+test('a replica whose segment was truncated after a clean shutdown is detected as corrupt and repaired', async (t) => {
   const cluster = await startCluster(t);
   const lines = Array.from({ length: 50 }, (_, i) => `${i} ${'x'.repeat(i * 100)}`);
   for (const half of [lines.slice(0, 25), lines.slice(25)])

@@ -49,7 +49,7 @@ test('changing num.replica.fetchers redistributes partitions over the new number
   assert.equal(follower.counters.failedReplicaFetches, 0);
 });
 
-test('warns about internal topics that keep single-node durability in a cluster', async () => {
+test('a cluster warns about internal topics that still have single-node replication settings', async () => {
   const cluster = await VirtualBrokers.start({ 'transaction.state.log.min.isr': '2' });
   await cluster.createTopic('__consumer_offsets', [[1]]);
   await cluster.createTopic('__transaction_state', [[1, 2, 3]], { 'min.insync.replicas': '1' });
