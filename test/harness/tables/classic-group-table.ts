@@ -16,7 +16,7 @@ import type { RawConnection } from '../clients/raw-connection.ts';
 import { type Fields, type ProbeRequest, TableGroup, TableMember, formatResponse } from './table-member.ts';
 import { eventually } from '../wait.ts';
 
-/** Topics that the table requires. The groups subscribe to the first. */
+/** Topics that the table requires. The groups subscribe to the first topic only. */
 export const TABLE_TOPICS = ['subscribed', 'other'] as const;
 /** Broker settings that the table requires. */
 export const TABLE_SETTINGS = {
@@ -64,6 +64,7 @@ class ClassicTableGroup extends TableGroup<TableMember> {
     return this.#generation;
   }
 
+  /** Returns the ID of the named member, or a placeholder ID that the broker does not know. */
   idOf(name: string): string {
     return this.members.get(name)?.memberId || `${name} is unknown`;
   }
@@ -206,7 +207,7 @@ function protocols(...names: readonly string[]): { readonly name: string; readon
   });
 }
 
-/** Builds the request under test: sender, API, version and body. */
+/** Builds the request under test: sender, API, version and body. Sender X is never a member. */
 type Probe = (group: ClassicTableGroup) => ProbeRequest;
 
 function join(sender: string, fields: (group: ClassicTableGroup) => Fields, version = 9): Probe {

@@ -91,6 +91,7 @@ function snappyStreams(body: Buffer): Record<string, Buffer> {
     Buffer,
     Buffer,
   ];
+  // Strip the stream header and the 4-byte block length, which leaves an unframed Snappy block.
   const raw = complete.subarray(SNAPPY_HEADER_BYTES + 4);
   return {
     ...withTrailingBytes('snappy', complete),

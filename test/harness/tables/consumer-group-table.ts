@@ -88,6 +88,7 @@ class ConsumerTableGroup extends TableGroup<ConsumerMember> {
     return member;
   }
 
+  /** Returns the ID of the named member, or a placeholder ID if the member has not connected. */
   idOf(name: string): string {
     return this.members.get(name)?.memberId ?? `${name} is unknown`;
   }
@@ -193,7 +194,10 @@ class ConsumerTableGroup extends TableGroup<ConsumerMember> {
     await member.request(SYNC_GROUP, 3, { ...this.classicMemberBody('C'), assignments });
   }
 
-  /** @param owned the partitions that the member claims to own. */
+  /**
+   * Returns a JoinGroup request of the classic protocol.
+   * @param owned the partitions that the member claims to own.
+   */
   classicBody(fields: Fields = {}, owned: readonly number[] = []): Fields {
     const ownedPartitions = owned.length === 0 ? [] : [{ topic: 'subscribed', partitions: owned }];
     const subscription = { topics: ['subscribed'], userData: null, ownedPartitions };
@@ -241,8 +245,8 @@ class ConsumerTableGroup extends TableGroup<ConsumerMember> {
   }
 
   /**
-   * Like `formatResponse`, but also replaces topic IDs with names and partition lists with their length,
-   * because the assignment depends on the order of the IDs.
+   * Like `formatResponse`, but also replaces topic IDs with names and sorts lists. Partition lists are
+   * replaced with their length, because which partitions a member gets depends on the order of the IDs.
    */
   normalize(response: Fields | null): string {
     let text = formatResponse(response, this.groupId, [...this.members.values()]);
@@ -271,7 +275,7 @@ function normalizeList(list: readonly unknown[]): unknown {
     .map((text) => JSON.parse(text) as unknown);
 }
 
-/** Builds the request under test: sender, API, version and body. */
+/** Builds the request under test: sender, API, version and body. Sender X is never a member. */
 type Probe = (group: ConsumerTableGroup) => ProbeRequest;
 
 function heartbeat(

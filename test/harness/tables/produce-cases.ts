@@ -34,7 +34,7 @@ class BatchFactory {
     this.nowMs = nowMs;
   }
 
-  /** Returns a valid batch, by default of three two-byte records with the same timestamp. */
+  /** Returns a valid batch. By default it has three records with two-byte values and the same timestamp. */
   valid(input: Partial<BatchInput> = {}, timestampMs = this.nowMs): Buffer {
     const defaultRecords = [0, 1, 2].map((i) => ({ key: null, value: Buffer.from(`v${i}`), timestampMs }));
     return buildBatch({ records: defaultRecords, ...input }, this.#compute);
@@ -139,9 +139,9 @@ function headerCases(factory: BatchFactory): ProduceCase[] {
 }
 
 /**
- * The first record follows the batch header. Its fields are length, attributes, timestamp delta, offset
- * delta, key length, value length, value and header count. Varints are zigzag-encoded, so 8 means 4 and 1
- * means -1.
+ * Returns batches with one byte of the first record overwritten. A record's fields are length, attributes,
+ * timestamp delta, offset delta, key length, value length, value and header count. Varints are
+ * zigzag-encoded, so 8 means 4 and 1 means -1.
  */
 function recordCases(factory: BatchFactory): ProduceCase[] {
   const record = (name: string, position: number, value: number) => ({

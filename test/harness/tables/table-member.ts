@@ -7,9 +7,12 @@ import { eventually, sleep } from '../wait.ts';
 
 /** Time allowed for the effects of a request to reach the log. */
 const SETTLE_MS = 200;
-/** A request without a response after this long is considered parked, unless the coordinator is busy. */
+/**
+ * How long to wait for a response before checking whether the request is parked, that is, held by the
+ * coordinator until other members act.
+ */
 const PARKED_AFTER_MS = 2_500;
-/** Grace period for a response that is still in flight when the barrier completes. */
+/** How long to wait for a response that may still be in flight when a barrier completes. */
 const GRACE_MS = 300;
 const RESPONSE_TIMEOUT_MS = 60_000;
 /** Matches a broker-generated member ID: a client or instance ID followed by a UUID. */
@@ -28,7 +31,7 @@ export class TableMember {
   readonly name: string;
   readonly instanceId: string | null;
   readonly #connection: RawConnection;
-  /** Empty until the broker assigns one. */
+  /** The broker assigns the ID in the classic protocol, so it is empty until the member joins. */
   memberId = '';
 
   constructor(name: string, instanceId: string | null, connection: RawConnection) {
@@ -133,7 +136,10 @@ export abstract class TableGroup<M extends TableMember> {
   }
 }
 
-/** Formats a response for comparison between brokers, replacing member IDs with member names. */
+/**
+ * Formats a response for comparison between brokers, replacing member IDs with member names and the group ID
+ * with `g`.
+ */
 export function formatResponse(
   response: Fields | null,
   groupId: string,
@@ -147,7 +153,10 @@ export function formatResponse(
   return text.replaceAll(groupId, 'g').replaceAll(GENERATED_MEMBER_ID, '"new id for $1"');
 }
 
-/** A JSON replacer that prints bytes as text and errors by name, and sorts the members. */
+/**
+ * A JSON replacer that prints error codes by name, drops error messages, sorts the members, and reduces byte
+ * fields to their word characters.
+ */
 function replacer(key: string, value: unknown): unknown {
   if (key === 'errorCode') return errorName(value as number);
   if (key === 'errorMessage') return undefined;

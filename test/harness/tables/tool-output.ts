@@ -62,14 +62,16 @@ const NORMALIZATION_RULES: readonly Rule[] = [
   },
 ];
 
-/** A tool and its class data archive, which cuts its startup time to a third. */
+/** A tool and its JVM class data sharing archive, which cuts its startup time to a third. */
 export interface ToolCommand {
   readonly tools: KafkaTools;
   readonly mainClass: string;
   readonly archive: string;
 }
 
-/** Runs the tool with the arguments in `step` and returns its normalized output and exit code. */
+/**
+ * Runs the tool with the space-separated arguments in `step` and returns its normalized output and exit code.
+ */
 export async function toolOutput(
   { tools, mainClass, archive }: ToolCommand,
   bootstrap: string,
@@ -89,12 +91,13 @@ export async function toolOutput(
   return `${text}\nexit code ${code}`;
 }
 
-/** Matches a step that changes nothing. */
+/** Matches a tool command line that changes nothing. */
 export const READ_ONLY_STEP = /--(list|describe|verify|dry-run)\b/;
 
 /**
- * Runs a step against two clusters and returns both outputs. A read-only step is retried while the outputs
- * differ, because changes propagate to the nodes asynchronously.
+ * Runs a step (one tool command line) against two clusters and returns both outputs. A read-only step is
+ * retried while the outputs differ, because changes propagate to the nodes asynchronously. If they never
+ * match, the last outputs are returned.
  */
 export async function toolOutputOfBoth(
   command: ToolCommand,
