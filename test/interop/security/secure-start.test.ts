@@ -22,7 +22,7 @@ const RUN_OPTIONS = { timeoutMs: 30_000 };
 const LINES = [1, 100, 70_000, 900_000].map((size) => 'x'.repeat(size));
 const TEXT = `${LINES.join('\n')}\n`;
 
-/** An `odradek start --secure` process with a temporary directory, which also holds the CLI profiles. */
+/** An `odradek start --secure` process. Its temporary directory holds both the data and the CLI profiles. */
 class SecureBroker {
   readonly directory: string;
   readonly process: BrokerProcess;

@@ -112,6 +112,7 @@ test('kcat, kafkajs, Java and the CLI exchange records over TLS, and ConfigComma
   const { process: broker } = await prepareOdradek(pathOf('data'), settings, plainPort);
   t.after(() => broker.dispose());
   await broker.start();
+  // The broker's certificate is self-signed, so clients trust it directly as the CA.
   const ca = await serverCertificate(tlsPort, certificateFor('probe'));
   const anna = certificateFor('anna');
   writeFileSync(pathOf('node.pem'), ca);

@@ -91,7 +91,7 @@ test('a log compacted by Odradek can be served and compacted by Kafka, and vice 
   await odradek.process.start();
   for (const node of [kafka, odradek])
     await withClient(node.process.port, (client) => createTopics(client, [TOPIC], configs));
-  // Produce one record so that partition.metadata is written.
+  // Produce one record so that Kafka writes partition.metadata, which `copyPartition` reads.
   await run(kcat, ['-b', kafka.process.bootstrap, '-P', '-t', TOPIC, '-p', '0', '-K', '|'], {
     input: 'k0|first\n',
     timeoutMs: TIMEOUT_MS,
@@ -139,7 +139,8 @@ test("segments after an offset gap left by Kafka's cleaner survive crashes under
   const configs = { 'segment.bytes': '1048576', 'min.cleanable.dirty.ratio': '0.01' };
   const compacted = { ...configs, 'cleanup.policy': 'compact' };
   await withClient(kafka.process.port, (client) => createTopics(client, [TOPIC], compacted));
-  // One record per batch. The last records of the first segment are superseded in the second.
+  // One record per batch. The sizes put the first three values of `x` at the end of the first segment and the
+  // fourth in the second segment, so compaction leaves an offset gap between the two segments.
   const written = ['k0', 'k1', 'k2', 'x', 'x', 'x', 'x', 'k3', 'k4', 'k5'];
   for (const [i, key] of written.entries()) {
     const value = new Random(i).bytes(i > 2 && i < 6 ? 15_000 : 150_000).toString('hex');

@@ -1,5 +1,5 @@
-// Injects disk faults into a running broker. Clients must get Kafka's error code, the failure must be logged
-// once, no acknowledged record may be lost, and partitions on other disks must stay available.
+// Injects disk faults into a running broker and checks the error codes that clients get, that the failure is
+// logged, that the fault loses no acknowledged record, and that partitions on other disks stay available.
 import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -74,7 +74,7 @@ test('a full metadata disk rejects metadata changes until space is freed', async
   await fixture.createTopic();
   const fillerFile = join(fixture.directories[0], '..', 'metadata', 'ballast');
   assert.throws(() => writeFileSync(fillerFile, Buffer.alloc(8 * MEGABYTE)), { code: 'ENOSPC' });
-  // Needs more metadata records than fit in the last allocated page of the log.
+  // A topic with 80 partitions needs more metadata records than fit in the last allocated page of the log.
   await assert.rejects(fixture.createNamedTopic('later', 80), { errorCode: ErrorCode.NOT_CONTROLLER });
   // The response may arrive before the log line, which is read from a separate pipe.
   await eventually(
@@ -218,8 +218,8 @@ test('a failed read closes the connection, and a client that reconnects reads ev
   const fixture = await FaultFixture.start(t);
   await fixture.createTopic();
   for (let i = 0; i < 20; i++) await fixture.mustProduce(0, `${i} ${'y'.repeat(100_000)}`);
-  // With other connections active, sending 1 MiB takes 16 calls. The failure interval must let a full
-  // response through.
+  // Fail the second sendfile call and every 25th call after it. Sending 1 MiB takes 16 calls while other
+  // connections are active, so a full response fits between two failures.
   const injection = await injectFault(t, fixture, { calls: 'sendfile', action: 'error=EIO:when=2+25' });
   if (injection === null) return;
   await fixture.checkAcknowledged(0);

@@ -68,7 +68,10 @@ function formatters(tools: KafkaTools): Readonly<Record<'kafka' | 'odradek', For
   };
 }
 
-/** Reads a formatted directory, leaving out random IDs and timestamps. */
+/**
+ * Reads a formatted directory for comparison. Snapshots and meta.properties are parsed, without the random
+ * directory ID and the timestamps. Other entries are only recorded as present.
+ */
 function readFormattedDirectory(directory: string): Record<string, unknown> {
   const content: Record<string, unknown> = {};
   const names = readdirSync(directory, { recursive: true, encoding: 'utf8' }).sort();

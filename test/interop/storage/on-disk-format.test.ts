@@ -120,6 +120,7 @@ async function verifyPartitions(
   assert.doesNotMatch(entriesAndSnapshots, /mismatch|corrupt/i);
   for (const snapshot of withSuffix('.snapshot')) {
     const dumped = sectionsOf(entriesAndSnapshots, snapshot);
+    // A snapshot at offset 0 precedes the first batch, so it has no producer state.
     if (!snapshot.includes('00000000000000000000.'))
       assert.match(dumped, /producerId: \d+ producerEpoch: 0/, snapshot);
   }
