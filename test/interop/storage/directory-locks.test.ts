@@ -13,7 +13,7 @@ import { freePort, temporaryDirectory } from '../../harness/temporary.ts';
 
 const EXIT_TIMEOUT_MS = 30_000;
 
-test('a second Odradek on a locked directory exits and reports the directory and the lock holder', async (t) => {
+test('a second Odradek on a locked directory reports the lock holder and exits, and starts once the holder is killed', async (t) => {
   const directory = temporaryDirectory('locks');
   t.after(directory.remove);
   const dataDirectory = join(directory.path, 'data');

@@ -31,7 +31,7 @@ function injectFault(
   return injection;
 }
 
-test('a full disk rejects writes, stays readable and accepts writes again once space is freed', async (t) => {
+test('when a disk is full, writes fail and reads succeed until space is freed', async (t) => {
   let unmount: (() => void) | null = null;
   const fixture = await FaultFixture.start(t, (parent) => {
     unmount = mountSmallDisk(t, join(parent, 'a'), 16);
