@@ -97,7 +97,10 @@ class Traffic {
     this.#groups = groups;
   }
 
-  /** @param nodeId a running node through which to query committed offsets */
+  /**
+   * Produces one round of records and waits until every group has consumed and committed them.
+   * @param nodeId a running node through which to query committed offsets
+   */
   async runRound(nodeId: number): Promise<void> {
     await Promise.all(Array.from({ length: RECORDS_PER_ROUND }, () => this.#write(this.written++)));
     for (const { groupId, numbers } of this.#groups) {
@@ -142,6 +145,7 @@ test('groups keep consuming and keep their offsets while nodes are killed and re
   const traffic = new Traffic(cluster, producer, groups);
   try {
     await traffic.runRound(1);
+    // The number of nodes to kill may be scaled down for quick runs.
     for (const id of [1, 2, 3].slice(0, rounds(3))) {
       const other = (id % 3) + 1;
       const killedMs = performance.now();

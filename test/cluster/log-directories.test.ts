@@ -55,6 +55,7 @@ test('a failed directory moves leadership only for its own partitions, and is re
     'the lost replicas have left the ISR',
     async () => {
       const partitions = await cluster.partitions('orders');
+      // Broker 2 must be out of the ISR of exactly the affected partitions.
       return partitions.every(({ partition, isr }) => isr.includes(2) !== affected.has(partition))
         ? partitions
         : null;
@@ -140,6 +141,7 @@ async function checkReplicaPlacement(cluster: DirectoryCluster): Promise<void> {
     },
     CLUSTER_WAIT,
   );
+  // Each entry is a broker ID followed by a directory name, with the leader first.
   assert.deepEqual(placements, [
     ['1a', '2b'],
     ['2a', '3b'],

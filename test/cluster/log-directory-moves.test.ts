@@ -82,7 +82,10 @@ test('leaders and followers move between directories under load and across leade
   t.diagnostic(`${await load.finish()} records`);
 });
 
-/** The directory name that identifies each step of a move. */
+/**
+ * The steps of a move at which the broker is killed, each with the pattern of the directory name that appears
+ * at that step.
+ */
 const STEPS: readonly (readonly [step: string, RegExp])[] = [
   ['the future replica is created', /^orders-\d+\.[0-9a-f]+-future$/],
   ['the original replica is marked for deletion', /^orders-\d+\.[0-9a-f]+-delete$/],

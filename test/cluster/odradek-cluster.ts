@@ -81,7 +81,10 @@ export async function rollingKill(cluster: NodeCluster, topic: string): Promise<
   }
 }
 
-/** Returns the node's metrics that match `names`, without the `odradek_` prefix. */
+/**
+ * Returns the values of the node's metrics whose lines match `names`, keyed by name and labels without the
+ * `odradek_` prefix. The node's admin port must be enabled.
+ */
 export async function metricsOf(
   cluster: NodeCluster,
   id: number,

@@ -31,7 +31,10 @@ class Connections {
     this.#cluster = cluster;
   }
 
-  /** @throws Error if the node is unreachable */
+  /**
+   * Returns an open connection to the node.
+   * @throws Error if the node is unreachable
+   */
   async connectTo(id: number): Promise<TestClient> {
     let client = this.#clients.get(id);
     if (client === undefined || client.closeReason !== null) {

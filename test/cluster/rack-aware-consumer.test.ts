@@ -58,6 +58,7 @@ test('a consumer fetches from its rack, fails over when that node is killed, and
 
   await write();
   await read();
+  // Node 2 is in rack b, and node 3 is in rack c.
   assert.ok((await servedBytes(cluster, 2)) > RECORDS * 100);
   for (const id of [1, 3]) assert.equal(await servedBytes(cluster, id), 0, `node ${id} serves no records`);
   await cliOf(cluster, 1).text(['consume', TOPIC, '--rack', 'c']);

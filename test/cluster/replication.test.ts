@@ -1,4 +1,4 @@
-// Tests that records acknowledged by all replicas survive the loss of any one replica.
+// Tests leader failover, the survival of acknowledged records when a node is killed, and replication metrics.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { NodeCluster } from '../harness/cluster/node-cluster.ts';

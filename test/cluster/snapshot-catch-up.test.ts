@@ -52,6 +52,7 @@ test('a returning broker handles topics that were deleted or recreated on other 
       { timeoutMs: 15_000, intervalMs: 200 },
     );
     await createTopics(client, ['recreated']);
+    // Generate metadata until the controller has deleted the segments that node 3 would fetch next.
     for (let i = 0; metadataLogStartOffset(cluster, 1) <= startOffsetBefore + 100; i++) {
       assert.ok(i < 100, 'the metadata log start offset advances');
       await createTopics(client, [`filler-${i}`], { 'retention.ms': '3600000', 'segment.ms': '3600000' });
