@@ -105,10 +105,18 @@ class Traffic {
     await Promise.all(Array.from({ length: RECORDS_PER_ROUND }, () => this.#write(this.written++)));
     for (const { groupId, numbers } of this.#groups) {
       const hasConsumedAll = () => new Set(numbers()).size === this.written;
-      await eventually(`${groupId} has read ${this.written}`, hasConsumedAll, PROGRESS_WAIT);
+      await eventually(
+        `group ${groupId} has consumed ${this.written} records`,
+        hasConsumedAll,
+        PROGRESS_WAIT,
+      );
       const isCommitted = async () =>
         (await committedOffsets(this.#cluster, nodeId, groupId)).join() === this.endOffsets.join();
-      await eventually(`${groupId} has committed ${this.endOffsets.join()}`, isCommitted, PROGRESS_WAIT);
+      await eventually(
+        `group ${groupId} has committed offsets ${this.endOffsets.join()}`,
+        isCommitted,
+        PROGRESS_WAIT,
+      );
     }
   }
 

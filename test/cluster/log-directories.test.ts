@@ -63,8 +63,9 @@ test('a failed directory moves leadership only for its own partitions, and is re
     CLUSTER_WAIT,
   );
   for (const { partition, leader } of after)
-    if (affected.has(partition)) assert.ok(leader >= 0 && leader !== 2, `${partition} is led by ${leader}`);
-    else assert.equal(leader, before[partition]?.leader, `${partition} keeps its leader`);
+    if (affected.has(partition))
+      assert.ok(leader >= 0 && leader !== 2, `partition ${partition} is led by node ${leader}`);
+    else assert.equal(leader, before[partition]?.leader, `partition ${partition} keeps its leader`);
   await load.waitForMore(10);
   assert.equal(cluster.nodes.node(2).process.running, true);
 

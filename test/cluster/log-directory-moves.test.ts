@@ -43,7 +43,7 @@ async function waitForMove(
   to: DirectoryName,
 ): Promise<void> {
   await eventually(
-    `partition ${partition} of node ${id} is in ${to}`,
+    `partition ${partition} of node ${id} is in directory ${to}`,
     () => cluster.directoryOnDisk(id, `orders-${partition}`) === to,
     CLUSTER_WAIT,
   );
@@ -59,7 +59,7 @@ async function startWithLoad(t: TestContext): Promise<{ cluster: DirectoryCluste
   return { cluster, load };
 }
 
-test('leaders and followers move between directories under load and across leadership changes', async (t) => {
+test('replicas move between directories under load while brokers are killed and leaders change', async (t) => {
   const { cluster, load } = await startWithLoad(t);
   for (let round = 0; round < 3; round++) {
     const moves = IDS.flatMap((id) =>
@@ -91,7 +91,7 @@ const STEPS: readonly (readonly [step: string, RegExp])[] = [
   ['the original replica is marked for deletion', /^orders-\d+\.[0-9a-f]+-delete$/],
 ];
 
-test('a broker killed at any step of a move ends up with the complete replica in one directory', async (t) => {
+test('a broker killed early or late in a move completes the move after it restarts', async (t) => {
   const { cluster, load } = await startWithLoad(t);
   for (const [step, pattern] of STEPS) {
     const [first] = await cluster.partitions('orders');

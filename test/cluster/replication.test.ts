@@ -13,7 +13,7 @@ import {
   CLUSTER_WAIT,
 } from './odradek-cluster.ts';
 
-test('a killed node, even the active controller, is failed over before its session expires', async (t) => {
+test('leadership fails over before the session of a killed node expires, even for the active controller', async (t) => {
   const cluster = await prepareCluster(t, ['broker,controller', 'broker,controller', 'broker,controller'], {
     ...REPLICATED,
     // Longer than any timeout in this test.

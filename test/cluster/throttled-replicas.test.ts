@@ -140,8 +140,8 @@ test('throttled replicas are replicated at the configured rate', async (t) => {
     t.diagnostic(
       `${role}: ${(rate / MB).toFixed(1)} of ${quota / MB} MB/s, ${(unthrottledRate / MB).toFixed(1)} MB/s unthrottled`,
     );
-    assert.ok(rate < 1.3 * quota, `${rate} B/s is more than ${quota}`);
-    assert.ok(rate > 0.2 * quota, `${rate} B/s is far below ${quota}`);
+    assert.ok(rate < 1.3 * quota, `${rate} B/s exceeds the quota of ${quota} B/s by 30% or more`);
+    assert.ok(rate > 0.2 * quota, `${rate} B/s is far below the quota of ${quota} B/s`);
     const name = `${role}_replication_byte_rate`;
     const measured = Number((await metricsOf(cluster, broker, new RegExp(`_${name} `)))[name]);
     assert.ok(measured > 0 && measured < 1.3 * quota, `${name} is ${measured}`);

@@ -27,7 +27,7 @@ for (const holder of IMPLEMENTATIONS) {
         ? `no addon: ${addonUnavailableReason}`
         : false;
     test(
-      `a lock held by one process (${holder}) excludes another (${contender}), and the error names the holder`,
+      `a lock held by one process (${holder}) excludes another (${contender}), and on Linux the error names the holder`,
       { skip },
       (context) =>
         withLockPath(context, async (path) => {

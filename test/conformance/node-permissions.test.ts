@@ -19,8 +19,8 @@ for (const prefer of ['addon', 'portable'] as const) {
     [0o077, '600', '700'],
   ] as const) {
     const title =
-      `${prefer} disk: only the umask ${umask.toString(8)} restricts the permissions of new files and ` +
-      'directories';
+      `${prefer} disk: permissions of new files and directories are restricted only by the umask ` +
+      `(${umask.toString(8)})`;
     test(title, { skip }, async () => {
       const root = fs.mkdtempSync(join(tmpdir(), 'odradek-permissions-'));
       const { disk } = createPorts({ prefer });
