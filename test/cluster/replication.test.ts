@@ -88,10 +88,10 @@ test('metrics report under-replicated partitions, replicated bytes and leader el
   await cluster.format();
   await cluster.start();
   const cli = cliOf(cluster, 1);
-  await cli.text(['topics', 'create', 'two', '--partitions', '6']);
-  await cli.text(['topics', 'create', 'three', '--partitions', '3', '--config', 'min.insync.replicas=3']);
+  await cli.text(['topics', 'create', 'min-isr-2', '--partitions', '6']);
+  await cli.text(['topics', 'create', 'min-isr-3', '--partitions', '3', '--config', 'min.insync.replicas=3']);
   const lines = Array.from({ length: 500 }, (_, i) => `${i} ${'x'.repeat(i)}`);
-  await cli.text(['produce', 'two'], { input: `${lines.join('\n')}\n` });
+  await cli.text(['produce', 'min-isr-2'], { input: `${lines.join('\n')}\n` });
 
   const healthy = await retryUntilPasses(async () => {
     const metrics = await sumMetrics(cluster, [1, 2, 3]);
@@ -112,9 +112,9 @@ test('metrics report under-replicated partitions, replicated bytes and leader el
     'all partitions are under-replicated',
     async () => {
       const metrics = await sumMetrics(cluster, [1, 2]);
-      const { under_replicated_partitions: underReplicated, leader_elections_total: elections } = metrics;
+      const { under_replicated_partitions: partitions, leader_elections_total: elections } = metrics;
       // Node 3 led three of the nine partitions, and each of the two remaining nodes counts those elections.
-      return underReplicated === 9 && elections === 2 * 3 ? metrics : null;
+      return partitions === 9 && elections === 2 * 3 ? metrics : null;
     },
     CLUSTER_WAIT,
   );
@@ -124,8 +124,8 @@ test('metrics report under-replicated partitions, replicated bytes and leader el
   assert.ok((underReplicated.failed_replica_fetches_total ?? 0) > 0);
 
   await cluster.start([3]);
-  await waitForIsr(cluster, 1, 'two');
-  await waitForIsr(cluster, 1, 'three');
+  await waitForIsr(cluster, 1, 'min-isr-2');
+  await waitForIsr(cluster, 1, 'min-isr-3');
   await retryUntilPasses(async () => {
     const recovered = await sumMetrics(cluster, [1, 2]);
     assert.equal(recovered.under_replicated_partitions, 0);
