@@ -42,7 +42,7 @@ export function createClientQuotas(
 
 export interface ClientQuotasOptions {
   readonly metadataCache: { readonly image: MetadataImage };
-  /** See `createClientQuotas`. */
+  /** Whether a client is authorized to send inter-broker requests. */
   readonly canActAsBroker: (requester: Requester) => boolean;
   readonly monotonicMs: () => number;
   /** `quota.window.num`, and `quota.window.size.seconds` converted to milliseconds. */
@@ -56,7 +56,8 @@ export interface ClientQuotasOptions {
 
 /**
  * Measures client usage and computes throttle times by the rules of Kafka's `ClientQuotaManager`, separately
- * for each quota type. Inter-broker requests are exempt. No state is kept while no quotas are defined.
+ * for each quota type. Followers are exempt from the fetch quota, and authorized inter-broker requests from
+ * the request quota. No state is kept while no quotas are defined.
  */
 export class ClientQuotas implements Quotas {
   readonly #options: ClientQuotasOptions;
@@ -96,7 +97,8 @@ export class ClientQuotas implements Quotas {
   }
 
   /**
-   * Rates are measured over at least `sampleCount - 1` samples, so this is the most that fits in one window.
+   * Returns the largest response that stays within the client's fetch quota. Rates are measured over at least
+   * `sampleCount - 1` samples, so the limit is the quota for that period.
    */
   maxFetchBytes(request: MeteredRequest): number {
     const quota = request.connection.isReplica ? null : this.#quotaOf(request, 'consumer_byte_rate');

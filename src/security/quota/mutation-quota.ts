@@ -66,12 +66,14 @@ export class TokenBucketMutationQuota implements MutationQuota {
   }
 
   #chargeNewPartitions(partitions: number): boolean {
+    // Admitted without charge, because the controller will reject it.
     if (this.#newPartitionCount + partitions > MAX_NEW_PARTITIONS) return true;
     const isCharged = this.#charge(partitions);
     if (isCharged) this.#newPartitionCount += partitions;
     return isCharged;
   }
 
+  /** Charges the partitions to the quota. Returns false if the topic must be rejected instead. */
   #charge(partitions: number): boolean {
     if (partitions === 0) return true;
     const { metered, monotonicMs } = this.#options;

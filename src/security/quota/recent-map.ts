@@ -1,5 +1,8 @@
 export interface RecentMapOptions<V> {
-  /** An unused entry is evicted after between one and two times this interval. */
+  /**
+   * The time between rotations. An unused entry is kept for at least this long, unless a size limit forces an
+   * earlier rotation.
+   */
   readonly idleMs: number;
   /** Maximum number of entries per generation. */
   readonly maxEntries: number;

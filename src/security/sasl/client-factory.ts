@@ -19,8 +19,8 @@ export const CLIENT_MECHANISMS: readonly string[] = [
 
 /**
  * Builds a SASL client factory from a mechanism name and a JAAS login module.
- * @param settings the client's other settings.
- * @throws Error if they are invalid. The message contains no secrets.
+ * @param settings the client's other settings, which only OAUTHBEARER uses.
+ * @throws Error if the mechanism, login module or settings are invalid. The message contains no secrets.
  */
 export function createSaslClientFactory(
   ports: SecurityPorts,

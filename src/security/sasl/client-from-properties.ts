@@ -8,6 +8,7 @@ import { CLIENT_MECHANISMS, type SaslClientFactory, createSaslClientFactory } fr
 /**
  * Builds a SASL client factory from a client's `sasl.mechanism` and `sasl.jaas.config`, interpreted as in
  * Kafka's clients. Call it only if `security.protocol` uses SASL.
+ * @param jaasFile supplies the `KafkaClient` section, which is used if `sasl.jaas.config` is not set.
  * @throws BrokerError `CONFIG_INVALID`. The message names the property and contains no secrets.
  */
 export function saslClientFromProperties(

@@ -1,7 +1,7 @@
 import type { Secrets } from '../../io/secrets.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 
-/** How many entries for deleted tokens the cache tolerates before it is rebuilt. */
+/** The cache is rebuilt once it has this many more entries than twice the number of existing tokens. */
 const MAX_STALE_ENTRIES = 1000;
 
 /**

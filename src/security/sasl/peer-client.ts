@@ -8,7 +8,7 @@ import { MechanismSettings } from './mechanism-settings.ts';
 /**
  * Builds the SASL client factory with which this node authenticates to the named listener on other nodes. The
  * mechanism comes from `sasl.mechanism.controller.protocol` or `sasl.mechanism.inter.broker.protocol`, and
- * the credentials from the listener's `sasl.jaas.config`. Call it only for a SASL listener.
+ * the credentials from the listener's `sasl.jaas.config` or the JAAS file. Call it only for a SASL listener.
  * @throws BrokerError `CONFIG_INVALID`
  */
 export function peerSaslClientFactory(

@@ -100,8 +100,8 @@ class TokenAccounts {
 }
 
 /**
- * Adds the derived SCRAM keys to each upsertion. The controller does no hashing itself, so its node computes
- * the keys. They are never sent over the wire.
+ * Adds the derived SCRAM keys to each upsertion. The controller's state machine does no hashing, so the
+ * request handler computes the keys. They are not part of the wire format.
  */
 export function withScramKeys(
   secrets: Secrets,
