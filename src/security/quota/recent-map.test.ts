@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RecentMap } from './recent-map.ts';
 
-test('keeps an entry while it is used and evicts it within twice the idle time', () => {
+test('keeps an entry while it is used and evicts it once it is idle', () => {
   const map = new RecentMap<string>({ idleMs: 10, maxEntries: 100 });
   map.add('used', 'a', 10);
   map.add('unused', 'b', 10);

@@ -41,7 +41,7 @@ test("sasl.jaas.config overrides the listener's section, which overrides KafkaSe
   assert.deepEqual(usersOf(settingsOf('EXTERNAL', Buffer.from('never read'), inline)), ['user_cleo']);
 });
 
-test('a node authenticates as the first user in its section, regardless of line endings and encoding', () => {
+test('a node authenticates with the first credentials in its section, regardless of line endings and encoding', () => {
   const windows = `\uFEFF${FILE.replaceAll('\n', '\r\n')}`;
   for (const content of [
     Buffer.from(FILE.replaceAll('\n', '\r')),

@@ -28,7 +28,7 @@ export function peerSaslClientFactory(
     ]);
   const jaas = settings.clientLoginModule();
   if (jaas === null)
-    throw configError([`${name} must be set to the credentials with which nodes authenticate to each other`]);
+    throw configError([`${name} must be set: nodes use these credentials to authenticate to each other`]);
   try {
     return createSaslClientFactory(ports, mechanism, jaas, settings);
   } catch (error) {

@@ -52,7 +52,9 @@ export class ScramClient implements SaslClient {
     const [, nonce = '', saltText = '', iterationsText = ''] = SERVER_FIRST.exec(serverFirst) ?? [];
     const iterations = Number(iterationsText);
     if (!nonce.startsWith(this.#nonce) || nonce === this.#nonce)
-      return done(new Error('the server nonce does not extend the client nonce'));
+      return done(
+        new Error("the server's challenge is malformed, or its nonce does not extend the client nonce"),
+      );
     if (iterations < MIN_ITERATIONS)
       return done(
         new Error(`the server requested ${iterations} iterations, but the minimum is ${MIN_ITERATIONS}`),
