@@ -44,11 +44,16 @@ const SALT_BYTES = 20;
 /** Matches the alphanumeric salts that Kafka's tools generate. */
 const TEXT_SALT = /^[\da-z]+$/;
 /**
- * The key from which fake salts for unknown users are derived, one per `Secrets` instance. A salt must be the
- * same on every attempt and every listener, or it would reveal that the user does not exist.
+ * The random key from which fake salts for unknown users are derived, one per `Secrets` instance. A fake salt
+ * must be the same on every attempt and every listener of the node, or it would reveal that the user does not
+ * exist.
  */
 const fakeSaltKeys = new WeakMap<Secrets, Buffer>();
 
+/**
+ * The state kept between the server-first and client-final messages. `account` is null for an unknown user,
+ * whose `credential` is fake.
+ */
 interface Challenge {
   readonly account: ScramAccount | null;
   readonly credential: ScramCredential;

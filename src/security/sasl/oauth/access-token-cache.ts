@@ -24,9 +24,9 @@ interface CachedToken {
 const RETRY_BACKOFF_MS = 10_000;
 
 /**
- * Caches a client's access token. Refreshes are triggered by authentication, which keeps using the cached
- * token while it is valid. No timer is needed, because sessions expire with their token and re-authenticate
- * before that.
+ * Caches a client's access token. Once a refresh is due, the next authentication starts it in the background
+ * and uses the cached token if that is still valid. No timer is needed, because a session re-authenticates
+ * before its token expires.
  */
 export class AccessTokenCache {
   readonly #ports: SecurityPorts;

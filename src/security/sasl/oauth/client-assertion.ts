@@ -11,14 +11,17 @@ const KEY_FILE_CONFIG = 'sasl.oauthbearer.assertion.private.key.file';
 const TEMPLATE_FILE_CONFIG = 'sasl.oauthbearer.assertion.template.file';
 const GRANT_TYPE = 'urn:ietf:params:oauth:grant-type:jwt-bearer';
 
-/** The contents of the template file, merged with the configured header and claims. */
+/**
+ * The contents of the template file. Its claims override the configured ones, and generated claims override
+ * both.
+ */
 interface Template {
   readonly header?: Readonly<Record<string, unknown>>;
   readonly payload?: Readonly<Record<string, unknown>>;
 }
 
 /**
- * Returns a grant that supplies a fresh assertion for each token request.
+ * Returns a grant that signs a new assertion, or rereads the assertion file, for each token request.
  * @throws BrokerError `CONFIG_INVALID`
  */
 export function clientAssertionGrant(

@@ -10,7 +10,7 @@ export interface KeySetSettings {
   readonly onProblem?: ((problem: string) => void) | undefined;
 }
 
-/** Generous, since providers publish only the last few months' keys. */
+/** A key set with more keys than this is rejected. Providers normally publish only a few. */
 const MAX_KEYS = 100;
 /** Minimum time between fetches triggered by an unknown key ID, since clients can make up key IDs. */
 const MIN_REFETCH_INTERVAL_MS = 5000;

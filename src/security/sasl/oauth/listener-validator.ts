@@ -18,8 +18,8 @@ const SUPPORTED_VALIDATORS = [`${JAVA_PACKAGE}DefaultJwtValidator`, `${JAVA_PACK
 const FILE_REFRESH_MS = 1000;
 
 /**
- * Creates a listener's token validator. It verifies signatures against the provider's keys if a JWKS endpoint
- * is configured, and accepts unsecured tokens otherwise.
+ * Creates a listener's token validator. If a JWKS endpoint is configured, the validator verifies signatures
+ * against the provider's keys. Otherwise it accepts unsigned tokens, which requires a JAAS login module.
  * @param onProblem called whenever the keys cannot be fetched.
  * @throws BrokerError `CONFIG_INVALID`
  */

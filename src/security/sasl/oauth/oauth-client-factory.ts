@@ -14,8 +14,8 @@ const PROVIDER_HANDLER = `${JAVA_PACKAGE}OAuthBearerLoginCallbackHandler`;
 const UNSECURED_HANDLER = `${JAVA_PACKAGE}internals.unsecured.OAuthBearerUnsecuredLoginCallbackHandler`;
 
 /**
- * Builds an OAUTHBEARER client factory. It uses tokens from an identity provider if a token endpoint is
- * configured, and unsecured tokens otherwise.
+ * Builds an OAUTHBEARER client factory. Its clients obtain tokens from the token endpoint. They create
+ * unsigned tokens instead if no endpoint is set or Kafka's unsecured login handler is configured.
  * @param options the JAAS login module's options.
  * @throws Error if the configuration is invalid. The message contains no secrets.
  */
