@@ -99,7 +99,7 @@ test("an unknown user's challenge resembles that of a credential created by Kafk
   assert.equal(iterations, '8192');
 });
 
-test('the client-final message must repeat the combined nonce and the GS2 header', async () => {
+test('rejects a client-final message with a wrong nonce, a wrong GS2 header or a malformed proof', async () => {
   const mutations: readonly ((text: string) => string)[] = [
     (text) => text.replace(/r=[^,]+/, 'r=abc'),
     (text) => text.replace(/r=([^,]+)/, 'r=$1x'),

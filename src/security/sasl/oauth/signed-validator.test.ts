@@ -169,7 +169,7 @@ test('rejects a token with an audience if none is expected, as Kafka does', asyn
   assert.equal(await subjectOrError(validator, await sign(claims({ aud: undefined }))), 'anna');
 });
 
-test('fetches a new key on first use, and made-up key IDs cause only one request', async (t) => {
+test('fetches a rotated key once the refetch interval has passed, with one request for many unknown key IDs', async (t) => {
   let keys = await keySetOf({ first });
   const { url, count } = await serve(t, (response) => response.end(keys));
   const validator = createValidator(url);

@@ -93,7 +93,8 @@ function toRejection(error: unknown): TokenRejection {
 
 function validateClaims(claims: JWTPayload, rules: TokenRules): ValidToken | TokenRejection {
   const { exp = 0, iat = 0 } = claims;
-  if (exp < 0 || iat < 0 || exp < iat) return invalidToken('the token expires before it was issued');
+  if (exp < 0 || iat < 0 || exp < iat)
+    return invalidToken('the token has a negative timestamp or expires before it was issued');
   if (rules.expectedAudience.length === 0 && ownField(claims, 'aud') !== undefined)
     return invalidToken('the token has an audience, but sasl.oauthbearer.expected.audience is not set');
   const subject = ownField(claims, rules.subClaimName);
