@@ -91,7 +91,7 @@ static void threads_shutdown(struct file_threads *threads) {
 
 static void on_teardown(struct hub *hub) { threads_shutdown(CONTAINER_OF(hub, struct file_threads, hub)); }
 
-// The event loop and the JS handle both point to this memory, so the last one to release it frees it.
+// The event loop and the JS handle both point to `threads`, so the last one to release it frees it.
 static void on_closed(struct hub *hub) {
   struct file_threads *threads = CONTAINER_OF(hub, struct file_threads, hub);
   threads->released_by_loop = true;
@@ -207,6 +207,7 @@ static bool read_parts(napi_env env, napi_value array, struct iovec *parts, uint
 
 static bool count_parts(napi_env env, napi_value array, uint32_t *count) {
   if (napi_get_array_length(env, array, count) != napi_ok) addon_throw(env, "expected an array of buffers");
+  // Excess buffers result in a short write, which the caller continues.
   if (*count > MAX_WRITE_PARTS) *count = MAX_WRITE_PARTS;
   return !addon_exception_pending(env);
 }

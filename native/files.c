@@ -78,8 +78,8 @@ static napi_value file_read(napi_env env, napi_callback_info info) {
   return addon_make_number(env, bytes_read < 0 ? -errno : (double)bytes_read);
 }
 
-// Reads from the page cache. Returns the number of bytes read, which is short only at EOF, or -EAGAIN if part
-// of the range is not cached.
+// Reads from the page cache. Returns the number of bytes read, which is short only at EOF, or a negative
+// errno: -EAGAIN if part of the range is not cached.
 static int64_t read_cached(int fd, struct iovec target, int64_t position) {
   size_t total = 0;
   while (total < target.iov_len) {
@@ -121,7 +121,7 @@ static napi_value file_truncate(napi_env env, napi_callback_info info) {
   return addon_make_number(env, result < 0 ? -errno : 0);
 }
 
-// fileNoReadAhead(descriptor)
+// fileNoReadAhead(descriptor). Disables the kernel's read-ahead on the descriptor.
 static napi_value file_no_read_ahead(napi_env env, napi_callback_info info) {
   napi_value arguments[1];
   if (addon_arguments(env, info, arguments, 1))
@@ -164,7 +164,7 @@ static int lock_descriptor(int fd) {
   return result < 0 ? -errno : 0;
 }
 
-// fileLock(path) -> a descriptor that holds the lock until closed, or -EAGAIN if another process holds it
+// fileLock(path) -> a descriptor that holds the lock until closed, or -EAGAIN if the file is already locked
 static napi_value file_lock(napi_env env, napi_callback_info info) {
   napi_value arguments[1];
   char path[PATH_BYTES];
@@ -177,7 +177,8 @@ static napi_value file_lock(napi_env env, napi_callback_info info) {
   return addon_make_number(env, error == -EACCES && fd >= 0 ? -EAGAIN : error < 0 ? error : fd);
 }
 
-// fileWarmth(descriptor, position, length, probe) -> enum cache_state. For tests and diagnostics.
+// fileWarmth(descriptor, position, length, probe) -> enum cache_state. Reports whether a range is in the page
+// cache, for tests and diagnostics.
 static napi_value file_get_cache_state(napi_env env, napi_callback_info info) {
   napi_value arguments[4];
   bool probe = false;

@@ -20,8 +20,8 @@ ssize_t file_read_nowait(int fd, const struct iovec *target, int64_t position);
 
 enum cache_state { CACHE_MISS, CACHE_HIT, CACHE_UNKNOWN };
 
-// Checks whether a file range is in the page cache. With `probe`, samples single bytes instead of calling
-// cachestat(2).
+// Checks whether a file range is in the page cache. Uses cachestat(2), or reads sample bytes without blocking
+// if `probe` is set or cachestat fails.
 enum cache_state file_cache_state(int fd, int64_t position, int64_t length, bool probe);
 // Starts asynchronous read-ahead for a range.
 void file_advise(int fd, int64_t position, int64_t length);

@@ -32,8 +32,8 @@ static void progress_restart(const struct reactor *reactor, struct connection *c
   connection->progress_bytes = 0;
 }
 
-// Resumes as many waiting connections as the free memory allows. If there is none and no connection is exempt
-// from the limit, resumes the first waiter.
+// Resumes as many waiting connections as the free memory allows. If no memory is free and no connection is
+// exempt from the limit, resumes the first waiter so that it can take the exemption.
 static void budget_resume(struct reactor *reactor, struct budget *budget) {
   double available = budget->cell[BUDGET_MAX_BYTES] - budget->cell[BUDGET_USED_BYTES];
   while (!link_empty(&budget->waiting) && (available > 0 || !budget->exempt)) {
@@ -291,7 +291,7 @@ static bool assembly_reserve(struct reactor *reactor, struct connection *connect
 }
 
 // Appends bytes to the current frame, stopping at its end, and returns the number consumed. Closes the
-// connection if the frame size is invalid.
+// connection if the frame is too large or memory runs out.
 static uint32_t assemble(struct reactor *reactor, struct connection *connection, const uint8_t *data,
                          uint32_t length) {
   struct assembly *assembly = &connection->assembly;
@@ -375,8 +375,8 @@ static bool deliver_assembly(struct reactor *reactor, struct connection *connect
   return true;
 }
 
-// Splits input into frames as far as credits and buffer space allow, and returns the number of bytes
-// consumed. `shared` means that `data` points into the shared buffer.
+// Splits input into frames as far as credits (the number of frames that JS still accepts) and buffer space
+// allow. Returns the bytes consumed. `shared` means that `data` points into the shared buffer.
 static uint32_t split_frames(struct reactor *reactor, struct connection *connection, const uint8_t *data,
                              uint32_t length, bool shared) {
   uint32_t position = 0;
@@ -461,8 +461,8 @@ static uint32_t receive_bytes(struct reactor *reactor, struct connection *connec
     connection->last_active_ms = reactor->now_ms;
     connection->progress_bytes += (uint32_t)bytes_read;
     if (connection->progress_bytes >= PROGRESS_BYTES) progress_restart(reactor, connection);
-    // A short read means that the socket is drained and new data will trigger a new edge. An EOF that was
-    // already signaled will not.
+    // After a short read the socket is empty, and new data triggers a new epoll edge. An EOF that was already
+    // signaled triggers none, so in that case keep reading.
     if ((size_t)bytes_read < capacity && !connection->hung_up) connection->readable = false;
     return (uint32_t)bytes_read;
   }

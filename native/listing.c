@@ -58,7 +58,7 @@ static int text_append_entry(struct text *text, int directory, const char *name)
 static void list_subdirectory(struct tree *tree, int parent, const char *name);
 
 // Appends the entries of an open directory and closes it. If `tree` is not NULL, also lists each subdirectory
-// into `tree`.
+// into `tree`. Returns 0 or a negative errno.
 static int list_entries(struct text *text, int fd, struct tree *tree) {
   DIR *directory = fdopendir(fd);
   int error = directory ? 0 : -errno;
