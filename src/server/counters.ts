@@ -10,7 +10,7 @@ const ITERATION_BUDGET_MS = 5;
 export class ApiCounters {
   requests = 0;
   responses = 0;
-  /** Nonzero error codes at any level of a response, as reported by the handler. */
+  /** Errors reported by the handler, at any level of a response. Only Produce and Fetch report them. */
   errors = 0;
   durationMsSum = 0;
 
@@ -23,6 +23,7 @@ export class ApiCounters {
 /** All counters of a broker. They are plain numbers that the metrics endpoint reads on each scrape. */
 export class Counters {
   readonly #apis: (ApiCounters | undefined)[] = Array.from({ length: API_SLOTS }, () => undefined);
+  /** The number of closed connections, by reason. */
   readonly closed = new Map<CloseReason, number>();
   connectionsAccepted = 0;
   connectionsOpen = 0;
@@ -48,7 +49,9 @@ export class Counters {
   fetchesDelayed = 0;
   /** Fetch offset lookups that needed a disk read. */
   coldLookups = 0;
+  /** Produce requests whose response had to wait. */
   acksDelayed = 0;
+  /** Incremental fetch sessions created and evicted. */
   sessionsCreated = 0;
   sessionsEvicted = 0;
   topicsAutoCreated = 0;

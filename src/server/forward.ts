@@ -17,9 +17,9 @@ export interface ForwardServices {
 }
 
 /**
- * Forwards a client's request to the active controller. `done` is called once, with the controller's response
- * or with REQUEST_TIMED_OUT if the request's timeout or the context's deadline passes first. After a timeout
- * the controller may still execute the request.
+ * Forwards a client's request to the active controller. `done` is called once, with the controller's
+ * response, with the error that prevented forwarding, or with REQUEST_TIMED_OUT if the request's timeout or
+ * the context's deadline passes first. After a timeout the controller may still execute the request.
  */
 export function forward<K extends ControllerApiKey>(
   services: ForwardServices,
@@ -52,7 +52,10 @@ export function forwardContextOf({ connection }: RequestContext, deadlineMs: num
   return { principal, clientHost, isTokenAuthenticated, deadlineMs };
 }
 
-/** Clients that do not set a timeout send 0 or -1. */
+/**
+ * Returns the context's deadline, or an earlier one if the request has its own timeout. Clients that do not
+ * set a timeout send 0 or -1.
+ */
 function deadlineOf({ receivedMs, deadlineMs }: RequestContext, request: object): number {
   const timeoutMs = 'timeoutMs' in request && typeof request.timeoutMs === 'number' ? request.timeoutMs : 0;
   return timeoutMs > 0 ? Math.min(deadlineMs, receivedMs + Math.max(timeoutMs, MIN_TIMEOUT_MS)) : deadlineMs;

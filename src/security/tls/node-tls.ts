@@ -101,8 +101,8 @@ export class NodeTls implements MetadataPublisher {
     return {
       settings,
       report: (level, message, details) => this.#logger?.[level](message, { listener, ...details }),
-      // Only settings that can fail to load fall back to their static values, so a dynamic
-      // ssl.client.auth=required stays in effect.
+      // Used if the initial settings cannot be loaded. Only the stores, protocols and cipher suites revert to
+      // their static values, so a dynamic ssl.client.auth=required stays in effect.
       fallbacks: () => {
         const { keyStore, trustStore, protocols, cipherSuites } = read(this.#config);
         return [{ keyStore }, { trustStore }, { keyStore, trustStore, protocols, cipherSuites }].map(

@@ -108,8 +108,9 @@ function translatePattern(pattern: string): JavaRegex {
 }
 
 /**
- * Returns a function that finds all matches in a string, or returns null unless the entire string matches.
- * RE2 runs in linear time, so it is used whenever it can express the pattern.
+ * Returns a matcher for the pattern. The matcher returns null if the pattern does not match the entire
+ * string, and otherwise the matches to replace. RE2 runs in linear time, so it is used whenever it can
+ * express the pattern.
  */
 function createMatcher(regex: JavaRegex): (text: string) => Match[] | null {
   if (regex.re2 === null) return regExpMatcher(regex);
