@@ -79,7 +79,8 @@ void connection_close(struct reactor *reactor, struct connection *connection, en
   connection->reason = (uint8_t)reason;
   connection->error = error;
   hub_watch(&reactor->hub, EPOLL_CTL_DEL, connection->fd, 0, 0);
-  // A reset discards data still queued in the kernel, which may reference pages of a revoked range.
+  // For CLOSE_RANGE this sends a reset. That discards the data still queued in the kernel, which may
+  // reference pages of a file range that is no longer valid.
   socket_close(connection->fd, reason);
   connection_drop_received(reactor, connection);
   connection_drop_unsent(reactor, connection);
@@ -238,7 +239,8 @@ static void run_connection(struct reactor *reactor, struct connection *connectio
   if (connection_has_work(connection)) connection_schedule(reactor, connection);
 }
 
-// Services each connection in the list once.
+// Services each connection in the list at most once. Stops early if the event table is full or the round's
+// receive or send allowance is used up.
 static void run_list(struct reactor *reactor, const struct link *list) {
   // Count first, because a connection with more work is appended to the list again.
   uint32_t count = 0;
@@ -322,7 +324,8 @@ void reactor_rearm(struct reactor *reactor) {
   if (ready || !link_empty(&reactor->closed)) hub_wake(&reactor->hub);
 }
 
-// Clears the frame and event tables and resets the I/O allowances.
+// Starts a round, which is a batch of I/O followed by at most one call into JS. An iteration has one round
+// for interactive connections and, if needed, a second for bulk connections.
 static void begin_round(struct reactor *reactor) {
   reactor->round++;
   reactor->frame_count = reactor->event_count = reactor->receive_used = reactor->large_frames = 0;

@@ -23,9 +23,9 @@
 #include "threads.h"
 
 enum {
-  // Maximum bytes received and sent in one iteration, per connection (the quantum) and in total. The defaults
-  // of max.request.size and max.partition.fetch.bytes fit in one quantum. An iteration takes a few
-  // milliseconds.
+  // Maximum bytes received and sent per connection (the quantum) and in total, in one round of an iteration.
+  // The defaults of max.request.size and max.partition.fetch.bytes fit in one quantum. An iteration takes a
+  // few milliseconds.
   RECEIVE_QUANTUM_BYTES = (1 << 20) + (128 << 10),
   RECEIVE_ITERATION_BYTES = 4 << 20,
   SEND_QUANTUM_BYTES = (1 << 20) + (128 << 10),
@@ -36,7 +36,8 @@ enum {
   // Maximum size of a read into the shared buffer and of a frame delivered from it. Larger frames get a
   // dedicated buffer.
   SMALL_FRAME_BYTES = 64 << 10,
-  // Initial headroom of a large frame's buffer beyond the bytes received. After that the buffer doubles.
+  // Extra capacity that a large frame's buffer may get beyond the bytes received. See frames.c for the
+  // policy.
   FRAME_HEADROOM_BYTES = 1 << 20,
   // Until this many bytes have arrived, a frame's buffer is at most twice the bytes received.
   FRAME_HEADROOM_THRESHOLD_BYTES = 16 << 10,
@@ -208,6 +209,7 @@ struct connection {
   bool prioritized;  // latency-critical, so never treated as a bulk connection
   uint8_t reason;
   int error;
+  // Number of frames that may still be delivered to JS.
   int32_t credits;
   int low_water;  // current SO_RCVLOWAT of the socket
   struct limits limits;
@@ -282,7 +284,7 @@ struct reactor {
   double *events, *results, *operations;
   uint32_t frame_capacity, event_capacity, operation_capacity;  // `results` has as many rows as `events`
   napi_ref shared;  // JS array of shared objects, indexed by SHARED_*
-  // State of the current iteration.
+  // State of the current round; see `begin_round` in reactor.c.
   uint32_t round, frame_count, event_count, result_count, receive_used, large_frames, arena_used;
   int64_t receive_left, send_left;
 };
@@ -304,8 +306,8 @@ static inline bool connection_is_bulk(const struct connection *connection) {
 static inline bool reactor_has_interactive(const struct reactor *reactor) {
   return reactor->now_ms - reactor->last_interactive_ms < INTERACTIVE_WINDOW_MS;
 }
-// Like `connection_schedule`, for a connection with new socket events. Moves it to the front if its budget
-// has priority.
+// Like `connection_schedule`, for a connection with new socket events. If it is not yet scheduled and its
+// budget has priority, it goes to the front of the list.
 void connection_wake(struct reactor *reactor, struct connection *connection);
 // Sets the deadline of a draining connection if it does not have one yet.
 void connection_set_deadline(struct reactor *reactor, struct connection *connection, uint32_t delay_ms);

@@ -7,7 +7,9 @@
 #include "addon.h"
 
 enum walk_status { WALK_OK, WALK_CORRUPT, WALK_OVERFLOW };
-// Fields of the result array. Must match the order in compute.ts.
+// Fields of the result array. Must match the order in compute.ts. MAX and MIN are timestamp deltas,
+// MAX_OFFSET is the offset delta of the record with the largest timestamp, and NULL_KEY is the index of the
+// first record without a key, or -1.
 enum {
   RESULT_STATUS,
   RESULT_COUNT,

@@ -1,4 +1,4 @@
-// See scheduling.h.
+// Lowers thread priorities. See scheduling.h.
 #include "scheduling.h"
 
 #include <sched.h>
@@ -16,7 +16,7 @@ int thread_lower_priority(int thread, int niceness) {
   return syscall(SYS_sched_setscheduler, thread, SCHED_BATCH, &none) < 0 ? -errno : 0;
 }
 
-// threadYields(thread, niceness) -> 0
+// threadYields(thread, niceness) -> 0 or a negative errno. JS binding for `thread_lower_priority`.
 static napi_value lower_priority(napi_env env, napi_callback_info info) {
   napi_value arguments[2];
   if (!addon_arguments(env, info, arguments, 2)) return NULL;
