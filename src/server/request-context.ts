@@ -62,9 +62,9 @@ export interface ResponseSink {
 export type Outcome = 'pending' | 'responded' | 'silent' | 'close';
 
 /**
- * An in-flight request. The handler must complete it exactly once, synchronously or later, with `respond`,
- * `completeWithoutResponse` or `closeConnection`. If the connection has already closed, completing only
- * releases the response's resources.
+ * An in-flight request. The handler must complete it exactly once, synchronously or later, with one of the
+ * `respond` methods, `completeWithoutResponse` or `closeConnection`. If the connection has already closed,
+ * completing only releases the response's resources.
  */
 export class RequestContext<Response extends object = object> {
   readonly connection: ConnectionInfo;
@@ -77,9 +77,7 @@ export class RequestContext<Response extends object = object> {
   readonly requestBytes: number;
   /** Monotonic time at which processing of the frame started. */
   readonly receivedMs: number;
-  /**
-   * Monotonic time after which the client no longer waits for a response. Handlers must not wait beyond it.
-   */
+  /** Monotonic time after which the client is assumed to have given up. Handlers must not wait beyond it. */
   readonly deadlineMs: number;
   readonly #sink: ResponseSink;
 
@@ -96,6 +94,7 @@ export class RequestContext<Response extends object = object> {
    * request takes several event loop iterations.
    */
   blocksLaterRequests = false;
+  /** Set if the connection closes before the response is sent. */
   cancelled = false;
   /** The request frame, if it is retained while the request is pending. */
   frame: Buffer | null = null;
@@ -177,7 +176,7 @@ export class RequestContext<Response extends object = object> {
     }
   }
 
-  /** Reports a handler bug that surfaced after the handler returned. */
+  /** Reports an unexpected exception, which indicates a bug, and closes the connection. */
   fail(error: unknown): void {
     this.#sink.onFailed(this, error);
   }

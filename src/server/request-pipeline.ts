@@ -235,8 +235,8 @@ export class RequestPipeline implements ResponseSink {
       this.#isDraining;
     if (isBlocked) {
       if (connection.credits > 0) this.revokeCredits(connection);
-      // Otherwise renew only once half the credits are used, to avoid a network call per request.
     } else if (connection.credits < CREDITS / 2) {
+      // Renew only after more than half the credits are used, to avoid a network call per request.
       this.grantCredits(connection);
     }
   }

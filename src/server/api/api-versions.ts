@@ -68,6 +68,7 @@ export function apiVersionsApi(sources: ApiVersionsSources): ApiHandler {
 }
 
 function featuresFor({ image, kraftVersion }: ApiVersionsSources, apiVersion: number) {
+  // The feature fields were added in the same version as the client software fields.
   if (apiVersion < FIRST_VERSION_WITH_SOFTWARE) return {};
   const { features, provenance } = image();
   const levels = [...features.levels];

@@ -8,8 +8,9 @@ import type { RequestContext } from '../../request-context.ts';
 import type { AdminServices } from './admin-services.ts';
 
 /**
- * Forwards a request and calls `done` once this node has applied the resulting metadata. Topics over the
- * mutation quota are removed from the request, and their errors are merged into the response.
+ * Forwards a request and calls `done` once this node has applied the resulting metadata, unless the
+ * connection has closed by then. Topics over the mutation quota are removed from the request, and their
+ * errors are merged into the response.
  */
 export function forwardAdminRequest<K extends ControllerApiKey>(
   services: AdminServices,
@@ -37,7 +38,7 @@ export interface ClusterRequestOptions<Response> {
   readonly operation: number;
   /** Builds the response if authorization fails or the controller cannot be reached. */
   readonly errorResponse: (errorCode: ErrorCode) => Response;
-  /** The response to send if the request is invalid, or null if it is valid. */
+  /** If set, an authorized client gets this response and the request is not forwarded. */
   readonly invalidResponse?: Response | null;
 }
 

@@ -19,7 +19,10 @@ export interface AdminServices extends ForwardServices {
     readonly deleteTopics: boolean;
   };
   readonly partitions: {
-    /** Calls `done` once this node has applied the latest metadata. */
+    /**
+     * Calls `done` once the local replicas reflect the latest metadata. On a controller, which has no
+     * replicas, it is called immediately.
+     */
     onceSettled(done: () => void): void;
   };
 }

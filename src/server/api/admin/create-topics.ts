@@ -100,7 +100,10 @@ function failures(topics: readonly { readonly name: string }[], errorCode: Error
 
 type CreatedTopic = ControllerApis[typeof ApiKey.CREATE_TOPICS]['response']['topics'][number];
 
-/** Omits the topic's configs from the result if the client may not describe them. */
+/**
+ * Omits the topic's configs, partition count and replication factor from the result if the client may not
+ * describe its configs.
+ */
 function redactConfigs(
   { authorizer }: AdminServices,
   context: RequestContext,

@@ -107,6 +107,7 @@ class TokenService {
   /**
    * Builds the node-local inputs that the controller needs in addition to the request. They are never
    * serialized.
+   * @param hmac identifies an existing token, or is null to generate the ID of a new one.
    */
   tokenContextFor({ connection }: RequestContext<never>, hmac: Buffer | null) {
     const { keys } = this;

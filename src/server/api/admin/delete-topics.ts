@@ -68,10 +68,11 @@ export function deleteTopicsApi(services: AdminServices): ApiHandler {
 }
 
 /**
- * Returns the topic to authorize, or undefined if the entry is invalid, has an unknown id, or names a topic
- * that the client may not describe.
+ * Returns the topic to authorize. Returns undefined if the entry is invalid, has an unknown ID, or names a
+ * topic for which the client has DELETE but not DESCRIBE. Only a cluster ACL can authorize such an entry.
  */
 function topicOf(services: AdminServices, context: RequestContext, entry: TopicDeletion): string | undefined {
+  // Pass a count of 1: duplicates are detected later, by the controller or by `rejections`.
   if (validateTopicDeletion(entry, 1) !== null) return undefined;
   const { name, topicId } = entry;
   if (name === null) return nameOf(services, topicId);
