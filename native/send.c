@@ -278,8 +278,8 @@ static bool window_ready(struct reactor *reactor, struct connection *connection,
 }
 
 // A corked socket sends only full segments. The last few bytes of a response then share a packet with the end
-// of the preceding range instead of waking the receiver a second time. If the file happens to contain those
-// bytes after the range, there is no trailing part and the socket is not corked.
+// of the preceding range instead of waking the receiver a second time. A range that no other part follows is
+// sent uncorked.
 static void set_cork(struct connection *connection, bool on) {
   int value = on;
   if (connection->corked != on) setsockopt(connection->fd, IPPROTO_TCP, TCP_CORK, &value, sizeof value);
@@ -294,7 +294,8 @@ static void push_pending(struct connection *connection, bool sent_range) {
   else set_cork(connection, false);
 }
 
-// Returns how many bytes of a range can be sent in about SEND_QUANTUM_MS, estimated from previous calls.
+// Returns the chunk size for file ranges: a small fixed size while interactive connections are active,
+// otherwise about what can be sent in SEND_QUANTUM_MS, estimated from previous calls.
 static int64_t chunk_bytes(const struct reactor *reactor) {
   if (reactor_has_interactive(reactor)) return INTERACTIVE_CHUNK_BYTES;
   double chunk = SEND_QUANTUM_MS / reactor->send_ms_per_byte;
@@ -347,8 +348,8 @@ bool connection_send(struct reactor *reactor, struct connection *connection) {
     if (!(range ? send_range(reactor, connection, &quantum) : send_bytes(reactor, connection, &quantum)))
       return false;
     sent_range |= range;
-    // Send the few bytes that follow a range even if the time is up. The receiver needs them to proceed, and
-    // another iteration would cost more.
+    // When the time is up, stop only before more range data. The few in-memory bytes that follow a range are
+    // still sent, because the receiver needs them to proceed and another iteration would cost more.
     if (range && connection->first && connection->first->kind == PART_RANGE && hub_now_ms() > end_ms) break;
   }
   reactor->send_left -= initial_quantum - quantum;
@@ -373,7 +374,7 @@ static bool copy_range(struct reactor *reactor, struct part *part) {
   return true;
 }
 
-// Returns the JS buffer at `index` in the SHARED_PARTS array. Few responses use one.
+// Returns the JS buffer at `index` in the SHARED_PARTS array, or NULL on failure.
 static napi_value part_buffer(struct reactor *reactor, uint32_t index) {
   napi_env env = reactor->hub.env;
   napi_value shared, buffers, buffer;
@@ -453,8 +454,9 @@ static bool retain_borrowed(struct reactor *reactor, struct connection *connecti
 
 static void flush_connection(struct reactor *reactor, struct connection *connection) {
   link_remove(&connection->touched);
-  // During an iteration that delivered several frames, JS may not have processed all of them yet. Defer large
-  // sends until after their responses.
+  // During an iteration, defer a large send so that it does not delay other responses. While interactive
+  // connections are active, this applies to every bulk connection. Otherwise it applies only if the iteration
+  // delivered several frames, some of which JS may not have processed yet.
   bool defer = reactor_has_interactive(reactor) ? connection_is_bulk(connection) && reactor->in_iteration
                                                 : connection->unsent > MIN_CHUNK_BYTES &&
                                                       reactor->in_iteration && reactor->frame_count > 1;

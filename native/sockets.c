@@ -93,7 +93,8 @@ void listener_close(struct reactor *reactor, struct listener *listener) {
   hub_unref(&reactor->hub);
 }
 
-// Stops accepting until a connection closes or the next tick.
+// Stops polling the listener until `listeners_resume`, which runs when a connection closes and on each tick.
+// A listener that JS has disabled stays paused.
 static void pause_accepting(struct reactor *reactor, struct listener *listener) {
   hub_watch(&reactor->hub, EPOLL_CTL_MOD, listener->fd, 0,
             LISTENER_TAG | (uint64_t)(listener - reactor->listeners));

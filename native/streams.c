@@ -21,7 +21,8 @@ enum {
   // Size of the splice pipe. The kernel reads this much per call even if the device's read-ahead is smaller.
   PIPE_BYTES = 1 << 20,
 };
-// Idle streams are closed after this long, because an open descriptor pins the disk space of a deleted file.
+// A stream that has been idle this long is closed on a later read, because an open descriptor pins the disk
+// space of a deleted file.
 #define IDLE_TIMEOUT_MS 1000
 
 struct stream {
@@ -91,7 +92,8 @@ static bool stream_open(struct stream *stream, int fd, const struct stat *status
   return stream->fd >= 0;
 }
 
-// Reads part of a range. Returns the number of bytes read, 0 at EOF, or a negative errno.
+// Loads part of a range into the page cache. Returns the number of bytes loaded, 0 at EOF, or a negative
+// errno.
 static int64_t read_some(const struct streams *streams, int fd, int64_t position, int64_t length) {
   loff_t offset = position;
   ssize_t bytes_read = splice(fd, &offset, streams->pipe[1], NULL, (size_t)length, 0);

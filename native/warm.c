@@ -47,8 +47,8 @@ enum cache_state file_cache_state(int fd, int64_t position, int64_t length, bool
   return state == CACHE_UNKNOWN ? probe_bytes(fd, position, length) : state;
 }
 
-// Reads and discards the range in chunks, as a fallback for when the kernel ignores the advice. Returns 0 or
-// a negative errno.
+// Reads and discards the range in chunks, as a fallback for when the kernel ignores POSIX_FADV_WILLNEED.
+// Returns 0 or a negative errno.
 static int read_through(int fd, int64_t position, int64_t length) {
   char *scratch = malloc(ADVISE_STEP_BYTES);
   if (!scratch) return -ENOMEM;

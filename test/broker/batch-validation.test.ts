@@ -1,6 +1,7 @@
 /**
  * Produce validation on a single node. Each invalid batch must get Kafka's error code and leave the log
- * byte-for-byte unchanged. Producer sequences are covered by `sequences.test.ts`. See docs/formats.md §9.
+ * byte-for-byte unchanged, and each valid boundary case must be appended. Producer sequences are covered by
+ * `sequences.test.ts`. See docs/formats.md §9.
  */
 import assert from 'node:assert/strict';
 import { ErrorCode, errorName } from '../../src/base/errors.ts';
@@ -140,7 +141,8 @@ function headerCases(validBatch: BatchFactory, nowMs: number): TestCase[] {
 }
 
 /**
- * Malformed records blocks. The fields of a record are timestamp delta, offset delta, key, value and headers.
+ * Malformed record data. The arguments of `rawRecord` are the timestamp delta, offset delta, key length,
+ * value length, header count, and then each header's key and value lengths. A length of -1 means null.
  */
 const BAD_RECORDS: readonly (readonly [string, Buffer])[] = [
   ['nothing', Buffer.alloc(0)],
@@ -276,8 +278,8 @@ function policyCases(validBatch: BatchFactory, nowMs: number): TestCase[] {
     );
   const batchWithKeys = (codec: CompressionCodec, ...present: boolean[]): Buffer =>
     forgeBatch(recordsWithKeys(...present), { codec, count: present.length, timestampMs: nowMs });
-  // Builds a batch of exactly `bytes` bytes. The varint lengths of the record and its value each grow by one
-  // byte.
+  // Builds a batch of exactly `bytes` bytes. The 2 accounts for the varint lengths of the record and its
+  // value, which are each one byte longer than for an empty value.
   const batchOfSize = (bytes: number): Buffer =>
     validBatch(['v'.repeat(bytes - validBatch(['']).length - 2)]);
   return [
