@@ -353,50 +353,53 @@ function topicCases(validBatch: BatchFactory): TestCase[] {
   ];
 }
 
-testInEnvs("every rejected batch gets Kafka's error code and leaves the log unchanged", async (env) => {
-  const harness = await BrokerHarness.open(env, { 'auto.create.topics.enable': 'false' });
-  for (const [name, configs] of Object.entries(TOPICS)) await harness.createTopic(name, 1, configs);
-  const cases = allCases(env.wallMs());
-  assert.equal(new Set(cases.map(({ name }) => name)).size, cases.length, 'case names are unique');
-  const endOffsets = new Map<string, number>();
-  for (const {
-    name,
-    code,
-    bytes,
-    topic = 't',
-    version = 12,
-    acks = -1,
-    clientId = 'test',
-    recordErrors,
-  } of cases) {
-    const topicExists = topic in TOPICS;
-    const before = topicExists ? env.segmentBytes(`${topic}-0`) : null;
-    const result = await harness.produce(topic, bytes, { version, acks, clientId });
-    assert.equal(errorName(result.errorCode), errorName(code), name);
-    if (recordErrors !== undefined)
-      assert.deepEqual(
-        result.recordErrors.map(({ batchIndex }) => batchIndex),
-        recordErrors,
-        name,
-      );
-    if (!topicExists) continue;
-    const endOffset = endOffsets.get(topic) ?? 0;
-    const { highWatermark } = await harness.fetch(topic, 0);
-    if (code === NONE) {
-      assert.equal(result.baseOffset, endOffset, name);
-      assert.ok(highWatermark > endOffset, name);
-    } else {
-      assert.equal(result.baseOffset, -1, name);
-      assert.equal(highWatermark, endOffset, `${name}: the high watermark is unchanged`);
-      assert.ok(
-        env.segmentBytes(`${topic}-0`).equals(before as Buffer),
-        `${name}: the segment bytes are unchanged`,
-      );
+testInEnvs(
+  "invalid batches get Kafka's error code and leave the log unchanged, while valid ones are appended",
+  async (env) => {
+    const harness = await BrokerHarness.open(env, { 'auto.create.topics.enable': 'false' });
+    for (const [name, configs] of Object.entries(TOPICS)) await harness.createTopic(name, 1, configs);
+    const cases = allCases(env.wallMs());
+    assert.equal(new Set(cases.map(({ name }) => name)).size, cases.length, 'case names are unique');
+    const endOffsets = new Map<string, number>();
+    for (const {
+      name,
+      code,
+      bytes,
+      topic = 't',
+      version = 12,
+      acks = -1,
+      clientId = 'test',
+      recordErrors,
+    } of cases) {
+      const topicExists = topic in TOPICS;
+      const before = topicExists ? env.segmentBytes(`${topic}-0`) : null;
+      const result = await harness.produce(topic, bytes, { version, acks, clientId });
+      assert.equal(errorName(result.errorCode), errorName(code), name);
+      if (recordErrors !== undefined)
+        assert.deepEqual(
+          result.recordErrors.map(({ batchIndex }) => batchIndex),
+          recordErrors,
+          name,
+        );
+      if (!topicExists) continue;
+      const endOffset = endOffsets.get(topic) ?? 0;
+      const { highWatermark } = await harness.fetch(topic, 0);
+      if (code === NONE) {
+        assert.equal(result.baseOffset, endOffset, name);
+        assert.ok(highWatermark > endOffset, name);
+      } else {
+        assert.equal(result.baseOffset, -1, name);
+        assert.equal(highWatermark, endOffset, `${name}: the high watermark is unchanged`);
+        assert.ok(
+          env.segmentBytes(`${topic}-0`).equals(before as Buffer),
+          `${name}: the segment bytes are unchanged`,
+        );
+      }
+      endOffsets.set(topic, highWatermark);
     }
-    endOffsets.set(topic, highWatermark);
-  }
-  assert.deepEqual(
-    env.lines.filter(({ level }) => level === 'error' || level === 'warn').map(({ message }) => message),
-    [],
-  );
-});
+    assert.deepEqual(
+      env.lines.filter(({ level }) => level === 'error' || level === 'warn').map(({ message }) => message),
+      [],
+    );
+  },
+);
