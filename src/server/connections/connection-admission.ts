@@ -33,6 +33,7 @@ interface PendingHandshake {
   readonly handshake: Handshake;
   readonly listener: string;
   readonly peerHost: string;
+  /** Whether the handshake is included in the connection counts of the quotas. */
   counted: boolean;
 }
 
@@ -211,7 +212,8 @@ export class ConnectionAdmission {
 
 /**
  * Selects the least recently active connections to close so that the broker gets back within
- * `max.connections`.
+ * `max.connections`. Connections that are already closing count as closed, and those on the protected
+ * inter-broker listener are never selected.
  */
 export function selectExcessConnections(
   quotas: ConnectionQuotas,

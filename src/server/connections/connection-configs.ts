@@ -16,7 +16,7 @@ export interface ConnectionConfigsOptions {
   readonly onChange: (settings: ConnectionQuotaSettings) => void;
 }
 
-/** Tracks the dynamic configs that limit connections. */
+/** Tracks the dynamic configs and IP quotas that limit connections. */
 export class ConnectionConfigs implements MetadataPublisher {
   readonly #options: ConnectionConfigsOptions;
   /** Resolved addresses by host; null if unresolved. */

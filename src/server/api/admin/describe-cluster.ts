@@ -34,7 +34,10 @@ export interface ClusterDescription {
   readonly endpointType: (typeof EndpointType)[keyof typeof EndpointType];
   readonly clusterId: string;
   readonly authorizer: Authorizer;
-  /** The operation that a client must be authorized for on the cluster, or null if there is none. */
+  /**
+   * The operation that a client must be authorized for on the cluster, or null if no authorization is
+   * required.
+   */
   readonly requiredOperation: number | null;
   /** The node that clients should send controller requests to, or -1 if there is none. */
   controllerId(listener: string): number;

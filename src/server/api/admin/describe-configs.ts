@@ -139,7 +139,10 @@ class ConfigDescriber {
     });
   }
 
-  /** Describes all configs of this broker with their effective values. */
+  /**
+   * Describes this broker's configs with their effective values. Internal, dynamic-only and unknown configs
+   * are listed only if they are set.
+   */
   #describeBroker(resource: Resource): Result {
     const { nodeId } = this.#services;
     if (resource.resourceName !== String(nodeId)) {
@@ -254,7 +257,10 @@ interface DescribedConfig {
   readonly readOnly: boolean;
 }
 
-/** Whether to report the config as read-only, meaning that it cannot be updated dynamically. */
+/**
+ * Whether to report the config as read-only. This includes unknown configs and dynamic-only ones (the
+ * throttle rates), although the latter can be updated dynamically.
+ */
 function isReadOnly(name: string): boolean {
   const mode = brokerConfigByName(name)?.updateMode ?? 'read-only';
   return mode === 'read-only' || mode === 'dynamic-only';

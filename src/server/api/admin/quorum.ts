@@ -89,7 +89,7 @@ interface QuorumCall {
 
 /**
  * Authorizes the request and sends it to the quorum. `done` is called once, with REQUEST_TIMED_OUT if the
- * context's deadline passes first.
+ * context's deadline passes first. It is not called if the connection closes while the request is pending.
  */
 function sendToQuorum<K extends ClientQuorumApiKey>(
   { services, quorum, context }: QuorumCall,

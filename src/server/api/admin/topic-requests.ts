@@ -1,6 +1,6 @@
 /**
- * The only path by which a request with per-topic entries reaches the controller. Every entry is authorized,
- * even if the controller would reject it anyway.
+ * Authorizes and forwards CreateTopics, DeleteTopics and CreatePartitions requests. Each topic entry is
+ * authorized individually, even if the controller would reject it anyway.
  */
 import { ErrorCode } from '../../../base/errors.ts';
 import type { ControllerApis } from '../../../metadata/channel/controller-apis.ts';
