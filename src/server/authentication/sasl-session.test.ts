@@ -144,7 +144,7 @@ const NO_TOPICS = { topics: [] };
 const errorCodeOf = (response: { readonly errorCode: number } | string) =>
   typeof response === 'string' ? response : response.errorCode;
 
-test('a client requests ApiVersions, authenticates, and is served under its principal', () => {
+test('a client authenticates, is served under its principal, and cannot immediately authenticate again', () => {
   const client = new Client();
   assert.equal(errorCodeOf(client.request(API_VERSIONS, VERSIONS)), ErrorCode.NONE);
   const response = client.authenticate();
