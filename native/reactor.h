@@ -238,7 +238,7 @@ struct listener {
   struct limits limits;
   uint32_t open_count;
   bool accept_disabled;  // set while JS has disabled accepting
-  bool paused;
+  bool paused;           // not polled, because of a shortage or `accept_disabled`
 };
 
 struct reactor {
@@ -289,7 +289,8 @@ struct reactor {
   int64_t receive_left, send_left;
 };
 
-// reactor.c
+// --- reactor.c ---
+
 // Returns NULL if the connection has closed or its slot has been reused.
 struct connection *connection_at(struct reactor *reactor, double slot, double generation);
 struct connection *connection_new(struct reactor *reactor, int fd, const struct limits *limits,
@@ -326,7 +327,8 @@ void reactor_shutdown(struct reactor *reactor);
 void reactor_free(struct reactor *reactor);
 extern const struct hub_events reactor_events;
 
-// sockets.c
+// --- sockets.c ---
+
 // Returns the listener's index or a negative errno.
 int listener_open(struct reactor *reactor, const char *host, uint16_t port, int backlog,
                   const struct limits *limits, uint16_t *bound_port);
@@ -341,7 +343,8 @@ void connection_finish_connect(struct reactor *reactor, struct connection *conne
 // Closes gracefully (FIN), or with a reset for CLOSE_RANGE.
 void socket_close(int fd, enum close_reason reason);
 
-// frames.c
+// --- frames.c ---
+
 void connection_receive(struct reactor *reactor, struct connection *connection);
 void connection_set_credits(struct reactor *reactor, struct connection *connection, int32_t credits);
 // Changes the maximum frame size and moves the connection's charged bytes to the new budget.
@@ -360,8 +363,8 @@ int32_t pool_adopt(struct reactor *reactor, uint8_t *data, size_t capacity);
 // them.
 void frames_recycle(struct reactor *reactor);
 
-// send.c
-//
+// --- send.c ---
+
 // Sends as much as the socket accepts, up to the quantum. Returns false if the connection was closed.
 bool connection_send(struct reactor *reactor, struct connection *connection);
 void connection_drop_unsent(struct reactor *reactor, struct connection *connection);

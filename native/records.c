@@ -2,8 +2,9 @@
 // length is checked against the remaining bytes before it is used.
 //
 //     record := length varint, attributes int8, timestampDelta varlong, offsetDelta varint, key, value,
-//     headerCount varint, headers key, value, header value := length varint (negative: null), bytes header :=
-//     key length varint (not negative), key, value
+//               headerCount varint, header*
+//     header := keyLength varint (not negative), key bytes, value
+//     key, value := length varint (negative for null), bytes
 #include "addon.h"
 
 enum walk_status { WALK_OK, WALK_CORRUPT, WALK_OVERFLOW };
