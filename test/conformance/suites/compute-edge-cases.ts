@@ -106,7 +106,8 @@ function framingSuite(name: string, createEnv: () => ComputeEnv): void {
   };
 
   test(`${name} compute: a zstd window above 128 MiB is rejected, and a smaller window is not preallocated`, async () => {
-    // Frame header (magic, descriptor 0, window size 2^(10 + n / 8)), then a final raw block of 5 bytes.
+    // Magic, frame header descriptor 0, window descriptor, then a final raw block of 5 bytes. A window
+    // descriptor `n` means 2^(10 + n / 8) bytes, so these windows are 128 MiB, 256 MiB and 2 TiB.
     assert.equal(await outcome(ZSTD, '28b52ffd 00 88 290000 68656c6c6f'), '"hello"');
     assert.equal(await outcome(ZSTD, '28b52ffd 00 90 290000 68656c6c6f'), 'corrupt');
     assert.equal(await outcome(ZSTD, '28b52ffd 00 f8 290000 68656c6c6f'), 'corrupt');

@@ -51,6 +51,7 @@ function lifetimeSuite(name: string, factory: DiskFactory): void {
       files[2]?.renameTo(`${root}/d/moved`);
       disk.removeTree(`${root}/d`);
       disk.open(`${root}/a`, 'create').close();
+      // Open more files than the descriptor limit allows, to force evictions.
       for (let i = 0; i < 10; i++) (await createFile(env, `other-${i}`, 10)).close();
       ranges.forEach((range, index) => {
         assert.deepEqual(bytesOf(range), pattern(300).subarray(index, index + 200));

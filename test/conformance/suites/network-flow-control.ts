@@ -212,7 +212,8 @@ function manyConnectionsSuite(name: string, factory: NetworkFactory): void {
       }
       await env.waitUntil(() => large.frameCount === count, 'all large frames');
       assert.equal(server.closed.size, 0);
-      // The first bytes of each frame are received regardless of the budget.
+      // The bound exceeds the budget because the first bytes of each connection's frame are received
+      // regardless of it.
       const boundBytes = budget.maxBytes + count * 2 * (64 << 10) + (2 << 20);
       assert.ok(large.peakBytes <= boundBytes, `${large.peakBytes} bytes were held`);
       await env.waitUntil(() => budget.usedBytes === 0, 'the budget to be released');

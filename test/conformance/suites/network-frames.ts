@@ -112,6 +112,7 @@ function viewSuite(name: string, factory: NetworkFactory): void {
       env.client.send(clientId, [framed(...Array.from({ length: 3000 }, () => Buffer.alloc(100, 0xaa)))]);
       await env.waitUntil(() => server.frames.length === 3005, 'more frames');
       assert.deepEqual(retained.slice(0, 3), [frames[0], frames[2], frames[4]]);
+      // Views point into the receive buffer, which has since been poisoned or reused.
       assert.notDeepEqual(views[0], frames[1]);
       assert.notDeepEqual(views[1], frames[3]);
       assert.deepEqual(server.received.slice(0, 5), frames);
