@@ -28,7 +28,7 @@ const LEVELS: readonly (readonly [CompressionCodec, string, readonly number[]])[
 
 function levelSuite(name: string, createEnv: () => ComputeEnv): void {
   for (const [codec, codecName, levels] of LEVELS) {
-    test(`${name} compute: ${codecName} round-trips at every level`, async () => {
+    test(`${name} compute: ${codecName} round-trips across its range of levels`, async () => {
       const env = createEnv();
       for (const level of levels) {
         for (const input of [
@@ -47,7 +47,7 @@ function levelSuite(name: string, createEnv: () => ComputeEnv): void {
     });
   }
 
-  test(`${name} compute: higher levels compress better`, async () => {
+  test(`${name} compute: higher levels compress better, except for the default LZ4 level`, async () => {
     const env = createEnv();
     const input = sentences(120_000);
     const size = async (codec: CompressionCodec, level: number): Promise<number> =>
@@ -68,7 +68,7 @@ function bombSuite(name: string, createEnv: () => ComputeEnv): void {
     return Buffer.isBuffer(result) ? `${result.length} bytes` : result.reason;
   };
 
-  test(`${name} compute: handles a very large number of empty blocks without per-block allocations`, async () => {
+  test(`${name} compute: decompresses hundreds of thousands of empty or one-byte blocks`, async () => {
     // One megabyte each of empty stored LZ4 blocks and of empty snappy blocks.
     const lz4 = Buffer.concat([LZ4_HEADER, Buffer.alloc(1_000_000, '00000080', 'hex'), Buffer.alloc(4)]);
     assert.equal(await outcome(LZ4, lz4, 1000), '0 bytes');
@@ -105,7 +105,7 @@ function framingSuite(name: string, createEnv: () => ComputeEnv): void {
     return Buffer.isBuffer(result) ? `"${String(result)}"` : result.reason;
   };
 
-  test(`${name} compute: a zstd window above 128 MiB is rejected, and a smaller window is not preallocated`, async () => {
+  test(`${name} compute: a zstd window of 128 MiB is accepted, and larger windows are rejected`, async () => {
     // Magic, frame header descriptor 0, window descriptor, then a final raw block of 5 bytes. A window
     // descriptor `n` means 2^(10 + n / 8) bytes, so these windows are 128 MiB, 256 MiB and 2 TiB.
     assert.equal(await outcome(ZSTD, '28b52ffd 00 88 290000 68656c6c6f'), '"hello"');

@@ -120,7 +120,7 @@ function outputLimitSuite(name: string, createEnv: () => ComputeEnv): void {
     });
   }
 
-  test(`${name} compute: an input with too many tiny frames is rejected`, async () => {
+  test(`${name} compute: zstd input with too many tiny frames is rejected`, async () => {
     const env = createEnv();
     const frame = await compressed(env, ZSTD, Buffer.from('x'), null);
     const many = Buffer.concat(Array.from({ length: 5000 }, () => frame));
@@ -151,7 +151,7 @@ function thirdPartyFormatSuite(name: string, createEnv: () => ComputeEnv): void 
     await expectText(SNAPPY, `${header} ${block} ${header} ${block}`, 'hellohello');
   });
 
-  test(`${name} compute: a snappy block that declares gigabytes is rejected before any allocation`, async () => {
+  test(`${name} compute: a tiny snappy block that declares 4 GiB of output is corrupt`, async () => {
     const input = Buffer.from('ffffffff0f00', 'hex');
     const result = await decompressed(createEnv(), SNAPPY, input, 2 ** 31);
     assert.equal((result as ComputeError).reason, 'corrupt');

@@ -240,7 +240,7 @@ function flushSuite(name: string, factory: DiskFactory): void {
       assert.equal(contentOf(file).toString(), '0123456789');
     }));
 
-  test(`${name} disk: a flush covers earlier appends and completes after them`, (context) =>
+  test(`${name} disk: flushes complete in order, each after the appends submitted before it`, (context) =>
     withDisk(context, factory, {}, async (env) => {
       const file = env.disk.open(`${env.root}/f`, 'create');
       const order: string[] = [];
@@ -311,7 +311,7 @@ function failureSuite(name: string, factory: DiskFactory): void {
       }
     }));
 
-  test(`${name} disk: a full disk rejects the entire append, stays readable, and recovers when space is freed`, (context) =>
+  test(`${name} disk: when the disk is full, an append fails entirely and reads succeed until space is freed`, (context) =>
     withDisk(context, factory, { capacityBytes: 256 * 1024 }, async (env) => {
       const { disk, root } = env;
       const ballast = disk.open(`${root}/ballast`, 'create');

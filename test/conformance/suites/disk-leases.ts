@@ -62,7 +62,7 @@ function lifetimeSuite(name: string, factory: DiskFactory): void {
 }
 
 function revocationSuite(name: string, factory: DiskFactory): void {
-  test(`${name} disk: truncation first revokes the leases that extend past the new size`, (context) =>
+  test(`${name} disk: before a file is truncated, the leases that extend past the new size are revoked`, (context) =>
     withDisk(context, factory, {}, async (env) => {
       const file = await createFile(env, 'f', 1000);
       const [before, across, after] = [file.lease(0, 400), file.lease(300, 200), file.lease(600, 100)];

@@ -87,7 +87,7 @@ function creditSuite(name: string, factory: NetworkFactory): void {
 }
 
 function progressSuite(name: string, factory: NetworkFactory): void {
-  test(`${name} network: a slow frame does not time out, and every byte resets the idle time`, (context) =>
+  test(`${name} network: a frame that arrives slowly does not time out, and every byte resets the idle time`, (context) =>
     withNetwork(context, factory, async (env) => {
       const { server, serverId, clientId } = await connectPair(env);
       const stream = framed(pattern(60));
@@ -98,7 +98,10 @@ function progressSuite(name: string, factory: NetworkFactory): void {
       }
       await env.waitUntil(() => server.frames.length === 1, 'the frame');
       await env.advance(350);
-      assert.ok(env.server.idleMs(serverId) >= 300, `${env.server.idleMs(serverId)} ms`);
+      assert.ok(
+        env.server.idleMs(serverId) >= 300,
+        `the connection was idle for ${env.server.idleMs(serverId)} ms`,
+      );
       assert.equal(server.closed.size, 0);
     }));
 
