@@ -153,7 +153,7 @@ test('groups keep consuming and keep their offsets while nodes are killed and re
   const traffic = new Traffic(cluster, producer, groups);
   try {
     await traffic.runRound(1);
-    // The number of nodes to kill may be scaled down for quick runs.
+    // Kills one node by default, and all three in a soak run.
     for (const id of [1, 2, 3].slice(0, rounds(3))) {
       const other = (id % 3) + 1;
       const killedMs = performance.now();
