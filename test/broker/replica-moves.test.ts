@@ -110,7 +110,7 @@ testWithDisk('a move is throttled by its quota and can be canceled while throttl
     const resources = [{ resourceType: ConfigResourceType.BROKER, resourceName: '', configs }];
     await env.wait(harness.client.call(IncrementalAlterConfigs, 1, { resources, validateOnly: false }));
   };
-  // 4 MB at 400 KB/s.
+  // The log holds about 4 MB, so at 400 KB/s the move takes about 10 s.
   await setQuota('400000');
   const [from] = await replicaLocations(harness);
   const to = otherDirectory(from);
@@ -319,7 +319,8 @@ test('a replica redirected at any point during a move ends up in the last reques
     const values = await produceValues(harness, 10);
     const [from] = await replicaLocations(harness);
     assert.equal(await move(harness, otherDirectory(from)), ErrorCode.NONE);
-    // Each delay is tested twice: moving the replica back, and moving it back and away again.
+    // Each delay is tested twice: the even step moves the replica back, and the odd step moves it back and
+    // then away again.
     await env.advance((step >> 1) / 5);
     const destinations = step % 2 === 0 ? [from] : [from, otherDirectory(from)];
     const responses = destinations.map((path) =>

@@ -222,7 +222,8 @@ testInEnvs('topic and broker configs can be described and altered, and changes t
   const values = topic.configs
     .map(({ name, value, configSource }) => `${name} ${value} ${configSource}`)
     .sort();
-  // As in Kafka, a static log.retention.hours is not reported as the source of retention.ms.
+  // As in Kafka, retention.ms takes its value from the static log.retention.hours, but its source is reported
+  // as DEFAULT.
   assert.deepEqual(values, [
     `max.message.bytes 1048588 ${ConfigSource.DEFAULT}`,
     `retention.ms 18000000 ${ConfigSource.DEFAULT}`,

@@ -53,7 +53,8 @@ testInEnvs('producer sequences are validated as in Kafka, before and after a res
     const result = await harness.produce('t', records);
     assert.equal(errorName(result.errorCode), errorName(code), name);
     assert.equal(result.baseOffset, offset, name);
-    // A retry of the last batch also ends at the log end offset, so its name is checked below.
+    // The log must grow only for a new batch. A retry of the last batch also ends at the log end offset, so
+    // retries are recognized by their case name.
     const endsAtLogEnd = code === NONE && offset === (await harness.readAll('t')).length - count;
     const addedBytes = env.segmentBytes('t-0').length - before.length;
     assert.equal(

@@ -18,7 +18,7 @@ testInEnvs(
     let deleted = false;
     const write = async (topic: 'removed' | 'kept', partition: number): Promise<void> => {
       const client = await env.connect(harness.broker);
-      // Writers of the removed topic continue until they get an error.
+      // The result of the last write. Writers of the removed topic continue until they get an error.
       let last = 'NONE';
       for (let i = 0; topic === 'kept' ? i < ROUNDS : last === 'NONE'; i++) {
         const response = await harness.sendProduce(topic, batchOf(['v'.repeat(200)]), { partition }, client);
@@ -99,7 +99,7 @@ test('partition directories are created off the event loop, and a concurrent del
       harness.client.call(CreateTopics, 7, {
         topics: [{ name, numPartitions: 100, replicationFactor: 1, assignments: [], configs: [] }],
       });
-    // Both requests reach the controller before the first directory exists.
+    // Race the deletion against the creation: DeleteTopics is retried until the controller knows the topic.
     const remover = await env.connect(harness.broker);
     const creating = create('removed');
     let deleted = false;

@@ -153,7 +153,7 @@ test('a marker that waits for a hung follower does not delay the start of other 
   assert.ok(cluster.nowMs - startMs < 100, `took ${cluster.nowMs - startMs} ms`);
 });
 
-/** A hung broker is fenced after about 2 s. */
+/** With these settings, a hung broker is fenced after about 2 s. */
 const SHORT_SESSIONS = { 'broker.session.timeout.ms': '2000', 'broker.heartbeat.interval.ms': '500' };
 
 test('a marker in flight to a hung leader is resent to the new leader', async () => {
@@ -177,7 +177,7 @@ test('a verification in flight to a hung coordinator is resent to the new coordi
   const producer = await cluster.init(coordinator, 'app');
   cluster.freeze(2);
   const startMs = cluster.nowMs;
-  // The new coordinator may still be loading.
+  // NOT_ENOUGH_REPLICAS is allowed because the new coordinator may still be loading.
   assert.match(await cluster.write(leader, producer, 'a'), /^(NONE|NOT_ENOUGH_REPLICAS)$/);
   assert.ok(cluster.nowMs - startMs < 4_000, `took ${cluster.nowMs - startMs} ms`);
   await cluster.advance(100);
@@ -185,9 +185,9 @@ test('a verification in flight to a hung coordinator is resent to the new coordi
 });
 
 /**
- * Makes broker 2 the leader of the coordinator partitions and topic `a`, then partitions it from the
- * controller until it is fenced.
- * @param prepare runs while broker 2 is still the coordinator
+ * Makes broker 2 the leader of the coordinator partitions and topic `a`, then disconnects it from the
+ * controller until it is fenced. Broker 1 takes over, but broker 2 does not learn of that.
+ * @param prepare runs while broker 2 is still the coordinator; its result is returned as `prepared`
  */
 async function deposeBroker2<T>(prepare: (cluster: Cluster, client: TestClient) => Promise<T>) {
   const cluster = await Cluster.start({ 'transaction.state.log.min.isr': '1' });

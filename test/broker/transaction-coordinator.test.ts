@@ -132,7 +132,7 @@ test('a write that races with EndTxn is never appended after the marker', async 
         const written = await env.wait(writing);
         outcomes.add(`${errorName(written)}`);
         const ended = await env.wait(ending);
-        // EndTxn failed because it arrived before the transaction had started, so retry it.
+        // EndTxn fails if it arrives before the write has started the transaction, so retry it.
         if (ended !== ErrorCode.NONE) await env.wait(producer.end(true, protocol.endTxn));
         await env.advance(200);
         const request = { topics: [{ name: topic, partitionIndexes: [0] }] };
