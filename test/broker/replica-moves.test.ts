@@ -100,35 +100,38 @@ testWithDisk('a replica moves to another directory while it serves reads and wri
   assert.equal((await harness.produce('t', batchOf(['more']))).baseOffset, 910);
 });
 
-testWithDisk('a move is throttled by its quota and can be canceled while throttled', async (env) => {
-  const harness = await BrokerHarness.open(env, SETTINGS);
-  await harness.createTopic('t', 1, { 'segment.bytes': '1048576' });
-  const values = await produceValues(harness, 2000);
-  const name = 'replica.alter.log.dirs.io.max.bytes.per.second';
-  const setQuota = async (rate: string): Promise<void> => {
-    const configs = [{ name, configOperation: ConfigOperationType.SET, value: rate }];
-    const resources = [{ resourceType: ConfigResourceType.BROKER, resourceName: '', configs }];
-    await env.wait(harness.client.call(IncrementalAlterConfigs, 1, { resources, validateOnly: false }));
-  };
-  // The log holds about 4 MB, so at 400 KB/s the move takes about 10 s.
-  await setQuota('400000');
-  const [from] = await replicaLocations(harness);
-  const to = otherDirectory(from);
-  assert.equal(await move(harness, to), ErrorCode.NONE);
-  await env.advance(7000);
-  assert.equal((await replicaLocations(harness)).length, 2, 'the move is still in progress');
-  await env.advance(5000);
-  assert.deepEqual(await replicaLocations(harness), [to]);
-  assert.equal(await move(harness, from as string), ErrorCode.NONE);
-  await env.advance(1000);
-  assert.equal(await move(harness, to), ErrorCode.NONE);
-  assert.deepEqual(await replicaLocations(harness), [to]);
-  await setQuota('100000000');
-  assert.equal(await move(harness, from as string), ErrorCode.NONE);
-  await env.advance(2000);
-  assert.deepEqual(await replicaLocations(harness), [from]);
-  assert.deepEqual(await harness.readAll('t'), values);
-});
+testWithDisk(
+  'a move is throttled by its quota, can be canceled while throttled, and speeds up if the quota is raised',
+  async (env) => {
+    const harness = await BrokerHarness.open(env, SETTINGS);
+    await harness.createTopic('t', 1, { 'segment.bytes': '1048576' });
+    const values = await produceValues(harness, 2000);
+    const name = 'replica.alter.log.dirs.io.max.bytes.per.second';
+    const setQuota = async (rate: string): Promise<void> => {
+      const configs = [{ name, configOperation: ConfigOperationType.SET, value: rate }];
+      const resources = [{ resourceType: ConfigResourceType.BROKER, resourceName: '', configs }];
+      await env.wait(harness.client.call(IncrementalAlterConfigs, 1, { resources, validateOnly: false }));
+    };
+    // The log holds about 4 MB, so at 400 KB/s the move takes about 10 s.
+    await setQuota('400000');
+    const [from] = await replicaLocations(harness);
+    const to = otherDirectory(from);
+    assert.equal(await move(harness, to), ErrorCode.NONE);
+    await env.advance(7000);
+    assert.equal((await replicaLocations(harness)).length, 2, 'the move is still in progress');
+    await env.advance(5000);
+    assert.deepEqual(await replicaLocations(harness), [to]);
+    assert.equal(await move(harness, from as string), ErrorCode.NONE);
+    await env.advance(1000);
+    assert.equal(await move(harness, to), ErrorCode.NONE);
+    assert.deepEqual(await replicaLocations(harness), [to]);
+    await setQuota('100000000');
+    assert.equal(await move(harness, from as string), ErrorCode.NONE);
+    await env.advance(2000);
+    assert.deepEqual(await replicaLocations(harness), [from]);
+    assert.deepEqual(await harness.readAll('t'), values);
+  },
+);
 
 testWithDisk('producer state survives a move', async (env) => {
   const harness = await BrokerHarness.open(env, SETTINGS);
@@ -255,7 +258,7 @@ testWithDisk('a failed rename leaves the replica in its original directory', asy
   assert.equal((await harness.produce('t', batchOf(['more']))).baseOffset, 20);
 });
 
-test('a crash at any point during a move loses no records, and the move completes unless power was lost', {
+test('a crash at any point during a move loses no records, and the move still completes after a process crash', {
   timeout: 120_000,
 }, async () => {
   for (const powerLoss of [false, true]) {

@@ -96,7 +96,11 @@ testInEnvs('an abandoned transaction is aborted when it times out', async (env) 
     assert.ok(env.nowMs() - startMs < 20_000, 'the transaction is aborted in time');
     await env.advance(50);
   }
-  assert.equal(await lastStableOffset(harness, 'a'), 2, 'the record and its marker');
+  assert.equal(
+    await lastStableOffset(harness, 'a'),
+    2,
+    'the last stable offset is past the record and its abort marker',
+  );
   const late = await env.wait(producer.write('a', 'late', TRANSACTION_V2.produce));
   assert.notEqual(late, ErrorCode.NONE, 'the producer is fenced');
   assert.equal((await harness.readAll('a')).includes('late'), false);
