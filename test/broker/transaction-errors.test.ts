@@ -107,7 +107,8 @@ brokerTest(
       ]),
     );
     await env.wait(produce(client, 9, producer, [{ topic: 'a', sequence: 0 }]));
-    // The verification of `b` queues behind this record for another transactional ID.
+    // Keep the transaction log busy with a write for another transactional ID. The verification of `b` queues
+    // behind that write.
     const busy = initProducer(client, 'busy');
     await env.advance(1);
     const writing = produce(other, 9, producer, [
@@ -136,7 +137,8 @@ brokerTest(
   'a batch that fails verification does not block the earlier batches of its producer',
   async ({ env, client, producer }) => {
     const write = (sequence: number) => env.wait(produce(client, 9, producer, [{ topic: 'a', sequence }]));
-    // Sequence 0 went to the previous leader, so this one sees sequence 1 first.
+    // Simulates a leader change: sequence 0 went to the previous leader, so the new leader sees sequence 1
+    // first.
     assert.equal(await write(1), 'INVALID_TXN_STATE');
     await env.wait(addPartitions(client, producer, [['a', 0]]));
     assert.deepEqual([await write(0), await write(1)], ['NONE', 'NONE']);
@@ -197,7 +199,7 @@ brokerTest(
       });
       return errorName(response.topics[0]?.partitions[0]?.errorCode ?? -1);
     };
-    // Both queue up while the first commit is being appended.
+    // The fenced commit and the third client's commit queue up while the first commit is being appended.
     const first = commit(other);
     await env.advance(0.5);
     const fenced = commitOffsets(client, 5, producer, ['a']);
@@ -292,7 +294,10 @@ test('DeleteGroups with 150,000 names gets a result for each', async () => {
   }
 });
 
-/** Sends a request with `LONG_NAME` replaced by invalid UTF-8, which triples in size when decoded. */
+/**
+ * Sends a request with `LONG_NAME` replaced by invalid UTF-8. Each invalid byte is decoded as U+FFFD, so the
+ * name triples in size when the broker encodes it again.
+ */
 async function callWithInvalidName<Q extends MessageSpec, R extends MessageSpec>(
   client: TestClient,
   api: TestApi<Q, R>,

@@ -1,5 +1,5 @@
-// Tests the V8 code cache that the program keeps between runs. No state of the cache files may prevent the
-// program from running, and V8 crashes the process if it is given corrupt code.
+// Tests the V8 code cache that the program keeps between runs. V8 crashes on corrupt cached code, so the
+// launcher must validate the cache and run correctly whatever the files contain.
 import assert from 'node:assert/strict';
 import {
   chmodSync,
@@ -26,8 +26,8 @@ process.env['NODE_COMPILE_CACHE'] = join(directory.path, 'cache');
 beforeEach(() => rmSync(join(directory.path, 'cache'), { recursive: true, force: true }));
 
 /**
- * Returns the paths of the code cache files, with the broker's file first. A command's file ends in
- * `-called`.
+ * Returns the paths of the code cache files, sorted so that the broker's file precedes the CLI's file, which
+ * has the same name plus a suffix.
  */
 function cacheFiles(): string[] {
   return readdirSync(join(directory.path, 'cache'), { recursive: true, encoding: 'utf8' })

@@ -68,7 +68,10 @@ export class BrokerHarness {
     return new BrokerHarness(env, broker, await env.connect(broker));
   }
 
-  /** Shuts the broker down cleanly and starts a new one on the same disk. */
+  /**
+   * Shuts the broker down cleanly and starts a new one on the same disk. Earlier settings are not carried
+   * over.
+   */
   async restart(settings: Readonly<Record<string, string>> = {}): Promise<void> {
     await this.env.wait(this.broker.close());
     await this.startNewBroker(settings);
@@ -150,7 +153,7 @@ export class BrokerHarness {
     });
   }
 
-  /** Fetches until the end of the partition and returns all values. */
+  /** Fetches from offset 0 up to the high watermark and returns all values. */
   async readAll(topic: string, partition = 0): Promise<string[]> {
     const values: string[] = [];
     for (let offset = 0; ; ) {
@@ -167,7 +170,10 @@ export class BrokerHarness {
     }
   }
 
-  /** Requests metadata for the named topics, or for all topics if `names` is null. */
+  /**
+   * Requests metadata for the named topics, or for all topics if `names` is null. `allowAutoTopicCreation` is
+   * sent only from version 4, which introduced the field.
+   */
   metadata(names: readonly string[] | null, allowAutoTopicCreation = false, version = 12) {
     return this.env.wait(
       this.client.call(Metadata, version, {

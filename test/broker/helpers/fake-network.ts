@@ -16,6 +16,7 @@ export interface FakeFrame {
 
 /** The state of a connection, for tests to inspect and modify. */
 export interface FakeConnection {
+  // Number of frames that may still be delivered to the handler.
   credits: number;
   /** Every buffer that was sent, in order. */
   readonly sent: Buffer[];
@@ -27,8 +28,8 @@ export interface FakeConnection {
 }
 
 /**
- * A network driven by the test, which decides which frames arrive in each wake-up. Like the real networks, it
- * overwrites the receive buffer after the handler returns.
+ * A network driven by the test, which decides which frames arrive together in each `onFrames` call (a
+ * wake-up). Like the real networks, it overwrites the receive buffer after the handler returns.
  */
 export class FakeNetwork implements Network {
   readonly connections = new Map<ConnectionId, FakeConnection>();

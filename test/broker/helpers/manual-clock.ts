@@ -33,7 +33,7 @@ export class ManualClock implements Clock {
     for (const callback of this.#deferred.splice(0)) callback();
   }
 
-  /** Advances the time, running due timers in deadline order. */
+  /** Advances the time, running deferred callbacks and due timers. Timers run in deadline order. */
   advance(ms: number): void {
     const endMs = this.nowMs + ms;
     for (;;) {

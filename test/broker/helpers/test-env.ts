@@ -30,7 +30,7 @@ export interface LoggedLine {
 
 /** A simulated or real test environment: a disk on which brokers are started one at a time, plus clients. */
 export interface TestEnv {
-  /** The I/O implementation; see `EnvName`. */
+  /** The `EnvName` that selects the I/O implementation. */
   readonly name: string;
   /** Log lines from all brokers started so far. */
   readonly lines: readonly LoggedLine[];
@@ -42,7 +42,7 @@ export interface TestEnv {
   bootstrap(broker: Broker): readonly string[];
   /** Connects to the named listener, or to the first one by default. */
   connect(broker: Broker, listenerName?: string): Promise<TestClient>;
-  /** Advances time until the promise settles. */
+  /** Waits for the promise. The virtual environment advances its clock until the promise settles. */
   wait<T>(promise: Promise<T>): Promise<T>;
   advance(durationMs: number): Promise<void>;
   /** The broker's wall-clock time. */
@@ -59,7 +59,10 @@ export interface TestEnv {
   end(): Promise<void>;
 }
 
-/** Registers a test once per environment. `portable` is omitted by default because it differs the least. */
+/**
+ * Registers a test once per environment. `portable` is omitted by default because, like `addon`, it uses real
+ * I/O and adds little coverage.
+ */
 export function testInEnvs(
   title: string,
   run: (env: TestEnv) => Promise<void>,
@@ -77,7 +80,10 @@ export function testInEnvs(
   }
 }
 
-/** Selects the implementation of the I/O ports. */
+/**
+ * Selects the implementation of the I/O ports: simulated (`virtual`), Node's APIs (`portable`) or the native
+ * addon (`addon`).
+ */
 export type EnvName = 'virtual' | 'portable' | 'addon';
 
 export const ALL_ENVS: readonly EnvName[] = ['virtual', 'portable', 'addon'];

@@ -50,7 +50,10 @@ export async function initProducer(
   return { transactionalId, producerId, producerEpoch, error: errorName(errorCode) };
 }
 
-/** Sends the client form of AddPartitionsToTxn, with one topic entry per element of `partitions`. */
+/**
+ * Sends the client form (v3) of AddPartitionsToTxn, with one topic entry per element of `partitions`. Returns
+ * the error of the first partition only.
+ */
 export async function addPartitions(
   client: TestClient,
   producer: Producer,

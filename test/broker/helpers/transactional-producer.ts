@@ -5,9 +5,12 @@ import { batchOf, type BrokerHarness } from './broker-harness.ts';
 import { KeyType } from './protocol-constants.ts';
 import type { TestClient } from './test-client.ts';
 
-/** Request versions with which the client adds partitions to the transaction explicitly. */
+/** Request versions for transaction V1, in which the client adds partitions to the transaction explicitly. */
 export const TRANSACTION_V1 = { produce: 11, endTxn: 4 };
-/** Request versions with which the leader adds partitions and each transaction bumps the epoch (KIP-890). */
+/**
+ * Request versions for transaction V2 (KIP-890), in which the leader adds partitions and each transaction
+ * bumps the epoch.
+ */
 export const TRANSACTION_V2 = { produce: 12, endTxn: 5 };
 
 /** A transactional producer that writes to partition 0 of each topic. */
@@ -49,7 +52,10 @@ export class TransactionalProducer {
     }
   }
 
-  /** Returns -2, which is not an error code, if the response omits the partition. */
+  /**
+   * Adds partition 0 of the topic to the transaction. Returns -2, which is not an error code, if the response
+   * omits the partition.
+   */
   async addPartition(topic: string): Promise<ErrorCode> {
     const response = await this.#harness.env.wait(
       this.#client.call(AddPartitionsToTxn, 3, {
