@@ -49,14 +49,20 @@ test('odradek acls', async (t) => {
     assert.equal((await listAcls()).length, 4);
   });
 
-  await t.test('remove warns about each DENY ACL, and --allow keeps them', async () => {
-    assert.equal((await cli.call(['acls', 'remove', 'topic', '-u', 'a', '--allow', '--yes'])).stderr, '');
-    const { stderr } = await cli.call(['acls', 'remove', 'topic', '-u', 'a', '--yes']);
-    assert.match(stderr, /^Warning: removing DENY read on topic orders for User:a from \* may grant access/);
-    assert.deepEqual(await listAcls(), ['deny User:b *']);
-  });
+  await t.test(
+    'remove warns when it removes a DENY ACL, and with --allow it removes only ALLOW ACLs',
+    async () => {
+      assert.equal((await cli.call(['acls', 'remove', 'topic', '-u', 'a', '--allow', '--yes'])).stderr, '');
+      const { stderr } = await cli.call(['acls', 'remove', 'topic', '-u', 'a', '--yes']);
+      assert.match(
+        stderr,
+        /^Warning: removing DENY read on topic orders for User:a from \* may grant access/,
+      );
+      assert.deepEqual(await listAcls(), ['deny User:b *']);
+    },
+  );
 
-  await t.test('a single-valued option rejects two different values', async () => {
+  await t.test('a single-valued option rejects two different values, except for --timeout', async () => {
     const { code, stderr } = await cli.failure(['topics', 'create', 'x', '-p', '1', '-p', '2']);
     assert.match(stderr, /--partitions.* takes a single value and is already set to '1'/);
     assert.equal(code, 2);

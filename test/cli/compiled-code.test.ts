@@ -47,7 +47,7 @@ async function runBroker(): Promise<void> {
   assert.deepEqual(await broker.stop(), { code: 0, signal: null });
 }
 
-test('a command and a broker each write a separate code cache, which later runs reuse', async () => {
+test('the CLI and the broker each write a separate code cache, which later runs leave unchanged', async () => {
   await runVersion();
   assert.deepEqual(
     cacheFiles().map((path) => path.endsWith('-called')),
@@ -59,7 +59,7 @@ test('a command and a broker each write a separate code cache, which later runs 
   const contents = readFileSync(brokerCache);
   assert.ok(
     contents.length > readFileSync(commandCache).length,
-    "the broker's cache is larger than the command's",
+    "the broker's cache is larger than the CLI's",
   );
   await runBroker();
   await runVersion();
@@ -127,7 +127,7 @@ test('cache files of older builds are evicted', async () => {
 });
 
 test('the program runs even if the cache directory cannot be created', async () => {
-  writeFileSync(join(directory.path, 'cache'), 'a file where the folder should be');
+  writeFileSync(join(directory.path, 'cache'), 'a file where the directory should be');
   chmodSync(join(directory.path, 'cache'), 0o400);
   await runVersion();
   await runBroker();
