@@ -184,7 +184,8 @@ test('commands apply config.providers and the JAAS file in KAFKA_OPTS to client 
     '--command-config',
     'client.properties',
   ];
-  // Only the resolved protocol needs the JAAS file, so failing on it shows that the provider was applied.
+  // The JAAS file is needed only if the protocol resolves to SASL_PLAINTEXT, so an error about that file
+  // shows that the provider was applied.
   const { stderr } = await run(process.execPath, [ODRADEK_PROGRAM, ...args], {
     timeoutMs: 60_000,
     cwd: directory.path,

@@ -1,4 +1,5 @@
-// Runs the `odradek configs` cases against Odradek. test/interop runs the same cases against Apache Kafka.
+// Runs the `odradek configs` cases, including those for client quotas, against Odradek. test/interop runs the
+// same cases against Apache Kafka.
 import { test } from 'node:test';
 import { Cli } from '../harness/clients/cli.ts';
 import { startTarget } from '../harness/brokers/interop-target.ts';

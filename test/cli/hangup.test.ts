@@ -17,6 +17,7 @@ const WAIT = { timeoutMs: 20_000, intervalMs: 25 };
 /**
  * Starts a broker on a new pseudo-terminal, then closes the terminal. Returns null if `script` is not
  * installed.
+ * @param prefix a command that wraps the broker, such as `nohup`, or an empty string
  */
 async function startAndCloseTerminal(t: TestContext, prefix: string) {
   const script = toolOrSkip(t, 'script');

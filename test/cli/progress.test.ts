@@ -44,7 +44,8 @@ test('progress rewrites a single terminal line and clears it at the end', async 
   ] as const) {
     const { stdout: output, elapsedMs } = await onTerminal(options, redirection);
     const lines = output.split('\r\x1b[K');
-    // At most one update per 200 ms.
+    // At most one update per 200 ms. The constant allows for the first update and the text before and after
+    // the updates.
     assert.ok(lines.length <= 3 + elapsedMs / 200, `written ${lines.length} times in ${elapsedMs} ms`);
     assert.equal(lines[0], '');
     assert.ok(lines.length > 2);

@@ -1,4 +1,5 @@
-// Runs the `odradek topics` cases against Odradek. test/interop runs the same cases against Apache Kafka.
+// Runs the `odradek topics` cases against Odradek, and tests connection and usage errors. test/interop runs
+// the same cases against Apache Kafka.
 import assert from 'node:assert/strict';
 import process from 'node:process';
 import { test } from 'node:test';

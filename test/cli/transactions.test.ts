@@ -8,8 +8,8 @@ import { createRealEnv } from '../broker/helpers/test-env.ts';
 import { Cli } from '../harness/clients/cli.ts';
 
 /**
- * A Produce version for which the leader only verifies the partition instead of adding it to the transaction.
- * Verification can be disabled.
+ * With this Produce version, the leader does not add the partition to the transaction. It only verifies that
+ * the client did, and the test disables that verification.
  */
 const UNVERIFIED_PRODUCE = 11;
 
