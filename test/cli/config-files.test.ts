@@ -126,7 +126,7 @@ test('values resolved by a config provider are never printed', async (t) => {
   assert.ok(!`${stdout}${stderr}${invalid.stderr}`.includes(env.RACK_OF_NODE));
 });
 
-test('--check reports everything that would prevent startup', async (t) => {
+test('--check reports multiple startup problems in one run', async (t) => {
   const data = temporaryDirectory('other-node');
   t.after(data.remove);
   writeFileSync(

@@ -20,7 +20,7 @@ for (const version of ['20.20.2', '22.17.1']) {
   });
 }
 
-test('every older Node on the PATH can parse the entry point and prints the same message', async () => {
+test('every Node on the PATH either runs the program or, if it is too old, prints the one-line message', async () => {
   for (const directory of (process.env.PATH ?? '').split(delimiter)) {
     const node = join(directory, 'node');
     if (!isExecutable(node)) continue;

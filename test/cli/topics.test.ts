@@ -18,7 +18,7 @@ test('odradek topics', async (t) => {
     await t.test(title, (step) => runCase(cli, step));
 });
 
-test('an unreachable broker is reported immediately, with a hint', async () => {
+test('an unreachable broker is reported with a hint', async () => {
   const port = await freePort();
   const { code, stderr } = await new Cli(`127.0.0.1:${port}`).failure(['topics', 'list']);
   assert.equal(code, 1);

@@ -39,7 +39,7 @@ export const clusterCases: readonly CliCase[] = [
     },
   },
   {
-    title: 'rejects changes that would lose the quorum or unregister a live broker, and says why',
+    title: 'rejects invalid voter changes and unregistering a live or unknown broker, and says why',
     async run(cli) {
       const stderrOfFailure = async (...args: string[]) => {
         const { code, stderr } = await cli.failure(['cluster', ...args]);
@@ -73,7 +73,7 @@ export const clusterCases: readonly CliCase[] = [
     },
   },
   {
-    title: 'an invalid subcommand, node ID or endpoint is a usage error',
+    title: 'an invalid subcommand, argument or option is a usage error',
     async run(cli) {
       const usageErrors: readonly (readonly [args: string, message: RegExp])[] = [
         [
