@@ -140,7 +140,7 @@ export const recordsCases: readonly CliCase[] = [
   {
     title: 'edge-case keys, values and headers survive a round trip through produce and consume',
     async run(cli) {
-      // The timestamps are from 1970, so the next retention check would delete the records.
+      // The timestamps are from 1970, so disable retention, which would otherwise delete the records.
       const create = ['topics', 'create', 'edge-cases', 'copied', 'repartitioned', '-p', '3'];
       await cli.text([...create, '-c', 'retention.ms=-1']);
       const megabyte = Buffer.alloc(1_000_000, 0x81).toString('base64');
@@ -217,7 +217,7 @@ export const recordsCases: readonly CliCase[] = [
         String(stderr),
         /line 2 .* not valid UTF-8; .*--encoding windows-1252.* --raw .*; nothing was written/,
       );
-      // Piped input cannot be validated in advance, so it is written up to the invalid line.
+      // Piped input cannot be validated in advance, so the lines before the invalid one are written.
       const piped = await cli.call(['produce', 'strict', '--json'], { input });
       assert.deepEqual(
         [piped.code, piped.stderr, JSON.parse(piped.stdout)],

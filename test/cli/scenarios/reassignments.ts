@@ -77,7 +77,8 @@ export async function reassignByCommand(t: TestContext, program: NodeProgram): P
   await cluster.start([5]);
   await throttleByCommand(cli);
 
-  // The offsets topic is created with a single replica, which --all must increase too.
+  // Consuming with a group creates the offsets topic with a single replica. --all must raise its replication
+  // factor too.
   await cli.text(['consume', 'orders', '--group', 'billing', '-n', '10']);
   await cli.text(['topics', 'reassign', '--all', '-r', '3']);
   await retryUntilPasses(async () => {
@@ -146,8 +147,8 @@ async function throttleByCommand(cli: Cli): Promise<void> {
 }
 
 /**
- * Waits until the first `count` partitions are on exactly these brokers. Retries because the command may
- * reach a broker that has not yet seen the reassignment complete.
+ * Waits until the replicas and the ISR of the first `count` partitions of `orders` are exactly `ids`. Retries
+ * because the command may reach a broker that has not yet seen the reassignment complete.
  */
 async function waitForReplicas(cli: Cli, ids: readonly number[], count = PARTITIONS): Promise<void> {
   await retryUntilPasses(async () => {

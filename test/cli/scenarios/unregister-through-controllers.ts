@@ -7,7 +7,10 @@ import { NodeCluster } from '../../harness/cluster/node-cluster.ts';
 import { type NodeProgram, ODRADEK_NODE } from '../../harness/cluster/node-program.ts';
 import { retryUntilPasses } from '../../harness/wait.ts';
 
-/** Unregisters stopped brokers through a controller that runs `program`, before and after a snapshot. */
+/**
+ * Unregisters stopped brokers through a controller that runs `program`. The check for a partition's only
+ * complete replica must work both before and after the controller writes a metadata snapshot.
+ */
 export async function unregisterThroughControllers(t: TestContext, program: NodeProgram): Promise<void> {
   const cluster = await NodeCluster.start(t, {
     voters: 'standalone',
@@ -45,7 +48,8 @@ export async function unregisterThroughControllers(t: TestContext, program: Node
 
   await cli.text(['topics', 'delete', 'orders', 'filler', '--yes']);
   await cluster.node(2).process.stop();
-  // No broker is running, and both are eligible leader replicas of the remaining partition.
+  // Both stopped brokers are eligible leader replicas of `shared`, so only the second one to be unregistered
+  // needs --force.
   assert.equal(await controllers.text(['cluster', 'unregister', '3']), 'Unregistered broker 3.\n');
   await assertRejectedAsOnlyReplica('2', 'shared:0');
   assert.equal(await controllers.text(['cluster', 'unregister', '2', '--force']), 'Unregistered broker 2.\n');
