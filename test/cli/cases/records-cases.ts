@@ -185,7 +185,9 @@ export const recordsCases: readonly CliCase[] = [
     },
   },
   {
-    title: 'an invalid line is reported with its number, and nothing from that file is written',
+    title:
+      'an invalid line is reported with its number; nothing is written from a file, but piped input is ' +
+      'written in part',
     async run(cli, t) {
       await cli.text(['topics', 'create', 'strict', '-p', '1', '-c', 'max.message.bytes=2000']);
       const directory = temporaryDirectory('produce');

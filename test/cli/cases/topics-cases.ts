@@ -191,7 +191,7 @@ export const topicsCases: readonly CliCase[] = [
     },
   },
   {
-    title: 'healthy partitions need no election and match none of the under-replication filters',
+    title: 'healthy partitions need no election and are not under-replicated, under min ISR or unavailable',
     async run(cli) {
       await cli.text(['topics', 'create', 'led', '-p', '3']);
       const elect = async (...args: string[]) => await cli.call(['topics', 'elect-leaders', ...args]);
