@@ -5,14 +5,15 @@
  * | state        | accepts                                     | next state                          |
  * | ------------ | ------------------------------------------- | ----------------------------------- |
  * | handshake    | ApiVersions, until one has succeeded        | handshake                           |
- * |              | SaslHandshake v0                            | raw-token                           |
+ * |              | SaslHandshake v0 with an enabled mechanism  | raw-token                           |
  * |              | SaslHandshake v1 with an enabled mechanism  | authenticate                        |
  * | raw-token    | SASL tokens without a request header        | unchanged, or complete              |
  * | authenticate | SaslAuthenticate                            | unchanged, or complete              |
  * | complete     | any request until the session expires       | unchanged                           |
- * |              | SaslHandshake, if the session has an expiry | authenticate, as the same principal |
+ * |              | SaslHandshake, if the session has an expiry | raw-token (v0) or authenticate (v1) |
  *
- * Anything else closes the connection. Failure responses are delayed by
+ * Re-authentication must keep the principal and the mechanism. Before authentication completes, any other
+ * request closes the connection. Failure responses are delayed by
  * `connection.failed.authentication.delay.ms`.
  */
 import { assert } from '../../base/assert.ts';
