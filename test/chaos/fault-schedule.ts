@@ -12,15 +12,18 @@ import type { History } from './history.ts';
 import { outageBoundMs, type Timeouts } from './timeouts.ts';
 
 /**
- * Probability that a storm follows a checked round. A random storm never starts a run or follows another
- * storm.
+ * Probability that a storm follows a checked round (`FaultSchedule` describes both). A randomly chosen storm
+ * is never the first round and never follows another storm.
  */
 const STORM_CHANCE = 0.4;
 const STORM_FAULTS = { min: 2, max: 5 };
 const MAX_STORM_PAUSE_MS = 4_000;
 const ACTIVE_CONTROLLER_CHANCE = 0.4;
 const SECOND_VICTIM_CHANCE = 0.3;
-/** Fraction of faults that last longer than every timeout. */
+/**
+ * Probability that a fault in a checked round outlasts every timeout. Does not apply to faults whose recovery
+ * is a handover.
+ */
 const LONG_FAULT_CHANCE = 0.25;
 const RECOVERY_WAIT = { timeoutMs: 45_000, intervalMs: 100 };
 const POLL_MS = 200;
@@ -36,20 +39,22 @@ export interface ScheduleContext {
 }
 
 /**
- * Injects faults in rounds, each of which starts and ends with all replicas in sync. A checked round affects
- * a minority of nodes and verifies availability. A storm overlaps faults on any number of nodes and verifies
- * only safety.
+ * Injects faults in rounds, each of which starts and ends with all replicas in sync. A checked round injects
+ * one kind of fault on one or two nodes and verifies availability, provided that a majority of the
+ * controllers is unaffected. A storm overlaps faults on any number of nodes and verifies only safety.
  */
 export class FaultSchedule {
   readonly #context: ScheduleContext;
   readonly #faults: readonly Fault[];
   readonly #random: Random;
   readonly #startedMs = performance.now();
-  /** The faults of this round by node id. */
+  /** The faults of this round by node ID. */
   readonly #injected = new Map<number, Fault[]>();
   /** Faults left to draw. Drawing without replacement covers all kinds in few rounds. */
   #remainingFaults: Fault[] = [];
+  /** Number of injected faults by kind. */
   readonly counts = new Map<string, number>();
+  /** Number of rounds in which availability was verified. */
   checkedRounds = 0;
 
   /** @param faults must not be empty */
@@ -133,7 +138,8 @@ export class FaultSchedule {
     this.#print(`the active controller is node ${activeControllerId}`);
     const victims = new Map([[id, first]]);
     if (first.losesData || !random.chance(SECOND_VICTIM_CHANCE)) return victims;
-    // Faults on a controller and a broker can delay each other's recovery, which the bounds do not cover.
+    // Add a second victim only if both nodes are brokers. Faults on a controller and a broker can delay each
+    // other's recovery, which the availability bounds do not cover.
     const others = this.#candidates(first).filter(
       (other) => other !== id && testbed.brokerIds.includes(other) && this.#keepsMajority([id, other]),
     );
@@ -158,7 +164,10 @@ export class FaultSchedule {
     await this.#recover();
   }
 
-  /** @param shouldPersist delays the repair while it returns true; null in a storm, where faults are short */
+  /**
+   * Injects a fault on a node, waits, repairs it, and restarts the node if it has exited.
+   * @param shouldPersist delays the repair while it returns true; null in a storm, where faults are short
+   */
   async #inject(
     fault: Fault,
     id: number,

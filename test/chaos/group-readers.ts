@@ -12,7 +12,7 @@ const PAUSE_MS = 200;
 const COMMIT_EVERY_MS = 500;
 /** Range of a member's lifetime, after which it leaves and is replaced. */
 const LIFETIME_MS = { min: 5_000, max: 40_000 };
-/** Shorter than a run, so that a member that was partitioned away is replaced. */
+/** These timeouts are shorter than a run, so that a member that is cut off from the cluster is replaced. */
 const TIMEOUTS = { requestTimeoutMs: 10_000, timeoutMs: 20_000, sessionTimeoutMs: 10_000 };
 
 /** Committed offsets by partition name. */
@@ -48,7 +48,7 @@ export class GroupReaders {
     this.#admin.close();
   }
 
-  /** Signals all members to stop without waiting for them. */
+  /** Signals all members to stop without waiting for them, and closes the admin client. */
   close(): void {
     this.#isStopped = true;
     this.#admin.close();
@@ -73,7 +73,10 @@ export class GroupReaders {
     }
   }
 
-  /** Joins the group and consumes from the committed offsets until the next rebalance. */
+  /**
+   * Joins the group and consumes from the committed offsets until the next rebalance, `leaveAtMs` or a stop.
+   * Returns immediately if the committed offsets cannot be fetched.
+   */
   async #readGeneration(member: GroupMember, actor: string, leaveAtMs: number): Promise<void> {
     const assigned = await member.join();
     const committed = await this.#fetchCommitted(actor);

@@ -47,7 +47,7 @@ export class History {
     ];
   }
 
-  /** The violations in the order in which they were detected. */
+  /** This history's violations in detection order, followed by those of the included histories. */
   get violations(): readonly Violation[] {
     return [...this.#violations, ...this.#included.flatMap(({ violations }) => violations)];
   }
