@@ -67,8 +67,8 @@ export function installErrorGuard(): void {
     if ('after' in context) file = context;
   });
   beforeEach(() => {
-    // Hooks run in registration order. Register this one late, so that it follows the file's hooks, which may
-    // stop brokers.
+    // `after` hooks run in registration order. Register this check at the first test, so that it runs after
+    // the file's own `after` hooks, which may stop brokers.
     file?.after(check);
     file = null;
     // Subtests share the declarations of their top-level test.

@@ -35,8 +35,9 @@ export interface RunResult {
 /**
  * Runs a command to completion and captures its output.
  * @throws DeadlineError on timeout.
- * @throws Error if the command cannot be started, prints too much or exits with an unexpected code. The
- * message includes the command and the tail of its output.
+ * @throws Error if the command cannot be started. Unless `expectCodes` is `any`, also if it exits with an
+ * unexpected code or is killed, for example for printing too much. The message then includes the command and
+ * the tail of its output.
  */
 export async function run(command: string, args: readonly string[], options: RunOptions): Promise<RunResult> {
   const started = performance.now();

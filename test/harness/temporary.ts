@@ -11,7 +11,8 @@ export function temporaryDirectory(name: string): { readonly path: string; reado
   return {
     path,
     remove: () => {
-      // Hooks run in registration order, so a broker may still be using this directory.
+      // `after` hooks run in registration order, so the hook that stops a broker in this directory may not
+      // have run yet.
       killBrokersIn(path);
       if (process.env['ODRADEK_KEEP'] === '1') console.log(`kept ${path}`);
       else rmSync(path, { recursive: true, force: true, maxRetries: 3 });

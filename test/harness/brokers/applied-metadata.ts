@@ -8,7 +8,10 @@ import { eventually } from '../wait.ts';
 
 const CLIENT_METRICS = 16;
 const CONFIG = 'interval.ms';
-/** When the first change becomes visible, earlier changes may still be propagating within the broker. */
+/**
+ * Number of sentinel configs. When the first becomes visible, earlier changes may still be propagating within
+ * the broker.
+ */
 const ROUNDS = 2;
 
 let nextSentinel = 1_000;

@@ -6,7 +6,7 @@ import { reportOutputLine } from '../error-guard.ts';
 import { isResponsive } from '../clients/raw-connection.ts';
 import { DeadlineError, eventually, TIMEOUT_FACTOR } from '../wait.ts';
 
-/** Older output lines are discarded. */
+/** Number of recent output lines kept in memory. */
 const MAX_KEPT_LINES = 5_000;
 /** Timeout of each readiness probe during startup. */
 const PROBE_TIMEOUT_MS = 1_000;
@@ -55,7 +55,10 @@ export class BrokerProcess {
     return this.#command.port;
   }
 
-  /** Throws if the process has never been started. */
+  /**
+   * The PID of the most recently started process, even if it has exited.
+   * @throws Error if no process has been started.
+   */
   get pid(): number {
     const pid = this.#child?.pid;
     if (pid === undefined) throw new Error(`${this.#command.name} is not running`);
@@ -66,7 +69,7 @@ export class BrokerProcess {
     return this.#child !== null && this.#exitStatus === null;
   }
 
-  /** Lines of stdout and stderr since the last start, oldest first. */
+  /** The last `MAX_KEPT_LINES` lines of stdout and stderr since the last start, oldest first. */
   get lines(): readonly string[] {
     return this.#lines;
   }
@@ -135,8 +138,8 @@ export class BrokerProcess {
   }
 
   /**
-   * Sends SIGTERM and waits for the exit.
-   * @throws Error on timeout, after killing the process.
+   * Sends SIGTERM and waits for the exit. If the broker is not running, returns its last exit status.
+   * @throws DeadlineError on timeout, after killing the process.
    */
   async stop(timeoutMs = 20_000): Promise<ExitStatus> {
     if (!this.running) return this.#exitStatus ?? { code: null, signal: null };
@@ -184,8 +187,8 @@ function describeExit(status: ExitStatus): string {
 
 const children = new Set<ChildProcess>();
 /**
- * Processes killed during cleanup. Their remaining output is hidden from the error guard, because nodes that
- * they started may log errors about the kill.
+ * Processes killed during cleanup. Their remaining output is hidden from the error guard, because their child
+ * nodes may log errors about the kill.
  */
 const discarded = new WeakSet<ChildProcess>();
 

@@ -24,7 +24,9 @@ export interface Target {
  */
 export const TARGET_IS_KAFKA = process.env['ODRADEK_TARGET'] === 'kafka';
 
-/** Size of the target cluster (`ODRADEK_CLUSTER`, default 1). Topics are replicated to every node. */
+/**
+ * Size of the target cluster (`ODRADEK_CLUSTER`, default 1). By default, topics are replicated to every node.
+ */
 export const TARGET_NODES: number = clusterSize();
 
 /**
@@ -70,7 +72,7 @@ async function startCluster(t: TestContext, settings: Readonly<Record<string, st
   return { process: broker, dataDirectory, workDirectory };
 }
 
-/** Replicates every topic to all nodes and tolerates the loss of one node. */
+/** Returns settings that replicate topics to all nodes and accept writes while one replica is out of sync. */
 function replicationSettings(nodes: number): Record<string, string> {
   const [factor, minIsr] = [String(nodes), String(nodes - 1)];
   return {

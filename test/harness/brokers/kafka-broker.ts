@@ -37,7 +37,7 @@ export interface KafkaOptions {
   readonly saslPort?: number;
   /** Release that determines the initial feature levels, such as `3.6`. Defaults to the latest. */
   readonly releaseVersion?: string;
-  /** Formats the directories instead of Kafka's StorageTool. */
+  /** Replaces Kafka's StorageTool for formatting the directories. */
   readonly format?: (propertiesFile: string) => Promise<void>;
   /** JVM flags. Defaults to `BROKER_FLAGS`. */
   readonly flags?: readonly string[];

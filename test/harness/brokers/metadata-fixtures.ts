@@ -164,8 +164,8 @@ export async function setConfig(
 }
 
 /**
- * Creates configs for every resource type, quotas, SCRAM credentials and ACLs, and deletes some of them
- * again.
+ * Creates topics, configs (topic, broker, group and client metrics), quotas, SCRAM credentials and ACLs, and
+ * then deletes some of them.
  */
 export async function populateMetadata(client: TestClient): Promise<void> {
   await createTopics(client, ['spool', 'doomed'], { 'retention.ms': '123456789' });
@@ -265,7 +265,10 @@ export async function createTokens(client: TestClient): Promise<void> {
   await eventually('the token expires', async () => (await expire()).errorCode === 0, { timeoutMs: 10_000 });
 }
 
-/** Describes the topics, with their IDs and partitions, and all dynamic configs. */
+/**
+ * Describes all topics, with their IDs, partitions and dynamic configs. Includes the cluster-wide broker
+ * configs and the group and client metrics configs set by `populateMetadata`.
+ */
 export async function describeTopics(client: TestClient): Promise<unknown> {
   const { topics } = await callLatest(client, MetadataRequest, MetadataResponse, {
     topics: null,

@@ -39,7 +39,7 @@ export class Cli {
 
   /**
    * Runs a command and returns its stdout.
-   * @throws Error with the full output if the command fails.
+   * @throws Error with the tail of the output if the command fails.
    */
   async text(args: readonly string[], options: Partial<RunOptions> = {}): Promise<string> {
     const { stdout } = await this.call(args, { ...options, expectCodes: [0] });
