@@ -37,7 +37,7 @@ export async function use(): Promise<string | undefined> {
 }
 `;
 
-test('a program that uses every feature compiles, even for targets without disposables', async (t) => {
+test('a program that uses the embedding API compiles, even for targets without disposables', async (t) => {
   const directory = temporaryDirectory('embedding-types');
   t.after(directory.remove);
   const compile = async (project: string, ...args: readonly string[]) => {

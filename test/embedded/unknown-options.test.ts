@@ -3,7 +3,7 @@ import process from 'node:process';
 import { test } from 'node:test';
 import { Broker } from '../../src/index.ts';
 
-test('unknown options cause a warning that suggests the closest valid one', async (t) => {
+test('an unknown option causes a warning that suggests a similar option or lists the valid ones', async (t) => {
   const warnings: string[] = [];
   const collect = (warning: Error) => warnings.push(warning.message);
   process.on('warning', collect);
