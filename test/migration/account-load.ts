@@ -84,7 +84,7 @@ export class AccountLoad {
       () => this.#producer.outstandingCount === 0,
       WAIT,
     );
-    // Compaction may still be in progress.
+    // Retry until the topic has fewer records than were produced, which shows that the cleaner has run.
     await eventually('the accounts are compacted', async () => (await this.#read()) < this.#nextNumber, WAIT);
   }
 
@@ -95,6 +95,7 @@ export class AccountLoad {
   }
 
   #produceBurst(): void {
+    // Skip this burst if acknowledgments are lagging, so that the backlog stays bounded during an outage.
     if (this.#producer.outstandingCount > BURST_RECORDS) return;
     for (let i = 0; i < BURST_RECORDS; i++) {
       const number = this.#nextNumber++;
@@ -130,6 +131,7 @@ export class AccountLoad {
     const found = new Map<string, number | null>();
     let count = 0;
     const deadlineMs = performance.now() + WAIT.timeoutMs * TIMEOUT_FACTOR;
+    // The high watermark is negative until the first fetch response arrives.
     while (highWatermark() < 0 || consumer.position(ACCOUNTS.name, 0) < highWatermark()) {
       if (performance.now() > deadlineMs) throw new Error(`timed out reading ${ACCOUNTS.name}`);
       for (const { offset, key, value } of await this.#fetch(consumer)) {

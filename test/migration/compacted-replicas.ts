@@ -10,9 +10,10 @@ import { readBatches, type ReplicaLocations } from '../chaos/replica-logs.ts';
 type LatestByKey = ReadonlyMap<string, string>;
 
 /**
- * Compares the latest record of each key across the replicas of compacted topics. The logs themselves may
- * differ, because each node compacts independently. Requires uncompressed records and cleanly stopped nodes.
- * @returns the number of keys.
+ * Compares the latest record of each key across the replicas of compacted topics and reports differences to
+ * `history`. The logs themselves may differ, because each node compacts independently. Requires uncompressed
+ * records and cleanly stopped nodes.
+ * @returns the total number of keys on the first node, excluding deleted keys.
  */
 export function compareCompacted(
   { ids, dataDirectoryOf }: ReplicaLocations,

@@ -41,8 +41,8 @@ export interface MigrationPlan {
 }
 
 /**
- * A three-node cluster whose nodes switch between broker implementations while clients produce, consume and
- * run transactions.
+ * A cluster of three nodes, plus optional spares, whose nodes switch between broker implementations while
+ * clients produce, consume and run transactions.
  */
 export class Migration {
   readonly testbed: Testbed;

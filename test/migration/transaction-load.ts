@@ -85,7 +85,10 @@ export class TransactionLoad {
     return `${this.committedCount} transactions committed, ${abortedCount} aborted`;
   }
 
-  /** Completes the open transactions, then audits the partitions and the committed offsets. */
+  /**
+   * Completes the open transactions, then audits the partitions and the committed offsets. Skips the audit if
+   * a violation has already been reported.
+   */
   async finish(): Promise<void> {
     await Promise.all(this.#producers.map((producer) => producer.stop()));
     this.#isStopped = true;
@@ -122,6 +125,7 @@ export class TransactionLoad {
     const { name: topic } = TRANSACTIONS;
     const deadlineMs = performance.now() + TIMEOUT_MS * TIMEOUT_FACTOR;
     const highWatermark = (): number => consumer.highWatermark(topic, partition);
+    // The high watermark is negative until the first fetch response arrives.
     while (highWatermark() < 0 || consumer.position(topic, partition) < highWatermark()) {
       if (performance.now() > deadlineMs) {
         const progress = `${consumer.position(topic, partition)} of ${highWatermark()}`;

@@ -30,8 +30,8 @@ export interface TransactionContext {
 }
 
 /**
- * Runs transactions in a loop. Each writes to several partitions and advances a group's committed offset by
- * one.
+ * Runs transactions in a loop and aborts some of them. Each transaction writes records to random partitions
+ * and, if it commits, advances a consumer group's offset by one.
  */
 export class TransactionWorker {
   readonly group: string;

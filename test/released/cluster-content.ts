@@ -1,6 +1,6 @@
 /**
- * A secured three-node cluster, and a snapshot of the metadata, transactions and credentials that its clients
- * can read.
+ * A secured three-node cluster, and a snapshot of the state that its clients can read: metadata, records,
+ * transactions, credentials, ACLs and quotas.
  */
 import { createHash } from 'node:crypto';
 import { type AclBinding, describeAcls } from '../../src/client/admin/acls.ts';
@@ -22,9 +22,9 @@ import { eventually } from '../harness/wait.ts';
 export const LEDGER = { name: 'ledger', numPartitions: 3 } as const;
 /** The group whose offsets transactions commit. */
 export const LEDGER_GROUP = 'bookkeepers';
-/** Allowed to read and write the ledger. */
+/** A user who may read and write the ledger. */
 export const ANNA: ScramCredentials = { mechanism: 'SCRAM-SHA-512', username: 'anna', password: 'anna-2' };
-/** Allowed all operations through a wildcard ACL, but denied writes to the ledger. */
+/** A wildcard ACL allows this user all operations, but a DENY ACL forbids writes to the ledger. */
 export const BERT: ScramCredentials = { mechanism: 'SCRAM-SHA-256', username: 'bert', password: 'bert-1' };
 
 const NODE_IDS = [1, 2, 3];
@@ -154,6 +154,8 @@ export class SecuredCluster {
     const producers = isolationLevel === 'read_committed' ? await transactions.producers(partitions) : [];
     // Timestamp -1 requests the latest offset.
     const latest = await this.admin.listOffsets(partitions.map((entry) => ({ ...entry, timestampMs: -1 })));
+    // For read_committed, stop at the first offset of the earliest open transaction, which is the last stable
+    // offset.
     const ends = latest.map(({ offset }, partition) => {
       const open = producers.filter((entry) => entry.partition === partition);
       return Math.min(offset, ...open.flatMap(({ transactionStart }) => transactionStart ?? []));

@@ -9,7 +9,7 @@ import { retryUntilPasses } from '../harness/wait.ts';
 import { ANNA, BERT, LEDGER, type ReleasedCluster, SecuredCluster } from './cluster-content.ts';
 import { FORMATS, unpackDirectories } from './fixtures.ts';
 
-// The first format predates clusters.
+// The first data format predates multi-node clusters, so it has no cluster archive.
 for (const { format, commit } of FORMATS.slice(1))
   test(`a cluster serves the data of format ${format} (${commit.slice(0, 7)})`, async (t) => {
     const directory = temporaryDirectory('released');

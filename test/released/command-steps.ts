@@ -66,7 +66,10 @@ const JSON_RECORDS = [
   { key: null, value: null, partition: 1, timestampMs: 1_767_225_602_000 },
 ];
 
-/** Releases may only append steps, so that a single run covers all formats. */
+/**
+ * A release may only append steps, so that one run of the newest list can be compared with the output of
+ * every release.
+ */
 export const STEPS: readonly Step[] = [
   { line: 'topics create t -p 3 -r 1 -c retention.ms=-1 --config min.insync.replicas=1 --json' },
   { line: 'topics create t --if-not-exists --json' },

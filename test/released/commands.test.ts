@@ -78,7 +78,7 @@ test('options override environment variables, which override the config file', a
   t.after(() => broker.dispose());
   await broker.start();
   const configs = await configsOf(setup.port);
-  // These come from the file, the environment and an option, respectively.
+  // These values come from the config file, an environment variable and a command-line option, respectively.
   assert.equal(configs.get('message.max.bytes'), '2000000');
   assert.equal(configs.get('log.retention.hours'), '2');
   assert.equal(configs.get('num.partitions'), '5');

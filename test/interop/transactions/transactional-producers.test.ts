@@ -78,7 +78,10 @@ test("Apache Kafka's producer commits every transaction with transaction protoco
   await retryUntilPasses(async () => assert.equal((await readCommitted(cli, 'orders')).length, 20_000));
 });
 
-/** For each broker in `killed`, aborts one transaction, commits another and then kills the broker. */
+/**
+ * For each broker in `killed`: aborts one transaction, commits another, kills the broker, checks that exactly
+ * the committed records are readable, and restarts the broker.
+ */
 async function checkCommitAndAbort(
   t: TestContext,
   client: TransactionalClient,
@@ -117,7 +120,10 @@ async function checkCommitAndAbort(
   }
 }
 
-/** Checks that a new producer with the same transactional ID fences the client and aborts its transaction. */
+/**
+ * Checks that a new kafkajs producer with the same transactional ID fences the producer created by `client`
+ * and aborts its transaction.
+ */
 async function checkFencing(t: TestContext, client: TransactionalClient): Promise<void> {
   const cluster = await startCluster(t);
   const cli = new Cli(cluster.bootstrap);
