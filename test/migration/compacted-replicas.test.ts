@@ -13,7 +13,7 @@ import { compareCompacted } from './compacted-replicas.ts';
 const compute = new FastCompute();
 const PRODUCER = { producerId: 5, producerEpoch: 0 };
 
-test('replicas compacted at different times are equal if each key has the same latest record', (t) => {
+test('compacted replicas are equal if and only if each key has the same latest record', (t) => {
   const [older, newer, tombstone] = [record(0, 'a', '1'), record(1, 'a', '2'), record(2, 'b', null)];
   assert.deepEqual(compare(t, [older, newer, record(3, 'b', '3')], [newer, record(3, 'b', '3')]), []);
   assert.deepEqual(compare(t, [older, newer, tombstone], [newer]), []);

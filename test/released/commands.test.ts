@@ -48,7 +48,7 @@ test('command output is compatible with every released version', async (t) => {
     );
 });
 
-test('every option of every released command is exercised', () => {
+test('the recorded steps exercise every command-specific option of every released command', () => {
   for (const { format } of FORMATS) {
     const lines = readFixture<StepResult[]>(format, 'commands.json').map(({ line }) => line);
     const { commands } = readFixture<Surface>(format, 'surface.json');
@@ -61,7 +61,7 @@ test('every option of every released command is exercised', () => {
         const isUsed = syntax
           .split(/[ ,]+/)
           .some((name) => name.startsWith('-') && new RegExp(`(^| )${name}( |=|$)`).test(used));
-        assert.ok(isShared || isUsed, `odradek ${command} ${syntax} is tested`);
+        assert.ok(isShared || isUsed, `no step exercises odradek ${command} ${syntax}`);
       }
     }
   }
