@@ -45,6 +45,7 @@ testInEnvs('DescribeConfigs hides the values of sensitive and unknown configs', 
   const secret = 'open-sesame';
   const names = ['listener.name.plaintext.ssl.keystore.password', 'some.plugin.password'] as const;
   const changesFor = (broker: string) => names.map((name): Change => [BROKER, broker, name, secret]);
+  // A keystore password is a per-broker config, so it cannot be set as the cluster default (broker '').
   assert.deepEqual(await alter(harness, changesFor('')[0] as Change), [ErrorCode.INVALID_REQUEST]);
   assert.deepEqual(await alter(harness, changesFor('')[1] as Change), [ErrorCode.NONE]);
   for (const change of changesFor('1')) assert.deepEqual(await alter(harness, change), [ErrorCode.NONE]);
@@ -89,6 +90,7 @@ testInEnvs('invalid config changes are rejected, and results follow the request 
       ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
     ],
   );
+  // A resource that appears twice in one request is rejected.
   assert.deepEqual(await alter(harness, [TOPIC, 't', 'retention.ms', '6'], [TOPIC, 't', 'flush.ms', '6']), [
     ErrorCode.INVALID_REQUEST,
     ErrorCode.INVALID_REQUEST,

@@ -150,6 +150,7 @@ testInEnvs(
     const [member] = groups[0]?.members ?? [];
     assert.equal(member?.instanceId, 'i');
     assert.equal(member?.subscribedTopicRegex, 't.*');
+    // Member type 1 is a member that uses the consumer protocol.
     assert.equal(member?.memberType, 1);
     assert.deepEqual(member?.assignment.topicPartitions[0]?.partitions, [0, 1, 2, 3]);
     const listed = await env.wait(client.call(LIST, 5, { typesFilter: ['consumer'] }));
@@ -249,7 +250,7 @@ testInEnvs(
     const fields = { subscribedTopicNames: [], subscribedTopicRegex: 't.*' };
     let epoch = (await env.wait(join(client, 'a', 1, fields))).memberEpoch;
     const assignedTopicIds = new Set<string>();
-    /** Heartbeats at the regular interval until the member is assigned `count` topics. */
+    /** Heartbeats every five seconds until the member is assigned `count` topics, for at most 30 seconds. */
     const heartbeatUntilAssigned = async (count: number): Promise<void> => {
       for (let i = 0; i < 6 && assignedTopicIds.size < count; i++) {
         await env.advance(5_000);

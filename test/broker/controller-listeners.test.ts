@@ -135,6 +135,7 @@ testInEnvs(
         numPartitions: 1,
         replicationFactor: 1,
         assignments: [],
+        // The value is not a number, so every topic fails with INVALID_CONFIG.
         configs: [{ name: 'segment.bytes', value: 'x'.repeat(names.length) }],
       }));
       const body = { topics, timeoutMs: 5_000, validateOnly: true };
