@@ -156,7 +156,7 @@ testInEnvs("FindCoordinator returns the leader of the transactional ID's partiti
   assert.deepEqual([legacy.errorCode, legacy.port], [ErrorCode.NONE, port]);
 });
 
-testInEnvs('committed offsets can be fetched with every version and after a restart', async (env) => {
+testInEnvs('committed offsets can be fetched with OffsetFetch v1 to v8, and after a restart', async (env) => {
   const { broker, client } = await start(env);
   assert.equal(
     (await env.wait(commit(client, 'g', 0, 42))).topics[0]?.partitions[0]?.errorCode,
@@ -401,7 +401,7 @@ testInEnvs('a member that lists a protocol twice can join and rebalance', async 
   assert.equal(rejoined.members.length, 2);
 });
 
-test('after a kill during a rebalance, the group recovers within a session timeout and keeps its offsets', async () => {
+test('after a kill during a rebalance, a new member becomes leader within the rebalance timeout, and committed offsets survive', async () => {
   const env = createVirtualEnv();
   try {
     const { broker, client } = await start(env);
@@ -424,7 +424,7 @@ test('after a kill during a rebalance, the group recovers within a session timeo
     const joined = await env.wait(join(newcomer, first.memberId));
     assert.equal(joined.errorCode, ErrorCode.NONE);
     assert.equal(joined.leader, first.memberId);
-    assert.ok(env.nowMs() - startMs <= 20_000, 'within one session timeout and one rebalance');
+    assert.ok(env.nowMs() - startMs <= 20_000, 'the join completes within the rebalance timeout');
     const synced = await env.wait(
       sync(newcomer, first.memberId, joined.generationId, { [first.memberId]: 'all' }),
     );

@@ -34,7 +34,7 @@ test('a topic deleted right after a clean restart leaves no files behind', async
   await env.end();
 });
 
-test('shutting down right after a clean restart is also a clean shutdown', async () => {
+test('repeated restarts that leave the partitions unused keep the records and log no warnings', async () => {
   const env = createVirtualEnv();
   const harness = await BrokerHarness.open(env);
   await harness.createTopic('many', PARTITIONS);

@@ -50,7 +50,7 @@ test('every offset in cold segments can be fetched', () =>
     }
   }));
 
-test('a fetch is dropped if its connection closes during the disk read', () =>
+test('closing a connection during a cold fetch causes no handler failure, and later fetches succeed', () =>
   withColdTopic(async (harness, env) => {
     const reader = await env.connect(harness.broker);
     void harness.sendFetch('old', 5, { maxWaitMs: 0 }, reader).catch(() => undefined);
@@ -87,7 +87,7 @@ test('ListOffsets finds a timestamp in cold segments', () =>
     }
   }));
 
-test('concurrent disk reads per client are limited, and all partitions are eventually served', async () => {
+test('concurrent disk reads per request are limited, and all partitions are eventually served', async () => {
   const env = createVirtualEnv();
   try {
     const harness = await BrokerHarness.open(env);

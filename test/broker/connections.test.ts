@@ -184,7 +184,7 @@ test('a serial request waits for all earlier overlapping requests', () => {
   assert.deepEqual(correlationIdsOf(network.stateOf(id).sent), [1, 2, 3]);
 });
 
-test('records remain readable after the receive buffer is overwritten', () => {
+test('a handler that keeps its frame can read the records after the receive buffer is overwritten', () => {
   const { network, overlapping, open } = createFixture();
   const id = open();
   network.wakeUp([heartbeat(id, 1, 'slow'), produce(id, 2, Buffer.from('second'))]);
@@ -302,7 +302,7 @@ test('a connection with too many unsent bytes is muted until they drain', () => 
   assert.ok(network.stateOf(id).credits > 0);
 });
 
-test('retained bytes are bounded across all connections', () => {
+test('large requests wait once the retained bytes of all connections exceed the limit, while small ones proceed', () => {
   const { network, overlapping, connections, open } = createFixture(100_000);
   const first = open();
   const second = open();

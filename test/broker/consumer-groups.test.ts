@@ -169,39 +169,45 @@ testInEnvs(
   },
 );
 
-testInEnvs('upgrading a classic group fails if its assignment has user data or is malformed', async (env) => {
-  const { client } = await start(env);
-  // A version 1 ConsumerProtocolSubscription to topic `t`.
-  const metadata = Buffer.from('0001000000010001740000000000000000', 'hex');
-  const joinClassic = (memberId: string) =>
-    client.call(JOIN, 9, {
-      groupId: 'g',
-      sessionTimeoutMs: 10_000,
-      rebalanceTimeoutMs: 20_000,
-      memberId,
-      protocolType: 'consumer',
-      protocols: [{ name: 'range', metadata }],
-    });
-  const { memberId } = await env.wait(joinClassic(''));
-  // The first assignment has partition t-0 and the user data "abc". The second is truncated.
-  for (const [assignment, reason] of [
-    [
-      '0000000000010001740000000100000000' + '00000003616263',
-      'an unsupported custom assignor is in use. Please refer to the documentation or switch to a default assignor before re-attempting the upgrade.',
-    ],
-    ['0000000000010001', 'the embedded consumer protocol is malformed.'],
-  ] as const) {
-    const { generationId } = await env.wait(joinClassic(memberId));
-    const assignments = [{ memberId, assignment: Buffer.from(assignment, 'hex') }];
-    const synced = await env.wait(
-      client.call(SYNC, 3, { groupId: 'g', generationId, memberId, assignments }),
-    );
-    assert.equal(synced.errorCode, ErrorCode.NONE);
-    const rejected = await env.wait(join(client, 'modern'));
-    assert.equal(rejected.errorCode, ErrorCode.GROUP_ID_NOT_FOUND);
-    assert.equal(rejected.errorMessage, `Cannot upgrade classic group g to consumer group because ${reason}`);
-  }
-});
+testInEnvs(
+  'upgrading a classic group to the consumer protocol fails if its assignment has user data or is malformed',
+  async (env) => {
+    const { client } = await start(env);
+    // A version 1 ConsumerProtocolSubscription to topic `t`.
+    const metadata = Buffer.from('0001000000010001740000000000000000', 'hex');
+    const joinClassic = (memberId: string) =>
+      client.call(JOIN, 9, {
+        groupId: 'g',
+        sessionTimeoutMs: 10_000,
+        rebalanceTimeoutMs: 20_000,
+        memberId,
+        protocolType: 'consumer',
+        protocols: [{ name: 'range', metadata }],
+      });
+    const { memberId } = await env.wait(joinClassic(''));
+    // The first assignment has partition t-0 and the user data "abc". The second is truncated.
+    for (const [assignment, reason] of [
+      [
+        '0000000000010001740000000100000000' + '00000003616263',
+        'an unsupported custom assignor is in use. Please refer to the documentation or switch to a default assignor before re-attempting the upgrade.',
+      ],
+      ['0000000000010001', 'the embedded consumer protocol is malformed.'],
+    ] as const) {
+      const { generationId } = await env.wait(joinClassic(memberId));
+      const assignments = [{ memberId, assignment: Buffer.from(assignment, 'hex') }];
+      const synced = await env.wait(
+        client.call(SYNC, 3, { groupId: 'g', generationId, memberId, assignments }),
+      );
+      assert.equal(synced.errorCode, ErrorCode.NONE);
+      const rejected = await env.wait(join(client, 'modern'));
+      assert.equal(rejected.errorCode, ErrorCode.GROUP_ID_NOT_FOUND);
+      assert.equal(
+        rejected.errorMessage,
+        `Cannot upgrade classic group g to consumer group because ${reason}`,
+      );
+    }
+  },
+);
 
 testInEnvs('group configs override the heartbeat interval and session timeout', async (env) => {
   const { client } = await start(env);
@@ -244,7 +250,7 @@ testInEnvs('a newly created topic is assigned on the next heartbeat', async (env
 });
 
 testInEnvs(
-  'a new topic that matches a regex subscription is assigned within seconds',
+  'a new topic that matches a regex subscription is assigned within 30 seconds',
   async (env) => {
     const { client, topicId } = await start(env);
     const fields = { subscribedTopicNames: [], subscribedTopicRegex: 't.*' };

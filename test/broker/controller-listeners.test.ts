@@ -56,9 +56,9 @@ testInEnvs(
       ApiKey.REMOVE_RAFT_VOTER,
       ApiKey.UPDATE_RAFT_VOTER,
     ])
-      assert.ok(served.has(apiKey), `API ${apiKey}`);
+      assert.ok(served.has(apiKey), `API ${apiKey} is served`);
     for (const apiKey of [ApiKey.PRODUCE, ApiKey.METADATA, ApiKey.OFFSET_COMMIT])
-      assert.ok(!served.has(apiKey), `API ${apiKey}`);
+      assert.ok(!served.has(apiKey), `API ${apiKey} is not served`);
     const [address] = broker.controllerAddresses;
     await env.advance(50);
     const request = { includeClusterAuthorizedOperations: false, includeFencedBrokers: false };

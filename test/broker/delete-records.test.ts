@@ -106,7 +106,7 @@ test('DeleteRecords succeeds with any timeout when there are no followers to wai
   await env.end();
 });
 
-test('DeleteRecords times out on a slow disk but still deletes the records', async () => {
+test("DeleteRecords times out if the flush exceeds the broker's request.timeout.ms, but still deletes the records", async () => {
   const env = createVirtualEnv(1, { ...SSD_LATENCY, flushMs: [100, 120] });
   const harness = await BrokerHarness.open(env);
   await harness.createTopic('t');
