@@ -95,7 +95,10 @@ export async function produceWithPlatformatic(topic: NumberedTopic): Promise<voi
   }
 }
 
-/** Keeps the built-in producer's buffer full and checks the offset of every acknowledgement. */
+/**
+ * Keeps the built-in producer's buffer full and checks the offset of every acknowledgment, except with
+ * acks=0, which returns no offsets.
+ */
 export async function produceWithBuiltInClient(
   topic: NumberedTopic,
   options: Partial<ProducerOptions> = {},

@@ -6,9 +6,9 @@ import { FastCompute } from '../../../sim/virtual/compute.ts';
 import { PortableNetwork } from '../../../src/io/node/portable/network.ts';
 
 /**
- * Returns real I/O ports for the built-in client and a function that releases them. The network is the
- * portable implementation, because tests do not load the addon. It poisons frames after use to expose
- * retained views.
+ * Returns real implementations of the built-in client's I/O interfaces and a function that releases them. The
+ * network is the portable implementation, which needs no addon. It overwrites each frame after use, so that
+ * code that keeps a view of a frame fails.
  */
 export function realPorts(): { readonly ports: ClientPorts; readonly close: () => Promise<void> } {
   const clock = new NodeClock();

@@ -115,7 +115,7 @@ export function kcat(program: string): TransactionalClient {
             if (code !== 0) throw new Error(`kcat exited with code ${code}: ${stderr}`);
           },
           async abort() {
-            // kcat sends nothing until its input buffer is full.
+            // kcat sends nothing until its input buffer is full, so add filler to give it records to abort.
             child.stdin.write(`${'-'.repeat(99)}\n`.repeat(INPUT_BUFFER_BYTES / 100 + 1000));
             await sleep(1_000);
             child.kill('SIGINT');

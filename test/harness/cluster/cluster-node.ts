@@ -75,7 +75,10 @@ export class ClusterNode {
     return `${this.spec.host}:${this.spec.controllerPort}`;
   }
 
-  /** Writes the configuration for the next start: the planned properties, overridden by `changes`. */
+  /**
+   * Writes the configuration for the next start: `spec.properties`, overridden by `changes`. Changes from
+   * earlier calls are discarded.
+   */
   configure(changes: Readonly<Record<string, string>>): void {
     const lines = Object.entries({ ...this.spec.properties, ...changes }).map(
       ([name, value]) => `${name}=${value}\n`,

@@ -18,7 +18,7 @@ const CREATE_INTERVAL_MS = 50;
 const TOPICS_PER_KILL = 4;
 /** How long the quorum must be stable before the next kill. */
 const STABLE_MS = 500;
-/** An acknowledgement this soon after a kill was already in flight, because no failover is that fast. */
+/** An acknowledgment this soon after a kill was already in flight, because no failover is that fast. */
 const IN_FLIGHT_MS = 50;
 const WAIT = { timeoutMs: 60_000, intervalMs: 50 };
 const DESCRIBE_QUORUM_REQUEST = {
@@ -72,7 +72,9 @@ export async function killControllers(cluster: NodeCluster, kills: number): Prom
   });
 }
 
-/** Returns the leader's ID once all voters have been caught up for `STABLE_MS`. */
+/**
+ * Returns the leader's ID once two checks, `STABLE_MS` apart, find the same leader and all voters caught up.
+ */
 async function waitForStableLeader(client: TestClient): Promise<number> {
   const leader = async (): Promise<number | null> => {
     const response = await callLatest(
@@ -110,7 +112,10 @@ class TopicCreator {
     this.#done = this.#run();
   }
 
-  /** Resolves with the time of the first topic creation after `sinceMs`. */
+  /**
+   * Resolves with the time of the first topic creation that is acknowledged more than `IN_FLIGHT_MS` after
+   * `sinceMs`.
+   */
   async waitForCreationAfter(sinceMs: number): Promise<number> {
     return await new Promise((resolve) => {
       this.#waiter = { sinceMs, resolve };

@@ -92,8 +92,9 @@ export class DirectoryCluster {
   }
 
   /**
-   * Returns the assigned directory of each of the topic's replicas on a node, by partition, according to the
-   * latest metadata. Unrecognized directory IDs are returned unchanged.
+   * Returns the name of the directory that the metadata assigns to each of the topic's replicas on a node, by
+   * partition. A replica without an assignment yields `unassigned`, and an unrecognized directory ID is
+   * returned unchanged.
    * @param from the node whose metadata log is read.
    */
   assignedDirectories(id: number, topic: string, from = id): readonly string[] {

@@ -7,7 +7,7 @@ import type { NodeProgram } from './node-program.ts';
 const WAIT = { timeoutMs: 20_000, intervalMs: 100 };
 const MAX_ROUNDS = 5;
 
-/** Long timeouts for controllers that must not win, so that a candidate starts an election first. */
+/** Long timeouts for controllers that must not win, so that the desired leader starts an election first. */
 const SLOW_ELECTION = {
   'controller.quorum.election.timeout.ms': '4000',
   'controller.quorum.fetch.timeout.ms': '4000',
@@ -69,9 +69,10 @@ export async function elect(cluster: NodeCluster, program: NodeProgram): Promise
 }
 
 /**
- * Kills every controller except the candidates, which run `program`, and restarts the other voters with long
- * election timeouts. The leader is killed last, after the candidates have caught up. It is also restarted
- * last, because it would immediately start an election.
+ * Kills every controller that does not run `program`, so that one that does (a candidate) wins the next
+ * election. The leader is killed last, after the candidates have caught up. The other voters are then
+ * restarted with long election timeouts. The old leader is restarted last, because it would immediately start
+ * an election.
  */
 async function replaceLeader(cluster: NodeCluster, program: NodeProgram): Promise<void> {
   const leader = await leaderOf(cluster);

@@ -11,7 +11,10 @@ export function segmentsOf(cluster: NodeCluster, id: number, topic: string): str
   return names.sort().map((name) => join(directory, name));
 }
 
-/** Returns the replica's concatenated segments, or null if a segment is being swapped. */
+/**
+ * Returns the replica's concatenated segments, or null if they cannot be read, as happens while a segment is
+ * being swapped.
+ */
 function contentOf(cluster: NodeCluster, id: number, topic: string): Buffer | null {
   try {
     return Buffer.concat(segmentsOf(cluster, id, topic).map((path) => readFileSync(path)));

@@ -5,7 +5,10 @@ import { saslClientFromProperties } from '../../../src/security/sasl/client-from
 import { freePort } from '../temporary.ts';
 import type { NodeCluster } from './node-cluster.ts';
 
-/** A PLAIN user without ACLs, for librdkafka before 2.6.1, whose SCRAM exchange brokers reject. */
+/**
+ * A PLAIN user without ACLs. librdkafka before 2.6.1 needs it, because brokers reject the SCRAM exchange of
+ * those versions.
+ */
 export const PLAIN_USER = { username: 'app', password: 'app-secret' } as const;
 
 const PLAIN_MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
