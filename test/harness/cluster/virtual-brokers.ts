@@ -54,7 +54,10 @@ export class VirtualBrokers {
     this.admin = new Admin(this.clientPorts, this.clientOptions);
   }
 
-  /** Formats and starts all nodes. */
+  /**
+   * Formats and starts all nodes.
+   * @param features initial feature levels by feature name.
+   */
   static async start(
     settings: Settings = {},
     features: Record<string, number> = {},

@@ -3,8 +3,8 @@ import fc from 'fast-check';
 const SURROGATES = { first: 0xd800, count: 0x800 } as const;
 
 /**
- * Generates any code point except lone surrogates, for use as the `unit` of `fc.string`. Equivalent to
- * fast-check's `binary` unit, which takes over a second to build a map of all of Unicode.
+ * Generates any code point except surrogates, for use as the `unit` of `fc.string`. Replaces fast-check's
+ * `binary` unit, which takes over a second to build a map of all of Unicode.
  */
 export const codePoint: fc.Arbitrary<string> = fc
   .oneof(

@@ -70,7 +70,8 @@ export async function writeTopic(target: WriteTarget, rounds: number): Promise<W
 }
 
 /**
- * Writes `batches` × 25 KB with an idempotent, non-transactional producer. Returns the records in log order.
+ * Writes `batches` batches of about 20 KB (uncompressed) with an idempotent, non-transactional producer.
+ * Returns the records in log order.
  */
 export async function writePlain(target: WriteTarget, batches: number): Promise<WrittenRecord[]> {
   return withProducers(target, [null], async ([plain], write) => {

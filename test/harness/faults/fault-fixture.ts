@@ -47,7 +47,8 @@ export class FaultFixture {
   }
 
   /**
-   * @param prepare called before the broker starts with the parent of the directories `a`, `b` and
+   * Starts the broker, which is killed after the test.
+   * @param prepare called before the broker starts, with the parent path of the directories `a`, `b` and
    * `metadata`. Returns a cleanup function.
    */
   static async start(
@@ -201,7 +202,7 @@ export class FaultFixture {
     await this.broker.start();
   }
 
-  /** Waits until the partition accepts writes. */
+  /** Retries producing a record to the partition until it is acknowledged. */
   async waitUntilWritable(partition: number): Promise<void> {
     await eventually(
       `partition ${partition} accepts writes again`,

@@ -21,12 +21,12 @@ export interface ReceivedRequest {
 
 /**
  * A fault to inject for a request:
- *
  * - null: none
  * - `lose-request`: close the connection without handling the request
  * - `lose-response`: handle the request, then close the connection
  * - `silence`: handle the request but never respond
- * - an error code: return it for each Produce or Fetch partition; `isAppended` appends the batch anyway
+ * - an error code: return it for InitProducerId or for each Produce or Fetch partition; `isAppended` appends
+ *   the batch anyway
  */
 export type InjectedFault =
   | null
@@ -80,7 +80,7 @@ const SUPPORTED_APIS: readonly number[] = [
 
 /**
  * A minimal single-node broker for testing the client. It keeps topics in memory, deduplicates the last five
- * batches per producer and enforces fetch sessions strictly. It fails only as directed by `injectFault`.
+ * batches per producer and enforces fetch sessions strictly. Tests inject failures with `injectFault`.
  */
 export class MockBroker {
   readonly topics = new Map<string, MockTopic>();
@@ -250,7 +250,10 @@ export class MockBroker {
     return { errorCode: 0, baseOffset };
   }
 
-  /** Returns null if the batch has the expected sequence, otherwise the partition's response. */
+  /**
+   * Records the batch's sequence and returns null if it is the expected one. Otherwise returns the
+   * partition's response: the original offset for a duplicate, or an error.
+   */
   #checkSequence(
     partition: MockPartition,
     view: BatchView,
@@ -327,7 +330,7 @@ export class MockBroker {
     const code = fetchOffset > endOffset ? ErrorCode.OFFSET_OUT_OF_RANGE : errorCode;
     // An incremental response omits partitions that have nothing to report.
     if (incremental && code === 0 && fetchedBatches.length === 0) return null;
-    // Truncate the last batch, as a size-limited response may.
+    // If there are several batches, truncate the last one, as a size-limited response may.
     const truncatedBytes = fetchedBatches.length > 1 ? 10 : 0;
     const records = Buffer.concat(fetchedBatches);
     return {
