@@ -17,7 +17,10 @@ import {
 /** The `upgradeType` of a plain upgrade in UpdateFeatures. */
 const UPGRADE = 1;
 
-/** Broker configs, each altered in a separate request. */
+/**
+ * Broker config values. Each is sent in its own validate-only IncrementalAlterConfigs and AlterConfigs
+ * requests.
+ */
 const BROKER_SETTINGS: readonly Operation[] = [
   ['log.retention.ms', '1000000'],
   ['log.retention.ms', '0'],
@@ -137,8 +140,8 @@ const BROKER_SETTINGS: readonly Operation[] = [
 ];
 
 /**
- * Configs that are valid both per broker and cluster-wide, set in order to be described. The network thread
- * count is omitted because lowering it makes Kafka close connections.
+ * Configs that one case sets and then describes. All are valid both per broker and cluster-wide. The network
+ * thread count is omitted because lowering it makes Kafka close connections.
  */
 const DESCRIBED_SETTINGS: readonly Operation[] = [
   ['log.retention.ms', '01000000'],

@@ -99,6 +99,7 @@ export const CONFIG_CASES: Readonly<Record<string, AdminCase>> = {
     replace([TOPIC, 'a b', [['retention.ms', '1']]]),
     replace([TOPIC, 'no-such', [['retention.ms', '1']]]),
     replace([0, 'x', [['retention.ms', '1']]]),
+    // Resource type 8 is BROKER_LOGGER.
     replace([8, '1', [['root', 'INFO']]]),
   ],
   'DescribeConfigs: a topic': ({ a }) => [

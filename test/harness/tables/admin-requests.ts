@@ -63,7 +63,7 @@ export const CLIENT_METRICS = 16;
 /** Config resource type of a group. */
 export const GROUP = 32;
 
-/** IncrementalAlterConfigs operation, as are `DELETE`, `APPEND` and `SUBTRACT`. */
+/** The IncrementalAlterConfigs operations are `SET`, `DELETE`, `APPEND` and `SUBTRACT`. */
 export const SET = 0;
 export const DELETE = 1;
 export const APPEND = 2;

@@ -19,7 +19,10 @@ export interface AdminCaseContext {
   readonly logDirectory: string;
 }
 
-/** Whether the request changes broker state when it succeeds. */
+/**
+ * Whether the next step must wait for this request's change to be applied. True for topic and config changes
+ * that are not validate-only, offset commits and deletions, and replica moves.
+ */
 function isMutating([, , body]: Step): boolean {
   if ('validateOnly' in body) return body['validateOnly'] !== true;
   // These fields identify OffsetCommit and OffsetDelete, AlterReplicaLogDirs, and DeleteTopics.
