@@ -17,7 +17,8 @@ test('observers back off from a restarted controller that is no longer the quoru
   await cluster.advance(LEADERLESS_MS);
   const { body } = await cluster.wait(oldLeader.http('/metrics'));
   const fetches = Number(/requests_total\{api="Fetch"\} (\d+)/.exec(String(body))?.[1]);
-  // The broker has two backoffs for this node: one as its leader and one as a bootstrap server.
+  // The broker backs off from this node separately as the leader and as a bootstrap server, hence the factor
+  // of 2.
   assert.ok(fetches > 1 && fetches <= (2 * LEADERLESS_MS) / RETRY_BACKOFF_MS, `${fetches} Fetch requests`);
   await cluster.wait(Promise.all([restarted, ...others.map((node) => node.start())]));
   await cluster.createTopic('t', [1]);

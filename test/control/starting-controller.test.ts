@@ -23,6 +23,7 @@ test('a controller that has not loaded its ACLs returns NOT_CONTROLLER instead o
     encodeRequest(CreateTopics, 7, 1, 'test', createTopicsRequest('t', [1])) as Buffer[],
   );
   const envelope = {
+    // An envelope carries the request without its size prefix.
     requestData: frame.subarray(4),
     requestPrincipal: encodePrincipal('User:app'),
     clientHostAddress: encodeAddress('10.0.0.1'),

@@ -72,6 +72,7 @@ function listenSuite(name: string, factory: NetworkFactory): void {
       env.client.send(clientId, [framed(pattern(5))]);
       await env.waitUntil(() => server.frames.length === 1, 'a frame on the existing connection');
       server.withoutCallbacks(() => listener.setAccepting(true));
+      // If the listener closed the connection instead of queuing it, connect again.
       if (client.closed.has(second)) connect();
       await env.waitUntil(() => server.opened.size === 2, 'another connection');
     }));

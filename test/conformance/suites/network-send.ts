@@ -118,8 +118,8 @@ function trailingZerosSuite(name: string, factory: NetworkFactory): void {
       );
       const ranges = trailers.map((_, i) => file.lease(i * 100, 40_000 - i * 100));
       ranges.forEach((range, i) => {
-        // The file has three zero bytes after each range, which the network may send in place of a zero
-        // trailer.
+        // Declares that the file has three zero bytes after the range. The network may then send an all-zero
+        // trailer from the file together with the range.
         range.trailingZeroBytes = 3;
         const trailer = trailers[i] as Buffer;
         env.server.send(serverId, [sizePrefix(range.lengthBytes + trailer.length), range, trailer]);

@@ -80,7 +80,7 @@ function malformedSuite(name: string, createEnv: () => ComputeEnv): void {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(5), (array, count) => {
         const { status } = compute.walkRecords(Buffer.from(array), 0, array.length, count);
-        // Zero records are valid only for empty input, and vice versa.
+        // A valid result has zero records if and only if the input is empty.
         assert.ok(status !== 'ok' || (count === 0) === (array.length === 0));
       }),
     );

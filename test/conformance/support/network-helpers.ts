@@ -215,6 +215,7 @@ export async function createFile(env: NetworkEnv, name: string, lengthBytes: num
 /** Whether the last reference to the range has been released. */
 export function isReleased(range: FileRange): boolean {
   try {
+    // Retaining a released range fails an assertion.
     range.retain();
   } catch (error) {
     markExpected(error);
