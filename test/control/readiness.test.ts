@@ -58,7 +58,7 @@ test("controllers that deny each other's requests log a hint about super.users",
   assert.equal((await cluster.node(1).http('/readyz')).status, 503);
 });
 
-test('controllers formatted without any voter log that as the reason', async () => {
+test('controllers that were formatted without voters log that no voters are known', async () => {
   const cluster = new VirtualNodes({ brokers: [], controllers: [1, 2], hasNoVoters: true });
   for (const node of cluster.nodes) void node.start();
   await cluster.advance(11_000);

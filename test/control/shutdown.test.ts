@@ -89,7 +89,7 @@ test('nodes that are signaled together all shut down promptly', async () => {
   }
 });
 
-test('an unresponsive controller delays shutdown by at most a session timeout', async () => {
+test('an unresponsive controller delays shutdown by about one session timeout at most', async () => {
   const cluster = await VirtualNodes.start({ brokers: [1, 2], controllers: [9] });
   await cluster.createTopic('t', [1, 2]);
   const client = await cluster.connect(1);

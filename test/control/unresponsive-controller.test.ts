@@ -91,7 +91,7 @@ for (const seed of [1, 2, 3])
     await cluster.waitUntil(() => cluster.nodes.every((node) => node === active || hasNewEpoch(node)), 300);
   });
 
-test('a request that cannot be re-encoded fails without retries on every broker', async () => {
+test('a request that cannot be re-encoded fails immediately, whichever broker receives it', async () => {
   const cluster = await VirtualNodes.start({ brokers: [1, 2], controllers: [1] });
   const value = 'v'.repeat(20_000);
   const configs = [{ name: 'cleanup.policy', value }];

@@ -180,7 +180,7 @@ function closeSuite(name: string, factory: NetworkFactory): void {
       assert.equal(server.frames.length, before);
     }));
 
-  test(`${name} network: shutdown closes listeners and connections before it calls back`, (context) =>
+  test(`${name} network: shutdown closes connections before it calls back`, (context) =>
     withNetwork(context, factory, async (env) => {
       const { server, client, serverId, clientId } = await connectPair(env);
       await awaitCallback<null>(env, (done) => env.server.shutdown(() => done(null)));
@@ -192,14 +192,17 @@ function closeSuite(name: string, factory: NetworkFactory): void {
 }
 
 function idleSuite(name: string, factory: NetworkFactory): void {
-  test(`${name} network: a connection whose peer does not read is idle and can be closed while draining`, (context) =>
+  test(`${name} network: a draining connection is idle while its peer does not read, and can still be closed immediately`, (context) =>
     withNetwork(context, factory, async (env) => {
       const { server, client, serverId, clientId } = await connectPair(env, { clientCredits: 0 });
       for (let i = 0; i < 24; i++) env.server.send(serverId, [framed(pattern(1 << 20, i))]);
       await env.advance(20);
       env.server.close(serverId, 'drain');
       await env.advance(300);
-      assert.ok(env.server.idleMs(serverId) >= 200, `${env.server.idleMs(serverId)} ms`);
+      assert.ok(
+        env.server.idleMs(serverId) >= 200,
+        `the connection was idle for ${env.server.idleMs(serverId)} ms`,
+      );
       assert.equal(server.closed.size, 0);
       client.setCredits(clientId, 12);
       await env.waitUntil(() => client.frames.length === 12, 'half of the frames');

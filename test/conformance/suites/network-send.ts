@@ -219,7 +219,7 @@ function revocationSuite(name: string, factory: NetworkFactory): void {
       assert.ok(client.frames.length <= 1);
     }));
 
-  test(`${name} network: truncating after the end of a range does not affect it`, (context) =>
+  test(`${name} network: truncating a file at the end of a queued range does not affect the range`, (context) =>
     withNetwork(context, factory, async (env) => {
       const { server, client, serverId, clientId } = await connectPair(env, { clientCredits: 0 });
       const file = await createFile(env, 'f', 3_000_000);

@@ -75,7 +75,7 @@ function malformedSuite(name: string, createEnv: () => ComputeEnv): void {
     );
   });
 
-  test(`${name} compute: walkRecords neither throws nor reads out of bounds on random bytes`, () => {
+  test(`${name} compute: walkRecords does not throw on random bytes`, () => {
     const { compute } = createEnv();
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(5), (array, count) => {
@@ -86,7 +86,7 @@ function malformedSuite(name: string, createEnv: () => ComputeEnv): void {
     );
   });
 
-  test(`${name} compute: timestamp deltas beyond 2^53 are reported as an overflow instead of being rounded`, () => {
+  test(`${name} compute: timestamp deltas of magnitude 2^53 or more are reported as an overflow instead of being rounded`, () => {
     const { compute } = createEnv();
     for (const timestampDelta of [2n ** 53n, -(2n ** 53n), 2n ** 63n - 1n, -(2n ** 63n)]) {
       const item = encodeRecord({ timestampDelta, offsetDelta: 0, key: null, value: null, headers: [] });
