@@ -61,7 +61,7 @@ export class BrokerProcess {
    */
   get pid(): number {
     const pid = this.#child?.pid;
-    if (pid === undefined) throw new Error(`${this.#command.name} is not running`);
+    if (pid === undefined) throw new Error(`${this.#command.name} has not been started`);
     return pid;
   }
 

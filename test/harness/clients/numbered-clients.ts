@@ -226,7 +226,7 @@ export async function readWithBuiltInClient(topic: NumberedTopic): Promise<strin
   const deadlineMs = performance.now() + STEP_TIMEOUT_MS * TIMEOUT_FACTOR;
   try {
     for (let next = 0; next < topic.count; ) {
-      if (performance.now() > deadlineMs) return `received only ${next} records in ${STEP_TIMEOUT_MS} ms`;
+      if (performance.now() > deadlineMs) return `timed out after receiving ${next} records`;
       for (const { records } of await consumer.fetch(5_000)) {
         for (const { offset, value } of records) {
           if (offset !== next) return `expected offset ${next}, got ${offset}`;

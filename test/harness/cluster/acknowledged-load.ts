@@ -80,7 +80,7 @@ export class AcknowledgedLoad {
         for (const { partition, records } of await consumer.fetch(1_000))
           for (const { offset, value } of records) {
             const number = parseSizedValue(value, MIXED);
-            assert.ok(number !== null && !seen.has(number), `record ${number} is corrupt or duplicated`);
+            assert.ok(number !== null && !seen.has(number), `corrupt or duplicate record at ${offset}`);
             seen.add(number);
             const expected = unread[partition]?.get(offset);
             if (expected !== undefined)

@@ -118,9 +118,9 @@ export class MockBroker {
   /** Drops the last `count` batches and starts a new leader epoch, as an unclean election would. */
   truncate(topic: string, partition: number, count: number): void {
     const log = this.#partition(topic, partition);
-    const [first] = log.batches.splice(-count);
-    assert.ok(first !== undefined, 'the partition has no batch to truncate');
-    log.endOffset = new BatchView().at(first, 0).baseOffset;
+    const [firstDropped] = log.batches.splice(-count);
+    assert.ok(firstDropped !== undefined, 'the partition has no batch to truncate');
+    log.endOffset = new BatchView().at(firstDropped, 0).baseOffset;
     log.epochEnds.set(log.leaderEpoch++, log.endOffset);
     log.producers.clear();
   }
