@@ -1,4 +1,7 @@
-/** A cluster of real nodes in virtual time, with production default timeouts. */
+/**
+ * Runs a cluster of real broker and controller code on simulated machines in virtual time, with the default
+ * production timeouts.
+ */
 import assert from 'node:assert/strict';
 import { VirtualClock } from '../../sim/virtual/clock.ts';
 import { VirtualCompute } from '../../sim/virtual/compute.ts';
