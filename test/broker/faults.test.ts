@@ -165,6 +165,7 @@ testWithDisk('topic creation fails instead of hanging when the metadata log is u
   const harness = await BrokerHarness.open(env, { 'metadata.log.dir': '/metadata' });
   await harness.createTopic('t');
   const clearFault = env.disk.faults.add({ operation: 'append', pathPrefix: '/metadata' });
+  // `true` allows automatic topic creation.
   const rejected = await harness.metadata(['new'], true);
   assert.notEqual(rejected.topics[0]?.errorCode, ErrorCode.NONE);
   assert.equal((await harness.produce('t', batchOf(['data still flows']))).errorCode, ErrorCode.NONE);

@@ -69,8 +69,8 @@ testInEnvs('a long poll returns empty after max wait', async (env) => {
 });
 
 /**
- * Fetches partition 0 of each topic by ID, with a max wait of 400 ms. Session epoch 0 creates a session, and
- * -1 fetches without one.
+ * Fetches partition 0 of each topic by ID, with a max wait of 400 ms. A session epoch of 0 creates a session,
+ * and an epoch of -1 fetches without one. `waited` in the result means that the fetch took the full max wait.
  */
 async function fetchTopics(
   harness: BrokerHarness,
@@ -116,6 +116,7 @@ testInEnvs('a deleted topic does not end the long poll for the other topics', as
   // With only the deleted topic in the request, there is nothing to wait for.
   const deletedOnly = await fetchTopics(harness, [{ topicId: deletedTopic }], inSession(0, -1));
   assert.deepEqual(deletedOnly, { sessionId: 0, waited: false, errors: deletedTopicErrors });
+  // In a session, only the first fetch returns the error immediately. Later fetches wait as usual.
   const first = await fetchTopics(harness, [{ topicId: deletedTopic }], inSession(0, 0));
   assert.equal(first.waited, false);
   const second = await fetchTopics(harness, [], inSession(first.sessionId, 1));
@@ -148,6 +149,7 @@ testInEnvs('an error that the client can act on is returned immediately', async 
   const harness = await BrokerHarness.open(env);
   const topicId = await harness.createTopic('t');
   const idle = await harness.createTopic('idle');
+  // The restart bumps the leader epoch, so that epoch 0 is fenced.
   await harness.restart();
   const cases = [
     [{ fetchOffset: 7 }, ErrorCode.OFFSET_OUT_OF_RANGE],
@@ -324,6 +326,7 @@ testInEnvs('a restart bumps the leader epoch, and a fenced fetch returns the cur
   );
   assert.equal(fenced.nodeEndpoints[0]?.nodeId, 1);
   await harness.produce('t', batchOf(['b']));
+  // The old epoch ends at offset 1, so a fetcher that claims offset 2 in that epoch has diverged.
   const divergingEpochFor = async (lastFetchedEpoch: number, offset: number) =>
     (await harness.fetch('t', offset, { partitionFields: { lastFetchedEpoch } })).divergingEpoch;
   assert.deepEqual((await divergingEpochFor(before, 1)).epoch, -1);

@@ -222,6 +222,7 @@ test('producer IDs are allocated in blocks, and the next block is prefetched', (
   grantBlock(500);
   for (let i = 0; i < 3; i++) allocate();
   assert.deepEqual(allocated, [100, 101, 102, 103, 104, 105, 106, 107, 108, 109, 500, 501]);
+  // Use up the second block, then fail the request for the third.
   for (let i = 0; i < 8; i++) allocate();
   allocate();
   pendingRequests.shift()?.(ErrorCode.NOT_CONTROLLER, null);

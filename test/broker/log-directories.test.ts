@@ -74,6 +74,7 @@ testWithDisk(
     }
     const lost = (await partitionsByDirectory(harness)).get('/data/b') ?? [];
     assert.equal(lost.length, 2);
+    // Give the broker time to report its directory assignments to the controller.
     await env.advance(3000);
     const clearFault = env.disk.faults.add({ operation: 'flush', pathPrefix: '/data/b' });
     const [first] = lost as [number, number];
