@@ -19,27 +19,30 @@ async function setClusterDefault(harness: BrokerHarness, name: string, value: st
   return response.responses[0]?.errorCode as ErrorCode;
 }
 
-testInEnvs('dynamic log.cleaner.* configs take effect immediately', async (env) => {
-  const harness = await BrokerHarness.open(env, { 'log.cleaner.backoff.ms': '86400000' });
-  await harness.createTopic('t', 1, {
-    'cleanup.policy': 'compact',
-    'segment.ms': '1',
-    'min.cleanable.dirty.ratio': '0',
-  });
-  for (const text of ['old', 'older', 'new']) {
-    const record = { key: Buffer.from('k'), value: Buffer.from(text), timestampMs: env.wallMs() };
-    await harness.produce('t', buildBatch({ records: [record] }, compute));
-    await env.advance(20);
-  }
-  const values = (): string[] => valuesOf(recordsIn(env.segmentBytes('t-0')));
-  assert.deepEqual(values(), ['old', 'older', 'new']);
-  assert.equal(await setClusterDefault(harness, 'log.cleaner.threads', '0'), ErrorCode.INVALID_REQUEST);
-  assert.equal(await setClusterDefault(harness, 'log.cleaner.enable', 'false'), ErrorCode.INVALID_REQUEST);
-  assert.equal(await setClusterDefault(harness, 'log.cleaner.backoff.ms', '5'), ErrorCode.NONE);
-  // Poll for the exact result, because no .log file has the segment's name during the swap.
-  for (let i = 0; i < 200 && values().join() !== 'older,new'; i++) await env.advance(20);
-  assert.deepEqual(values(), ['older', 'new'], 'the active segment is not cleaned');
-});
+testInEnvs(
+  'a dynamic log.cleaner.backoff.ms takes effect immediately, and invalid cleaner configs are rejected',
+  async (env) => {
+    const harness = await BrokerHarness.open(env, { 'log.cleaner.backoff.ms': '86400000' });
+    await harness.createTopic('t', 1, {
+      'cleanup.policy': 'compact',
+      'segment.ms': '1',
+      'min.cleanable.dirty.ratio': '0',
+    });
+    for (const text of ['old', 'older', 'new']) {
+      const record = { key: Buffer.from('k'), value: Buffer.from(text), timestampMs: env.wallMs() };
+      await harness.produce('t', buildBatch({ records: [record] }, compute));
+      await env.advance(20);
+    }
+    const values = (): string[] => valuesOf(recordsIn(env.segmentBytes('t-0')));
+    assert.deepEqual(values(), ['old', 'older', 'new']);
+    assert.equal(await setClusterDefault(harness, 'log.cleaner.threads', '0'), ErrorCode.INVALID_REQUEST);
+    assert.equal(await setClusterDefault(harness, 'log.cleaner.enable', 'false'), ErrorCode.INVALID_REQUEST);
+    assert.equal(await setClusterDefault(harness, 'log.cleaner.backoff.ms', '5'), ErrorCode.NONE);
+    // Poll for the exact result, because no .log file has the segment's name during the swap.
+    for (let i = 0; i < 200 && values().join() !== 'older,new'; i++) await env.advance(20);
+    assert.deepEqual(values(), ['older', 'new'], 'the active segment is not cleaned');
+  },
+);
 
 testInEnvs('a dynamic producer.id.expiration.ms takes effect immediately', async (env) => {
   const harness = await BrokerHarness.open(env, { 'producer.id.expiration.check.interval.ms': '50' });

@@ -15,30 +15,27 @@ function testWithDisk(title: string, run: (env: VirtualTestEnv) => Promise<void>
   });
 }
 
-testWithDisk(
-  'a full disk rejects writes, stays readable, and accepts writes again once space is freed',
-  async (env) => {
-    expectErrors('log.append_failed');
-    const harness = await BrokerHarness.open(env);
-    await harness.createTopic('t');
-    await harness.produce('t', batchOf(['before']));
-    const clearFault = env.disk.faults.add({
-      operation: 'append',
-      pathPrefix: '/data/t-0',
-      code: 'ENOSPC',
-    });
-    for (let i = 0; i < 3; i++) {
-      const rejected = await harness.produce('t', batchOf(['full']));
-      assert.equal(rejected.errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
-      assert.equal(rejected.baseOffset, -1);
-    }
-    assert.deepEqual(await harness.readAll('t'), ['before']);
-    clearFault();
-    assert.equal((await harness.produce('t', batchOf(['after']))).baseOffset, 1);
-    assert.deepEqual(await harness.readAll('t'), ['before', 'after']);
-    harness.broker.checkInvariants();
-  },
-);
+testWithDisk('when the disk is full, writes fail and reads succeed until space is freed', async (env) => {
+  expectErrors('log.append_failed');
+  const harness = await BrokerHarness.open(env);
+  await harness.createTopic('t');
+  await harness.produce('t', batchOf(['before']));
+  const clearFault = env.disk.faults.add({
+    operation: 'append',
+    pathPrefix: '/data/t-0',
+    code: 'ENOSPC',
+  });
+  for (let i = 0; i < 3; i++) {
+    const rejected = await harness.produce('t', batchOf(['full']));
+    assert.equal(rejected.errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
+    assert.equal(rejected.baseOffset, -1);
+  }
+  assert.deepEqual(await harness.readAll('t'), ['before']);
+  clearFault();
+  assert.equal((await harness.produce('t', batchOf(['after']))).baseOffset, 1);
+  assert.deepEqual(await harness.readAll('t'), ['before', 'after']);
+  harness.broker.checkInvariants();
+});
 
 testWithDisk('a failed write neither loses acknowledged records nor reuses their offsets', async (env) => {
   expectErrors('log.append_failed');
@@ -100,17 +97,20 @@ testWithDisk(
   },
 );
 
-testWithDisk("acks=all waits for the flush regardless of the request's timeout", async (env) => {
-  const harness = await BrokerHarness.open(env);
-  await harness.createTopic('t', 1, { 'flush.messages': '1' });
-  for (const timeoutMs of [0, 1, -1, 0x7fffffff]) {
-    const result = await harness.produce('t', batchOf([`${timeoutMs}`]), { timeoutMs });
-    assert.equal(result.errorCode, ErrorCode.NONE);
-  }
-  assert.deepEqual(await harness.readAll('t'), ['0', '1', '-1', '2147483647']);
-});
+testWithDisk(
+  "acks=all waits for a local flush even after the Produce request's timeoutMs expires",
+  async (env) => {
+    const harness = await BrokerHarness.open(env);
+    await harness.createTopic('t', 1, { 'flush.messages': '1' });
+    for (const timeoutMs of [0, 1, -1, 0x7fffffff]) {
+      const result = await harness.produce('t', batchOf([`${timeoutMs}`]), { timeoutMs });
+      assert.equal(result.errorCode, ErrorCode.NONE);
+    }
+    assert.deepEqual(await harness.readAll('t'), ['0', '1', '-1', '2147483647']);
+  },
+);
 
-test('acks=all times out if the flush takes longer than request.timeout.ms', async () => {
+test("acks=all times out if the flush exceeds the broker's request.timeout.ms", async () => {
   const env = createVirtualEnv(1, { ...SSD_LATENCY, flushMs: [200, 220] });
   const harness = await BrokerHarness.open(env);
   await harness.createTopic('t', 1, { 'flush.messages': '1' });

@@ -7,7 +7,7 @@ import { DeleteTopics, Fetch } from './helpers/apis.ts';
 import { batchOf, BrokerHarness, recordsIn, valuesOf } from './helpers/broker-harness.ts';
 import { testInEnvs, createVirtualEnv } from './helpers/test-env.ts';
 
-test('a response has records for at most 512 partitions, and the session serves the rest next', async () => {
+test('a response has records for at most 512 partitions, and the next fetch in the session returns the rest', async () => {
   const env = createVirtualEnv();
   try {
     const harness = await BrokerHarness.open(env);
@@ -190,19 +190,22 @@ testInEnvs('a long poll waits for minBytes across all its partitions', async (en
   assert.deepEqual(sizes, [batch.length * 2, batch.length]);
 });
 
-testInEnvs('closing a connection cancels its delayed fetch', async (env) => {
-  const harness = await BrokerHarness.open(env);
-  await harness.createTopic('t');
-  const reader = await env.connect(harness.broker);
-  const fetched = harness.sendFetch('t', 0, { maxWaitMs: 20_000 }, reader);
-  fetched.catch(() => {});
-  await env.advance(50);
-  reader.close();
-  await env.advance(50);
-  assert.equal((await harness.produce('t', batchOf(['x']))).errorCode, ErrorCode.NONE);
-  assert.equal(harness.broker.counters.handlerFailures, 0);
-  harness.broker.checkInvariants();
-});
+testInEnvs(
+  'closing a connection with a delayed fetch causes no handler failure when records arrive later',
+  async (env) => {
+    const harness = await BrokerHarness.open(env);
+    await harness.createTopic('t');
+    const reader = await env.connect(harness.broker);
+    const fetched = harness.sendFetch('t', 0, { maxWaitMs: 20_000 }, reader);
+    fetched.catch(() => {});
+    await env.advance(50);
+    reader.close();
+    await env.advance(50);
+    assert.equal((await harness.produce('t', batchOf(['x']))).errorCode, ErrorCode.NONE);
+    assert.equal(harness.broker.counters.handlerFailures, 0);
+    harness.broker.checkInvariants();
+  },
+);
 
 testInEnvs(
   'byte limits are enforced, except that the first batch is always returned in full',
@@ -442,38 +445,44 @@ testInEnvs('a follower fetch from a broker that is not a replica is rejected', a
   assert.equal(response.responses[0]?.partitions[0]?.errorCode, ErrorCode.NOT_LEADER_OR_FOLLOWER);
 });
 
-testInEnvs('records become visible to consumers only below the high watermark', async (env) => {
-  const harness = await BrokerHarness.open(env);
-  await harness.createTopic('t', 1, { 'flush.messages': '1' });
-  const reader = await env.connect(harness.broker);
-  let produced = 0;
-  for (let i = 0; i < 20; i++) {
-    const sent = harness.sendProduce('t', batchOf([`${i}`])).then(() => produced++);
-    const response = await env.wait(harness.sendFetch('t', i, { maxWaitMs: 10_000 }, reader));
-    const result = response.responses[0]?.partitions[0];
-    assert.equal(result?.highWatermark, i + 1);
-    assert.deepEqual(valuesOf(recordsIn(result?.records ?? null, i)), [`${i}`]);
-    await env.wait(sent);
-  }
-  assert.equal(produced, 20);
-});
+testInEnvs(
+  'each long poll returns the newly flushed record together with a high watermark that covers it',
+  async (env) => {
+    const harness = await BrokerHarness.open(env);
+    await harness.createTopic('t', 1, { 'flush.messages': '1' });
+    const reader = await env.connect(harness.broker);
+    let produced = 0;
+    for (let i = 0; i < 20; i++) {
+      const sent = harness.sendProduce('t', batchOf([`${i}`])).then(() => produced++);
+      const response = await env.wait(harness.sendFetch('t', i, { maxWaitMs: 10_000 }, reader));
+      const result = response.responses[0]?.partitions[0];
+      assert.equal(result?.highWatermark, i + 1);
+      assert.deepEqual(valuesOf(recordsIn(result?.records ?? null, i)), [`${i}`]);
+      await env.wait(sent);
+    }
+    assert.equal(produced, 20);
+  },
+);
 
-testInEnvs('a read_committed fetch returns an empty list of aborted transactions', async (env) => {
-  const harness = await BrokerHarness.open(env);
-  await harness.createTopic('t');
-  await harness.produce('t', batchOf(['x']));
-  const committed = await harness.fetch('t', 0, { isolationLevel: IsolationLevel.READ_COMMITTED });
-  assert.deepEqual(committed.abortedTransactions, []);
-  assert.equal(committed.lastStableOffset, 1);
-  assert.equal((await harness.fetch('t', 0)).abortedTransactions, null);
-  for (let version = 4; version <= 12; version++) {
-    assert.deepEqual(
-      valuesOf(recordsIn((await harness.fetch('t', 0, { version })).records)),
-      ['x'],
-      `v${version}`,
-    );
-  }
-});
+testInEnvs(
+  'without aborted transactions, their list is empty for read_committed fetches and null for other fetches',
+  async (env) => {
+    const harness = await BrokerHarness.open(env);
+    await harness.createTopic('t');
+    await harness.produce('t', batchOf(['x']));
+    const committed = await harness.fetch('t', 0, { isolationLevel: IsolationLevel.READ_COMMITTED });
+    assert.deepEqual(committed.abortedTransactions, []);
+    assert.equal(committed.lastStableOffset, 1);
+    assert.equal((await harness.fetch('t', 0)).abortedTransactions, null);
+    for (let version = 4; version <= 12; version++) {
+      assert.deepEqual(
+        valuesOf(recordsIn((await harness.fetch('t', 0, { version })).records)),
+        ['x'],
+        `v${version}`,
+      );
+    }
+  },
+);
 
 testInEnvs('shutdown completes delayed fetches, and the next startup loads no logs', async (env) => {
   const harness = await BrokerHarness.open(env);

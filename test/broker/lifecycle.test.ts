@@ -87,19 +87,23 @@ test('a broker becomes active once it is registered and unfenced', () => {
   assert.deepEqual(results(), [null]);
   assert.equal(lifecycle.state, 'active');
   clock.advance(1899);
-  assert.equal(controller.heartbeats.length, 0, 'the interval starts when the request is sent, at 100 ms');
+  assert.equal(
+    controller.heartbeats.length,
+    0,
+    'the next heartbeat is due 2000 ms after the previous one was sent, which was at 100 ms',
+  );
   clock.advance(2);
   assert.equal(controller.heartbeats.length, 1);
 });
 
-test('an acknowledged heartbeat is recent for 1.5 heartbeat intervals', () => {
+test('the session counts as current for 1.5 heartbeat intervals after an acknowledged heartbeat was sent', () => {
   const { clock, controller, lifecycle } = createFixture();
   controller.respondToRegistration(ErrorCode.NONE);
   assert.equal(lifecycle.isSessionCurrent, false);
   clock.advance(500);
   controller.respondToHeartbeat();
   clock.advance(2499);
-  assert.equal(lifecycle.isSessionCurrent, true, 'measured from the time it was sent');
+  assert.equal(lifecycle.isSessionCurrent, true, '2999 ms have passed since the heartbeat was sent');
   clock.advance(1);
   assert.equal(lifecycle.isSessionCurrent, false);
   controller.respondToHeartbeat({ errorCode: ErrorCode.NOT_CONTROLLER });

@@ -90,7 +90,7 @@ testInEnvs('each special timestamp requires the version that introduced it', asy
   assert.equal((await listOffset(harness, -7)).errorCode, ErrorCode.UNSUPPORTED_VERSION);
 });
 
-testInEnvs('unknown partitions, wrong epochs and duplicate partitions are rejected', async (env) => {
+testInEnvs('unknown partitions, unknown leader epochs and duplicate partitions are rejected', async (env) => {
   const harness = await BrokerHarness.open(env);
   await harness.createTopic('t');
   const errorCodeOf = async (options: Parameters<typeof listOffset>[2]) =>

@@ -170,22 +170,25 @@ testWithDisk('startup fails if a partition has two logs, and the error names bot
   });
 });
 
-testWithDisk('a re-added disk with the old log of a recreated topic is accepted', async (env) => {
-  const harness = await BrokerHarness.open(env, SETTINGS);
-  await harness.createTopic('t');
-  await harness.produce('t', batchOf(['old']));
-  const removedDirectory = DIRECTORIES.find((path) => env.disk.exists(`${path}/t-0`)) as string;
-  await harness.restart({
-    ...SETTINGS,
-    'log.dirs': DIRECTORIES.filter((path) => path !== removedDirectory).join(','),
-  });
-  await env.wait(harness.client.call(DeleteTopics, 5, { topicNames: ['t'], topics: [], timeoutMs: 5000 }));
-  await harness.createTopic('t');
-  await harness.produce('t', batchOf(['new']));
-  await harness.restart(SETTINGS);
-  assert.deepEqual(await harness.readAll('t'), ['new']);
-  assert.ok(env.disk.list(removedDirectory).some(({ name }) => name.endsWith('-stray')));
-});
+testWithDisk(
+  'when a removed directory is added again, its old log of a recreated topic becomes a stray',
+  async (env) => {
+    const harness = await BrokerHarness.open(env, SETTINGS);
+    await harness.createTopic('t');
+    await harness.produce('t', batchOf(['old']));
+    const removedDirectory = DIRECTORIES.find((path) => env.disk.exists(`${path}/t-0`)) as string;
+    await harness.restart({
+      ...SETTINGS,
+      'log.dirs': DIRECTORIES.filter((path) => path !== removedDirectory).join(','),
+    });
+    await env.wait(harness.client.call(DeleteTopics, 5, { topicNames: ['t'], topics: [], timeoutMs: 5000 }));
+    await harness.createTopic('t');
+    await harness.produce('t', batchOf(['new']));
+    await harness.restart(SETTINGS);
+    assert.deepEqual(await harness.readAll('t'), ['new']);
+    assert.ok(env.disk.list(removedDirectory).some(({ name }) => name.endsWith('-stray')));
+  },
+);
 
 testWithDisk('a new, empty directory is formatted and receives new logs', async (env) => {
   const harness = await BrokerHarness.open(env, { ...SETTINGS, 'log.dirs': '/data/a,/data/b' });
