@@ -14,8 +14,8 @@ export interface DeleterPlan {
 }
 
 /**
- * Periodically sends DeleteRecords for one partition. The target offset is usually slightly above the log
- * start offset, sometimes the high watermark, and sometimes beyond it.
+ * Periodically sends DeleteRecords for one partition. The target offset usually lies between the log start
+ * offset and the high watermark. Sometimes it is the high watermark itself, or beyond it to provoke an error.
  */
 export class DeleterActor {
   readonly #plan: DeleterPlan;

@@ -9,8 +9,8 @@ const INDEXES = [
 
 /**
  * Rewrites a compacted log to look as if Apache Kafka had cleaned it. Removes the empty batch that Odradek's
- * cleaner keeps at the end of a segment, which leaves an offset gap before the next segment. Empty batches
- * that carry a producer sequence are kept, as in Kafka.
+ * cleaner keeps at the end of a segment, which leaves an offset gap before the next segment. An empty batch
+ * is kept if it has a producer ID, as in Kafka, or if it is the segment's only batch.
  * @returns the number of segments truncated
  */
 export function dropTrailingEmptyBatches(disk: Disk, directory: string): number {
@@ -39,7 +39,10 @@ export function dropTrailingEmptyBatches(disk: Disk, directory: string): number 
   return truncatedCount;
 }
 
-/** Kafka never indexes a batch that it drops, so a leftover entry would look like data loss. */
+/**
+ * Removes the index entries at or above `fromRelativeOffset`. Kafka never indexes a batch that it drops, so a
+ * leftover entry would look like data loss.
+ */
 function dropIndexEntries(disk: Disk, basePath: string, fromRelativeOffset: number): void {
   for (const { suffix, entryBytes, offsetPosition } of INDEXES) {
     if (!disk.exists(basePath + suffix)) continue;

@@ -25,7 +25,7 @@ export interface ParsedBatches {
   readonly records: readonly FetchedRecord[];
   /** The offset to fetch next. */
   readonly nextOffset: number;
-  /** Leader epoch of the last batch, or -1 if there are no batches. */
+  /** Leader epoch of the last valid batch, or -1 if there is none. */
   readonly leaderEpoch: number;
   /** Why the data is invalid, or null if it is valid. A partial batch at the end is allowed. */
   readonly problem: string | null;

@@ -22,8 +22,8 @@ const RETRY_MS = 15;
 
 /**
  * Produces numbered records to one partition. An idempotent producer retries a batch, in order and with the
- * same sequence, until its outcome is known. A non-idempotent producer abandons a failed batch, like a
- * producer with retries disabled.
+ * same sequence, until it is acknowledged or the broker turns out to have lost the producer's state. A
+ * non-idempotent producer abandons a failed batch, like a producer with retries disabled.
  */
 export class ProducerActor {
   readonly plan: ProducerPlan;
@@ -217,7 +217,7 @@ export class ProducerActor {
     return built;
   }
 
-  /** With acks=0 there is no response, so the outcome is unknown. */
+  /** Abandons a batch sent with acks=0. There is no response, so its outcome is unknown. */
   #abandon(batch: Batch): void {
     this.#batches = this.#batches.filter((other) => other !== batch);
     for (let i = 0; i < batch.count; i++) {
@@ -237,8 +237,8 @@ export class ProducerActor {
     const error = errorCode === null ? 'connection lost' : errorName(errorCode);
     this.#world.note(`producer-${this.plan.id} ${batch.firstNumber}+${batch.count}: ${error}`);
     batch.state = 'failed';
-    // A sequence error on the oldest batch means that the broker lost the earlier producer state, so retrying
-    // cannot succeed.
+    // On the oldest batch, these errors mean that the broker lost the producer's state, so a retry cannot
+    // succeed. On a later batch, they may just follow from the failure of an earlier one.
     const isOldest = this.#batches[0] === batch;
     if (
       isOldest &&

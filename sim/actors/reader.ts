@@ -144,7 +144,10 @@ export class ReaderActor {
     return `${this.#topic.label}-${this.plan.partition}`;
   }
 
-  /** @returns false on an error, in which case the fetch session must be reset */
+  /**
+   * Updates the fetch session, reports the fetched records and advances the position.
+   * @returns false if the response has an error code, in which case the fetch session must be reset
+   */
   #handleResponse(response: FetchResponse, fetchOffset: number, inSession: boolean): boolean {
     const name = this.#partitionName;
     if (response.errorCode !== ErrorCode.NONE) {

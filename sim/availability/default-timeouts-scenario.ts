@@ -23,7 +23,8 @@ export function drawDefaultTimeoutsScenario(
 ): ReplicationScenario {
   // Without `episodes`, the run injects `faults` at random times instead of one at a time.
   const { episodes: _, ...base } = drawAvailabilityScenario(brokers, random);
-  // `FaultBudget` allows `min.insync.replicas - 1` unclean shutdowns, which must be at least one.
+  // Data loss needs `min.insync.replicas` of at least 2, because `FaultBudget` allows only
+  // `min.insync.replicas - 1` unclean shutdowns.
   const hasFaultBudget = base.topics.every(({ minInsyncReplicas }) => minInsyncReplicas > 1);
   const allowsDataLoss =
     hasFaultBudget && guaranteesDurability({ ...base, losses: 'losses' }, { hasUncleanElections: false });

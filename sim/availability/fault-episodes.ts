@@ -67,7 +67,7 @@ export class FaultEpisodes {
     this.#world.emit({
       kind: 'fault-injected',
       fault: kind,
-      // Both ends remain healthy, because they can replace a dead connection.
+      // Dropping idle connections leaves every node healthy, because nodes can replace a dead connection.
       unhealthy: kind === 'idle-connections-dropped' ? [] : affected.map(({ id }) => id),
       recoveryMs: recoveryBoundMs(kind, node.machine.config, affected.includes(activeController)),
     });

@@ -37,7 +37,7 @@ export class WriteProbe {
   #nextNumber = 0;
   #timer: TimerHandle | null = null;
   #burstEndMs = 0;
-  /** When the first write since the last acknowledgement was due. */
+  /** When the first write since the last acknowledgement was due, or null if no write is due. */
   #pendingSinceMs: number | null = null;
   #isStopped = false;
 

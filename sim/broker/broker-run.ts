@@ -17,7 +17,7 @@ import type { World } from '../core/world.ts';
 const MAX_DOWNTIME_MS = 60;
 /** Maximum time a broker keeps running after a permanent disk failure before it is restarted. */
 const MAX_DEGRADED_MS = 300;
-/** A crash at a disk operation hits one of the next this many operations. */
+/** An armed crash occurs within this many disk operations. */
 const CRASH_WINDOW_OPERATIONS = 40;
 /** Approximate number of disk operations needed to recreate a small topic and write its first records. */
 const RECREATE_OPERATIONS = 80;
@@ -94,8 +94,8 @@ export class BrokerRun {
     if (crashAt) this.#node.disk.faults.arm(crashAt.operation, crashAt.kind);
     this.#startNode();
     for (const topic of this.#topics) this.#createTopic(topic);
-    // Most runs delay faults until there is data to lose. Runs with a crash point always do, and count events
-    // from there.
+    // Most runs delay faults until all topics exist, so that there is data to lose. Runs that specify
+    // `crashAt`, even as null, always do.
     if (crashAt !== undefined || this.#random.chance(FAULT_FREE_START_PROBABILITY))
       await this.#drive(() => this.#topics.every(({ state }) => state === 'active'));
     this.#scheduleFaults();
@@ -130,6 +130,7 @@ export class BrokerRun {
   /**
    * Runs events until `condition` holds or the run fails. Between events, completes any pending crash and
    * checks the broker's invariants.
+   * @returns false if neither happened within `HEAL_TIMEOUT_MS`
    */
   async #drive(condition: () => boolean): Promise<boolean> {
     const { clock } = this.#world;
@@ -206,6 +207,7 @@ export class BrokerRun {
 
   // Fault injection.
 
+  /** Runs `action` at random intervals until healing begins. A `meanMs` of 0 disables the action. */
   #repeat(meanMs: number, action: () => void): void {
     if (meanMs === 0) return;
     const { clock } = this.#world;
@@ -306,7 +308,7 @@ export class BrokerRun {
 
   /**
    * Collects each partition's end offset after a power loss, reports it to the checkers and resumes the
-   * actors. Starts over after another power loss.
+   * actors. Starts over if the broker restarts before the collection is complete.
    */
   #collectEndOffsets(): void {
     const epoch = ++this.#collectionEpoch;

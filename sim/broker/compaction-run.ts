@@ -76,9 +76,14 @@ export class CompactionRun {
   #isWriteInFlight = false;
   /** The highest high watermark so far. */
   #maxHighWatermark = 0;
+  /** The highest offset passed to `advanceLogStart`. */
   #deletedOffset = 0;
   /** In-flight flushes that will advance the high watermark. */
   #pendingFlushes = 0;
+  /**
+   * True once the workload has ended. From then on, only the high watermark advances, so that the cleaner can
+   * finish.
+   */
   #isSettling = false;
   #checks = 0;
   #cleanedOffset = 0;
@@ -425,7 +430,11 @@ export class CompactionRun {
     this.#deletedOffset = Math.max(this.#deletedOffset, offset);
   }
 
-  /** @throws Violation */
+  /**
+   * Reads the whole log and compares it with the history. Does nothing while the log is closed or a write is
+   * in flight.
+   * @throws Violation if the log does not match the history or the active segment did not roll in time
+   */
   #check(): void {
     const log = this.#log;
     if (log === null || this.#isWriteInFlight) return;
