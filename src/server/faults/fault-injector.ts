@@ -140,6 +140,7 @@ export class FaultInjector {
         if (!context.blocksLaterRequests && context.outcome === 'pending') context.unblockLaterRequests();
       },
     };
+    // Later requests on the connection must not overtake the delayed one.
     context.blocksLaterRequests = true;
     context.onCancelled = () => {
       this.#timerWheel.cancel(delayed.timer);
