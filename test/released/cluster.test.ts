@@ -30,6 +30,8 @@ for (const { format, commit } of FORMATS.slice(1))
       for (let partition = 0; partition < LEDGER.numPartitions; partition++)
         await producer.send({ topic: LEDGER.name, partition, key: 'new', value: 'new' });
       await producer.commit();
+      // The 'blocked' record was committed after the open transaction began, so it becomes visible once that
+      // transaction is aborted.
       const expected = keysOf(content.committed).map((keys) => [...keys, 'blocked', 'new']);
       await retryUntilPasses(async () =>
         assert.deepEqual(keysOf(await cluster.records('read_committed')), expected),

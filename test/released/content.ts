@@ -31,7 +31,7 @@ const RESOURCE = { topic: 2, broker: 4, clientMetrics: 16, group: 32 } as const;
 /** Sources of dynamic configs, from Kafka's DescribeConfigsResponse.ConfigSource. */
 const DYNAMIC_SOURCES: ReadonlySet<number> = new Set([1, 2, 3, 7, 8]);
 
-/** A run of consecutive records and a hash of their content. */
+/** The offset range of up to `SPAN_RECORDS` consecutive records, with a hash of their content. */
 export type Span = readonly [first: number, last: number, count: number, hash: string];
 
 export interface PartitionContent {
@@ -47,7 +47,10 @@ export interface PartitionContent {
    * offset.
    */
   readonly epochEnds: readonly number[];
-  /** Idempotent producers that will not expire for years. */
+  /**
+   * Idempotent producers whose last timestamp is more than a year in the future. Others are omitted because
+   * they may expire.
+   */
   readonly producers: readonly (readonly [id: number, epoch: number, sequence: number])[];
 }
 
@@ -79,8 +82,8 @@ export type ConfigResources = readonly (readonly [type: keyof typeof RESOURCE, n
 
 /**
  * Reads a node's entire content, including all records, through a loopback port.
- * @param baseline earlier content of the same node. Anything written since is ignored, except in log end
- * offsets and the latest values of compacted topics.
+ * @param baseline earlier content of the same node. If given, `spans`, `byTime` and `epochEnds` cover only
+ * the records and leader epochs that existed then. All other fields show the current state.
  */
 export async function readCluster(
   port: number,

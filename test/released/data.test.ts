@@ -21,7 +21,10 @@ import { prepareBroker, CONFIG_RESOURCES, type ExitMode } from './write-director
 /** Prevents the committed offsets of empty groups from expiring as the fixtures age. */
 const SETTINGS = { 'offsets.retention.minutes': '2147483647' };
 const NEW_VALUE = 'written later';
-/** One key of the compacted topic that has a value, and one that has a tombstone. */
+/**
+ * Two keys of the compacted topic. In the released data, the first has a value and the second has a
+ * tombstone.
+ */
 const NEW_KEYS = ['key 1', 'key 10'];
 /** Records per batch written by the idempotent producer. */
 const BATCH_RECORDS = 3;

@@ -11,7 +11,9 @@ const MAX_UNPACKED_BYTES = 256 * 1024 * 1024;
 /** Brotli's largest standard window (16 MB), so that data repeated across logs is compressed only once. */
 const WINDOW_BITS = 24;
 
-/** A single node that was stopped or killed, or a three-node cluster. */
+/**
+ * Identifies an archive: the data of a single node that was stopped or killed, or of a three-node cluster.
+ */
 export type Archive = ExitMode | 'cluster';
 
 /** The released version that represents an on-disk format. */

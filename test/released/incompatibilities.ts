@@ -1,7 +1,9 @@
 /**
- * Lists everything in `released` that `current` lacks or has changed, each with its path. Additions are
- * compatible: an object may gain members, a list of names may gain names, a range (a pair of numbers) may
- * widen, and a command's usage may gain optional arguments. The names of placeholders are ignored.
+ * Lists everything in `released` that `current` lacks or has changed, each with its path.
+ *
+ * Additions are compatible: an object may gain members, a list of names may gain names, a range (a pair of
+ * numbers) may widen, and a command's usage may gain optional arguments. The names of placeholders in usage
+ * and option syntax are ignored.
  */
 export function findIncompatibilities(released: unknown, current: unknown, path = ''): string[] {
   const mismatch = () => [`${path}: ${JSON.stringify(released)} is ${JSON.stringify(current) ?? 'missing'}`];

@@ -1,6 +1,6 @@
 /**
- * The topics in the released data directories, and the records written before (half 0) and after (half 1) a
- * broker restart.
+ * The topics in the released data directories and their records. The records are written in two halves: half
+ * 0 before a broker restart and half 1 after it.
  */
 import { createCipheriv } from 'node:crypto';
 
@@ -99,8 +99,8 @@ function codecBatches(codec: NewBatch['codec'], half: 0 | 1): NewBatch[] {
       topic,
       partition: 0,
       key: `${half}-${n}-${i}`,
-      // Large batches use repetitive values, as real topics do. Gzip would encode the same noise differently
-      // each time, which would bloat the archive.
+      // The batch of 1,000 records uses repetitive values, as real topics do. With noise, gzip would encode
+      // the same bytes differently each time, which would bloat the archive.
       value:
         count < 1_000 ? noiseSlice(i * valueBytes, valueBytes) : Buffer.alloc(valueBytes, `${half} ${i} `),
       headers: i % 10 === 0 ? { origin: codec } : {},

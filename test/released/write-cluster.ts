@@ -1,4 +1,4 @@
-/** Writes the data of a secured three-node cluster with a released build. */
+/** Uses a released build to generate the data directories of a secured three-node cluster. */
 import assert from 'node:assert/strict';
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -23,7 +23,9 @@ const TIMEOUT_MS = 60_000;
 const KILLED_NODE = 3;
 const CREATE_TOKEN = defineCall(CreateDelegationTokenRequest, CreateDelegationTokenResponse);
 
-/** Includes an ACL, a user and a quota that are removed again. */
+/**
+ * CLI commands that set up the ACLs and quotas. One ACL, one user and one quota are added and then removed.
+ */
 const COMMANDS = [
   'acls add topic ledger --user anna --operation read,write',
   'acls add group book --prefixed --user anna --operation read',
@@ -67,6 +69,8 @@ export async function writeCluster(checkout: string, root: string): Promise<Rele
     await cluster.waitForIsrSize(2);
     await writeTransactions(cluster, 'late');
     await leaveTransactionOpen(cluster);
+    // Wait until no transaction is in PrepareCommit or PrepareAbort, because that state would not survive a
+    // restart.
     const content = await retryUntilPasses(async () => {
       const read = await cluster.read();
       assert.doesNotMatch(Object.values(read.transactions).join(), /Prepare/);
@@ -112,6 +116,7 @@ async function writeTransactions(cluster: SecuredCluster, phase: string): Promis
     for (const [i, producer] of producers.entries()) {
       await producer.begin();
       await sendToAll(producer, `${phase}-${i}-${round}`, round % 2 === 0 ? 300_000 : 20);
+      // The offset is arbitrary, but differs between the phases.
       const offsets = [{ topic: LEDGER.name, partition: i, offset: round + phase.length }];
       await producer.sendOffsets(offsets, { groupId: LEDGER_GROUP });
     }

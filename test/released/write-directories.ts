@@ -188,7 +188,10 @@ class Writer {
     });
   }
 
-  /** Creates two groups without members and deletes one of them. */
+  /**
+   * Creates two groups without members by committing offsets, and deletes one of them. Then consumes with the
+   * CLI in a third group.
+   */
   async commitOffsets(): Promise<void> {
     for (const groupId of ['without-members', 'deleted'])
       await this.#admin.alterConsumerGroupOffsets({
@@ -289,6 +292,7 @@ class Writer {
   }
 }
 
+/** Whether the checkpoint file has the log start offset that `deleteRecords` set. */
 function isCheckpointed(path: string): boolean {
   return existsSync(path) && /^deleted-records 0 7$/m.test(readFileSync(path, 'utf8'));
 }

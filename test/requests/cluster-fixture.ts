@@ -75,7 +75,10 @@ export class ClusterFixture {
     });
   }
 
-  /** Sends a request as the super user, in the latest version by default, and asserts that it succeeds. */
+  /**
+   * Sends a request and asserts that it succeeds. By default, uses the latest version and the super user's
+   * connection.
+   */
   async send(name: string, values: Values, version?: number, client = this.admin): Promise<UntypedMessage> {
     const { request } = apiByName(name);
     const sentVersion = version ?? stableVersions(request).maxVersion;

@@ -1,5 +1,6 @@
 // Sends every advertised version of every API, once through the active controller's node and once through
-// another broker. Both must succeed with the same response and the same effect.
+// another broker. Both must return the same response and have the same effect, and must succeed unless listed
+// in `EXPECTED_ERRORS`.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ZERO_UUID } from '../../src/base/uuid.ts';
@@ -25,7 +26,10 @@ const SETTLE_MS = 100;
 /** APIs that change no state, so that all their versions can share one example. */
 const READ_ONLY =
   /^(Describe|List|Sasl)|(Describe|Fetch|Versions)$|^(Metadata|Heartbeat|FindCoordinator|OffsetForLeaderEpoch)$/;
-/** Requests that cannot succeed in this setup. The voter change errors come from the Raft leader. */
+/**
+ * The expected error of each request that cannot succeed in this setup. The voter change errors come from the
+ * Raft leader.
+ */
 const EXPECTED_ERRORS: Readonly<Record<string, string>> = {
   'JoinGroup v4': 'MEMBER_ID_REQUIRED',
   SaslHandshake: 'ILLEGAL_SASL_STATE',
@@ -102,7 +106,8 @@ async function run(
   const changed = await fixture.changesSince(before);
   const effects = [...new Set(Array.from(changed, (entry) => entry.split(' ')[0] ?? ''))].sort();
   if (error === undefined) assert.equal(effects.length > 0, isChange, `${title} changed [${effects.join()}]`);
-  // Both clusters have the same quorum, but partitions and coordinators are on the node under test.
+  // DescribeQuorum names the controller's node in both clusters. Other responses name the node under test,
+  // which has the partitions and coordinators.
   const self = api.name === 'DescribeQuorum' ? CONTROLLER_NODE : nodeId;
   return { response: normalize(api.response.fields(), version, response, self), effects };
 }
