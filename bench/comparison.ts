@@ -4,7 +4,7 @@
  */
 import { type LoadOptions, type LoadReport, measureLoad, median, type Server } from './harness.ts';
 
-/** Results of one side. `cost` is CPU seconds per unit of work. */
+/** Results of one side of a comparison. `cost` is CPU seconds per unit of work (byte or response). */
 export interface SideResult {
   readonly cost: number;
   readonly p50Us: number;

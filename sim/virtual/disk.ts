@@ -59,7 +59,7 @@ export interface VirtualDiskOptions {
   readonly entryLossProbability?: number;
   /** Age at which kernel writeback makes a change durable; never by default. */
   readonly writeBackMs?: number;
-  /** Unlimited by default. */
+  /** Age at which a file lease expires; unlimited by default. */
   readonly maxLeaseAgeMs?: number;
 }
 
@@ -75,7 +75,7 @@ export class VirtualDisk implements Disk, FileOwner {
   readonly clock: Clock;
   /** Total size limit for all files. May be changed at any time. */
   capacityBytes: number;
-  /** Selects the paths that are on a full volume; null if no volume is full. */
+  /** Returns whether a path is on a full volume. Null if no volume is full. */
   isFull: ((path: string) => boolean) | null = null;
   /** Extra fsync latency per path; null for none. */
   flushDelayMs: ((path: string) => number) | null = null;
@@ -123,6 +123,7 @@ export class VirtualDisk implements Disk, FileOwner {
     for (const file of this.tree.files()) file.content.crash(this.#random);
   }
 
+  // Changes only after a power loss, because a process crash does not reboot the machine.
   get bootId(): string {
     return `boot-${this.#powerLosses}`;
   }
@@ -189,8 +190,8 @@ export class VirtualDisk implements Disk, FileOwner {
   }
 
   /**
-   * Lists the directories as of the call, the stalest result that the contract allows. Directories that match
-   * a fault are omitted, so the fault hits the caller's fallback listing.
+   * Lists the directories as of the call, which is the stalest result that `Disk` allows. A directory that
+   * matches a `list` fault is omitted, so that the fault triggers when the caller falls back to `list`.
    */
   listSubdirectories(path: string, done: (listing: SubdirectoryListing) => void): void {
     const listings = new Map<string, DirectoryEntry[]>();

@@ -57,7 +57,10 @@ export class Endpoint implements ReceiveSource {
   isInitiator = false;
   /** Client ID from the first request sent. Null until then, and always null on the accepting side. */
   clientId: string | null = null;
-  /** Simulates a middlebox that dropped the connection: no packets arrive and neither side is notified. */
+  /**
+   * Simulates a middlebox that dropped the connection: no packets arrive, and a sender only notices when it
+   * times out.
+   */
   isBlackholed = false;
   #isDrainPending = false;
   #isSendScheduled = false;
@@ -94,7 +97,7 @@ export class Endpoint implements ReceiveSource {
     return this.#state === 'closed';
   }
 
-  /** See `Network.idleMs`. */
+  /** Time since either side last read data from the connection; 0 once it is closed. */
   get idleMs(): number {
     return this.closed ? 0 : this.#owner.clock.monotonicMs() - this.#activeMs;
   }
@@ -308,7 +311,10 @@ export class Endpoint implements ReceiveSource {
   }
 }
 
-/** Returns an empty string if `part` is not the start of a Kafka request. */
+/**
+ * Returns the client ID in the request header at the start of `part`, or an empty string if `part` is not a
+ * buffer or is too short.
+ */
 function clientIdOf(part: SendPart | undefined): string {
   const start = CLIENT_ID_POSITION + 2;
   if (!Buffer.isBuffer(part) || part.length < start) return '';

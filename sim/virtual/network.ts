@@ -44,9 +44,9 @@ export class VirtualInternet implements PipeEnvironment {
   readonly #blocked = new Set<string>();
   readonly #poweredOff = new Set<string>();
   readonly #frozen = new Set<string>();
-  /** See `stallResponses`. */
+  /** Predicates that select the connections whose incoming packets are stalled; see `stallResponses`. */
   readonly #stalls = new Set<(clientId: string, server: string) => boolean>();
-  /** DNS lookup delay per host; 0 by default. */
+  /** Duration of the DNS lookups that each host makes; 0 by default. */
   readonly lookupDelaysMs = new Map<string, number>();
 
   constructor(options: VirtualInternetOptions) {
@@ -59,8 +59,8 @@ export class VirtualInternet implements PipeEnvironment {
   }
 
   /**
-   * Brings up a host and returns its network port. An existing host with that name must be crashed or shut
-   * down first.
+   * Brings up a host and returns its `Network`. An existing host with that name must be crashed or shut down
+   * first.
    * @param options `clock` is the machine's clock if the host can be frozen; see `freeze`
    */
   host(name: string, options: { debugPoison?: boolean; clock?: Clock } = {}): VirtualNetwork {
@@ -168,8 +168,8 @@ const FIRST_EPHEMERAL_PORT = 32_768;
 const POISON_BYTE = 0xdf;
 
 /**
- * The network port of one host. Peers are addressed by host name; `localhost`, `127.0.0.1` and `::1` refer to
- * the host itself.
+ * The `Network` of one simulated host. Peers are addressed by host name; `localhost`, `127.0.0.1` and `::1`
+ * refer to the host itself.
  */
 export class VirtualNetwork implements Network, EndpointOwner {
   readonly name: string;

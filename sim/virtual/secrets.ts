@@ -7,13 +7,14 @@ import type { Secrets } from '../../src/io/secrets.ts';
 /** The PBKDF2 block index. SCRAM needs only the first block (RFC 5802, section 2.2). */
 const FIRST_BLOCK = Buffer.from([0, 0, 0, 1]);
 
-/** The `secrets` and `resources` ports for one process of a simulated host. */
+/** Returns the `Secrets` and `Resources` implementations for one process of a simulated host. */
 export function virtualSecurityPorts(
   clock: Clock,
   hostName: string,
 ): { secrets: Secrets; resources: Resources } {
-  // Different hosts and restarts must not generate the same token IDs. Forking the run's generator would
-  // change its schedule, so the seed is derived from the host name and start time.
+  // Different hosts and restarts must not generate the same delegation token IDs. Forking the simulation's
+  // generator would change all later random choices, so the seed is derived from the host name and start
+  // time.
   const hostSeed = Buffer.from(hostName).reduce((hash, byte) => (Math.imul(hash, 31) + byte) | 0, 0);
   return {
     secrets: virtualSecrets(new Random(hostSeed, clock.wallMs())),
