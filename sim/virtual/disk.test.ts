@@ -50,7 +50,7 @@ test('flushed data survives every crash, and unflushed data is lost, kept or tor
   assert.deepEqual([...outcomes].sort(), ['all', 'holes', 'nothing', 'prefix']);
 });
 
-test('a crash preserves the last flush after any sequence of writes, truncations and flushes', () => {
+test('a crash right after a flush loses nothing, and no crash invents data', () => {
   const step = fc.oneof(
     fc.record({ kind: fc.constant('append' as const), lengthBytes: fc.integer({ min: 1, max: 3000 }) }),
     fc.record({ kind: fc.constant('truncate' as const), lengthBytes: fc.nat(4000) }),
