@@ -285,6 +285,7 @@ function registration(): Values {
   };
 }
 
+/** Returns the field values that identify the node under test as a registered broker. */
 function asBroker({ cluster, nodeId }: ClusterFixture): Values {
   return { '#brokerId': nodeId, brokerEpoch: cluster.image().cluster.broker(nodeId)?.epoch };
 }

@@ -93,6 +93,7 @@ test('a PLAINTEXT controller listener accepts token requests only if they are fo
 test('a token that the metadata log cannot store is rejected', async () => {
   const cluster = await VirtualCluster.start();
   const renewer = { principalType: 'User', principalName: 'x'.repeat(32_767) };
+  // One principal that is too long for a string field, and a list of principals that is too large in total.
   const oversized = [[renewer], Array(300).fill({ ...renewer, principalName: 'x'.repeat(30_000) })];
   for (const renewers of oversized) {
     const client = await cluster.connect(BROKER_NODE, 'nobody');

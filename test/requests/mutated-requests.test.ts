@@ -18,7 +18,10 @@ const RESPONSE_WAIT_MS = 50;
 const SETTLE_MS = 200;
 // Time allowed for pending timers to fire before a restart.
 const TIMER_DRAIN_MS = 15_000;
-/** State changes that can legitimately make the cluster unusable for the next API. */
+/**
+ * Matches changed state entries (see `ClusterFixture.state`) that can legitimately make the cluster unusable
+ * for testing the next API.
+ */
 const CLUSTER_STATE =
   /^(Register|Feature|ClientQuota|AccessControl|ConfigRecord \{"resourceType":4)|^Partition __|^ConfigRecord.*"__/;
 
@@ -51,11 +54,11 @@ for (let round = 0; round < rounds(3); round++) {
     const random = new Random(seed);
     let fixture = await ClusterFixture.open(seed, random.pick(NODES));
     for (const target of await targetsOf(fixture)) {
-      // The same handlers are reached through the broker.
+      // Skip APIs that the broker listener also serves, because they reach the same handlers through it.
       if (target.listener === 'ADMIN' && target.api.listeners.includes('broker')) continue;
       const changes = await sendMutations(fixture, target, 'admin', random);
-      // Start a new cluster if this one may be unusable for the next API. WriteTxnMarkers counts because a
-      // marker in an internal topic makes its coordinator reload.
+      // Keep the cluster unless it may be unusable for the next API. It is always replaced after
+      // WriteTxnMarkers, because a marker in an internal topic makes that topic's coordinator reload.
       if (target.api.name !== 'WriteTxnMarkers' && !changes.some((entry) => CLUSTER_STATE.test(entry)))
         continue;
       await restartAndStop(fixture);
@@ -101,6 +104,7 @@ async function sendMutations(
   const before = await fixture.state();
   let client = await connect(fixture, user, listener);
   for (let i = 0; i < REQUESTS_PER_API; i++) {
+    // Use the latest version for at least half of the requests.
     const version = random.pick(random.chance(0.5) ? versions.slice(-1) : versions);
     const request = new Mutator(random, version, values, existing).request(api.request.fields());
     let hasResponse = false;

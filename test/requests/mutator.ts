@@ -36,7 +36,7 @@ const STRINGS: readonly string[] = [
 ];
 const SMALL_INTEGERS: readonly number[] = [-2, -1, 0, 1, 2, 3, 4, 100];
 const INTEGER_BITS: Readonly<Partial<Record<PrimitiveName, number>>> = { int8: 8, int16: 16, int32: 32 };
-/** Offsets of fields in the header of a record batch. */
+/** Byte positions of fields in the header of a record batch. */
 const BATCH_HEADER_FIELDS: readonly number[] = [
   BatchField.baseOffset,
   BatchField.batchLength,

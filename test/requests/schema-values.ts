@@ -7,8 +7,9 @@ import { hasVersion } from '../../src/protocol/versions.ts';
 export type Fields = Readonly<Record<string, FieldSpec>>;
 
 /**
- * Values by field name, at any depth, or by entity type with a `#` prefix. For an array of primitives, a
- * single value stands for an array with that one element.
+ * Field values, keyed by field name (at any depth) or by `#` followed by an entity type, such as
+ * `#topicName`. A field name takes precedence. For an array field, a single value means an array with that
+ * one element.
  */
 export type Values = Readonly<Record<string, unknown>>;
 
@@ -56,7 +57,7 @@ export function fill(fields: Fields, version: number, values: Values): UntypedMe
   return Object.fromEntries(entries);
 }
 
-/** Returns the values of all fields whose name matches, at any depth. */
+/** Returns the values of all fields, at any depth, whose name matches `name`. */
 export function valuesIn(message: unknown, name: RegExp): unknown[] {
   if (typeof message !== 'object' || message === null || Buffer.isBuffer(message)) return [];
   return Object.entries(message).flatMap(([key, value]) =>

@@ -52,6 +52,7 @@ import { createVirtualEnv } from '../broker/helpers/test-env.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 import { isEvent } from '../harness/logged-events.ts';
 
+/** Config resource types, from Kafka's ConfigResource. */
 const BROKER = 4;
 const TOPIC = 2;
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required';

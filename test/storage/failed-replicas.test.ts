@@ -42,9 +42,13 @@ async function startWithTopic(replicas: number[], minInsyncReplicas: number, fea
   return { cluster, send, isLost, isr, waitForRecovery };
 }
 
-/** Makes a broker's appends and directory creations fail. Returns a function that clears the fault. */
+/**
+ * Makes a broker's appends and directory creations fail with `code`. Returns a function that clears the
+ * fault.
+ */
 function failWrites(cluster: VirtualBrokers, id: number, code = 'ENOSPC'): () => void {
-  // EIO on a checkpoint would fail the whole directory.
+  // Limit EIO to the segment files of t-0, because EIO on a checkpoint file would fail the whole log
+  // directory.
   const pathPrefix = code === 'EIO' ? `${LOG_DIR}/t-0/0` : LOG_DIR;
   return cluster.disk(id).faults.add({ operation: ['append', 'makeDirectory'], pathPrefix, code });
 }
