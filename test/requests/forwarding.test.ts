@@ -105,7 +105,7 @@ test('a token that the metadata log cannot store is rejected', async () => {
   await cluster.stop();
 });
 
-test("a handler failure in a forwarded request does not close the forwarding broker's connection", async () => {
+test('a handler failure in a forwarded request returns UNKNOWN_SERVER_ERROR instead of closing the connection', async () => {
   expectErrors('request.forwarded_failed');
   const cluster = await VirtualCluster.start();
   const broker = await cluster.connect(CONTROLLER_NODE, null, 'CONTROLLER');

@@ -42,7 +42,7 @@ test('a fetch response holds at most one quota window of records, but at least o
   await env.end();
 });
 
-test('a quota for a host that does not resolve is rejected, but can be removed', async () => {
+test('setting a quota for a host that does not resolve is rejected, but removing one is accepted', async () => {
   const cluster = await VirtualCluster.start();
   const key = 'connection_creation_rate';
   for (const nodeId of NODES) {

@@ -100,7 +100,7 @@ test('a sole replica whose log went offline becomes leader again after a restart
   assert.equal((await cluster.wait(sending)).offset, 1);
 });
 
-test('before metadata.version 3.7-IV2 an offline log fails its directory and keeps the ISR', async () => {
+test('before metadata.version 3.7-IV2, an offline log fails its whole log directory and leaves the ISR unchanged', async () => {
   const { cluster, send, isr } = await startWithTopic([1, 2, 3], 1, { 'metadata.version': 14 });
   const { directory } = cluster.broker(1).partition('t', 0)?.log ?? assert.fail('no log');
   cluster.disk(1).removeTree(`${LOG_DIR}/t-0`);
@@ -291,7 +291,7 @@ async function registerAsKafka(cluster: VirtualBrokers): Promise<void> {
   await cluster.runFor(1000);
 }
 
-test('with an Apache Kafka controller, a lost replica waits for registered eligible leaders', async () => {
+test('with an Apache Kafka controller, a replica stays lost while another eligible leader is still registered', async () => {
   const { cluster, send, isLost } = await startWithTopic([1, 2], 1);
   await registerAsKafka(cluster);
   failWrites(cluster, 1);
