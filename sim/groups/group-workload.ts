@@ -16,8 +16,8 @@ const PAUSES_MS = [50, 500, 4_000] as const;
 const ABSENCES_MS = [1, 100, 2_000] as const;
 const MAX_PARTITIONS = 8;
 /**
- * Probabilities that a member never returns if it is absent when churn stops, or is running at the broker's
- * final crash.
+ * Probabilities that a member stays away for good if it is absent when churn stops, and that
+ * `killSomeMembers` kills a running member.
  */
 const STAY_ABSENT_PROBABILITY = 0.3;
 const FINAL_CRASH_PROBABILITY = 0.25;
@@ -86,7 +86,7 @@ export class GroupWorkload {
 
   // Members
 
-  /** All running member incarnations. */
+  /** All member incarnations that have not stopped, including paused ones. */
   get activeMembers(): Member[] {
     return [...this.#incarnations.values()].flat().filter(({ state }) => state !== 'stopped');
   }
@@ -119,7 +119,7 @@ export class GroupWorkload {
     });
   }
 
-  /** Disrupts one random member. */
+  /** Disrupts one random member, or restarts it if it is stopped. */
   churn(): void {
     if (this.#idle) return;
     const { random } = this.#options;
@@ -171,7 +171,10 @@ export class GroupWorkload {
     this.#scheduleFinalLeaves();
   }
 
-  /** Makes members leave while the assignment triggered by an earlier leave is still being computed. */
+  /**
+   * Makes some members leave within a few milliseconds, so that a leave can arrive while the assignment
+   * triggered by an earlier leave is still being computed.
+   */
   #scheduleFinalLeaves(): void {
     const { ledger, random } = this.#options;
     const { clock } = ledger.world;
@@ -187,7 +190,7 @@ export class GroupWorkload {
     return this.activeMembers.some((member) => member.plan !== plan && member.plan.group === plan.group);
   }
 
-  /** Kills some members without replacing them. */
+  /** Kills some members without replacing them. The last running member of a group is spared. */
   killSomeMembers(): void {
     for (const member of this.activeMembers)
       if (this.#hasOtherMembers(member.plan) && this.#options.random.chance(FINAL_CRASH_PROBABILITY))
@@ -302,7 +305,8 @@ export class GroupWorkload {
 
   /**
    * Returns a summary of each group's generation, or null if any group has not converged. A group has
-   * converged when all members are stable in the same generation and every partition has exactly one owner.
+   * converged when all running members are stable in the same generation and every subscribed partition has
+   * exactly one owner.
    */
   convergedState(): string | null {
     const summaries: string[] = [];
@@ -323,7 +327,7 @@ export class GroupWorkload {
     return summaries.join(', ');
   }
 
-  /** Describes every member's state, for failure messages. */
+  /** Describes the state of every running member, for failure messages. */
   describe(): string {
     return this.activeMembers
       .map(

@@ -11,10 +11,7 @@ import type {
 type ResponseEvent = Extract<GroupEvent, { kind: 'group-response' }>;
 
 const NO_VALUES: ReadonlyMap<GroupPartition, CommittedValue> = new Map();
-/**
- * Errors that leave the outcome unknown: the response may have been lost, or the record may be in the log
- * anyway.
- */
+/** Errors that leave the outcome unknown, because the record may have reached the log anyway. */
 const AMBIGUOUS_ERRORS: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.COORDINATOR_NOT_AVAILABLE,
   ErrorCode.NOT_COORDINATOR,
@@ -87,7 +84,7 @@ export class GroupLedger {
     this.world.emit({ kind: 'broker-started', seq: ++this.#seq });
   }
 
-  /** Returns an offset and metadata that no other commit in the run uses. */
+  /** Returns an offset that no other commit in the run uses, with metadata that names the actor. */
   nextOffset(actor: string): { readonly offset: number; readonly metadata: string } {
     const offset = ++this.#lastOffset;
     return { offset, metadata: `by ${actor}` };

@@ -34,7 +34,8 @@ export class OffsetsClient {
 
   /**
    * Commits unique offsets and returns whether the request was sent. The response handler runs through
-   * `deliver`. `done` receives the first error other than `NONE`, or null if the connection was lost.
+   * `deliver`. `done` receives the first partition error, `NONE` if there is none, or null if the connection
+   * was lost.
    */
   commit(
     client: ActorClient,
@@ -98,8 +99,8 @@ export class OffsetsClient {
     let firstError: ErrorCode = ErrorCode.NONE;
     for (const { name, topicId, partitions } of response.topics) {
       for (const { partitionIndex, errorCode } of partitions) {
-        // A topic that was recreated in the meantime has a new ID, so the outcome for the old topic stays
-        // unknown.
+        // If the topic was deleted or recreated in the meantime, its ID no longer resolves, so the outcome
+        // stays unknown.
         const topic = name === '' ? this.#topics.nameOf(topicId) : name;
         const partition = `${topic}-${partitionIndex}`;
         if (request.values.has(partition)) outcomes.set(partition, outcomeOf(errorCode));
@@ -174,6 +175,7 @@ export class OffsetsClient {
         } else if (errorCode === ErrorCode.NONE) errorCode = partition.errorCode;
       }
     }
+    // A response with any error is not used as a read of any partition.
     if (errorCode !== ErrorCode.NONE) found.clear();
     return { found, errorCode };
   }

@@ -11,12 +11,12 @@ export interface Batch extends FetchedBatch {
   readonly value: number;
 }
 
-/** A snapshot, with the quorum state and the image at its end offset. */
+/** A snapshot, with the voter set, kraft.version and image at its end offset. */
 export interface Snapshot {
   readonly id: SnapshotId;
   readonly sizeBytes: number;
   readonly quorumInfo: QuorumInfo;
-  /** See `applyBatch`. */
+  /** A running hash of all batches before the end offset, which stands in for the metadata image. */
   readonly image: number;
 }
 
@@ -25,7 +25,7 @@ export const EMPTY_IMAGE = 0x811c9dc5;
 
 /**
  * Returns the image after applying `batch`. An image is a running hash, so equal images imply equal batch
- * sequences.
+ * sequences, barring collisions.
  */
 export function applyBatch(image: number, batch: Batch): number {
   // The multipliers are the FNV prime and a MurmurHash3 constant.

@@ -58,11 +58,14 @@ export interface ClusterPlan {
    * there is no leader.
    */
   readonly retryBackoffMs: number;
-  /** See `DiskSpeed`. */
+  /** Minimum time to freeze (finalize) a fetched snapshot. */
   readonly freezeMs: number;
 }
 
-/** A fault that fires when a node is next seen in the given role or installing a snapshot. */
+/**
+ * A fault that fires once, on the first node that is in the given role or is installing a snapshot after
+ * handling an event.
+ */
 interface Trap {
   readonly state: RoleName | 'installing';
   readonly fire: (simProcess: SimProcess) => void;
@@ -84,7 +87,9 @@ export class Cluster implements ClusterState, SimWorld {
   readonly committed: CommittedLog;
   nowMs = 0;
   trap: Trap | null = null;
-  /** Number of events processed so far. */
+  /**
+   * Number of events that processes have handled so far. Events that belong to no process are not counted.
+   */
   events = 0;
   readonly #invariants: readonly Invariant[];
   readonly #trace: Trace;
@@ -108,6 +113,7 @@ export class Cluster implements ClusterState, SimWorld {
     for (let id = 1; id <= plan.voters + plan.spares + plan.observers; id++) {
       const disk = this.#createDisk(id);
       if (isDynamic && id <= plan.voters) {
+        // The bootstrap snapshot, which formatting writes with the initial voters.
         disk.snapshots = [{ id: { endOffset: 0, epoch: 0 }, sizeBytes: 10, quorumInfo, image: EMPTY_IMAGE }];
       }
       const clock = new NodeClock(0);
@@ -203,7 +209,7 @@ export class Cluster implements ClusterState, SimWorld {
     const { nextDeadlineMs } = simProcess.machine;
     if (nextDeadlineMs === Infinity) return;
     const atMs = Math.max(simProcess.node.clock.toVirtualMs(nextDeadlineMs), this.nowMs);
-    // A tick that is already scheduled comes early enough.
+    // Keep the scheduled tick if it is no later than this deadline.
     if (atMs >= simProcess.nextTickMs) return;
     simProcess.nextTickMs = atMs;
     this.#queue.push(atMs, () => this.#tick(simProcess, atMs));
@@ -280,7 +286,10 @@ export class Cluster implements ClusterState, SimWorld {
     this.#ports.set(id, (this.#ports.get(id) ?? INITIAL_PORT) + 1);
   }
 
-  /** Runs `event` on a process immediately, as a separate simulation event. */
+  /**
+   * Runs `event` on a process as a separate simulation event: immediately, or on resume if the process is
+   * paused.
+   */
   runOn(simProcess: SimProcess, event: () => void): void {
     this.#dispatch(simProcess, event);
   }
@@ -404,7 +413,8 @@ export class Cluster implements ClusterState, SimWorld {
   ): void {
     for (const delayMs of this.network.delays(server.id, from.id)) {
       this.scheduleOn(from, delayMs, () => {
-        // Evaluate this first, because handling the response changes the follower's log and role.
+        // Evaluate this first, because handling the response changes the follower's log and role. The rest of
+        // this callback records successful fetches from the leader, for the pre-vote invariant.
         const isAwaited = from.leaderContact.isAwaited(correlationId, from.localLog.endOffset, from.localMs);
         from.drive(
           (machine, nowMs) => machine.onResponse(correlationId, body, received?.batches ?? [], nowMs),

@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { simulateRaft } from './run.ts';
 
 /**
- * Situations that the seeds must reach between them, with the trace line that shows each. The simulator
- * cannot find bugs in states it never reaches.
+ * Situations that at least one seed must reach, each with the trace line that shows it. The simulator cannot
+ * find bugs in states it never reaches.
  */
 const EXPECTED_COVERAGE: Readonly<Record<string, RegExp>> = {
   'leader change': /leads epoch [2-9]/,

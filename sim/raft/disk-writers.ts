@@ -4,7 +4,7 @@ import type { Batch, Snapshot } from './batch.ts';
 import type { RaftMachine } from '../../src/raft/raft-machine.ts';
 import type { Disk } from './disk.ts';
 
-/** Upper bound on a flush, so that even a slow disk eventually completes it. */
+/** Upper bound on a log flush or snapshot operation, so that even a slow disk eventually completes it. */
 const MAX_FLUSH_MS = 8_000;
 
 /** The latency and failure rate of a disk. */

@@ -22,7 +22,7 @@ export class Disk {
   written = new MemoryLog();
   /** The log as of the last sync. */
   durable = new MemoryLog();
-  /** In ascending order. */
+  /** Snapshots in ascending order of ID. */
   snapshots: Snapshot[] = [];
   election: ElectionState | null = null;
   #unsynced: LogChange[] = [];
@@ -77,7 +77,7 @@ export class Disk {
   }
 
   /**
-   * Recovers the directory at startup: syncs its contents and discards a log that ends before the latest
+   * Recovers the directory at startup: syncs its contents and discards a log that does not reach the latest
    * snapshot. Returns the initial state for the Raft machine.
    */
   open(): RaftInitialState {

@@ -62,7 +62,8 @@ export const FAULTS = {
     cluster.trap = { state: 'leader', fire: powerCycleAfter(cluster, random.below(100)) };
   },
   /**
-   * The next node to fetch a snapshot loses power just before or just after the snapshot replaces its log.
+   * The next node to install a fetched snapshot loses power just before or just after the snapshot replaces
+   * its log.
    */
   'trap-install': (cluster, random) => {
     cluster.trap = { state: 'installing', fire: powerCycleAfter(cluster, random.below(10)) };
@@ -190,8 +191,9 @@ function powerCycleAfter(cluster: Cluster, delayMs: number): (simProcess: SimPro
 }
 
 /**
- * Cuts a follower's link to the leader. The other followers restart when it requests pre-votes, so they grant
- * them even though the leader is alive. The follower is then isolated before it can request votes.
+ * Cuts a follower's link to the leader. The other followers restart when that follower requests pre-votes, so
+ * they grant the pre-votes even though the leader is alive. The follower is then isolated before it can
+ * request votes.
  */
 function strandCandidate(cluster: Cluster, random: Random): void {
   const { leader, network } = cluster;
@@ -216,7 +218,7 @@ function strandCandidate(cluster: Cluster, random: Random): void {
 
 /**
  * Isolates the node from everything but the brokers. Unless the partition heals first, the node later loses
- * its disk and the partition ends.
+ * its disk (if `canLoseDisk` allows it) and the partition ends.
  */
 function isolateAndLoseDisk(cluster: Cluster, simProcess: SimProcess, random: Random): void {
   const { network } = cluster;
