@@ -32,7 +32,7 @@ test('the scenarios reach every situation they are meant to cover', () => {
   assert.deepEqual([...missing.keys()], []);
 });
 
-test('a static quorum is upgraded to a dynamic one and then receives voter changes', () => {
+test('some seeds upgrade a static quorum to a dynamic one, and some request voter changes at kraft.version 1', () => {
   let upgraded = 0;
   let changed = 0;
   for (let seed = 1; seed <= 60; seed++) {
