@@ -23,6 +23,7 @@ export interface ResponseTable {
   /** Single-partition topics assigned to a second broker, which is killed before the cases run. */
   readonly leaderless?: readonly string[];
   /** Resolves when the coordinator under test is ready. */
+  //
   waitUntilReady(port: number): Promise<void>;
   readonly states: readonly string[];
   readonly requests: readonly string[];
