@@ -41,7 +41,10 @@ const PRODUCE = defineCall(ProduceRequest, ProduceResponse);
 const OFFSET_COMMIT = defineCall(TxnOffsetCommitRequest, TxnOffsetCommitResponse);
 const DESCRIBE = defineCall(DescribeTransactionsRequest, DescribeTransactionsResponse);
 
-/** Partition counts of the required topics. Transactions start in the first. */
+/**
+ * Partition counts of the required topics. The steps that set up a state use `begun`; `other` is never part
+ * of the transaction beforehand.
+ */
 export const TRANSACTION_TABLE_TOPICS = { begun: 1, other: 1 } as const;
 /** A leaderless topic cannot receive markers, so a transaction that includes it stays in a Prepare state. */
 export const TRANSACTION_TABLE_LEADERLESS = ['leaderless'] as const;
@@ -56,15 +59,15 @@ const TIMEOUT_MS = 400_000;
 /** A producer ID that the brokers never assign during a test. */
 const UNKNOWN_PRODUCER_ID = 4_000_000;
 /**
- * The last API versions of transaction protocol V1, in which clients add partitions explicitly and the epoch
+ * The API versions used for transaction protocol V1, in which clients add partitions explicitly and the epoch
  * is not bumped per transaction.
  */
 const PROTOCOL_V1 = { produce: 11, addOffsets: 3, endTxn: 4, offsetCommit: 4 } as const;
 
 /**
- * The steps that precede the request under test. After `add leaderless`, the outcome can be decided but its
- * markers stay pending. Plain `commit` and `abort` use transaction protocol V1; with `v5` they use EndTxn v5,
- * which bumps the epoch (KIP-890).
+ * Each state is named after the steps that lead to it. After `add leaderless`, the transaction can be
+ * committed or aborted, but its markers stay pending. Plain `commit` and `abort` use transaction protocol V1;
+ * with `v5` they use EndTxn v5, which bumps the epoch (KIP-890).
  */
 export const TRANSACTION_TABLE_STATES = [
   'nothing',
@@ -154,7 +157,7 @@ class TableProducer {
     }
   }
 
-  /** Retries a request until it succeeds, then adopts the producer ID and epoch from the response. */
+  /** Retries a request until it succeeds, then adopts the producer ID and epoch if the response has them. */
   async #retryUntilSuccess(call: AnyCall, version: number, body: () => Fields): Promise<void> {
     const isDone = async (): Promise<boolean> => {
       const response = await this.request(call, version, body());
@@ -168,12 +171,15 @@ class TableProducer {
     await eventually(`${this.transactionalId}: ${call.name}`, isDone, { timeoutMs: 20_000, intervalMs: 20 });
   }
 
-  /** Whether the response is final, as opposed to a transient error that should be retried. */
+  /**
+   * Whether the response is final, as opposed to a transient error that should be retried. Every response is
+   * final if the transaction never completes.
+   */
   isFinal(response: Fields): boolean {
     return this.#neverCompletes || !errorCodesOf(response).some((code) => TRANSIENT_ERRORS.has(code));
   }
 
-  /** Describes the transaction after all deliverable markers have been written. */
+  /** Describes the transaction. Waits for a Prepare state to end, unless the transaction never completes. */
   async describe(): Promise<string> {
     let text = '';
     const isSettled = async (): Promise<boolean> => {
@@ -352,7 +358,7 @@ export async function transactionTableEntry(port: number, state: string, name: s
   }
 }
 
-/** Fields that depend on other cases or on the API version. */
+/** Fields that are not compared, because they depend on other cases, on timing or on the broker's wording. */
 const IGNORED_FIELDS = new Set([
   'errorMessage',
   'baseOffset',

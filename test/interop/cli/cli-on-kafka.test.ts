@@ -20,8 +20,8 @@ import { temporaryDirectory } from '../../harness/temporary.ts';
 const MUTATING_SUBCOMMANDS = new Set(['create', 'alter', 'delete']);
 
 /**
- * Waits until Kafka has applied each metadata change, so that the next command sees it, as it would on
- * Odradek.
+ * Waits after each `create`, `alter` or `delete` command until Kafka has applied the change, so that the next
+ * command sees it, as it would on Odradek.
  */
 class KafkaCli extends Cli {
   readonly #port: number;

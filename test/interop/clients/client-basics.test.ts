@@ -24,7 +24,7 @@ import { startTarget, TARGET_NODES } from '../../harness/brokers/interop-target.
 
 const TOOL_TIMEOUT_MS = 60_000;
 
-/** Lower than RECORD_COUNT because every codec is read by every consumer. */
+/** Capped because this many records are produced and read several times for each codec. */
 const CODEC_RECORD_COUNT = Math.min(RECORD_COUNT, 5_000);
 
 /** The JSON output of LogDirsCommand. */

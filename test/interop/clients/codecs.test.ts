@@ -1,5 +1,5 @@
-// Tests every combination of producer codec and topic `compression.type`. kcat and the console producer
-// write, the consumers read the records back, and DumpLogSegments verifies the stored codec.
+// Tests combinations of producer codec and topic `compression.type`: all of them with kcat, and a sample with
+// the console producer. Consumers read the records back, and DumpLogSegments verifies the stored codec.
 import assert from 'node:assert/strict';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -94,7 +94,8 @@ test("batches from third-party clients in every codec are stored in the topic's 
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   await t.test('the console producer produces with every codec', async (step) => {
-    // Each JVM launch is slow, so pair each producer codec with only one different topic codec.
+    // Each JVM launch is slow, so pair each producer codec only with `producer` and one other
+    // `compression.type`.
     const topicCodecs = ['zstd', 'lz4', 'uncompressed', 'snappy', 'gzip'];
     const topics = CODECS.flatMap((sent, i) => [
       codecTopic('java', sent, 'producer'),

@@ -84,7 +84,8 @@ test('librdkafka and the Java consumer fetch from the replica in their rack and 
   await cluster.node(2).process.kill();
   await write(RECORDS);
   assert.ok((await javaOutput) === expected, 'Java reads every record once, in order');
-  // librdkafka keeps its preferred read replica for five minutes, even while that replica is down.
+  // librdkafka keeps its preferred read replica for five minutes, even while that replica is down, so kcat
+  // can finish only after the restart.
   await cluster.start([2]);
   assert.ok((await kcatOutput) === expected, 'librdkafka reads every record once, in order');
 });
@@ -100,7 +101,8 @@ test("Odradek and Apache Kafka leaders redirect consumers to each other's follow
   const partitions = await partitionsOf(cluster, 1, TOPIC);
   const values = Array.from({ length: RECORDS }, (_, i) => String(sizedValue(i, MIXED)));
   const input = `${values.join('\n')}\n`;
-  // First a Kafka leader with an Odradek follower, then the reverse.
+  // Nodes 1 (Odradek) and 2 (Kafka) are in racks a and b. First Kafka leads and Odradek serves the consumer,
+  // then the reverse. `expectedBytes` refers to node 1.
   for (const [leader, rack, expectedBytes] of [
     [2, 'a', input.length],
     [1, 'b', 0],

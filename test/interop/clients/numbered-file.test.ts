@@ -21,15 +21,15 @@ import {
 import { writeNumberedFile } from '../../harness/data/numbered-records.ts';
 import { startTarget } from '../../harness/brokers/interop-target.ts';
 
-/** `produce` returns false if the client is not installed. */
+/** A producer client and the topic it writes to. `produce` returns false if the client is not installed. */
 interface Writer {
   readonly topic: string;
   produce(t: TestContext, topic: NumberedTopic): Promise<boolean>;
 }
 
 /**
- * `read` returns null if the partition matches the file or the client is not installed, and otherwise the
- * mismatch.
+ * A consumer client. `read` returns null if the partition matches the file or the client is not installed,
+ * and otherwise a description of the mismatch.
  */
 interface Reader {
   readonly name: string;
