@@ -38,7 +38,7 @@ class KafkaCli extends Cli {
   }
 }
 
-test('every CLI command works against Apache Kafka', async (t) => {
+test('the shared CLI test cases pass against Apache Kafka', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const directory = temporaryDirectory('cli-on-kafka');

@@ -44,7 +44,7 @@ interface Offsets {
   readonly high: string;
 }
 
-test('kafkajs creates and describes topics and fetches their offsets', async (t) => {
+test('kafkajs creates and describes topics, produces, fetches offsets and deletes records', async (t) => {
   const target = await startTarget(t);
   const kafka = new Kafka({ brokers: [target.process.bootstrap], logLevel: logLevel.NOTHING });
   const admin = kafka.admin();

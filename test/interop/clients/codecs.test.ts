@@ -109,7 +109,7 @@ test("batches from third-party clients in every codec are stored in the topic's 
     }
   });
 
-  await t.test('the console consumer reads what kcat wrote', async () => {
+  await t.test('the console consumer reads what kcat produced with gzip, in every topic codec', async () => {
     for (const topic of written.filter(
       ({ topic: name, producerCodec }) => name.startsWith('kcat-') && producerCodec === 'gzip',
     ))

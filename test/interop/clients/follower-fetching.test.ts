@@ -53,7 +53,7 @@ async function servedBytes(cluster: NodeCluster, id: number): Promise<number> {
   return Number((await metricsOf(cluster, id, /^odradek_fetched_record_bytes_total /))[name]);
 }
 
-test('librdkafka and the Java consumer fetch from the replica in their rack and continue after it is killed', async (t) => {
+test('librdkafka and the Java consumer fetch from the replica in their rack and miss no records when it crashes', async (t) => {
   const kcat = kcatReader(t);
   const java = await javaReader(t);
   if (kcat === null || java === null) return;

@@ -9,7 +9,7 @@ import { startTarget } from '../../harness/brokers/interop-target.ts';
 
 const TOOL_OPTIONS = { timeoutMs: 60_000 };
 
-test('client quotas', async (t) => {
+test('client quotas can be managed with both tools and are enforced', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const target = await startTarget(t);
