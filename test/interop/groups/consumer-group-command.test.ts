@@ -19,7 +19,10 @@ import { eventually } from '../../harness/wait.ts';
 
 const COMMAND = 'org.apache.kafka.tools.consumer.group.ConsumerGroupCommand';
 const SETTINGS = { 'group.initial.rebalance.delay.ms': '0' };
-/** Older than any --by-duration value used below. Subsequent records are one second apart. */
+/**
+ * Timestamp of the first record, older than any --by-duration value used below. Subsequent records are one
+ * second apart.
+ */
 const FIRST_TIMESTAMP_MS = Date.UTC(2024, 0, 1);
 
 /** Keeps retention from deleting the old records. */
@@ -136,7 +139,10 @@ test('ConsumerGroupCommand prints the same output for Odradek and Apache Kafka',
   assert.deepEqual(mismatches.join('\n\n'), '');
 });
 
-/** Creates topics with records, empty groups with committed offsets, and one active group per protocol. */
+/**
+ * Creates topics with records, the empty groups `read` and `other` with committed offsets, and two active
+ * groups: `live` uses the classic protocol and `modern` the consumer protocol.
+ */
 async function createFixture(bootstrap: string, kcat: string, tools: KafkaTools): Promise<Fixture> {
   const { ports, close } = realPorts();
   const options = { bootstrap: [bootstrap] };

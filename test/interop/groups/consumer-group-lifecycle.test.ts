@@ -34,7 +34,10 @@ function normalizeOutput(text: string): string[] {
   return lines.filter((line) => line !== '').sort();
 }
 
-/** Runs the steps and returns the normalized output of each. */
+/**
+ * Runs ConsumerGroupCommand while the group has a member and after it has left. Returns the normalized output
+ * of each invocation.
+ */
 async function runSteps(
   t: TestContext,
   tools: KafkaTools,

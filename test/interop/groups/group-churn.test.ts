@@ -72,7 +72,10 @@ test('every record is consumed and committed while kcat members join, leave, pau
   await monitor.waitUntilAllCommitted(STEP_TIMEOUT_MS);
 });
 
-/** kafkajs has no built-in range assignor. */
+/**
+ * A range assignor for kafkajs, which has no built-in one. All members of the group must support a common
+ * assignor.
+ */
 const range: PartitionAssigner = ({ cluster }) => ({
   name: 'range',
   version: 0,

@@ -53,6 +53,7 @@ const FILES = {
   MOVED: reassignmentPlan([3, 2], [2]),
   /** Targets broker 3, which is down when this plan is executed. */
   STUCK: reassignmentPlan([1, 3], [2]),
+  // Names an unknown broker, a duplicate replica and an unknown partition.
   INVALID: reassignmentPlan([1, 9], [1, 1], [1]),
 } as const;
 
@@ -237,7 +238,7 @@ class TestCluster {
     );
   }
 
-  /** Kills a node, then waits for leadership to move to the others and for the group to stabilize. */
+  /** Kills a node, then waits for leadership to move to the others and for the group `live` to stabilize. */
   async killNode(): Promise<void> {
     await this.#cluster.node(KILLED_NODE_ID).process.kill();
     await this.#waitForIsr(NODES.filter((id) => id !== KILLED_NODE_ID));
@@ -248,8 +249,8 @@ class TestCluster {
   async restartNode(): Promise<void> {
     await this.#cluster.start([KILLED_NODE_ID]);
     await this.#waitForIsr(NODES);
-    // These partitions are placed at random. Elect their preferred leaders now so that later output is
-    // deterministic.
+    // The replicas of the offsets topic are placed at random. Elect their preferred leaders now, so that the
+    // output of the later election for all partitions is deterministic.
     const topic = '__consumer_offsets';
     await electLeaders(
       this.#admin,

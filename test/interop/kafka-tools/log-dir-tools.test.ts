@@ -44,6 +44,7 @@ const PLANS = {
   SECOND: ['1b 2b', '2any 3a', '3a 1b'],
   /** Moves one replica to a specific directory on another broker. */
   REMOTE: ['3b 2b'],
+  // Directory c does not exist.
   INVALID: ['1c 2b'],
 } as const;
 
@@ -144,7 +145,7 @@ test('log directory tools print the same output on Odradek and Kafka clusters', 
   assert.deepEqual(mismatches.join('\n\n'), '');
 });
 
-/** Sorts the JSON in the output and reduces each log size to zero or non-zero. */
+/** Sorts the JSON in the output and replaces each log size with whether it is non-zero. */
 function normalizeOutput(text: string): string {
   return text
     .split('\n')
@@ -199,7 +200,10 @@ class TestCluster {
   readonly pathOf = (file: string): string =>
     join(this.#cluster.nodes.node(1).spec.directory, '..', `${file}.json`);
 
-  /** Waits until the replica placement matches the plan exactly. */
+  /**
+   * Waits until the partitions in the plan have the planned number of replicas, all in sync and in the
+   * planned directories.
+   */
   async waitForPlacement(file: keyof typeof PLANS): Promise<void> {
     await this.#waitFor(`the replica placement matches ${file}`, async () => {
       const partitions = await this.#cluster.partitions('placed');

@@ -1,5 +1,5 @@
 // Compares the output of MetadataQuorumCommand and FeatureCommand for Odradek and Apache Kafka. The output
-// must be identical except for node-specific values.
+// must be identical after `normalizeOutput`.
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import process from 'node:process';
@@ -68,6 +68,7 @@ test('the quorum and feature tools print the same output for Odradek and Apache 
     }
     transcripts.push(transcript);
     await node.stop();
+    // Check that Kafka can read the voter set that Odradek wrote during the kraft.version upgrade.
     if (name === 'Odradek') {
       const log = `${kafka.dataDirectory}/__cluster_metadata-0/00000000000000000000.log`;
       const dump = await tools.run(
@@ -131,7 +132,10 @@ test('after a metadata.version upgrade from 3.6, Odradek registers again with it
   assert.deepEqual(topics.trim().split('\n').sort(), ['after', 'before']);
 });
 
-/** Masks node-specific values (UUIDs, ports, timestamps, offsets and epochs) and removes stack frames. */
+/**
+ * Masks node-specific values (UUIDs, ports, timestamps, offsets and epochs) and known differences in wording,
+ * and removes stack frames.
+ */
 function normalizeOutput(output: string): string {
   return output
     .split('\n')

@@ -25,7 +25,7 @@ const MOVE = { version: 1, partitions: [{ topic: 'heavy', partition: 0, replicas
 /** A tool and its arguments. MOVE is replaced with the path of the plan file. */
 type Step = readonly [tool: keyof typeof TOOLS, options: string];
 
-/** At the initial throttle rate, the reassignment stays in progress for minutes. */
+/** The initial throttle keeps the reassignment in progress until the last step raises it. */
 const THROTTLED_STEPS: readonly Step[] = [
   ['reassign', '--execute --reassignment-json-file MOVE --throttle 1000'],
   ['reassign', '--verify --reassignment-json-file MOVE'],

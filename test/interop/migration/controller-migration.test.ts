@@ -58,6 +58,7 @@ async function migrateToKafka(t: TestContext, cluster: NodeCluster, cli: Cli): P
   await cli.text(['topics', 'create', 'on-kafka-again']);
 }
 
+/** Runs an `odradek cluster` subcommand and returns the resulting voter IDs. */
 async function votersAfter(cli: Cli, ...args: readonly string[]): Promise<readonly number[]> {
   return ((await cli.json(['cluster', ...args])) as { readonly voters: readonly number[] }).voters;
 }

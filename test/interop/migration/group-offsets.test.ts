@@ -13,7 +13,9 @@ import { eventually } from '../../harness/wait.ts';
 const TIMEOUT_MS = 90_000;
 const PARTITIONS = 3;
 
-/** Joins group `g`, consumes `count` records from topic `t` and leaves. */
+/**
+ * Joins group `g`, consumes from topic `t` and leaves. Asserts that exactly `count` records were consumed.
+ */
 async function consume(bootstrap: string, count: number): Promise<void> {
   const consumer = kafkajsClient(bootstrap).consumer({ groupId: 'g' });
   await consumer.connect();
