@@ -59,7 +59,7 @@ test('ConsoleConsumer subscribes by name and by pattern, and ConsumerGroupComman
   );
 });
 
-test('two VerifiableConsumers using the consumer protocol share the partitions, commit all records and leave', async (t) => {
+test('two VerifiableConsumers using the consumer protocol each get an assignment, together commit all records, and leave', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const target = await startTarget(t, SETTINGS);

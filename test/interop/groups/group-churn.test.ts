@@ -159,7 +159,7 @@ test('kafkajs, kcat, Java and odradek consumers share one group as they join and
   await monitor.write(120);
   await monitor.waitUntilAllRead(consumedValues, STEP_TIMEOUT_MS);
   for (const member of processMembers)
-    assert.ok(member.numbers().length > 0, 'every client must have consumed some records');
+    assert.ok(member.numbers().length > 0, 'every consumer process must have consumed some records');
 
   await kafkajs.disconnect();
   await monitor.waitUntilStable(3, STEP_TIMEOUT_MS);

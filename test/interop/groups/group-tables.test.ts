@@ -50,5 +50,5 @@ const CONSUMER: ResponseTable = {
 test('a classic group handles every request in every state the same way as on Apache Kafka', (t) =>
   compareTable(t, CLASSIC));
 
-test('a consumer group handles every request in every state the same way as on Apache Kafka', (t) =>
+test('a consumer group handles every request in every state the same way as on Apache Kafka, except for the listed deviations', (t) =>
   compareTable(t, CONSUMER));

@@ -117,7 +117,7 @@ test('a classic group keeps its offsets when a node switches from Apache Kafka t
   await consume(bootstrap, 3);
 });
 
-test('a consumer group keeps its epoch and offsets when a node switches from Apache Kafka to Odradek and back', async (t) => {
+test('a consumer group keeps its epoch and stays usable when a node switches from Apache Kafka to Odradek and back', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const directory = temporaryDirectory('consumer-groups-move');
