@@ -1,5 +1,5 @@
 // Starts Odradek on the data directory of a stopped Apache Kafka node, and vice versa. The directory contains
-// records and every type of metadata record.
+// topic data and every type of metadata record in RECORD_TYPES.
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -111,7 +111,10 @@ interface Fixture {
   readonly saslPort: number;
 }
 
-/** Each phase depends on the previous one, so they are not subtests and the first failure ends the test. */
+/**
+ * Switches the node from Kafka to Odradek, back to Kafka and, after a crash, to Odradek again. Each phase
+ * depends on the previous one, so they are not subtests and the first failure ends the test.
+ */
 async function switchBackAndForth(t: TestContext, fixture: Fixture): Promise<void> {
   const { tools, kafka, odradek, saslPort } = fixture;
   const { port } = kafka.process;
@@ -221,6 +224,7 @@ function odradekReplacing(kafka: KafkaBroker): BrokerProcess {
   });
 }
 
+/** Returns snapshot file names, oldest first, excluding the bootstrap snapshot at offset 0. */
 function snapshotsIn(dataDirectory: string): string[] {
   return readdirSync(join(dataDirectory, METADATA_LOG))
     .filter((name) => name.endsWith('.checkpoint') && !name.startsWith('00000000000000000000-'))

@@ -62,6 +62,7 @@ async function beginTransaction(
   return await producer.transaction();
 }
 
+/** Writes `value` to both partitions and adds a group offset to the transaction. */
 async function write(transaction: Transaction, value: string, offset: number): Promise<void> {
   for (const partition of [0, 1])
     await transaction.send({ topic: 'orders', messages: [{ value, partition }] });
@@ -108,6 +109,7 @@ async function verifyRecovery(
     WAIT,
   );
   assert.match(await states(), new RegExp(`fenced-${round} .* Ongoing`));
+  // A new producer with the same transactional ID aborts the open transaction.
   const successor = await beginTransaction(t, bootstrap, `fenced-${round}`, LONG_TIMEOUT_MS);
   await write(successor, `successor ${round}`, ++expected.offset);
   await successor.commit();

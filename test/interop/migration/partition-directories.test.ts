@@ -24,8 +24,9 @@ import {
   writeTopic,
 } from '../../harness/data/topic-fixtures.ts';
 
-/** About 3 MB per topic, in 1 MiB segments. Retention is disabled because the records have old timestamps. */
+/** Rounds of transactions per topic. They add up to about 3 MB, or several 1 MiB segments. */
 const ROUNDS = 30;
+/** Retention is disabled because the records have old timestamps. */
 const CONFIGS = { 'segment.bytes': '1048576', 'retention.ms': '-1' };
 /** Amounts appended after each copy: rounds of transactions on Kafka, plain batches on Odradek. */
 const EXTRA_ROUNDS = 2;
@@ -109,8 +110,8 @@ async function writeAll(
     const written = await write({ bootstrap: node.process.bootstrap, topic, codec });
     const all = [...(topics.get(topic) ?? []), ...written];
     topics.set(topic, all);
-    // Wait for the transaction markers. They are written after EndTxn returns, and the other broker would
-    // never write them.
+    // Reading with read_committed waits for the transaction markers. They are written after EndTxn returns,
+    // and the other broker would never write any that are missing from the copy.
     await verifyWithBuiltInClient(node.process.bootstrap, topic, all, 'read_committed');
   }
 }
@@ -163,7 +164,7 @@ async function verifyAll(
   }
 }
 
-/** Validates every file with DumpLogSegments. */
+/** Validates the segments, indexes and producer snapshots with DumpLogSegments. */
 async function dumpAll(tools: KafkaTools, node: Node, topics: Topics): Promise<void> {
   const files = [...topics.keys()].flatMap((topic) => {
     const directory = join(node.dataDirectory, `${topic}-0`);

@@ -19,7 +19,7 @@ import { Migration } from '../../migration/migration.ts';
 
 /** Test options for the long cases, which run only in the cluster suite. */
 const CLUSTER_SUITE_ONLY = { skip: TARGET_NODES === 1 };
-/** Client pace for the short case, reduced to keep it fast. */
+/** Scales down the request rate of the clients in the short case, to keep it fast. */
 const SHORT_RATE_MULTIPLIER = 0.3;
 const HEAP_MEGABYTES = 400;
 const REASSIGN_TIMEOUT_MS = 120_000;
@@ -32,7 +32,10 @@ const NEWEST_FEATURES = [
 const KAFKA_IDS = ['1', '2', '3'];
 const ODRADEK_IDS = ['4', '5', '6'];
 
-/** @param release the release that determines the initial feature levels */
+/**
+ * Returns the Apache Kafka program, or skips the test and returns null if Kafka is not available.
+ * @param release the release that determines the initial feature levels
+ */
 async function kafkaOrSkip(t: TestContext, release?: string): Promise<NodeProgram | null> {
   const tools = await KafkaTools.orSkip(t);
   return tools && kafkaProgram(tools, smallJvmFlags(HEAP_MEGABYTES), release);

@@ -69,6 +69,7 @@ test("Apache Kafka's controller moves leadership off a failed directory after re
     WAIT,
   );
   await load.waitForMore(5);
+  // Replace the failed directory with a newly formatted one. Broker 2 must catch up again.
   await cluster.nodes.node(2).process.kill();
   await cluster.nodes.format([2]);
   await cluster.nodes.start([2]);

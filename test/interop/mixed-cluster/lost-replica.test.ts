@@ -1,5 +1,6 @@
-// Apache Kafka's controller clears a partition's ELR whenever a broker reports a replica's directory, so a
-// lost replica must delay its report until an eligible replica has become the leader.
+// Apache Kafka's controller clears a partition's eligible leader replicas (ELR, KIP-966) whenever a broker
+// reports a replica's directory. A broker that lost its replica must therefore delay that report until a
+// member of the ELR has become the leader.
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -43,6 +44,7 @@ test("the return of a lost replica does not make Apache Kafka's controller clear
 
   // Brokers 2 and 3 end up in the ELR, with broker 3 as the last known leader.
   for (const id of [1, 2, 3]) await cluster.node(id).process.stop();
+  // Broker 1 returns first. If its report cleared the ELR, broker 2 could not become the leader.
   await cluster.start([1]);
   await cluster.start([2]);
   await eventually('brokers 1 and 2 are in sync', async () => (await partition(2))?.isr.length === 2, WAIT);

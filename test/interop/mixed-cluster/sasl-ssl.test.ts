@@ -41,6 +41,7 @@ test('Odradek and Kafka nodes form a cluster over SASL_SSL', async (t) => {
       ...tls,
       'ssl.keystore.type': 'PEM',
       'ssl.keystore.location': pathOf('node.pem'),
+      // The harness names the broker listener PLAINTEXT, whatever its security protocol.
       'listener.security.protocol.map': 'PLAINTEXT:SASL_SSL,CONTROLLER:SASL_SSL',
       'inter.broker.listener.name': 'PLAINTEXT',
       'sasl.enabled.mechanisms': 'PLAIN',

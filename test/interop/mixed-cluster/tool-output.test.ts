@@ -114,7 +114,10 @@ async function createToolRunner(
   };
 }
 
-/** Removes timestamps, offsets and the leader's identity from tool output. */
+/**
+ * Removes timestamps, offsets, epochs, stack frames and the leader's identity from tool output, and sorts the
+ * lines.
+ */
 function normalizeOutput(output: string): string {
   return output
     .split('\n')

@@ -75,8 +75,8 @@ async function install(
 }
 
 /**
- * Starts the installed broker, creates a topic with the installed CLI, and checks which I/O implementation is
- * in use.
+ * Starts the installed broker, creates a topic with the installed CLI, and checks that the broker uses the
+ * expected I/O implementation.
  */
 async function checkCommand(
   directory: string,

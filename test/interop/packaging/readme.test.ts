@@ -1,4 +1,5 @@
-// Runs every example in README.md verbatim and in order, and checks the documented output.
+// Runs the examples in README.md verbatim and in order, except for RUN_ELSEWHERE, and checks the documented
+// output.
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -67,6 +68,7 @@ class ReadmeRunner {
     }
   }
 
+  /** Runs a command and returns its output. A `cd` carries over to later commands, as in a terminal. */
   async #run(command: string): Promise<string> {
     const cwdFile = join(this.#directory, '.cwd');
     const { stdout } = await run('bash', ['-e', '-c', `exec 2>&1; ${command}\npwd > '${cwdFile}'`], {

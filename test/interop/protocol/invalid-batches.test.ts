@@ -13,7 +13,10 @@ import { startTarget } from '../../harness/brokers/interop-target.ts';
 
 const RESPONSE_TIMEOUT_MS = 60_000;
 
-/** Case names and expected error codes. Order matters: the last cases depend on earlier producer state. */
+/**
+ * Case names and expected error codes. Order matters: the last cases depend on earlier producer state. The
+ * final case is a duplicate, which succeeds without being appended.
+ */
 const EXPECTED: readonly (readonly [string, ErrorCode])[] = [
   ['nothing', ErrorCode.INVALID_RECORD],
   ['a batch and another batch', ErrorCode.INVALID_RECORD],
