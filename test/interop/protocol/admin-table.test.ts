@@ -43,7 +43,7 @@ const DEVIATIONS: Readonly<Record<string, string>> = {
     'SASL is configured at startup, so a change would have no effect',
 };
 
-test('Odradek responds to admin requests the same way as Apache Kafka', async (t) => {
+test('Odradek responds to admin requests the same way as Apache Kafka, except for the listed deviations', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const directory = temporaryDirectory('admin-table');
