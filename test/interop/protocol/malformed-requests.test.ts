@@ -74,7 +74,8 @@ test('a malformed frame closes only the connection that sent it', async (t) => {
       await assertUnaffected();
     });
   }
-  // Only an upper bound can be checked, because a log line may arrive after its connection has closed.
+  // Each input may log at most one line. The exact count cannot be checked, because a line may arrive after
+  // its connection has closed.
   const logged = target.process.lines.slice(linesBefore);
   if (!TARGET_IS_KAFKA) assert.ok(logged.length <= MALFORMED_INPUTS.length, logged.join('\n'));
   await t.test('an unsupported ApiVersions version gets a response with the supported range', () =>
@@ -139,7 +140,7 @@ async function checkSizePrefixMemory(target: Target, assertUnaffected: () => Pro
   await sleep(500);
   await assertUnaffected();
   const growthBytes = residentBytes(target.process.pid) - before;
-  // The size prefixes add up to 200 MiB.
+  // The announced frame sizes add up to 200 MiB.
   if (!TARGET_IS_KAFKA) assert.ok(growthBytes < 40 * 1024 * 1024, `${growthBytes} bytes`);
   for (const connection of connections) connection.close();
 }

@@ -145,7 +145,7 @@ async function collectOutcomes(
   return outcomes;
 }
 
-/** Returns null if the partition has no leader yet. */
+/** Produces `records` to partition 0 and returns the outcome, or null if the partition has no leader yet. */
 async function produce(
   connection: RawConnection,
   topic: string,

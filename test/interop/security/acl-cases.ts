@@ -1,5 +1,6 @@
 /**
- * One request per API, used to check how ACLs on topics, groups and transactional IDs affect the response.
+ * At least one request per API, used to check how ACLs on topics, groups, transactional IDs and the cluster
+ * affect the response.
  */
 import { errorName } from '../../../src/base/errors.ts';
 import { AclOperation, ResourceType } from '../../../src/security/authorizer.ts';
@@ -407,7 +408,10 @@ export const PRE_AUTH_APIS: readonly number[] = [
   ApiKey.SASL_AUTHENTICATE,
 ];
 
-/** Builds a CreateAcls request that grants ALL to `allowedHost` and DESCRIBE to `describingHost`. */
+/**
+ * Builds a CreateAcls request that grants ALL to `allowedHost` and DESCRIBE to `describingHost`, on the
+ * cluster and on every topic, group and transactional ID.
+ */
 export function createAclsRequest(allowedHost: string, describingHost: string): AclRequest {
   const { TOPIC, GROUP, TRANSACTIONAL_ID, CLUSTER: TYPE_CLUSTER } = ResourceType;
   const creations = [TOPIC, GROUP, TRANSACTIONAL_ID, TYPE_CLUSTER].flatMap((resourceType) =>
@@ -434,8 +438,9 @@ const BROKER_SPECIFIC_FIELDS = new Set(
 );
 
 /**
- * Normalizes a response for comparison across brokers: replaces error codes with their names, sorts arrays,
- * and reduces config lists to empty or non-empty.
+ * Normalizes a response for comparison across brokers: drops broker-specific fields, replaces resource names
+ * with placeholders and error codes with their names, sorts arrays, and reduces config lists to empty or
+ * non-empty.
  */
 export function normalizeResponse(
   response: object,

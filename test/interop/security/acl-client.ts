@@ -6,8 +6,8 @@ import { encodeRequest, responseBodyStart } from '../../../src/protocol/headers.
 import type { AclRequest } from './acl-cases.ts';
 
 /**
- * Sends a request from `localAddress` on a new connection. Returns null if the broker closes the connection
- * without responding.
+ * Sends a request from `localAddress` on a new connection and returns the response, or null if the connection
+ * fails or is closed first.
  */
 export async function sendRequestFrom(
   port: number,

@@ -129,7 +129,10 @@ async function supportedCases(send: SendRequest): Promise<string[]> {
 
 type SendRequest = (request: AclRequest) => Promise<object | null>;
 
-/** Creates a topic and a group for each case. Returns their names along with names that do not exist. */
+/**
+ * Creates a topic and a group for each case, and returns their names along with names that do not exist. No
+ * transactional ID is created, even for `existing`.
+ */
 async function createResources(
   count: number,
   send: SendRequest,

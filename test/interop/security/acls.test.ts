@@ -184,7 +184,8 @@ test('odradek acls adds, lists and removes ACLs', async (t) => {
   const cli = new Cli(broker.bootstrap);
   const empty = await cli.call(['acls', 'list']);
   assert.match(empty.stderr, /No matching ACLs found/);
-  // All clients are ANONYMOUS, so the first cluster ACL must keep this client authorized.
+  // Once the cluster has an ACL, allow.everyone.if.no.acl.found no longer applies to it, so the first one
+  // must authorize this client, which is ANONYMOUS.
   await cli.text(['acls', 'add', 'cluster', '-u', 'ANONYMOUS', '-o', 'alter,describe']);
   const added = await cli.text(['acls', 'add', 'topic', 'a', 'b', '--user', 'anna', '-o', 'read,write']);
   assert.equal(added, 'Added 4 ACLs.\n');

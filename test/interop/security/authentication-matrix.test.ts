@@ -1,5 +1,5 @@
-// Authenticates every client with every mechanism it supports, with and without TLS. `ODRADEK_LOGINS=all`
-// also runs the full matrix for Java, which takes seconds per case, and builds the franz-go client if
+// Authenticates every client with every mechanism it supports, with and without TLS. Java takes seconds per
+// case, so it runs only one case unless `ODRADEK_LOGINS=all` is set, which also builds the franz-go client if
 // necessary.
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
@@ -36,9 +36,10 @@ const SCOPE = 'lines';
 const LINES = [1, 1_000, 70_000, 900_000].map((size) => 'x'.repeat(size));
 
 /**
- * Expected client errors for mechanisms that do not report a plain authentication failure. Node clients
- * ignore the broker's OAUTHBEARER error and fail on the next request. With a bad certificate the connection
- * just closes, because Node's TLS server sends no reason; only the broker log has it.
+ * Expected client errors for mechanisms that do not report a plain authentication failure. The Node.js
+ * clients ignore the broker's OAUTHBEARER error and fail on the next request. With a bad certificate the
+ * connection just closes, because Node's TLS server sends no reason; the reason appears only in the broker
+ * log.
  */
 const EXPECTED_ERRORS: Partial<Record<AuthMethod, RegExp>> = {
   OAUTHBEARER: /authentication|scope|SASL state|no brokers/i,
@@ -128,7 +129,10 @@ async function clientsFor(t: TestContext, { directory }: AuthBroker): Promise<Au
   return clients;
 }
 
-/** By default Java runs only one case, because it is as slow as all other clients combined. */
+/**
+ * Whether to run a combination. A client certificate requires TLS. By default Java runs only one case,
+ * because it is as slow as all other clients combined.
+ */
 function shouldRun({ name }: AuthClient, method: AuthMethod, useTls: boolean): boolean {
   if (method === 'client certificate' && !useTls) return false;
   return FULL_MATRIX || name !== 'Java' || (method === 'SCRAM-SHA-512' && useTls);

@@ -125,6 +125,8 @@ test('nodes authenticate to controllers with PLAIN and to brokers with SCRAM', a
   const read = await kcat(['-C', '-t', 'orders', '-e', '-q']);
   assert.equal(read.stdout, LINES, read.stderr);
 
+  // A token from one node must authenticate on the next. There, the request for another token is rejected,
+  // because a client that authenticated with a token may not create tokens.
   const anna = `${PLAIN} username="anna" password="anna-secret";`;
   for (const [i, { bootstrap }] of nodes.entries()) {
     const token = await createToken(bootstrap, 'PLAIN', anna);
