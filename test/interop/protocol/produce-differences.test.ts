@@ -70,7 +70,7 @@ interface ProduceOutcome {
   readonly appended: number;
 }
 
-test('Odradek responds to valid and invalid batches the same way as Apache Kafka', async (t) => {
+test('Odradek responds to valid and invalid batches the same way as Apache Kafka, except for the listed deviations', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const directory = temporaryDirectory('differences');
