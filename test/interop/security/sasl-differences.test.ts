@@ -91,11 +91,18 @@ const oauthHandshake = step(HANDSHAKE, { mechanism: 'OAUTHBEARER' });
 const encoded = (fields: object) => Buffer.from(JSON.stringify(fields)).toString('base64url');
 const now = Math.floor(Date.now() / 1000);
 const claims = { sub: 'anna', scope: ['read'], iat: now - 5, exp: now + 3600 };
-/** Builds the initial client message with an unsigned token. */
+/**
+ * Builds the initial client message with an unsigned token. `suffix` follows the token's final dot and holds
+ * a signature or extensions. `header` is the GS2 header.
+ */
 const bearer = (overrides: object, suffix = '', header = 'n,,') =>
   authenticate(
     `${header}\u0001auth=Bearer ${encoded({ alg: 'none' })}.${encoded({ ...claims, ...overrides })}.${suffix}\u0001\u0001`,
   );
+/**
+ * The client's acknowledgment of an OAUTHBEARER error, after which the broker fails the authentication (RFC
+ * 7628).
+ */
 const errorAck = authenticate('\u0001');
 
 /** Request sequences for OAUTHBEARER. */

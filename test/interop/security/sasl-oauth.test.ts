@@ -107,7 +107,7 @@ async function listTopics({ bootstrap }: SaslBroker, token: string): Promise<str
   }
 }
 
-/** Writes a file for `--command-config`. */
+/** Writes a file for `--command-config` and returns its path. */
 function clientProperties({ directory }: SaslBroker, name: string, lines: readonly string[]): string {
   const path = join(directory, `${name}.properties`);
   writeFileSync(
@@ -241,7 +241,7 @@ class Session {
 
 const HANDLER_PREFIX = 'org.apache.kafka.common.security.oauthbearer.OAuthBearer';
 
-/** Properties for a client that obtains its tokens from the provider. */
+/** Returns the properties for a client that obtains its tokens from the provider. */
 const providerProperties = ({ url }: Provider, id: string, secret: string) => [
   `sasl.login.callback.handler.class=${HANDLER_PREFIX}LoginCallbackHandler`,
   `sasl.oauthbearer.token.endpoint.url=${url}/token`,
