@@ -1,6 +1,6 @@
 /**
- * Shared benchmark utilities: server processes, CPU and memory accounting, bare C programs and load
- * generation.
+ * Shared benchmark utilities: server processes, CPU and memory accounting, and load generation. A "bare"
+ * program is a minimal C program in `limits/` that gives a lower bound for the cost of the broker's work.
  */
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import {
@@ -189,7 +189,7 @@ export async function startBaseline(checkout: string): Promise<Server> {
   return { ...baseline, stop };
 }
 
-/** Starts a bare server and reads its port from stdout. */
+/** Starts a bare server (a program in `limits/`) and reads its port from stdout. */
 export async function startBare(name: string, args: readonly string[] = []): Promise<Server> {
   const child = spawn(bareProgram(name), args, { stdio: ['ignore', 'pipe', 'inherit'] });
   const port = await new Promise<number>((done, failed) => {
@@ -263,8 +263,8 @@ export async function runLoad(port: number, options: LoadOptions): Promise<LoadR
 /** A set of connections held open by a child process. */
 export interface HeldConnections {
   /**
-   * Waits for the next response on every connection. Returns the arrival times of the first and last, in
-   * microseconds on the monotonic clock.
+   * Waits for the next response on every connection. May be called only once.
+   * @returns the arrival times of the first and last response, in microseconds on the monotonic clock
    */
   awaitResponses(): Promise<{ readonly firstUs: number; readonly lastUs: number }>;
   end(): Promise<void>;

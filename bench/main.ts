@@ -26,7 +26,8 @@ const { withCpusAwake } = await import('./harness.ts');
 const { environmentLine, formatTable, writeTables } = await import('./report.ts');
 
 const available = BENCHES.filter((bench) => baselineCommit === null || bench.comparesCommits === true);
-// Reject unavailable benchmarks, unknown flags, conflicting round counts, and `--write` with a baseline.
+// Reject unavailable benchmarks, unknown flags, conflicting round counts, and `--write` with a baseline. The
+// regex test is true for every flag except a `--rounds` flag with the chosen count.
 const invalidArguments = [
   ...names.filter((name) => !available.some((bench) => bench.name === name)),
   ...flags.filter(

@@ -39,7 +39,9 @@ export interface ReplayReport {
   readonly fileBytes: number;
   /** Cost of loading only the controller state. */
   readonly loaded: WorkCost;
+  // Duration of the longest step of that load, during which the event loop is blocked.
   readonly longestStepMs: number;
+  /** Time to write a snapshot of the loaded image. */
   readonly snapshotMs: number;
   /** Cost of starting a node until it serves requests. */
   readonly started: WorkCost;
@@ -82,6 +84,7 @@ const { compute, clock } = ports;
 const preamble = { lastContainedLogTimestampMs: 0, kraftVersion: 0, voters: null };
 const stamp = { epoch: 1, nowMs: 0 };
 
+/** Writes the records to the snapshot file and returns the elapsed milliseconds. */
 function writeSnapshot(source: Iterable<MetadataRecord>): number {
   const started = performance.now();
   const file = openSync(path, 'w');

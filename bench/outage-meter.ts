@@ -47,7 +47,7 @@ export class OutageMeter {
 
   /**
    * Waits for a new acknowledgment from every partition.
-   * @throws Error if the producer has lost a record
+   * @throws Error if the producer has reported an error or exited, or if the wait times out
    */
   async waitUntilWritable(): Promise<void> {
     const sinceMs = Date.now();

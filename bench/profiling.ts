@@ -33,7 +33,7 @@ interface Profile {
   readonly timeDeltas: readonly number[];
 }
 
-/** Returns the self time of each function in microseconds, summed over all profiles in a folder. */
+/** Returns the self time of each function in microseconds, summed over all profiles in a directory. */
 function selfTimes(folder: string): Map<string, number> {
   const times = new Map<string, number>();
   for (const name of readdirSync(folder).filter((file) => file.endsWith('.cpuprofile'))) {

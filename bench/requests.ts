@@ -18,7 +18,7 @@ const RECORD_OVERHEAD_BYTES = 11;
 
 /** Returns an ApiVersions v0 request without its size prefix. */
 export function apiVersionsFrame(): Buffer {
-  // API key 18, version 0, correlation id 1, client id "bench".
+  // API key 18, version 0, correlation ID 1, client ID "bench".
   return Buffer.from('0012000000000001000562656e6368', 'hex');
 }
 

@@ -5,7 +5,7 @@ import type { Uuid } from '../src/base/uuid.ts';
 import { runLoad, type Server } from './harness.ts';
 import { batchOfSize, produceFrame } from './requests.ts';
 
-/** Creates a topic and returns its id. */
+/** Creates a topic and returns its ID. */
 export async function createTopic(
   broker: Server,
   name: string,
@@ -27,7 +27,8 @@ export async function createTopic(
 }
 
 /**
- * Fills partition 0 with `totalBytes` in batches of `batchBytes`. Returns the number of records per batch.
+ * Produces `totalBytes`, rounded up to whole batches of `batchBytes`, to partition 0. Returns the number of
+ * records per batch.
  */
 export async function fillTopic(
   broker: Server,

@@ -89,6 +89,7 @@ static void consume(struct connection *conn, const unsigned char *bytes, size_t 
 }
 
 // Discards most of a large response in the kernel, to leave more CPU time to the server on a small machine.
+// Returns whether any bytes were discarded.
 static int discard_body(struct connection *conn) {
   if (conn->prefix_bytes < 4 || conn->remaining <= TAIL_BYTES) return 0;
   ssize_t received = recv(conn->fd, NULL, conn->remaining - TAIL_BYTES, MSG_TRUNC | MSG_DONTWAIT);
@@ -96,7 +97,8 @@ static int discard_body(struct connection *conn) {
   return received > 0;
 }
 
-// Drains the socket. A short read means that it is empty.
+// Discards part of a large response if enabled; otherwise reads until a short read shows that the socket is
+// empty.
 static void receive(struct connection *conn) {
   if (discard_enabled && discard_body(conn)) return;
 
@@ -123,7 +125,7 @@ static double quantile(size_t sample_count, double fraction) {
   return sample_count == 0 ? 0 : samples[at < sample_count ? at : sample_count - 1];
 }
 
-// Sends all frames that are due and returns the microseconds until the next one.
+// Sends all frames that are due and returns the microseconds to wait before the next call.
 static double send_due(int count, double *due_us) {
   static int next;
   double now = now_us();

@@ -28,8 +28,8 @@ static void close_peer(int fd) {
   peers[fd] = (struct peer){0};
 }
 
-// Sends as much of the range as the socket accepts. Returns 0 if done or the socket is full, -1 if the
-// connection is closed.
+// Sends as much of the range as the socket accepts. Returns 0 if done or the socket is full, and -1 on an
+// error or at the end of the file.
 static int send_rest(int fd, struct peer *peer) {
   while (peer->remaining > 0) {
     ssize_t count = sendfile(fd, file, &peer->position, peer->remaining);
