@@ -39,7 +39,7 @@ export interface ReplayReport {
   readonly fileBytes: number;
   /** Cost of loading only the controller state. */
   readonly loaded: WorkCost;
-  // Duration of the longest step of that load, during which the event loop is blocked.
+  /** Duration of the longest step of that load, during which the event loop is blocked. */
   readonly longestStepMs: number;
   /** Time to write a snapshot of the loaded image. */
   readonly snapshotMs: number;

@@ -23,12 +23,12 @@ static inline void die(const char *context) {
   exit(1);
 }
 
-static inline uint32_t read_u32(const unsigned char *at) {
-  return (uint32_t)at[0] << 24 | (uint32_t)at[1] << 16 | (uint32_t)at[2] << 8 | at[3];
+static inline uint32_t read_u32(const unsigned char *bytes) {
+  return (uint32_t)bytes[0] << 24 | (uint32_t)bytes[1] << 16 | (uint32_t)bytes[2] << 8 | bytes[3];
 }
 
-static inline void write_u32(unsigned char *at, uint32_t value) {
-  for (int i = 0; i < 4; i++) at[i] = (unsigned char)(value >> (24 - 8 * i));
+static inline void write_u32(unsigned char *bytes, uint32_t value) {
+  for (int i = 0; i < 4; i++) bytes[i] = (unsigned char)(value >> (24 - 8 * i));
 }
 
 static inline double now_us(void) {
@@ -111,10 +111,10 @@ static inline struct frames read_frames(const char *path) {
     loaded += (size_t)bytes_read;
   }
   close(fd);
-  for (size_t at = 0; at + 4 <= size; at += 4 + read_u32(frames.bytes + at)) {
+  for (size_t position = 0; position + 4 <= size; position += 4 + read_u32(frames.bytes + position)) {
     if (frames.count + 2 > capacity) frames.starts = realloc(frames.starts, (capacity *= 2) * sizeof(size_t));
-    frames.starts[frames.count++] = at;
-    frames.starts[frames.count] = at + 4 + read_u32(frames.bytes + at);
+    frames.starts[frames.count++] = position;
+    frames.starts[frames.count] = position + 4 + read_u32(frames.bytes + position);
   }
   if (frames.count == 0 || frames.starts[frames.count] != size) {
     fprintf(stderr, "%s is empty or ends in a partial frame\n", path);

@@ -50,10 +50,10 @@ static void send_frame(struct connection *conn, double due_us) {
   conn->sent_us[(conn->oldest + conn->in_flight++) % MAX_DEPTH] = due_us;
   sent_frames++;
   sent_bytes += (double)length;
-  for (size_t at = 0; at < length;) {
-    ssize_t count = write(conn->fd, frames.bytes + start + at, length - at);
+  for (size_t position = 0; position < length;) {
+    ssize_t count = write(conn->fd, frames.bytes + start + position, length - position);
     if (count < 0) die("write");
-    at += (size_t)count;
+    position += (size_t)count;
   }
 }
 
@@ -72,14 +72,14 @@ static void on_response(struct connection *conn) {
 
 // Splits the received bytes into responses and records each complete one.
 static void consume(struct connection *conn, const unsigned char *bytes, size_t length) {
-  for (size_t at = 0; at < length;) {
+  for (size_t position = 0; position < length;) {
     if (conn->prefix_bytes < 4) {
-      conn->prefix[conn->prefix_bytes++] = bytes[at++];
+      conn->prefix[conn->prefix_bytes++] = bytes[position++];
       if (conn->prefix_bytes == 4) conn->remaining = read_u32(conn->prefix);
     } else {
-      size_t step = conn->remaining < length - at ? conn->remaining : length - at;
+      size_t step = conn->remaining < length - position ? conn->remaining : length - position;
       conn->remaining -= (uint32_t)step;
-      at += step;
+      position += step;
     }
     if (conn->prefix_bytes == 4 && conn->remaining == 0) {
       conn->prefix_bytes = 0;
@@ -121,8 +121,8 @@ static int ascending(const void *a, const void *b) {
 }
 
 static double quantile(size_t sample_count, double fraction) {
-  size_t at = (size_t)((double)sample_count * fraction);
-  return sample_count == 0 ? 0 : samples[at < sample_count ? at : sample_count - 1];
+  size_t rank = (size_t)((double)sample_count * fraction);
+  return sample_count == 0 ? 0 : samples[rank < sample_count ? rank : sample_count - 1];
 }
 
 // Sends all frames that are due and returns the microseconds to wait before the next call.

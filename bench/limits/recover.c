@@ -27,16 +27,16 @@ static void verify_file(const char *path) {
   for (ssize_t bytes_read; (bytes_read = read(fd, chunk + buffered, CHUNK_BYTES - buffered)) > 0;) {
     buffered += (size_t)bytes_read;
     total += (uint64_t)bytes_read;
-    size_t at = 0;
-    while (buffered - at >= HEADER_BYTES) {
-      size_t size = (size_t)read_u32(chunk + at + LENGTH_OFFSET) + LOG_OVERHEAD;
-      if (size > buffered - at) break;
-      uint32_t sum = ~crc(~UINT32_C(0), chunk + at + ATTRIBUTES_OFFSET, size - ATTRIBUTES_OFFSET);
-      if (sum != read_u32(chunk + at + CRC_OFFSET)) die("crc");
-      at += size;
+    size_t position = 0;
+    while (buffered - position >= HEADER_BYTES) {
+      size_t size = (size_t)read_u32(chunk + position + LENGTH_OFFSET) + LOG_OVERHEAD;
+      if (size > buffered - position) break;
+      uint32_t sum = ~crc(~UINT32_C(0), chunk + position + ATTRIBUTES_OFFSET, size - ATTRIBUTES_OFFSET);
+      if (sum != read_u32(chunk + position + CRC_OFFSET)) die("crc");
+      position += size;
     }
-    memmove(chunk, chunk + at, buffered - at);
-    buffered -= at;
+    memmove(chunk, chunk + position, buffered - position);
+    buffered -= position;
   }
   close(fd);
 }
