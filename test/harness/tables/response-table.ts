@@ -23,10 +23,10 @@ export interface ResponseTable {
   /** Single-partition topics assigned to a second broker, which is killed before the cases run. */
   readonly leaderless?: readonly string[];
   /** Resolves when the coordinator under test is ready. */
-  //
   waitUntilReady(port: number): Promise<void>;
   readonly states: readonly string[];
   readonly requests: readonly string[];
+  /** Runs one case and returns its result as text that can be compared between brokers. */
   entry(
     broker: { readonly port: number; readonly topicIds: ReadonlyMap<string, string> },
     state: string,
