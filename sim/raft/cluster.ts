@@ -88,7 +88,7 @@ export class Cluster implements ClusterState, SimWorld {
   nowMs = 0;
   trap: Trap | null = null;
   /**
-   * Number of events that processes have handled so far. Events that belong to no process are not counted.
+   * Number of events that processes have handled so far, plus the number of injected faults.
    */
   events = 0;
   readonly #invariants: readonly Invariant[];

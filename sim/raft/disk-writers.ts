@@ -13,6 +13,7 @@ export class DiskSpeed {
   slowdown = 1;
   /** Additional flush latency multiplier for the log. It does not affect `quorum-state`. */
   logSlowdown = 1;
+  /** Probability that an append fails. It also makes a fetched snapshot more likely to be unusable. */
   failureProbability = 0;
   /**
    * Minimum time to freeze a fetched snapshot. This models snapshot size rather than a fault, so `reset`
