@@ -71,7 +71,9 @@ export function versionOf(apiKey: ServedApiKey): number {
   return APIS[apiKey][2];
 }
 
-/** Returns the directory ID of a node's nth disk. */
+/**
+ * Returns the directory ID of a node's disk. `diskIndex` is the number of times the disk has been replaced.
+ */
 export function directoryIdOf(nodeId: number, diskIndex = 0): Uuid {
   const bytes = Buffer.alloc(16, nodeId);
   bytes[0] = diskIndex + 1;

@@ -10,7 +10,7 @@ import type { SimProcess } from './node.ts';
 const TOPIC = '__cluster_metadata';
 /** ID of a node that is not part of the cluster. */
 const UNKNOWN_NODE_ID = 99;
-/** More disk replacements than a node goes through in a run. */
+/** A disk index that no node reaches in a run, because it exceeds the number of disk replacements. */
 const UNUSED_DISK_INDEX = 77;
 
 interface Request {
@@ -19,8 +19,8 @@ interface Request {
 }
 
 /**
- * Sends an invalid request from a misbehaving peer. The node must reject it in any state, without changing
- * the leader, its vote or the committed log.
+ * Sends an invalid request from a misbehaving peer and asserts that it is not granted a vote. Any other harm
+ * that the request does is left to the invariants to detect.
  */
 export function sendInvalidRequest(cluster: Cluster, simProcess: SimProcess, random: Random): void {
   const buildRequest = random.pick([
@@ -73,7 +73,7 @@ function wrongDirectoryId(simProcess: SimProcess): Request {
   });
 }
 
-/** A Fetch from an observer that claims a longer log than any node has. */
+/** A Fetch from an observer at an offset beyond the receiver's log end. */
 function offsetBeyondLogEnd(simProcess: SimProcess, random: Random): Request {
   const { epoch } = simProcess.machine;
   const offset = simProcess.localLog.endOffset + random.between(1, 1_000_000);

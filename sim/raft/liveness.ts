@@ -16,14 +16,14 @@ const MAX_EVENTS = 100_000;
 /** The invariant violated by a run that does not converge. */
 export const LIVENESS = 'a healed cluster elects, commits and catches up';
 
-/** Lifts all faults and restarts every node except those in `down`, which are left stopped. */
+/** Lifts all faults and starts every stopped node. The nodes in `down` are stopped instead. */
 export function heal(cluster: Cluster, down: ReadonlySet<number> = new Set()): void {
   cluster.network.heal();
   cluster.trap = null;
   cluster.network.conditions = RELIABLE_NETWORK;
   for (const node of cluster.nodes.values()) {
     const { simProcess } = node;
-    // Restart processes that have failed or are shutting down.
+    // Kill processes that have failed or are shutting down, so that they are restarted below.
     if (simProcess !== null && (simProcess.machine.failure !== null || simProcess.isShuttingDown)) {
       cluster.crash(node.id, false);
     }
@@ -47,10 +47,10 @@ export function drawMinority(cluster: Cluster): ReadonlySet<number> {
 }
 
 /**
- * Requires a healed cluster to elect a leader, commit a new entry on every running node, and complete a voter
- * change.
- * @returns false if progress is not required because a majority of the voters, including any being added,
- * have lost their disks
+ * Requires a healed cluster to elect a leader and commit a new entry on every running node. With
+ * kraft.version 1, it must also complete a voter change, if one is possible.
+ * @returns false if progress is not required because a majority of a current or pending voter set is stopped
+ * or has lost its disk
  */
 export function checkLiveness(cluster: Cluster): boolean {
   if (!hasQuorum(cluster)) return false;
@@ -174,7 +174,9 @@ function chooseChange(cluster: Cluster): VoterChange | null {
   };
 }
 
-/** Returns the leader if it is in the highest epoch and has a high watermark, or else null. */
+/**
+ * Returns the leader if no running node has a higher epoch and its high watermark is positive, or else null.
+ */
 function establishedLeader(cluster: Cluster): SimProcess | null {
   const { leader } = cluster;
   if (

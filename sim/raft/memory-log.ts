@@ -12,7 +12,9 @@ export class MemoryLog {
     return this.batches.at(-1)?.endOffset ?? this.startOffset;
   }
 
-  /** Returns the index of the first batch that ends after `offset`. */
+  /**
+   * Returns the index of the first batch that ends after `offset`, or the number of batches if there is none.
+   */
   indexAfter(offset: number): number {
     let low = 0;
     let high = this.batches.length;

@@ -126,9 +126,7 @@ export class SimProcess {
   readonly disk: Disk;
   readonly machine: RaftMachine;
   readonly options: RaftOptions;
-  /**
-   * The log as the machine sees it, which is what the disk will hold once all pending operations complete.
-   */
+  /** The log as the machine sees it, which is what the disk will hold once all pending operations succeed. */
   readonly localLog: MemoryLog;
   isLeader = false;
   /** The controller's image includes all records before this offset. */
@@ -137,7 +135,7 @@ export class SimProcess {
   readonly leaderContact = new LeaderContact();
   /** Whether a graceful shutdown is in progress. */
   isShuttingDown = false;
-  /** Virtual time of the next scheduled tick. */
+  /** Virtual time of the next scheduled tick, or `Infinity` if there is none. */
   nextTickMs = Infinity;
   readonly #world: SimWorld;
   readonly #logWriter: LogWriter;
@@ -211,8 +209,8 @@ export class SimProcess {
   }
 
   /**
-   * Starts writing a snapshot of the published image. Returns false if there is nothing new or a snapshot is
-   * already in progress.
+   * Starts writing a snapshot of the published image. Returns false if there is nothing new, or if a snapshot
+   * is already being written or installed.
    */
   beginSnapshot(): boolean {
     const { publishedOffset: endOffset, disk, image, machine } = this;
@@ -245,6 +243,7 @@ export class SimProcess {
   /**
    * Deletes the log before the latest snapshot. The log need not have been flushed, because the snapshot is
    * durable.
+   * @returns false if there is nothing to delete, or if a fetched snapshot has not yet been installed
    */
   deleteLogBeforeSnapshot(): boolean {
     const startOffset = this.disk.latestSnapshot?.id.endOffset ?? 0;

@@ -18,7 +18,7 @@ const WHOLE_CLUSTER = 0;
 
 export interface RaftRun {
   readonly seed: number;
-  /** Chosen from the seed by default. */
+  /** The scenario to run. By default it is chosen from the seed. */
   readonly scenario?: RaftScenarioName | undefined;
   /** Initial number of voters. */
   readonly nodes?: number | undefined;
@@ -36,6 +36,7 @@ export interface RaftResult {
   readonly virtualMs: number;
   /** Number of committed offsets. */
   readonly committed: number;
+  /** Highest epoch of any running node at the end of the run. */
   readonly epochs: number;
   /** Hash of the trace, which must be identical for every run of a seed. */
   readonly hash: string;

@@ -10,7 +10,7 @@ export interface RaftScenario {
   readonly networkConditions: NetworkConditions;
   /** Relative weight of each fault. */
   readonly faults: Readonly<Partial<Record<FaultName, number>>>;
-  /** Mean intervals in virtual milliseconds. */
+  /** Mean intervals between faults and between appends, in virtual milliseconds. */
   readonly faultEveryMs: number;
   readonly appendEveryMs: number;
 }
@@ -262,8 +262,8 @@ const RECIPES = {
     networkConditions: { dropChance: 0.02, duplicateChance: 0.2, lateChance: 0.25, lateMs: 1900 },
   },
   /**
-   * Requests with a wrong cluster ID, a stale epoch, a wrong directory ID or an offset beyond the log end
-   * must be rejected, even during other faults.
+   * Requests with a wrong cluster ID, topic or directory ID, a stale epoch, or an offset beyond the log end
+   * must do no harm, even during other faults.
    */
   nonsense: {
     faults: merge(NETWORK, { nonsense: 40, resign: 2, 'power-cycle': 2, start: 2, burst: 2 }),

@@ -32,7 +32,8 @@ export function shrink(
     const without = [...(best.without ?? []), kind];
     if (attempt({ ...best, without })) note(`fails without ${without.join(', ')}`);
   }
-  // Binary search for the smallest event count that still fails.
+  // Binary search for a small event count that still fails. Failure is not monotonic in the count, so this
+  // may miss the minimum.
   let failingEvents = fewestEvents;
   if (attempt({ ...best, events: failingEvents })) {
     let passingEvents = 0;

@@ -42,6 +42,7 @@ export function hasDisk(cluster: Cluster, { voterId, voterDirectoryId }: Voter):
 }
 
 function hasMajority(voters: VoterSet, predicate: (voter: Voter) => boolean): boolean {
+  // The configured voter set is empty with kraft.version 1 and imposes no constraint.
   if (voters.size === 0) return true;
   return voters.voters.filter(predicate).length >= voters.majority;
 }
@@ -54,7 +55,7 @@ function latestVoterSets(cluster: Cluster): readonly VoterSet[] {
   return [committedVoters, ...loggedVoterSets(cluster, committed.endOffset)];
 }
 
-/** Returns every voter set found in any log, snapshot or config. */
+/** Returns the configured voter set and every set in any node's log, latest snapshot or memory. */
 function allVoterSets(cluster: Cluster): readonly VoterSet[] {
   const sets: VoterSet[] = [cluster.configuredVoters, ...loggedVoterSets(cluster, 0)];
   for (const { disk, simProcess } of cluster.nodes.values()) {

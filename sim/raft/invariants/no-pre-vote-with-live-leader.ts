@@ -2,8 +2,8 @@ import type { CastVote, SimNode } from '../node.ts';
 import { type ClusterState, type Invariant, RaftViolation } from './invariant.ts';
 
 /**
- * A leader never grants a pre-vote. Nor does a follower whose leader still leads that epoch and has contacted
- * it within the fetch timeout (KIP-996).
+ * A leader never grants a pre-vote. Nor does a follower whose leader still leads that epoch and has responded
+ * to one of its fetches within the fetch timeout (KIP-996).
  */
 export class NoPreVoteWithLiveLeader implements Invariant {
   readonly invariant = 'no pre-vote is granted while the leader is alive';
