@@ -9,7 +9,10 @@ import { type AnyScenarioName, simulate } from './runner/simulate.ts';
 import { SCENARIOS } from './broker/scenario.ts';
 import { TRANSACTION_SCENARIO } from './transactions/transaction-scenario.ts';
 
-/** Scenarios that each inject a subset of the faults in `everything` or `groups-everything`. */
+/**
+ * Scenarios that each inject a subset of the faults in `everything` or `groups-everything`. They are tested
+ * only in a full run.
+ */
 const SUBSET_SCENARIOS = /^(groups-)?(kill|power|disk|broken|network|topics|segments|admin)$/;
 const scenarios: AnyScenarioName[] = [
   ...SCENARIOS,

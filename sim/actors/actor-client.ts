@@ -64,8 +64,8 @@ export class ActorClient {
   }
 
   /**
-   * Sends a request on the current connection. `done` receives null if the connection is lost before the
-   * response arrives.
+   * Sends a request on the current connection. `done` receives null if the request fails, for example because
+   * the connection is lost.
    * @returns false if the client is disconnected or paused, in which case `done` is never called
    */
   send<Request, Response>(
@@ -82,7 +82,7 @@ export class ActorClient {
     return true;
   }
 
-  /** Calls `callback` after a random delay averaging `meanMs`, unless the client has been stopped. */
+  /** Calls `callback` after a random delay averaging `meanMs`, unless the client is stopped by then. */
   schedule(meanMs: number, callback: () => void): void {
     const { clock, random } = this.ports;
     clock.schedule(clock.monotonicMs() + random.below(2 * meanMs * 1000 + 1) / 1000, () => {

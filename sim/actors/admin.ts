@@ -23,7 +23,7 @@ export class AdminActor {
   createTopic(plan: TopicPlan, done: (topicId: string) => void): void {
     const retry = (): void => this.#client.schedule(RETRY_MS, () => this.createTopic(plan, done));
     const configs = Object.entries({
-      // The second value is the default, `Long.MAX_VALUE`, which never forces a flush.
+      // 9223372036854775807 is the default, `Long.MAX_VALUE`, which never forces a flush.
       'flush.messages': plan.durable ? '1' : '9223372036854775807',
       'internal.segment.bytes': String(plan.segmentBytes),
       'index.interval.bytes': String(plan.indexIntervalBytes),

@@ -7,8 +7,8 @@ import { ActorClient, type ActorPorts } from './actor-client.ts';
 const RETRY_MS = 25;
 const EARLIEST_TIMESTAMP = -2;
 /**
- * The audit ends once the end offset has been stable for this long. A record acknowledged without acks=all
- * may become visible only after a flush.
+ * The audit ends once the high watermark has not advanced for this long, because a record acknowledged
+ * without acks=all may become visible only after a later flush.
  */
 const STABLE_END_MS = 1_500;
 const FETCH_BYTES = 1 << 20;
@@ -16,8 +16,8 @@ const FETCH_BYTES = 1 << 20;
 const FETCH_VERSION = 12;
 
 /**
- * Reads one partition from the log start offset to the high watermark. Starts over if retention advances the
- * log start offset past its position.
+ * Reads one partition from the log start offset to the high watermark. Starts over after a reconnection, or
+ * if the fetch offset is out of range because retention has advanced the log start offset.
  */
 export class AuditActor {
   readonly #world: World;

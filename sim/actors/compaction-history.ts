@@ -30,7 +30,7 @@ export interface LogBounds {
    * Records below this offset were deleted. A crash may restore them, in which case they are not recompacted.
    */
   readonly deletedOffset: number;
-  /** Records at or above this offset have never been eligible for compaction. */
+  /** The highest high watermark so far. Records at or above it have never been eligible for compaction. */
   readonly replicatedOffset: number;
 }
 
@@ -58,8 +58,8 @@ export class CompactionHistory {
   }
 
   /**
-   * Returns `producerId` if it has an open transaction or, without an argument, any producer that has one.
-   * Returns null otherwise.
+   * Returns the ID of a producer that has an open transaction, or null if there is none. If `producerId` is
+   * given, only that producer is considered.
    */
   findOpenTransaction(producerId?: number): number | null {
     const open = this.#transactions.find(
@@ -100,7 +100,8 @@ export class CompactionHistory {
 
   /**
    * Compares the records read from the log, in offset order, with the history.
-   * @throws Violation
+   * @throws Violation if a record differs from the one written, is missing without being superseded, or
+   * should have been compacted away.
    */
   check(records: readonly ReadRecord[], bounds: LogBounds): void {
     const presentOffsets = new Set<number>();

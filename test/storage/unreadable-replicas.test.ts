@@ -135,7 +135,8 @@ test('a coordinator load that hits a read error succeeds once the log is readabl
   const id = leader();
   await cluster.stopNode(id);
   const segment = `${LOG_DIR}/__consumer_offsets-0/${FIRST_SEGMENT}`;
-  // Log loading reads the file directly and only the coordinator takes a lease, so inject the fault there.
+  // Only the coordinator's read must fail. Log recovery reads the file directly, whereas the coordinator
+  // calls `lease`, so inject the fault on the first `lease` call.
   const disk = cluster.disk(id);
   const open = disk.open.bind(disk);
   disk.open = (path, mode) => {
@@ -157,6 +158,7 @@ test('a coordinator load that hits a read error succeeds once the log is readabl
 
 test('a valid batch that no coordinator can decode is not treated as disk corruption', async () => {
   const { cluster, leader, append } = await startWithGroupCoordinator(3);
+  // A version 2 key whose group ID claims 9 bytes but has none.
   const truncatedKey = Buffer.from([0, 2, 0, 9]);
   await append(truncatedKey);
   await cluster.stopNode(leader());

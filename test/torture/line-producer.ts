@@ -24,8 +24,8 @@ export class LineProducer {
   #hasDeliveryFailure = false;
 
   /**
-   * @param options `firstNumber` is the number of the first record (default 0). `keyOf` returns the text that
-   * precedes the value on each line.
+   * @param options `firstNumber` is the sequence number of the first record (default 0). `linePrefixOf`
+   * returns the text that precedes the value on each line, such as a key and its separator.
    */
   constructor(
     command: string,
@@ -58,7 +58,7 @@ export class LineProducer {
     child.once('close', () => process.off('exit', killChild));
   }
 
-  /** The number of the next record, which includes the `firstNumber` offset. */
+  /** The sequence number of the next record: `firstNumber` plus the number of records written so far. */
   get count(): number {
     return this.#nextNumber;
   }
@@ -69,7 +69,7 @@ export class LineProducer {
   }
 
   /**
-   * Writes `count` more records to stdin, waiting under backpressure.
+   * Writes more records to stdin, respecting backpressure.
    * @throws Error if the process has exited.
    */
   async feed(count: number): Promise<void> {
@@ -90,7 +90,7 @@ export class LineProducer {
 
   /**
    * Closes stdin and waits for the process to exit.
-   * @throws Error if it fails or did not deliver a record.
+   * @throws Error if the process exits with an error or reports a delivery failure.
    */
   async finish(): Promise<void> {
     this.#child.stdin?.end();

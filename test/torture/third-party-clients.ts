@@ -6,7 +6,7 @@ import { LineProducer } from './line-producer.ts';
 import { verify } from './verify.ts';
 import type { CrashingBroker } from './crashing-broker.ts';
 
-/** Fifty kills cover a million records. */
+/** Records sent by the kcat that runs to completion before each kill. */
 const KCAT_RECORDS_PER_KILL = 20_000;
 /** Enough that kcat is still sending when the broker is killed. */
 const INTERRUPTED_RECORDS = 100_000;
@@ -35,6 +35,7 @@ class NumberedLog {
   }
 
   /**
+   * Verifies the records appended since the previous call.
    * @param minEndOffset the number of records known to be acknowledged.
    * @throws Error describing the first violation.
    */
@@ -52,6 +53,7 @@ class NumberedLog {
       );
   }
 
+  /** Verifies the whole log again and checks that it has exactly `count` records. */
   async verifyAll(bootstrap: string, count: number): Promise<void> {
     this.verifiedEnd = 0;
     await this.verify(bootstrap, count);

@@ -5,7 +5,7 @@ import { TIMEOUT_FACTOR } from '../harness/wait.ts';
 
 /** Maximum time without progress. */
 const TIMEOUT_MS = 60_000;
-/** Number of verified records that are read again, to check that a crash did not change them. */
+/** Number of already verified records that are read again, to check that a crash did not change them. */
 const OVERLAP_RECORDS = 50;
 
 /** The expected content of a partition. */
@@ -13,7 +13,10 @@ export interface Expectation {
   readonly topic: string;
   readonly partition: number;
   readonly mix: SizeMix;
-  /** Returns the record number expected at `offset`, given that `found` was read there. */
+  /**
+   * Returns the record number expected at `offset`. `found` is the number that was read there, and returning
+   * it accepts any record.
+   */
   readonly expectedNumber: (offset: number, found: number) => number;
 }
 

@@ -81,9 +81,9 @@ export class Writer {
   }
 
   /**
-   * Verifies the records appended since `verifiedEnd`. Every record acknowledged before the call must be at
-   * its offset. For an idempotent writer, each record's number must also equal its offset, which rules out
-   * gaps, duplicates and reordering.
+   * Verifies the records appended since `verifiedEnd`. Every offset acknowledged before the call must exist.
+   * For a non-idempotent writer, it must hold the acknowledged record. For an idempotent writer, each
+   * record's number must equal its offset, which rules out gaps, duplicates and reordering.
    * @returns the new verified end offset.
    * @throws Error describing the first violation.
    */
