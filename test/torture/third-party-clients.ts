@@ -132,7 +132,7 @@ export async function killUnderJava(broker: CrashingBroker, kills: number, rando
       await fed;
       for (const { log } of producers) await log.verify(bootstrap);
       if (kill % 10 === 0)
-        console.log(`${kill} kills, ${producers[0]?.lineProducer.count} records verified per producer`);
+        console.log(`${kill} kills, ${producers[0]?.lineProducer.count} records sent per producer`);
     }
     await Promise.all(producers.map(({ lineProducer }) => lineProducer.finish()));
     for (const { log, lineProducer } of producers) await log.verifyAll(bootstrap, lineProducer.count);
