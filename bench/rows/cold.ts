@@ -38,7 +38,10 @@ const PACED_BATCH_BYTES = 4096;
 const PRODUCES_PER_SECOND = 500;
 /** Fetch rate of the fixed-rate reader. Each fetch reads `FETCH_BYTES`. */
 const READS_PER_SECOND = 400;
-/** Short enough that the reader never wraps around to data that it has already cached. */
+/**
+ * Duration of each phase. A reader stops earlier if it reaches the end of the data, so it never rereads
+ * cached data.
+ */
 const SECONDS = 1.5;
 const ROUNDS = 11;
 const WARM_UP_SECONDS = 4;
