@@ -23,6 +23,7 @@ export function withVariants<P extends ReplicatedClusterPlan>(plan: P, seed: num
   const isLossless = guaranteesDurability({ losses: plan.losses, hasElr }, { hasUncleanElections: false });
   const isSecured = random.chance(SECURED_SHARE);
   const deleteRetentionMs = random.pick([5 * pauseMs, 86_400_000]);
+  // The final audit expects every acknowledged write, so compaction requires a run that loses no data.
   const compaction = random.chance(COMPACTED_SHARE) && isLossless ? { pauseMs, deleteRetentionMs } : null;
   return {
     ...plan,

@@ -69,7 +69,7 @@ export class CompactedTopicWriter {
     this.#producer = new Producer(host.ports, { ...host.options, ...options });
   }
 
-  /** Whether the writer is draining and has no outstanding writes. */
+  /** Whether `drain` has been called and no writes are outstanding. */
   get isDrained(): boolean {
     return this.#isDraining && this.#producer.outstandingCount === 0;
   }
@@ -87,7 +87,10 @@ export class CompactedTopicWriter {
     this.#isDraining = true;
   }
 
-  /** Checks that each replica has the latest value of every key. The replicas must have caught up. */
+  /**
+   * Closes the producer and checks that each replica has, for every key, the last acknowledged value or a
+   * value whose write had an unknown outcome. The replicas must have caught up.
+   */
   audit(replicas: readonly { readonly node: ClusterNode; readonly log: PartitionLog }[]): void {
     this.#producer.close();
     for (const { node, log } of replicas) {

@@ -24,7 +24,10 @@ export class CorruptionInjector {
     this.#monitor = monitor;
   }
 
-  /** Corrupts one batch on a random replica, if it has an eligible batch. */
+  /**
+   * Corrupts one batch on a random replica. Does nothing if the draw finds no running replica with an
+   * eligible batch.
+   */
   corruptBatch(): void {
     const { random } = this.#world;
     const topics = [...(this.#monitor.image?.topics.all() ?? [])];

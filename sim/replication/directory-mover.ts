@@ -14,7 +14,7 @@ const ALTER_REPLICA_LOG_DIRS = defineCall(AlterReplicaLogDirsRequest, AlterRepli
 const TIMEOUT_MS = 5_000;
 
 /**
- * Moves replicas between a broker's log directories, sometimes reversing a move that is still in progress.
+ * Moves replicas between a broker's log directories. A random move may reverse one that is still in progress.
  */
 export class DirectoryMover {
   readonly #host: ClientHost;

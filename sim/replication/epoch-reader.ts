@@ -40,7 +40,7 @@ export class EpochReader {
   #offset = 0;
   /** Epoch of the last record read, or -1. */
   #lastEpoch = -1;
-  /** The leader epoch in which the position was last validated. */
+  /** The leader epoch in which the fetch position was last validated, or -1. */
   #validatedEpoch = -1;
   #isStopped = false;
 
@@ -149,6 +149,7 @@ export class EpochReader {
   #onError(errorCode: ErrorCode | null): void {
     const reason = errorCode === null ? 'no response' : errorName(errorCode);
     this.#host.world.note(`${this.#host.name} at ${this.#partitionName}@${this.#offset}: ${reason}`);
+    // The position is outside the leader's log. The response has no epoch or end offset, so report -1.
     if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) this.#reportDivergence(-1, -1);
     this.#refresh();
   }

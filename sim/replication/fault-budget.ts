@@ -19,8 +19,8 @@ export class FaultBudget {
   readonly #unregistered = new Set<number>();
 
   /**
-   * Charges an unclean shutdown of `node` to the budget. Returns false, without charging, if the budget is
-   * exhausted.
+   * Charges an unclean shutdown of `node` to every partition that it hosts. Returns false, without charging,
+   * if any of them has exhausted its budget.
    */
   trySpend(node: number, partitions: readonly BudgetedPartition[]): boolean {
     const hosted = partitions.filter(({ replicas }) => replicas.includes(node));
@@ -38,7 +38,10 @@ export class FaultBudget {
     this.#unregistered.delete(node);
   }
 
-  /** Resets the budget of each partition whose replicas are all back in sync. */
+  /**
+   * Resets the budget of each partition whose replicas are all in the ISR and have re-registered since their
+   * last unclean shutdown.
+   */
   renew(partitions: readonly BudgetedPartition[]): void {
     for (const { name, replicas, isr } of partitions) {
       const isFullyInSync =

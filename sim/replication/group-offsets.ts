@@ -51,7 +51,8 @@ export class GroupOffsets {
     const request = this.#ledger.recordRequest(commitRequest);
     const startedMs = world.clock.monotonicMs();
     const isCommitted = await send();
-    // A commit that was finally rejected may have succeeded on an earlier attempt whose response was lost.
+    // Record a rejection as an unknown outcome, because an earlier attempt whose response was lost may have
+    // succeeded.
     this.#ledger.recordResponse(request, isCommitted ? ErrorCode.NONE : null);
     // The client may have retried, and the first attempt may still be in flight to a frozen broker. Record
     // that attempt as a request that never completes.

@@ -12,6 +12,7 @@ export interface GroupReaderPlan {
   readonly topic: string;
   /** Approximate time between commits. */
   readonly commitEveryMs: number;
+  /** Whether an out-of-range offset resets the reader to the earliest offset instead of causing an error. */
   readonly resetsOffset: boolean;
 }
 

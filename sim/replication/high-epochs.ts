@@ -6,7 +6,8 @@ import { NO_LEADER } from '../../src/metadata/topics/partition-registration.ts';
 import { type ReplicatedClusterPlan, topicConfigs } from './replicated-cluster.ts';
 
 /**
- * Leaves more headroom than any run uses, because the protocol cannot continue past the maximum int32 epoch.
+ * The initial epoch. It leaves more headroom than any run uses, because the protocol cannot continue past the
+ * maximum int32 epoch.
  */
 const FIRST_EPOCH = 2 ** 31 - 5_000;
 

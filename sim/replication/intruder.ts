@@ -15,7 +15,10 @@ const TIMEOUT_MS = 2_000;
 const MAX_PRODUCE_VERSION_BY_NAME = 12;
 const MAX_DELETE_TOPICS_VERSION_BY_NAME = 5;
 
-/** A user without ACLs. No broker may serve it, including one that is starting up or has stale metadata. */
+/**
+ * A user without ACLs. Every broker must deny its requests, even one that is starting up or has stale
+ * metadata.
+ */
 export class Intruder {
   readonly #host: ClientHost;
   readonly #brokers: readonly string[];
@@ -31,7 +34,10 @@ export class Intruder {
     });
   }
 
-  /** Sends a random request for the topic to a random broker. */
+  /**
+   * Sends a random request to a random broker. Produce, Metadata and DeleteTopics requests target the topic
+   * `name`; CreateTopics uses a new name.
+   */
   attempt(name: string): void {
     const { random, ports } = this.#host;
     const timeoutMs = TIMEOUT_MS;

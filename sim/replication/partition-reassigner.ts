@@ -26,7 +26,6 @@ export class PartitionReassigner {
   readonly #host: ClientHost;
   readonly #admin: Admin;
   readonly #brokers: readonly number[];
-  /** Number of config changes in flight. */
   #configChangesInFlight = 0;
 
   /** @param brokers IDs of all brokers */
@@ -36,7 +35,10 @@ export class PartitionReassigner {
     this.#brokers = brokers;
   }
 
-  /** Reassigns a random partition without changing its replication factor. */
+  /**
+   * Reassigns a random partition without changing its replication factor, or occasionally cancels its ongoing
+   * reassignment. May also change the replication throttle.
+   */
   move(image: MetadataImage): void {
     const { random } = this.#host;
     const topics = [...image.topics.all()];
@@ -61,8 +63,8 @@ export class PartitionReassigner {
   }
 
   /**
-   * Removes the replication throttle. Call it until it returns true, because replicas throttled below the
-   * write rate never catch up.
+   * Removes the replication throttle, because replicas throttled below the write rate never catch up.
+   * @returns whether the throttle is gone; the caller must retry until it is
    */
   unthrottle(image: MetadataImage): boolean {
     // An earlier change that is still in flight could set the throttle again.

@@ -18,7 +18,10 @@ export interface ReaderPlan {
   readonly resetsOffset: boolean;
   /** Whether to read with `read_committed` isolation. Defaults to false. */
   readonly readCommitted?: boolean;
-  /** Enables fetching from followers: the reader's rack, and how soon it goes back to the leader. */
+  /**
+   * Enables fetching from followers: the reader's rack, and the time after which it asks the leader for a
+   * preferred replica again.
+   */
   readonly rackAwareness?: { readonly rack: string; readonly metadataMaxAgeMs: number };
 }
 
@@ -36,7 +39,10 @@ export class Reader {
   readonly #onRecords: ((partition: number, records: readonly ReadRecord[]) => void) | null;
   #isStopped = false;
 
-  /** @param onRecords receives the records instead of the checkers */
+  /**
+   * @param onRecords if set, receives the records, which are then not reported to the checkers as `observed`
+   * events
+   */
   constructor(
     plan: ReaderPlan,
     host: ClientHost,

@@ -21,7 +21,7 @@ export class ReplicaLog {
   readonly #directories: readonly string[];
   #batches: LogBatch[] = [];
   #locations: BatchLocation[] = [];
-  /** The directory that held the log at the last refresh. */
+  /** The directory that held the log at the last refresh, or null. Compared only by identity. */
   #currentDirectory: unknown = null;
   readonly #header = Buffer.alloc(BATCH_HEADER_BYTES);
   readonly #view = new BatchView();

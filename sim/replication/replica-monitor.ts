@@ -28,7 +28,10 @@ export class ReplicaMonitor {
   readonly #world: World;
   readonly #nodes: readonly ClusterNode[];
   readonly #partitions = new Map<string, MonitoredPartition>();
-  /** Nodes that have not re-registered since an unclean shutdown. */
+  /**
+   * Nodes that have not re-registered since an unclean shutdown. `offset` is the latest metadata offset seen
+   * while the node was down.
+   */
   readonly #unregistered = new Map<number, { readonly hasLostData: boolean; offset: number }>();
   /** The latest metadata image seen on any node, or null if there is none yet. */
   image: MetadataImage | null = null;
@@ -48,8 +51,9 @@ export class ReplicaMonitor {
   }
 
   /**
-   * Reports every partition that changed since the last call to the checkers. Returns the nodes that have
-   * re-registered since their unclean shutdown.
+   * Reports to the checkers every partition that has changed since the last call, except in the compacted
+   * topic.
+   * @returns the nodes that have re-registered since the last call after an unclean shutdown
    */
   refresh(): number[] {
     for (const { image } of this.#nodes)
@@ -120,7 +124,8 @@ export class ReplicaMonitor {
       const retained = log.refresh();
       if (retained !== previousCount || log.batches.length !== previousCount) changes++;
       const state = this.#stateOf(node, topic, id);
-      // A lost replica cannot be elected, and a repair may be replacing its segments.
+      // A replica that is assigned to the LOST directory cannot be elected, and a repair may be replacing its
+      // segments.
       if (directoryOf(registration, node.id) === LOST_DIRECTORY) state.isRegistrationCurrent = false;
       states.push(state);
       observations.push({ ...state, batches: log.batches, retained });

@@ -175,7 +175,10 @@ export class ReplicatedCluster {
     return null;
   }
 
-  /** Reads every topic from the beginning with a new reader and reports its contents to the checkers. */
+  /**
+   * Reads each of `topics` from the beginning with a new reader and reports its contents to the checkers.
+   * Then audits the compacted topic, if there is one.
+   */
   async audit(auditor: ClientHost, readCommitted = false, topics = this.#plan.topics): Promise<void> {
     for (const topic of topics) {
       const found = Array.from({ length: topic.partitions }, (): ReadRecord[] => []);

@@ -8,8 +8,8 @@ export class OneLeaderPerEpoch implements Invariant {
 
   onBecameLeader(node: SimNode, epoch: number): void {
     const other = this.#leaders.get(epoch);
-    // A candidate that crashes before persisting its victory may win the same epoch again, because no other
-    // node saw the first win. `OneEntryPerOffset` checks that this is safe.
+    // The same node may win an epoch twice: if it crashes before persisting its victory, no other node has
+    // seen the first win. `OneEntryPerOffset` checks that this is safe.
     if (other !== undefined && other !== node.id)
       throw new RaftViolation(this, `nodes ${other} and ${node.id} both became leader of epoch ${epoch}`, [
         other,

@@ -3,8 +3,8 @@ import type { CastVote, SimNode } from '../node.ts';
 import { type Invariant, RaftViolation } from './invariant.ts';
 
 /**
- * A voter, identified by its directory ID, votes for at most one candidate per epoch, and its vote is on disk
- * before it is sent.
+ * A voter, identified by its directory ID, votes for at most one candidate per epoch, and a vote that it has
+ * sent is still on disk after a restart.
  */
 export class OneVotePerEpoch implements Invariant {
   readonly invariant = 'a vote is cast once per epoch and survives a restart';

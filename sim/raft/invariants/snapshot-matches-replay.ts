@@ -3,8 +3,8 @@ import type { SimNode } from '../node.ts';
 import { type ClusterState, type Invariant, RaftViolation } from './invariant.ts';
 
 /**
- * A snapshot ends at a committed batch boundary, and its epoch, image and quorum state match a replay of the
- * log up to that offset.
+ * A snapshot ends at a committed batch boundary, and its epoch, image, kraft.version and voter set match a
+ * replay of the log up to that offset.
  */
 export class SnapshotMatchesReplay implements Invariant {
   readonly invariant = 'a snapshot ends at a committed offset and matches a replay of the log';
