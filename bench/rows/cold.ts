@@ -139,6 +139,7 @@ async function roundWithRetries(retries: { remaining: number }, side: Setup): Pr
 /** Runs the producer alone, then with the fixed-rate reader, then with the full-speed reader. */
 async function round(side: Setup): Promise<Round> {
   const steal = stealSeconds();
+  // Discard the stalls from before this round.
   await stallMs(side);
   const alone = await produceAtFixedRate(side.writer, SECONDS);
   const aloneStallMs = await stallMs(side);

@@ -104,6 +104,7 @@ function commitFrame(): Buffer {
   return Buffer.concat(parts as Buffer[]);
 }
 
+/** Starts a broker and measures the time until it serves the committed offsets. */
 async function restart(directory: string): Promise<{ readonly server: Server; readonly ms: number }> {
   const started = performance.now();
   const server = await startBroker(directory, SETTINGS);

@@ -12,6 +12,7 @@ import type { Row } from '../harness.ts';
 const TOPIC = 'led';
 const PARTITIONS = 1_000;
 const METADATA_LOG = '__cluster_metadata-0';
+/** The value of `BrokerRegistrationChangeRecord.fenced` that fences the broker. */
 const FENCED = 1;
 
 interface Timings {
@@ -41,7 +42,8 @@ export async function failoverRows(clusters: readonly [BenchCluster, BenchCluste
 }
 
 /**
- * Kills a node that leads all partitions. It is not the active controller, so no quorum election is involved.
+ * Kills a node that leads all partitions. Picks a node other than the active controller, so that no quorum
+ * election is involved.
  */
 async function killLeader(cluster: BenchCluster): Promise<Timings> {
   const { ports, bootstrap, nodes } = cluster;

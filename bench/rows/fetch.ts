@@ -86,8 +86,9 @@ async function bareSide(directory: string): Promise<Side> {
 }
 
 /**
- * The limit does not apply to a single connection: both ends sleep and wake on every response, so the cost
- * depends on small timing differences. Even the bare server varies threefold between runs.
+ * Whether `MAX_CPU_RATIO` applies: only to 1 MB fetches on several connections. With a single connection both
+ * ends sleep and wake on every response, so the cost depends on small timing differences and even the bare
+ * server varies threefold between runs.
  */
 function hasCpuLimit({ kilobytes, connections }: Shape): boolean {
   return kilobytes >= 1024 && connections > 1;

@@ -27,9 +27,9 @@ const RECORD_BYTES = 1024;
 const WARM_UP_BATCH_BYTES = 4096;
 /** Bytes written per side and round. Limited because they become dirty pages. */
 const ROUND_BYTES = 128 * 1024 * 1024;
-/** Covers all rounds of both sides, with a margin. */
+/** Covers the default number of rounds on both sides, with a margin. */
 const PREFAULT_BYTES = 14 * ROUND_BYTES;
-/** Maximum ratio of the broker's CPU time to the bare server's. */
+/** Maximum ratio of the broker's CPU time to the bare server's. Applies only to the 1000 KB batches. */
 const MAX_CPU_RATIO = 1.5;
 
 /**

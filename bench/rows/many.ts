@@ -96,7 +96,7 @@ async function delayedFetchRows(): Promise<Row[]> {
 
 /**
  * Produces one record to each partition. Returns the time until the last fetch response, measured from the
- * first response (`tookMs`) and from the first record (`lastUs`).
+ * first response (`tookMs`) and from the start of the load generator (`lastUs`).
  */
 async function completeDelayedFetches(
   broker: Server,

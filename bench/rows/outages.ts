@@ -34,7 +34,7 @@ const WAIT_OPTIONS = { timeoutMs: 60_000, intervalMs: 100 };
 interface LoadedCluster {
   readonly testbed: Testbed;
   readonly meter: OutageMeter;
-  /** The data disks by node id; empty without root. */
+  /** The data disks by node ID. Empty unless running as root, which is required to mount them. */
   readonly disks: ReadonlyMap<number, NodeDisk>;
 }
 
@@ -48,7 +48,7 @@ interface Scenario {
   readonly run: (cluster: LoadedCluster) => Promise<number>;
 }
 
-/** The full disk comes last, because Apache Kafka's node does not survive it. */
+/** The full disk comes last, because an Apache Kafka node does not survive it. */
 const SCENARIOS: readonly Scenario[] = [
   { label: 'rolling restart', target: 0.5, rounds: 1, run: restartAll },
   {
@@ -138,7 +138,10 @@ async function startTestbed(program: NodeProgram, directory: string): Promise<Te
   return testbed;
 }
 
-/** Waits until all replicas are in sync and every node leads its share of the partitions. */
+/**
+ * Elects the preferred leaders and waits until they lead all partitions and all replicas and voters are in
+ * sync.
+ */
 async function restorePreferredLeaders(testbed: Testbed): Promise<void> {
   const isBalanced = (): Promise<boolean> =>
     testbed.withAdmin(async (admin) => {
@@ -151,7 +154,10 @@ async function restorePreferredLeaders(testbed: Testbed): Promise<void> {
   await testbed.waitUntilQuorumInSync(WAIT_OPTIONS.timeoutMs);
 }
 
-/** Restarts the active controller last, so that both systems have exactly one controller failover. */
+/**
+ * Performs a rolling restart. The active controller goes last, so that both systems have exactly one
+ * controller failover.
+ */
 async function restartAll({ testbed, meter }: LoadedCluster): Promise<number> {
   const { leaderId } = await testbed.withAdmin(describeQuorum);
   return await meter.measure(async () => {
