@@ -9,7 +9,7 @@ import type { ClusterNode } from '../../test/harness/cluster/cluster-node.ts';
 import type { BenchCluster } from '../cluster-pair.ts';
 import type { Row } from '../harness.ts';
 
-const TOPIC = 'led';
+const TOPIC = 'failover';
 const PARTITIONS = 1_000;
 const METADATA_LOG = '__cluster_metadata-0';
 /** The value of `BrokerRegistrationChangeRecord.fenced` that fences the broker. */
