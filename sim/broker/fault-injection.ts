@@ -44,8 +44,8 @@ const FAULTS: Record<Exclude<DiskFaultKind, 'full'>, readonly DiskFault[]> = {
 };
 
 /**
- * Injects a temporary disk fault.
- * @returns whether the broker may stay partly offline afterward
+ * Injects a temporary disk fault of one of the given kinds.
+ * @returns whether the broker may stay partly offline after the fault ends
  */
 export function injectDiskFault(
   world: World,

@@ -242,7 +242,10 @@ export class FollowerRun {
     connect();
   }
 
-  /** @returns the next offset to fetch */
+  /**
+   * Checks a response against the log's contents at the time of the read.
+   * @returns the next offset to fetch
+   */
   #checkResponse(reader: number, frame: Buffer, fetchOffset: number): number {
     const generation = frame.readInt32BE(0);
     const contents = this.#generations[generation] as Generation;

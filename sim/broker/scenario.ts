@@ -8,6 +8,7 @@ export interface TopicPlan {
   readonly durable: boolean;
   readonly segmentBytes: number;
   readonly indexIntervalBytes: number;
+  /** Whether the topic uses `LogAppendTime` timestamps. */
   readonly appendTime: boolean;
   readonly compressionType: string;
   /** -1 disables retention, here and in `retentionMs`. */
@@ -43,6 +44,7 @@ export interface ReaderPlan {
   readonly id: number;
   readonly topic: string;
   readonly partition: number;
+  /** Whether the consumer uses a fetch session (KIP-227). */
   readonly session: boolean;
   readonly maxBytes: number;
   readonly maxWaitMs: number;
@@ -57,6 +59,7 @@ export interface FaultPlan {
   readonly killShare: number;
   /** Fraction of crashes that happen at a disk operation, interrupting the broker mid-task. */
   readonly atOperationShare: number;
+  /** Probability that the disk accepts only part of a write. */
   readonly shortWrites: number;
   readonly diskFaultEveryMs: number;
   readonly diskFaultKinds: readonly DiskFaultKind[];
@@ -121,8 +124,8 @@ export interface Scenario {
  * The single-broker scenarios:
  * - `calm`: no faults.
  * - `kill`, `power`, `network`: process kills, power losses and network faults, respectively.
- * - `disk`: the disk intermittently runs out of space.
- * - `broken`: the disk fails until the next restart.
+ * - `disk`: the disk intermittently runs out of space or fails appends.
+ * - `broken`: like `disk`, plus failures that keep the broker partly offline until it restarts.
  * - `topics`: topics are deleted while in use, with crashes during recreation.
  * - `segments`: tiny segments with DeleteRecords and retention, and crashes at any disk operation.
  * - `everything`: the faults above combined.
@@ -189,7 +192,10 @@ const LARGE_SEGMENT_BYTES = 100_000;
 /** Default of `max.message.bytes`. */
 const MAX_BATCH_BYTES = 1_048_588;
 
-/** Chooses the producer's batch sizes. Called last so that it does not affect the other random choices. */
+/**
+ * Chooses the producer's batch sizes. `drawScenario` calls this last, so that it does not affect the other
+ * random choices.
+ */
 function withBatchSizes(
   producer: ProducerPlan,
   topics: readonly TopicPlan[],

@@ -10,7 +10,7 @@ export class FencedLeaderChecker implements Checker {
   onEvent(event: SimulationEvent): void {
     if (event.kind !== 'image') return;
     const { image, node } = event;
-    // Older images were already checked on another node, and a single broker is exempt.
+    // Check only an image that is newer than any seen so far, and exempt a cluster with a single broker.
     if (image.provenance.offset <= this.#newestOffset || image.cluster.brokers.size < 2) return;
     this.#newestOffset = image.provenance.offset;
     this.#checkImage(image, node);

@@ -32,7 +32,7 @@ function serializeImage(image: MetadataImage): string {
   return lines.join('\n');
 }
 
-/** Describes the first line that appears in only one of the two images. */
+/** Describes the first line that only `content` has, or else the first line that only `other` has. */
 function firstDifference(content: string, other: string): string {
   const [lines, otherLines] = [content.split('\n'), other.split('\n')];
   const extra = lines.find((line) => !otherLines.includes(line));

@@ -63,7 +63,8 @@ export class MetadataDurabilityChecker implements Checker {
 
 /**
  * Whether the image reflects the change.
- * @param isDeletionRequested whether a client has requested deletion of the topic
+ * @param isDeletionRequested whether a client has requested deletion of the topic, in which case the topic
+ * may be absent
  */
 export function hasChange(
   image: MetadataImage,

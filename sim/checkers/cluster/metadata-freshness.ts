@@ -2,8 +2,9 @@ import type { SimulationEvent } from '../../core/events.ts';
 import { type Checker, Violation } from '../checker.ts';
 
 /**
- * A node's metadata offset only increases, and its first image is not one that was already stale at startup.
- * Otherwise the broker could delete or lead partitions that have since been reassigned.
+ * A node's metadata offset only increases until it restarts. Its first image includes everything that any
+ * node had published `staleMs` before its startup. Otherwise the broker could delete or lead partitions that
+ * have since been reassigned.
  */
 export class MetadataFreshnessChecker implements Checker {
   readonly invariant = 'a node never acts on stale metadata';
@@ -12,7 +13,7 @@ export class MetadataFreshnessChecker implements Checker {
   readonly #offsets = new Map<string, number>();
   /** Minimum offset of each node's first image. */
   readonly #minOffsets = new Map<string, number>();
-  /** The time at which each offset was first seen on any node, in ascending order. */
+  /** Each new highest offset on any node, with the time at which it was published, in ascending order. */
   readonly #firstSeen: { readonly offset: number; readonly atMs: number }[] = [];
 
   /** @param staleMs how long a deposed quorum leader may still consider itself the leader */

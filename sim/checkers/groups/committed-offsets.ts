@@ -21,8 +21,8 @@ const NEVER = Number.POSITIVE_INFINITY;
 /**
  * Treats each committed offset as a linearizable register. A fetched value must have been committed, not
  * rejected, and not definitely overwritten before the fetch began. An acknowledged commit is therefore never
- * lost, and reads never go backward. A deletion writes null, and so may retention once the value is old
- * enough.
+ * lost, and reads never go backward. A deletion is modeled as a write of null. A read may also return null
+ * once the retention period has passed.
  */
 export class CommittedOffsetsChecker implements Checker {
   readonly invariant = 'committed offsets are not lost';
@@ -87,11 +87,13 @@ export class CommittedOffsetsChecker implements Checker {
     if (candidates.length === 0)
       throw new Violation(this.invariant, `${context}, but that value was never committed`);
     const notRejected = candidates.filter(({ rejected }) => !rejected);
+    // Null is exempt, because it may also result from expiration.
     if (notRejected.length === 0 && value !== null)
       throw new Violation(this.invariant, `${context}, but that commit was rejected`);
     // The read is valid unless every write of this value completed before `latestCompleted` was sent.
     if (notRejected.some(({ completedSeq }) => completedSeq >= (latestCompleted?.requestSeq ?? -1))) {
-      // A commit that has been read has taken effect, even if it was never acknowledged.
+      // A commit that has been read has taken effect, even if it was never acknowledged. Reading null proves
+      // nothing about any particular deletion, because they all write the same value.
       if (value !== null)
         for (const write of notRejected) write.completedSeq = Math.min(write.completedSeq, seq);
       return;

@@ -7,10 +7,14 @@ const UNCERTAIN_DELETION_MS = 30_000;
 
 interface GroupState {
   /**
-   * Generations reported to members as stable, in ascending order, with the sequence number of the response.
+   * The highest generations (or member epochs) confirmed so far, in ascending order, each with the sequence
+   * number of its response. A classic generation is confirmed by a successful SyncGroup.
    */
   readonly stable: { readonly seq: number; readonly generation: number }[];
-  /** Sequence number of the last deletion. Earlier requests belong to a previous incarnation of the group. */
+  /**
+   * Sequence number of the last deletion that may have succeeded. Earlier requests may belong to a previous
+   * incarnation of the group.
+   */
   deletedSeq: number;
   pendingDeletions: number;
   uncertainUntilMs: number;
@@ -71,6 +75,7 @@ export class GroupGenerationChecker implements Checker {
       request.api !== 'heartbeat'
     )
       return;
+    // A commit from a non-member has no generation.
     if (generation < 0) return;
     const stableGeneration = state.stable.findLast((entry) => entry.seq < request.seq)?.generation ?? -1;
     if (generation < stableGeneration) {
@@ -84,7 +89,10 @@ export class GroupGenerationChecker implements Checker {
       state.stable.push({ seq, generation });
   }
 
-  /** A member's epoch never decreases, and a joining member receives at least the latest known epoch. */
+  /**
+   * A member's epoch never decreases. A joining member receives at least the latest known epoch, unless the
+   * group has had classic members.
+   */
   #checkEpoch(
     { request, seq, generation }: Extract<SimulationEvent, { kind: 'group-response' }>,
     state: GroupState,

@@ -69,7 +69,8 @@ export class GroupMembershipChecker implements Checker {
   #onStaticJoin({ request, seq, memberId }: Extract<SimulationEvent, { kind: 'group-response' }>): void {
     const instanceKey = `${request.group} ${request.instanceId}`;
     const current = this.#staticMembers.get(instanceKey);
-    // Concurrent joins with the same instance ID may have been processed in either order.
+    // A join without a member ID replaces the current member. Responses may arrive out of order, so ignore a
+    // join that was sent before the current member's join.
     if (
       current !== undefined &&
       current.memberId !== memberId &&
