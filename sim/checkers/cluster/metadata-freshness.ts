@@ -33,7 +33,10 @@ export class MetadataFreshnessChecker implements Checker {
   #checkImage(node: string, offset: number, atMs: number): void {
     const previous = this.#offsets.get(node) ?? -1;
     if (offset <= previous)
-      throw new Violation(this.invariant, `${node} moved from offset ${previous} back to ${offset}`);
+      throw new Violation(
+        this.invariant,
+        `${node} published offset ${offset}, but had already reached offset ${previous}`,
+      );
     const minOffset = this.#minOffsets.get(node) ?? -1;
     if (previous < 0 && offset < minOffset)
       throw new Violation(

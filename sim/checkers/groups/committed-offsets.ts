@@ -105,8 +105,8 @@ export class CommittedOffsetsChecker implements Checker {
     if (expired) return;
     throw new Violation(
       this.invariant,
-      `${context}, but ${latestCompleted?.value ?? 'a deletion'} from request #${latestCompleted?.requestSeq} was ` +
-        `acknowledged at #${latestCompleted?.completedSeq}`,
+      `${context}, but ${latestCompleted?.value ?? 'a deletion'} from request ` +
+        `#${latestCompleted?.requestSeq} had taken effect by #${latestCompleted?.completedSeq}`,
     );
   }
 
