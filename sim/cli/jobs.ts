@@ -30,7 +30,7 @@ export async function runTasks(
 
 /**
  * Feeds tasks to a child process one at a time. If the child exits without a result, its current task is
- * reported as failed.
+ * reported as failed, and the child is not replaced.
  */
 function runInChild(next: () => Task | null, handleReport: (report: RunReport) => void): Promise<void> {
   return new Promise((resolve) => {

@@ -2,8 +2,8 @@ import type { Uuid } from '../../src/base/uuid.ts';
 import type { MetadataImage } from '../../src/metadata/metadata-image.ts';
 
 /**
- * A metadata change requested by a client. Each change can take effect only once, because a request whose
- * response was lost may be executed late or twice.
+ * A metadata change requested by a client. All changes are idempotent, because a request whose response was
+ * lost may be executed late or twice.
  */
 export type MetadataChange =
   | { readonly type: 'create'; readonly topicId: Uuid; readonly name: string; readonly partitions: number }

@@ -72,7 +72,7 @@ export class ClusterMachines {
     });
     this.nodes = plan.nodes.map((node) => new ClusterNode(world, internet, node, { plan, identity }));
     this.#networkFaults = new NetworkFaults(world, internet, { nodes: this.nodes, clients }, random);
-    // The process exits immediately, and its supervisor restarts it.
+    // A broker that has lost its storage exits immediately, and its supervisor restarts it.
     for (const node of this.nodes) node.onStorageLost = () => this.#crash(node, 'kill');
   }
 
@@ -176,7 +176,10 @@ export class ClusterMachines {
     this.repeatUntilHealed(everyMs, inject, random);
   }
 
-  /** Stops a node and keeps it down. Returns a callback that restarts it. */
+  /**
+   * Stops a node and keeps it down.
+   * @returns a callback that restarts the node
+   */
   takeDown(node: ClusterNode, kind: 'clean' | CrashKind): () => void {
     this.#heldDown.add(node);
     if (kind !== 'clean') this.#crash(node, kind);

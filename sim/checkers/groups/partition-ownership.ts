@@ -27,8 +27,8 @@ export class PartitionOwnershipChecker implements Checker {
   /** The time until which each actor is guaranteed to be a member. */
   readonly #memberUntilMs = new Map<string, number>();
   /**
-   * Keyed by group and instance ID. Maps each actor that requested the member's removal or replacement to the
-   * `seq` of the response, which is infinite until the outcome is known.
+   * Requests that remove or replace a static member, keyed by group and instance ID. The inner map holds, for
+   * each requesting actor, the `seq` of the response, or infinity while the outcome is unknown.
    */
   readonly #evictions = new Map<string, Map<string, number>>();
   readonly #groupsExpire: boolean;
@@ -69,7 +69,8 @@ export class PartitionOwnershipChecker implements Checker {
       // With the consumer protocol, a partition can change owners within one epoch.
       const isClassic = request.api === 'sync' && !this.#consumerProtocolGroups.has(group);
       const earlier = this.#assigned.get(generationKey);
-      // A group cannot expire while it has members.
+      // If groups expire, a generation may repeat. That is ruled out only while the earlier assignee is still
+      // a member.
       if (isClassic && (!this.#groupsExpire || this.#isGuaranteedMember(earlier, atMs)))
         this.#check(owner, earlier, `${partition} in group ${group}, generation ${generation},`);
       this.#assigned.set(generationKey, owner);
@@ -103,6 +104,10 @@ export class PartitionOwnershipChecker implements Checker {
     return evictions;
   }
 
+  /**
+   * Fails if `other` is a different member than `owner`. A static member's replacement counts as the same
+   * member.
+   */
   #check(owner: Owner, other: Owner | undefined, subject: string): void {
     if (other === undefined || other.memberId === owner.memberId || other.actor === owner.actor) return;
     if (owner.instanceId !== null && other.instanceId === owner.instanceId) return;
@@ -121,8 +126,8 @@ export class PartitionOwnershipChecker implements Checker {
   }
 
   /**
-   * A member may still own a partition of a deleted topic after the recreated partition is assigned to
-   * another member.
+   * Forgets the owners of a deleted topic's partitions, because a member may still own such a partition after
+   * its recreated namesake is assigned to another member.
    */
   #onTopicDeletion({ group, values }: GroupRequest): void {
     for (const partition of values.keys()) this.#owners.delete(`${group} ${partition}`);

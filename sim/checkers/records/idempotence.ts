@@ -7,8 +7,8 @@ import {
 import { type Checker, Violation } from '../checker.ts';
 
 /**
- * A record from an idempotent producer appears at only one offset, however often it is retried, unless the
- * log is truncated below that offset.
+ * A record from an idempotent producer appears at only one offset, however often it is retried, unless a
+ * truncation removes the first copy.
  */
 export class IdempotenceChecker implements Checker {
   readonly invariant = 'an idempotent producer writes no duplicates';

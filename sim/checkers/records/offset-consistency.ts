@@ -7,8 +7,8 @@ import {
 import { type Checker, Violation } from '../checker.ts';
 
 /**
- * Acknowledgements, consumers and the final audit all see the same record at an offset, unless the log is
- * truncated below it.
+ * Acknowledgements, consumers and the final audit all see the same record at an offset, unless a truncation
+ * removes that offset. A power loss never removes a durable record.
  */
 export class OffsetConsistencyChecker implements Checker {
   readonly invariant = 'the record at an offset never changes';

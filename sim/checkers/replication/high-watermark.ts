@@ -2,7 +2,10 @@ import type { SimulationEvent } from '../../core/events.ts';
 import { type Checker, Violation } from '../checker.ts';
 import { endOffsetOf } from './replica-comparator.ts';
 
-/** The leader's high watermark never exceeds the log end offset of an in-sync replica. */
+/**
+ * The leader's high watermark never exceeds the log end offset of an in-sync replica. A replica that has lost
+ * data is exempt until its broker registers again.
+ */
 export class HighWatermarkChecker implements Checker {
   readonly invariant = 'every in-sync replica has all records below the high watermark';
 

@@ -5,7 +5,8 @@ import { endOffsetOf, ReplicaComparator, describeBatch } from './replica-compara
 
 /**
  * Every candidate for a clean election has all committed records. Candidates are the unfenced members of the
- * ISR and of the eligible leader replicas (KIP-966).
+ * ISR and of the eligible leader replicas (KIP-966). A replica that has lost data is exempt until its broker
+ * registers again.
  */
 export class LeaderCompletenessChecker implements Checker {
   readonly invariant = 'every electable replica has all committed records';

@@ -45,7 +45,7 @@ export function replicationCheckers(options: ReplicationCheckerOptions): Checker
   ];
 }
 
-/** Wraps a checker so that it only receives events for the selected partitions. */
+/** Wraps a checker so that it does not receive events about unselected partitions. */
 function filterPartitions(isSelected: (partition: PartitionName) => boolean, checker: Checker): Checker {
   return {
     invariant: checker.invariant,

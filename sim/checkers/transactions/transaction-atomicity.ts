@@ -21,6 +21,10 @@ export class TransactionAtomicityChecker implements Checker {
     if (event.kind === 'offsets-audited') this.#checkOffsets(this.#visibleTransactions(), event.groups);
   }
 
+  /**
+   * Returns the transactions whose records were all found by the audit. Fails if a transaction is only partly
+   * visible, or if a committed one is missing.
+   */
   #visibleTransactions(): TransactionSummary[] {
     return [...this.#transactions.values()].filter((transaction) => {
       const { id, records } = transaction;
@@ -38,7 +42,10 @@ export class TransactionAtomicityChecker implements Checker {
     });
   }
 
-  /** The offset ranges consumed by committed transactions must be contiguous and must not overlap. */
+  /**
+   * The offset ranges consumed by the visible transactions must run from 0 to the group's committed offset,
+   * without gaps or overlaps.
+   */
   #checkOffsets(visible: readonly TransactionSummary[], groups: ReadonlyMap<string, number>): void {
     for (const [group, end] of groups) {
       const ranges = visible
