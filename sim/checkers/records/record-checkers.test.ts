@@ -116,7 +116,7 @@ suite('record checkers', () => {
     assertHolds(new ConsumedRecordsChecker(), observed(0, 5), { ...audit(), start: 1 } as SimulationEvent);
   });
 
-  test('detect a log start offset that was not requested or is below an acknowledged deletion', () => {
+  test('detect a log start offset that is unrequested, below a deletion or above the high watermark', () => {
     const deleteRequested = (offset: number): SimulationEvent => ({
       kind: 'delete-requested',
       partition,
