@@ -44,7 +44,7 @@ export class ClusterNode {
   readonly #cluster: { readonly plan: ClusterPlan; readonly identity: ClusterIdentity };
   readonly #settings: Readonly<Record<string, string>>;
   readonly #random: Random;
-  /** The latest metadata image published on this node, or null if there is none yet. */
+  /** The latest metadata image published since the node last started, or null if there is none yet. */
   image: MetadataImage | null = null;
   /** The last epoch in which this node was the active controller, or -1. */
   controllerEpoch = -1;
@@ -145,7 +145,10 @@ export class ClusterNode {
     });
   }
 
-  /** See `SimulatedNode.start`. */
+  /**
+   * Notifies the checkers and starts the broker.
+   * @param done receives null once the broker is serving, or the startup error
+   */
   start(done: (error: Error | null) => void): void {
     this.image = null;
     this.#world.emit({ kind: 'node-starting', node: this.host, atMs: this.#world.clock.monotonicMs() });

@@ -73,8 +73,8 @@ export class ClusterRun {
   }
 
   /**
-   * Describes a partition whose leader according to the metadata is not acting as leader, or returns null if
-   * there is none.
+   * Describes the first partition whose leader in the newest metadata is not acting as leader. Returns null
+   * if all leaders are active.
    */
   #findInactiveLeader(): string | null {
     const { nodes } = this.#machines;

@@ -58,7 +58,9 @@ export interface ClusterFaults {
   readonly diskFaults: readonly DiskFaultKind[];
   /** Mean time between voter set changes. */
   readonly changeVotersEveryMs: number;
-  /** Faults that a node must tolerate while it keeps running. None by default. */
+  /**
+   * Additional faults that affect one node for a limited time, such as a slow or full disk. None by default.
+   */
   readonly nodeFaults?: NodeFaultPlan;
 }
 
@@ -82,7 +84,7 @@ export interface ClusterScenario extends ClusterPlan {
   readonly clients: number;
   /** Mean pause between a client's requests. */
   readonly pauseMs: number;
-  /** How long a leader that has lost its followers may keep acting as leader. */
+  /** How long a quorum leader that has lost its followers may keep acting as leader. */
   readonly staleLeaderMs: number;
 }
 

@@ -48,7 +48,10 @@ interface OwnedTopic {
   id: Uuid | null;
   partitions: number;
   usedConfigCount: number;
-  /** Whether the topic still exists after its deletion was requested. */
+  /**
+   * Whether a metadata refresh found the topic after its deletion was requested. If so, the deletion is
+   * retried.
+   */
   isPendingDeletion: boolean;
 }
 
@@ -65,8 +68,8 @@ export interface MetadataClientOptions {
 
 /**
  * Continuously creates and deletes topics, adds partitions and alters configs, sending one request at a time
- * to a random broker. Clients do not share topics. After a lost response, the client refreshes the topic's
- * metadata.
+ * to a random broker. Clients do not share topics. While it is unknown whether a topic exists, the client
+ * either tries to create it or fetches its metadata.
  */
 export class MetadataClient {
   readonly name: string;
@@ -202,7 +205,10 @@ export class MetadataClient {
     });
   }
 
-  /** Fetches the topic's metadata and updates the client's view to match. */
+  /**
+   * Fetches the topic's metadata. If the topic exists with a different ID than the client knows, the client
+   * adopts that topic.
+   */
   #refresh(topic: OwnedTopic, broker: string): void {
     const request = { topics: [{ topicId: ZERO_UUID, name: topic.name }], allowAutoTopicCreation: false };
     this.#send(broker, METADATA, request, (response) => {
@@ -227,7 +233,11 @@ export class MetadataClient {
     this.#options.world.emit({ kind: 'change-acknowledged', change, broker });
   }
 
-  /** `onResponse` receives the response, or null if there was none, and returns its error code. */
+  /**
+   * Sends a request, and schedules the next one when it completes.
+   * @param onResponse receives the response, or null if there was none, and returns the response's error code
+   * or null
+   */
   #send<Request, Response>(
     broker: string,
     call: Call<Request, Response>,

@@ -84,7 +84,10 @@ export class NetworkFaults {
     });
   }
 
-  /** Returns a callback that heals the partition. */
+  /**
+   * Partitions a node from all other nodes.
+   * @returns a callback that heals the partition
+   */
   #isolate({ host }: ClusterNode): () => void {
     const others = this.#nodes.filter((node) => node.host !== host);
     this.#world.note(`network fault: ${host} is isolated from all other nodes`);
@@ -116,6 +119,7 @@ export class NetworkFaults {
     this.#internet.heal();
   }
 
+  /** Runs `step` after a random delay below one of `maxDelaysMs`. */
   #after(maxDelaysMs: readonly number[], step: () => void): void {
     const { clock } = this.#world;
     clock.schedule(clock.monotonicMs() + this.#random.below(this.#random.pick(maxDelaysMs)), step);

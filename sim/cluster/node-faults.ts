@@ -118,7 +118,10 @@ function slowDownFsync({ world, node, random }: FaultTarget): NodeFault {
   return { end: () => void (disk.flushDelayMs = null) };
 }
 
-/** The node is not restarted afterwards, so it must either recover or exit. */
+/**
+ * Makes the disk full for the matching paths. No operator restarts the node afterward, so it must either
+ * recover or exit by itself.
+ */
 function fillDisk({ node: { machine } }: FaultTarget, isFull: (path: string) => boolean): NodeFault {
   machine.logCheck.recordFault('storage');
   machine.disk.isFull = isFull;

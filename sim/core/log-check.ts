@@ -33,7 +33,10 @@ const EXPLAINED_EVENTS: Readonly<Record<ErrorCause, readonly LogEvent[]>> = {
   'no-quorum': ['quorum.unavailable'],
 };
 
-/** Any other logged or fatal error is explained only if its details match one of these patterns. */
+/**
+ * An error without one of the events above, including a fatal error, is explained only if its details match
+ * one of these patterns.
+ */
 const EXPLAINED_DETAILS: Readonly<Record<ErrorCause, readonly RegExp[]>> = {
   storage: [
     /\b(EIO|ENOSPC|EDQUOT|ENOENT|disk)\b|offline/i,
@@ -78,8 +81,8 @@ export class LogCheck {
   }
 
   /**
-   * Records an injected fault. A storage fault explains errors until the process restarts; other faults do so
-   * for the rest of the run.
+   * Records an injected fault. A storage fault explains errors until the process restarts on a healthy disk;
+   * other faults do so for the rest of the run.
    */
   recordFault(cause: ErrorCause): void {
     this.#causes.add(cause);

@@ -22,7 +22,8 @@ const MODIFYING_OPERATIONS: ReadonlySet<DiskOperation> = new Set<DiskOperation>(
 ]);
 
 /**
- * A virtual disk that can crash the machine at the n-th operation from now, interrupting the broker mid-task.
+ * A virtual disk that can crash the machine at the n-th modifying operation from now, interrupting the broker
+ * mid-task.
  */
 export class MachineDisk extends VirtualDisk {
   override readonly faults: CrashInjector;

@@ -43,13 +43,15 @@ export interface NodePlan {
   readonly faults: Pick<FaultPlan, 'disk' | 'shortWrites'>;
   readonly taskIntervals: TaskIntervals;
   readonly settings?: Readonly<Record<string, string>>;
-  /** See `BrokerOptions`. */
+  /**
+   * Work per event loop iteration when computing a consumer group's assignment. Passed to `BrokerOptions`.
+   */
   readonly groupAssignmentStepSize?: number | undefined;
   /** Called with each metadata image that the broker receives. */
   readonly onImage?: (image: MetadataImage) => void;
   /** Called with each line of the broker's log, in JSON format. */
   readonly onLogLine?: (line: string) => void;
-  /** See `BrokerOptions`. */
+  /** Called when the broker asks to be shut down because it has lost its storage. */
   readonly onStorageLost?: (error: BrokerError) => void;
 }
 
@@ -75,8 +77,8 @@ export class SimulatedNode {
    */
   hadDiskFault = false;
   /**
-   * True after a clean shutdown. All acknowledged records are flushed, and the next startup has nothing to
-   * recover.
+   * True after a clean shutdown without disk faults, until the next startup ends. All acknowledged records
+   * are flushed, and that startup has nothing to recover.
    */
   wasCleanShutdown = false;
 
@@ -255,7 +257,10 @@ export class SimulatedNode {
   }
 }
 
-/** Excludes the metadata log, which is recovered at every startup. */
+/**
+ * Whether the line reports the recovery of a log other than the metadata log, which is recovered at every
+ * startup.
+ */
 function isRecovery(line: string): boolean {
   return hasEvent(line, ...RECOVERY_EVENTS) && !line.includes('"__cluster_metadata"');
 }

@@ -41,7 +41,10 @@ export class Trace {
     return this.#recentLines.slice(-count);
   }
 
-  /** Two FNV-1a lanes with different primes, which is enough to distinguish runs. */
+  /**
+   * Adds a line to the hash. Uses two FNV-1a-style lanes with different multipliers, which is enough to
+   * distinguish runs.
+   */
   #mix(line: string): void {
     for (let i = 0; i < line.length; i++) {
       const code = line.charCodeAt(i);
