@@ -30,7 +30,7 @@ export class World {
   readonly #checkers: readonly Checker[];
   /** Number of emitted events by kind. */
   readonly counts = new Map<SimulationEvent['kind'], number>();
-  /** The first invariant violation. The run ends once this is set. */
+  /** The first invariant violation or unexpected error. The run ends once this is set. */
   failure: Error | null = null;
 
   /** Called with the partition name of each acknowledged record. */
@@ -107,7 +107,10 @@ export class World {
     this.#unwindingPredicates.push(isUnwinding);
   }
 
-  /** Runs a scenario. Any exception or failed assertion, even a caught one, is stored in `failure`. */
+  /**
+   * Runs a scenario. An uncaught exception fails the run. If `checkInternals` is on, so does a failed
+   * assertion, even one that is caught.
+   */
   async run(scenario: () => Promise<void>): Promise<void> {
     const onAssertion = ({ stack = '' }: Error): void => {
       if (!this.#unwindingPredicates.some((predicate) => predicate()))

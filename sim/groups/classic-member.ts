@@ -408,7 +408,8 @@ export class ClassicMember extends Member {
         return undefined;
       case ErrorCode.NONE:
       default:
-        // The request will be retried. A sync with an unknown outcome is retried by rejoining.
+        // Other requests are simply sent again later. A SyncGroup that fails with any other error is retried
+        // by rejoining.
         if (this.state === 'syncing') this.#rejoin();
         return undefined;
     }

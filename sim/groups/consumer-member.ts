@@ -12,7 +12,10 @@ import { Member } from './member.ts';
 
 /** Delay before a client that the group rejected starts over. */
 const REJECTED_RETRY_MS = 400;
-/** Delay before the heartbeat that acknowledges a new assignment. */
+/**
+ * Interval between requests while the member is not stable, so that it joins and acknowledges assignments
+ * quickly.
+ */
 const ACKNOWLEDGE_DELAY_MS = 5;
 const FIRST_MEMBER_EPOCH_COMMIT_VERSION = 9;
 const FIRST_CLIENT_MEMBER_ID_VERSION = 1;
@@ -31,7 +34,8 @@ export class ConsumerMember extends Member {
   /** The member epoch, or 0 when joining. */
   generation = 0;
   /**
-   * Whether the next heartbeat must include all fields because the outcome of the previous one is unknown.
+   * Whether the next heartbeat must include all fields. Set after an error, a lost response, or an assignment
+   * with an unknown topic.
    */
   #needsFullHeartbeat = true;
 
@@ -173,7 +177,10 @@ export class ConsumerMember extends Member {
     } else if (wasReconciling || this.state === 'joining') this.state = 'stable';
   }
 
-  /** Resolves topic IDs to names. Unknown topics are skipped until the coordinator resends the assignment. */
+  /**
+   * Resolves topic IDs to names. Skips unknown topics and requests a full heartbeat, which makes the
+   * coordinator resend the assignment.
+   */
   #resolveTopicNames(
     topics: readonly { readonly topicId: string; readonly partitions: readonly number[] }[],
   ): GroupPartition[] {

@@ -53,7 +53,10 @@ export class GroupAdmin {
     if (!sent) retry();
   }
 
-  /** Polls metadata until the topic exists, then publishes it to all clients. */
+  /**
+   * Polls metadata until the topic exists, then stores its ID and partition count in the `GroupTopics` that
+   * all clients share.
+   */
   refreshTopic(name: string, done: () => void): void {
     const retry = (): void => this.#client.schedule(RETRY_MS, () => this.refreshTopic(name, done));
     const sent = this.#client.send(
@@ -115,7 +118,7 @@ export class GroupAdmin {
     );
   }
 
-  /** Deletes a group if it is empty. Does not retry. */
+  /** Requests deletion of a group, which succeeds only if the group is empty. Does not retry. */
   deleteGroup(group: string, partitions: readonly GroupPartition[]): void {
     const sent = this.#client.send(
       DELETE_GROUPS,
@@ -132,7 +135,7 @@ export class GroupAdmin {
     });
   }
 
-  /** Deletes offsets of topics that the group is not subscribed to. Does not retry. */
+  /** Requests deletion of offsets, which fails for topics that the group is subscribed to. Does not retry. */
   deleteOffsets(group: string, partitions: readonly GroupPartition[]): void {
     const byTopic = [...Map.groupBy(partitions.map(splitPartition), ({ topic }) => topic)];
     const sent = this.#client.send(

@@ -17,8 +17,8 @@ const FAULTS: Readonly<Record<'no-space' | 'append' | 'flush', DiskFault>> = {
 };
 
 /**
- * Injects a temporary disk fault that affects the offsets logs. Returns true if the broker must be restarted
- * afterwards.
+ * Injects a temporary disk fault: either the whole disk is full, or writes to the offsets logs fail.
+ * @returns whether the broker must be restarted afterward
  */
 export function injectGroupDiskFault(
   world: World,

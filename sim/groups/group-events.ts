@@ -56,17 +56,21 @@ export type GroupEvent =
        * How long membership is guaranteed, measured from the request. 0 if the response guarantees nothing.
        */
       readonly guaranteedMembershipMs: number;
-      /** Generation or member epoch in the response, or -1. */
+      /**
+       * The generation or member epoch in the response. For an API whose response has none, the one that the
+       * request used, or -1.
+       */
       readonly generation: number;
       /** The member ID in the response, or else the one in the request. */
       readonly memberId: string;
-      /** The member's new assignment, for SyncGroup and ConsumerGroupHeartbeat. */
-      readonly assigned: readonly GroupPartition[] | null;
       /**
-       * `partitions` holds a commit's outcome per partition. `found` holds a fetch's results, with null for
-       * no offset.
+       * The member's new assignment from SyncGroup or ConsumerGroupHeartbeat, or null if the member did not
+       * apply one.
        */
+      readonly assigned: readonly GroupPartition[] | null;
+      /** A commit's outcome for each partition. */
       readonly partitions: ReadonlyMap<GroupPartition, GroupOutcome>;
+      /** A fetch's result for each partition, or null if no offset is committed. */
       readonly found: ReadonlyMap<GroupPartition, CommittedValue | null>;
     }
   /** A member revoked these partitions. Null means all of them. */

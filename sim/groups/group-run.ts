@@ -19,7 +19,9 @@ import { GroupLedger } from './ledger.ts';
 const MAX_DOWNTIME_MS = 60;
 const MAX_DEGRADED_MS = 300;
 const MAX_OPERATIONS_BEFORE_CRASH = 40;
-/** Virtual time within which a healed broker must be up and all topics must exist. */
+/**
+ * Virtual time allowed for the broker to start and all topics to exist. Also limits each fetch in the audit.
+ */
 const STARTUP_TIMEOUT_MS = 60_000;
 /** How long a group must stay unchanged to be considered converged. */
 const STABLE_MS = 1_000;
@@ -34,7 +36,7 @@ const MAINTENANCE_INTERVALS = { checkpointMs: 60_000, highWatermarkMs: 5_000, re
 const WINDOW_BYTES = 128_000;
 /** Maximum lengths of the periods without members, as fractions of the offset retention time. */
 const IDLE_SHARES = [0.9, 0.9, 2] as const;
-/** How long members return for between those periods. */
+/** How long the members run when they are restarted between those periods. */
 const ACTIVE_PERIOD_MS = 2_000;
 const LIVENESS = 'a group converges when churn stops';
 
@@ -254,8 +256,9 @@ export class GroupRun {
   }
 
   /**
-   * Waits until the broker is up, then until every group has converged and stayed stable. Both waits have
-   * deadlines.
+   * Waits until the broker is up, then until every group has converged and stayed stable. Fails the run if
+   * either wait times out.
+   * @returns false if the run has failed
    */
   async #awaitConvergence(): Promise<boolean> {
     const isUp = await this.#drive(

@@ -55,6 +55,7 @@ export interface GroupFaults {
   readonly dropConnectionEveryMs: number;
   readonly adminEveryMs: number;
   readonly disk: DiskSpeed;
+  /** Probability that the disk accepts only part of a write. */
   readonly shortWrites: number;
 }
 
@@ -81,9 +82,11 @@ export interface GroupScenario {
 }
 
 /**
- * Group scenarios. `groups` picks one of the others at random. `groups-calm` has only member churn,
- * `groups-admin` also deletes groups, offsets and topics, and `groups-expiry` lets unused offsets and groups
- * expire. All members use the consumer protocol in `groups-consumer`, and some do in `groups-mixed`.
+ * Group scenarios. `groups` picks one of the others at random. `groups-calm` has only member churn.
+ * `groups-kill`, `groups-power`, `groups-disk` and `groups-network` add the faults that they name, and
+ * `groups-everything` combines them. `groups-admin` deletes groups, offsets and topics, and `groups-expiry`
+ * lets unused offsets and groups expire. All members use the consumer protocol in `groups-consumer`, and some
+ * do in `groups-mixed`.
  */
 export const GROUP_SCENARIOS = [
   'groups',
