@@ -17,13 +17,14 @@ export interface ReplicaObservation {
   readonly batches: readonly LogBatch[];
   /** Number of leading batches that are unchanged since the previous observation. */
   readonly retained: number;
-  /** The broker's high watermark, or null if the broker is down or does not host the replica. */
+  /** The broker's high watermark, or null if the broker is down or has no log for the replica. */
   readonly highWatermark: number | null;
-  /** The epoch in which this replica is the leader, or null if it is not. */
+  /** The epoch in which this replica is the leader, or null if it is not the leader. */
   readonly leadershipEpoch: number | null;
   /**
-   * False from a power failure or disk loss until the broker re-registers. In that window the metadata
-   * describes the replica as it was before the failure.
+   * False from a power failure or disk loss until the broker re-registers, because in that window the
+   * metadata describes the replica as it was before the failure. Also false while the replica is assigned to
+   * the LOST directory.
    */
   readonly isRegistrationCurrent: boolean;
   readonly isFenced: boolean;

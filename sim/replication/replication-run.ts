@@ -16,7 +16,7 @@ import { Writer } from './writer.ts';
 /**
  * Simulates replicated partitions. Producers, standalone consumers and consumer groups run while nodes stop,
  * lose data, freeze and are partitioned. After the faults are lifted, all replicas must become in sync and
- * identical, and every client must make progress.
+ * identical, and the clients must make progress.
  */
 export class ReplicationRun {
   readonly #world: World;

@@ -32,14 +32,16 @@ export const REPLICATION_SCENARIOS = [
 
 export type ReplicationScenarioName = (typeof REPLICATION_SCENARIOS)[number];
 
-/** Also the minimum number of brokers. */
+/** The replication factor of every topic, and therefore the minimum number of brokers. */
 export const REPLICATION_FACTOR = 3;
 const OFFSETS_TOPIC = '__consumer_offsets';
 
 /**
- * What nodes can lose in a run, which determines the durability guarantee.
- * - `kills`: unlimited process kills. No acknowledged record may be lost.
- * - `losses`: also unflushed data or whole disks, within `FaultBudget`. No acknowledged record may be lost.
+ * What nodes can lose in a run, which determines the durability guarantee. See `guaranteesDurability` for the
+ * exact conditions.
+ * - `kills`: unlimited process kills. Acknowledged records must survive.
+ * - `losses`: also unflushed data or whole disks, within `FaultBudget`. Acknowledged records must survive if
+ *   eligible leader replicas are enabled.
  * - `unbounded-loss`: unlimited data loss. The cluster only has to recover.
  */
 export type LossModel = 'kills' | 'losses' | 'unbounded-loss';
@@ -76,8 +78,9 @@ export interface ReplicationScenario extends ClusterPlan {
 }
 
 /**
- * Whether acknowledged records in the topic must never be lost. If nodes can lose data, this requires
- * eligible leader replicas; without them the last in-sync replica is re-elected regardless of what it lost.
+ * Whether acknowledged records in the topic must never be lost. Unclean elections and unbounded loss rule
+ * this out. Under the `losses` model it requires eligible leader replicas; without them the last in-sync
+ * replica is re-elected regardless of what it lost.
  */
 export function guaranteesDurability(
   { losses, hasElr }: Pick<ReplicationScenario, 'losses' | 'hasElr'>,
@@ -108,7 +111,7 @@ function drawReplicationScenario(brokers: number | undefined, random: Random): R
   const losses = random.pick(['kills', 'kills', 'losses', 'losses', 'unbounded-loss'] as const);
   const hasElr = random.chance(0.7);
   const replicationFactor = REPLICATION_FACTOR;
-  // If nodes can lose data, a single in-sync replica is not enough.
+  // To survive the loss of one replica's data, a write must have reached at least two replicas.
   const lowestMinInsync = losses === 'losses' ? Math.min(2, replicationFactor) : 1;
   const drawMinInsync = (): number => random.between(lowestMinInsync, replicationFactor);
   const topics = Array.from({ length: random.between(1, 2) }, (_, i) => ({
@@ -190,18 +193,18 @@ function drawDirectoryScenario(brokers: number | undefined, random: Random): Rep
 }
 
 /**
- * Like `drawReplicationScenario`, with corrupt batches. Nodes lose no other data, so every record must be
- * recoverable.
+ * Like `drawReplicationScenario`, with corrupt batches. Nodes lose no other data, so every corrupt batch can
+ * be recovered from another replica.
  */
 function drawCorruptionScenario(brokers: number | undefined, random: Random): ReplicationScenario {
   for (;;) {
     const scenario = drawReplicationScenario(brokers, random);
-    // Redraw until the scenario has no other data loss.
+    // Redraw until the loss model is `kills`.
     if (scenario.losses !== 'kills') continue;
     const settings = {
       ...scenario.settings,
-      // Only batches below the checkpointed recovery point can be corrupted, because crash recovery would
-      // truncate the others.
+      // Advance the recovery point quickly. The injector corrupts only batches below it, because crash
+      // recovery would truncate the others.
       'log.flush.interval.ms': '50',
       'log.flush.offset.checkpoint.interval.ms': '100',
       'log.initial.task.delay.ms': '100',
@@ -283,7 +286,8 @@ export function drawSettings(
   plan: Pick<ReplicationScenario, 'replicationFactor' | 'offsetsMinInsyncReplicas' | 'faults'>,
   random: Random,
 ): Record<string, string> {
-  // If a controller flush takes longer than the session timeout, all brokers are fenced repeatedly.
+  // Use longer timeouts on slow disks. If a controller flush took longer than the session timeout, all
+  // brokers would be fenced repeatedly.
   const isSlow = plan.faults.disk === 'slow';
   return {
     'controller.quorum.election.timeout.ms': '1000',

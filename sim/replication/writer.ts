@@ -59,7 +59,7 @@ export class Writer {
     return this.#host.name;
   }
 
-  /** Whether the writer is draining and has no outstanding records. */
+  /** Whether `drain` has been called and no records are outstanding. */
   get isDrained(): boolean {
     return this.#isDraining && this.#producer.outstandingCount === 0;
   }
@@ -105,9 +105,11 @@ export class Writer {
     const { world } = this.#host;
     if (error === null) this.acknowledged++;
     else world.note(`${this.#host.name} failed to produce ${recordKey(record)}: ${error.message}`);
-    // Without acks=all, the record may exist only on the leader and be lost in a leader change.
+    // Report the outcome as unknown after an error, and also without acks=all, where the record may exist
+    // only on the leader and be lost in a leader change.
     if (error !== null || this.plan.acks !== -1) world.emit({ kind: 'abandoned', partition, record });
-    // A duplicate whose batch metadata the broker has evicted is acknowledged without an offset.
+    // The offset is -1 for a duplicate whose batch metadata the broker has evicted. That is not reported,
+    // because the checkers need an offset.
     else if (offset >= 0) world.emit({ kind: 'acknowledged', partition, offset, record, durable: true });
   }
 }

@@ -51,7 +51,10 @@ export interface SimulationOptions {
   readonly seed: number;
   /** If omitted, the seed selects a scenario. */
   readonly scenario?: AnyScenarioName | undefined;
-  /** Cluster size; 5 by default. */
+  /**
+   * Number of nodes in cluster scenarios (5 by default), or of brokers in replication and transaction
+   * scenarios (random by default).
+   */
   readonly nodes?: number | undefined;
   /**
    * Number of events with fault injection, excluding healing and the audit. The default depends on the
@@ -66,7 +69,7 @@ export interface SimulationOptions {
   /**
    * Crashes the machine at this disk operation and injects no other faults. Runs of the same seed are
    * identical up to their crash points. Null disables the crash as well. If omitted, the scenario's own
-   * faults apply.
+   * faults apply. Only scenarios that use `BrokerRun` support this.
    */
   readonly crashAt?: CrashPoint | null | undefined;
   /** Receives each trace line as it is produced. */

@@ -14,7 +14,10 @@ const TRANSACTION_ERRORS = [
   ErrorCode.INVALID_TXN_STATE,
 ];
 
-/** The errors that the Java client handles, by API. Any other error is fatal to the application. */
+/**
+ * The errors that the Java client handles, by API. Any other error would surface in the application as an
+ * unexpected failure.
+ */
 const EXPECTED_ERRORS: Readonly<Record<string, readonly number[]>> = {
   InitProducerId: [...TRANSACTION_ERRORS, ErrorCode.PRODUCER_FENCED],
   AddPartitionsToTxn: [
@@ -39,7 +42,7 @@ const EXPECTED_ERRORS: Readonly<Record<string, readonly number[]>> = {
 };
 
 /**
- * Returns false if a coordinator's response carries an error that leaked from another layer or from another
+ * Whether `api` may return `errorCode`. An unexpected error has leaked from another layer or from another
  * client's request. APIs that are not listed may return any error.
  */
 export function isExpectedError(api: string, errorCode: number): boolean {

@@ -33,7 +33,7 @@ export class CommitFaults {
   readonly #cluster: ReplicatedCluster;
   readonly #fault: CommitFault;
   readonly #random: Random;
-  /** Lifts the active fault, or null if there is none. */
+  /** A function that lifts the active fault, or null if no fault is active. */
   #lift: (() => void) | null = null;
 
   constructor(world: World, cluster: ReplicatedCluster, fault: CommitFault) {

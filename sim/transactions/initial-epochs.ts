@@ -1,6 +1,6 @@
 /**
- * Seeds transactional IDs with producer epochs near exhaustion. No run is long enough to bump an epoch some
- * 32,000 times.
+ * Seeds transactional IDs with producer epochs near exhaustion, because no run is long enough to bump an
+ * epoch some 32,000 times.
  */
 import { ErrorCode } from '../../src/base/errors.ts';
 import { INIT_PRODUCER_ID, PRODUCE } from '../../src/client/apis.ts';
@@ -39,8 +39,8 @@ export async function seedProducerEpochs(
     // Find another transactional ID that maps to the same partition, and so to the same coordinator.
     let neighbor = 0;
     while (partitionFor(`neighbor-${neighbor}`, statePartitions) !== partition) neighbor++;
-    // This call creates the topic. The identical call below makes the coordinator notice the externally
-    // written record and reload.
+    // This call creates `__transaction_state` if necessary. The identical call below makes the coordinator
+    // notice the externally written record and reload.
     await initProducerId(client, `neighbor-${neighbor}`);
     const records = stateBatch(transactionalId, producerId++, producerEpoch, host.world.clock.wallMs());
     await client.send({

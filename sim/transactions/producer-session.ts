@@ -46,7 +46,7 @@ export interface GroupTopicPartition extends TopicPartition {
 }
 
 export interface ProducerPlan {
-  /** Several producers may share it, in which case each fences the previous one. */
+  /** Several producers may share a transactional ID, in which case each fences the previous one. */
   readonly transactionalId: string;
   /**
    * Whether to use the protocol from before KIP-890, in which the client adds partitions itself and keeps its
@@ -130,7 +130,10 @@ export class ProducerSession {
     return this.#identity;
   }
 
-  /** Writes the records to a partition as one batch. Returns the base offset, or -1 for a duplicate. */
+  /**
+   * Writes the records to a partition as one batch. Returns the base offset, or -1 if the broker acknowledges
+   * a duplicate without one.
+   */
   async produce(
     { topic, partition }: TopicPartition,
     records: readonly RecordIdentity[],
@@ -165,8 +168,9 @@ export class ProducerSession {
   }
 
   /**
-   * Resends the previous transaction's markers, simulating a long-delayed request from its coordinator. With
-   * an epoch per transaction, brokers must not apply them to the next transaction.
+   * Resends the previous transaction's markers, simulating a long-delayed request from its coordinator. Under
+   * KIP-890, where each transaction has its own epoch, brokers must not apply them to the next transaction.
+   * Does nothing if the markers' producer ID or coordinator epoch is unknown.
    */
   async repeatMarkers(): Promise<void> {
     const last = this.#previousTransaction;
@@ -327,7 +331,7 @@ export class ProducerSession {
 
   /**
    * Commits or aborts the open transaction.
-   * @param retryTimeoutMs see `RoutedRequest`
+   * @param retryTimeoutMs how long to keep retrying; 0 makes a single attempt
    */
   async end(committed: boolean, retryTimeoutMs?: number): Promise<void> {
     const response = await this.#client.send({
@@ -339,7 +343,8 @@ export class ProducerSession {
       errorCodeOf: ({ errorCode }) => errorCode,
     });
     this.#added.clear();
-    // After epoch exhaustion, the response has a new producer ID that differs from the one in the markers.
+    // The producer IDs differ after epoch exhaustion, when the response has a new ID that is not the one in
+    // the markers. They also differ with the legacy protocol, whose response has no producer ID.
     const isSameProducerId = response.producerId === this.#identity.producerId;
     const { producerId, producerEpoch } = response;
     this.#previousTransaction = {
@@ -376,8 +381,8 @@ export class ProducerSession {
 }
 
 /**
- * Returns a group's committed offset, or 0 if there is none. Waits until no open transaction includes the
- * offset.
+ * Returns a group's committed offset, or 0 if there is none. Retries while an open transaction has a pending
+ * commit for the partition.
  */
 export async function committedOffset(
   client: RetryingClient,

@@ -111,7 +111,8 @@ export class RetryingClient {
           );
         if (code !== null && !RETRIABLE_ERRORS.has(code))
           throw new RequestFailedError(call.name, code, isFirstAttempt);
-        // This error comes from the right node. After any other, look up the destination again.
+        // CONCURRENT_TRANSACTIONS comes from the right node. After any other failure, look up the destination
+        // again.
         if (code !== ErrorCode.CONCURRENT_TRANSACTIONS) this.#invalidate(routed.destination);
         isFirstAttempt = false;
       }

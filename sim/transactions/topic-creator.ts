@@ -7,7 +7,7 @@ const CREATE_TIMEOUT_MS = 1_000;
 
 /** Topics to create while faults are being injected. */
 export interface NewTopicsPlan {
-  /** In creation order. Each has one partition. */
+  /** The topics in creation order. Each has one partition. */
   readonly topics: readonly ReplicatedTopicPlan[];
   /** With fewer replicas than brokers, a lagging broker does not necessarily block writes. */
   readonly replicationFactor: number;

@@ -22,7 +22,8 @@ export type TransactionEvent =
    */
   | { readonly kind: 'commit-request'; readonly transaction: TransactionSummary }
   /**
-   * The coordinator confirmed the commit, or rejected its first attempt, in which case it can never commit.
+   * The coordinator confirmed the commit, or rejected the first attempt, in which case the transaction can
+   * never commit.
    */
   | { readonly kind: 'commit-response'; readonly id: number; readonly isCommitted: boolean }
   /**
