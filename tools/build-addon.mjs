@@ -1,6 +1,6 @@
 // Compiles native/ when its sources have changed, using the local C compiler or a cross compiler, without
-// network access. This is plain JavaScript for Node 18 and newer because it runs before anything else.
-// Failures are not fatal: without the addon the broker uses the portable implementation.
+// network access. This is plain JavaScript because it must run on Node 18 and newer, before anything is
+// built. Failures are not fatal: without the addon the broker uses the portable implementation.
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
@@ -43,7 +43,10 @@ function hashOf(files, arch) {
   return hash.digest('hex');
 }
 
-/** Tries each compiler until one succeeds. Returns null on success, otherwise the last error. */
+/**
+ * Tries each compiler until one succeeds. Returns null on success, otherwise the error of the last installed
+ * compiler, or a message that none was found.
+ */
 function compile({ headers, sources, output, arch }) {
   const local = process.env.CC ? [process.env.CC] : compilers;
   const candidates = arch === process.arch ? local : [crossCompilers[arch]];

@@ -23,7 +23,10 @@ type Row = Readonly<Record<string, string>>;
 /** Columns that are not compared. `definedIn` is the Kafka class that defines the config. */
 const IGNORED_COLUMNS: ReadonlySet<string> = new Set(['definedIn']);
 
-/** Compares the columns present in `theirs` and returns one line per difference. */
+/**
+ * Compares our configs with Kafka's (`theirs`) in both directions, using only the columns that Kafka's rows
+ * have. Returns one line per difference.
+ */
 function differences(
   file: string,
   theirs: ReadonlyMap<string, Row>,

@@ -21,7 +21,7 @@ import { writeGeneratedSection } from './generated-section.ts';
 
 const BROKER = { host: 'broker', port: 9092 } as const;
 
-/** Returns the version ranges in a new broker's ApiVersions response, by API key. */
+/** Starts a simulated broker and returns the version ranges in its ApiVersions response, by API key. */
 async function advertisedVersions(): Promise<Map<number, { min: number; max: number }>> {
   const clock = new VirtualClock();
   const random = new Random(1);
@@ -72,7 +72,10 @@ async function advertisedVersions(): Promise<Map<number, { min: number; max: num
   return await clock.drive(response);
 }
 
-/** Returns the `Omitted:` paragraph of each handler's header comment, by file name. */
+/**
+ * Returns the `Omitted:` paragraph of each handler's header comment, keyed by file name without the extension
+ * (the API name in kebab case).
+ */
 function omissions(): Map<string, string> {
   const omittedByFile = new Map<string, string>();
   for (const path of listFiles('src/{server,broker}/api/**/*.ts')) {

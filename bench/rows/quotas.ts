@@ -1,6 +1,6 @@
 /**
- * Measures how much a throttled client that produces as fast as it can affects the latency of other clients'
- * small Produce requests.
+ * Measures how much a "greedy" client, which produces as fast as its quota allows, affects the latency of
+ * other clients' small Produce requests.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Admin } from '../../src/client/admin/admin.ts';
@@ -30,7 +30,8 @@ const SMALL_CONNECTIONS = 16;
 const ROUNDS = Number(process.env.ODRADEK_BENCH_TURNS ?? 5);
 const SECONDS = 5;
 /**
- * Longer than the quota window (`quota.window.num`), so that the greedy client starts each round unthrottled.
+ * Longer than the whole quota window (`quota.window.num` samples of one second), so that the greedy client
+ * starts each round unthrottled.
  */
 const COOLDOWN_MS = 12_000;
 /** Maximum factor by which the other clients' p99 may increase. */

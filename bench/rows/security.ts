@@ -197,7 +197,10 @@ const AUTHORIZER_FLAGS = [
   '--set',
   'allow.everyone.if.no.acl.found=true',
 ];
-/** Identical nodes can differ by 7%, so the rounds alternate between two nodes of each kind. */
+/**
+ * The CPU cost of identical nodes can differ by 7%, so the rounds are run on two nodes with ACLs and quotas
+ * and two without.
+ */
 const OVERHEAD_ROUNDS = 12;
 const SHAPE = { connections: 64, depth: 5 };
 /** Number of unrelated clients that each get an ACL and a quota. */
@@ -245,8 +248,8 @@ async function aclAndQuotaRows(directory: string): Promise<Row[]> {
 
 /**
  * Adds ACLs and quotas. A node without an authorizer (`isSecured` is false) rejects the ACLs, and its quotas
- * are removed again. It still gets the requests because V8 optimizes two nodes alike only if they have
- * handled the same request types.
+ * are removed again. Such a node is still sent the requests, because V8 optimizes two nodes alike only if
+ * they have handled the same request types.
  */
 async function addAclsAndQuotas(broker: Server, isSecured: boolean): Promise<void> {
   const ports = createPorts();

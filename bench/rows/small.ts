@@ -54,7 +54,7 @@ async function row(
   shape: (typeof SHAPES)[number],
 ): Promise<Row> {
   const load = { ...shape, frames: [frame], seconds: SECONDS };
-  // Counting millions of responses makes the cost come out in microseconds per request.
+  // The unit is a million responses, so that the cost (CPU seconds per unit) equals microseconds per request.
   const units = ({ responses }: { responses: number }): number => responses / 1e6;
   const result = await compare({ server: broker, load, units }, { server: other, load, units });
   return {
