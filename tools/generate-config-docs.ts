@@ -226,8 +226,8 @@ function groupTable(): string {
 }
 
 /**
- * Returns the description, type, default and allowed values cells. The description explains why a setting has
- * no effect, if so.
+ * Returns the cells for the description, type, default and allowed values. If the setting has no effect, the
+ * description says why.
  */
 function definitionCells(definition: ConfigDefinition, noEffectReason: string | null): string[] {
   const { defaultText, doc, internal, rule, type } = definition;

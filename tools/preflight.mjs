@@ -1,6 +1,9 @@
 // Runs before the npm scripts. Checks the Node version and rebuilds the addon if its sources changed.
-// --bundle also rebuilds dist/, and --release adds the artifacts that only a package needs. This is plain
-// JavaScript with no static imports of dependencies, so that it can print an error on an old Node.
+// `--bundle` also rebuilds dist/. `--release` cross-compiles the addon and, with `--bundle`, adds type
+// declarations.
+//
+// This is plain JavaScript with no static imports of dependencies, so that it can print an error on an old
+// Node.
 import { existsSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';

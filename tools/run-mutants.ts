@@ -27,7 +27,10 @@ interface Mutant {
   readonly seed: number;
   /** The required scenario, or null if the seed selects one. */
   readonly scenario: string | null;
-  /** The broker simulator, or the quorum simulator if the header has `Simulator: raft`. */
+  /**
+   * The script and arguments that run the broker simulator, or the quorum simulator if the header has
+   * `Simulator: raft`.
+   */
   readonly command: readonly string[];
 }
 
@@ -50,7 +53,6 @@ function readMutant(path: string): Mutant {
 
 /** Copies the sources to a temporary directory, applies the patch, and returns the directory. */
 function applyMutant(mutant: Mutant): string {
-  // `GIT_CEILING_DIRECTORIES` below keeps git from treating the copy as part of an enclosing repository.
   const copy = mkdtempSync(join(tmpdir(), 'odradek-mutant-'));
   for (const part of ['src', 'sim', 'package.json'])
     cpSync(join(ROOT, part), join(copy, part), { recursive: true });
@@ -58,6 +60,7 @@ function applyMutant(mutant: Mutant): string {
   const apply = spawnSync('git', ['apply', '--verbose', join(ROOT, mutant.path)], {
     cwd: copy,
     encoding: 'utf8',
+    // Keeps git from treating the copy as part of an enclosing repository.
     env: { ...process.env, GIT_CEILING_DIRECTORIES: tmpdir() },
   });
   if (apply.status !== 0)

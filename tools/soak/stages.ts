@@ -1,4 +1,7 @@
-/** The stages of `npm run soak`: all tests that are too slow or too random for `.ci/run`. */
+/**
+ * The stages of `npm run soak`: the test suites with random seeds, plus the tests that are too slow for
+ * `.ci/run`.
+ */
 
 /** A unit of work that is skipped on resume once it has passed. */
 export interface Stage {
@@ -24,13 +27,14 @@ const SIMULATED_SEEDS: Readonly<Record<string, number>> = {
 /** Limits the work lost when a run is interrupted. */
 const SEEDS_PER_STAGE = 250;
 const INTEROP_SHARDS = 4;
+/** The corruption cases are split into this many parts. A run executes one part, selected by the seed. */
 const CORRUPTION_PARTS = 20;
 
 /**
- * Returns all stages, cheapest first.
- * @param seed the first simulation seed, also used for all other stages
- * @param referenceDirectory Kafka's protocol and config definitions; without it, the `reference-*` stages
- * are omitted
+ * Returns all stages in execution order, with the unit tests first.
+ * @param seed the first simulation seed, also passed to the other randomized stages
+ * @param referenceDirectory Kafka's protocol and config definitions; without it, the `reference-*` stages are
+ * omitted
  */
 export function soakStages(seed: number, referenceDirectory?: string): Stage[] {
   const seeded = ['--seed', String(seed)];

@@ -16,7 +16,7 @@ import { effectiveBrokerConfig } from '../../src/metadata/configs/effective-brok
 
 const ROOT = join(import.meta.dirname, '../../src');
 
-/** Files that mention settings without using them: definitions, defaults and cross-setting validation. */
+/** Files that mention settings without acting on them: definitions, defaults and cross-setting validation. */
 const NON_READERS = [
   'src/config/tables/',
   'src/config/dynamic/config-synonyms.ts',
@@ -29,12 +29,12 @@ const NON_READERS = [
   'src/config/validation/constraints.ts',
 ];
 
-/** Maps a setting to another one that it is parsed and read together with. */
+/** Maps a setting to the setting that it is parsed with. It counts as read if that other setting is read. */
 const READ_WITH: ReadonlyMap<string, string> = new Map([
   ['max.connections.per.ip.overrides', 'max.connections.per.ip'],
 ]);
 
-/** Settings that are validated alongside others but have no effect. */
+/** Settings that have no effect, although the sources mention them in order to validate them. */
 const VALIDATED_ONLY: ReadonlySet<string> = new Set(['group.share.assignors']);
 
 const sources = globSync('**/*.ts', { cwd: ROOT })
