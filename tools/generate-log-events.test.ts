@@ -19,7 +19,7 @@ test('docs/log-events.md is up to date', () => {
   );
 });
 
-test('missing, misspelled, reused and unused codes are reported', () => {
+test('missing, undeclared, inconsistently used, malformed and unused codes are reported', () => {
   const valid = "logger.warn('A', { event: 'log.a' });";
   const check = (text: string, declared = ['log.a']): string =>
     eventViolations(logStatementsOf(readSource('src/log/x.ts', valid + text)), declared).join();

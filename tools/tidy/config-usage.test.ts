@@ -82,7 +82,7 @@ test('a setting is read in the sources if and only if it is not listed as having
   assert.deepEqual(violations, [], 'after fixing these, run node tools/generate-config-docs.ts');
 });
 
-test('a dynamic config is read from the effective configuration', () => {
+test('a file that reads a dynamic config uses the effective configuration', () => {
   const violations: string[] = [];
   for (const file of globSync('**/*.ts', { cwd: ROOT })) {
     if (file.endsWith('.test.ts') || file.startsWith('config/')) continue;
