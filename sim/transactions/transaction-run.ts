@@ -136,7 +136,10 @@ export class TransactionRun {
     return committed;
   }
 
-  /** Describes a partition that still has an open transaction, or returns null if there is none. */
+  /**
+   * Describes a partition that still has an open transaction or whose leader does not host it. Returns null
+   * if there is none.
+   */
   #findOpenTransaction(): string | null {
     for (const topic of this.#cluster.monitor.image?.topics.all() ?? [])
       for (const [id, { leader }] of topic.partitions) {

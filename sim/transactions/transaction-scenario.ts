@@ -32,16 +32,16 @@ const LAST_EPOCH = 0x7ffe;
 
 /** All parameters of a run, fixed before it starts. No acknowledged record may be lost in this scenario. */
 export interface TransactionScenario extends ReplicatedClusterPlan {
-  /** `min.insync.replicas` of every topic. */
+  /** `min.insync.replicas` of every topic, by name. */
   readonly durableTopics: ReadonlyMap<string, number>;
   readonly transactors: readonly TransactorPlan[];
   readonly readers: readonly ReaderPlan[];
   readonly newTopics: NewTopicsPlan;
-  /** Whether faults begin only after the first commit, when the internal topics exist. */
+  /** Whether faults wait for the first commit (up to a timeout), so that the internal topics exist. */
   readonly warmsUp: boolean;
   /** Number of partitions of `__transaction_state`. */
   readonly statePartitions: number;
-  /** Transactional IDs whose epochs start close to exhaustion. */
+  /** Initial producer epochs, close to exhaustion, by transactional ID. Empty in most runs. */
   readonly initialEpochs: ReadonlyMap<string, number>;
   readonly commitFault?: CommitFault;
 }
@@ -121,7 +121,9 @@ export function drawTransactionScenario(brokers: number | undefined, random: Ran
     : withRacks;
 }
 
-/** Injects faults during commits instead of at random times. Nodes lose no data. */
+/**
+ * Replaces the random stops, network partitions and freezes with faults during commits. Nodes lose no data.
+ */
 function withCommitFaults(scenario: TransactionScenario, commitFault: CommitFault): TransactionScenario {
   const base: TransactionScenario = {
     ...scenario,
@@ -135,7 +137,8 @@ function withCommitFaults(scenario: TransactionScenario, commitFault: CommitFaul
     // transaction.
     return { ...base, transactors: base.transactors.map((plan) => ({ ...plan, commitRetryTimeoutMs: 0 })) };
   }
-  // A single coordinator survives all faults but cannot append while any of its followers is out of sync.
+  // Use a single coordinator, which this fault never kills, and require a full ISR so that it cannot append
+  // while a follower is out of sync.
   const settings = {
     ...base.settings,
     'transaction.state.log.num.partitions': '1',
@@ -200,7 +203,8 @@ function drawTransactors(
         crashShare: random.pick([0.02, 0.1, 0.2]),
       });
   };
-  // All groups share one partition of `__consumer_offsets`.
+  // The writers' groups all map to the only partition of `__consumer_offsets`, so their transactions
+  // interleave there.
   for (let i = random.between(1, 4); i > 0; i--) {
     const input = random.chance(0.6) ? { group: `writer-${i}`, topic: OUTPUT, partition: 0 } : null;
     add(`writer-${i}`, { outputs: allPartitions, input, fetchesInput: false });

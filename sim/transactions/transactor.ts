@@ -18,8 +18,9 @@ import {
 import type { ConsumedRange } from './transaction-events.ts';
 
 export interface TransactorPlan extends ProducerPlan {
-  /** Producer ID used in the record keys. */
+  /** Number that identifies this application in record keys. It is not the Kafka producer ID. */
   readonly id: number;
+  /** The transaction timeout. */
   readonly timeoutMs: number;
   readonly outputs: readonly TopicPartition[];
   /**
@@ -40,7 +41,7 @@ export interface TransactorPlan extends ProducerPlan {
   readonly stragglerShare: number;
   /**
    * Fraction of transactions during which the application crashes with requests in flight. It restarts either
-   * immediately or after about the transaction timeout.
+   * immediately or after a random delay that averages the transaction timeout.
    */
   readonly crashShare: number;
   /**
@@ -66,8 +67,8 @@ interface WrittenRecord {
 }
 
 /**
- * Initial restart backoff. It doubles with each consecutive failure, because competing producers would
- * otherwise fence each other forever.
+ * Initial restart backoff. It doubles with each consecutive failure, up to `MAX_DOUBLINGS` times, because
+ * competing producers would otherwise fence each other forever.
  */
 const RESTART_BACKOFF_MS = 150;
 const MAX_DOUBLINGS = 5;
@@ -75,9 +76,12 @@ const POLL_MS = 200;
 const MAX_BATCHES = 4;
 /** Fraction of transactions that are followed by a delayed batch or marker. */
 const LATE_SHARE = 0.1;
-/** Delay by which the next transaction is open, or about to be. */
+/** Mean delay before markers are resent, chosen so that the next transaction is open, or about to be. */
 const LATE_MS = 50;
-/** Matches `max.in.flight.requests.per.connection`. */
+/**
+ * Maximum number of Produce stragglers per abort. Matches the default
+ * `max.in.flight.requests.per.connection`.
+ */
 const MAX_STRAGGLERS = 5;
 /** Mean gaps between stragglers, chosen so that together they span the duration of an abort. */
 const STRAGGLER_GAPS_MS = [1, 2, 5] as const;
@@ -89,19 +93,25 @@ class EpochBumpRequired extends Error {}
 
 /**
  * An application that writes to several partitions per transaction, optionally as a consume-transform-produce
- * loop. It restarts when it is fenced or cannot determine the outcome of a request.
+ * loop. It restarts when it is fenced or cannot determine the outcome of a transaction.
  */
 export class Transactor {
   readonly plan: TransactorPlan;
   readonly #host: ClientHost;
   readonly #client: RetryingClient;
-  /** Sends stragglers over separate connections. */
+  /**
+   * Sends stragglers over separate connections. A straggler is a request that is still in flight while its
+   * transaction aborts.
+   */
   readonly #stragglerClient: RetryingClient;
   readonly #consumer: Consumer;
   readonly #context: TransactorContext;
   /** The next record number for each partition. */
   readonly #nextRecordNumbers = new Map<string, number>();
-  /** The identity to resume with when restarting without having been fenced. */
+  /**
+   * The identity that the next InitProducerId sends to bump the epoch (KIP-360), or null to start as a new
+   * producer.
+   */
   #previousIdentity: ProducerIdentity | null = null;
   /** Consecutive failures since the last commit. */
   #failures = 0;
@@ -237,7 +247,10 @@ export class Transactor {
     else await session.end(false);
   }
 
-  /** Aborts without waiting for the last requests. Each must either land before the marker or be rejected. */
+  /**
+   * Aborts while more requests of the transaction are in flight. Each must either land before the marker or
+   * be rejected.
+   */
   async #abortWithStragglers(session: ProducerSession, consumed: ConsumedRange | null): Promise<void> {
     const { random, world } = this.#host;
     const topicPartition = random.pick(session.partitions);
@@ -289,9 +302,9 @@ export class Transactor {
   }
 
   /**
-   * Delivers a delayed batch or the markers of the previous transaction. With the legacy protocol, a late
-   * batch is indistinguishable from the earlier ones until the marker arrives, so it goes to a partition that
-   * the transaction did not write to.
+   * Resends the previous transaction's markers or, with the legacy protocol, sends a late batch. Until the
+   * marker arrives, a late batch is indistinguishable from the transaction's other batches, so it goes to a
+   * partition that the transaction did not write to.
    */
   async #sendDelayedRequest(session: ProducerSession): Promise<void> {
     const { world, random } = this.#host;

@@ -107,7 +107,8 @@ export class VirtualClock implements Clock {
   }
 
   /**
-   * Steps until no event is pending. Only for components without periodic timers; fails after `maxEvents`.
+   * Steps until no event is pending. Use it only for components without periodic timers, because it throws
+   * after `maxEvents`.
    * @returns the number of events run
    */
   runUntilIdle(maxEvents = 1_000_000): number {
@@ -149,7 +150,8 @@ export class VirtualClock implements Clock {
   }
 
   /**
-   * Returns a view of this clock with its own wall clock offset, which can be stopped when the host crashes.
+   * Returns a view of this clock for one host. The view has its own wall clock offset and can be stopped when
+   * the host crashes.
    */
   forHost(options: { wallOffsetMs?: number } = {}): HostClock {
     return new HostClock(this, options.wallOffsetMs ?? 0);
@@ -158,7 +160,10 @@ export class VirtualClock implements Clock {
 
 /** Number of microtask rounds between two events. */
 const MICROTASK_ROUNDS = 8;
-/** Number of extra waits once no event is pending, because a long promise chain may still be settling. */
+/**
+ * Number of extra waits once no event is due within the time limit, because a long promise chain may still be
+ * settling.
+ */
 const MAX_IDLE_WAITS = 32;
 
 /**

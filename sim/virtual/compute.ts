@@ -24,8 +24,9 @@ export class FastCompute extends PortableCompute {
 }
 
 /**
- * The compute port of a simulated host. Runs the production code synchronously, but delays large inputs by
- * their simulated duration. The delay uses the host's clock, so a crashed host receives no callbacks.
+ * The compute port of a simulated host. Runs the production code on the main thread, but delays the
+ * compression and decompression of large inputs by a simulated duration. The delay uses the host's clock, so
+ * a crashed host receives no callbacks.
  */
 export class VirtualCompute extends FastCompute {
   readonly #clock: Clock;

@@ -3,10 +3,13 @@ import type { Random } from '../../src/base/random.ts';
 
 /** An unflushed change to a file, with the data needed to undo it. */
 interface Change {
-  /** The affected range `[position, end)`: the bytes written, or those removed by a truncation. */
+  /** The affected range `[position, end)`: the bytes written, or those removed or added by a truncation. */
   readonly position: number;
   readonly end: number;
-  /** Previous contents of the range, up to the old file size. The remainder is implicitly zero. */
+  /**
+   * Previous contents of the range, up to the old file size. The remainder is implicitly zero. Null if the
+   * whole range is beyond the old size.
+   */
   readonly previousBytes: Buffer | null;
   readonly sizeBefore: number;
   readonly sizeAfter: number;
@@ -103,7 +106,7 @@ export class FileContent {
    */
   #tearWrite(random: Random, tornIndex: number, granuleBytes: number): void {
     const change = this.#changes[tornIndex] as Change;
-    // A truncation cannot be torn, so it is lost entirely.
+    // A truncation that shrinks the file cannot be torn, so it is lost entirely.
     if (change.sizeAfter < change.sizeBefore) return this.#undoTo(tornIndex);
     const granules = [
       Math.floor(change.position / granuleBytes),
@@ -173,7 +176,7 @@ export class FileContent {
     this.#changes.push({ position, end, previousBytes, sizeBefore: this.#size, sizeAfter, atMs });
   }
 
-  /** Bytes past the file size are always zero, so growing the file needs no fill. */
+  /** Resizes the file. Bytes past the file size are kept zeroed, so a file that grows reads as zeros. */
   #setSize(sizeBytes: number): void {
     this.#reserve(sizeBytes);
     this.#bytes.fill(0, sizeBytes);

@@ -59,7 +59,10 @@ export class DiskFaults {
     return [...this.#faults.values()].some(({ fault }) => appliesTo(fault, operation, path));
   }
 
-  /** Returns the error code for this call, or null if it succeeds. */
+  /**
+   * Returns the error code with which this call must fail, or null if it succeeds. A failure counts against
+   * the fault's `times`.
+   */
   trigger(operation: DiskOperation, path: string): string | null {
     for (const [id, entry] of this.#faults) {
       const { fault } = entry;

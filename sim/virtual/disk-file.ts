@@ -39,7 +39,7 @@ export interface FileOwner {
 }
 
 /**
- * An open file on a `VirtualDisk`. A crash invalidates it: further calls throw and pending callbacks are
+ * An open file on a `VirtualDisk`. A crash invalidates it: further I/O calls throw and pending callbacks are
  * dropped.
  */
 export class VirtualFile implements DiskFile, LeasedFile, WriteTarget {

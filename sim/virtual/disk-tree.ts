@@ -86,7 +86,7 @@ export class DirectoryTree {
     return file;
   }
 
-  /** Also creates missing parent directories. */
+  /** Creates a directory and any missing parents. Does nothing if the directory exists. */
   createDirectories(path: string, nowMs: number): void {
     let current = this.root;
     for (const name of splitPath(path)) {
@@ -113,8 +113,9 @@ export class DirectoryTree {
   }
 
   /**
-   * Moves a node, replacing an existing file at the target.
-   * @throws DiskError
+   * Moves a node. A file replaces an existing file at the target.
+   * @throws DiskError if the target's parent is not a directory, or if the target exists and either node is a
+   * directory
    */
   rename(node: TreeNode, to: string): void {
     const { directory, name } = this.resolveParent(to, 'rename to');
