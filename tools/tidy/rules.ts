@@ -27,8 +27,8 @@ function moduleOf(path: string): string | null {
 }
 
 /**
- * Whether clocks, randomness, timers and I/O are banned in a file. This covers the broker and the simulator,
- * but not their tests.
+ * Whether clocks, randomness, timers and I/O are banned in a file. This covers `src/` and `sim/`, except for
+ * tests, `SYSTEM_FOLDERS` and the simulator's command-line entry points.
  */
 function isDeterministic(source: Source): boolean {
   if (source.isTest || isSystemPath(source.path)) return false;
@@ -37,8 +37,8 @@ function isDeterministic(source: Source): boolean {
 }
 
 /**
- * Checks that a module imports only what `MODULES` allows, that nothing in `src/` imports from outside it,
- * and that only `PORT_SELECTING_MODULES` import `SYSTEM_FOLDERS`.
+ * Checks that a module's non-test files import only what `MODULES` allows and nothing outside `src/`, and
+ * that only `PORT_SELECTING_MODULES` import `SYSTEM_FOLDERS`.
  */
 export function moduleViolations(sources: readonly Source[]): string[] {
   const violations: string[] = [];
@@ -106,7 +106,7 @@ export function importPathViolations(sources: readonly Source[]): string[] {
   return violations;
 }
 
-/** Reports each import cycle as a chain of files. */
+/** Reports import cycles, each as a chain of files. Cycles that overlap may not all be listed. */
 export function importCycles(sources: readonly Source[]): string[] {
   const edges = new Map<string, string[]>();
   for (const source of sources) {
@@ -134,7 +134,10 @@ export function importCycles(sources: readonly Source[]): string[] {
   return violations;
 }
 
-/** Reports clocks, randomness, timers and I/O outside `SYSTEM_FOLDERS`, and `async` in pure modules. */
+/**
+ * Reports clocks, randomness, timers and I/O where they are banned (see `isDeterministic`), and `async` in
+ * `PURE_MODULES`.
+ */
 export function determinismViolations(sources: readonly Source[]): string[] {
   const violations: string[] = [];
   for (const source of sources.filter(isDeterministic)) {
@@ -259,7 +262,10 @@ function subtestLines(source: Source, fn: Node): number {
   return lines;
 }
 
-/** Reports default exports, which let importers use different names for the same thing. */
+/**
+ * Reports default exports outside `tools/` and `examples/`. They let importers use different names for the
+ * same thing.
+ */
 export function defaultExports(sources: readonly Source[]): string[] {
   return sources
     .filter(({ path }) => /^(src|sim|bench|test)\//.test(path))

@@ -40,7 +40,7 @@ export function listFiles(...patterns: string[]): string[] {
 }
 
 /**
- * Parses every TypeScript file in the repository.
+ * Parses the TypeScript files in the source, test, tool and example directories, except for test data.
  * @throws Error on a syntax error
  */
 export function readSources(): Source[] {
