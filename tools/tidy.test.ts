@@ -50,7 +50,7 @@ test('there is no import cycle', () => {
   assert.deepEqual(importCycles(sources), []);
 });
 
-test('only io/node and io/process use clocks, randomness, timers or system APIs', () => {
+test('in src/ and the simulator core, only io/node and io/process use clocks, randomness or system APIs', () => {
   assert.deepEqual(determinismViolations(sources), []);
 });
 
@@ -66,7 +66,7 @@ test('files and functions are within their size limits', () => {
   assert.deepEqual(sizeViolations(sources, files), []);
 });
 
-test('no file has a default export', () => {
+test('no file in src/, sim/, bench/ or test/ has a default export', () => {
   assert.deepEqual(defaultExports(sources), []);
 });
 
