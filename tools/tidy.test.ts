@@ -50,7 +50,7 @@ test('there is no import cycle', () => {
   assert.deepEqual(importCycles(sources), []);
 });
 
-test('in src/ and the simulator core, only io/node and io/process use clocks, randomness or system APIs', () => {
+test('deterministic code uses no real clocks, randomness, timers or system APIs', () => {
   assert.deepEqual(determinismViolations(sources), []);
 });
 
