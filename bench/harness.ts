@@ -193,7 +193,7 @@ export async function startBaseline(checkout: string): Promise<Server> {
 export async function startBare(name: string, args: readonly string[] = []): Promise<Server> {
   const child = spawn(bareProgram(name), args, { stdio: ['ignore', 'pipe', 'inherit'] });
   const port = await new Promise<number>((done, failed) => {
-    child.stdout.once('data', (line: Buffer) => done(Number(line.toString())));
+    child.stdout.once('data', (nextLine: Buffer) => done(Number(nextLine.toString())));
     child.once('exit', () => failed(new Error(`${name} exited before it started listening`)));
   });
   return server(child, port, 0);
@@ -242,8 +242,8 @@ export async function runLoad(port: number, options: LoadOptions): Promise<LoadR
   return await withDirectory(async (directory) => {
     const path = join(directory, 'frames');
     writeFileSync(path, Buffer.concat(frames));
-    const numbers = Object.entries({ port, seconds, ...rest }).map(([name, value]) => `${name}=${value}`);
-    const child = spawn(bareProgram('load'), [`frames=${path}`, ...numbers], {
+    const numericArgs = Object.entries({ port, seconds, ...rest }).map(([name, value]) => `${name}=${value}`);
+    const child = spawn(bareProgram('load'), [`frames=${path}`, ...numericArgs], {
       stdio: ['ignore', 'pipe', 'pipe'],
       // A safety net: the load generator normally stops by itself after `seconds`.
       timeout: (seconds + 20) * 1000,
@@ -294,14 +294,14 @@ export async function holdConnections(
     ];
     const child = spawn(bareProgram('hold'), args, { stdio: ['pipe', 'pipe', 'inherit'] });
     const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
-    const line = async (): Promise<string> => {
+    const nextLine = async (): Promise<string> => {
       const next = await lines.next();
       if (next.done === true) throw new Error('the process holding the connections exited');
       return next.value;
     };
-    if ((await line()) !== 'held') throw new Error('failed to open the connections');
+    if ((await nextLine()) !== 'held') throw new Error('failed to open the connections');
     return {
-      awaitResponses: async () => JSON.parse(await line()) as { firstUs: number; lastUs: number },
+      awaitResponses: async () => JSON.parse(await nextLine()) as { firstUs: number; lastUs: number },
       end: async () => {
         const exited = new Promise((done) => child.once('exit', done));
         child.kill('SIGKILL');
@@ -356,11 +356,11 @@ export function prefaultMemory(bytes: number, directory = tmpdir()): void {
 
 /** Returns the paths of a partition's segment files, in offset order. */
 export function logFiles(directory: string, topicPartition: string): string[] {
-  const folder = join(directory, topicPartition);
-  return readdirSync(folder)
+  const partitionDirectory = join(directory, topicPartition);
+  return readdirSync(partitionDirectory)
     .filter((name) => name.endsWith('.log'))
     .sort()
-    .map((name) => join(folder, name));
+    .map((name) => join(partitionDirectory, name));
 }
 
 /** Returns the total size of a partition's segment files. */

@@ -82,13 +82,13 @@ function* records(random: Random): IterableIterator<MetadataRecord> {
 const ports = createPorts();
 const { compute, clock } = ports;
 const preamble = { lastContainedLogTimestampMs: 0, kraftVersion: 0, voters: null };
-const stamp = { epoch: 1, nowMs: 0 };
+const batchHeader = { epoch: 1, nowMs: 0 };
 
 /** Writes the records to the snapshot file and returns the elapsed milliseconds. */
 function writeSnapshot(source: Iterable<MetadataRecord>): number {
   const started = performance.now();
   const file = openSync(path, 'w');
-  for (const batch of encodeSnapshotBatches(preamble, source, stamp, compute)) writeSync(file, batch);
+  for (const batch of encodeSnapshotBatches(preamble, source, batchHeader, compute)) writeSync(file, batch);
   closeSync(file);
   return performance.now() - started;
 }
@@ -183,9 +183,9 @@ const snapshotMs = writeSnapshot((controllers[0] as Controller).image.toRecords(
 controllers.length = 0;
 
 // Start a combined node from the same snapshot. Its broker applies the deltas that its controller publishes.
-const metadata = `${path}-node/__cluster_metadata-0`;
-mkdirSync(metadata, { recursive: true });
-copyFileSync(path, `${metadata}/${String(END_OFFSET).padStart(20, '0')}-0000000001.checkpoint`);
+const metadataDirectory = `${path}-node/__cluster_metadata-0`;
+mkdirSync(metadataDirectory, { recursive: true });
+copyFileSync(path, `${metadataDirectory}/${String(END_OFFSET).padStart(20, '0')}-0000000001.checkpoint`);
 const identity = {
   clusterId: randomUuid(new Random(3)),
   nodeId: config.nodeId,

@@ -6,20 +6,20 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-const FOLDER = process.env.ODRADEK_BENCH_PROFILE;
+const PROFILE_DIRECTORY = process.env.ODRADEK_BENCH_PROFILE;
 const SAMPLES_PER_SECOND = 1999;
 const recorders: ChildProcess[] = [];
 
 /** Returns the Node flags that write a CPU profile on exit, or none if profiling is off. */
 export function profilerArguments(): string[] {
-  if (FOLDER === undefined) return [];
-  return ['--cpu-prof', '--cpu-prof-interval', '250', '--cpu-prof-dir', FOLDER];
+  if (PROFILE_DIRECTORY === undefined) return [];
+  return ['--cpu-prof', '--cpu-prof-interval', '250', '--cpu-prof-dir', PROFILE_DIRECTORY];
 }
 
 /** Starts `perf record` on a broker, including kernel time, if profiling is on and `perf` is installed. */
 export function recordNative(pid: number): void {
-  if (FOLDER === undefined || spawnSync('perf', ['--version']).status !== 0) return;
-  const file = join(FOLDER, `perf-${pid}.data`);
+  if (PROFILE_DIRECTORY === undefined || spawnSync('perf', ['--version']).status !== 0) return;
+  const file = join(PROFILE_DIRECTORY, `perf-${pid}.data`);
   const args = ['record', '-q', '-F', String(SAMPLES_PER_SECOND), '-o', file, '-p', String(pid)];
   recorders.push(spawn('perf', args, { stdio: 'ignore' }));
 }
@@ -34,10 +34,10 @@ interface Profile {
 }
 
 /** Returns the self time of each function in microseconds, summed over all profiles in a directory. */
-function selfTimes(folder: string): Map<string, number> {
+function selfTimes(directory: string): Map<string, number> {
   const times = new Map<string, number>();
-  for (const name of readdirSync(folder).filter((file) => file.endsWith('.cpuprofile'))) {
-    const profile = JSON.parse(readFileSync(join(folder, name), 'utf8')) as Profile;
+  for (const name of readdirSync(directory).filter((file) => file.endsWith('.cpuprofile'))) {
+    const profile = JSON.parse(readFileSync(join(directory, name), 'utf8')) as Profile;
     const labels = new Map(
       profile.nodes.map(({ id, callFrame: { functionName, url, lineNumber } }) => [
         id,
@@ -55,8 +55,8 @@ function selfTimes(folder: string): Map<string, number> {
 const IDLE = /^\((idle|root)\)/;
 
 /** Returns one line for each of the functions with the highest self time, excluding idle time. */
-export function topFunctions(folder: string, count: number): string[] {
-  const times = [...selfTimes(folder)].filter(([label]) => !IDLE.test(label)).sort((a, b) => b[1] - a[1]);
+export function topFunctions(directory: string, count: number): string[] {
+  const times = [...selfTimes(directory)].filter(([label]) => !IDLE.test(label)).sort((a, b) => b[1] - a[1]);
   let total = 0;
   for (const [, time] of times) total += time;
   const lines = times.slice(0, count).map(([label, time]) => `${percent(time / total)}  ${label}`);
@@ -65,16 +65,16 @@ export function topFunctions(folder: string, count: number): string[] {
 }
 
 /** Returns the top symbols recorded by `perf`, or nothing if it did not run. */
-export async function topSymbols(folder: string, count: number): Promise<string[]> {
+export async function topSymbols(directory: string, count: number): Promise<string[]> {
   await Promise.all(recorders.map((recorder) => stopRecorder(recorder)));
   const lines: string[] = [];
-  for (const name of existsSync(folder)
-    ? readdirSync(folder).filter((file) => file.startsWith('perf-'))
+  for (const name of existsSync(directory)
+    ? readdirSync(directory).filter((file) => file.startsWith('perf-'))
     : []) {
     const args = [
       'report',
       '-i',
-      join(folder, name),
+      join(directory, name),
       '--stdio',
       '--no-children',
       '-s',

@@ -12,7 +12,7 @@ import { buildBatch } from '../src/records/builder.ts';
 const PRODUCE_VERSION = 12;
 const FETCH_VERSION = 17;
 const CLIENT_ID = 'bench';
-const NO_SESSION = -1;
+const SESSIONLESS_EPOCH = -1;
 /** Approximate encoding overhead per record. */
 const RECORD_OVERHEAD_BYTES = 11;
 
@@ -97,7 +97,7 @@ export function fetchFrame(options: FetchOptions): Buffer {
     maxBytes,
     isolationLevel: 0,
     sessionId: 0,
-    sessionEpoch: NO_SESSION,
+    sessionEpoch: SESSIONLESS_EPOCH,
     topics: [{ topicId, partitions: [{ partition, fetchOffset: offset, partitionMaxBytes: maxBytes }] }],
     forgottenTopicsData: [],
     rackId: '',

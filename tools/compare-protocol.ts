@@ -93,7 +93,7 @@ function compareMessage(kafka: KafkaMessage, own: MessageSpec): number {
   }
   const comparison = new FieldComparison(kafka);
   comparison.compareStruct(name, kafka.fields ?? [], own.fields());
-  comparison.finish();
+  comparison.reportUnusedCommonStructs();
   return comparison.fields;
 }
 
@@ -127,7 +127,7 @@ class FieldComparison {
   }
 
   /** Reports each of Kafka's common structs that our schema does not use. */
-  finish(): void {
+  reportUnusedCommonStructs(): void {
     for (const { name } of this.#message.commonStructs ?? []) {
       if (!this.#usedCommonStructs.has(name))
         differences.push(`${this.#message.name}: common struct ${name} is not used`);

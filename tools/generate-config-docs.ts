@@ -57,8 +57,8 @@ export function configurationPage(): string {
     '## Development profile',
     DEVELOPMENT,
     settingValueTable(developmentRows()),
-    ENVIRONMENT,
-    VARIABLES,
+    ENVIRONMENT_SECTION,
+    CONFIG_PROVIDERS_SECTION,
   ];
   parts.push('## Broker settings', BROKER_COLUMNS);
   for (const [title, table] of brokerSections) parts.push(`### ${title}`, settingsTable(table));
@@ -126,7 +126,7 @@ const SILENTLY_IGNORED = [
   'KAFKA_…_SERVICE_…',
 ];
 
-const ENVIRONMENT = `## Environment variables
+const ENVIRONMENT_SECTION = `## Environment variables
 
 Environment variables override the file and use the naming scheme of Kafka's container images:
 
@@ -143,7 +143,7 @@ scripts, JVM and images or to Kubernetes are ignored silently: ${SILENTLY_IGNORE
 
 Unprefixed variables that Kafka's scripts and images use, such as \`LOG_DIR\`, \`JMX_PORT\` and \`ALLOW_PLAINTEXT_LISTENER\`, are not read.`;
 
-const VARIABLES = `## Variables in values
+const CONFIG_PROVIDERS_SECTION = `## Variables in values
 
 With \`config.providers\`, values can refer to environment variables, properties files and mounted secrets, as in Kafka:
 

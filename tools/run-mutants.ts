@@ -86,9 +86,9 @@ function isDetected(mutant: Mutant, copy: string): boolean {
   return isDetectedBy(mutant, copy, search(count));
 }
 
-function isDetectedBy(mutant: Mutant, copy: string, seeds: readonly string[]): boolean {
+function isDetectedBy(mutant: Mutant, copy: string, seedArgs: readonly string[]): boolean {
   const scenario = mutant.scenario === null ? [] : ['--scenario', mutant.scenario];
-  const run = spawnSync(process.execPath, [...mutant.command, ...seeds, ...scenario], {
+  const run = spawnSync(process.execPath, [...mutant.command, ...seedArgs, ...scenario], {
     cwd: copy,
     encoding: 'utf8',
     timeout: RUN_TIMEOUT_MS,

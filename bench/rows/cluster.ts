@@ -18,7 +18,7 @@ const DEFAULT_KILLS = 10;
 const WAIT_OPTIONS = { timeoutMs: 300_000, intervalMs: 20 };
 
 interface Timings {
-  readonly createdMs: number;
+  readonly creationMs: number;
   readonly restartMs: number;
   readonly failoverMs: number;
   readonly kills: number;
@@ -36,7 +36,7 @@ export async function clusterRows(): Promise<Row[]> {
   });
   const partitions = (TOPICS * PARTITIONS).toLocaleString('en');
   return [
-    row(`${partitions} partitions created over three nodes`, ({ createdMs }) => createdMs),
+    row(`${partitions} partitions created over three nodes`, ({ creationMs }) => creationMs),
     row('restart of one node, until it serves clients', ({ restartMs }) => restartMs),
     row(
       `no active controller after a kill, median of ${odradek.kills}, all acknowledged topics kept`,
@@ -73,10 +73,10 @@ async function timeCreateAndRestart(cluster: NodeCluster) {
       () => partitionDirectoryCount() === TOPICS * PARTITIONS,
       WAIT_OPTIONS,
     );
-    const createdMs = performance.now() - startedMs;
+    const creationMs = performance.now() - startedMs;
 
     await last.process.stop(60_000);
-    const restartedMs = performance.now();
+    const restartStartMs = performance.now();
     await last.process.start();
     const hasRejoined = async (): Promise<boolean> => {
       const request = { topics: [], allowAutoTopicCreation: false };
@@ -84,7 +84,7 @@ async function timeCreateAndRestart(cluster: NodeCluster) {
       return brokers.some(({ nodeId }) => nodeId === last.id);
     };
     await eventually('the node serves clients again', hasRejoined, WAIT_OPTIONS);
-    return { createdMs, restartMs: performance.now() - restartedMs };
+    return { creationMs, restartMs: performance.now() - restartStartMs };
   });
 }
 

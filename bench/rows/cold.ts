@@ -128,24 +128,24 @@ interface Results {
 }
 
 /** Retries a round until its steal time is acceptable or the retries are exhausted. */
-async function roundWithRetries(retries: { remaining: number }, side: Setup): Promise<Round> {
+async function roundWithRetries(retries: { remaining: number }, setup: Setup): Promise<Round> {
   for (;;) {
-    const result = await round(side);
+    const result = await round(setup);
     if (result.stealSeconds <= MAX_STEAL_SECONDS || retries.remaining === 0) return result;
     retries.remaining--;
   }
 }
 
 /** Runs the producer alone, then with the fixed-rate reader, then with the full-speed reader. */
-async function round(side: Setup): Promise<Round> {
+async function round(setup: Setup): Promise<Round> {
   const steal = stealSeconds();
   // Discard the stalls from before this round.
-  await stallMs(side);
-  const alone = await produceAtFixedRate(side.writer, SECONDS);
-  const aloneStallMs = await stallMs(side);
-  const paced = await runWithReader(side, { rate: READS_PER_SECOND });
+  await stallMs(setup);
+  const alone = await produceAtFixedRate(setup.writer, SECONDS);
+  const aloneStallMs = await stallMs(setup);
+  const paced = await runWithReader(setup, { rate: READS_PER_SECOND });
   const partial = { alone, aloneStallMs, paced, stealSeconds: stealSeconds() - steal };
-  return { ...partial, full: await runWithReader(side, { depth: 2 }) };
+  return { ...partial, full: await runWithReader(setup, { depth: 2 }) };
 }
 
 /**
@@ -156,16 +156,16 @@ async function stallMs({ writer, reader }: Setup): Promise<number> {
 }
 
 async function runWithReader(
-  side: Setup,
+  setup: Setup,
   pace: Pick<LoadOptions, 'rate' | 'depth'>,
 ): Promise<ConcurrentResult> {
-  const { file, frames, writer } = side;
+  const { file, frames, writer } = setup;
   evictFiles([file]);
-  await stallMs(side);
+  await stallMs(setup);
   const steal = stealSeconds();
   const [producer, reader] = await Promise.all([
     produceAtFixedRate(writer, SECONDS),
-    runLoad(side.reader.port, {
+    runLoad(setup.reader.port, {
       frames,
       connections: 1,
       seconds: SECONDS,
@@ -175,7 +175,7 @@ async function runWithReader(
       ...pace,
     }),
   ]);
-  return { producer, reader, stallMs: await stallMs(side), stealSeconds: stealSeconds() - steal };
+  return { producer, reader, stallMs: await stallMs(setup), stealSeconds: stealSeconds() - steal };
 }
 
 async function produceAtFixedRate(server: Server, seconds: number): Promise<LoadReport> {

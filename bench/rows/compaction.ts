@@ -24,10 +24,10 @@ const COMMITS = 1_000_000;
 const MAX_RESTART_MS = 1_000;
 const TIMEOUT_MS = 60_000;
 const COMMIT_VERSION = 8;
-const FETCH_VERSION = 5;
-const FIND_VERSION = 4;
-const FIND = { request: FindCoordinatorRequest, response: FindCoordinatorResponse };
-const FETCH = { request: OffsetFetchRequest, response: OffsetFetchResponse };
+const OFFSET_FETCH_VERSION = 5;
+const FIND_COORDINATOR_VERSION = 4;
+const FIND_COORDINATOR = { request: FindCoordinatorRequest, response: FindCoordinatorResponse };
+const OFFSET_FETCH = { request: OffsetFetchRequest, response: OffsetFetchResponse };
 const SETTINGS = [
   'offsets.topic.num.partitions=1',
   'offsets.topic.segment.bytes=10485760',
@@ -119,9 +119,9 @@ async function restart(directory: string): Promise<{ readonly server: Server; re
  */
 async function waitForOffsets(server: Server): Promise<number> {
   return await withClient(server.port, async (client) => {
-    await client.call(FIND, FIND_VERSION, { keyType: 0, coordinatorKeys: [GROUP] });
+    await client.call(FIND_COORDINATOR, FIND_COORDINATOR_VERSION, { keyType: 0, coordinatorKeys: [GROUP] });
     for (const deadline = performance.now() + TIMEOUT_MS; performance.now() < deadline; await sleep(5)) {
-      const response = await client.call(FETCH, FETCH_VERSION, {
+      const response = await client.call(OFFSET_FETCH, OFFSET_FETCH_VERSION, {
         groupId: GROUP,
         topics: [{ name: TOPIC, partitionIndexes: [KEYS - 1] }],
       });

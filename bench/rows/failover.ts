@@ -83,10 +83,10 @@ function fencingTimeMs(node: ClusterNode, brokerId: number, sinceMs: number): nu
   for (const name of readdirSync(directory).filter((file) => file.endsWith('.log'))) {
     const log = readFileSync(join(directory, name));
     const batch = new BatchView();
-    for (let at = 0; at < log.length; at += batch.sizeBytes) {
-      batch.at(log, at);
+    for (let position = 0; position < log.length; position += batch.sizeBytes) {
+      batch.moveTo(log, position);
       if (batch.isControl || batch.maxTimestamp < sinceMs) continue;
-      for (const { value, offset, timestampMs } of iterateRecords(log, at)) {
+      for (const { value, offset, timestampMs } of iterateRecords(log, position)) {
         const record = decodeRecord(value as Buffer, offset);
         if (record.type !== 'BrokerRegistrationChangeRecord') continue;
         if (record.value.brokerId === brokerId && record.value.fenced === FENCED) return timestampMs;

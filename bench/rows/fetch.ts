@@ -59,7 +59,7 @@ interface Side {
   readonly name: string;
   readonly isBare: boolean;
   /** Builds a request for `maxBytes`, starting at the batch with the given index. */
-  readonly frame: (batch: number, maxBytes: number) => Buffer;
+  readonly frame: (batchIndex: number, maxBytes: number) => Buffer;
 }
 
 async function brokerSide(server: Server): Promise<Side> {
@@ -69,8 +69,8 @@ async function brokerSide(server: Server): Promise<Side> {
     server,
     name: 'baseline',
     isBare: false,
-    frame: (batch, maxBytes) =>
-      fetchFrame({ topicId, partition: 0, offset: batch * recordsPerBatch, maxBytes }),
+    frame: (batchIndex, maxBytes) =>
+      fetchFrame({ topicId, partition: 0, offset: batchIndex * recordsPerBatch, maxBytes }),
   };
 }
 
@@ -81,7 +81,7 @@ async function bareSide(directory: string): Promise<Side> {
     server: await startBare('sendfile', [file as string]),
     name: 'bare sendfile',
     isBare: true,
-    frame: (batch, maxBytes) => bareFetchFrame(batch * BATCH_BYTES, maxBytes),
+    frame: (batchIndex, maxBytes) => bareFetchFrame(batchIndex * BATCH_BYTES, maxBytes),
   };
 }
 
@@ -98,7 +98,7 @@ async function row(broker: Side, other: Side, shape: Shape): Promise<Row> {
   const { kilobytes, connections } = shape;
   const maxBytes = kilobytes * 1024;
   // Every fetch starts and ends on a batch boundary.
-  const batches = Array.from({ length: DATA_BYTES / maxBytes }, (_, i) => (i * maxBytes) / BATCH_BYTES);
+  const batchIndexes = Array.from({ length: DATA_BYTES / maxBytes }, (_, i) => (i * maxBytes) / BATCH_BYTES);
   // Count gigabytes, and fail on a short response, which would understate the cost.
   const units = ({ responses, smallest }: LoadReport): number => {
     if (smallest < maxBytes)
@@ -109,7 +109,7 @@ async function row(broker: Side, other: Side, shape: Shape): Promise<Row> {
   const contender = ({ server, frame }: Side) => ({
     server,
     units,
-    load: { ...load, frames: batches.map((batch) => frame(batch, maxBytes)) },
+    load: { ...load, frames: batchIndexes.map((batchIndex) => frame(batchIndex, maxBytes)) },
   });
   const result = await compare(contender(broker), contender(other));
   return {

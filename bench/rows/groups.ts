@@ -155,9 +155,9 @@ function largeGroupRun() {
   group.leave();
   const leavingRounds = group.heartbeatUntilStable();
   const leaveIterations = group.takeIterations();
-  const idleMs = cpuMs();
+  const idleStartCpuMs = cpuMs();
   for (let round = 0; round < 10; round++) for (const member of group.members) group.heartbeat(member);
-  const idleUs = ((cpuMs() - idleMs) / (10 * group.members.length)) * 1_000;
+  const idleUs = ((cpuMs() - idleStartCpuMs) / (10 * group.members.length)) * 1_000;
   return { joinedMs, rounds, stableMs, joinIterations, leavingRounds, leaveIterations, idleUs };
 }
 

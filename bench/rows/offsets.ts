@@ -28,16 +28,16 @@ const SMALL_GROUPS = 9_000;
 const PARTITIONS = 1_000;
 const TIMEOUT_MS = 120_000;
 const COMMIT_VERSION = 8;
-const FIND_VERSION = 4;
+const FIND_COORDINATOR_VERSION = 4;
 const LIST_VERSION = 5;
 const DESCRIBE_VERSION = 6;
 const DELETE_VERSION = 2;
-const FETCH_VERSION = 8;
-const FIND = { request: FindCoordinatorRequest, response: FindCoordinatorResponse };
+const OFFSET_FETCH_VERSION = 8;
+const FIND_COORDINATOR = { request: FindCoordinatorRequest, response: FindCoordinatorResponse };
 const LIST = { request: ListGroupsRequest, response: ListGroupsResponse };
 const DESCRIBE = { request: DescribeGroupsRequest, response: DescribeGroupsResponse };
 const DELETE = { request: DeleteGroupsRequest, response: DeleteGroupsResponse };
-const FETCH = { request: OffsetFetchRequest, response: OffsetFetchResponse };
+const OFFSET_FETCH = { request: OffsetFetchRequest, response: OffsetFetchResponse };
 const OFFSET_COUNT_LABEL = (LARGE_GROUPS * PARTITIONS).toLocaleString('en');
 
 export async function offsetsRows(): Promise<Row[]> {
@@ -93,7 +93,7 @@ async function timeStartup(directory: string, groupCount: number): Promise<Start
 async function waitUntilLoaded(server: Server, groupCount: number): Promise<void> {
   await withClient(server.port, async (client) => {
     // The first FindCoordinator request creates `__consumer_offsets`.
-    await client.call(FIND, FIND_VERSION, { keyType: 0, coordinatorKeys: ['any'] });
+    await client.call(FIND_COORDINATOR, FIND_COORDINATOR_VERSION, { keyType: 0, coordinatorKeys: ['any'] });
     for (const deadline = performance.now() + TIMEOUT_MS; performance.now() < deadline; await sleep(20)) {
       const { errorCode, groups } = await client.call(LIST, LIST_VERSION, {});
       if (errorCode === 0 && groups.length >= groupCount && (await isCoordinatorReady(client))) return;
@@ -104,7 +104,7 @@ async function waitUntilLoaded(server: Server, groupCount: number): Promise<void
 
 async function isCoordinatorReady(client: TestClient): Promise<boolean> {
   const request = { groups: [{ groupId: 'any', topics: null }], requireStable: false };
-  return (await client.call(FETCH, FETCH_VERSION, request)).groups[0]?.errorCode === 0;
+  return (await client.call(OFFSET_FETCH, OFFSET_FETCH_VERSION, request)).groups[0]?.errorCode === 0;
 }
 
 function groupIds(name: string, count: number): string[] {
@@ -137,23 +137,23 @@ function commitFrame(groupId: string, count: number): Buffer {
 /** Measures requests that cover many or all groups. */
 async function requestRows(server: Server, groups: readonly string[]): Promise<Row[]> {
   const large = groups.slice(0, 50);
-  const all = `${groups.length.toLocaleString('en')} groups`;
+  const allGroupsLabel = `${groups.length.toLocaleString('en')} groups`;
   const requests: readonly (readonly [string, (client: TestClient) => Promise<unknown>])[] = [
-    [`ListGroups of ${all}`, (client) => client.call(LIST, LIST_VERSION, {})],
+    [`ListGroups of ${allGroupsLabel}`, (client) => client.call(LIST, LIST_VERSION, {})],
     [
-      `DescribeGroups of ${all}`,
+      `DescribeGroups of ${allGroupsLabel}`,
       (client) => client.call(DESCRIBE, DESCRIBE_VERSION, { groups: [...groups] }),
     ],
     [
       `OffsetFetch of ${(large.length * PARTITIONS).toLocaleString('en')} offsets`,
       (client) =>
-        client.call(FETCH, FETCH_VERSION, {
+        client.call(OFFSET_FETCH, OFFSET_FETCH_VERSION, {
           groups: large.map((groupId) => ({ groupId, topics: null })),
           requireStable: false,
         }),
     ],
     [
-      `DeleteGroups of ${all}, all offsets`,
+      `DeleteGroups of ${allGroupsLabel}, all offsets`,
       (client) => client.call(DELETE, DELETE_VERSION, { groupsNames: [...groups] }),
     ],
   ];

@@ -45,7 +45,7 @@ async function partitionCountRows(partitions: number): Promise<Row[]> {
     const name = `${partitions.toLocaleString('en')} partitions`;
     const first = await startBroker(directory, { watchLoop: true });
     await first.takeLoopReport();
-    const creation = await timed(async () => {
+    const creationMs = await timed(async () => {
       for (let i = 0; i < partitions / PARTITIONS_PER_TOPIC; i++)
         await createTopic(first, `topic${i}`, PARTITIONS_PER_TOPIC);
     });
@@ -59,7 +59,7 @@ async function partitionCountRows(partitions: number): Promise<Row[]> {
     for (let run = 0; run < RUNS; run++) {
       const second = await startBroker(directory);
       cleanStartupsMs.push(second.firstResponseMs);
-      firstWritesMs.push(second.firstResponseMs + (await timed(() => writeOne(second))));
+      firstWritesMs.push(second.firstResponseMs + (await timed(() => produceOneRecord(second))));
       await waitUntilIdle(second);
       await kill(second);
       const third = await startBroker(directory);
@@ -69,7 +69,7 @@ async function partitionCountRows(partitions: number): Promise<Row[]> {
     }
     const hasLimit = partitions === 1000;
     return [
-      row(`${name}, creation`, `${creation.toFixed(0)} ms`, { stall: `${longestStallMs.toFixed(1)} ms` }),
+      row(`${name}, creation`, `${creationMs.toFixed(0)} ms`, { stall: `${longestStallMs.toFixed(1)} ms` }),
       row(`${name}, RSS`, `${(bytes / 1e6).toFixed(0)} MB`),
       row(`${name}, first response after a clean shutdown`, `${median(cleanStartupsMs).toFixed(0)} ms`, {
         reference: hasLimit ? `at most ${MAX_FIRST_RESPONSE_MS} ms` : '',
@@ -127,7 +127,7 @@ async function recoveryRows(): Promise<Row[]> {
 }
 
 /** Produces one record to the last partition of the first topic. */
-async function writeOne({ port }: Server): Promise<void> {
+async function produceOneRecord({ port }: Server): Promise<void> {
   const { batch } = batchOfSize(RECORD_BYTES, RECORD_BYTES);
   const response = await sendRequest(port, produceFrame('topic0', PARTITIONS_PER_TOPIC - 1, batch, -1));
   const errorCode = response === null ? -1 : produceErrorCode(response);

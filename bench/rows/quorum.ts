@@ -41,7 +41,7 @@ async function singleVoterRows(): Promise<Row[]> {
     const { clock, disk, compute, random } = createPorts();
     const environment = { clock, disk, compute, random, logger: nullLogger };
     const config = developmentConfig({ 'log.dirs': path }, { hostName: 'localhost', workingDirectory: path });
-    const driver = await new Promise<QuorumController>((resolve, reject) => {
+    const controller = await new Promise<QuorumController>((resolve, reject) => {
       const identity = { nodeId: config.nodeId, clusterId: null, formatIfBlank: true };
       openLogDirectories(environment, { paths: [path], ...identity }, (error, [directory]) => {
         if (directory === undefined) return reject(error ?? new Error('no directory'));
@@ -52,7 +52,7 @@ async function singleVoterRows(): Promise<Row[]> {
     });
     const commit = (sequence: number): Promise<void> =>
       new Promise((resolve, reject) => {
-        driver.forward(
+        controller.forward(
           ApiKey.INCREMENTAL_ALTER_CONFIGS,
           1,
           alterConfigRequest(sequence),
@@ -73,7 +73,7 @@ async function singleVoterRows(): Promise<Row[]> {
     };
     await Promise.all(Array.from({ length: MAX_IN_FLIGHT }, work));
     const perSecond = CONCURRENT_REQUESTS / ((performance.now() - started) / 1000);
-    await new Promise<void>((resolve) => driver.close(resolve));
+    await new Promise<void>((resolve) => controller.close(resolve));
     await new Promise<void>((resolve) => disk.close(resolve));
     return [
       row('one voter, sequential requests', `${median(latencies).toFixed(2)} ms each`),

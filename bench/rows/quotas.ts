@@ -23,9 +23,9 @@ import { createTopic } from '../topics.ts';
 const GREEDY = 'greedy';
 const GREEDY_CONNECTIONS = 8;
 const GREEDY_BATCH_BYTES = 1 << 20;
-const QUOTA_BYTES = 10e6;
+const QUOTA_BYTES_PER_SECOND = 10e6;
 const SMALL_BATCH_BYTES = 200;
-const SMALL_RATE = 1000;
+const SMALL_REQUESTS_PER_SECOND = 1000;
 const SMALL_CONNECTIONS = 16;
 const ROUNDS = Number(process.env.ODRADEK_BENCH_TURNS ?? 5);
 const SECONDS = 5;
@@ -47,7 +47,7 @@ export async function quotasRows(): Promise<Row[]> {
       await setGreedyQuota(broker);
       // Warm-up.
       await runSmallProducers(broker, 1);
-      const rounds: { alone: LoadReport; withGreedy: LoadReport; greedyBytes: number }[] = [];
+      const rounds: { alone: LoadReport; withGreedy: LoadReport; greedyBytesPerSecond: number }[] = [];
       for (let round = 0; round < ROUNDS; round++) {
         const alone = await runSmallProducers(broker, SECONDS);
         // The greedy client starts one second before the measurement and ends one second after it.
@@ -55,16 +55,16 @@ export async function quotasRows(): Promise<Row[]> {
         await sleep(1000);
         const withGreedy = await runSmallProducers(broker, SECONDS);
         const { sentBytes, seconds } = await greedy;
-        rounds.push({ alone, withGreedy, greedyBytes: sentBytes / seconds });
+        rounds.push({ alone, withGreedy, greedyBytesPerSecond: sentBytes / seconds });
         await sleep(COOLDOWN_MS);
       }
       const ratio = median(rounds.map(({ alone, withGreedy }) => withGreedy.p99Us / alone.p99Us));
       const p99 = (side: 'alone' | 'withGreedy') =>
         median(rounds.map((round) => round[side].p99Us)).toFixed(0);
-      const greedy = median(rounds.map(({ greedyBytes }) => greedyBytes)) / 1e6;
+      const greedy = median(rounds.map(({ greedyBytesPerSecond }) => greedyBytesPerSecond)) / 1e6;
       return [
         {
-          label: `p99 of ${SMALL_RATE} small produce requests/s while another client is throttled to ${QUOTA_BYTES / 1e6} MB/s (achieved ${greedy.toFixed(0)} MB/s)`,
+          label: `p99 of ${SMALL_REQUESTS_PER_SECOND} small produce requests/s while another client is throttled to ${QUOTA_BYTES_PER_SECOND / 1e6} MB/s (achieved ${greedy.toFixed(0)} MB/s)`,
           measured: `${p99('withGreedy')} µs`,
           reference: `alone ${p99('alone')} µs`,
           ratio: `${ratio.toFixed(2)}× ${ratio <= MAX_RATIO ? 'met' : 'MISSED'}`,
@@ -79,7 +79,12 @@ export async function quotasRows(): Promise<Row[]> {
 async function runSmallProducers(broker: Server, seconds: number): Promise<LoadReport> {
   const { batch } = batchOfSize(SMALL_BATCH_BYTES, SMALL_BATCH_BYTES);
   const frames = [produceFrame('small', 0, batch)];
-  return await runLoad(broker.port, { frames, connections: SMALL_CONNECTIONS, rate: SMALL_RATE, seconds });
+  return await runLoad(broker.port, {
+    frames,
+    connections: SMALL_CONNECTIONS,
+    rate: SMALL_REQUESTS_PER_SECOND,
+    seconds,
+  });
 }
 
 async function runGreedyProducer(broker: Server, seconds: number): Promise<LoadReport> {
@@ -96,7 +101,7 @@ async function setGreedyQuota(broker: Server): Promise<void> {
   const ports = createPorts();
   const admin = new Admin(ports, { bootstrap: [`127.0.0.1:${broker.port}`] });
   try {
-    await alterClientQuotas(admin, { 'client-id': GREEDY }, { producer_byte_rate: QUOTA_BYTES });
+    await alterClientQuotas(admin, { 'client-id': GREEDY }, { producer_byte_rate: QUOTA_BYTES_PER_SECOND });
   } finally {
     admin.close();
     await new Promise<void>((done) => ports.network.shutdown(done));

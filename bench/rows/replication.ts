@@ -104,20 +104,28 @@ async function produceBytes(
   bytes: number,
   batchBytes: number,
 ): Promise<RoundResult> {
-  const responses = Math.ceil(bytes / batchBytes / PARTITIONS);
+  const responsesPerPartition = Math.ceil(bytes / batchBytes / PARTITIONS);
   prefaultMemory(PREFAULT_FACTOR * bytes);
   const startMs = performance.now();
   const before = cluster.cpuSeconds;
   const reports = await Promise.all(
     streams.map(async ({ port, frames }) => {
       const connections = frames.length;
-      const load = { frames, connections, depth: 5, seconds: 300, responses: responses * connections };
+      const load = {
+        frames,
+        connections,
+        depth: 5,
+        seconds: 300,
+        responses: responsesPerPartition * connections,
+      };
       return await runLoad(port, load);
     }),
   );
   const acknowledged = reports.reduce((sum, report) => sum + report.responses, 0);
-  if (acknowledged !== responses * PARTITIONS)
-    throw new Error(`${cluster.name} acknowledged only ${acknowledged} of ${responses * PARTITIONS} batches`);
+  if (acknowledged !== responsesPerPartition * PARTITIONS)
+    throw new Error(
+      `${cluster.name} acknowledged only ${acknowledged} of ${responsesPerPartition * PARTITIONS} batches`,
+    );
   const gigabytes = (acknowledged * batchBytes) / 1e9;
   return {
     cost: (cluster.cpuSeconds - before) / gigabytes,

@@ -132,11 +132,11 @@ async function prepareTlsKafka(tools: KafkaTools, directory: string): Promise<Tl
   const [port = 0, mtlsPort = 0] = await reservePorts(2);
   const settings = tlsSettings(directory);
   const kafka = await prepareKafka(tools, directory, settings, { flags: PRODUCTION_JVM_FLAGS });
-  const all = listeners(kafka.process.port, port, mtlsPort);
+  const brokerListeners = listeners(kafka.process.port, port, mtlsPort);
   // In a properties file the last value of a key wins.
   appendFileSync(
     kafka.propertiesFile,
-    `listeners=${all},CONTROLLER://${HOST}:${kafka.controllerPort}\nadvertised.listeners=${all}\n`,
+    `listeners=${brokerListeners},CONTROLLER://${HOST}:${kafka.controllerPort}\nadvertised.listeners=${brokerListeners}\n`,
   );
   return { process: kafka.process, port, mtlsPort };
 }

@@ -14,33 +14,33 @@ const RUNS = 7;
  * `--help`, and idle memory.
  */
 export async function startRows(): Promise<Row[]> {
-  const fresh: number[] = [];
-  const restarts: number[] = [];
-  const idle: number[] = [];
+  const freshStartsMs: number[] = [];
+  const restartsMs: number[] = [];
+  const idleBytes: number[] = [];
   for (let run = 0; run < RUNS; run++) {
     await withDirectory(async (directory) => {
       const first = await startBroker(directory);
-      fresh.push(first.firstResponseMs);
+      freshStartsMs.push(first.firstResponseMs);
       // Sample idle memory only once, because it takes seconds to settle.
       if (run === 0) await sleep(3000);
-      if (run === 0) idle.push(residentBytes(first.pid));
+      if (run === 0) idleBytes.push(residentBytes(first.pid));
       await first.stop();
       const second = await startBroker(directory);
-      restarts.push(second.firstResponseMs);
+      restartsMs.push(second.firstResponseMs);
       await second.stop();
     });
   }
-  const help: number[] = [];
+  const helpRunsMs: number[] = [];
   for (let run = 0; run < RUNS; run++) {
     const started = performance.now();
     spawnSync(process.execPath, [join(ROOT, 'dist/odradek.mjs'), '--help']);
-    help.push(performance.now() - started);
+    helpRunsMs.push(performance.now() - started);
   }
   return [
-    limitRow('first response, fresh directory', median(fresh), MAX_FIRST_RESPONSE_MS, 'ms'),
-    limitRow('first response, after a clean shutdown', median(restarts), MAX_FIRST_RESPONSE_MS, 'ms'),
-    limitRow('--help', median(help), MAX_HELP_MS, 'ms'),
-    limitRow('idle, RSS', median(idle) / 1e6, MAX_IDLE_BYTES / 1e6, 'MB'),
+    limitRow('first response, fresh directory', median(freshStartsMs), MAX_FIRST_RESPONSE_MS, 'ms'),
+    limitRow('first response, after a clean shutdown', median(restartsMs), MAX_FIRST_RESPONSE_MS, 'ms'),
+    limitRow('--help', median(helpRunsMs), MAX_HELP_MS, 'ms'),
+    limitRow('idle, RSS', median(idleBytes) / 1e6, MAX_IDLE_BYTES / 1e6, 'MB'),
   ];
 }
 

@@ -24,7 +24,7 @@ export function dropTrailingEmptyBatches(disk: Disk, directory: string): number 
     let lastBatchPosition = -1;
     let position = 0;
     while (position + BATCH_HEADER_BYTES <= bytes.length) {
-      const { sizeBytes } = view.at(bytes, position);
+      const { sizeBytes } = view.moveTo(bytes, position);
       if (sizeBytes < BATCH_HEADER_BYTES || position + sizeBytes > bytes.length) break;
       lastBatchPosition = position;
       position += sizeBytes;

@@ -44,7 +44,7 @@ export function parseBatches(bytes: Buffer, fromOffset: number, compute: Compute
     if (length < MIN_BATCH_LENGTH) return invalid(`invalid batch length ${length} at position ${position}`);
     const sizeBytes = BATCH_OVERHEAD_BYTES + length;
     if (bytes.length - position < sizeBytes) break;
-    view.at(bytes, position);
+    view.moveTo(bytes, position);
     if (view.magic !== CURRENT_MAGIC) return invalid(`invalid magic ${view.magic} at position ${position}`);
     if (!isCrcValid(compute, bytes, position, sizeBytes))
       return invalid(`invalid CRC in the batch at offset ${view.baseOffset}`);

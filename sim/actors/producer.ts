@@ -36,7 +36,7 @@ export class ProducerActor {
   /** Batches not yet acknowledged or abandoned, oldest first. */
   #batches: Batch[] = [];
   #isInitInFlight = false;
-  #draining = false;
+  #isDraining = false;
   #isTickScheduled = false;
 
   constructor(plan: ProducerPlan, world: World, ports: ActorPorts, topic: TopicInfo) {
@@ -53,12 +53,12 @@ export class ProducerActor {
 
   /** Stops creating batches. Pending batches are still completed. */
   drain(): void {
-    this.#draining = true;
+    this.#isDraining = true;
   }
 
   /** Whether `drain` was called and no batches are pending. */
   get drained(): boolean {
-    return this.#draining && this.#batches.length === 0;
+    return this.#isDraining && this.#batches.length === 0;
   }
 
   stop(): void {
@@ -96,7 +96,7 @@ export class ProducerActor {
       .slice(0, this.plan.maxInFlight - inFlight)) {
       if (!this.#send(batch)) return;
     }
-    if (!this.#draining && this.#batches.length < this.plan.maxInFlight) this.#send(this.#createBatch());
+    if (!this.#isDraining && this.#batches.length < this.plan.maxInFlight) this.#send(this.#createBatch());
   }
 
   #handleFailedBatches(): void {

@@ -57,7 +57,7 @@ export class BrokerRun {
   readonly #topics: SimulatedTopic[];
   /** True while end offsets are collected after a power loss. Only the admin client may send requests. */
   #isCollectingEndOffsets = false;
-  #healing = false;
+  #isHealing = false;
   /** Incremented to invalidate a collection in progress. */
   #collectionEpoch = 0;
 
@@ -191,7 +191,7 @@ export class BrokerRun {
   #armRecreationCrash(topic: SimulatedTopic): void {
     const { recreateCrashShare, powerShare } = this.#scenario.faults;
     const random = this.#random;
-    if (recreateCrashShare === 0 || this.#healing || !random.chance(recreateCrashShare)) return;
+    if (recreateCrashShare === 0 || this.#isHealing || !random.chance(recreateCrashShare)) return;
     const { faults } = this.#node.disk;
     if (random.chance(0.3)) {
       faults.arm(random.between(1, RECREATE_OPERATIONS), random.chance(powerShare) ? 'power' : 'kill');
@@ -201,7 +201,7 @@ export class BrokerRun {
     this.#world.onAcknowledged = (partition) => {
       if (!partition.startsWith(prefix)) return;
       this.#world.onAcknowledged = null;
-      if (!this.#healing) faults.arm(random.between(1, OPERATIONS_AFTER_FIRST_ACK), 'kill');
+      if (!this.#isHealing) faults.arm(random.between(1, OPERATIONS_AFTER_FIRST_ACK), 'kill');
     };
   }
 
@@ -212,7 +212,7 @@ export class BrokerRun {
     if (meanMs === 0) return;
     const { clock } = this.#world;
     clock.schedule(clock.monotonicMs() + 1 + this.#random.below(2 * meanMs), () => {
-      if (this.#healing) return;
+      if (this.#isHealing) return;
       action();
       this.#repeat(meanMs, action);
     });
@@ -274,7 +274,7 @@ export class BrokerRun {
   #scheduleOperatorRestart(): void {
     const { clock } = this.#world;
     clock.schedule(clock.monotonicMs() + this.#random.below(MAX_DEGRADED_MS), () => {
-      if (this.#healing) return;
+      if (this.#isHealing) return;
       if (this.#node.state === 'up' && this.#random.chance(0.5)) this.#stopCleanly();
       else if (this.#node.state !== 'down') this.#crash(this.#random.chance(0.3) ? 'power' : 'kill');
     });
@@ -344,7 +344,7 @@ export class BrokerRun {
   // Healing and the final audit.
 
   async #heal(): Promise<void> {
-    this.#healing = true;
+    this.#isHealing = true;
     this.#world.note('heal');
     clearFaults(this.#node, this.#internet);
     for (const topic of this.#topics) topic.drain();

@@ -488,7 +488,7 @@ function readAll(log: PartitionLog, compute: VirtualCompute): ReadRecord[] {
     if (read.range === null && log.segments.at(-1)?.sizeBytes === 0) break;
     const fetchOffset = next;
     for (let position = 0; hasCompleteBatch(bytes, position); ) {
-      const view = new BatchView().at(bytes, position);
+      const view = new BatchView().moveTo(bytes, position);
       if (view.endOffset <= next)
         throw new Violation(
           'batches are in offset order',

@@ -25,7 +25,7 @@ export class SimulatedTopic {
   readonly #scenario: Scenario;
   readonly #portsFor: (host: string) => ActorPorts;
   #incarnation = 0;
-  #draining = false;
+  #isDraining = false;
 
   constructor(plan: TopicPlan, world: World, scenario: Scenario, portsFor: (host: string) => ActorPorts) {
     this.plan = plan;
@@ -59,7 +59,7 @@ export class SimulatedTopic {
       const ports = this.#portsFor(`reader-${baseId + plan.id}`);
       this.readers.push(new ReaderActor(plan, this.#world, ports, info));
     }
-    if (this.#draining) this.drain();
+    if (this.#isDraining) this.drain();
     else this.#createDeleters(info);
     for (const actor of this.#actors) actor.start();
   }
@@ -88,7 +88,7 @@ export class SimulatedTopic {
 
   /** Stops producing new batches and deleting records, in this and all later incarnations. */
   drain(): void {
-    this.#draining = true;
+    this.#isDraining = true;
     for (const producer of this.producers) producer.drain();
     this.stopDeleting();
   }

@@ -56,7 +56,7 @@ export class ClusterMachines {
   /** Nodes that must not be started yet. */
   readonly #heldDown = new Set<ClusterNode>();
   #nextCheckEvent = 0;
-  #healing = false;
+  #isHealing = false;
 
   /** @param clients client hosts, which network partitions can also affect */
   constructor(world: World, plan: ClusterPlan, clients: readonly string[], hooks: MachineHooks = {}) {
@@ -122,7 +122,7 @@ export class ClusterMachines {
     if (meanMs === 0) return;
     const { clock } = this.#world;
     clock.schedule(clock.monotonicMs() + 1 + random.below(2 * meanMs), () => {
-      if (this.#healing) return;
+      if (this.#isHealing) return;
       step();
       this.repeatUntilHealed(meanMs, step, random);
     });
@@ -202,7 +202,7 @@ export class ClusterMachines {
   #restartSoon(node: ClusterNode): void {
     const { clock } = this.#world;
     clock.schedule(clock.monotonicMs() + this.#random.below(MAX_DEGRADED_MS), () => {
-      if (!this.#healing && node.machine.state !== 'down') this.#crash(node, 'kill');
+      if (!this.#isHealing && node.machine.state !== 'down') this.#crash(node, 'kill');
     });
   }
 
@@ -225,7 +225,7 @@ export class ClusterMachines {
     const { clock } = this.#world;
     clock.schedule(clock.monotonicMs() + random.below(MAX_DEGRADED_MS), () => {
       lift();
-      if (this.#healing || machine.state === 'down') return;
+      if (this.#isHealing || machine.state === 'down') return;
       this.#hooks.onCrash?.(node, isLost ? 'disk' : 'kill');
       machine.crash('kill');
       if (isLost) this.#replaceDisk(node, 'directory');
@@ -269,7 +269,7 @@ export class ClusterMachines {
 
   #startLater(node: ClusterNode): void {
     const { clock } = this.#world;
-    const downMs = this.#healing ? 0 : this.#random.below(this.#random.pick(this.#plan.faults.downMs));
+    const downMs = this.#isHealing ? 0 : this.#random.below(this.#random.pick(this.#plan.faults.downMs));
     clock.schedule(clock.monotonicMs() + downMs, () => this.#start(node));
   }
 
@@ -286,7 +286,7 @@ export class ClusterMachines {
 
   /** Lifts all faults and waits until every node is up and no broker is fenced. */
   async heal(): Promise<void> {
-    this.#healing = true;
+    this.#isHealing = true;
     this.#world.note('heal');
     this.#networkFaults.lift();
     for (const end of this.#nodeFaults.values()) end();

@@ -1,6 +1,6 @@
 import type { LogEvent } from '../../src/base/log-events.ts';
 import { createLogger, type Logger } from '../../src/base/logger.ts';
-import { describeError, isOperatingError } from '../../src/base/printable.ts';
+import { describeError, isOperationalError } from '../../src/base/printable.ts';
 import { Violation } from '../checkers/checker.ts';
 import { NO_ASSERTION_FAILS, type World } from './world.ts';
 
@@ -107,7 +107,7 @@ export class LogCheck {
   checkFatalError(error: Error): void {
     const text = describeError(error);
     if (PROGRAMMING_ERROR.test(text)) this.#fail(NO_ASSERTION_FAILS, error.stack ?? text);
-    else if (!isOperatingError(error) || !this.#isExplained(text)) this.#fail(NO_UNEXPLAINED_ERROR, text);
+    else if (!isOperationalError(error) || !this.#isExplained(text)) this.#fail(NO_UNEXPLAINED_ERROR, text);
   }
 
   /**

@@ -10,7 +10,7 @@ export class Trace {
   /** The two 32-bit halves of the hash, initialized with FNV offset bases. */
   #low = 0x811c9dc5;
   #high = 0xcbf29ce4;
-  #lines = 0;
+  #lineCount = 0;
 
   /** @param print if set, receives each line as it is added */
   constructor(print: ((line: string) => void) | null = null) {
@@ -19,7 +19,7 @@ export class Trace {
 
   /** Number of lines added so far. */
   get lines(): number {
-    return this.#lines;
+    return this.#lineCount;
   }
 
   /** Hash of all lines so far, as 16 hex digits. */
@@ -29,7 +29,7 @@ export class Trace {
 
   add(nowMs: number, message: string): void {
     const line = `${nowMs.toFixed(3).padStart(12)}  ${message}`;
-    this.#lines++;
+    this.#lineCount++;
     this.#mix(line);
     this.#recentLines.push(line);
     if (this.#recentLines.length > MAX_RETAINED_LINES) this.#recentLines.shift();

@@ -16,7 +16,7 @@ const REJECTED_RETRY_MS = 400;
  * Interval between requests while the member is not stable, so that it joins and acknowledges assignments
  * quickly.
  */
-const ACKNOWLEDGE_DELAY_MS = 5;
+const URGENT_REQUEST_DELAY_MS = 5;
 const FIRST_MEMBER_EPOCH_COMMIT_VERSION = 9;
 const FIRST_CLIENT_MEMBER_ID_VERSION = 1;
 const LEAVE_EPOCH = -1;
@@ -86,7 +86,7 @@ export class ConsumerMember extends Member {
   #tick(): void {
     if (this.state === 'stopped') return;
     const isUrgent = this.state !== 'stable' && !this.requestInFlight;
-    this.client.schedule(isUrgent ? ACKNOWLEDGE_DELAY_MS : this.plan.heartbeatMs, () => this.#tick());
+    this.client.schedule(isUrgent ? URGENT_REQUEST_DELAY_MS : this.plan.heartbeatMs, () => this.#tick());
     if (this.requestInFlight || this.paused) return;
     if (this.state === 'finding') this.findCoordinator();
     else this.#heartbeat();

@@ -55,7 +55,7 @@ export class GroupRun {
   readonly #topics = new GroupTopics();
   readonly #admin: GroupAdmin;
   readonly #workload: GroupWorkload;
-  #healing = false;
+  #isHealing = false;
 
   constructor(world: World, scenario: GroupScenario) {
     const { clock } = world;
@@ -148,7 +148,7 @@ export class GroupRun {
     if (meanMs === 0) return;
     const { clock } = this.#world;
     clock.schedule(clock.monotonicMs() + 1 + this.#random.below(2 * meanMs), () => {
-      if (this.#healing) return;
+      if (this.#isHealing) return;
       step();
       this.#repeatUntilHealed(meanMs, step);
     });
@@ -192,7 +192,7 @@ export class GroupRun {
   #restartSoon(): void {
     const { clock } = this.#world;
     clock.schedule(clock.monotonicMs() + this.#random.below(MAX_DEGRADED_MS), () => {
-      if (this.#healing) return;
+      if (this.#isHealing) return;
       if (this.#random.chance(0.5)) this.#stopCleanly();
       else if (this.#node.state !== 'down') this.#crash('kill');
     });
@@ -245,7 +245,7 @@ export class GroupRun {
   // Healing
 
   async #heal(): Promise<void> {
-    this.#healing = true;
+    this.#isHealing = true;
     this.#world.note('heal');
     clearFaults(this.#node, this.#internet);
     this.#workload.stopChurn();

@@ -31,7 +31,7 @@ export class CommittedLog {
   }
 
   /** Returns the state at `offset`, or null if no committed batch ends there. */
-  at(offset: number): CommittedState | null {
+  stateAt(offset: number): CommittedState | null {
     return this.#states.get(offset) ?? null;
   }
 

@@ -74,7 +74,7 @@ function converge(cluster: Cluster): void {
     () => cluster.leader !== null && establishedLeader(cluster) !== null,
   );
   commitEverywhere(cluster);
-  if (cluster.committed.at(cluster.committed.endOffset)?.quorumInfo.kraftVersion === 1) {
+  if (cluster.committed.stateAt(cluster.committed.endOffset)?.quorumInfo.kraftVersion === 1) {
     changeVoters(cluster);
     commitEverywhere(cluster);
   }
@@ -105,11 +105,11 @@ function commitEverywhere(cluster: Cluster): void {
  * Acts as an operator: removes a voter that is down or has lost its disk, or else adds a spare controller.
  */
 function changeVoters(cluster: Cluster): void {
-  const target = chooseChange(cluster);
-  if (target === null) return;
+  const change = chooseChange(cluster);
+  if (change === null) return;
   let isInFlight = false;
   let isDone = false;
-  runUntil(cluster, `voter change is stuck: ${target.description}`, () => {
+  runUntil(cluster, `voter change is stuck: ${change.description}`, () => {
     if (isDone) return true;
     const leader = establishedLeader(cluster);
     if (leader === null || isInFlight) return false;
@@ -120,10 +120,10 @@ function changeVoters(cluster: Cluster): void {
         isInFlight = false;
         return;
       }
-      cluster.clientRequest(leader, target.apiKey, target.body, (response) => {
+      cluster.clientRequest(leader, change.apiKey, change.body, (response) => {
         isInFlight = false;
         const { errorCode } = response as { readonly errorCode: ErrorCode };
-        isDone = errorCode === ErrorCode.NONE || errorCode === target.alreadyAppliedError;
+        isDone = errorCode === ErrorCode.NONE || errorCode === change.alreadyAppliedError;
       });
     });
     return false;

@@ -50,7 +50,7 @@ function hasMajority(voters: VoterSet, predicate: (voter: Voter) => boolean): bo
 /** Returns the last committed voter set and every set appended after it on any node. */
 function latestVoterSets(cluster: Cluster): readonly VoterSet[] {
   const { committed } = cluster;
-  const quorumInfo = committed.at(committed.endOffset)?.quorumInfo;
+  const quorumInfo = committed.stateAt(committed.endOffset)?.quorumInfo;
   const committedVoters = quorumInfo?.voters ?? cluster.configuredVoters;
   return [committedVoters, ...loggedVoterSets(cluster, committed.endOffset)];
 }

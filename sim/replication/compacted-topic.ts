@@ -122,7 +122,7 @@ function latestValues(disk: VirtualDisk, log: PartitionLog): Map<string, string 
   const view = new BatchView();
   for (const { file } of log.segments) {
     const bytes = disk.readFile(file.path);
-    for (let position = 0; position < bytes.length; position += view.at(bytes, position).sizeBytes)
+    for (let position = 0; position < bytes.length; position += view.moveTo(bytes, position).sizeBytes)
       for (const { key, value } of readRecords(bytes, position))
         values.set(String(key), value?.toString() ?? null);
   }

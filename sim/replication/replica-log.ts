@@ -134,7 +134,7 @@ export class ReplicaLog {
   #read(file: FileNode, position: number): LogBatch | null {
     const { content } = file;
     if (content.read(position, this.#header, 0, BATCH_HEADER_BYTES) < BATCH_HEADER_BYTES) return null;
-    const view = this.#view.at(this.#header, 0);
+    const view = this.#view.moveTo(this.#header, 0);
     const isComplete =
       view.sizeBytes >= BATCH_HEADER_BYTES &&
       view.sizeBytes > BATCH_OVERHEAD_BYTES &&

@@ -93,7 +93,7 @@ export class ReplicaMonitor {
       const [first, ...others] = logs;
       if (first === undefined) continue;
       for (const [node, { batches }] of others) {
-        const index = first[1].batches.findIndex((batch, i) => !isSame(batch, batches[i]));
+        const index = first[1].batches.findIndex((batch, i) => !matchesBatch(batch, batches[i]));
         if (index < 0 && batches.length === first[1].batches.length) continue;
         const divergingOffset = first[1].batches[index]?.offset ?? endOffsetOf(first[1].batches);
         return `replicas ${node} and ${first[0]} of ${partition} diverge at offset ${divergingOffset}`;
@@ -159,6 +159,6 @@ function logOf(monitored: MonitoredPartition, node: ClusterNode, partition: stri
   return log;
 }
 
-function isSame(batch: LogBatch, other: LogBatch | undefined): boolean {
+function matchesBatch(batch: LogBatch, other: LogBatch | undefined): boolean {
   return other !== undefined && isSameBatch(batch, other);
 }

@@ -212,11 +212,12 @@ export class ReplicatedCluster {
       });
     writer.drain();
     await this.machines.expectEventually(() => {
-      const ends = replicas().map(({ log }) => log.logEndOffset);
-      const isCaughtUp = ends.length === registration()?.replicas.length && new Set(ends).size === 1;
+      const endOffsets = replicas().map(({ log }) => log.logEndOffset);
+      const isCaughtUp =
+        endOffsets.length === registration()?.replicas.length && new Set(endOffsets).size === 1;
       return writer.isDrained && isCaughtUp
         ? null
-        : `the replicas of ${COMPACTED_TOPIC} end at ${ends.join(', ')}`;
+        : `the replicas of ${COMPACTED_TOPIC} end at ${endOffsets.join(', ')}`;
     });
     if (this.#world.failure === null) writer.audit(replicas());
   }

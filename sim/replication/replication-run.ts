@@ -112,8 +112,8 @@ export class ReplicationRun {
     });
     const injector = new CorruptionInjector(this.#world, machines.nodes, this.#cluster.monitor);
     machines.repeatUntilHealed(this.#corruptionEveryMs, () => injector.corruptBatch());
-    const end = clock.eventsRun + events;
-    await machines.drive(() => clock.eventsRun >= end, Number.POSITIVE_INFINITY);
+    const endEventCount = clock.eventsRun + events;
+    await machines.drive(() => clock.eventsRun >= endEventCount, Number.POSITIVE_INFINITY);
   }
 
   // Healing

@@ -79,8 +79,8 @@ export class TransactionRun {
     const { commitFault } = this.#scenario;
     if (commitFault !== undefined)
       this.#commitFaults = new CommitFaults(this.#world, this.#cluster, commitFault);
-    const end = clock.eventsRun + events;
-    await machines.drive(() => clock.eventsRun >= end, Number.POSITIVE_INFINITY);
+    const endEventCount = clock.eventsRun + events;
+    await machines.drive(() => clock.eventsRun >= endEventCount, Number.POSITIVE_INFINITY);
     if (this.#world.failure === null) await this.#heal();
     const topics = [...this.#scenario.topics, ...this.#creator.created];
     if (this.#world.failure === null) await this.#cluster.audit(this.#auditor, true, topics);

@@ -62,10 +62,10 @@ test('a crash right after a flush loses nothing, and no crash invents data', () 
       const disk = new VirtualDisk({ random: new Random(seed), entryLossProbability: 0 });
       const file = disk.open('/f', 'create');
       let durable: Buffer = Buffer.alloc(0);
-      let clean = true;
+      let isFlushed = true;
       let fill = 1;
       for (const { kind, lengthBytes } of steps) {
-        clean = kind === 'flush';
+        isFlushed = kind === 'flush';
         if (kind === 'append') file.append([Buffer.alloc(lengthBytes, fill++)], () => {});
         else if (kind === 'truncate') file.truncate(lengthBytes);
         else if (kind === 'write') file.write(0, Buffer.alloc(Math.min(lengthBytes, file.sizeBytes), fill++));
@@ -74,7 +74,7 @@ test('a crash right after a flush loses nothing, and no crash invents data', () 
       const before = disk.readFile('/f');
       disk.crash();
       const after = disk.readFile('/f');
-      if (clean || steps.length === 0) assert.deepEqual(after, durable);
+      if (isFlushed || steps.length === 0) assert.deepEqual(after, durable);
       const allowedBytes = new Set([0, ...before, ...durable]);
       for (let i = 1; i < fill; i++) allowedBytes.add(i);
       assert.ok(after.every((byte) => allowedBytes.has(byte)));

@@ -67,7 +67,7 @@ export class Endpoint implements ReceiveSource {
   /** Bytes sent that the peer has not read yet. */
   #windowUsedBytes = 0;
   #reading = false;
-  #activeMs: number;
+  #lastActiveMs: number;
   /** The kernel's receive buffer. A null entry marks the end of the stream. */
   readonly #receiveBuffer: (Buffer | null)[] = [];
   #isReadScheduled = false;
@@ -82,7 +82,7 @@ export class Endpoint implements ReceiveSource {
     this.remote = remote;
     this.#owner = owner;
     this.#handler = options.handler;
-    this.#activeMs = owner.clock.monotonicMs();
+    this.#lastActiveMs = owner.clock.monotonicMs();
     this.#receive = new ReceiveSide(id, options.limits, options.handler, {
       source: this,
       shared: owner.shared,
@@ -99,7 +99,7 @@ export class Endpoint implements ReceiveSource {
 
   /** Time since either side last read data from the connection; 0 once it is closed. */
   get idleMs(): number {
-    return this.closed ? 0 : this.#owner.clock.monotonicMs() - this.#activeMs;
+    return this.closed ? 0 : this.#owner.clock.monotonicMs() - this.#lastActiveMs;
   }
 
   get unsentBytes(): number {
@@ -251,7 +251,7 @@ export class Endpoint implements ReceiveSource {
         this.#receive.onEnd();
         continue;
       }
-      this.#activeMs = this.#owner.clock.monotonicMs();
+      this.#lastActiveMs = this.#owner.clock.monotonicMs();
       this.#peer?.onPeerRead(bytes.length);
       this.#receive.onData(bytes);
     }
@@ -260,7 +260,7 @@ export class Endpoint implements ReceiveSource {
   /** Called when the peer has read `bytes` bytes, which reopens the window. */
   onPeerRead(bytes: number): void {
     this.#windowUsedBytes -= bytes;
-    this.#activeMs = this.#owner.clock.monotonicMs();
+    this.#lastActiveMs = this.#owner.clock.monotonicMs();
     if (this.closed || this.#isSendScheduled || !this.#hasUsableWindow) return;
     if (this.#queue.unsentBytes === 0 && !this.#isDrainPending && this.#state !== 'draining') return;
     this.#isSendScheduled = true;

@@ -244,7 +244,7 @@ export class VirtualNetwork implements Network, EndpointOwner {
     handler: NetworkHandler;
   }): ConnectionId {
     const { host, port } = options;
-    const endpoint = this.#add({ host, port }, options);
+    const endpoint = this.#addEndpoint({ host, port }, options);
     endpoint.isInitiator = true;
     const target = isLocal(host) ? this.name : host;
     const localPort = this.#allocatePort();
@@ -345,7 +345,7 @@ export class VirtualNetwork implements Network, EndpointOwner {
   ): boolean {
     const listener = this.#listeners.get(port);
     if (listener === undefined) return false;
-    const server = this.#add(from, listener);
+    const server = this.#addEndpoint(from, listener);
     const toClient = this.#createPipe(server, client, network);
     server.attach(client, toClient);
     client.attach(server, network.#createPipe(client, server, this));
@@ -406,7 +406,7 @@ export class VirtualNetwork implements Network, EndpointOwner {
     this.#finishShutdownIfIdle();
   }
 
-  #add(
+  #addEndpoint(
     remote: { host: string; port: number },
     options: { limits: ConnectionLimits; handler: NetworkHandler },
   ): Endpoint {

@@ -84,10 +84,12 @@ export class CharacterSets {
   named(name: string, ignoresCase: boolean): { readonly members: string; readonly isUnicode: boolean } {
     const ranges = RANGES.get(name);
     if (ranges !== undefined) return { members: this.#ranges(ranges, ignoresCase), isUnicode: false };
-    const bare = name.replace(/^(Is|gc=|general_category=|sc=|script=)/, '');
+    const unprefixedName = name.replace(/^(Is|gc=|general_category=|sc=|script=)/, '');
     // A name that is not in `PROPERTIES` is a general category if it has one or two letters, and is otherwise
     // assumed to be a script.
-    const property = PROPERTIES.get(bare) ?? (/^[A-Z][a-z]?$/.test(bare) ? bare : `Script=${bare}`);
+    const property =
+      PROPERTIES.get(unprefixedName) ??
+      (/^[A-Z][a-z]?$/.test(unprefixedName) ? unprefixedName : `Script=${unprefixedName}`);
     try {
       RegExp(`\\p{${property}}`, 'v');
     } catch (cause) {

@@ -26,7 +26,7 @@ export function translateJavaRegex(pattern: string): JavaRegex {
   const javascript = translator.translate();
   // Compiled only to detect syntax errors.
   RegExp(javascript, 'v');
-  const re2 = translator.needsBacktracking ? null : new Translator(pattern, 're2').translate();
+  const re2 = translator.requiresJavaScript ? null : new Translator(pattern, 're2').translate();
   return { javascript, re2, groupCount: translator.groupCount, groupNames: translator.groupNames };
 }
 
@@ -47,7 +47,7 @@ class Translator {
   readonly groupNames = new Map<string, number>();
   groupCount = 0;
   /** Whether the pattern uses a construct that is not translated to RE2. */
-  needsBacktracking = false;
+  requiresJavaScript = false;
   readonly #dialect: Dialect;
   readonly #sets: CharacterSets;
   #rest: string;
@@ -96,7 +96,7 @@ class Translator {
    * lookahead and then consumed by a backreference.
    */
   #atomic(text: string): string {
-    this.needsBacktracking = true;
+    this.requiresJavaScript = true;
     const name = `a${this.#atomicCount++}`;
     return `(?=(?<${name}>${text}))\\k<${name}>`;
   }
@@ -130,7 +130,7 @@ class Translator {
   #anchor(anchor: string): string {
     if (/[bB]/.test(anchor)) return anchor;
     if (!this.#flags.includes('m') || anchor.length > 1) return /[\^A]/.test(anchor) ? '^' : '$';
-    this.needsBacktracking = true;
+    this.requiresJavaScript = true;
     // In multiline mode, an anchor matches where the adjacent character, if any, is a line terminator.
     return `(?${anchor === '^' ? '<' : ''}!${this.#sets.dot(false)})`;
   }
@@ -146,7 +146,7 @@ class Translator {
       group * 10 + Number(this.#rest[0]) <= this.groupCount
     )
       group = group * 10 + Number(this.#consume(/^\d/)?.[0]);
-    this.needsBacktracking = true;
+    this.requiresJavaScript = true;
     return `\\k<g${group}>`;
   }
 
@@ -160,7 +160,7 @@ class Translator {
     if (end === ')') return '';
     const kind = end === ':' ? '?:' : this.#consume(/^\?(?:<?[=!]|>)/)?.[0];
     const opening = kind ?? this.#capture();
-    if (kind !== undefined && kind !== '?:') this.needsBacktracking = true;
+    if (kind !== undefined && kind !== '?:') this.requiresJavaScript = true;
     const inner = this.#alternatives();
     if (!this.#consume(/^\)/)) throw new Error('unclosed group');
     this.#flags = outerFlags;
@@ -184,7 +184,7 @@ class Translator {
     while (this.#consume(/^&&/)) operands.push(this.#classMembers());
     if (!this.#consume(/^\]/)) throw new Error('unclosed character class');
     if (operands.length === 1) return `[${negation}${operands[0]}]`;
-    this.needsBacktracking = true;
+    this.requiresJavaScript = true;
     return `[${negation}${operands.map((members) => `[${members}]`).join('&&')}]`;
   }
 
@@ -198,11 +198,11 @@ class Translator {
 
   #classMember(): string {
     if (this.#consume(/^\[/)) {
-      this.needsBacktracking = true;
+      this.requiresJavaScript = true;
       return this.#nested(() => this.#characterClass());
     }
     const predefined = this.#predefined();
-    if (predefined?.isNegated === true) this.needsBacktracking = true;
+    if (predefined?.isNegated === true) this.requiresJavaScript = true;
     if (predefined !== null) return predefined.isNegated ? `[^${predefined.members}]` : predefined.members;
     const first = this.#codePoint();
     const last = this.#consume(/^-(?![\][])/) === null ? first : this.#codePoint();
@@ -217,7 +217,7 @@ class Translator {
     if (kind === undefined) return null;
     const name = letter === undefined ? (braced ?? single ?? '') : `\\${letter.toLowerCase()}`;
     const { members, isUnicode } = this.#sets.named(name, this.#flags.includes('i'));
-    if (isUnicode) this.needsBacktracking = true;
+    if (isUnicode) this.requiresJavaScript = true;
     return { members, isNegated: kind !== kind.toLowerCase() };
   }
 

@@ -1,5 +1,5 @@
 import type { LogEvent } from './log-events.ts';
-import { describeError, isOperatingError, printable } from './printable.ts';
+import { describeError, isOperationalError, printable } from './printable.ts';
 
 /** Log severity. A logger drops messages below its configured level. */
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
@@ -126,7 +126,7 @@ function flatten({ event, ...fields }: LogFields): [string, FlatValue][] {
     if (value === undefined) continue;
     if (out.length >= MAX_FIELDS) break;
     out.push([printable(name, 64), flatValue(value)]);
-    if (value instanceof Error && !isOperatingError(value) && value.stack !== undefined) {
+    if (value instanceof Error && !isOperationalError(value) && value.stack !== undefined) {
       out.push([`${printable(name, 64)}Stack`, printable(stackFrames(value.stack), MAX_MESSAGE_LENGTH)]);
     }
   }

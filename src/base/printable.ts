@@ -28,7 +28,7 @@ function escapeCharacter(character: string): string {
  * described by its message. Any other error is treated as a bug and needs a stack trace. That includes Node's
  * `ERR_…` codes, which usually indicate API misuse.
  */
-export function isOperatingError(error: Error): boolean {
+export function isOperationalError(error: Error): boolean {
   const code: unknown = (error as { code?: unknown }).code;
   return typeof code === 'string' && !code.startsWith('ERR_');
 }
@@ -43,7 +43,7 @@ export function describeError(error: Error): string {
   let text = '';
   let current: unknown = error;
   for (let depth = 0; depth < MAX_CAUSE_DEPTH && current instanceof Error; depth++) {
-    const description = isOperatingError(current) ? current.message : `${current.name}: ${current.message}`;
+    const description = isOperationalError(current) ? current.message : `${current.name}: ${current.message}`;
     if (depth === 0) text = description;
     else if (!text.includes(description)) text += ` (because ${description})`;
     current = current.cause;

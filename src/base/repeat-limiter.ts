@@ -36,7 +36,7 @@ export function limitRepeats(target: Logger, limits: RepeatLimits): RepeatLimite
   const counters = new Map<string, RepeatCounter>();
   const maxMessages = limits.maxMessages ?? DEFAULT_MAX_MESSAGES;
 
-  function close(key: string, counter: RepeatCounter): void {
+  function closeInterval(key: string, counter: RepeatCounter): void {
     counters.delete(key);
     const suppressed = counter.count - limits.maxPerInterval;
     if (suppressed > 0) {
@@ -52,7 +52,7 @@ export function limitRepeats(target: Logger, limits: RepeatLimits): RepeatLimite
   function closeExpired(nowMs: number): void {
     for (const [key, counter] of counters) {
       if (nowMs - counter.startedMs < limits.intervalMs) return;
-      close(key, counter);
+      closeInterval(key, counter);
     }
   }
 
@@ -64,7 +64,7 @@ export function limitRepeats(target: Logger, limits: RepeatLimits): RepeatLimite
     if (counter === undefined) {
       for (const [oldestKey, oldestCounter] of counters) {
         if (counters.size < maxMessages) break;
-        close(oldestKey, oldestCounter);
+        closeInterval(oldestKey, oldestCounter);
       }
       counter = { level, message, event: fields?.['event'], startedMs: nowMs, count: 0 };
       counters.set(key, counter);
@@ -75,7 +75,7 @@ export function limitRepeats(target: Logger, limits: RepeatLimits): RepeatLimite
   return {
     logger: new LineLogger({}, write),
     flush() {
-      for (const [key, counter] of counters) close(key, counter);
+      for (const [key, counter] of counters) closeInterval(key, counter);
     },
   };
 }

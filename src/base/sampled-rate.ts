@@ -75,8 +75,8 @@ export class SampledRate {
     if (oldest === undefined) return 0;
     const elapsedMs = nowMs - oldest.startMs;
     // Pad the window with empty samples; otherwise the rate would be overestimated after an idle period.
-    const missing = Math.max(0, this.#sampleCount - 1 - Math.floor(elapsedMs / sampleMs));
-    const windowMs = Math.max(1, elapsedMs + missing * sampleMs);
+    const missingSamples = Math.max(0, this.#sampleCount - 1 - Math.floor(elapsedMs / sampleMs));
+    const windowMs = Math.max(1, elapsedMs + missingSamples * sampleMs);
     const rate = (this.#window.sum * 1000) / windowMs;
     return rate <= perSecond ? 0 : Math.round(((rate - perSecond) / perSecond) * windowMs);
   }
@@ -119,9 +119,9 @@ export class SteadyRate {
     for (const sample of samples) {
       // The time span over which `sum` would be exactly at the limit.
       const neededMs = (sum * 1000) / perSecond;
-      const reachedMs = neededMs <= sampleMs ? fromMs : Math.max(fromMs, sample.startMs + neededMs);
+      const withinLimitAtMs = neededMs <= sampleMs ? fromMs : Math.max(fromMs, sample.startMs + neededMs);
       const expiryMs = sample.lastMs + windowMs;
-      if (reachedMs < expiryMs) return reachedMs - nowMs;
+      if (withinLimitAtMs < expiryMs) return withinLimitAtMs - nowMs;
       fromMs = Math.max(fromMs, expiryMs);
       sum -= sample.sum;
     }

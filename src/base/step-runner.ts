@@ -41,11 +41,11 @@ export class StepRunner {
   #runSlice(): void {
     this.#running = true;
     const deadlineMs = this.#clock.monotonicMs() + STEP_BUDGET_MS;
-    let steps = 0;
+    let stepCount = 0;
     for (let task = this.#ready.shift(); task !== undefined; task = this.#ready.shift()) {
       this.#step(task);
       if (this.#ready.length === 0) continue;
-      if (++steps < MAX_STEPS_PER_SLICE && this.#clock.monotonicMs() < deadlineMs) continue;
+      if (++stepCount < MAX_STEPS_PER_SLICE && this.#clock.monotonicMs() < deadlineMs) continue;
       this.#deferred = true;
       this.#clock.defer(() => {
         this.#deferred = false;

@@ -57,7 +57,7 @@ interface Address {
 }
 
 /** The DescribeCluster endpoint type for controllers. */
-const CONTROLLER_ENDPOINTS = 2;
+const CONTROLLER_ENDPOINT_TYPE = 2;
 const DEFAULT_REQUEST_TIMEOUT_MS = 30_000;
 /**
  * How long to wait for a connection to become ready before trying the next address. `AddressSearch` doubles
@@ -198,7 +198,7 @@ export class Cluster {
     // Version 0 has no endpoint type and always returns brokers.
     const request = (version: number) => ({
       includeClusterAuthorizedOperations: false,
-      ...(version === 0 ? {} : { endpointType: CONTROLLER_ENDPOINTS }),
+      ...(version === 0 ? {} : { endpointType: CONTROLLER_ENDPOINT_TYPE }),
     });
     const address = candidates.shift() as Address;
     const readyTimeout = candidates.length > 0 ? { readyWithinMs: INITIAL_READY_TIMEOUT_MS } : {};
@@ -334,7 +334,7 @@ class AddressSearch {
 function controllersError(response: DescribeClusterResponse): ClientError | null {
   const { errorCode, errorMessage, endpointType } = response;
   if (errorCode !== ErrorCode.NONE) return responseError('DescribeCluster', errorCode, errorMessage);
-  return endpointType === CONTROLLER_ENDPOINTS
+  return endpointType === CONTROLLER_ENDPOINT_TYPE
     ? null
     : responseError('DescribeCluster', ErrorCode.MISMATCHED_ENDPOINT_TYPE);
 }

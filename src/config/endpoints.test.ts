@@ -25,7 +25,7 @@ test('endpoint parsing upper-cases names and accepts IPv6 addresses and empty ho
 });
 
 test('malformed endpoints are rejected', () => {
-  for (const bad of [
+  for (const invalid of [
     '',
     'localhost:9092',
     '://:9092',
@@ -41,7 +41,7 @@ test('malformed endpoints are rejected', () => {
     'A://h:1,B://h:2',
     'A://h:1 ',
   ]) {
-    assert.equal(parseEndpoint(bad), null, bad);
+    assert.equal(parseEndpoint(invalid), null, invalid);
   }
 });
 
@@ -76,6 +76,6 @@ test('the protocol map rejects unknown protocols and conflicting entries', () =>
       ['B', 'SASL_SSL'],
     ]),
   );
-  for (const bad of ['A', 'A:TLS', ':SSL', 'A:SSL,a:PLAINTEXT'])
-    assert.equal(typeof parseProtocolMap(bad), 'string', bad);
+  for (const invalid of ['A', 'A:TLS', ':SSL', 'A:SSL,a:PLAINTEXT'])
+    assert.equal(typeof parseProtocolMap(invalid), 'string', invalid);
 });

@@ -189,7 +189,7 @@ export class ActiveController {
     const { environment, controller, raftClient } = this.#options;
     const deadlineMs = raftClient() === null ? null : controller.nextDeadlineMs();
     if (deadlineMs === null || (this.#timer !== null && this.#timer.deadlineMs <= deadlineMs)) return;
-    this.stop();
+    this.cancelTimer();
     const handle = environment.clock.schedule(deadlineMs, () => {
       this.#timer = null;
       this.#queue.add(() => this.#tick());
@@ -197,7 +197,7 @@ export class ActiveController {
     this.#timer = { handle, deadlineMs };
   }
 
-  stop(): void {
+  cancelTimer(): void {
     if (this.#timer !== null) this.#options.environment.clock.cancel(this.#timer.handle);
     this.#timer = null;
   }

@@ -12,7 +12,7 @@ interface Window {
 export class CommitLatency {
   readonly #monotonicMs: () => number;
   /** Uncommitted appends, oldest first. */
-  readonly #pending: { readonly endOffset: number; readonly atMs: number }[] = [];
+  readonly #pending: { readonly endOffset: number; readonly appendedAtMs: number }[] = [];
   #windows: Window[] = [];
 
   constructor(monotonicMs: () => number) {
@@ -33,19 +33,19 @@ export class CommitLatency {
 
   /** Called when records up to `endOffset` (exclusive) have been appended. */
   onAppend(endOffset: number): void {
-    this.#pending.push({ endOffset, atMs: this.#monotonicMs() });
+    this.#pending.push({ endOffset, appendedAtMs: this.#monotonicMs() });
   }
 
   /** Called when records up to `endOffset` (exclusive) have been committed. */
   onCommit(endOffset: number): void {
     const nowMs = this.#monotonicMs();
     const firstUncommitted = this.#pending.findIndex((batch) => batch.endOffset > endOffset);
-    for (const { atMs } of this.#pending.splice(
+    for (const { appendedAtMs } of this.#pending.splice(
       0,
       firstUncommitted < 0 ? this.#pending.length : firstUncommitted,
     )) {
       const window = this.#currentWindow(nowMs);
-      const latencyMs = nowMs - atMs;
+      const latencyMs = nowMs - appendedAtMs;
       window.sumMs += latencyMs;
       window.maxMs = Math.max(window.maxMs, latencyMs);
       window.count++;

@@ -38,7 +38,7 @@ function batchPositions(bytes: Buffer): number[] {
   const starts: number[] = [];
   for (let position = 0; position < bytes.length; position += view.sizeBytes) {
     starts.push(position);
-    view.at(bytes, position);
+    view.moveTo(bytes, position);
   }
   return starts;
 }

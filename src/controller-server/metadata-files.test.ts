@@ -38,7 +38,7 @@ function withoutTimestamps(file: Buffer): Buffer {
   const out = Buffer.from(file);
   const view = new BatchView();
   for (let position = 0; position < out.length; position += view.sizeBytes) {
-    view.at(out, position);
+    view.moveTo(out, position);
     out.fill(0, position + BatchField.crc, position + BatchField.attributes);
     out.fill(0, position + BatchField.baseTimestamp, position + BatchField.producerId);
   }
@@ -63,7 +63,7 @@ test('a bootstrap.checkpoint with a corrupt or truncated batch is rejected', () 
   const good = formatBootstrap(bootstrapRecords(), 12_345, compute);
   const view = new BatchView();
   for (let position = 0; position < good.length; position += view.sizeBytes) {
-    view.at(good, position);
+    view.moveTo(good, position);
     const bad = Buffer.from(good);
     bad[position + view.sizeBytes - 2] = (bad[position + view.sizeBytes - 2] as number) ^ 1;
     assert.throws(() => parse(bad, 'f'), { code: 'METADATA_CORRUPT' }, `batch at ${position}`);
@@ -98,7 +98,7 @@ test('atomic records form a single batch or are rejected as too large, and other
   const sizes = (isAtomic: boolean) =>
     finishSteps(buildMetadataBatches(records, isAtomic, header, compute))?.map(
       ({ buffer, records: batchRecords }) => {
-        const view = new BatchView().at(buffer, 0);
+        const view = new BatchView().moveTo(buffer, 0);
         assert.equal(view.recordCount, batchRecords.length);
         return [view.baseOffset, view.recordCount];
       },

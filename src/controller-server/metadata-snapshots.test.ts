@@ -111,7 +111,7 @@ test("a snapshot is byte-identical to Kafka's except for timestamps", () => {
   for (const file of [ourFile, kafkaFile]) {
     const view = new BatchView();
     for (let byteIndex = 0; byteIndex < file.length; byteIndex += view.sizeBytes) {
-      view.at(file, byteIndex);
+      view.moveTo(file, byteIndex);
       file.fill(0, byteIndex + BatchField.crc, byteIndex + BatchField.attributes);
       file.fill(0, byteIndex + BatchField.baseTimestamp, byteIndex + BatchField.producerId);
     }
@@ -146,7 +146,8 @@ test("a truncated snapshot is rejected, as is corruption of any byte except a ba
     // (docs/formats.md §5).
     const view = new BatchView();
     let start = 0;
-    for (view.at(good, 0); start + view.sizeBytes <= byteIndex; view.at(good, start)) start += view.sizeBytes;
+    for (view.moveTo(good, 0); start + view.sizeBytes <= byteIndex; view.moveTo(good, start))
+      start += view.sizeBytes;
     const isEpoch =
       byteIndex - start >= BatchField.partitionLeaderEpoch &&
       byteIndex - start < BatchField.partitionLeaderEpoch + 4;

@@ -33,7 +33,7 @@ function describeBatches(machine: ControllerMachine): string[] {
   const lines: string[] = [];
   const view = new BatchView();
   for (let position = 0; position < bytes.length; position += view.sizeBytes) {
-    view.at(bytes, position);
+    view.moveTo(bytes, position);
     const [first] = readRecords(bytes, position);
     const control = view.isControl
       ? ` ${JSON.stringify(decodeControlRecord(first?.key ?? null, first?.value ?? null))}`
@@ -305,13 +305,8 @@ test('a node formatted as the sole dynamic voter becomes the leader only if its 
       maxSupportedVersion: 1,
     };
     const preamble = { lastContainedLogTimestampMs: 0, kraftVersion: 1, voters: [voter] };
-    const describeBatches = encodeSnapshotBatches(
-      preamble,
-      [],
-      { epoch: 0, nowMs: 0 },
-      new PortableCompute(),
-    );
-    write('00000000000000000000-0000000000.checkpoint', Buffer.concat([...describeBatches]));
+    const batches = encodeSnapshotBatches(preamble, [], { epoch: 0, nowMs: 0 }, new PortableCompute());
+    write('00000000000000000000-0000000000.checkpoint', Buffer.concat([...batches]));
   };
   format('AQIDBAUGBwgJCgsMDQ4PEA');
   assert.match(machine.tryStart()?.message ?? '', /directory ID other than/);

@@ -522,7 +522,7 @@ export class QuorumController extends RequestChannel implements MetadataSource {
   #stop(state: 'offline' | 'closed', errorCode: ErrorCode): void {
     this.#renounce(state, errorCode);
     this.#raftClient?.close();
-    this.#activeController.stop();
+    this.#activeController.cancelTimer();
   }
 
   /** Ends the leadership: rolls back uncommitted state and fails pending requests with `errorCode`. */

@@ -184,21 +184,21 @@ async function prepareCluster(
   const isTemporary = options.dataDirectory === undefined;
   const directory = options.dataDirectory ?? temporaryDirectory(random);
   const settings = buildSettings(options, directory, nodeCount);
-  const shared = await buildConfig(settings);
+  const sharedConfig = await buildConfig(settings);
   const nodeSettings = localNodeSettings({
     settings,
-    config: shared,
+    config: sharedConfig,
     nodeCount,
-    freePorts: await freePorts(freePortCount(shared, nodeCount)),
+    freePorts: await freePorts(freePortCount(sharedConfig, nodeCount)),
     racks: options.racks ?? [],
     origin: 'startCluster',
   });
   const configs = await Promise.all(nodeSettings.map(buildConfig));
-  const prefer = shared.get('odradek.io') === 'portable' ? 'portable' : 'addon';
+  const prefer = sharedConfig.get('odradek.io') === 'portable' ? 'portable' : 'addon';
   const ports = createPorts({ prefer, background: true });
-  const dataDirectory = shared.logDirs[0] ?? directory;
+  const dataDirectory = sharedConfig.logDirs[0] ?? directory;
   try {
-    const layout = { ports, directory: dataDirectory, nodes: configs, clusterId: shared.clusterId };
+    const layout = { ports, directory: dataDirectory, nodes: configs, clusterId: sharedConfig.clusterId };
     const lock = await prepareLocalCluster(layout);
     const logger = adaptLogger(options.logger);
     const nodes = configs.map(

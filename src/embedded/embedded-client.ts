@@ -143,22 +143,22 @@ export class EmbeddedClient {
 
   /** Returns the offset range to read from each partition, omitting empty ranges. */
   async #offsetRanges(topic: string, { partition, from = 0 }: RecordsOptions): Promise<OffsetRange[]> {
-    const all = await this.#listPartitions(topic);
-    if (partition !== undefined && !all.includes(partition))
+    const allPartitions = await this.#listPartitions(topic);
+    if (partition !== undefined && !allPartitions.includes(partition))
       throw unknownTopicOrPartitionError(
-        `partition ${partition} does not exist; topic ${topic} has partitions 0 to ${all.length - 1}`,
+        `partition ${partition} does not exist; topic ${topic} has partitions 0 to ${allPartitions.length - 1}`,
       );
-    const partitions = partition === undefined ? all : [partition];
-    const queries = partitions.flatMap((item) => [
-      { topic, partition: item, timestampMs: OffsetSpec.EARLIEST },
-      { topic, partition: item, timestampMs: OffsetSpec.LATEST },
+    const partitions = partition === undefined ? allPartitions : [partition];
+    const queries = partitions.flatMap((partitionId) => [
+      { topic, partition: partitionId, timestampMs: OffsetSpec.EARLIEST },
+      { topic, partition: partitionId, timestampMs: OffsetSpec.LATEST },
     ]);
     const offsets = await this.#getAdmin().listOffsets(queries, IsolationLevel.READ_COMMITTED);
     return partitions
-      .map((item, i) => {
+      .map((partitionId, i) => {
         // Each partition has two results: its earliest offset, then its latest.
         const offset = Math.max(from, offsets[2 * i]?.offset ?? 0);
-        return { topic, partition: item, offset, endOffset: offsets[2 * i + 1]?.offset ?? 0 };
+        return { topic, partition: partitionId, offset, endOffset: offsets[2 * i + 1]?.offset ?? 0 };
       })
       .filter(({ offset, endOffset }) => offset < endOffset);
   }

@@ -55,13 +55,13 @@ const FAULT_OPTIONS: OptionNames<FaultOptions> = {
 export function addFault(node: Node, apiName: string, options: FaultOptions): PendingFault {
   warnUnknownOptions('failNext', options, FAULT_OPTIONS);
   const { faults } = node;
-  const served = API_KEYS.filter(({ key }) => faults.isSupported(key));
-  const api = served.find(({ name }) => name === apiName);
+  const supportedApis = API_KEYS.filter(({ key }) => faults.isSupported(key));
+  const api = supportedApis.find(({ name }) => name === apiName);
   if (api === undefined)
     throw unknownNameError(
       'API',
       apiName,
-      served.map(({ name }) => name),
+      supportedApis.map(({ name }) => name),
     );
   const { error, disconnect = null, delayMs = 0, times = 1, topic, clientId } = options;
   if (error !== undefined && !Object.hasOwn(ErrorCode, error))

@@ -164,10 +164,10 @@ export class FrameReceiver {
     if (sizeBytes === 0) this.#finish(frame, batch);
   }
 
-  #begin(sizeBytes: number, expectedBytes: number): Buffer {
+  #begin(sizeBytes: number, availableBytes: number): Buffer {
     this.#frameBytes = sizeBytes;
     this.#receivedBytes = 0;
-    const capacityBytes = Math.min(sizeBytes, Math.max(SMALL_FRAME_BYTES, expectedBytes));
+    const capacityBytes = Math.min(sizeBytes, Math.max(SMALL_FRAME_BYTES, availableBytes));
     this.#frame = this.#allocator.acquire(capacityBytes);
     return this.#frame;
   }
@@ -207,9 +207,9 @@ export class FrameReceiver {
     return false;
   }
 
-  #advance(chunk: Buffer, to: number): void {
-    this.#position = to;
-    if (to < chunk.length) return;
+  #advance(chunk: Buffer, position: number): void {
+    this.#position = position;
+    if (position < chunk.length) return;
     this.#chunks.shift();
     this.#position = 0;
   }

@@ -244,7 +244,9 @@ suite('log manager', () => {
     expectErrors('log_dir.failed');
     const harness = new LogHarness(TWO_DIRECTORIES).open();
     for (let i = 0; i < 4; i++) harness.produce(harness.log('t', i), harness.batch(1));
-    const onB = [...(harness.manager?.all() ?? [])].filter((log) => log.directory.path === '/b').length;
+    const logCountInB = [...(harness.manager?.all() ?? [])].filter(
+      (log) => log.directory.path === '/b',
+    ).length;
     harness.close();
     const clearFault = harness.disk.faults.add({ operation: 'list', pathPrefix: '/b/t' });
     harness.open();
@@ -252,7 +254,7 @@ suite('log manager', () => {
       harness.directories.map((directory) => directory.offline),
       [false, true],
     );
-    assert.equal(harness.manager?.count, 4 - onB);
+    assert.equal(harness.manager?.count, 4 - logCountInB);
     harness.manager?.create('u', 0, TOPIC_ID);
     harness.close();
     clearFault();

@@ -159,10 +159,10 @@ class Model {
       minOneBatch: true,
     });
     if (found.range === null) return log.logEndOffset;
-    const head = Buffer.alloc(8);
-    found.range.read(head, 0, 0, 8);
+    const baseOffsetBytes = Buffer.alloc(8);
+    found.range.read(baseOffsetBytes, 0, 0, 8);
     found.range.release();
-    return Number(head.readBigInt64BE());
+    return Number(baseOffsetBytes.readBigInt64BE());
   }
 
   #flush(): void {

@@ -99,7 +99,7 @@ export class PartitionLog extends ReadableLog {
    * overtake it.
    */
   onAppendRejected(records: Buffer): void {
-    this.#core.producers.onAppendRejected(new BatchView().at(records, 0));
+    this.#core.producers.onAppendRejected(new BatchView().moveTo(records, 0));
   }
 
   /**

@@ -237,18 +237,18 @@ export class MetadataDelta {
       case 'AccessControlEntryRecord':
         return this.#aclsDelta().set(record.value.id, record);
       case 'RemoveAccessControlEntryRecord':
-        return expectRemoved(this.#aclsDelta().remove(record.value.id), record.type, record.value.id);
+        return throwUnlessRemoved(this.#aclsDelta().remove(record.value.id), record.type, record.value.id);
       case 'UserScramCredentialRecord':
         return this.#scramDelta().set(scramKey(record.value), record);
       case 'RemoveUserScramCredentialRecord': {
         const key = scramKey(record.value);
-        return expectRemoved(this.#scramDelta().remove(key), record.type, key);
+        return throwUnlessRemoved(this.#scramDelta().remove(key), record.type, key);
       }
       case 'DelegationTokenRecord':
         return this.#delegationTokensDelta().set(record.value.tokenId, record);
       case 'RemoveDelegationTokenRecord': {
         const id = record.value.tokenId;
-        return expectRemoved(this.#delegationTokensDelta().remove(id), record.type, id);
+        return throwUnlessRemoved(this.#delegationTokensDelta().remove(id), record.type, id);
       }
       default:
         return unreachable(record);
@@ -275,7 +275,7 @@ export class MetadataDelta {
   }
 }
 
-function expectRemoved(removed: boolean, type: string, key: string): void {
+function throwUnlessRemoved(removed: boolean, type: string, key: string): void {
   if (removed) return;
   throw new BrokerError('METADATA_INCONSISTENT', `${type} refers to unknown entry ${key}`);
 }

@@ -10,11 +10,11 @@ export interface VersionRange {
 /** The highest possible version, and the upper bound of open-ended ranges. */
 export const MAX_VERSION = 32767;
 
-const NONE: VersionRange = { low: 1, high: 0 };
+const EMPTY_RANGE: VersionRange = { low: 1, high: 0 };
 
 /** Parses Kafka's notation: `'2+'`, `'0-3'`, `'1'`, `'none'`. */
 export function parseVersions(text: Versions): VersionRange {
-  if (text === 'none') return NONE;
+  if (text === 'none') return EMPTY_RANGE;
   const match = /^(\d+)(?:(\+)|-(\d+))?$/.exec(text);
   assert(match !== null, `invalid version range: ${text}`);
   const low = Number(match[1]);

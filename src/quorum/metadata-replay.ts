@@ -100,7 +100,7 @@ export function* replayLog(
     for (let position = 0; position < buffer.length; position += view.sizeBytes) {
       // An incomplete batch at the end of the chunk is read again as part of the next chunk.
       if (buffer.length - position < BATCH_HEADER_BYTES) break;
-      view.at(buffer, position);
+      view.moveTo(buffer, position);
       if (position + view.sizeBytes > buffer.length) break;
       if (view.lastOffset < offset) continue;
       last = { offset: view.lastOffset, epoch: view.partitionLeaderEpoch, timestampMs: view.maxTimestamp };

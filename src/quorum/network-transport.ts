@@ -62,7 +62,7 @@ export class NetworkTransport implements RaftTransport {
 
   send(
     { apiKey, body, destination, minVersion }: OutboundRequest,
-    done: (reply: RaftSendResult) => void,
+    done: (result: RaftSendResult) => void,
   ): void {
     const baseCall = CALLS[apiKey];
     const call = { ...baseCall, minVersion: Math.max(baseCall.minVersion, minVersion) };
@@ -82,8 +82,8 @@ export class NetworkTransport implements RaftTransport {
     });
   }
 
-  serve(handle: (request: PeerRequest, done: PeerResponseCallback) => void): void {
-    this.#handler = handle;
+  serve(handler: (request: PeerRequest, done: PeerResponseCallback) => void): void {
+    this.#handler = handler;
   }
 
   isFailing(host: string, port: number): boolean {

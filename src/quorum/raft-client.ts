@@ -360,17 +360,17 @@ export class RaftClient {
       );
       return;
     }
-    this.#transport.send(effect, (reply) => this.dispatch((nowMs) => this.#receive(effect, reply, nowMs)));
+    this.#transport.send(effect, (result) => this.dispatch((nowMs) => this.#receive(effect, result, nowMs)));
   }
 
-  #receive(effect: OutboundRequest, reply: RaftSendResult, nowMs: number): void {
+  #receive(effect: OutboundRequest, result: RaftSendResult, nowMs: number): void {
     const { correlationId } = effect;
-    if (reply.body === null) return this.machine.onRequestFailed(correlationId, reply.errorCode, nowMs);
-    const bytes = extractPayload(effect.apiKey, reply.body);
+    if (result.body === null) return this.machine.onRequestFailed(correlationId, result.errorCode, nowMs);
+    const bytes = extractPayload(effect.apiKey, result.body);
     const batches: FetchedBatch[] =
       effect.apiKey === ApiKey.FETCH && bytes !== null ? parseBatches(bytes, this.#environment.compute) : [];
     this.#currentResponse = { correlationId, bytes };
-    this.machine.onResponse(correlationId, reply.body, batches, nowMs);
+    this.machine.onResponse(correlationId, result.body, batches, nowMs);
     // Drain now, while the effects can still refer to the payload.
     this.#drain();
     this.#currentResponse = null;

@@ -24,7 +24,7 @@ export function parseBatches(bytes: Buffer, compute: Compute): FetchedBatch[] {
   const batches: FetchedBatch[] = [];
   const view = new BatchView();
   for (let position = 0; bytes.length - position >= BATCH_HEADER_BYTES; position += view.sizeBytes) {
-    view.at(bytes, position);
+    view.moveTo(bytes, position);
     if (view.sizeBytes < BATCH_HEADER_BYTES || position + view.sizeBytes > bytes.length) break;
     if (!isCrcValid(compute, bytes, position, view.sizeBytes)) break;
     const { baseOffset, endOffset, partitionLeaderEpoch: epoch } = view;
@@ -49,7 +49,7 @@ export function sliceBatches(bytes: Buffer, baseOffset: number, endOffset: numbe
   let start = -1;
   let position = 0;
   while (bytes.length - position >= BATCH_HEADER_BYTES) {
-    view.at(bytes, position);
+    view.moveTo(bytes, position);
     if (view.baseOffset === baseOffset) start = position;
     position += view.sizeBytes;
     if (view.endOffset === endOffset) break;

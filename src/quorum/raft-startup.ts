@@ -196,8 +196,8 @@ function isImplicitOnlyVoter(options: QuorumOptions, election: ElectionState | n
   if (quorum.bootstrapServers.length === 0) return true;
   // A directory with a bootstrap file was formatted explicitly. Unless it was formatted with voters, the node
   // must wait to be added to the quorum.
-  const isNew = !environment.disk.exists(`${directory.path}/${BOOTSTRAP_FILE}`);
-  if (isNew && config.get('odradek.auto.format')) return true;
+  const isUnformatted = !environment.disk.exists(`${directory.path}/${BOOTSTRAP_FILE}`);
+  if (isUnformatted && config.get('odradek.auto.format')) return true;
   // True if this node was already the only voter before the restart.
   return election?.voterIds.length === 1 && election.voterIds[0] === config.nodeId;
 }

@@ -14,9 +14,9 @@ export type RaftSendResult =
 /** Carries requests between the members of a quorum. */
 export interface RaftTransport {
   /** `done` is called asynchronously and at most once. */
-  send(request: OutboundRequest, done: (reply: RaftSendResult) => void): void;
+  send(request: OutboundRequest, done: (result: RaftSendResult) => void): void;
   /** Registers the handler for inbound requests. Called once, when the node joins the quorum. */
-  serve(handle: (request: PeerRequest, done: PeerResponseCallback) => void): void;
+  serve(handler: (request: PeerRequest, done: PeerResponseCallback) => void): void;
   /** Whether the last request to this address failed. */
   isFailing(host: string, port: number): boolean;
 }

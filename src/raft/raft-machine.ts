@@ -209,8 +209,8 @@ export class RaftMachine {
     const { role, nowMs, requests, failure, fetchResumeMs } = this.#quorum;
     if (failure !== null) return Infinity;
     let deadlineMs = requests.nextDeadlineMs(nowMs);
-    const consider = (atMs: number): void => {
-      deadlineMs = Math.min(deadlineMs, Math.max(atMs, nowMs));
+    const consider = (candidateMs: number): void => {
+      deadlineMs = Math.min(deadlineMs, Math.max(candidateMs, nowMs));
     };
     if (fetchResumeMs > nowMs) consider(fetchResumeMs);
     switch (role.name) {

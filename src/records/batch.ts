@@ -73,7 +73,7 @@ export class BatchView {
   start = 0;
 
   /** Points the view at the batch at `start`. The buffer must contain at least the header. */
-  at(buffer: Buffer, start: number): this {
+  moveTo(buffer: Buffer, start: number): this {
     this.buffer = buffer;
     this.start = start;
     return this;

@@ -36,20 +36,20 @@ const RULES: ProduceRules = {
 interface BlockOptions {
   readonly count: number;
   /** Returns a record's offset delta. Defaults to the record's index. */
-  readonly delta?: (index: number) => number;
+  readonly offsetDelta?: (index: number) => number;
   readonly valueBytes?: number;
   readonly timestampDelta?: (index: number) => number;
 }
 
 /** Builds a block of uncompressed records. */
-function block({ count, delta, valueBytes = 1, timestampDelta }: BlockOptions): Buffer {
+function block({ count, offsetDelta, valueBytes = 1, timestampDelta }: BlockOptions): Buffer {
   const out = Buffer.alloc(count * (valueBytes + 30));
   const body = Buffer.alloc(valueBytes + 30);
   let position = 0;
   for (let i = 0; i < count; i++) {
     // After the attributes byte: timestamp delta, offset delta, null key, a value of zeros, no headers.
     let size = writeVarint(body, 1, timestampDelta?.(i) ?? 0);
-    size = writeVarint(body, size, delta?.(i) ?? i);
+    size = writeVarint(body, size, offsetDelta?.(i) ?? i);
     size = writeVarint(body, size, -1);
     size = writeVarint(body, size, valueBytes);
     size = writeVarint(body, size + valueBytes, 0);
@@ -82,7 +82,7 @@ interface Outcome {
   readonly iterations: number;
   /** Budget still reserved when the validation completed. */
   readonly usedBytes: number;
-  readonly errors: number;
+  readonly recordErrorCount: number;
 }
 
 function validate(
@@ -110,7 +110,7 @@ function validate(
           bytes: Buffer.from(buffer.subarray(start, end)),
           iterations,
           usedBytes,
-          errors: recordErrors.length,
+          recordErrorCount: recordErrors.length,
         });
       },
     );
@@ -144,7 +144,7 @@ for (const codec of [1, 2, 3, 4] as const) {
 }
 
 test('offset deltas of a large batch are renumbered incrementally into a valid batch', async () => {
-  const bytes = await batch(block({ count: COUNT, delta: (i) => i % 7 }), COUNT, 4);
+  const bytes = await batch(block({ count: COUNT, offsetDelta: (i) => i % 7 }), COUNT, 4);
   const { code, iterations, usedBytes, bytes: after } = await validate(bytes);
   assert.equal(code, ErrorCode.NONE);
   assert.ok(iterations >= 70, `${iterations} iterations`);
@@ -157,7 +157,7 @@ test('offset deltas of a large batch are renumbered incrementally into a valid b
 });
 
 test('a wrong offset delta in a later chunk is corrected', async () => {
-  const bytes = await batch(block({ count: COUNT, delta: (i) => (i === COUNT - 1 ? 5 : i) }), COUNT, 3);
+  const bytes = await batch(block({ count: COUNT, offsetDelta: (i) => (i === COUNT - 1 ? 5 : i) }), COUNT, 3);
   const { code, bytes: after } = await validate(bytes, { maxMessageBytes: 1 << 24 });
   assert.equal(code, ErrorCode.NONE);
   assert.equal((await offsetsOf(after)).at(-1), COUNT - 1);
@@ -169,7 +169,7 @@ test('the max timestamp is found in any chunk', async () => {
     const bytes = await batch(records, COUNT, 4);
     const { code, bytes: after } = await validate(bytes);
     assert.equal(code, ErrorCode.NONE);
-    assert.equal(new BatchView().at(after, 0).maxTimestamp, NOW + 777);
+    assert.equal(new BatchView().moveTo(after, 0).maxTimestamp, NOW + 777);
   }
 });
 
@@ -189,9 +189,9 @@ test('malformed records and wrong record counts are detected in large blocks', a
 
 test('inspection stops after 1,000 record errors', async () => {
   const bytes = await batch(block({ count: COUNT }), COUNT, 4);
-  const { code, errors, iterations } = await validate(bytes, { compacted: true });
+  const { code, recordErrorCount, iterations } = await validate(bytes, { compacted: true });
   assert.equal(code, ErrorCode.INVALID_RECORD);
-  assert.equal(errors, 1000);
+  assert.equal(recordErrorCount, 1000);
   assert.ok(iterations < 10, `${iterations} iterations`);
 });
 
@@ -214,7 +214,7 @@ test("the size limit applies to the batch after conversion to the topic's codec"
 });
 
 test('offset deltas are renumbered when the topic compresses an uncompressed batch', async () => {
-  const records = block({ count: 3, delta: () => 9 });
+  const records = block({ count: 3, offsetDelta: () => 9 });
   const bytes = await batch(records, 3, 0);
   const { code, bytes: after, usedBytes } = await validate(bytes, { targetCodec: 1 });
   assert.equal(code, ErrorCode.NONE);
@@ -223,7 +223,7 @@ test('offset deltas are renumbered when the topic compresses an uncompressed bat
 });
 
 test('concurrent validators stay within the shared budget and all complete', async () => {
-  const bytes = await batch(block({ count: COUNT, delta: () => 1 }), COUNT, 4);
+  const bytes = await batch(block({ count: COUNT, offsetDelta: () => 1 }), COUNT, 4);
   const budget = new BlockBudget(MAX_PRODUCED_BLOCK_BYTES);
   let peakBytes = 0;
   const sampler = setInterval(() => {

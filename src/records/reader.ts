@@ -32,7 +32,7 @@ const MAX_DECOMPRESSED_BYTES = 256 * 1024 * 1024;
  * @throws RecordFormatError if a record is malformed or the record count is wrong.
  */
 export function readRecords(buffer: Buffer, start: number): RecordView[] {
-  const view = new BatchView().at(buffer, start);
+  const view = new BatchView().moveTo(buffer, start);
   if (view.codec !== 0) throw new RecordFormatError('the batch is compressed; use openRecords to read it');
   return readBlock(view, buffer, start + BATCH_HEADER_BYTES, start + view.sizeBytes);
 }
@@ -49,7 +49,7 @@ export function openRecords(
 ): void {
   openBlock(buffer, start, compute, (error, block) => {
     if (error !== null || block === null) return done(error, null);
-    const view = new BatchView().at(buffer, start);
+    const view = new BatchView().moveTo(buffer, start);
     let records: RecordView[];
     try {
       records = readBlock(view, block.buffer, block.start, block.end);
@@ -78,7 +78,7 @@ export function openBlock(
   compute: Compute,
   done: (error: Error | null, block: RecordBlock | null) => void,
 ): void {
-  const view = new BatchView().at(buffer, start);
+  const view = new BatchView().moveTo(buffer, start);
   const codec = view.codec;
   const end = start + view.sizeBytes;
   if (codec === 0) return done(null, { buffer, start: start + BATCH_HEADER_BYTES, end });
@@ -109,7 +109,7 @@ export function readBlock(batch: BatchView, block: Buffer, start: number, end: n
  * @throws RecordFormatError when iteration reaches a malformed record or finds the record count wrong.
  */
 export function* iterateRecords(buffer: Buffer, start: number): Generator<RecordView, void, void> {
-  const view = new BatchView().at(buffer, start);
+  const view = new BatchView().moveTo(buffer, start);
   if (view.codec !== 0) throw new RecordFormatError('the batch is compressed; use openRecords to read it');
   yield* recordsInBlock(view, buffer, start + BATCH_HEADER_BYTES, start + view.sizeBytes);
 }

@@ -234,7 +234,7 @@ test('on a LogAppendTime topic the append time is written to the header and the 
   for (const bytes of [batch({ records: [record('a', 1)] }), compressed(1)]) {
     const result = validate(bytes, { logAppendTime: true, timestampBeforeMaxMs: 0 });
     assert.equal(result.errorCode, ErrorCode.NONE);
-    const view = new BatchView().at(result.buffer, result.start);
+    const view = new BatchView().moveTo(result.buffer, result.start);
     assert.ok(view.isLogAppendTime);
     assert.equal(view.maxTimestamp, NOW);
     assert.ok(isCrcValid(compute, bytes, 0, bytes.length));
@@ -250,7 +250,7 @@ test('a producer must not set LogAppendTime on a LogAppendTime topic', () => {
 test("a CreateTime topic clears the producer's LogAppendTime flag", () => {
   const bytes = batch({ logAppendTimeMs: NOW - 1 });
   assert.equal(validate(bytes).errorCode, ErrorCode.NONE);
-  const view = new BatchView().at(bytes, 0);
+  const view = new BatchView().moveTo(bytes, 0);
   assert.equal(view.isLogAppendTime, false);
   assert.equal(view.maxTimestamp, NOW - 1);
   assert.ok(isCrcValid(compute, bytes, 0, bytes.length));
@@ -259,7 +259,7 @@ test("a CreateTime topic clears the producer's LogAppendTime flag", () => {
 test('a wrong max timestamp in the header is corrected', () => {
   const bytes = edited(batch(), (b) => b.writeBigInt64BE(77n, BatchField.maxTimestamp));
   assert.equal(validate(bytes).errorCode, ErrorCode.NONE);
-  assert.equal(new BatchView().at(bytes, 0).maxTimestamp, NOW + 5);
+  assert.equal(new BatchView().moveTo(bytes, 0).maxTimestamp, NOW + 5);
   assert.ok(isCrcValid(compute, bytes, 0, bytes.length));
 });
 
@@ -278,7 +278,7 @@ test('timestamps beyond 2^53 are compared exactly and preserved', () => {
 
 test('a compressed batch with non-sequential offset deltas is renumbered and otherwise unchanged', () => {
   const uncompressed = batch({ records: [record('a'), record('b', NOW + 5), record('c', NOW - 3)] });
-  const view = new BatchView().at(uncompressed, 0);
+  const view = new BatchView().moveTo(uncompressed, 0);
   assert.equal(view.codec, 0);
   // The second record's offset delta is a one-byte varint after its length, attributes and timestamp delta.
   const second = BATCH_HEADER_BYTES + 1 + uncompressed.readInt8(BATCH_HEADER_BYTES) / 2;
@@ -299,7 +299,7 @@ test('a compressed batch with non-sequential offset deltas is renumbered and oth
     assert.notEqual(result.buffer, bytes);
     const out = result.buffer.subarray(result.start, result.end);
     assert.deepEqual(readAll(Buffer.from(out)), readAll(compressed(1)));
-    assert.equal(new BatchView().at(result.buffer, result.start).codec, 1);
+    assert.equal(new BatchView().moveTo(result.buffer, result.start).codec, 1);
     assert.ok(isCrcValid(compute, result.buffer, result.start, out.length));
   });
 });
@@ -310,12 +310,12 @@ test("batches are recompressed with the topic's codec", () => {
       const bytes = Buffer.from(source);
       const result = validate(bytes, { targetCodec });
       assert.equal(result.errorCode, ErrorCode.NONE);
-      const view = new BatchView().at(result.buffer, result.start);
+      const view = new BatchView().moveTo(result.buffer, result.start);
       assert.equal(view.codec, targetCodec);
       assert.equal(view.sizeBytes, result.end - result.start);
       assert.ok(isCrcValid(compute, result.buffer, result.start, view.sizeBytes));
       assert.deepEqual(readAll(result.buffer.subarray(result.start, result.end)), readAll(source));
-      assert.equal(view.baseSequence, new BatchView().at(source, 0).baseSequence);
+      assert.equal(view.baseSequence, new BatchView().moveTo(source, 0).baseSequence);
     }
   }
 });
@@ -359,7 +359,7 @@ test('every built batch is valid and round-trips', () => {
               records,
             );
             assert.equal(
-              new BatchView().at(bytes, 0).maxTimestamp,
+              new BatchView().moveTo(bytes, 0).maxTimestamp,
               Math.max(...records.map((r) => r.timestampMs)),
             );
           },

@@ -171,7 +171,7 @@ export class ProduceValidator {
   #checkFrame(bytes: ProducedBytes): boolean {
     const problem = checkFraming(bytes.buffer, bytes.start, bytes.end);
     if (problem !== null) return this.#reject(problem.code, problem.message);
-    const view = this.#view.at(bytes.buffer, bytes.start);
+    const view = this.#view.moveTo(bytes.buffer, bytes.start);
     if (view.codec === ZSTD && bytes.produceVersion < MIN_ZSTD_PRODUCE_VERSION) {
       return this.#reject(
         ErrorCode.UNSUPPORTED_COMPRESSION_TYPE,
@@ -412,7 +412,7 @@ export class ProduceValidator {
     this.buffer = batch;
     this.start = 0;
     this.end = batch.length;
-    this.#view.at(batch, 0);
+    this.#view.moveTo(batch, 0);
     return this.#finish(rules);
   }
 

@@ -72,7 +72,7 @@ for (const vector of vectors.filter((v) => v.records !== undefined)) {
   const bytes = Buffer.from(vector.hex, 'hex');
 
   test(`the header of ${vector.case} matches what Kafka wrote`, () => {
-    const view = new BatchView().at(bytes, 0);
+    const view = new BatchView().moveTo(bytes, 0);
     assert.equal(view.magic, 2);
     assert.equal(view.sizeBytes, vector.sizeInBytes);
     assert.equal(view.baseOffset, vector.baseOffset);
@@ -217,7 +217,7 @@ test('a control record truncated within its fields causes a RecordFormatError', 
 test('an empty batch left by compaction keeps its offsets and has no records', () => {
   const vector = vectors.find((v) => v.case === 'empty-batch-after-compaction') as Vector;
   const bytes = Buffer.from(vector.hex, 'hex');
-  const view = new BatchView().at(bytes, 0);
+  const view = new BatchView().moveTo(bytes, 0);
   assert.equal(view.sizeBytes, bytes.length);
   assert.equal(view.baseOffset, 20);
   assert.equal(view.endOffset, 26);

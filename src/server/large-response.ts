@@ -46,18 +46,18 @@ export class SteppedEncoding {
     state: { readonly version: number; readonly value: Fields; readonly parts: ChunkCoalescer },
   ): Steps<void> {
     const { version, value, parts } = state;
-    const encoding = this.#levels[level] as SplitEncoder;
+    const encoder = this.#levels[level] as SplitEncoder;
     const elements = value[this.#path[level] as string] as readonly Fields[];
-    parts.add(encoding.head(version, value, elements.length));
+    parts.add(encoder.head(version, value, elements.length));
     if (level < this.#levels.length - 1) {
       for (const element of elements) yield* this.#encode(level + 1, { version, value: element, parts });
     } else {
       for (let from = 0; from < elements.length; from += ELEMENTS_PER_STEP) {
-        parts.add(encoding.elements(version, elements.slice(from, from + ELEMENTS_PER_STEP)));
+        parts.add(encoder.elements(version, elements.slice(from, from + ELEMENTS_PER_STEP)));
         yield;
       }
     }
-    parts.add(encoding.tail(version, value));
+    parts.add(encoder.tail(version, value));
   }
 }
 

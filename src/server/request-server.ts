@@ -79,8 +79,8 @@ export class RequestServer {
       usedBytes: 0,
     };
     this.#peerLog = limitRepeats(logger, { ...PEER_LOG_LIMIT, monotonicMs });
-    const deadlineMs = config.get('request.timeout.ms');
-    this.table = new DispatchTable({ counters, monotonicMs, deadlineMs, config });
+    const requestTimeoutMs = config.get('request.timeout.ms');
+    this.table = new DispatchTable({ counters, monotonicMs, deadlineMs: requestTimeoutMs, config });
     for (const handler of saslApis()) this.table.add(handler);
     this.faults = new FaultInjector({ table: this.table, timerWheel: options.timerWheel, monotonicMs });
     this.connectionConfigs = new ConnectionConfigs({

@@ -61,7 +61,7 @@ function allCases(nowMs: number): TestCase[] {
 type BatchFactory = (values?: readonly string[], timestampMs?: number) => Buffer;
 
 function framingCases(validBatch: BatchFactory): TestCase[] {
-  const raw = (change: (batch: Buffer) => void): Buffer => {
+  const corrupt = (change: (batch: Buffer) => void): Buffer => {
     const batch = validBatch();
     change(batch);
     return batch;
@@ -73,17 +73,17 @@ function framingCases(validBatch: BatchFactory): TestCase[] {
     ...[0, 1].map((magic) => ({
       name: `magic ${magic}`,
       code: INVALID_RECORD,
-      bytes: raw((batch) => batch.writeInt8(magic, BatchField.magic)),
+      bytes: corrupt((batch) => batch.writeInt8(magic, BatchField.magic)),
     })),
     {
       name: 'an unknown magic',
       code: CORRUPT_MESSAGE,
-      bytes: raw((batch) => batch.writeInt8(3, BatchField.magic)),
+      bytes: corrupt((batch) => batch.writeInt8(3, BatchField.magic)),
     },
     {
       name: 'a wrong checksum',
       code: CORRUPT_MESSAGE,
-      bytes: raw((batch) => batch.writeUInt32BE(1, BatchField.crc)),
+      bytes: corrupt((batch) => batch.writeUInt32BE(1, BatchField.crc)),
     },
     // Kafka treats a partial batch as no batch at all.
     ...[1, 12, 17, 60, 70].map((bytes) => ({
@@ -94,7 +94,7 @@ function framingCases(validBatch: BatchFactory): TestCase[] {
     ...[-0x80000000, -1, 0, 13].map((length) => ({
       name: `a batch of length ${length}`,
       code: CORRUPT_MESSAGE,
-      bytes: raw((batch) => batch.writeInt32BE(length, BatchField.batchLength)),
+      bytes: corrupt((batch) => batch.writeInt32BE(length, BatchField.batchLength)),
     })),
   ];
 }

@@ -216,8 +216,8 @@ test('acknowledged commits survive a broker kill', async () => {
 
 testInEnvs('invalid commits are rejected and change nothing', async (env) => {
   const { client } = await start(env, { 'offset.metadata.max.bytes': '5' });
-  const large = await env.wait(commit(client, 'g', 0, 1, 'abcdef'));
-  assert.equal(large.topics[0]?.partitions[0]?.errorCode, ErrorCode.OFFSET_METADATA_TOO_LARGE);
+  const oversized = await env.wait(commit(client, 'g', 0, 1, 'abcdef'));
+  assert.equal(oversized.topics[0]?.partitions[0]?.errorCode, ErrorCode.OFFSET_METADATA_TOO_LARGE);
   const missing = await env.wait(commit(client, 'g', 9, 1));
   assert.equal(missing.topics[0]?.partitions[0]?.errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   for (const [version, expected] of [
@@ -379,8 +379,8 @@ testInEnvs('the size limit on member metadata applies to each protocol separatel
       { protocols: sizes.map((bytes, i) => ({ name: `p${i}`, metadata: Buffer.alloc(bytes) })) },
       3,
     );
-  const large = await env.wait(joinWith(1000, (1 << 20) + 1));
-  assert.equal(large.errorCode, ErrorCode.GROUP_MAX_SIZE_REACHED);
+  const oversized = await env.wait(joinWith(1000, (1 << 20) + 1));
+  assert.equal(oversized.errorCode, ErrorCode.GROUP_MAX_SIZE_REACHED);
   assert.equal((await env.wait(joinWith(700_000, 700_000))).errorCode, ErrorCode.NONE);
 });
 

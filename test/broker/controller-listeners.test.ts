@@ -106,7 +106,7 @@ testInEnvs('Metadata responses do not expose the controller listener', async (en
 testInEnvs(
   'a controller registers on every startup and rejects an unsupported feature level',
   async (env) => {
-    for (let starts = 1; starts <= 2; starts++) {
+    for (let startCount = 1; startCount <= 2; startCount++) {
       const broker = await env.start(LISTENERS);
       const client = await env.connect(broker, 'CONTROLLER');
       await env.advance(50);
@@ -118,7 +118,7 @@ testInEnvs(
       await env.wait(broker.close());
       const log = env.segmentBytes('__cluster_metadata-0');
       // Each registration record contains the listener name, followed by the length-prefixed host.
-      assert.equal(countOccurrences(log, Buffer.from('CONTROLLER\x0a127.0.0.1')), starts);
+      assert.equal(countOccurrences(log, Buffer.from('CONTROLLER\x0a127.0.0.1')), startCount);
     }
   },
 );

@@ -7,7 +7,7 @@ import { batchOf, BrokerHarness, recordsIn, valuesOf } from './helpers/broker-ha
 import { type VirtualTestEnv, createVirtualEnv } from './helpers/test-env.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 
-function testWithDisk(title: string, run: (env: VirtualTestEnv) => Promise<void>): void {
+function testInVirtualEnv(title: string, run: (env: VirtualTestEnv) => Promise<void>): void {
   test(title, { timeout: 60_000 }, async () => {
     const env = createVirtualEnv();
     await run(env);
@@ -15,7 +15,7 @@ function testWithDisk(title: string, run: (env: VirtualTestEnv) => Promise<void>
   });
 }
 
-testWithDisk('when the disk is full, writes fail and reads succeed until space is freed', async (env) => {
+testInVirtualEnv('when the disk is full, writes fail and reads succeed until space is freed', async (env) => {
   expectErrors('log.append_failed');
   const harness = await BrokerHarness.open(env);
   await harness.createTopic('t');
@@ -37,36 +37,39 @@ testWithDisk('when the disk is full, writes fail and reads succeed until space i
   harness.broker.checkInvariants();
 });
 
-testWithDisk('a failed write neither loses acknowledged records nor reuses their offsets', async (env) => {
-  expectErrors('log.append_failed');
-  const harness = await BrokerHarness.open(env);
-  await harness.createTopic('t');
-  const acknowledged = new Map<number, string>();
-  for (let round = 0; round < 20; round++) {
-    const clearFault = env.disk.faults.add({
-      operation: 'append',
-      pathPrefix: '/data/t-0',
-      probability: 0.5,
-    });
-    const values = Array.from({ length: 10 }, (_, i) => `${round}.${i}`);
-    const responses = await env.wait(
-      Promise.all(values.map((value) => harness.sendProduce('t', batchOf([value]), { acks: 1 }))),
-    );
-    clearFault();
-    for (const [i, response] of responses.entries()) {
-      const result = response.responses[0]?.partitionResponses[0];
-      if (result?.errorCode !== ErrorCode.NONE) continue;
-      assert.equal(acknowledged.has(result.baseOffset), false, 'each offset is acknowledged only once');
-      acknowledged.set(result.baseOffset, values[i] as string);
+testInVirtualEnv(
+  'a failed write neither loses acknowledged records nor reuses their offsets',
+  async (env) => {
+    expectErrors('log.append_failed');
+    const harness = await BrokerHarness.open(env);
+    await harness.createTopic('t');
+    const acknowledged = new Map<number, string>();
+    for (let round = 0; round < 20; round++) {
+      const clearFault = env.disk.faults.add({
+        operation: 'append',
+        pathPrefix: '/data/t-0',
+        probability: 0.5,
+      });
+      const values = Array.from({ length: 10 }, (_, i) => `${round}.${i}`);
+      const responses = await env.wait(
+        Promise.all(values.map((value) => harness.sendProduce('t', batchOf([value]), { acks: 1 }))),
+      );
+      clearFault();
+      for (const [i, response] of responses.entries()) {
+        const result = response.responses[0]?.partitionResponses[0];
+        if (result?.errorCode !== ErrorCode.NONE) continue;
+        assert.equal(acknowledged.has(result.baseOffset), false, 'each offset is acknowledged only once');
+        acknowledged.set(result.baseOffset, values[i] as string);
+      }
+      harness.broker.checkInvariants();
     }
-    harness.broker.checkInvariants();
-  }
-  assert.ok(acknowledged.size > 20);
-  const stored = await harness.readAll('t');
-  for (const [offset, value] of acknowledged) assert.equal(stored[offset], value);
-});
+    assert.ok(acknowledged.size > 20);
+    const stored = await harness.readAll('t');
+    for (const [offset, value] of acknowledged) assert.equal(stored[offset], value);
+  },
+);
 
-testWithDisk(
+testInVirtualEnv(
   'a failed flush takes the directory offline, fails pending requests and fails the health check',
   async (env) => {
     expectErrors('log_dir.failed', 'broker.log_dir_offline');
@@ -97,7 +100,7 @@ testWithDisk(
   },
 );
 
-testWithDisk(
+testInVirtualEnv(
   "acks=all waits for a local flush even after the Produce request's timeoutMs expires",
   async (env) => {
     const harness = await BrokerHarness.open(env);
@@ -122,7 +125,7 @@ test("acks=all times out if the flush exceeds the broker's request.timeout.ms", 
   await env.end();
 });
 
-testWithDisk('records flushed before their acknowledgment survive a power loss', async (env) => {
+testInVirtualEnv('records flushed before their acknowledgment survive a power loss', async (env) => {
   const harness = await BrokerHarness.open(env);
   await harness.createTopic('durable', 1, { 'flush.messages': '1' });
   const values: string[] = [];
@@ -136,7 +139,7 @@ testWithDisk('records flushed before their acknowledgment survive a power loss',
   assert.deepEqual(await harness.readAll('durable'), values);
 });
 
-testWithDisk('producer state survives a process kill', async (env) => {
+testInVirtualEnv('producer state survives a process kill', async (env) => {
   const harness = await BrokerHarness.open(env);
   await harness.createTopic('t');
   const { producerId } = await env.wait(
@@ -160,17 +163,20 @@ testWithDisk('producer state survives a process kill', async (env) => {
   );
 });
 
-testWithDisk('topic creation fails instead of hanging when the metadata log is unwritable', async (env) => {
-  expectErrors('log.append_failed');
-  const harness = await BrokerHarness.open(env, { 'metadata.log.dir': '/metadata' });
-  await harness.createTopic('t');
-  const clearFault = env.disk.faults.add({ operation: 'append', pathPrefix: '/metadata' });
-  // `true` allows automatic topic creation.
-  const rejected = await harness.metadata(['new'], true);
-  assert.notEqual(rejected.topics[0]?.errorCode, ErrorCode.NONE);
-  assert.equal((await harness.produce('t', batchOf(['data still flows']))).errorCode, ErrorCode.NONE);
-  clearFault();
-  await env.advance(15_000);
-  const created = await harness.metadata(['new'], true);
-  assert.equal(created.topics[0]?.errorCode, ErrorCode.NONE);
-});
+testInVirtualEnv(
+  'topic creation fails instead of hanging when the metadata log is unwritable',
+  async (env) => {
+    expectErrors('log.append_failed');
+    const harness = await BrokerHarness.open(env, { 'metadata.log.dir': '/metadata' });
+    await harness.createTopic('t');
+    const clearFault = env.disk.faults.add({ operation: 'append', pathPrefix: '/metadata' });
+    // `true` allows automatic topic creation.
+    const rejected = await harness.metadata(['new'], true);
+    assert.notEqual(rejected.topics[0]?.errorCode, ErrorCode.NONE);
+    assert.equal((await harness.produce('t', batchOf(['data still flows']))).errorCode, ErrorCode.NONE);
+    clearFault();
+    await env.advance(15_000);
+    const created = await harness.metadata(['new'], true);
+    assert.equal(created.topics[0]?.errorCode, ErrorCode.NONE);
+  },
+);

@@ -130,12 +130,12 @@ test('retriable registration errors are retried, while other errors and timeouts
   const rejected = createFixture();
   rejected.controller.respondToRegistration(ErrorCode.INCONSISTENT_CLUSTER_ID);
   assert.equal(rejected.results()[0]?.code, 'REGISTRATION_FAILED');
-  const slow = createFixture();
-  for (let i = 0; i < 1000 && slow.results().length === 0; i++) {
-    slow.controller.respondToRegistration(ErrorCode.DUPLICATE_BROKER_REGISTRATION);
-    slow.clock.advance(150);
+  const timedOut = createFixture();
+  for (let i = 0; i < 1000 && timedOut.results().length === 0; i++) {
+    timedOut.controller.respondToRegistration(ErrorCode.DUPLICATE_BROKER_REGISTRATION);
+    timedOut.clock.advance(150);
   }
-  assert.equal(slow.results()[0]?.code, 'REGISTRATION_FAILED');
+  assert.equal(timedOut.results()[0]?.code, 'REGISTRATION_FAILED');
 });
 
 test('a fenced broker keeps sending heartbeats until it is unfenced', () => {

@@ -10,7 +10,7 @@ import { expectErrors } from '../harness/error-guard.ts';
 const DIRECTORIES = ['/data/a', '/data/b', '/data/c'];
 const SETTINGS = { 'log.dirs': DIRECTORIES.join(','), 'metadata.log.dir': '/metadata' };
 
-function testWithDisk(title: string, run: (env: VirtualTestEnv) => Promise<void>): void {
+function testInVirtualEnv(title: string, run: (env: VirtualTestEnv) => Promise<void>): void {
   test(title, { timeout: 60_000 }, async () => {
     const env = createVirtualEnv();
     await run(env);
@@ -41,26 +41,31 @@ async function leaders(harness: BrokerHarness): Promise<Map<number, number>> {
   return new Map(topics[0]?.partitions.map(({ partitionIndex, leaderId }) => [partitionIndex, leaderId]));
 }
 
-testWithDisk('new logs go to the directory with the fewest logs, as DescribeLogDirs reports', async (env) => {
-  const harness = await BrokerHarness.open(env, SETTINGS);
-  await harness.createTopic('t', 6);
-  const placement = await partitionsByDirectory(harness);
-  assert.deepEqual([...placement.keys()], DIRECTORIES);
-  for (const partitions of placement.values()) assert.equal(partitions?.length, 2);
-  await harness.produce('t', batchOf(['some bytes']), { partition: 3 });
-  const response = await env.wait(
-    harness.client.call(DescribeLogDirs, 2, { topics: [{ topic: 't', partitions: [3, 99] }] }),
-  );
-  const described = response.results.flatMap(({ topics }) => topics.flatMap(({ partitions }) => partitions));
-  assert.deepEqual(
-    described.map(({ partitionIndex, offsetLag, isFutureKey }) => [partitionIndex, offsetLag, isFutureKey]),
-    [[3, 0, false]],
-  );
-  // A batch header alone has 61 bytes.
-  assert.ok((described[0]?.partitionSize ?? 0) > 60);
-});
+testInVirtualEnv(
+  'new logs go to the directory with the fewest logs, as DescribeLogDirs reports',
+  async (env) => {
+    const harness = await BrokerHarness.open(env, SETTINGS);
+    await harness.createTopic('t', 6);
+    const placement = await partitionsByDirectory(harness);
+    assert.deepEqual([...placement.keys()], DIRECTORIES);
+    for (const partitions of placement.values()) assert.equal(partitions?.length, 2);
+    await harness.produce('t', batchOf(['some bytes']), { partition: 3 });
+    const response = await env.wait(
+      harness.client.call(DescribeLogDirs, 2, { topics: [{ topic: 't', partitions: [3, 99] }] }),
+    );
+    const described = response.results.flatMap(({ topics }) =>
+      topics.flatMap(({ partitions }) => partitions),
+    );
+    assert.deepEqual(
+      described.map(({ partitionIndex, offsetLag, isFutureKey }) => [partitionIndex, offsetLag, isFutureKey]),
+      [[3, 0, false]],
+    );
+    // A batch header alone has 61 bytes.
+    assert.ok((described[0]?.partitionSize ?? 0) > 60);
+  },
+);
 
-testWithDisk(
+testInVirtualEnv(
   'a failed directory takes only its own partitions offline, and they return after a restart',
   async (env) => {
     expectErrors('log_dir.failed', 'broker.log_dir_offline');
@@ -103,7 +108,7 @@ testWithDisk(
   },
 );
 
-testWithDisk(
+testInVirtualEnv(
   'partitions lose their leader even if their directory fails before the controller knows the assignment',
   async (env) => {
     expectErrors('log_dir.failed', 'broker.log_dir_offline');
@@ -122,7 +127,7 @@ testWithDisk(
   },
 );
 
-testWithDisk('a log that belongs to no topic is renamed as a stray', async (env) => {
+testInVirtualEnv('a log that belongs to no topic is renamed as a stray', async (env) => {
   const harness = await BrokerHarness.open(env, SETTINGS);
   await harness.createTopic('t', 3);
   await env.wait(harness.broker.close());
@@ -143,17 +148,20 @@ testWithDisk('a log that belongs to no topic is renamed as a stray', async (env)
   );
 });
 
-testWithDisk('startup fails if two directories have the same ID, and the error names both', async (env) => {
-  const harness = await BrokerHarness.open(env, SETTINGS);
-  await env.wait(harness.broker.close());
-  const text = env.disk.readFile('/data/a/meta.properties');
-  await env.wait(
-    new Promise<void>((resolve) => env.disk.replaceFile('/data/b/meta.properties', text, () => resolve())),
-  );
-  await assert.rejects(env.start(SETTINGS), /\/data\/a and \/data\/b have the same directory id/);
-});
+testInVirtualEnv(
+  'startup fails if two directories have the same ID, and the error names both',
+  async (env) => {
+    const harness = await BrokerHarness.open(env, SETTINGS);
+    await env.wait(harness.broker.close());
+    const text = env.disk.readFile('/data/a/meta.properties');
+    await env.wait(
+      new Promise<void>((resolve) => env.disk.replaceFile('/data/b/meta.properties', text, () => resolve())),
+    );
+    await assert.rejects(env.start(SETTINGS), /\/data\/a and \/data\/b have the same directory id/);
+  },
+);
 
-testWithDisk('startup fails if a partition has two logs, and the error names both paths', async (env) => {
+testInVirtualEnv('startup fails if a partition has two logs, and the error names both paths', async (env) => {
   const harness = await BrokerHarness.open(env, SETTINGS);
   await harness.createTopic('t');
   await env.wait(harness.broker.close());
@@ -170,7 +178,7 @@ testWithDisk('startup fails if a partition has two logs, and the error names bot
   });
 });
 
-testWithDisk(
+testInVirtualEnv(
   'when a removed directory is added again, its old log of a recreated topic becomes a stray',
   async (env) => {
     const harness = await BrokerHarness.open(env, SETTINGS);
@@ -190,7 +198,7 @@ testWithDisk(
   },
 );
 
-testWithDisk('a new, empty directory is formatted and receives new logs', async (env) => {
+testInVirtualEnv('a new, empty directory is formatted and receives new logs', async (env) => {
   const harness = await BrokerHarness.open(env, { ...SETTINGS, 'log.dirs': '/data/a,/data/b' });
   await harness.createTopic('t', 2);
   await harness.produce('t', batchOf(['old']));
@@ -205,7 +213,7 @@ for (const [description, fault] of [
   ['that cannot be opened', { operation: 'open', pathPrefix: '/data/b/' }],
   ['that cannot be listed', { operation: 'list', pathPrefix: '/data/b' }],
 ] as const) {
-  testWithDisk(
+  testInVirtualEnv(
     `a directory ${description} at startup goes offline, and its partitions are not recreated elsewhere`,
     async (env) => {
       expectErrors('log_dir.failed', 'broker.log_dir_offline', 'replica.offline', 'log_dir.open_failed');
@@ -241,7 +249,7 @@ for (const [description, fault] of [
   );
 }
 
-testWithDisk(
+testInVirtualEnv(
   'running out of file descriptors either fails startup or delays partitions until some are free',
   async (env) => {
     const harness = await BrokerHarness.open(env, SETTINGS);
@@ -270,30 +278,33 @@ testWithDisk(
   },
 );
 
-testWithDisk('a log that cannot be created on a full disk is created once space is freed', async (env) => {
-  expectErrors('replica.offline');
-  const harness = await BrokerHarness.open(env);
-  const clearFault = env.disk.faults.add({
-    operation: 'makeDirectory',
-    code: 'ENOSPC',
-    pathPrefix: '/data/late-',
-  });
-  await harness.createTopic('late', 3);
-  await env.advance(5000);
-  const rejected = await harness.produce('late', batchOf(['too early']), { partition: 1 });
-  assert.equal(rejected.errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
-  clearFault();
-  await env.advance(1500);
-  for (let partition = 0; partition < 3; partition++)
-    assert.equal(
-      (await harness.produce('late', batchOf(['in time']), { partition })).errorCode,
-      ErrorCode.NONE,
-    );
-  assert.equal(env.lines.filter(isEvent('replica.offline')).length, 3);
-  harness.broker.checkInvariants();
-});
+testInVirtualEnv(
+  'a log that cannot be created on a full disk is created once space is freed',
+  async (env) => {
+    expectErrors('replica.offline');
+    const harness = await BrokerHarness.open(env);
+    const clearFault = env.disk.faults.add({
+      operation: 'makeDirectory',
+      code: 'ENOSPC',
+      pathPrefix: '/data/late-',
+    });
+    await harness.createTopic('late', 3);
+    await env.advance(5000);
+    const rejected = await harness.produce('late', batchOf(['too early']), { partition: 1 });
+    assert.equal(rejected.errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
+    clearFault();
+    await env.advance(1500);
+    for (let partition = 0; partition < 3; partition++)
+      assert.equal(
+        (await harness.produce('late', batchOf(['in time']), { partition })).errorCode,
+        ErrorCode.NONE,
+      );
+    assert.equal(env.lines.filter(isEvent('replica.offline')).length, 3);
+    harness.broker.checkInvariants();
+  },
+);
 
-testWithDisk('errors about a full disk are rate-limited', async (env) => {
+testInVirtualEnv('errors about a full disk are rate-limited', async (env) => {
   expectErrors('log.append_failed');
   const harness = await BrokerHarness.open(env);
   await harness.createTopic('t', 3);
@@ -308,7 +319,7 @@ testWithDisk('errors about a full disk are rate-limited', async (env) => {
   assert.deepEqual(await harness.readAll('t'), ['before', 'after']);
 });
 
-testWithDisk(
+testInVirtualEnv(
   'a partition whose directory is deleted externally rejects writes without affecting others',
   async (env) => {
     expectErrors('log.offline');
@@ -332,7 +343,7 @@ testWithDisk(
   },
 );
 
-testWithDisk(
+testInVirtualEnv(
   'a log that was moved to a now unreadable directory is not recreated in its assigned directory',
   async (env) => {
     expectErrors('log_dir.failed', 'broker.log_dir_offline', 'replica.offline');
@@ -358,7 +369,7 @@ testWithDisk(
   },
 );
 
-testWithDisk('log creation falls back to another directory if the first one fails', async (env) => {
+testInVirtualEnv('log creation falls back to another directory if the first one fails', async (env) => {
   expectErrors('log_dir.failed', 'broker.log_dir_offline');
   const harness = await BrokerHarness.open(env, SETTINGS);
   const clearFault = env.disk.faults.add({ operation: 'makeDirectory', pathPrefix: '/data/b/' });

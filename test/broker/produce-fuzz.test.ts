@@ -95,7 +95,7 @@ async function validateLog(bytes: Buffer): Promise<number[]> {
   const baseOffsets: number[] = [];
   let nextOffset = 0;
   for (let position = 0; position < bytes.length; ) {
-    view.at(bytes, position);
+    view.moveTo(bytes, position);
     const { sizeBytes, baseOffset, recordCount } = view;
     assert.ok(
       sizeBytes >= BATCH_HEADER_BYTES && position + sizeBytes <= bytes.length,
@@ -111,7 +111,7 @@ async function validateLog(bytes: Buffer): Promise<number[]> {
     if (view.codec !== Codec.NONE)
       for (const [i, { offset }] of records.entries()) assert.equal(offset, baseOffset + i);
     baseOffsets.push(baseOffset);
-    nextOffset = view.at(bytes, position).endOffset;
+    nextOffset = view.moveTo(bytes, position).endOffset;
     position += sizeBytes;
   }
   return baseOffsets;

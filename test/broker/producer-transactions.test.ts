@@ -83,7 +83,7 @@ class TransactionFixture {
     consumer.assign([{ topic, partition, offset: 'earliest' }]);
     const values: Buffer[] = [];
     // Stop only after an empty fetch, so that unexpected extra records are detected.
-    for (let rounds = 0; rounds < 200; rounds++) {
+    for (let attempt = 0; attempt < 200; attempt++) {
       const fetched = await this.env.wait(consumer.fetch(100));
       if (fetched.length === 0 && values.length >= count) break;
       for (const { records } of fetched)
@@ -120,7 +120,7 @@ function epochsIn(bytes: Buffer): Set<number> {
   const view = new BatchView();
   const epochs = new Set<number>();
   for (let position = 0; position + BATCH_HEADER_BYTES <= bytes.length; position += view.sizeBytes) {
-    view.at(bytes, position);
+    view.moveTo(bytes, position);
     // Stop at any zero padding after the last batch.
     if (view.baseOffset === 0 && position > 0) break;
     if (!view.isControl) epochs.add(view.producerEpoch);

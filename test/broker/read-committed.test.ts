@@ -93,9 +93,10 @@ class TransactionHarness {
 function dataValuesIn(bytes: Buffer | null, offset: number): string[] {
   const values: string[] = [];
   const view = new BatchView();
-  for (let at = 0; bytes !== null && at < bytes.length; at += view.sizeBytes) {
-    view.at(bytes, at);
-    if (!view.isControl) values.push(...valuesOf(recordsIn(bytes.subarray(at, at + view.sizeBytes), offset)));
+  for (let position = 0; bytes !== null && position < bytes.length; position += view.sizeBytes) {
+    view.moveTo(bytes, position);
+    if (!view.isControl)
+      values.push(...valuesOf(recordsIn(bytes.subarray(position, position + view.sizeBytes), offset)));
   }
   return values;
 }

@@ -24,7 +24,7 @@ const isDirectoryOffline = isEvent(
 const SETTINGS = { 'log.dirs': '/data/a,/data/b', 'metadata.log.dir': '/metadata' };
 const UNIQUE_ID = '0123456789abcdef0123456789abcdef';
 
-function testWithDisk(title: string, run: (env: VirtualTestEnv) => Promise<void>): void {
+function testInVirtualEnv(title: string, run: (env: VirtualTestEnv) => Promise<void>): void {
   test(title, { timeout: 60_000 }, async () => {
     const env = createVirtualEnv();
     await run(env);
@@ -73,7 +73,7 @@ function otherDirectory(directory: string | undefined): string {
   return directory === '/data/a' ? '/data/b' : '/data/a';
 }
 
-testWithDisk('a replica moves to another directory while it serves reads and writes', async (env) => {
+testInVirtualEnv('a replica moves to another directory while it serves reads and writes', async (env) => {
   const harness = await BrokerHarness.open(env, SETTINGS);
   await harness.createTopic('t', 1, { 'segment.bytes': '1048576' });
   const values = await produceValues(harness, 800);
@@ -100,7 +100,7 @@ testWithDisk('a replica moves to another directory while it serves reads and wri
   assert.equal((await harness.produce('t', batchOf(['more']))).baseOffset, 910);
 });
 
-testWithDisk(
+testInVirtualEnv(
   'a move is throttled by its quota, can be canceled while throttled, and speeds up if the quota is raised',
   async (env) => {
     const harness = await BrokerHarness.open(env, SETTINGS);
@@ -133,7 +133,7 @@ testWithDisk(
   },
 );
 
-testWithDisk('producer state survives a move', async (env) => {
+testInVirtualEnv('producer state survives a move', async (env) => {
   const harness = await BrokerHarness.open(env, SETTINGS);
   await harness.createTopic('t');
   const batch = (sequence: number) =>
@@ -147,28 +147,31 @@ testWithDisk('producer state survives a move', async (env) => {
   assert.equal((await harness.produce('t', batch(3))).baseOffset, 3);
 });
 
-testWithDisk('moving a replica and immediately moving it back leaves one complete replica', async (env) => {
-  const harness = await BrokerHarness.open(env, SETTINGS);
-  await harness.createTopic('t');
-  const values = await produceValues(harness, 50);
-  const [from] = await replicaLocations(harness);
-  const responses = await env.wait(
-    Promise.all(
-      [otherDirectory(from), from as string].map((path) =>
-        harness.client.call(AlterReplicaLogDirs, 2, {
-          dirs: [{ path, topics: [{ name: 't', partitions: [0] }] }],
-        }),
+testInVirtualEnv(
+  'moving a replica and immediately moving it back leaves one complete replica',
+  async (env) => {
+    const harness = await BrokerHarness.open(env, SETTINGS);
+    await harness.createTopic('t');
+    const values = await produceValues(harness, 50);
+    const [from] = await replicaLocations(harness);
+    const responses = await env.wait(
+      Promise.all(
+        [otherDirectory(from), from as string].map((path) =>
+          harness.client.call(AlterReplicaLogDirs, 2, {
+            dirs: [{ path, topics: [{ name: 't', partitions: [0] }] }],
+          }),
+        ),
       ),
-    ),
-  );
-  for (const { results } of responses) assert.equal(results[0]?.partitions[0]?.errorCode, ErrorCode.NONE);
-  await env.advance(3000);
-  const locations = await replicaLocations(harness);
-  assert.equal(locations.length, 1);
-  assert.deepEqual(await harness.readAll('t'), values);
-});
+    );
+    for (const { results } of responses) assert.equal(results[0]?.partitions[0]?.errorCode, ErrorCode.NONE);
+    await env.advance(3000);
+    const locations = await replicaLocations(harness);
+    assert.equal(locations.length, 1);
+    assert.deepEqual(await harness.readAll('t'), values);
+  },
+);
 
-testWithDisk("invalid moves are rejected with Kafka's error codes", async (env) => {
+testInVirtualEnv("invalid moves are rejected with Kafka's error codes", async (env) => {
   expectErrors('log_dir.failed', 'broker.log_dir_offline', 'replica.move_failed');
   const harness = await BrokerHarness.open(env, SETTINGS);
   await harness.createTopic('t');
@@ -189,20 +192,23 @@ testWithDisk("invalid moves are rejected with Kafka's error codes", async (env) 
   assert.equal((await harness.readAll('t')).length, 3);
 });
 
-testWithDisk('a replica is created in the directory that was requested before it existed', async (env) => {
-  const harness = await BrokerHarness.open(env, SETTINGS);
-  for (const [topic, path] of [
-    ['one', '/data/b'],
-    ['two', '/data/b'],
-    ['three', '/data/b'],
-  ] as const) {
-    assert.equal(await move(harness, path, topic), ErrorCode.REPLICA_NOT_AVAILABLE);
-    await harness.createTopic(topic);
-  }
-  assert.deepEqual(await replicaLocations(harness), ['/data/b', '/data/b', '/data/b']);
-});
+testInVirtualEnv(
+  'a replica is created in the directory that was requested before it existed',
+  async (env) => {
+    const harness = await BrokerHarness.open(env, SETTINGS);
+    for (const [topic, path] of [
+      ['one', '/data/b'],
+      ['two', '/data/b'],
+      ['three', '/data/b'],
+    ] as const) {
+      assert.equal(await move(harness, path, topic), ErrorCode.REPLICA_NOT_AVAILABLE);
+      await harness.createTopic(topic);
+    }
+    assert.deepEqual(await replicaLocations(harness), ['/data/b', '/data/b', '/data/b']);
+  },
+);
 
-testWithDisk('a move interrupted between its two renames is completed at startup', async (env) => {
+testInVirtualEnv('a move interrupted between its two renames is completed at startup', async (env) => {
   const harness = await BrokerHarness.open(env, SETTINGS);
   await harness.createTopic('t');
   const values = await produceValues(harness, 20);
@@ -217,7 +223,7 @@ testWithDisk('a move interrupted between its two renames is completed at startup
   assert.equal((await harness.produce('t', batchOf(['more']))).baseOffset, 20);
 });
 
-testWithDisk('an incomplete future replica is copied again after a restart', async (env) => {
+testInVirtualEnv('an incomplete future replica is copied again after a restart', async (env) => {
   const harness = await BrokerHarness.open(env, SETTINGS);
   await harness.createTopic('t');
   const values = await produceValues(harness, 20);
@@ -231,7 +237,7 @@ testWithDisk('an incomplete future replica is copied again after a restart', asy
   assert.deepEqual(await harness.readAll('t'), values);
 });
 
-testWithDisk('a topic deleted during a move leaves no files behind', async (env) => {
+testInVirtualEnv('a topic deleted during a move leaves no files behind', async (env) => {
   const harness = await BrokerHarness.open(env, SETTINGS);
   await harness.createTopic('t');
   await produceValues(harness, 50);
@@ -242,7 +248,7 @@ testWithDisk('a topic deleted during a move leaves no files behind', async (env)
   for (const directory of ['/data/a', '/data/b']) assert.deepEqual(logNames(env, directory), []);
 });
 
-testWithDisk('a failed rename leaves the replica in its original directory', async (env) => {
+testInVirtualEnv('a failed rename leaves the replica in its original directory', async (env) => {
   expectErrors('replica.move_failed', 'log_dir.failed', 'broker.log_dir_offline');
   const harness = await BrokerHarness.open(env, SETTINGS);
   await harness.createTopic('t');
@@ -286,30 +292,33 @@ test('a crash at any point during a move loses no records, and the move still co
 });
 
 for (const operation of ['open', 'flushDirectory'] as const) {
-  testWithDisk(`a move waits or fails safely when ${operation} runs out of file descriptors`, async (env) => {
-    expectErrors('replica.move_failed');
-    const harness = await BrokerHarness.open(env, SETTINGS);
-    await harness.createTopic('t');
-    const values = await produceValues(harness, 20);
-    for (let round = 0; round < 12; round++) {
-      const [from] = await replicaLocations(harness);
-      const to = otherDirectory(from);
-      const code = round % 2 === 0 ? 'EMFILE' : 'ENFILE';
-      const clearFault = env.disk.faults.add({ operation, pathPrefix: '/data', code, probability: 0.2 });
-      await move(harness, to);
-      await env.advance(5000);
-      clearFault();
-      await env.advance(2000);
-      const [directory] = await replicaLocations(harness);
-      assert.ok(directory === from || directory === to, directory);
-      values.push(`round ${round}`);
-      const { errorCode } = await harness.produce('t', batchOf([`round ${round}`]));
-      assert.equal(errorCode, ErrorCode.NONE);
-      assert.deepEqual(await harness.readAll('t'), values);
-      harness.broker.checkInvariants();
-    }
-    assert.ok(!env.lines.some(isDirectoryOffline));
-  });
+  testInVirtualEnv(
+    `a move waits or fails safely when ${operation} runs out of file descriptors`,
+    async (env) => {
+      expectErrors('replica.move_failed');
+      const harness = await BrokerHarness.open(env, SETTINGS);
+      await harness.createTopic('t');
+      const values = await produceValues(harness, 20);
+      for (let round = 0; round < 12; round++) {
+        const [from] = await replicaLocations(harness);
+        const to = otherDirectory(from);
+        const code = round % 2 === 0 ? 'EMFILE' : 'ENFILE';
+        const clearFault = env.disk.faults.add({ operation, pathPrefix: '/data', code, probability: 0.2 });
+        await move(harness, to);
+        await env.advance(5000);
+        clearFault();
+        await env.advance(2000);
+        const [directory] = await replicaLocations(harness);
+        assert.ok(directory === from || directory === to, directory);
+        values.push(`round ${round}`);
+        const { errorCode } = await harness.produce('t', batchOf([`round ${round}`]));
+        assert.equal(errorCode, ErrorCode.NONE);
+        assert.deepEqual(await harness.readAll('t'), values);
+        harness.broker.checkInvariants();
+      }
+      assert.ok(!env.lines.some(isDirectoryOffline));
+    },
+  );
 }
 
 test('a replica redirected at any point during a move ends up in the last requested directory', {

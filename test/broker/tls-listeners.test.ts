@@ -52,7 +52,7 @@ async function open(t: TestContext, overrides: Readonly<Record<string, string>> 
     const { responses } = await client.call(IncrementalAlterConfigs, 1, { resources, validateOnly: false });
     return responses[0] ?? assert.fail();
   };
-  return { world: env, settings, broker, write, alter };
+  return { env, settings, broker, write, alter };
 }
 
 function portOf({ addresses }: Broker): number {
@@ -107,7 +107,7 @@ test('an unusable keystore is rejected before the config is stored', async (t) =
 });
 
 test('a dynamic password can come from a config provider, and a missing dynamic keystore does not prevent startup', async (t) => {
-  const { world: env, settings, broker, write, alter } = await open(t);
+  const { env, settings, broker, write, alter } = await open(t);
   const key = createPrivateKey(second.key).export({
     type: 'pkcs8',
     format: 'pem',

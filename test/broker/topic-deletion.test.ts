@@ -19,11 +19,11 @@ testInEnvs(
     const write = async (topic: 'removed' | 'kept', partition: number): Promise<void> => {
       const client = await env.connect(harness.broker);
       // The result of the last write. Writers of the removed topic continue until they get an error.
-      let last = 'NONE';
-      for (let i = 0; topic === 'kept' ? i < ROUNDS : last === 'NONE'; i++) {
+      let lastError = 'NONE';
+      for (let i = 0; topic === 'kept' ? i < ROUNDS : lastError === 'NONE'; i++) {
         const response = await harness.sendProduce(topic, batchOf(['v'.repeat(200)]), { partition }, client);
-        last = errorName(response.responses[0]?.partitionResponses[0]?.errorCode ?? -1);
-        codes[topic].push(last);
+        lastError = errorName(response.responses[0]?.partitionResponses[0]?.errorCode ?? -1);
+        codes[topic].push(lastError);
       }
     };
     const read = async (topic: 'removed' | 'kept'): Promise<string[]> => {

@@ -28,10 +28,12 @@ export class GroupReaders {
   readonly #done: Promise<unknown>;
   #isStopped = false;
 
-  constructor(context: ReaderContext, members: number, random: Random) {
+  constructor(context: ReaderContext, memberCount: number, random: Random) {
     this.#context = context;
     this.#admin = new GroupAdmin(context.ports, { bootstrap: context.bootstrap, ...TIMEOUTS });
-    const loops = Array.from({ length: members }, (_, i) => this.#runMember(`member-${i}`, random.fork()));
+    const loops = Array.from({ length: memberCount }, (_, i) =>
+      this.#runMember(`member-${i}`, random.fork()),
+    );
     this.#done = Promise.all(loops);
   }
 

@@ -46,8 +46,9 @@ export class NodeDisk {
   /** Uses up all free space. */
   fill(): void {
     const { bavail, bsize } = statfsSync(this.path);
-    const large = bavail * bsize - REMAINDER_BYTES;
-    if (large > 0) spawnSync('fallocate', ['-l', String(large), this.#ballast('large')]);
+    const preallocatedBytes = bavail * bsize - REMAINDER_BYTES;
+    if (preallocatedBytes > 0)
+      spawnSync('fallocate', ['-l', String(preallocatedBytes), this.#ballast('large')]);
     const file = openSync(this.#ballast('small'), 'w');
     try {
       for (const block = Buffer.alloc(65_536, 1); ; ) writeSync(file, block);

@@ -83,7 +83,7 @@ export function* readBatches(
   for (const segment of segments.sort()) {
     const bytes = readFileSync(join(path, segment));
     for (let position = 0; position + BATCH_HEADER_BYTES <= bytes.length; position += view.sizeBytes) {
-      view.at(bytes, position);
+      view.moveTo(bytes, position);
       const isValid =
         position + view.sizeBytes <= bytes.length && isCrcValid(compute, bytes, position, view.sizeBytes);
       yield { view, isValid };

@@ -218,7 +218,7 @@ export class Testbed {
     const reports = await Promise.all(
       this.cluster.bootstrap.split(',').map((address) => this.#unhealthyPartitionsAt(address)),
     );
-    return reports.includes(null) ? null : [...new Set(reports.flatMap((view) => view ?? []))];
+    return reports.includes(null) ? null : [...new Set(reports.flatMap((report) => report ?? []))];
   }
 
   async #unhealthyPartitionsAt(address: string): Promise<string[] | null> {

@@ -10,7 +10,7 @@ import type { History } from './history.ts';
 /** Separates the key from the value in an input line. */
 const SEPARATOR = '|';
 /** Each process receives `records` records every `everyMs`, and is replaced after `bursts` such bursts. */
-const FEED = { records: 50, everyMs: 500, times: 120 };
+const FEED = { records: 50, everyMs: 500, bursts: 120 };
 const POLL_INTERVAL_MS = 50;
 /** Maximum length of the output reported for a failed process. */
 const MAX_OUTPUT_LENGTH = 1_000;
@@ -135,7 +135,7 @@ export class ThirdPartyProducer {
 
   /** Number of records fed to the current process. Their outcome is unknown until it exits. */
   get inFlight(): number {
-    return this.#current?.count ?? 0;
+    return this.#current?.nextNumber ?? 0;
   }
 
   /** Stops sending new records and lets in-flight records complete. */
@@ -156,8 +156,8 @@ export class ThirdPartyProducer {
   async #runProcess(): Promise<void> {
     const { command, args, mix, sendsImmediately } = this.#client;
     const producer = this.#history.addProducer(true);
-    const keyOf = (record: number) => `${recordKey({ producer, number: record })}${SEPARATOR}`;
-    const lineProducer = new LineProducer(command, args(this.#bootstrap, this.#topic), mix, { keyOf });
+    const linePrefixOf = (record: number) => `${recordKey({ producer, number: record })}${SEPARATOR}`;
+    const lineProducer = new LineProducer(command, args(this.#bootstrap, this.#topic), mix, { linePrefixOf });
     this.#current = lineProducer;
     let failure: unknown = null;
     try {
@@ -166,7 +166,7 @@ export class ThirdPartyProducer {
       await lineProducer.feed(1);
       while (sendsImmediately && !this.#history.hasSeen(producer) && !lineProducer.hasFailed)
         await sleep(POLL_INTERVAL_MS);
-      for (let i = 0; i < FEED.times && !this.#isDraining; i++) {
+      for (let i = 0; i < FEED.bursts && !this.#isDraining; i++) {
         await lineProducer.feed(FEED.records);
         await sleep(FEED.everyMs);
       }
@@ -177,7 +177,7 @@ export class ThirdPartyProducer {
     this.#current = null;
     if (this.#isClosed) return;
     const partition = `${this.#topic}-0`;
-    for (let i = 0; i < lineProducer.count; i++) {
+    for (let i = 0; i < lineProducer.nextNumber; i++) {
       const record = { producer, number: i };
       if (failure === null) this.#history.acknowledgedWithoutOffset(partition, record);
       else this.#history.emit({ kind: 'abandoned', partition, record });

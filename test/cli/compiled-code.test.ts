@@ -50,17 +50,14 @@ async function runBroker(): Promise<void> {
 test('the CLI and the broker each write a separate code cache, which later runs leave unchanged', async () => {
   await runVersion();
   assert.deepEqual(
-    cacheFiles().map((path) => path.endsWith('-called')),
+    cacheFiles().map((path) => path.endsWith('-cli')),
     [true],
   );
   await runBroker();
-  const [brokerCache = '', commandCache = ''] = cacheFiles();
-  assert.ok(commandCache.endsWith('-called') && !brokerCache.endsWith('-called'));
+  const [brokerCache = '', cliCache = ''] = cacheFiles();
+  assert.ok(cliCache.endsWith('-cli') && !brokerCache.endsWith('-cli'));
   const contents = readFileSync(brokerCache);
-  assert.ok(
-    contents.length > readFileSync(commandCache).length,
-    "the broker's cache is larger than the CLI's",
-  );
+  assert.ok(contents.length > readFileSync(cliCache).length, "the broker's cache is larger than the CLI's");
   await runBroker();
   await runVersion();
   assert.equal(cacheFiles().length, 2);
@@ -116,7 +113,7 @@ test('cache files of older builds are evicted', async () => {
   // The launcher keeps at most eight cache files (MAX_CACHE_FILES).
   assert.equal(names.length, 8);
   assert.ok(
-    names.includes(currentCache) && names.includes(currentCache.replace('-called', '')),
+    names.includes(currentCache) && names.includes(currentCache.replace('-cli', '')),
     'the newest files are kept',
   );
   assert.ok(

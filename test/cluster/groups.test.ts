@@ -155,16 +155,16 @@ test('groups keep consuming and keep their offsets while nodes are killed and re
     await traffic.runRound(1);
     // Kills one node by default, and all three in a soak run.
     for (const id of [1, 2, 3].slice(0, rounds(3))) {
-      const other = (id % 3) + 1;
+      const survivorId = (id % 3) + 1;
       const killedMs = performance.now();
       await cluster.node(id).process.kill();
-      await traffic.assertCommitted(other);
-      await traffic.runRound(other);
+      await traffic.assertCommitted(survivorId);
+      await traffic.runRound(survivorId);
       const elapsedMs = Math.round(performance.now() - killedMs);
       t.diagnostic(`node ${id}: consumed and committed ${elapsedMs} ms after it was killed`);
       await cluster.start([id]);
-      await waitForIsr(cluster, other, 'numbers');
-      await waitForIsr(cluster, other, '__consumer_offsets');
+      await waitForIsr(cluster, survivorId, 'numbers');
+      await waitForIsr(cluster, survivorId, '__consumer_offsets');
       await traffic.assertCommitted(id);
     }
   } finally {

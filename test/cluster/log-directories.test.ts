@@ -76,11 +76,11 @@ test('a failed directory moves leadership only for its own partitions, and is re
   await cluster.waitUntilAssignmentsMatch('orders', IDS);
   await load.waitForMore(10);
 
-  await removeDirectory(cluster);
+  await checkDirectoryRemoval(cluster);
   await load.waitForMore(10);
   t.diagnostic(`${await load.finish()} records`);
 
-  await failBothDirectories(cluster);
+  await checkLossOfBothDirectories(cluster);
 });
 
 test('the controller learns directory assignments once metadata.version supports them', async (t) => {
@@ -154,7 +154,7 @@ async function checkReplicaPlacement(cluster: DirectoryCluster): Promise<void> {
  * Removes a directory from a broker's config and checks that its replicas are recreated in the remaining
  * directory.
  */
-async function removeDirectory(cluster: DirectoryCluster): Promise<void> {
+async function checkDirectoryRemoval(cluster: DirectoryCluster): Promise<void> {
   await cluster.nodes.node(3).process.kill();
   cluster.useDirectories(3, ['b']);
   await cluster.nodes.start([3]);
@@ -182,7 +182,7 @@ async function removeDirectory(cluster: DirectoryCluster): Promise<void> {
 }
 
 /** Checks that a broker survives losing one directory and exits when it loses the last. */
-async function failBothDirectories(cluster: DirectoryCluster): Promise<void> {
+async function checkLossOfBothDirectories(cluster: DirectoryCluster): Promise<void> {
   for (const name of ['a', 'b'] as const) {
     assert.equal(cluster.nodes.node(1).process.running, true);
     rmSync(cluster.pathOf(1, name), { recursive: true });

@@ -106,25 +106,25 @@ test('the only controller refuses to start as a broker-only node and explains ho
 test('controllers log mismatched voter sets and cluster IDs', async (t) => {
   const cluster = await prepareCluster(t, ['controller', 'controller', 'controller', 'broker']);
   await cluster.format();
-  const other = cluster.node(3);
+  const misconfigured = cluster.node(3);
 
-  const standalone = { 'controller.quorum.voters': `3@${other.controllerAddress}` };
-  other.configure(standalone);
+  const standalone = { 'controller.quorum.voters': `3@${misconfigured.controllerAddress}` };
+  misconfigured.configure(standalone);
   await cluster.start();
   await eventually(
     'a node logs the voter set mismatch',
     () => cluster.nodes.some(({ process: { lines } }) => lines.some(isEvent('raft.voter_set_mismatch'))),
     { timeoutMs: 15_000 },
   );
-  await other.process.stop();
-  other.configure({});
-  rmSync(other.dataDirectory, { recursive: true });
-  await other.format('AAAAAAAAAAAAAAAAAAAAAQ', { voters: 'configured' });
-  other.process.launch();
+  await misconfigured.process.stop();
+  misconfigured.configure({});
+  rmSync(misconfigured.dataDirectory, { recursive: true });
+  await misconfigured.format('AAAAAAAAAAAAAAAAAAAAAQ', { voters: 'configured' });
+  misconfigured.process.launch();
   await eventually(
     'the controller logs the cluster ID mismatch',
     () =>
-      other.process.lines
+      misconfigured.process.lines
         .filter(isEvent('raft.cluster_id_mismatch'))
         .find((line) => line.includes('AAAAAAAAAAAAAAAAAAAAAQ')),
     { timeoutMs: 15_000 },

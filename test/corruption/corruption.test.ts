@@ -190,7 +190,7 @@ suite('targeted corruptions', () => {
 
 test('groups resume from the remaining data after a corrupt offsets segment is deleted', async () => {
   const { image, datasets } = await createSample('clean stop');
-  const groups = datasets.find((content) => content instanceof GroupOffsets) as GroupOffsets;
+  const groups = datasets.find((dataset) => dataset instanceof GroupOffsets) as GroupOffsets;
   const { path } = corruptCommittedOffset(image, LAST_COMMIT);
   const env = createVirtualEnv();
   await restore(env, new Map([...image].filter(([name]) => name !== path)));

@@ -127,7 +127,7 @@ export class PlainTopic implements Dataset {
         records !== null && records.length > 0,
         `a fetch at offset ${lastOffset} of ${topic} returned no records`,
       );
-      assert.equal(new BatchView().at(records, 0).baseOffset, baseOffset);
+      assert.equal(new BatchView().moveTo(records, 0).baseOffset, baseOffset);
       const partitions = [{ partitionIndex: 0, currentLeaderEpoch: -1, timestamp: timestampMs }];
       const response = await harness.env.wait(
         harness.client.call(ListOffsets, 5, {
@@ -143,6 +143,6 @@ export class PlainTopic implements Dataset {
 }
 
 function coveredBytes(bytes: Buffer, start: number): string {
-  const end = start + new BatchView().at(bytes, start).sizeBytes;
+  const end = start + new BatchView().moveTo(bytes, start).sizeBytes;
   return bytes.toString('latin1', start + CRC_COVERAGE_START, end);
 }

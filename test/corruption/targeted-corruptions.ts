@@ -22,7 +22,7 @@ export function corruptBatchField(
   for (const [path, content] of image) {
     if (!path.startsWith(`${DATA}/${topic}-0/`) || !path.endsWith('.log')) continue;
     for (let batchStart = 0; batchStart < content.length; batchStart += view.sizeBytes) {
-      view.at(content, batchStart);
+      view.moveTo(content, batchStart);
       if (view.baseOffset > offset || view.lastOffset < offset) continue;
       const start = batchStart + (part === 'records' ? BatchField.recordCount + 4 : BatchField[part]);
       return { path, kind: 'inverted', bit: 0, ...change, position: start + (change.byte ?? 0) };

@@ -54,26 +54,26 @@ export async function readTopic(
     first = await harness.fetch(topic, 0, options);
   }
   if (NOT_SERVED_ERRORS.has(first.errorCode)) return 'incomplete';
-  let next = Math.max(0, Number(first.logStartOffset));
+  let nextOffset = Math.max(0, Number(first.logStartOffset));
   const view = new BatchView();
   for (let fetches = 0; fetches < MAX_FETCHES; fetches++) {
-    const data = await harness.fetch(topic, next, options);
+    const data = await harness.fetch(topic, nextOffset, options);
     const { errorCode, records } = data;
     const end = options.isolationLevel === 1 ? data.lastStableOffset : data.highWatermark;
     if (NOT_SERVED_ERRORS.has(errorCode)) return 'incomplete';
     if (errorCode !== ErrorCode.NONE) return 'detectable';
-    if (records === null || records.length === 0) return next < end ? 'detectable' : 'complete';
+    if (records === null || records.length === 0) return nextOffset < end ? 'detectable' : 'complete';
     let position = 0;
     for (; position + BATCH_HEADER_BYTES <= records.length; position += view.sizeBytes) {
-      view.at(records, position);
+      view.moveTo(records, position);
       if (view.sizeBytes < BATCH_HEADER_BYTES || position + view.sizeBytes > records.length) break;
       if (view.magic !== CURRENT_MAGIC || !isCrcValid(compute, records, position, view.sizeBytes))
         return 'detectable';
       if (!records.subarray(position, position + view.sizeBytes).includes(POST_RECOVERY_KEY))
         onBatch(view, records, position, data.abortedTransactions ?? []);
-      next = Math.max(next, view.endOffset);
+      nextOffset = Math.max(nextOffset, view.endOffset);
       // An offset this large can only come from a corrupt base offset.
-      if (next > Number.MAX_SAFE_INTEGER / 2) return 'detectable';
+      if (nextOffset > Number.MAX_SAFE_INTEGER / 2) return 'detectable';
     }
     // The response does not contain a complete batch.
     if (position === 0) return 'detectable';

@@ -51,13 +51,15 @@ export async function verifyStartup(sample: Sample, corruption: Corruption): Pro
   }
   harness.broker.checkInvariants();
   await env.wait(harness.broker.close());
-  const before = env.lines.length;
+  const firstRunLineCount = env.lines.length;
   await harness.startNewBroker(SETTINGS);
   const secondOutcome = await readAll(harness, sample, corruption);
   // After a directory id change, the replicas must first be reassigned to the new directory.
   if (!corruption.path.endsWith('/meta.properties'))
     assert.equal(secondOutcome, outcome, 'the second startup must serve the same data as the first');
-  const warnings = env.lines.slice(before).filter((line) => isWarningOrError(line) && !isRecurring(line));
+  const warnings = env.lines
+    .slice(firstRunLineCount)
+    .filter((line) => isWarningOrError(line) && !isRecurring(line));
   assert.deepEqual(warnings.map(lineText), [], 'the second startup must not log new warnings or errors');
   harness.broker.checkInvariants();
   env.kill();

@@ -85,12 +85,12 @@ test('a node killed under load keeps every acknowledged record without duplicate
     const partition = await partitionLedBy(cluster, 'orders', node);
     let acknowledged = 0;
     const underLoad = Promise.withResolvers<void>();
-    const writing = generateValues(2_000, round * 10_000).map(async (value) => {
+    const writes = generateValues(2_000, round * 10_000).map(async (value) => {
       await cluster.produce('orders', { value, partition });
       if (++acknowledged === 200) underLoad.resolve();
       return value;
     });
-    const settled = Promise.allSettled(writing);
+    const settled = Promise.allSettled(writes);
     await underLoad.promise;
     await node.kill();
     const before = acknowledged;

@@ -61,21 +61,21 @@ export function installErrorGuard(): void {
   for (const level of ['debug', 'info', 'warn', 'error'] as const)
     nullLogger[level] = (message, fields) => reportLog(level, message, fields);
   observeAssertionFailures();
-  let running = 0;
-  let file: TestContext | null = null;
+  let runningTests = 0;
+  let fileContext: TestContext | null = null;
   before((context) => {
-    if ('after' in context) file = context;
+    if ('after' in context) fileContext = context;
   });
   beforeEach(() => {
     // `after` hooks run in registration order. Register this check at the first test, so that it runs after
     // the file's own `after` hooks, which may stop brokers.
-    file?.after(check);
-    file = null;
+    fileContext?.after(check);
+    fileContext = null;
     // Subtests share the declarations of their top-level test.
-    if (running++ === 0) expectedInTest = [];
+    if (runningTests++ === 0) expectedInTest = [];
   });
   afterEach(() => {
-    running--;
+    runningTests--;
     check();
   });
 }

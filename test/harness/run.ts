@@ -40,7 +40,7 @@ export interface RunResult {
  * the tail of its output.
  */
 export async function run(command: string, args: readonly string[], options: RunOptions): Promise<RunResult> {
-  const started = performance.now();
+  const startedMs = performance.now();
   const timeoutMs = options.timeoutMs * TIMEOUT_FACTOR;
   const files: number[] = [];
   const open = (path: string | undefined, flags: string): number | 'pipe' => {
@@ -78,7 +78,7 @@ export async function run(command: string, args: readonly string[], options: Run
       signal,
       stdout: stdout(),
       stderr: stderr(),
-      elapsedMs: performance.now() - started,
+      elapsedMs: performance.now() - startedMs,
     };
     const expected = options.expectCodes ?? [0];
     if (timedOut)

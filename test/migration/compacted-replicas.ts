@@ -48,7 +48,10 @@ export function compareCompacted(
 function readLatestByKey(path: string): LatestByKey {
   const latest = new Map<string, { readonly offset: number; readonly value: Buffer | null }>();
   /** Records of open transactions, by producer ID. */
-  const open = new Map<number, (readonly [key: string, offset: number, value: Buffer | null])[]>();
+  const openTransactions = new Map<
+    number,
+    (readonly [key: string, offset: number, value: Buffer | null])[]
+  >();
   const apply = (key: string, offset: number, value: Buffer | null): void => {
     // Transactional records are applied at their commit marker, possibly after a newer record of the same
     // key.
@@ -61,10 +64,13 @@ function readLatestByKey(path: string): LatestByKey {
       const keyText = key?.toString('latin1') ?? '';
       if (isControl) {
         const isCommitted = decodeControlRecord(key, value).type === 'COMMIT';
-        if (isCommitted) for (const entry of open.get(producerId) ?? []) apply(...entry);
-        open.delete(producerId);
+        if (isCommitted) for (const entry of openTransactions.get(producerId) ?? []) apply(...entry);
+        openTransactions.delete(producerId);
       } else if (isTransactional)
-        open.set(producerId, [...(open.get(producerId) ?? []), [keyText, offset, value]]);
+        openTransactions.set(producerId, [
+          ...(openTransactions.get(producerId) ?? []),
+          [keyText, offset, value],
+        ]);
       else apply(keyText, offset, value);
     }
   }

@@ -153,17 +153,17 @@ export class Migration {
 
   /** Waits until the producers, transactional producers and consumers have all made progress. */
   async waitForClientProgress(): Promise<void> {
-    const records = this.#history.acknowledgedCount + MIN_PROGRESS.records;
-    const transactions = this.#transactions.committedCount + MIN_PROGRESS.transactions;
-    const commits = this.#history.commitCount;
+    const minAcknowledged = this.#history.acknowledgedCount + MIN_PROGRESS.records;
+    const minCommitted = this.#transactions.committedCount + MIN_PROGRESS.transactions;
+    const previousCommitCount = this.#history.commitCount;
     await eventually(
       'all clients make progress',
       () =>
         // Stop waiting after a violation, so that the test reports it instead of a timeout.
         this.#violations.length > 0 ||
-        (this.#history.acknowledgedCount >= records &&
-          this.#transactions.committedCount >= transactions &&
-          this.#history.commitCount > commits),
+        (this.#history.acknowledgedCount >= minAcknowledged &&
+          this.#transactions.committedCount >= minCommitted &&
+          this.#history.commitCount > previousCommitCount),
       WAIT,
     );
     this.#assertNoViolations();

@@ -156,7 +156,7 @@ export class SecuredCluster {
     const latest = await this.admin.listOffsets(partitions.map((entry) => ({ ...entry, timestampMs: -1 })));
     // For read_committed, stop at the first offset of the earliest open transaction, which is the last stable
     // offset.
-    const ends = latest.map(({ offset }, partition) => {
+    const endOffsets = latest.map(({ offset }, partition) => {
       const open = producers.filter((entry) => entry.partition === partition);
       return Math.min(offset, ...open.flatMap(({ transactionStart }) => transactionStart ?? []));
     });
@@ -169,7 +169,7 @@ export class SecuredCluster {
           const hash = createHash('sha256').update(value ?? '');
           lines[partition]?.push(`${offset} ${String(key)} ${hash.digest('hex').slice(0, 8)}`);
         }
-      return ends.every((end, partition) => consumer.position(topic, partition) >= end);
+      return endOffsets.every((end, partition) => consumer.position(topic, partition) >= end);
     };
     await eventually(`${topic} is fully consumed`, pollToEnd, { ...WAIT, intervalMs: 0 });
     consumer.close();

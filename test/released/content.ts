@@ -149,8 +149,8 @@ async function readPartition(
   };
   // Timestamps -2 and -1 request the earliest and the latest offset.
   const [start, end] = [await offsetFor(-2), await offsetFor(-1)];
-  const all = start === end ? [] : await readRecords(source, partition, [start, end]);
-  const records = all.filter(({ offset }) => offset < (baseline?.end ?? end));
+  const allRecords = start === end ? [] : await readRecords(source, partition, [start, end]);
+  const records = allRecords.filter(({ offset }) => offset < (baseline?.end ?? end));
   const middle = records[records.length >> 1];
   if (middle !== undefined) {
     const [next] = await readRecords(source, partition, [middle.offset, middle.offset + 1]);
@@ -166,7 +166,7 @@ async function readPartition(
   const byTime: [number, number][] = [];
   for (const timestampMs of new Set(times)) byTime.push([timestampMs, await offsetFor(timestampMs)]);
   return {
-    records: all,
+    records: allRecords,
     content: {
       start,
       end,

@@ -47,10 +47,10 @@ async function checkDirectories(
     directory.remove();
   });
   // The second startup reads the files as the current version has left them.
-  for (const start of ['first', 'second']) {
+  for (const startup of ['first', 'second']) {
     await broker.start();
     const content = await readCluster(broker.port, CONFIG_RESOURCES, released);
-    assert.deepEqual(content, released, `after the ${start} startup`);
+    assert.deepEqual(content, released, `after the ${startup} startup`);
     await broker.stop();
   }
   await broker.start();

@@ -300,14 +300,14 @@ function isCheckpointed(path: string): boolean {
 /** Whether the cleaner has reached the active segment of the compacted topic. */
 function isCompacted(root: string): boolean {
   for (const name of LOG_DIRECTORIES) {
-    const folder = join(root, name, 'compacted-0');
-    if (!existsSync(folder)) continue;
-    const active = readdirSync(folder)
+    const partitionDirectory = join(root, name, 'compacted-0');
+    if (!existsSync(partitionDirectory)) continue;
+    const activeSegment = readdirSync(partitionDirectory)
       .filter((file) => file.endsWith('.log'))
       .sort()
       .at(-1);
     const checkpoint = readFileSync(join(root, name, 'cleaner-offset-checkpoint'), 'utf8');
-    return Number(/^compacted 0 (\d+)$/m.exec(checkpoint)?.[1]) === Number.parseInt(active ?? '', 10);
+    return Number(/^compacted 0 (\d+)$/m.exec(checkpoint)?.[1]) === Number.parseInt(activeSegment ?? '', 10);
   }
   assert.fail('the compacted topic has no log');
 }

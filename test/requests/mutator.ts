@@ -96,7 +96,7 @@ export class Mutator {
     const index = random.below(items.length);
     const item = items[index];
     const variant = () => this.#mutateValue(field, item);
-    const changes = [
+    const mutations = [
       () => [],
       () => [...items, item],
       () => [...items, variant()],
@@ -105,7 +105,7 @@ export class Mutator {
       () => items.with(index, variant()),
       () => items.with(index, variant()),
     ];
-    return random.pick(changes)();
+    return random.pick(mutations)();
   }
 
   #mutateValue(field: FieldSpec, value: unknown): unknown {

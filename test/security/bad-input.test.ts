@@ -53,8 +53,8 @@ import { expectErrors } from '../harness/error-guard.ts';
 import { isEvent } from '../harness/logged-events.ts';
 
 /** Config resource types, from Kafka's ConfigResource. */
-const BROKER = 4;
-const TOPIC = 2;
+const BROKER_RESOURCE = 4;
+const TOPIC_RESOURCE = 2;
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
 
 test('a dynamic config cannot make the broker read a file, fetch a URL or load code', async () => {
@@ -66,21 +66,26 @@ test('a dynamic config cannot make the broker read a file, fetch a URL or load c
   const listener = 'listener.name.plaintext';
   const jndiModule = 'com.sun.security.auth.module.JndiLoginModule required user.provider.url="ldap://h/x";';
   const forbidden: readonly (readonly [type: number, resource: string, name: string, value: string])[] = [
-    [BROKER, '1', `${listener}.ssl.keystore.location`, '/etc/shadow'],
-    [BROKER, '1', `${listener}.ssl.truststore.location`, '/etc/odradek/../passwd'],
-    [BROKER, '1', 'ssl.truststore.location', '/etc/odradek/next.pem'],
-    [BROKER, '1', 'sasl.jaas.config', jndiModule],
-    [BROKER, '1', `${listener}.plain.sasl.jaas.config`, jndiModule],
-    [BROKER, '1', `${listener}.oauthbearer.sasl.oauthbearer.jwks.endpoint.url`, 'file:///etc/passwd'],
-    [BROKER, '1', `${listener}.sasl.oauthbearer.jwks.endpoint.url`, 'file:///etc/passwd'],
-    [BROKER, '1', 'sasl.oauthbearer.jwks.endpoint.url', 'http://127.0.0.1/keys'],
-    [BROKER, '1', 'sasl.oauthbearer.token.endpoint.url', 'file:///etc/passwd'],
-    [BROKER, '1', 'sasl.server.callback.handler.class', 'some.Class'],
-    [BROKER, '1', 'principal.builder.class', 'some.Class'],
-    [BROKER, '', 'metric.reporters', 'some.Class'],
-    [BROKER, '1', 'config.providers', 'file'],
-    [BROKER, '', 'log.retention.ms', '${file:/etc/passwd:root}'],
-    [TOPIC, 'spools', 'retention.ms', '${env:HOME}'],
+    [BROKER_RESOURCE, '1', `${listener}.ssl.keystore.location`, '/etc/shadow'],
+    [BROKER_RESOURCE, '1', `${listener}.ssl.truststore.location`, '/etc/odradek/../passwd'],
+    [BROKER_RESOURCE, '1', 'ssl.truststore.location', '/etc/odradek/next.pem'],
+    [BROKER_RESOURCE, '1', 'sasl.jaas.config', jndiModule],
+    [BROKER_RESOURCE, '1', `${listener}.plain.sasl.jaas.config`, jndiModule],
+    [
+      BROKER_RESOURCE,
+      '1',
+      `${listener}.oauthbearer.sasl.oauthbearer.jwks.endpoint.url`,
+      'file:///etc/passwd',
+    ],
+    [BROKER_RESOURCE, '1', `${listener}.sasl.oauthbearer.jwks.endpoint.url`, 'file:///etc/passwd'],
+    [BROKER_RESOURCE, '1', 'sasl.oauthbearer.jwks.endpoint.url', 'http://127.0.0.1/keys'],
+    [BROKER_RESOURCE, '1', 'sasl.oauthbearer.token.endpoint.url', 'file:///etc/passwd'],
+    [BROKER_RESOURCE, '1', 'sasl.server.callback.handler.class', 'some.Class'],
+    [BROKER_RESOURCE, '1', 'principal.builder.class', 'some.Class'],
+    [BROKER_RESOURCE, '', 'metric.reporters', 'some.Class'],
+    [BROKER_RESOURCE, '1', 'config.providers', 'file'],
+    [BROKER_RESOURCE, '', 'log.retention.ms', '${file:/etc/passwd:root}'],
+    [TOPIC_RESOURCE, 'spools', 'retention.ms', '${env:HOME}'],
   ];
   for (const [resourceType, resourceName, name, value] of forbidden) {
     const configs = [{ name, configOperation: ConfigOperationType.SET, value }];

@@ -18,7 +18,7 @@ export class LineProducer {
   readonly #child: ChildProcess;
   readonly #mix: SizeMix;
   readonly #exit: Promise<number | null>;
-  readonly #keyOf: ((number: number) => string) | null;
+  readonly #linePrefixOf: ((number: number) => string) | null;
   #nextNumber: number;
   #output = '';
   #hasDeliveryFailure = false;
@@ -31,13 +31,13 @@ export class LineProducer {
     command: string,
     args: readonly string[],
     mix: SizeMix,
-    options: { readonly firstNumber?: number; readonly keyOf?: (number: number) => string } = {},
+    options: { readonly firstNumber?: number; readonly linePrefixOf?: (number: number) => string } = {},
   ) {
     // For error messages. The last arguments suffice; a JVM's command line is very long.
     this.#description = [command, ...args.slice(-6)].join(' ');
     this.#mix = mix;
     this.#nextNumber = options.firstNumber ?? 0;
-    this.#keyOf = options.keyOf ?? null;
+    this.#linePrefixOf = options.linePrefixOf ?? null;
     const child = spawn(command, args, { stdio: ['pipe', 'pipe', 'pipe'] });
     this.#child = child;
     for (const stream of [child.stdout, child.stderr])
@@ -59,7 +59,7 @@ export class LineProducer {
   }
 
   /** The sequence number of the next record: `firstNumber` plus the number of records written so far. */
-  get count(): number {
+  get nextNumber(): number {
     return this.#nextNumber;
   }
 
@@ -72,13 +72,13 @@ export class LineProducer {
    * Writes more records to stdin, respecting backpressure.
    * @throws Error if the process has exited.
    */
-  async feed(count: number): Promise<void> {
-    const end = this.#nextNumber + count;
+  async feed(recordCount: number): Promise<void> {
+    const end = this.#nextNumber + recordCount;
     while (this.#nextNumber < end) {
       const lines: Buffer[] = [];
       for (let bytes = 0; bytes < CHUNK_BYTES && this.#nextNumber < end; this.#nextNumber++) {
         const value = sizedValue(this.#nextNumber, this.#mix);
-        if (this.#keyOf !== null) lines.push(Buffer.from(this.#keyOf(this.#nextNumber)));
+        if (this.#linePrefixOf !== null) lines.push(Buffer.from(this.#linePrefixOf(this.#nextNumber)));
         lines.push(value, NEWLINE);
         bytes += value.length;
       }

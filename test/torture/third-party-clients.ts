@@ -86,7 +86,7 @@ export async function killUnderKcat(broker: CrashingBroker, kills: number, rando
     await broker.killAfter(random.between(20, 300));
     interruptedProducer.dispose();
     await fed;
-    await completed.verify(bootstrap, producer.count);
+    await completed.verify(bootstrap, producer.nextNumber);
     await interrupted.verify(bootstrap);
     if (kill % 10 === 0) console.log(`${kill} kills, ${completed.verifiedEnd} records verified`);
   }
@@ -132,14 +132,14 @@ export async function killUnderJava(broker: CrashingBroker, kills: number, rando
       await fed;
       for (const { log } of producers) await log.verify(bootstrap);
       if (kill % 10 === 0)
-        console.log(`${kill} kills, ${producers[0]?.lineProducer.count} records sent per producer`);
+        console.log(`${kill} kills, ${producers[0]?.lineProducer.nextNumber} records sent per producer`);
     }
     await Promise.all(producers.map(({ lineProducer }) => lineProducer.finish()));
-    for (const { log, lineProducer } of producers) await log.verifyAll(bootstrap, lineProducer.count);
+    for (const { log, lineProducer } of producers) await log.verifyAll(bootstrap, lineProducer.nextNumber);
   } finally {
     for (const { lineProducer } of producers) lineProducer.dispose();
   }
-  const count = producers.reduce((sum, { lineProducer }) => sum + lineProducer.count, 0);
+  const count = producers.reduce((sum, { lineProducer }) => sum + lineProducer.nextNumber, 0);
   return (
     `verified ${count} records from Java producers with batch sizes of ` +
     `${JAVA_BATCH_BYTES.join(', ')} bytes, in order and without duplicates`

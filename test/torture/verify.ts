@@ -34,22 +34,23 @@ export async function verify(
   const name = `${topic}-${partition}`;
   const { ports, close } = realPorts();
   const consumer = new Consumer(ports, { bootstrap: [bootstrap] });
-  let next = Math.max(verifiedEnd - OVERLAP_RECORDS, 0);
-  consumer.assign([{ topic, partition, offset: next }]);
+  let nextOffset = Math.max(verifiedEnd - OVERLAP_RECORDS, 0);
+  consumer.assign([{ topic, partition, offset: nextOffset }]);
   let deadlineMs = performance.now() + TIMEOUT_MS * TIMEOUT_FACTOR;
   try {
-    for (let end = -1; end < 0 || next < end; ) {
-      if (performance.now() > deadlineMs) throw new Error(`${name}: timed out reading at offset ${next}`);
+    for (let end = -1; end < 0 || nextOffset < end; ) {
+      if (performance.now() > deadlineMs)
+        throw new Error(`${name}: timed out reading at offset ${nextOffset}`);
       for (const { records } of await consumer.fetch(500)) {
         if (records.length > 0) deadlineMs = performance.now() + TIMEOUT_MS * TIMEOUT_FACTOR;
         for (const { offset, value } of records) {
-          if (offset !== next) throw new Error(`${name}: expected offset ${next}, got ${offset}`);
+          if (offset !== nextOffset) throw new Error(`${name}: expected offset ${nextOffset}, got ${offset}`);
           const number = parseSizedValue(value, mix);
           if (number === null) throw new Error(`${name}: the record at offset ${offset} is corrupt`);
           const expected = expectedNumber(offset, number);
           if (number !== expected)
             throw new Error(`${name}: expected record ${expected} at offset ${offset}, got record ${number}`);
-          next++;
+          nextOffset++;
         }
       }
       // Stop at the first known high watermark, because the producers may still be writing.
@@ -59,7 +60,7 @@ export async function verify(
     consumer.close();
     await close();
   }
-  if (next < verifiedEnd)
-    throw new Error(`${name} ends at offset ${next}, but previously reached ${verifiedEnd}`);
-  return next;
+  if (nextOffset < verifiedEnd)
+    throw new Error(`${name} ends at offset ${nextOffset}, but previously reached ${verifiedEnd}`);
+  return nextOffset;
 }

@@ -37,8 +37,12 @@ const CORRUPTION_PARTS = 20;
  * omitted
  */
 export function soakStages(seed: number, referenceDirectory?: string): Stage[] {
-  const seeded = ['--seed', String(seed)];
-  const random = { ODRADEK_ROUNDS: 'full', ODRADEK_SEED: String(seed), ODRADEK_QUORUM_SEED: String(seed) };
+  const seedArgs = ['--seed', String(seed)];
+  const randomSeedEnv = {
+    ODRADEK_ROUNDS: 'full',
+    ODRADEK_SEED: String(seed),
+    ODRADEK_QUORUM_SEED: String(seed),
+  };
   const tests = (name: string, args: readonly string[], env = {}): Stage => ({
     name,
     args: ['tools/run-tests.ts', ...args],
@@ -46,17 +50,17 @@ export function soakStages(seed: number, referenceDirectory?: string): Stage[] {
     env: { CI: 'true', ...env },
   });
   return [
-    tests('unit', [], random),
-    tests('system', ['--system'], random),
+    tests('unit', [], randomSeedEnv),
+    tests('system', ['--system'], randomSeedEnv),
     ...Object.entries(SIMULATED_SEEDS).flatMap(([scenario, count]) => simulations(scenario, seed, count)),
-    { name: 'sim-raft', args: ['sim/cli/raft.ts', ...seeded, '--seeds', '1000', '--jobs', '2'] },
-    { name: 'sim-exhaustive', args: ['sim/main.ts', '--exhaustive', ...seeded, '--jobs', '2', '--quiet'] },
+    { name: 'sim-raft', args: ['sim/cli/raft.ts', ...seedArgs, '--seeds', '1000', '--jobs', '2'] },
+    { name: 'sim-exhaustive', args: ['sim/main.ts', '--exhaustive', ...seedArgs, '--jobs', '2', '--quiet'] },
     { name: 'mutants', args: ['tools/run-mutants.ts'] },
     {
       name: 'corruption',
       args: [
         'test/corruption/main.ts',
-        ...seeded,
+        ...seedArgs,
         '--jobs',
         '2',
         '--part',
@@ -65,7 +69,7 @@ export function soakStages(seed: number, referenceDirectory?: string): Stage[] {
     },
     ...['own', 'kcat', 'java'].map((client) => ({
       name: `torture-${client}`,
-      args: ['test/torture/main.ts', ...seeded, '--client', client, '--kills', '30'],
+      args: ['test/torture/main.ts', ...seedArgs, '--client', client, '--kills', '30'],
     })),
     ...Array.from({ length: INTEROP_SHARDS }, (_, i) =>
       tests(`interop-${i + 1}`, ['--interop', `--shard=${i + 1}/${INTEROP_SHARDS}`], {
@@ -77,18 +81,18 @@ export function soakStages(seed: number, referenceDirectory?: string): Stage[] {
     tests('third-party-cluster', ['--third-party'], { ODRADEK_CLUSTER: '3' }),
     {
       name: 'upgrade-eceb4b5',
-      args: ['test/chaos/main.ts', ...seeded, '--from', 'eceb4b5', '--replicas', '1', '--minutes', '2'],
+      args: ['test/chaos/main.ts', ...seedArgs, '--from', 'eceb4b5', '--replicas', '1', '--minutes', '2'],
     },
     {
       name: 'upgrade-9546be5',
-      args: ['test/chaos/main.ts', ...seeded, '--from', '9546be5', '--minutes', '2'],
+      args: ['test/chaos/main.ts', ...seedArgs, '--from', '9546be5', '--minutes', '2'],
     },
-    { name: 'chaos-combined', args: ['test/chaos/main.ts', ...seeded, '--minutes=15', '--sasl'] },
+    { name: 'chaos-combined', args: ['test/chaos/main.ts', ...seedArgs, '--minutes=15', '--sasl'] },
     {
       name: 'chaos-dedicated',
       args: [
         'test/chaos/main.ts',
-        ...seeded,
+        ...seedArgs,
         '--minutes=15',
         '--nodes=4',
         '--controllers=3',

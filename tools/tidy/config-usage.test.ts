@@ -14,7 +14,7 @@ import { dynamicGroupConfigs } from '../../src/config/tables/group.ts';
 import { topicConfigs } from '../../src/config/tables/topic.ts';
 import { effectiveBrokerConfig } from '../../src/metadata/configs/effective-broker-config.ts';
 
-const ROOT = join(import.meta.dirname, '../../src');
+const SRC_DIRECTORY = join(import.meta.dirname, '../../src');
 
 /** Files that mention settings without acting on them: definitions, defaults and cross-setting validation. */
 const NON_READERS = [
@@ -37,11 +37,11 @@ const READ_WITH: ReadonlyMap<string, string> = new Map([
 /** Settings that have no effect, although the sources mention them in order to validate them. */
 const VALIDATED_ONLY: ReadonlySet<string> = new Set(['group.share.assignors']);
 
-const sources = globSync('**/*.ts', { cwd: ROOT })
+const sources = globSync('**/*.ts', { cwd: SRC_DIRECTORY })
   .filter(
     (file) => !file.endsWith('.test.ts') && !NON_READERS.some((prefix) => `src/${file}`.startsWith(prefix)),
   )
-  .map((file) => readFileSync(join(ROOT, file), 'utf8'))
+  .map((file) => readFileSync(join(SRC_DIRECTORY, file), 'utf8'))
   .join('\n');
 
 /** Broker settings that supply the default or a bound for an effective topic or group config. */
@@ -84,9 +84,9 @@ test('a setting is read in the sources if and only if it is not listed as having
 
 test('a file that reads a dynamic config uses the effective configuration', () => {
   const violations: string[] = [];
-  for (const file of globSync('**/*.ts', { cwd: ROOT })) {
+  for (const file of globSync('**/*.ts', { cwd: SRC_DIRECTORY })) {
     if (file.endsWith('.test.ts') || file.startsWith('config/')) continue;
-    const text = readFileSync(join(ROOT, file), 'utf8');
+    const text = readFileSync(join(SRC_DIRECTORY, file), 'utf8');
     if (text.includes(`${effectiveBrokerConfig.name}(`)) continue;
     for (const [, name = ''] of text.matchAll(/config\.get(?:ForListener)?\((?:\w+, )?'([\w.]+)'\)/g)) {
       const isDynamic =

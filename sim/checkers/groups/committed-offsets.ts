@@ -82,14 +82,14 @@ export class CommittedOffsetsChecker implements Checker {
     for (const write of writes)
       if (write.completedSeq < request.seq && write.requestSeq > (latestCompleted?.requestSeq ?? -1))
         latestCompleted = write;
-    const context = `request #${request.seq} fetched ${value ?? 'nothing'} for ${partition} in group ${request.group}`;
+    const description = `request #${request.seq} fetched ${value ?? 'nothing'} for ${partition} in group ${request.group}`;
     const candidates = writes.filter((write) => write.value === value && write.requestSeq < seq);
     if (candidates.length === 0)
-      throw new Violation(this.invariant, `${context}, but that value was never committed`);
+      throw new Violation(this.invariant, `${description}, but that value was never committed`);
     const notRejected = candidates.filter(({ rejected }) => !rejected);
     // Null is exempt, because it may also result from expiration.
     if (notRejected.length === 0 && value !== null)
-      throw new Violation(this.invariant, `${context}, but that commit was rejected`);
+      throw new Violation(this.invariant, `${description}, but that commit was rejected`);
     // The read is valid unless every write of this value completed before `latestCompleted` was sent.
     if (notRejected.some(({ completedSeq }) => completedSeq >= (latestCompleted?.requestSeq ?? -1))) {
       // A commit that has been read has taken effect, even if it was never acknowledged. Reading null proves
@@ -105,7 +105,7 @@ export class CommittedOffsetsChecker implements Checker {
     if (expired) return;
     throw new Violation(
       this.invariant,
-      `${context}, but ${latestCompleted?.value ?? 'a deletion'} from request ` +
+      `${description}, but ${latestCompleted?.value ?? 'a deletion'} from request ` +
         `#${latestCompleted?.requestSeq} had taken effect by #${latestCompleted?.completedSeq}`,
     );
   }

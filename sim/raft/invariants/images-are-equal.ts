@@ -11,7 +11,7 @@ export class ImagesAreEqual implements Invariant {
   }
 
   onPublished(node: SimNode, offset: number, image: number): void {
-    const state = this.#cluster.committed.at(offset);
+    const state = this.#cluster.committed.stateAt(offset);
     if (state?.image === image) return;
     throw new RaftViolation(
       this,

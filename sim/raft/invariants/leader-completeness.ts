@@ -22,7 +22,7 @@ export class LeaderCompleteness implements Invariant {
     for (const batch of log.batches.slice(log.indexAfter(localLog.startOffset))) {
       const leaderBatch = localLog.batchAt(batch.baseOffset);
       // The voters that elected this leader need not have seen entries committed in a later epoch.
-      if (leaderBatch === batch || (committed.at(batch.endOffset)?.commitEpoch ?? 0) >= epoch) continue;
+      if (leaderBatch === batch || (committed.stateAt(batch.endOffset)?.commitEpoch ?? 0) >= epoch) continue;
       throw new RaftViolation(
         this,
         `node ${node.id} became leader of epoch ${epoch} with ${describeBatch(leaderBatch)} in place of ` +

@@ -52,7 +52,7 @@ export class OneVoterChangeAtATime implements Invariant {
     }
     // The log has no voter set, so use the committed one at the log start. Offset -1 marks it as committed.
     const start = batches[0]?.baseOffset ?? 0;
-    return { voters: this.#cluster.committed.at(start)?.quorumInfo.voters ?? null, baseOffset: -1 };
+    return { voters: this.#cluster.committed.stateAt(start)?.quorumInfo.voters ?? null, baseOffset: -1 };
   }
 }
 

@@ -24,7 +24,7 @@ export class SnapshotMatchesReplay implements Invariant {
 
   #check(node: SimNode, { id, quorumInfo, image }: Snapshot): void {
     const name = `snapshot ${id.endOffset}-${id.epoch} of node ${node.id}`;
-    const state = this.#cluster.committed.at(id.endOffset);
+    const state = this.#cluster.committed.stateAt(id.endOffset);
     const fail = (problem: string): never => {
       throw new RaftViolation(this, `${name} ${problem}`, [node.id]);
     };

@@ -295,13 +295,13 @@ function deleteInNode(
 function deleteInCollision(node: Collision, key: TimelineKey, owner: TrieOwner | null): TrieNode {
   const index = node.pairs.indexOf(key);
   // `indexOf` may have matched a value. Keys are at even indexes only.
-  const position = index % 2 === 0 ? index : keyPosition(node, key);
+  const position = index % 2 === 0 ? index : indexOfKey(node, key);
   if (position < 0) return node;
   trieChange.size = -1;
   return new Collision(node.pairs.toSpliced(position, 2), owner);
 }
 
-function keyPosition(node: Collision, key: TimelineKey): number {
+function indexOfKey(node: Collision, key: TimelineKey): number {
   for (let index = 0; index < node.pairs.length; index += 2) if (node.pairs[index] === key) return index;
   return -1;
 }

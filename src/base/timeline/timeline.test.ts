@@ -77,7 +77,7 @@ for (const [name, hash] of [
       { weight: 6, arbitrary: fc.record({ kind: fc.constant('set' as const), key: keys, value: fc.nat(3) }) },
       { weight: 3, arbitrary: fc.record({ kind: fc.constant('delete' as const), key: keys }) },
       { weight: 1, arbitrary: fc.record({ kind: fc.constant('freeze' as const) }) },
-      { weight: 1, arbitrary: fc.record({ kind: fc.constant('restore' as const), back: fc.nat(5) }) },
+      { weight: 1, arbitrary: fc.record({ kind: fc.constant('restore' as const), versionsBack: fc.nat(5) }) },
     );
     fc.assert(
       fc.property(fc.array(step, { maxLength: 150 }), (steps) => {
@@ -93,7 +93,7 @@ for (const [name, hash] of [
           } else if (step.kind === 'freeze') {
             frozen.push({ map: map.freeze(), content: sorted(model) });
           } else {
-            const version = frozen.at(-1 - step.back);
+            const version = frozen.at(-1 - step.versionsBack);
             if (version === undefined) continue;
             map.restore(version.map);
             model = new Map(version.content);

@@ -77,7 +77,7 @@ export class Timeline {
   }
 
   /** Releases all snapshots that are not needed to serve `viewAt` at or above `position`. */
-  releaseUpTo(position: number): void {
+  releaseUnneededFor(position: number): void {
     const snapshot = this.#newestAtOrBelow(position);
     if (snapshot !== null) this.releaseBelow(snapshot.position);
   }

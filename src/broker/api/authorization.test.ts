@@ -86,11 +86,11 @@ async function setUp() {
     group: 'group-a',
     transaction: 'transaction-a',
   };
-  return { world: env, broker, send, allowed, viewer, unauthorized, existing };
+  return { env, broker, send, allowed, viewer, unauthorized, existing };
 }
 
 test('APIs enforce their ACLs without revealing to unauthorized clients which resource names exist', async () => {
-  const { world: env, send, allowed, viewer, unauthorized, existing } = await setUp();
+  const { env, send, allowed, viewer, unauthorized, existing } = await setUp();
   const { apiKeys } = (await send(allowed, [
     ApiKey.API_VERSIONS,
     3,
@@ -128,7 +128,7 @@ test('APIs enforce their ACLs without revealing to unauthorized clients which re
 });
 
 test('an unauthorized client cannot fetch as a follower or add partitions to a transaction', async () => {
-  const { world: env, send, unauthorized, allowed, existing } = await setUp();
+  const { env, send, unauthorized, allowed, existing } = await setUp();
   const response = JSON.stringify(await send(unauthorized, request('Fetch by a follower', existing)));
   // 29 is TOPIC_AUTHORIZATION_FAILED.
   assert.match(response, /"errorCode":29/);
@@ -145,7 +145,7 @@ test('an unauthorized client cannot fetch as a follower or add partitions to a t
 });
 
 test('a restarted broker loads its ACLs before serving the first client', async () => {
-  const { world: env, broker, unauthorized, send, existing } = await setUp();
+  const { env, broker, unauthorized, send, existing } = await setUp();
   const deniedResponse = await send(unauthorized, request('ListOffsets', existing));
   assert.match(normalizeResponse(deniedResponse, existing), /TOPIC_AUTHORIZATION_FAILED/);
   await env.wait(broker.close());

@@ -139,7 +139,7 @@ export class BrokerLifecycle implements MetadataPublisher {
    * Asks the controller to move leadership off this broker. The broker keeps serving until `done` is called;
    * its argument is false if the shutdown ended without the controller's approval.
    */
-  beginControlledShutdown(done: (isComplete: boolean) => void): void {
+  beginControlledShutdown(done: (isApproved: boolean) => void): void {
     if (this.#state === 'starting' || this.#state === 'stopped') {
       this.stop();
       done(false);
@@ -172,12 +172,12 @@ export class BrokerLifecycle implements MetadataPublisher {
     this.#end(false);
   }
 
-  #end(isComplete: boolean): void {
+  #end(isApproved: boolean): void {
     this.#state = 'stopped';
     this.#options.timerWheel.cancel(this.#timer);
     const done = this.#onShutdown;
     this.#onShutdown = null;
-    done?.(isComplete);
+    done?.(isApproved);
   }
 
   onMetadata(_delta: MetadataDelta, image: MetadataImage): void {

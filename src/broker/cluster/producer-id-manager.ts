@@ -20,7 +20,7 @@ export class ProducerIdManager {
   readonly #waiting: ProducerIdCallback[] = [];
   #nextId = 0;
   #blockEnd = 0;
-  #prefetchAt = 0;
+  #prefetchThreshold = 0;
   #nextBlock: { readonly start: number; readonly length: number } | null = null;
   #requestInFlight = false;
 
@@ -39,7 +39,7 @@ export class ProducerIdManager {
     if (this.#nextId >= this.#blockEnd && this.#nextBlock !== null) this.#startBlock(this.#nextBlock);
     if (this.#nextId < this.#blockEnd) {
       done(ErrorCode.NONE, this.#nextId++);
-      if (this.#nextId >= this.#prefetchAt && this.#nextBlock === null) this.#requestBlock();
+      if (this.#nextId >= this.#prefetchThreshold && this.#nextBlock === null) this.#requestBlock();
       return;
     }
     if (this.#waiting.length >= MAX_WAITING) {
@@ -54,7 +54,7 @@ export class ProducerIdManager {
     this.#nextBlock = null;
     this.#nextId = block.start;
     this.#blockEnd = block.start + block.length;
-    this.#prefetchAt = block.start + Math.floor(block.length * PREFETCH_FRACTION);
+    this.#prefetchThreshold = block.start + Math.floor(block.length * PREFETCH_FRACTION);
   }
 
   #requestBlock(): void {

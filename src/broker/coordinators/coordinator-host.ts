@@ -80,10 +80,10 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
   /**
    * Writes a transaction marker, which commits or discards the producer's records in the partition's shard.
    */
-  endTransaction(partition: number, end: TransactionMarker, done: OperationCallback<null>): void {
+  endTransaction(partition: number, marker: TransactionMarker, done: OperationCallback<null>): void {
     const hosted = this.#shards.get(partition);
     if (hosted === undefined) return done(ErrorCode.NOT_COORDINATOR, null);
-    return hosted.shard.endTransaction(end, hosted.now(), done);
+    return hosted.shard.endTransaction(marker, hosted.now(), done);
   }
 
   /** Reads committed state; see `Shard.read`. */

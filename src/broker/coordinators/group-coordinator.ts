@@ -100,8 +100,8 @@ export class GroupCoordinator implements MetadataPublisher {
   }
 
   /** Ends a transaction that committed offsets; see `Shard.endTransaction`. */
-  endTransaction(partition: number, end: TransactionMarker, done: OperationCallback<null>): void {
-    this.#host.endTransaction(partition, end, done);
+  endTransaction(partition: number, marker: TransactionMarker, done: OperationCallback<null>): void {
+    this.#host.endTransaction(partition, marker, done);
   }
 
   /** Reads the committed state of a group's shard. */
@@ -166,8 +166,8 @@ export class GroupCoordinator implements MetadataPublisher {
     const hasNewTopic = [...delta.topics.changedTopics.values()].some(({ before }) => before === null);
     // Only a new topic can add a match to a regex subscription, so null spares the shards from reevaluating
     // their regexes.
-    const version = hasNewTopic ? image.provenance.offset : null;
-    for (const shard of this.#host.active()) shard.onTopicsChanged(version);
+    const newTopicOffset = hasNewTopic ? image.provenance.offset : null;
+    for (const shard of this.#host.active()) shard.onTopicsChanged(newTopicOffset);
   }
 
   /** Returns totals for the metrics. */

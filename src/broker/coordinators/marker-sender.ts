@@ -171,11 +171,11 @@ export class MarkerSender {
     return undefined;
   }
 
-  #retry(pending: readonly PendingMarker[]): void {
+  #retry(markers: readonly PendingMarker[]): void {
     const { clock } = this.#options;
-    if (pending.length > 0)
+    if (markers.length > 0)
       clock.schedule(clock.monotonicMs() + RETRY_BACKOFF_MS, () =>
-        pending.forEach((marker) => this.#route(marker)),
+        markers.forEach((marker) => this.#route(marker)),
       );
   }
 

@@ -57,7 +57,7 @@ function* loadBatch<C extends Coordinator>(
   progress: LoadProgress,
   { buffer, position, file }: ShardLogReader,
 ): Steps<void> {
-  const batchView = new BatchView().at(buffer, position);
+  const batchView = new BatchView().moveTo(buffer, position);
   const block = yield* openRecordBlock(file, compute, buffer, position);
   const producerId = batchView.isTransactional ? batchView.producerId : -1;
   let count = 0;

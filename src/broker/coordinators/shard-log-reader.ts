@@ -70,7 +70,7 @@ export class ShardLogReader {
     const remainingBytes = this.buffer.length - this.#nextPosition;
     return (
       remainingBytes >= BATCH_HEADER_BYTES &&
-      this.#batchView.at(this.buffer, this.#nextPosition).sizeBytes <= remainingBytes
+      this.#batchView.moveTo(this.buffer, this.#nextPosition).sizeBytes <= remainingBytes
     );
   }
 

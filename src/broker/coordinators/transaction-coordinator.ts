@@ -112,8 +112,8 @@ export class TransactionCoordinator {
         this.#completionWaiters.notifyCompleted(ended.transactionalId);
         // After NOT_COORDINATOR, the new coordinator resends the markers.
         if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.NOT_COORDINATOR) return;
-        const atMs = this.#clock.monotonicMs() + COMPLETION_RETRY_MS;
-        this.#clock.schedule(atMs, () => this.#complete(statePartition, ended));
+        const retryAtMs = this.#clock.monotonicMs() + COMPLETION_RETRY_MS;
+        this.#clock.schedule(retryAtMs, () => this.#complete(statePartition, ended));
       },
     );
   }

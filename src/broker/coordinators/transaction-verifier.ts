@@ -176,17 +176,17 @@ export class TransactionVerifier {
 
   /** Resends the requests whose coordinator has changed, since the previous coordinator may never respond. */
   #resendToNewCoordinators(): void {
-    const stale = [...this.#inFlight]
+    const staleAddresses = [...this.#inFlight]
       .filter(({ verification, address }) => !isSameAddress(address, this.#coordinatorOf(verification)))
       .map(({ address }) => address);
     // Also resend the other requests on those connections. Responses arrive in order, so they would wait
     // behind the abandoned request.
-    const moved = [...this.#inFlight].filter(({ address }) =>
-      stale.some((staleAddress) => isSameAddress(staleAddress, address)),
+    const attemptsToResend = [...this.#inFlight].filter(({ address }) =>
+      staleAddresses.some((staleAddress) => isSameAddress(staleAddress, address)),
     );
-    for (const attempt of moved) this.#inFlight.delete(attempt);
-    for (const address of stale) this.#options.peerConnections.disconnect(address);
-    for (const { verification, retry, done } of moved) this.#send(verification, retry, done);
+    for (const attempt of attemptsToResend) this.#inFlight.delete(attempt);
+    for (const address of staleAddresses) this.#options.peerConnections.disconnect(address);
+    for (const { verification, retry, done } of attemptsToResend) this.#send(verification, retry, done);
   }
 }
 

@@ -44,7 +44,7 @@ interface Move {
   /** False while the move waits for one of the `MAX_CONCURRENT_MOVES` slots. */
   running: boolean;
   /** Whether the move has completed, failed or been canceled. */
-  cancelled: boolean;
+  ended: boolean;
   /** Set while the move is throttled. */
   timer: TimerHandle | null;
   /** Whether appends are paused so that the future log can replace the current log. */
@@ -91,7 +91,7 @@ export class ReplicaMoves {
     }
     const { log } = partition;
     if (log === null || log.offline) return ErrorCode.KAFKA_STORAGE_ERROR;
-    const existing = [...this.#moves].find((move) => move.partition === partition && !move.cancelled);
+    const existing = [...this.#moves].find((move) => move.partition === partition && !move.ended);
     if (existing?.isFinishing === true) {
       existing.nextPath = path;
       return ErrorCode.NONE;
@@ -107,7 +107,7 @@ export class ReplicaMoves {
   /** Stops all moves. They restart at the next startup. */
   close(): void {
     this.#closed = true;
-    for (const move of this.#moves) if (!move.cancelled) this.#drop(move, false);
+    for (const move of this.#moves) if (!move.ended) this.#drop(move, false);
     this.#moves.clear();
   }
 
@@ -129,7 +129,7 @@ export class ReplicaMoves {
         log,
         future,
         running: false,
-        cancelled: false,
+        ended: false,
         isFinishing: false,
         nextPath: null,
         timer: null,
@@ -271,7 +271,7 @@ export class ReplicaMoves {
         if (failure !== null && logs.get(log.topic, log.partition) !== future)
           return this.#abortFinish(move, failure.message, done);
         this.#moves.delete(move);
-        move.cancelled = true;
+        move.ended = true;
         logger.info('Moved replica to another log directory', {
           event: 'replica.move_completed',
           from,
@@ -305,21 +305,21 @@ export class ReplicaMoves {
 
   /** Whether the move has ended. Cancels it if the replica has stopped, changed its log or gone offline. */
   #hasEnded(move: Move): boolean {
-    if (move.cancelled || this.#closed) return true;
+    if (move.ended || this.#closed) return true;
     if (!move.partition.stopped && move.partition.log === move.log && !move.log.offline) return false;
     this.#cancel(move);
     return true;
   }
 
   #cancel(move: Move): void {
-    assert(!move.cancelled, 'move has already ended');
+    assert(!move.ended, 'move has already ended');
     this.#moves.delete(move);
     this.#drop(move, true);
     this.#runNext();
   }
 
   #drop(move: Move, deleteFiles: boolean): void {
-    move.cancelled = true;
+    move.ended = true;
     if (move.timer !== null) this.#options.clock.cancel(move.timer);
     this.#options.logs.futures.drop(move.future, deleteFiles);
   }

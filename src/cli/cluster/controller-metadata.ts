@@ -19,7 +19,7 @@ export async function readControllerMetadata({ admin, ports }: Session): Promise
     if (!isCrcValid(ports.compute, batch, 0, batch.length))
       throw new ClientError('MALFORMED_RECORDS', 'the metadata log has a corrupt batch');
     // Control batches contain Raft records, not metadata.
-    if (new BatchView().at(batch, 0).isControl) continue;
+    if (new BatchView().moveTo(batch, 0).isControl) continue;
     for (const { value, offset } of iterateRecords(batch, 0))
       if (value !== null) loader.replay(decodeRecord(value, offset), offset);
   }

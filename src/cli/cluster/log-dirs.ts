@@ -42,8 +42,8 @@ interface BrokerLogDir extends LogDirDescription {
 }
 
 async function printLogDirs(flags: LogDirsFlags): Promise<void> {
-  const requestedBrokers = parseConfigResources(ResourceType.BROKER, splitCommaList(flags.broker) ?? []);
-  const topics = splitCommaList(flags.topic);
+  const requestedBrokers = parseConfigResources(ResourceType.BROKER, parseListOption(flags.broker) ?? []);
+  const topics = parseListOption(flags.topic);
   await withSession(flags, async (session) => {
     await checkBrokersExist(session, requestedBrokers);
     const brokers =
@@ -63,7 +63,7 @@ async function printLogDirs(flags: LogDirsFlags): Promise<void> {
 }
 
 /** Flattens the comma-separated values of a repeatable option. Returns null if the option is not set. */
-function splitCommaList(values: readonly string[] | undefined): string[] | null {
+function parseListOption(values: readonly string[] | undefined): string[] | null {
   return values?.flatMap((text) => text.split(',')).map((item) => item.trim()) ?? null;
 }
 

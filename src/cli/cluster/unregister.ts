@@ -1,4 +1,4 @@
-import { isOperatingError } from '../../base/printable.ts';
+import { isOperationalError } from '../../base/printable.ts';
 import { type BrokerDescription, describeBrokers } from '../../client/admin/cluster-description.ts';
 import { describeQuorum, unregisterBroker } from '../../client/admin/quorum-admin.ts';
 import { type ConnectionFlags, parseInteger } from '../command-options.ts';
@@ -83,7 +83,7 @@ async function findAtRiskViaBroker(session: Session, ids: readonly number[]): Pr
 async function findAtRiskViaController(session: Session, ids: readonly number[]): Promise<AtRiskPartition[]> {
   const { readControllerMetadata } = await import('./controller-metadata.ts');
   const { cluster, topics } = await readControllerMetadata(session).catch((error: unknown) => {
-    if (!(error instanceof Error && isOperatingError(error))) throw error;
+    if (!(error instanceof Error && isOperationalError(error))) throw error;
     throw new PreconditionError(
       `cannot check whether broker ${ids.join(', ')} has the only replica of a partition ` +
         `(${error.message}); use --bootstrap-server or a principal with the ClusterAction permission, or ` +

@@ -1,5 +1,5 @@
 import { ErrorCode } from '../../base/errors.ts';
-import { isOperatingError } from '../../base/printable.ts';
+import { isOperationalError } from '../../base/printable.ts';
 import { Admin, type AdminOptions } from '../../client/admin/admin.ts';
 import type { ClientPorts } from '../../client/cluster.ts';
 import { GroupAdmin } from '../../client/admin/group-admin.ts';
@@ -163,7 +163,7 @@ async function fetchCandidates(
     });
     return asCandidates(names.sort());
   } catch (error) {
-    if (error instanceof Error && isOperatingError(error)) return [];
+    if (error instanceof Error && isOperationalError(error)) return [];
     throw error;
   }
 }

@@ -1,7 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { UsageError } from '../command-options.ts';
-import { parseAnyDurationMs, parseOffsetFile, parseResetTarget, parseTimestampMs } from './reset-target.ts';
+import {
+  parseShortOrIsoDurationMs,
+  parseOffsetFile,
+  parseResetTarget,
+  parseTimestampMs,
+} from './reset-target.ts';
 
 test('requires exactly one reset target', () => {
   assert.deepEqual(parseResetTarget({ toEarliest: true }), { kind: 'earliest' });
@@ -31,10 +36,11 @@ test('parses timestamps with and without a time zone, defaulting to UTC', () => 
 
 test('parses short and ISO 8601 durations', () => {
   assert.deepEqual(
-    ['90m', 'PT1H30M', 'P1D', 'P1DT1S', 'PT0.5S'].map((text) => parseAnyDurationMs('--x', text)),
+    ['90m', 'PT1H30M', 'P1D', 'P1DT1S', 'PT0.5S'].map((text) => parseShortOrIsoDurationMs('--x', text)),
     [5_400_000, 5_400_000, 86_400_000, 86_401_000, 500],
   );
-  for (const bad of ['P', 'PT', '1', 'PT1X']) assert.throws(() => parseAnyDurationMs('--x', bad), UsageError);
+  for (const bad of ['P', 'PT', '1', 'PT1X'])
+    assert.throws(() => parseShortOrIsoDurationMs('--x', bad), UsageError);
 });
 
 test('parses offset files with or without a group column and reports invalid lines', () => {

@@ -41,7 +41,7 @@ export function parseResetTarget(flags: ResetFlags): ResetTarget {
   if (toDatetime !== undefined)
     targets.push({ kind: 'time', timeMs: parseTimestampMs('--to-datetime', toDatetime) });
   if (byDuration !== undefined)
-    targets.push({ kind: 'relative', ms: parseAnyDurationMs('--by-duration', byDuration) });
+    targets.push({ kind: 'relative', ms: parseShortOrIsoDurationMs('--by-duration', byDuration) });
   if (fromFile !== undefined) targets.push({ kind: 'file', path: fromFile });
   const [target] = targets;
   if (target === undefined || targets.length > 1)
@@ -85,7 +85,7 @@ export type PointInTime =
  */
 export function parsePointInTime(option: string, text: string): PointInTime {
   return /^(\d+(\.\d+)?(ms|s|m|h|d)|P.*)$/i.test(text)
-    ? { kind: 'relative', ms: parseAnyDurationMs(option, text) }
+    ? { kind: 'relative', ms: parseShortOrIsoDurationMs(option, text) }
     : { kind: 'time', timeMs: parseTimestampMs(option, text) };
 }
 
@@ -101,7 +101,7 @@ const ISO_UNITS_MS = [86_400_000, 3_600_000, 60_000, 1000];
  * Parses a duration such as `90m`, or the ISO 8601 form that Kafka's tools use, such as `PT1H30M`.
  * @throws UsageError
  */
-export function parseAnyDurationMs(option: string, text: string): number {
+export function parseShortOrIsoDurationMs(option: string, text: string): number {
   const match = ISO_DURATION.exec(text);
   // The pattern also matches a bare `P` or `PT`, which is not a valid duration.
   if (match === null || !/\d/.test(text)) return parseDurationMs(option, text);

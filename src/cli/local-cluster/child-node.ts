@@ -55,6 +55,6 @@ export class ChildNode {
   #handleMessage(message: string): void {
     if (message === IpcMessage.CLOSE) this.#onClose();
     if (message === IpcMessage.LEAVE)
-      void this.#broker?.leave().then(() => this.#parent?.send(IpcMessage.LEFT));
+      void this.#broker?.prepareShutdown().then(() => this.#parent?.send(IpcMessage.LEFT));
   }
 }

@@ -1,4 +1,4 @@
-import { describeError, isOperatingError, printable } from '../../base/printable.ts';
+import { describeError, isOperationalError, printable } from '../../base/printable.ts';
 
 /** CLI-specific hints appended to error messages, by error code. */
 const HINTS: Readonly<Record<string, string>> = {
@@ -17,7 +17,7 @@ const MAX_LINE_LENGTH = 1000;
  */
 export function formatError(error: unknown): string[] {
   if (!(error instanceof Error)) return [errorLine(`unexpected error: ${String(error)}`)];
-  if (!isOperatingError(error)) {
+  if (!isOperationalError(error)) {
     const topFrame = error.stack?.split('\n').find((frame) => frame.startsWith('    at ')) ?? '';
     return [
       errorLine(`unexpected error, please report this as a bug: ${describeError(error)} ${topFrame.trim()}`),

@@ -1,5 +1,5 @@
 import { BrokerError } from '../../base/broker-error.ts';
-import { isOperatingError } from '../../base/printable.ts';
+import { isOperationalError } from '../../base/printable.ts';
 import { type InputSource, inputSource } from '../../io/process/streams.ts';
 import { showProgress } from '../output/progress.ts';
 import { InvalidLineError } from './invalid-line-error.ts';
@@ -128,7 +128,7 @@ export class Input {
   }
 
   #wrapReadError(cause: unknown): unknown {
-    return this.#path === null || !(cause instanceof Error && isOperatingError(cause))
+    return this.#path === null || !(cause instanceof Error && isOperationalError(cause))
       ? cause
       : new BrokerError('FILE_UNREADABLE', `Cannot read ${this.#path} (--file)`, { cause });
   }

@@ -24,7 +24,7 @@ function setup(overrides: Record<string, string> = {}, isHumanReadable = true) {
     controllerAddresses: [],
     adminAddress: overrides['odradek.admin.port'] === '0' ? { host: '127.0.0.1', port: 40001 } : null,
     storageLost: storageFailure.promise,
-    leave: () => Promise.resolve(),
+    prepareShutdown: () => Promise.resolve(),
     close: () => (closeCount++, closed.promise),
   };
   const served = serve(

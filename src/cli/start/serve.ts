@@ -33,7 +33,7 @@ export interface RunningBroker {
    * Moves partition leadership away and drains connections. When a whole cluster stops, this is called on
    * every node before any is closed, while a controller is still available.
    */
-  leave(): Promise<void>;
+  prepareShutdown(): Promise<void>;
   /** Completes in-flight requests, flushes the logs and writes the clean shutdown marker. */
   close(): Promise<void>;
 }

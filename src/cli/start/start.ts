@@ -99,7 +99,7 @@ async function startWithPorts(
     controllerAddresses: broker.controllerAddresses,
     adminAddress: broker.adminAddress,
     storageLost: storageFailure.promise,
-    leave: () => broker.prepareShutdown(),
+    prepareShutdown: () => broker.prepareShutdown(),
     async close() {
       await broker.close();
       await new Promise<void>((done) => ports.network.shutdown(done));

@@ -2,7 +2,7 @@ import { ErrorCode } from '../../base/errors.ts';
 import { ClientError } from '../../client/client-error.ts';
 import type { PartitionProducer, TransactionAdmin } from '../../client/admin/transaction-admin.ts';
 import type { ConnectionFlags } from '../command-options.ts';
-import { parseAnyDurationMs } from '../groups/reset-target.ts';
+import { parseShortOrIsoDurationMs } from '../groups/reset-target.ts';
 import { resolveTopicArguments } from '../groups/topic-argument.ts';
 import { printProducers } from './producers.ts';
 import { withTransactionSession } from './transaction-session.ts';
@@ -13,7 +13,7 @@ export interface FindHangingFlags extends ConnectionFlags {
 
 /** Implements `odradek transactions find-hanging`. */
 export async function findHanging(args: readonly string[], flags: FindHangingFlags): Promise<void> {
-  const olderThanMs = parseAnyDurationMs('--older-than', flags.olderThan);
+  const olderThanMs = parseShortOrIsoDurationMs('--older-than', flags.olderThan);
   await withTransactionSession(flags, async (session) => {
     const topics =
       args.length > 0 ? args : (await session.admin.describeTopics(null)).map(({ name }) => name);

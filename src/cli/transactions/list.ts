@@ -1,5 +1,5 @@
 import { type ConnectionFlags, UsageError, parseInteger } from '../command-options.ts';
-import { parseAnyDurationMs } from '../groups/reset-target.ts';
+import { parseShortOrIsoDurationMs } from '../groups/reset-target.ts';
 import { formatTable } from '../output/table.ts';
 import { withTransactionSession } from './transaction-session.ts';
 
@@ -28,13 +28,13 @@ const STATES = [
  */
 export async function listTransactions(flags: ListTransactionsFlags): Promise<void> {
   const filter = {
-    states: splitCommaList(flags.state).map(parseState),
-    producerIds: splitCommaList(flags.producerId).map((id) =>
+    states: parseFilterValues(flags.state).map(parseState),
+    producerIds: parseFilterValues(flags.producerId).map((id) =>
       parseInteger('--producer-id', id, 0, Number.MAX_SAFE_INTEGER),
     ),
     ...(flags.olderThan === undefined
       ? {}
-      : { olderThanMs: parseAnyDurationMs('--older-than', flags.olderThan) }),
+      : { olderThanMs: parseShortOrIsoDurationMs('--older-than', flags.olderThan) }),
     ...(flags.match === undefined ? {} : { pattern: flags.match }),
   };
   await withTransactionSession(flags, async (session) => {
@@ -59,7 +59,7 @@ export async function listTransactions(flags: ListTransactionsFlags): Promise<vo
   });
 }
 
-function splitCommaList(text: string | undefined): string[] {
+function parseFilterValues(text: string | undefined): string[] {
   return (text ?? '')
     .split(',')
     .map((value) => value.trim())

@@ -42,7 +42,7 @@ export async function* readMetadataBatches(admin: Admin): AsyncGenerator<Buffer>
       continue;
     }
     for (const batch of splitBatches(records ?? Buffer.alloc(0))) {
-      const { baseOffset, endOffset, partitionLeaderEpoch: epoch } = new BatchView().at(batch, 0);
+      const { baseOffset, endOffset, partitionLeaderEpoch: epoch } = new BatchView().moveTo(batch, 0);
       if (baseOffset >= highWatermark) return;
       yield batch;
       position = { endOffset, epoch };
@@ -121,7 +121,7 @@ function requirePartition<P extends { readonly errorCode: ErrorCode }>(
 function* splitBatches(bytes: Buffer): Generator<Buffer> {
   const batchView = new BatchView();
   for (let position = 0; bytes.length - position >= BATCH_HEADER_BYTES; ) {
-    const { sizeBytes } = batchView.at(bytes, position);
+    const { sizeBytes } = batchView.moveTo(bytes, position);
     if (sizeBytes < BATCH_HEADER_BYTES || position + sizeBytes > bytes.length) return;
     yield bytes.subarray(position, position + sizeBytes);
     position += sizeBytes;

@@ -19,8 +19,14 @@ import {
   type ScramMechanism,
 } from '../../security/sasl/scram.ts';
 
-const DESCRIBE = defineCall(DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse);
-const ALTER = defineCall(AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse);
+const DESCRIBE_USER_SCRAM_CREDENTIALS = defineCall(
+  DescribeUserScramCredentialsRequest,
+  DescribeUserScramCredentialsResponse,
+);
+const ALTER_USER_SCRAM_CREDENTIALS = defineCall(
+  AlterUserScramCredentialsRequest,
+  AlterUserScramCredentialsResponse,
+);
 
 /** A user and the SCRAM mechanisms for which it has credentials. */
 export interface ScramUserInfo {
@@ -40,7 +46,9 @@ export interface ScramPasswordOptions {
  */
 export async function describeScramUsers(admin: Admin, names: readonly string[]): Promise<ScramUserInfo[]> {
   const users = names.length === 0 ? null : names.map((name) => ({ name }));
-  const { errorCode, errorMessage, results } = await admin.request(DESCRIBE, () => ({ users }));
+  const { errorCode, errorMessage, results } = await admin.request(DESCRIBE_USER_SCRAM_CREDENTIALS, () => ({
+    users,
+  }));
   if (errorCode !== ErrorCode.NONE) throw responseError('describe users', errorCode, errorMessage);
   return results.map((result) => {
     if (result.errorCode !== ErrorCode.NONE)
@@ -66,7 +74,7 @@ export async function setScramPassword(
   const salt = randomSalt(secrets);
   const saltedPassword = await saltPassword(secrets, mechanism.hash, password, { salt, iterations });
   const upsertion = { name: user, mechanism: mechanism.id, iterations, salt, saltedPassword };
-  await alter(admin, `set the password of ${user}`, { deletions: [], upsertions: [upsertion] });
+  await alterCredentials(admin, `set the password of ${user}`, { deletions: [], upsertions: [upsertion] });
 }
 
 /**
@@ -75,15 +83,15 @@ export async function setScramPassword(
  */
 export async function removeScramPassword(admin: Admin, user: string, { id }: ScramMechanism): Promise<void> {
   const request = { deletions: [{ name: user, mechanism: id }], upsertions: [] };
-  await alter(admin, `remove the password of ${user}`, request);
+  await alterCredentials(admin, `remove the password of ${user}`, request);
 }
 
-async function alter(
+async function alterCredentials(
   admin: Admin,
   operation: string,
   request: InputOf<typeof AlterUserScramCredentialsRequest>,
 ): Promise<void> {
-  const { results } = await admin.request(ALTER, () => request);
+  const { results } = await admin.request(ALTER_USER_SCRAM_CREDENTIALS, () => request);
   for (const { errorCode, errorMessage } of results)
     if (errorCode !== ErrorCode.NONE) throw responseError(operation, errorCode, errorMessage);
 }

@@ -11,13 +11,13 @@ const compute = new PausableCompute();
 function dataBatch(producerId: number, baseOffset: number, transactional = true): BatchView {
   const records = [{ key: null, value: Buffer.from('v'), timestampMs: 1 }];
   const input = { records, producerId, producerEpoch: 0, baseSequence: 0, baseOffset, transactional };
-  return new BatchView().at(buildBatch(input, compute), 0);
+  return new BatchView().moveTo(buildBatch(input, compute), 0);
 }
 
 function markerBatch(type: 'COMMIT' | 'ABORT', producerId: number, baseOffset: number): BatchView {
   const records = [{ type, coordinatorEpoch: 0 }];
   const input = { records, timestampMs: 1, producerId, producerEpoch: 0, baseOffset };
-  return new BatchView().at(buildControlBatch(input, compute), 0);
+  return new BatchView().moveTo(buildControlBatch(input, compute), 0);
 }
 
 test("skips only the data batches between an aborted transaction's first offset and its marker", () => {

@@ -313,7 +313,7 @@ export class Consumer {
       : IsolationLevel.READ_UNCOMMITTED;
   }
 
-  #nodeOf({ topic, partition, source }: PartitionState, nowMs: number): number {
+  #selectBroker({ topic, partition, source }: PartitionState, nowMs: number): number {
     return source.selectNode(topic, partition, this.#cluster.metadata, nowMs);
   }
 
@@ -324,7 +324,7 @@ export class Consumer {
   #readyPartitions(nowMs: number): PartitionState[] {
     return [...this.#partitions.values()].filter((state) => {
       if (state.isBusy || state.chunk !== null || nowMs < state.retryAtMs) return false;
-      if (this.#nodeOf(state, nowMs) >= 0) return true;
+      if (this.#selectBroker(state, nowMs) >= 0) return true;
       this.#staleTopics.add(state.topic);
       return false;
     });
@@ -332,7 +332,7 @@ export class Consumer {
 
   #sendFetches(nowMs: number): void {
     const fetchable = this.#readyPartitions(nowMs).filter(({ fetchOffset }) => fetchOffset >= 0);
-    for (const [node, states] of Map.groupBy(fetchable, (state) => this.#nodeOf(state, nowMs))) {
+    for (const [node, states] of Map.groupBy(fetchable, (state) => this.#selectBroker(state, nowMs))) {
       if (!this.#fetching.has(node)) this.#fetchFrom(node, states, nowMs);
     }
   }

@@ -92,7 +92,7 @@ class FetchDecoder {
       // Brokers always send the first batch in full, so only a later one may be partial.
       return this.#position === 0 && bytes.length > 0 ? 'the first batch is incomplete' : null;
     }
-    const batch = this.#batch.at(bytes, this.#position);
+    const batch = this.#batch.moveTo(bytes, this.#position);
     if (batch.magic !== CURRENT_MAGIC) return `a batch has unsupported magic ${batch.magic}`;
     if (isCrcValid(compute, bytes, this.#position, batch.sizeBytes)) return null;
     return `the batch at offset ${batch.baseOffset} has an invalid CRC`;
@@ -104,8 +104,8 @@ class FetchDecoder {
    */
   #decodeBatch(): boolean {
     const { bytes, fetchOffset, compute, partitionName } = this.#request;
-    const batch = this.#batch.at(bytes, this.#position);
-    const start = this.#position;
+    const batch = this.#batch.moveTo(bytes, this.#position);
+    const batchPosition = this.#position;
     this.#position += batch.sizeBytes;
     // The filter must see every batch, including those before the fetch offset.
     const isAborted = this.#filter?.shouldSkip(batch) ?? false;
@@ -118,7 +118,7 @@ class FetchDecoder {
     // Otherwise the callback restarts the loop.
     let isSynchronous = true;
     let completed = false;
-    openRecords(bytes, start, compute, (error, records) => {
+    openRecords(bytes, batchPosition, compute, (error, records) => {
       completed = true;
       if (records === null) {
         this.#done(

@@ -55,7 +55,7 @@ export class ClientFetchSession {
     if (this.#epoch === 0) return { ...ids, targets, forgotten: [] };
     return {
       ...ids,
-      targets: targets.filter((target) => !isSame(target, previous.get(keyOf(target)))),
+      targets: targets.filter((target) => !hasSameFetchParameters(target, previous.get(keyOf(target)))),
       forgotten: [...previous].filter(([key]) => !current.has(key)).map(([, target]) => target),
     };
   }
@@ -94,7 +94,7 @@ function keyOf({ topicId, topic, partition }: FetchTarget): string {
   return `${topicId}/${topic}-${partition}`;
 }
 
-function isSame(a: FetchTarget, b: FetchTarget | undefined): boolean {
+function hasSameFetchParameters(a: FetchTarget, b: FetchTarget | undefined): boolean {
   return (
     b !== undefined &&
     a.fetchOffset === b.fetchOffset &&

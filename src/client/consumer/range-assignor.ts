@@ -25,10 +25,11 @@ export function assignRange(
     const count = partitionCounts.get(topic) ?? 0;
     const perMember = Math.floor(count / subscribers.length);
     const remainder = count % subscribers.length;
-    let next = 0;
+    let nextPartition = 0;
     for (const [rank, { memberId }] of subscribers.entries()) {
-      const end = next + perMember + (rank < remainder ? 1 : 0);
-      for (; next < end; next++) assignments.get(memberId)?.push({ topic, partition: next });
+      const end = nextPartition + perMember + (rank < remainder ? 1 : 0);
+      for (; nextPartition < end; nextPartition++)
+        assignments.get(memberId)?.push({ topic, partition: nextPartition });
     }
   }
   return assignments;

@@ -162,22 +162,25 @@ export class ProducerSender {
   }
 
   #sendTo(leader: number, ready: QueuedBatch[]): void {
-    let next = 0;
-    while (next < ready.length && (this.#inFlightByBroker.get(leader) ?? 0) < this.#settings.maxInFlight) {
+    let nextIndex = 0;
+    while (
+      nextIndex < ready.length &&
+      (this.#inFlightByBroker.get(leader) ?? 0) < this.#settings.maxInFlight
+    ) {
       const group: QueuedBatch[] = [];
       let sizeBytes = 0;
-      while (next < ready.length) {
-        const entry = ready[next] as QueuedBatch;
+      while (nextIndex < ready.length) {
+        const entry = ready[nextIndex] as QueuedBatch;
         // A synchronous error callback may have closed the producer.
         if (entry.queue.head !== entry.batch) {
-          next++;
+          nextIndex++;
           continue;
         }
         const batchBytes = entry.batch.bytes?.length ?? 0;
         if (group.length > 0 && sizeBytes + batchBytes > this.#settings.maxRequestBytes) break;
         sizeBytes += batchBytes;
         group.push(entry);
-        next++;
+        nextIndex++;
       }
       if (group.length > 0) this.#sendProduceRequest(leader, group);
       // The partition's next batch may already be sendable.

@@ -25,7 +25,7 @@ function createProducer(fixture: ClientFixture, options: Partial<ProducerOptions
 function valuesIn(fixture: ClientFixture, topic = 't', partition = 0): string[] {
   const values: string[] = [];
   for (const batch of fixture.broker.batches(topic, partition)) {
-    assert.equal(new BatchView().at(batch, 0).baseOffset, values.length);
+    assert.equal(new BatchView().moveTo(batch, 0).baseOffset, values.length);
     for (const record of readRecords(batch, 0)) values.push(String(record.value));
   }
   return values;
@@ -254,13 +254,13 @@ test('with acks=0 the producer refreshes metadata when the leader disconnects', 
   const producer = createProducer(fixture, { acks: 0 });
   produceNumbers(producer, 1);
   fixture.clock.runFor(1_000);
-  const lookups = (): number =>
+  const metadataRequestCount = (): number =>
     fixture.broker.requests.filter(({ apiKey }) => apiKey === ApiKey.METADATA).length;
-  const before = lookups();
+  const before = metadataRequestCount();
   injectFaults(fixture, ApiKey.PRODUCE, ['lose-request']);
   produceNumbers(producer, 1);
   fixture.clock.runFor(1_000);
-  assert.equal(lookups(), before + 1);
+  assert.equal(metadataRequestCount(), before + 1);
   produceNumbers(producer, 1);
   fixture.clock.runFor(1_000);
   assert.equal(valuesIn(fixture).length, 2);

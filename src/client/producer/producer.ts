@@ -185,7 +185,7 @@ export class Producer {
    */
   produce(record: ProducerRecord, done: DeliveryCallback): void {
     const input = toInput(record, this.#cluster.ports.clock.wallMs());
-    const sizeBytes = sizeOf(input);
+    const sizeBytes = maxEncodedSizeOf(input);
     const rejection = this.#rejectionFor(sizeBytes);
     if (rejection !== null) {
       this.#cluster.ports.clock.defer(() => done(rejection, -1, -1, -1));
@@ -398,7 +398,7 @@ export class Producer {
     this.#expireAwaitingMetadata(nowMs);
     this.#refreshIfNeeded(nowMs);
     this.#sender.expire(this.#queues.values(), nowMs);
-    this.#dropIfAborted();
+    this.#failUnsentIfTransactionFailed();
     if (this.#queues.size > 0) this.#maybeRequestProducerId(nowMs);
     if (this.#identity.usable) this.#sender.sendReadyBatches(this.#queues.values(), nowMs);
     if (this.#outstandingCount === 0) for (const done of this.#flushWaiters.splice(0)) done();
@@ -406,7 +406,7 @@ export class Producer {
   }
 
   /** Fails all records that are not in flight once the transaction can no longer be committed. */
-  #dropIfAborted(): void {
+  #failUnsentIfTransactionFailed(): void {
     const reason = this.#transactions?.dropReason ?? null;
     if (reason === null) return;
     for (const topic of this.#awaitingMetadata.keys()) this.#failAwaitingMetadata(topic, reason);
@@ -563,7 +563,7 @@ function toBytes(value: Buffer | string | null): Buffer | null {
   return typeof value === 'string' ? Buffer.from(value) : value;
 }
 
-function sizeOf(input: RecordInput): number {
+function maxEncodedSizeOf(input: RecordInput): number {
   let size = MAX_RECORD_OVERHEAD_BYTES + (input.key?.length ?? 0) + (input.value?.length ?? 0);
   for (const { key, value } of input.headers ?? []) {
     size += MAX_HEADER_OVERHEAD_BYTES + Buffer.byteLength(key) + (value?.length ?? 0);

@@ -243,7 +243,7 @@ export class TransactionManager {
     // The failure may leave a sequence gap, which only an epoch bump can close. V2 bumps the epoch at the end
     // of every transaction anyway.
     if (!this.#isV2) this.#needsInitProducerId = true;
-    if (!this.#isAborting) this.#fail(error);
+    if (!this.#isAborting) this.#markAbortable(error);
   }
 
   /** Registers a request that must complete before the transaction ends. */
@@ -320,20 +320,20 @@ export class TransactionManager {
           })),
         }),
         errorCodeOf: ({ resultsByTopicV3AndBelow }) =>
-          primaryErrorCode(resultsByTopicV3AndBelow.map(asTopic)),
+          primaryErrorCode(resultsByTopicV3AndBelow.map(toTopicErrors)),
         maxVersion: ADD_PARTITIONS_MAX_VERSION,
         // A newly created topic may not have reached every broker yet.
         retriableErrors: [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION],
       });
       this.#throwIfError(
         'add partitions to',
-        primaryErrorCode(response.resultsByTopicV3AndBelow.map(asTopic)),
+        primaryErrorCode(response.resultsByTopicV3AndBelow.map(toTopicErrors)),
       );
       this.#isStarted = true;
       for (const [key] of partitions) this.#partitions.add(key);
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
-      this.#fail(error);
+      this.#markAbortable(error);
     } finally {
       this.#isAddingPartitions = false;
       this.#callbacks.scheduleRun();
@@ -376,7 +376,7 @@ export class TransactionManager {
       });
       this.#throwIfError(`commit offsets of group ${groupId} in`, primaryErrorCode(response.topics));
     } catch (error) {
-      if (error instanceof ClientError) this.#fail(error);
+      if (error instanceof ClientError) this.#markAbortable(error);
       throw error;
     }
   }
@@ -393,14 +393,14 @@ export class TransactionManager {
           errorCodeOf: ({ errorCode }) => errorCode,
           maxVersion: this.#isV2 ? V2_END_TXN_VERSION : V2_END_TXN_VERSION - 1,
         });
-        if (committed || !this.#isNothingToAbort(response.errorCode))
+        if (committed || !this.#handleNothingToAbort(response.errorCode))
           this.#throwIfError(committed ? 'commit' : 'abort', response.errorCode);
         // In V2, the response carries the bumped epoch for the next transaction.
         if (this.#isV2 && response.producerId >= 0) this.#setIdentity(response);
       } catch (error) {
         const isUndecided = committed && error instanceof ClientError && error.retriable;
         this.#state = isUndecided ? 'undecided' : 'open';
-        if (!isUndecided && error instanceof ClientError) this.#fail(error);
+        if (!isUndecided && error instanceof ClientError) this.#markAbortable(error);
         throw error;
       }
     }
@@ -416,7 +416,7 @@ export class TransactionManager {
    * Whether the error in response to an abort means that there is no transaction to abort. If the coordinator
    * does not know the producer ID, the ID is also cleared so that the next transaction requests a new one.
    */
-  #isNothingToAbort(errorCode: ErrorCode): boolean {
+  #handleNothingToAbort(errorCode: ErrorCode): boolean {
     const isProducerIdUnknown =
       errorCode === ErrorCode.INVALID_PRODUCER_ID_MAPPING || errorCode === ErrorCode.UNKNOWN_PRODUCER_ID;
     if (isProducerIdUnknown) {
@@ -438,7 +438,7 @@ export class TransactionManager {
   }
 
   /** Marks the current transaction, if any, as failed, so that it can only be aborted. */
-  #fail(error: ClientError): void {
+  #markAbortable(error: ClientError): void {
     if (this.#state === 'idle') return;
     if (error.errorCode === ErrorCode.PRODUCER_FENCED) this.#markFenced();
     const message = `the transaction of ${this.transactionalId} must be aborted: ${error.message}`;
@@ -476,7 +476,7 @@ function isFenced(errorCode: ErrorCode): boolean {
 }
 
 /** Converts an AddPartitionsToTxn topic result to the shape that `primaryErrorCode` expects. */
-function asTopic(topic: {
+function toTopicErrors(topic: {
   readonly resultsByPartition: readonly { readonly partitionErrorCode: ErrorCode }[];
 }): { readonly partitions: readonly { readonly errorCode: ErrorCode }[] } {
   const partitions = topic.resultsByPartition.map(({ partitionErrorCode }) => ({

@@ -134,7 +134,7 @@ export class DynamicBrokerConfigs {
       const current = this.effectiveConfig(clusterConfigs, perBrokerConfigs);
       return (
         transitionProblem(current, next) ??
-        keystoreProblem({ staticConfig: this.staticConfig, current, next }) ??
+        keystorePathProblem({ staticConfig: this.staticConfig, current, next }) ??
         withoutResolvedPaths(validate(next), settings)
       );
     } catch (error) {
@@ -233,7 +233,7 @@ function transitionProblem(current: BrokerConfig, next: BrokerConfig): string | 
     }
   }
   for (const { listenerName } of next.listeners.broker) {
-    const problem = listenerProblem(listenerName, current, next);
+    const problem = listenerLimitsProblem(listenerName, current, next);
     if (problem !== null) return problem;
   }
   // A retention conflict that already exists must not block unrelated updates.
@@ -245,7 +245,7 @@ function transitionProblem(current: BrokerConfig, next: BrokerConfig): string | 
  * Returns an error message if `next` points a listener to a keystore or truststore outside the allowed
  * directories, or null otherwise.
  */
-function keystoreProblem(
+function keystorePathProblem(
   configs: Readonly<Record<'staticConfig' | 'current' | 'next', BrokerConfig>>,
 ): string | null {
   for (const { listenerName } of configs.next.listeners.broker) {
@@ -280,7 +280,7 @@ function threadCountProblem(name: string, current: number, next: number): string
     : null;
 }
 
-function listenerProblem(listener: string, current: BrokerConfig, next: BrokerConfig): string | null {
+function listenerLimitsProblem(listener: string, current: BrokerConfig, next: BrokerConfig): string | null {
   for (const name of ['max.connections', 'max.connection.creation.rate'] as const) {
     const limit = next.getForListener(listener, name);
     if (limit < 1 && limit !== current.getForListener(listener, name)) return `Invalid ${name} ${limit}`;

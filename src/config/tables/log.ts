@@ -11,9 +11,7 @@ export const logConfigs = {
   'auto.create.topics.enable': boolean({
     default: true,
     importance: 'HIGH',
-    doc:
-      'Whether a missing topic is created automatically when a client requests its metadata or produces ' +
-      'to it.',
+    doc: 'Whether a missing topic is created automatically when a client requests its metadata.',
   }),
   'create.topic.policy.class.name': javaClass({
     default: null,

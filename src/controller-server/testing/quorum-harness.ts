@@ -248,10 +248,12 @@ export class QuorumHarness {
     const hasConverged = (): boolean => {
       const { leader } = this;
       if (leader === null) return false;
-      const drivers = [...this.members.values()].flatMap(({ controller }) => controller ?? []);
+      const controllers = [...this.members.values()].flatMap(({ controller }) => controller ?? []);
       return (
-        drivers.length === this.members.size &&
-        drivers.every(({ committedEndOffset }) => committedEndOffset === leader.image.provenance.offset + 1)
+        controllers.length === this.members.size &&
+        controllers.every(
+          ({ committedEndOffset }) => committedEndOffset === leader.image.provenance.offset + 1,
+        )
       );
     };
     assert.ok(this.clock.runUntilTrue(hasConverged, 60_000), 'the members did not converge');

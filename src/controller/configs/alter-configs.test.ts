@@ -50,7 +50,7 @@ function partitionEpoch({ controller }: ControllerHarness): number {
   return controller.image.topics.byName('a')?.partition(0)?.partitionEpoch ?? -1;
 }
 
-function harnessWithTopic(): ControllerHarness {
+function createHarnessWithTopic(): ControllerHarness {
   const harness = new ControllerHarness();
   for (const id of [1, 2]) harness.startBroker(id);
   harness.createTopic('a', [[1, 2]]);
@@ -58,7 +58,7 @@ function harnessWithTopic(): ControllerHarness {
 }
 
 test('IncrementalAlterConfigs supports SET, DELETE, APPEND and SUBTRACT', () => {
-  const harness = harnessWithTopic();
+  const harness = createHarnessWithTopic();
   const value = (name: string) => harness.controller.image.configs.of(TOPIC, 'a').get(name);
   assert.deepEqual(alter(harness, TOPIC, 'a', ['retention.ms', SET, '5']).records, [
     'ConfigRecord v0 resourceType=2 resourceName="a" name="retention.ms" value="5"',
@@ -80,7 +80,7 @@ test('IncrementalAlterConfigs supports SET, DELETE, APPEND and SUBTRACT', () => 
 });
 
 test('invalid config alterations are rejected, and a valid group config is accepted', () => {
-  const harness = harnessWithTopic();
+  const harness = createHarnessWithTopic();
   assert.equal(
     alter(harness, TOPIC, 'b', ['retention.ms', SET, '5']).code,
     ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
@@ -124,14 +124,14 @@ test('invalid config alterations are rejected, and a valid group config is accep
 });
 
 test('listeners cannot be updated dynamically', () => {
-  const harness = harnessWithTopic();
+  const harness = createHarnessWithTopic();
   const rejected = alter(harness, BROKER, '1', ['listeners', SET, 'PLAINTEXT://:1']);
   assert.deepEqual([rejected.code, rejected.records], [ErrorCode.INVALID_REQUEST, []]);
   assert.match(rejected.message ?? '', /Cannot update listeners dynamically/);
 });
 
 test('AlterConfigs replaces all configs of the resource', () => {
-  const harness = harnessWithTopic();
+  const harness = createHarnessWithTopic();
   alter(harness, TOPIC, 'a', ['retention.ms', SET, '5'], ['segment.ms', SET, '6']);
   const configs = [{ name: 'segment.ms', value: '7' }];
   const resources = [{ resourceType: TOPIC, resourceName: 'a', configs }];
@@ -141,7 +141,7 @@ test('AlterConfigs replaces all configs of the resource', () => {
 });
 
 test('changing min.insync.replicas clears the ELR', () => {
-  const harness = harnessWithTopic();
+  const harness = createHarnessWithTopic();
   assert.deepEqual(alter(harness, TOPIC, 'a', ['min.insync.replicas', SET, '2']).records, [
     'ConfigRecord v0 resourceType=2 resourceName="a" name="min.insync.replicas" value="2"',
   ]);
@@ -164,7 +164,7 @@ test('replaying a ClearElrRecord changes the partition epoch in the same way as 
     { features: ADVERTISED_FEATURES.map(({ name }) => name), bump: 0 },
   ];
   for (const { features, bump } of cases) {
-    const harness = harnessWithTopic();
+    const harness = createHarnessWithTopic();
     harness.send(ApiKey.CONTROLLER_REGISTRATION, {
       controllerId: 9,
       incarnationId: ZERO_UUID,
@@ -183,7 +183,7 @@ test('replaying a ClearElrRecord changes the partition epoch in the same way as 
 });
 
 test('a value too long for a record is rejected, including one produced by APPEND', () => {
-  const harness = harnessWithTopic();
+  const harness = createHarnessWithTopic();
   const name = 'follower.replication.throttled.replicas';
   // Build "0:1,1:1,..." with exactly the maximum length of a string in a record.
   let replicas = '0:1';
@@ -197,7 +197,7 @@ test('a value too long for a record is rejected, including one produced by APPEN
 });
 
 test('with ELR enabled, min.insync.replicas cannot be removed from the cluster or set per broker', () => {
-  const harness = harnessWithTopic();
+  const harness = createHarnessWithTopic();
   const name = 'min.insync.replicas';
   assert.equal(alter(harness, BROKER, '1', [name, SET, '2']).code, ErrorCode.INVALID_CONFIG);
   assert.equal(alter(harness, BROKER, '1', [name, DELETE, null]).code, ErrorCode.INVALID_CONFIG);
@@ -227,7 +227,7 @@ test('with ELR enabled, min.insync.replicas cannot be removed from the cluster o
 });
 
 test('client metrics configs are validated', () => {
-  const harness = harnessWithTopic();
+  const harness = createHarnessWithTopic();
   const code = (name: string, value: string) => alter(harness, CLIENT_METRICS, 'm', [name, SET, value]).code;
   assert.equal(code('interval.ms', '99'), ErrorCode.INVALID_REQUEST);
   assert.equal(code('interval.ms', '3600001'), ErrorCode.INVALID_REQUEST);

@@ -28,7 +28,7 @@ type Action =
 class Consumer {
   readonly #harness: GroupHarness;
   readonly #name: string;
-  readonly #instance: string | null;
+  readonly #instanceId: string | null;
   memberId = '';
   generationId = -1;
   /** Called when the consumer is elected leader of a generation. */
@@ -51,7 +51,7 @@ class Consumer {
     this.#harness = harness;
     this.#name = `c${index}`;
     // The first consumer is a static member.
-    this.#instance = index === 0 ? 'static' : null;
+    this.#instanceId = index === 0 ? 'static' : null;
   }
 
   /** Stops without leaving the group. The next step starts a new incarnation. */
@@ -98,7 +98,7 @@ class Consumer {
       sessionTimeoutMs: SESSION_TIMEOUT_MS,
       rebalanceTimeoutMs: REBALANCE_TIMEOUT_MS,
       memberId: this.memberId,
-      groupInstanceId: this.#instance,
+      groupInstanceId: this.#instanceId,
       protocolType: 'consumer',
       protocols: [
         {
@@ -143,7 +143,7 @@ class Consumer {
       groupId: GROUP,
       generationId: this.generationId,
       memberId: this.memberId,
-      groupInstanceId: this.#instance,
+      groupInstanceId: this.#instanceId,
       protocolType: 'consumer',
       protocolName: 'range',
       assignments: this.#members.map((memberId, i) => ({
@@ -178,7 +178,7 @@ class Consumer {
           groupId: GROUP,
           generationId,
           memberId,
-          groupInstanceId: this.#instance,
+          groupInstanceId: this.#instanceId,
         }),
       (errorCode, response) => {
         if (incarnation !== this.#incarnation) return;
@@ -244,7 +244,7 @@ class Consumer {
       groupId: GROUP,
       generationIdOrMemberEpoch: Math.max(this.generationId - generationLag, 0),
       memberId: this.memberId,
-      groupInstanceId: this.#instance,
+      groupInstanceId: this.#instanceId,
       retentionTimeMs: -1,
       topics: [{ name: 't', topicId: ZERO_UUID, partitions }],
     };

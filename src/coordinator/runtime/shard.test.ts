@@ -50,7 +50,7 @@ class NumberCoordinator implements Coordinator {
 }
 
 const NOW = { monotonicMs: 0, wallMs: 1_000 };
-const at = (monotonicMs: number) => ({ monotonicMs, wallMs: 1_000 + monotonicMs });
+const timeAt = (monotonicMs: number) => ({ monotonicMs, wallMs: 1_000 + monotonicMs });
 
 function setRecord(name: string, value: number, metadata = ''): CoordinatorRecord {
   return offsetCommitRecord(
@@ -88,7 +88,7 @@ function createFixture(options: Partial<ShardOptions<NumberCoordinator>> = {}) {
   const put = (name: string, value: number, nowMs = 0): void =>
     shard.write(
       () => writeResult([setRecord(name, value)], value),
-      at(nowMs),
+      timeAt(nowMs),
       (errorCode, response) => outcomes.push(`${name}:${errorCode}:${response}`),
     );
   return { shard, outcomes, put, values: () => Object.fromEntries(shard.coordinator.values.view()) };
@@ -295,11 +295,11 @@ test('a timed-out operation fails exactly once, and its record may still be comm
   shard.takeBatch(100);
   shard.appended(0);
   assert.equal(shard.nextDeadlineMs(), 5_100);
-  shard.tick(at(5_099));
+  shard.tick(timeAt(5_099));
   assert.deepEqual(outcomes, []);
-  shard.tick(at(5_100));
+  shard.tick(timeAt(5_100));
   assert.deepEqual(outcomes, [`a:${ErrorCode.REQUEST_TIMED_OUT}:null`]);
-  shard.committed(1, at(6_000));
+  shard.committed(1, timeAt(6_000));
   assert.equal(outcomes.length, 1);
   assert.deepEqual(values(), { a: 1 });
 });
@@ -347,14 +347,14 @@ test('a timer runs its operation in the shard, and no timer fires after the shar
     () => {},
   );
   assert.ok((shard.nextDeadlineMs() ?? 0) <= 50);
-  shard.tick(at(49));
+  shard.tick(timeAt(49));
   assert.deepEqual(outcomes, []);
-  shard.tick(at(50));
+  shard.tick(timeAt(50));
   assert.deepEqual(outcomes, ['due']);
   assert.equal(shard.takeBatch(50)?.records.length, 1);
   context.schedule(timer, 50);
   shard.close(ErrorCode.NOT_COORDINATOR);
-  shard.tick(at(500));
+  shard.tick(timeAt(500));
   assert.deepEqual(outcomes, ['due']);
 });
 

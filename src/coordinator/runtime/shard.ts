@@ -393,7 +393,7 @@ export class Shard<C extends Coordinator> {
     const committed = Math.min(highWatermark, this.#writtenEndOffset);
     if (committed <= this.#committedEndOffset) return;
     this.#committedEndOffset = committed;
-    this.#timeline.releaseUpTo(committed);
+    this.#timeline.releaseUnneededFor(committed);
     while (this.#written.length > 0 && (this.#written[0] as ShardBatch).endOffset <= committed) {
       (this.#written.shift() as ShardBatch).settle(ErrorCode.NONE);
     }

@@ -51,18 +51,21 @@ for (const [name, factory] of Object.entries(FACTORIES)) {
 
   test(`${name} network: held memory moves to the new budget`, (context) =>
     withNetwork(context, factory, async (fixture) => {
-      const [first, next] = [limits(), limits()];
-      const { server, serverId, clientId } = await connectPair(fixture, { serverLimits: first });
+      const [oldLimits, newLimits] = [limits(), limits()];
+      const { server, serverId, clientId } = await connectPair(fixture, { serverLimits: oldLimits });
       const frame = pattern(500_000);
       fixture.client.send(clientId, [sizePrefix(frame.length), frame.subarray(0, 100_000)]);
-      await fixture.waitUntil(() => first.budget.usedBytes >= 100_000, 'the first bytes');
-      server.withoutCallbacks(() => fixture.server.setLimits?.(serverId, next));
-      await fixture.waitUntil(() => next.budget.usedBytes >= 100_000, 'the bytes to move to the new budget');
-      assert.equal(first.budget.usedBytes, 0);
+      await fixture.waitUntil(() => oldLimits.budget.usedBytes >= 100_000, 'the first bytes');
+      server.withoutCallbacks(() => fixture.server.setLimits?.(serverId, newLimits));
+      await fixture.waitUntil(
+        () => newLimits.budget.usedBytes >= 100_000,
+        'the bytes to move to the new budget',
+      );
+      assert.equal(oldLimits.budget.usedBytes, 0);
       fixture.client.send(clientId, [frame.subarray(100_000)]);
       await fixture.waitUntil(() => server.frames.length === 1, 'the frame');
       assert.ok(server.received[0]?.equals(frame));
-      await fixture.waitUntil(() => next.budget.usedBytes === 0, 'the memory to be released');
+      await fixture.waitUntil(() => newLimits.budget.usedBytes === 0, 'the memory to be released');
     }));
 
   test(`${name} network: a connection that is waiting for memory resumes when given a new budget`, (context) =>

@@ -52,7 +52,7 @@ function run(path: string): void {
   // disabled.
   const cacheDir = getCompileCacheDir();
   const brokerCachePath = cacheDir === undefined ? null : `${cacheDir}/${NAME_PREFIX}${ODRADEK_PROGRAM_ID}`;
-  const cliCachePath = brokerCachePath === null ? null : `${brokerCachePath}-called`;
+  const cliCachePath = brokerCachePath === null ? null : `${brokerCachePath}-cli`;
   const code = readCodeCache(fs, brokerCachePath) ?? readCodeCache(fs, cliCachePath);
   const script = new vm.Script(fs.readFileSync(path, 'latin1'), { filename: path, cachedData: code?.bytes });
   const loadedPath = script.cachedDataRejected === false ? code?.path : null;

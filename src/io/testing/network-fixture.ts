@@ -32,7 +32,7 @@ export class Recorder implements NetworkHandler {
   readonly closed: { connection: ConnectionId; reason: string; detail: string }[] = [];
   readonly drained: ConnectionId[] = [];
   /** Number of frames in each `onFrames` call. */
-  readonly wakeups: number[] = [];
+  readonly framesPerCall: number[] = [];
   onOpenHook: (connection: ConnectionId) => void = () => {};
   onFrameHook: (connection: ConnectionId, frames: FrameTable, i: number) => void = () => {};
 
@@ -43,7 +43,7 @@ export class Recorder implements NetworkHandler {
   }
 
   onFrames(frames: FrameTable): void {
-    this.wakeups.push(frames.count);
+    this.framesPerCall.push(frames.count);
     for (let i = 0; i < frames.count; i++) {
       const connection = frames.connection(i);
       const bytes = Buffer.from(frames.buffer(i).subarray(frames.start(i), frames.end(i)));

@@ -43,7 +43,7 @@ export function validateReplicatedBatches(
     sizeBytes > 0;
     sizeBytes = completeBatchSize(buffer, position, entry.end)
   ) {
-    view.at(buffer, position);
+    view.moveTo(buffer, position);
     const failure = checkFormat(view, compute);
     if (failure !== null) return failure;
     const legacy = view.magic === CURRENT_MAGIC ? null : readLegacyEntry(buffer, position);

@@ -63,7 +63,9 @@ suite('append pipeline', () => {
     log.onAppended(() => events.push(`appended ${log.logEndOffset}`));
     harness.manager?.cork();
     for (let i = 0; i < 3; i++)
-      log.append(harness.request(harness.batch(1)), (o) => events.push(`completed ${o.endOffset}`));
+      log.append(harness.request(harness.batch(1)), (outcome) =>
+        events.push(`completed ${outcome.endOffset}`),
+      );
     assert.deepEqual(events, []);
     harness.manager?.uncork();
     assert.deepEqual(events, ['appended 3', 'completed 1', 'completed 2', 'completed 3']);

@@ -165,7 +165,7 @@ export class AppendPipeline implements GatedPipeline {
     for (const entry of this.#waiting.splice(0)) {
       // Record the failure, so that the producer's later batches cannot overtake this one.
       if (entry.sizeBytes >= BATCH_HEADER_BYTES) {
-        const view = this.#view.at(entry.buffer, entry.start);
+        const view = this.#view.moveTo(entry.buffer, entry.start);
         if (view.magic === CURRENT_MAGIC && view.hasProducerId && !view.isControl)
           this.#producers.onAppendFailed(view);
         view.release();
@@ -255,7 +255,7 @@ export class AppendPipeline implements GatedPipeline {
     } else if (errorCode !== ErrorCode.NONE) {
       entry.fail(errorCode, errorMessage, this.#host.logStartOffset, recordErrors);
     } else {
-      const view = this.#view.at(buffer, start);
+      const view = this.#view.moveTo(buffer, start);
       if (this.#host.rules.logAppendTime) entry.logAppendTimeMs = entry.request.nowMs;
       if (this.#checkProducerState(entry, view, true)) this.#reserveClientBatch(entry, view);
     }
@@ -319,7 +319,7 @@ export class AppendPipeline implements GatedPipeline {
     const view = this.#view;
     if (request.origin === 'coordinator') {
       for (let position = start; position < end; position += view.sizeBytes) {
-        view.at(buffer, position);
+        view.moveTo(buffer, position);
         if (!this.#checkProducerState(entry, view, false)) return;
         if (this.#host.rules.logAppendTime) stampAppendTime(this.#validation.compute, view, request.nowMs);
       }
@@ -328,7 +328,7 @@ export class AppendPipeline implements GatedPipeline {
     entry.baseOffset = this.reservedEndOffset;
     let position = start;
     while (position < end) {
-      view.at(buffer, position);
+      view.moveTo(buffer, position);
       assert(
         view.magic === CURRENT_MAGIC && position + view.sizeBytes <= end,
         'internal batches must be complete and use magic 2',
@@ -432,7 +432,7 @@ export class AppendPipeline implements GatedPipeline {
     for (const entry of group) {
       const hasReservation = entry.request.origin !== 'replica';
       for (let position = entry.start; position < entry.end; position += view.sizeBytes) {
-        this.#host.publishBatch(segment, view.at(entry.buffer, position), hasReservation);
+        this.#host.publishBatch(segment, view.moveTo(entry.buffer, position), hasReservation);
       }
       assert(this.#host.logEndOffset === entry.endOffset, 'an append must end at its reserved end offset');
       view.release();

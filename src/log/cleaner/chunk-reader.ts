@@ -53,7 +53,7 @@ export class ChunkReader {
   }
 
   /** Starts reading `[position, end)` of `file`. `position` must be a batch boundary. */
-  over(file: DiskFile, position: number, end: number): void {
+  startReading(file: DiskFile, position: number, end: number): void {
     this.#file = file;
     this.#position = position;
     this.#end = end;
@@ -102,7 +102,7 @@ export class ChunkReader {
     this.sizeBytes = sizeBytes;
     this.magic = this.buffer.readInt8(start + BatchField.magic);
     this.#nextStart = start + sizeBytes;
-    this.view.at(this.buffer, start);
+    this.view.moveTo(this.buffer, start);
     return true;
   }
 

@@ -45,7 +45,7 @@ export class CleanedSegment {
 
   /** Queues the batch at `start` of `buffer`. The bytes must stay valid until `write` returns. */
   addBatch(buffer: Buffer, start: number, sizeBytes: number): void {
-    const view = this.#view.at(buffer, start);
+    const view = this.#view.moveTo(buffer, start);
     this.segment.add(
       {
         lastOffset: view.lastOffset,

@@ -209,7 +209,7 @@ function readEverything(harness: LogHarness, log: PartitionLog): ReadRecord[] {
     const before = next;
     const options = { maxBytes: 2000, upperBoundOffset: log.logEndOffset, minOneBatch: true };
     for (const batch of readBatches(log, next, options)) {
-      const view = new BatchView().at(batch, 0);
+      const view = new BatchView().moveTo(batch, 0);
       assert.ok(view.endOffset > next, 'batches are in offset order');
       next = view.endOffset;
       if (view.isControl) continue;

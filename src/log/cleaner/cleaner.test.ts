@@ -55,7 +55,7 @@ function batches(log: PartitionLog): BatchView[] {
   for (let next = log.logStartOffset; next < log.logEndOffset; ) {
     const options = { maxBytes: 1 << 20, upperBoundOffset: log.logEndOffset, minOneBatch: true };
     for (const batch of readBatches(log, next, options)) {
-      const view = new BatchView().at(batch, 0);
+      const view = new BatchView().moveTo(batch, 0);
       views.push(view);
       next = view.endOffset;
     }
@@ -286,16 +286,16 @@ test('cleaning stops at the high watermark and at the first open transaction', (
   clean(harness);
   assert.deepEqual(keyValues(harness.log()), ['a=1', 'a=2']);
   const record = { key: Buffer.from('x'), value: Buffer.from('open'), timestampMs: harness.clock.wallMs() };
-  const open = openHarness();
-  open.produce(
-    open.log(),
-    open.batch([record], { producerId: 1, producerEpoch: 0, baseSequence: 0, transactional: true }),
+  const txnHarness = openHarness();
+  txnHarness.produce(
+    txnHarness.log(),
+    txnHarness.batch([record], { producerId: 1, producerEpoch: 0, baseSequence: 0, transactional: true }),
   );
-  put(open, 'a', '1');
-  put(open, 'a', '2');
-  roll(open);
-  clean(open);
-  assert.deepEqual(keyValues(open.log()), ['x=open', 'a=1', 'a=2']);
+  put(txnHarness, 'a', '1');
+  put(txnHarness, 'a', '2');
+  roll(txnHarness);
+  clean(txnHarness);
+  assert.deepEqual(keyValues(txnHarness.log()), ['x=open', 'a=1', 'a=2']);
 });
 
 test('a lease acquired before a segment is replaced still reads the original bytes', () => {
@@ -336,7 +336,7 @@ test('small segments are merged, and their offsets remain readable', () => {
       upperBoundOffset: harness.log().logEndOffset,
       minOneBatch: true,
     });
-    assert.ok(first !== undefined && new BatchView().at(first, 0).endOffset > view.baseOffset);
+    assert.ok(first !== undefined && new BatchView().moveTo(first, 0).endOffset > view.baseOffset);
   }
 });
 

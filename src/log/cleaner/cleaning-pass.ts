@@ -193,7 +193,7 @@ export class CleaningPass {
    * @throws UncleanableLogError
    */
   #moveTo(buffer: Buffer, start: number): void {
-    const { baseOffset, endOffset } = this.#view.at(buffer, start);
+    const { baseOffset, endOffset } = this.#view.moveTo(buffer, start);
     if (baseOffset < this.#nextOffset || endOffset > this.#endOffset || endOffset <= baseOffset)
       throw new UncleanableLogError(
         `Batch at offset ${baseOffset} has invalid offsets; they must be in the range ` +
@@ -205,7 +205,7 @@ export class CleaningPass {
   #startReading(segment: Segment, position: number, endOffset: number): void {
     this.#nextOffset = segment.baseOffset;
     this.#endOffset = endOffset;
-    this.#reader.over(segment.file, position, segment.sizeBytes);
+    this.#reader.startReading(segment.file, position, segment.sizeBytes);
   }
 
   /**
@@ -245,7 +245,7 @@ export class CleaningPass {
     const { segments } = this.#core;
     const found: AbortedTransaction[] = [];
     for (let i = Math.max(segments.floor(start), 0); i < segments.count; i++) {
-      if ((segments.at(i) as Segment).txnIndex.collect(start, end, found)) break;
+      if ((segments.at(i) as Segment).txnIndex.collectAbortedTransactions(start, end, found)) break;
     }
     return found;
   }

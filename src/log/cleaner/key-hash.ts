@@ -54,10 +54,10 @@ export class KeyHash {
     v[1] = (v[1] as number) ^ high;
   }
 
-  #writeOutput(at: number): void {
+  #writeOutput(index: number): void {
     const v = this.#v;
-    this.out[at] = (v[0] as number) ^ (v[2] as number) ^ (v[4] as number) ^ (v[6] as number);
-    this.out[at + 1] = (v[1] as number) ^ (v[3] as number) ^ (v[5] as number) ^ (v[7] as number);
+    this.out[index] = (v[0] as number) ^ (v[2] as number) ^ (v[4] as number) ^ (v[6] as number);
+    this.out[index + 1] = (v[1] as number) ^ (v[3] as number) ^ (v[5] as number) ^ (v[7] as number);
   }
 }
 
@@ -66,19 +66,20 @@ const INITIAL_STATE = new Int32Array([
   0x70736575, 0x736f6d65, 0x6e646f6d, 0x646f7261, 0x6e657261, 0x6c796765, 0x79746573, 0x74656462,
 ]);
 
-function wordAt(bytes: Uint8Array, at: number): number {
+function wordAt(bytes: Uint8Array, position: number): number {
   return (
-    (bytes[at] as number) |
-    ((bytes[at + 1] as number) << 8) |
-    ((bytes[at + 2] as number) << 16) |
-    ((bytes[at + 3] as number) << 24)
+    (bytes[position] as number) |
+    ((bytes[position + 1] as number) << 8) |
+    ((bytes[position + 2] as number) << 16) |
+    ((bytes[position + 3] as number) << 24)
   );
 }
 
 /** Returns the little-endian word at `position`, zero-padded from `end` on. */
-function tailWord(bytes: Uint8Array, at: number, end: number): number {
+function tailWord(bytes: Uint8Array, position: number, end: number): number {
   let word = 0;
-  for (let i = Math.min(end - at, 4) - 1; i >= 0; i--) word = (word << 8) | (bytes[at + i] as number);
+  for (let i = Math.min(end - position, 4) - 1; i >= 0; i--)
+    word = (word << 8) | (bytes[position + i] as number);
   return word;
 }
 

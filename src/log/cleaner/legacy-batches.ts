@@ -71,15 +71,15 @@ function* innerMessages(
   );
   if (block instanceof Error) throw corruptEntryError(buffer, start, block.message);
   const messages: Message[] = [];
-  for (let at = 0; at < block.length; ) {
+  for (let position = 0; position < block.length; ) {
     const sizeBytes =
-      at + BATCH_OVERHEAD_BYTES <= block.length
-        ? block.readInt32BE(at + MessageField.length) + BATCH_OVERHEAD_BYTES
+      position + BATCH_OVERHEAD_BYTES <= block.length
+        ? block.readInt32BE(position + MessageField.length) + BATCH_OVERHEAD_BYTES
         : 0;
-    if (sizeBytes < MIN_MESSAGE_BYTES || at + sizeBytes > block.length)
+    if (sizeBytes < MIN_MESSAGE_BYTES || position + sizeBytes > block.length)
       throw corruptEntryError(buffer, start, 'malformed inner messages');
-    messages.push(messageAt(block, at));
-    at += sizeBytes;
+    messages.push(messageAt(block, position));
+    position += sizeBytes;
     if (messages.length % MESSAGES_PER_STEP === 0) yield;
   }
   const last = messages.at(-1);

@@ -99,7 +99,7 @@ export class LogCleaner {
    * The next retry time and current backoff of each log whose last pass failed, was aborted or made no
    * progress.
    */
-  readonly #retries = new WeakMap<PartitionLog, { readonly atMs: number; readonly backoffMs: number }>();
+  readonly #retries = new WeakMap<PartitionLog, { readonly retryAtMs: number; readonly backoffMs: number }>();
   readonly #timers = new Set<TimerHandle>();
   /** Number of cleaners that are running rather than backing off, including `cleanNow` calls. */
   #runningCount = 0;
@@ -168,13 +168,13 @@ export class LogCleaner {
 
   get gauges(): CleanerGauges {
     const nowMs = this.#environment.clock.monotonicMs();
-    const [last, tookMs] = this.#lastPass ?? [null, 0];
+    const [last, durationMs] = this.#lastPass ?? [null, 0];
     return {
       maxDirtyPercent: Math.trunc(this.#maxDirtyRatio * 100),
       timeSinceLastRunMs: nowMs - this.#lastRunMs,
       maxBufferUtilizationPercent: Math.trunc((last?.utilization ?? 0) * 100),
       cleanerRecopyPercent: Math.trunc((last?.recopyRatio ?? 0) * 100),
-      maxCleanTimeMs: tookMs,
+      maxCleanTimeMs: durationMs,
       maxCompactionDelayMs: this.#maxDelayMs,
       uncleanablePartitions: this.#uncleanable.size,
       uncleanableBytes: [...this.#uncleanable.keys()].reduce((sum, log) => sum + log.sizeBytes, 0),
@@ -290,7 +290,7 @@ export class LogCleaner {
       !log.offline &&
       !this.#inProgress.has(log) &&
       !this.#uncleanable.has(log) &&
-      (this.#retries.get(log)?.atMs ?? 0) <= this.#environment.clock.monotonicMs() &&
+      (this.#retries.get(log)?.retryAtMs ?? 0) <= this.#environment.clock.monotonicMs() &&
       this.#logs.canClean(log)
     );
   }
@@ -320,8 +320,8 @@ export class LogCleaner {
         stats,
         isStopped: () => this.#isStopped || !this.#logs.canClean(log),
       });
-      const tookMs = clock.monotonicMs() - stats.startedMs;
-      this.#lastPass = [stats, tookMs];
+      const durationMs = clock.monotonicMs() - stats.startedMs;
+      this.#lastPass = [stats, durationMs];
       if (endOffset > range.firstDirtyOffset) this.#retries.delete(log);
       else this.#backOff(log, false);
       this.#logs.onCleaned(log);
@@ -330,7 +330,7 @@ export class LogCleaner {
         partition: partitionDirectoryName(log.topic, log.partition),
         from: range.firstDirtyOffset,
         to: endOffset,
-        ms: Math.round(tookMs),
+        ms: Math.round(durationMs),
         mapMs: Math.round(stats.mapCompletedMs - stats.startedMs),
         bytesRead: stats.bytesRead,
         bytesWritten: stats.bytesWritten,
@@ -372,7 +372,7 @@ export class LogCleaner {
   #backOff(log: PartitionLog, exponential: boolean): void {
     const previousMs = exponential ? (this.#retries.get(log)?.backoffMs ?? 0) : 0;
     const backoffMs = Math.max(Math.min(2 * previousMs, MAX_RETRY_BACKOFF_MS), this.#settings.backoffMs, 1);
-    this.#retries.set(log, { atMs: this.#environment.clock.monotonicMs() + backoffMs, backoffMs });
+    this.#retries.set(log, { retryAtMs: this.#environment.clock.monotonicMs() + backoffMs, backoffMs });
   }
 
   #markUncleanable(log: PartitionLog, error: Error): void {

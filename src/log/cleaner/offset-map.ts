@@ -52,14 +52,14 @@ export class OffsetMap {
    */
   put(bytes: Uint8Array, start: number, end: number, offset: number): boolean {
     const slot = this.#find(bytes, start, end);
-    const at = slot * SLOT_DOUBLES + OFFSET_INDEX;
-    if (this.#offsets[at] === 0) {
+    const offsetIndex = slot * SLOT_DOUBLES + OFFSET_INDEX;
+    if (this.#offsets[offsetIndex] === 0) {
       if (this.size >= this.capacity) return false;
       this.size++;
       this.#words.set(this.#hash.out, slot * SLOT_WORDS);
     }
-    assert((this.#offsets[at] as number) <= offset, 'the offsets of a key must increase');
-    this.#offsets[at] = offset + 1;
+    assert((this.#offsets[offsetIndex] as number) <= offset, 'the offsets of a key must increase');
+    this.#offsets[offsetIndex] = offset + 1;
     return true;
   }
 
@@ -75,13 +75,13 @@ export class OffsetMap {
     const words = this.#words;
     let slot = ((out[0] as number) >>> 0) % this.#slots;
     for (;;) {
-      const at = slot * SLOT_WORDS;
+      const wordIndex = slot * SLOT_WORDS;
       if (this.#offsets[slot * SLOT_DOUBLES + OFFSET_INDEX] === 0) return slot;
       if (
-        words[at] === out[0] &&
-        words[at + 1] === out[1] &&
-        words[at + 2] === out[2] &&
-        words[at + 3] === out[3]
+        words[wordIndex] === out[0] &&
+        words[wordIndex + 1] === out[1] &&
+        words[wordIndex + 2] === out[2] &&
+        words[wordIndex + 3] === out[3]
       )
         return slot;
       if (++slot === this.#slots) slot = 0;

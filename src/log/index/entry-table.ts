@@ -266,9 +266,9 @@ export class EntryTable implements SpillableTable {
   }
 
   #copyOf(index: number): Buffer {
-    const at = this.locate(index);
+    const position = this.locate(index);
     const copy = Buffer.allocUnsafeSlow(INITIAL_CAPACITY * this.entryBytes);
-    this.#located.copy(copy, 0, at, at + this.entryBytes);
+    this.#located.copy(copy, 0, position, position + this.entryBytes);
     return copy;
   }
 

@@ -40,9 +40,9 @@ class ModelTable {
   }
 
   grow(value: number): void {
-    const at = this.table.grow();
-    this.table.bytes().writeInt32BE(value, at);
-    this.table.bytes().writeInt32BE(~value, at + 4);
+    const position = this.table.grow();
+    this.table.bytes().writeInt32BE(value, position);
+    this.table.bytes().writeInt32BE(~value, position + 4);
     this.model.push(value);
   }
 
@@ -52,9 +52,9 @@ class ModelTable {
   }
 
   check(i: number): void {
-    const at = this.table.locate(i);
-    assert.equal(this.table.bytes().readInt32BE(at), this.model[i]);
-    assert.equal(this.table.bytes().readInt32BE(at + 4), ~(this.model[i] as number));
+    const position = this.table.locate(i);
+    assert.equal(this.table.bytes().readInt32BE(position), this.model[i]);
+    assert.equal(this.table.bytes().readInt32BE(position + 4), ~(this.model[i] as number));
   }
 
   checkAll(): void {

@@ -138,8 +138,8 @@ test('the file matches the table after any sequence of appends, truncations and 
     for (let i = 0; i < 40; i++) {
       const roll = random.below(10);
       if (roll < 6) {
-        const at = table.grow();
-        table.bytes().writeInt32BE(i, at);
+        const position = table.grow();
+        table.bytes().writeInt32BE(i, position);
         model.push(i);
       } else if (roll < 7) {
         const count = random.below(model.length + 1);

@@ -71,9 +71,9 @@ export class OffsetIndex {
     const last = this.count - 1;
     assert(last < 0 || lastOffset > this.offsetAt(last), 'index offsets must increase');
     assert(last < 0 || position > this.positionAt(last), 'index positions must increase');
-    const at = this.table.grow();
-    this.table.bytes().writeInt32BE(lastOffset - this.baseOffset, at);
-    this.table.bytes().writeInt32BE(position, at + POSITION_FIELD);
+    const entryStart = this.table.grow();
+    this.table.bytes().writeInt32BE(lastOffset - this.baseOffset, entryStart);
+    this.table.bytes().writeInt32BE(position, entryStart + POSITION_FIELD);
   }
 
   /**
@@ -153,8 +153,8 @@ export class OffsetIndex {
   }
 
   #field(i: number, fieldStart: number): number {
-    const at = this.table.locate(i);
-    return this.table.bytes().readInt32BE(at + fieldStart);
+    const entryStart = this.table.locate(i);
+    return this.table.bytes().readInt32BE(entryStart + fieldStart);
   }
 
   /**

@@ -58,24 +58,24 @@ export class TimeIndex {
 
   /** Timestamps are handled as two 32-bit halves, because a double cannot represent every int64. */
   timestampHighAt(i: number): number {
-    const at = this.table.locate(i);
-    return this.table.bytes().readInt32BE(at);
+    const entryStart = this.table.locate(i);
+    return this.table.bytes().readInt32BE(entryStart);
   }
 
   timestampLowAt(i: number): number {
-    const at = this.table.locate(i);
-    return this.table.bytes().readUInt32BE(at + 4);
+    const entryStart = this.table.locate(i);
+    return this.table.bytes().readUInt32BE(entryStart + 4);
   }
 
   offsetAt(i: number): number {
-    const at = this.table.locate(i);
-    return this.baseOffset + this.table.bytes().readInt32BE(at + 8);
+    const entryStart = this.table.locate(i);
+    return this.baseOffset + this.table.bytes().readInt32BE(entryStart + 8);
   }
 
   /** Returns the timestamp of entry `i`, rounded to the nearest double. */
   timestampAt(i: number): number {
-    const at = this.table.locate(i);
-    return readInt64(this.table.bytes(), at);
+    const entryStart = this.table.locate(i);
+    return readInt64(this.table.bytes(), entryStart);
   }
 
   /**
@@ -83,9 +83,9 @@ export class TimeIndex {
    * lower.
    */
   compareAt(i: number, high: number, low: number): number {
-    const at = this.table.locate(i);
+    const entryStart = this.table.locate(i);
     const bytes = this.table.bytes();
-    return compareHalves(bytes.readInt32BE(at), bytes.readUInt32BE(at + 4), high, low);
+    return compareHalves(bytes.readInt32BE(entryStart), bytes.readUInt32BE(entryStart + 4), high, low);
   }
 
   /**
@@ -99,11 +99,11 @@ export class TimeIndex {
       return;
     }
     assert(last < 0 || offset >= this.offsetAt(last), 'time index offsets must not decrease');
-    const at = this.table.grow();
+    const entryStart = this.table.grow();
     const bytes = this.table.bytes();
-    bytes.writeInt32BE(high, at);
-    bytes.writeUInt32BE(low, at + 4);
-    bytes.writeInt32BE(offset - this.baseOffset, at + 8);
+    bytes.writeInt32BE(high, entryStart);
+    bytes.writeUInt32BE(low, entryStart + 4);
+    bytes.writeInt32BE(offset - this.baseOffset, entryStart + 8);
   }
 
   /**

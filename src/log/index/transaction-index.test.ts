@@ -19,7 +19,7 @@ function assertNoError(error: Error | null): void {
 
 function collect(index: TransactionIndex, from: number, to: number): AbortedTransaction[] {
   const found: AbortedTransaction[] = [];
-  index.collect(from, to, found);
+  index.collectAbortedTransactions(from, to, found);
   return found;
 }
 
@@ -60,10 +60,10 @@ function txnIndexFiles(harness: LogHarness): string[] {
 }
 
 /** Flips one bit of the second entry, which may still leave the entry plausible. */
-function withFlippedBit(at: number): (bytes: Buffer) => Buffer {
+function withFlippedBit(byteIndex: number): (bytes: Buffer) => Buffer {
   return (bytes) => {
     const corrupt = Buffer.from(bytes);
-    corrupt[ENTRY_BYTES + at] = (corrupt[ENTRY_BYTES + at] as number) ^ 1;
+    corrupt[ENTRY_BYTES + byteIndex] = (corrupt[ENTRY_BYTES + byteIndex] as number) ^ 1;
     return corrupt;
   };
 }
@@ -123,10 +123,10 @@ suite('transaction index', () => {
           const index = TransactionIndex.empty(disk, '/i');
           let lastOffset = 0;
           let lastStableOffset = 0;
-          let entries: AbortedTransaction[] = increments.map(([gap, reach], i) => {
+          let entries: AbortedTransaction[] = increments.map(([gap, span], i) => {
             lastOffset += gap;
-            lastStableOffset = Math.max(lastStableOffset, lastOffset + 1 - reach);
-            const firstOffset = Math.max(lastOffset - 1 - reach, 0);
+            lastStableOffset = Math.max(lastStableOffset, lastOffset + 1 - span);
+            const firstOffset = Math.max(lastOffset - 1 - span, 0);
             return { producerId: i, firstOffset, lastOffset: lastOffset + 1, lastStableOffset };
           });
           for (const entry of entries) index.append(entry);
@@ -186,7 +186,10 @@ suite('transaction index', () => {
       ['last offset below first offset', (bytes) => Buffer.from(bytes).fill(0, 18, 26)],
       ['trailing zeros', (bytes) => Buffer.concat([bytes, Buffer.alloc(2 * ENTRY_BYTES)])],
       ['last entry missing', (bytes) => bytes.subarray(0, -ENTRY_BYTES)],
-      ...Array.from({ length: ENTRY_BYTES }, (_, at) => [`byte ${at} corrupt`, withFlippedBit(at)] as const),
+      ...Array.from(
+        { length: ENTRY_BYTES },
+        (_, byteIndex) => [`byte ${byteIndex} corrupt`, withFlippedBit(byteIndex)] as const,
+      ),
     ];
     for (const [name, mutate] of corruptions) {
       const harness = new LogHarness({ config: CONFIG }).open();

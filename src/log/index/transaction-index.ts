@@ -15,8 +15,8 @@ import type { IndexMemory } from './index-memory.ts';
 const TXN_ENTRY_BYTES = 34;
 const VERSION = 0;
 /** Parameters of 32-bit FNV-1a, which detects any single-byte change. */
-const CHECKSUM_START = 0x811c9dc5;
-const CHECKSUM_PRIME = 0x01000193;
+const FNV_OFFSET_BASIS = 0x811c9dc5;
+const FNV_PRIME = 0x01000193;
 const Field = { producerId: 2, firstOffset: 10, lastOffset: 18, lastStableOffset: 26 } as const;
 
 /** The part of an aborted transaction that is in one log. */
@@ -49,7 +49,7 @@ export class TransactionIndex {
   #memory: IndexMemory | null = null;
   #owner: IndexOwner | null = null;
   /** Checksum of all entries, or null if it must be recomputed. */
-  #checksum: number | null = CHECKSUM_START;
+  #checksum: number | null = FNV_OFFSET_BASIS;
 
   private constructor(disk: Disk, path: string, table: EntryTable | null) {
     this.#disk = disk;
@@ -180,14 +180,14 @@ export class TransactionIndex {
       last < 0 || this.#field(last, Field.lastOffset) < aborted.lastOffset,
       'abort markers must be in offset order',
     );
-    const at = table.grow();
+    const entryStart = table.grow();
     const bytes = table.bytes();
-    bytes.writeInt16BE(VERSION, at);
-    writeInt64(bytes, at + Field.producerId, aborted.producerId);
-    writeInt64(bytes, at + Field.firstOffset, aborted.firstOffset);
-    writeInt64(bytes, at + Field.lastOffset, aborted.lastOffset);
-    writeInt64(bytes, at + Field.lastStableOffset, aborted.lastStableOffset);
-    this.#checksum = updateChecksum(previousChecksum, bytes, at);
+    bytes.writeInt16BE(VERSION, entryStart);
+    writeInt64(bytes, entryStart + Field.producerId, aborted.producerId);
+    writeInt64(bytes, entryStart + Field.firstOffset, aborted.firstOffset);
+    writeInt64(bytes, entryStart + Field.lastOffset, aborted.lastOffset);
+    writeInt64(bytes, entryStart + Field.lastStableOffset, aborted.lastStableOffset);
+    this.#checksum = updateChecksum(previousChecksum, bytes, entryStart);
   }
 
   /**
@@ -195,7 +195,11 @@ export class TransactionIndex {
    * @returns true if later segments cannot have any more
    * @throws DiskError
    */
-  collect(fetchOffset: number, upperBoundOffset: number, into: AbortedTransaction[]): boolean {
+  collectAbortedTransactions(
+    fetchOffset: number,
+    upperBoundOffset: number,
+    into: AbortedTransaction[],
+  ): boolean {
     for (let i = this.#firstEndingAtOrAbove(fetchOffset); i < this.count; i++) {
       const aborted = this.at(i);
       if (aborted.firstOffset < upperBoundOffset) into.push(aborted);
@@ -327,31 +331,31 @@ export class TransactionIndex {
   }
 
   #checksumOf(entries: number): number {
-    let checksum = CHECKSUM_START;
+    let checksum = FNV_OFFSET_BASIS;
     for (let i = 0; i < entries; i++) {
       const table = this.#table as EntryTable;
-      const at = table.locate(i);
-      checksum = updateChecksum(checksum, table.bytes(), at);
+      const entryStart = table.locate(i);
+      checksum = updateChecksum(checksum, table.bytes(), entryStart);
     }
     return checksum;
   }
 
   #version(i: number): number {
     const table = this.#table as EntryTable;
-    const at = table.locate(i);
-    return table.bytes().readInt16BE(at);
+    const entryStart = table.locate(i);
+    return table.bytes().readInt16BE(entryStart);
   }
 
   #field(i: number, start: number): number {
     const table = this.#table as EntryTable;
-    const at = table.locate(i);
-    return readInt64(table.bytes(), at + start);
+    const entryStart = table.locate(i);
+    return readInt64(table.bytes(), entryStart + start);
   }
 }
 
 /** Extends `checksum` with the entry at `start`. */
 function updateChecksum(checksum: number, bytes: Buffer, start: number): number {
   for (let i = start; i < start + TXN_ENTRY_BYTES; i++)
-    checksum = Math.imul(checksum ^ (bytes[i] as number), CHECKSUM_PRIME) >>> 0;
+    checksum = Math.imul(checksum ^ (bytes[i] as number), FNV_PRIME) >>> 0;
   return checksum;
 }

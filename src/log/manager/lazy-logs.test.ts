@@ -111,7 +111,7 @@ suite('lazy logs', () => {
   });
 
   test('retry loading after running out of file descriptors at any step', () => {
-    let attempts = 0;
+    let failedAttempts = 0;
     for (let seed = 1; seed <= 30; seed++) {
       const harness = closedHarness({ seed, disk: { latency: SSD_LATENCY } });
       // Without its index the last segment must be scanned, so an attempt can fail halfway.
@@ -128,7 +128,7 @@ suite('lazy logs', () => {
       });
       assert.ok(harness.clock.runUntilTrue(() => isLoaded));
       // A failed attempt is retried after one second.
-      attempts += Math.round((harness.clock.monotonicMs() - startMs) / 1000);
+      failedAttempts += Math.round((harness.clock.monotonicMs() - startMs) / 1000);
       harness.disk.faults.clear();
       assert.equal(harness.directories[0]?.offline, false);
       const log = manager.get('t', 1) ?? assert.fail('the log was not loaded');
@@ -137,7 +137,7 @@ suite('lazy logs', () => {
       harness.close();
       assert.ok(harness.disk.openFiles <= openFiles, 'failed attempts leak no open files');
     }
-    assert.ok(attempts > 30, `${attempts} failed attempts`);
+    assert.ok(failedAttempts > 30, `${failedAttempts} failed attempts`);
   });
 
   test('are dropped when their directory goes offline', () => {

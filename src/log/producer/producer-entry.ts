@@ -64,7 +64,8 @@ export class ProducerEntry {
   /** The retained batches, oldest first. Allocates a new array on each call. */
   get batches(): ProducerBatch[] {
     const batches: ProducerBatch[] = [];
-    for (let at = 0; at < this.#packed.length; at += FIELDS_PER_BATCH) batches.push(this.#batchAt(at));
+    for (let start = 0; start < this.#packed.length; start += FIELDS_PER_BATCH)
+      batches.push(this.#batchAt(start));
     return batches;
   }
 
@@ -94,12 +95,12 @@ export class ProducerEntry {
       this.#packed = packed.concat([lastSequence, lastOffset, offsetDelta, timestampMs]);
       return;
     }
-    const at = packed.length - FIELDS_PER_BATCH;
-    for (let i = 0; i < at; i++) packed[i] = packed[i + FIELDS_PER_BATCH] as number;
-    packed[at] = lastSequence;
-    packed[at + 1] = lastOffset;
-    packed[at + 2] = offsetDelta;
-    packed[at + 3] = timestampMs;
+    const start = packed.length - FIELDS_PER_BATCH;
+    for (let i = 0; i < start; i++) packed[i] = packed[i + FIELDS_PER_BATCH] as number;
+    packed[start] = lastSequence;
+    packed[start + 1] = lastOffset;
+    packed[start + 2] = offsetDelta;
+    packed[start + 3] = timestampMs;
   }
 
   /** Records a transaction marker. */
@@ -113,21 +114,21 @@ export class ProducerEntry {
   /** Returns the retained batch with exactly this epoch and sequence range, or null. */
   find(epoch: number, firstSequence: number, lastSequence: number): ProducerBatch | null {
     if (epoch !== this.epoch) return null;
-    for (let at = 0; at < this.#packed.length; at += FIELDS_PER_BATCH) {
-      if (this.#packed[at] !== lastSequence) continue;
-      const batch = this.#batchAt(at);
+    for (let start = 0; start < this.#packed.length; start += FIELDS_PER_BATCH) {
+      if (this.#packed[start] !== lastSequence) continue;
+      const batch = this.#batchAt(start);
       if (firstSequenceOf(batch) === firstSequence) return batch;
     }
     return null;
   }
 
-  #batchAt(at: number): ProducerBatch {
+  #batchAt(start: number): ProducerBatch {
     const packed = this.#packed;
     return {
-      lastSequence: packed[at] as number,
-      lastOffset: packed[at + 1] as number,
-      offsetDelta: packed[at + 2] as number,
-      timestampMs: packed[at + 3] as number,
+      lastSequence: packed[start] as number,
+      lastOffset: packed[start + 1] as number,
+      offsetDelta: packed[start + 2] as number,
+      timestampMs: packed[start + 3] as number,
     };
   }
 

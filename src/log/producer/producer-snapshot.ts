@@ -36,9 +36,9 @@ export function* encodeInSteps(entries: readonly ProducerEntry[], compute: Compu
   out.writeInt32BE(entries.length, COUNT_POSITION);
   let crc = compute.crc32c(out, COUNT_POSITION, HEADER_BYTES);
   for (let first = 0; first < entries.length; first += ENTRIES_PER_STEP) {
-    const last = Math.min(first + ENTRIES_PER_STEP, entries.length);
-    for (let i = first; i < last; i++) encodeEntry(entries[i] as ProducerEntry, out, positionOf(i));
-    crc = compute.crc32c(out, positionOf(first), positionOf(last), crc);
+    const end = Math.min(first + ENTRIES_PER_STEP, entries.length);
+    for (let i = first; i < end; i++) encodeEntry(entries[i] as ProducerEntry, out, positionOf(i));
+    crc = compute.crc32c(out, positionOf(first), positionOf(end), crc);
     yield;
   }
   out.writeUInt32BE(crc, CRC_POSITION);
@@ -49,16 +49,16 @@ function positionOf(index: number): number {
   return HEADER_BYTES + index * ENTRY_BYTES;
 }
 
-function encodeEntry(entry: ProducerEntry, out: Buffer, at: number): void {
+function encodeEntry(entry: ProducerEntry, out: Buffer, position: number): void {
   const batch = entry.lastBatch;
-  writeInt64(out, at, entry.producerId);
-  out.writeInt16BE(entry.epoch, at + 8);
-  out.writeInt32BE(batch?.lastSequence ?? NONE, at + 10);
-  writeInt64(out, at + 14, batch?.lastOffset ?? NONE);
-  out.writeInt32BE(batch?.offsetDelta ?? 0, at + 22);
-  writeInt64(out, at + 26, entry.lastTimestampMs);
-  out.writeInt32BE(entry.coordinatorEpoch, at + 34);
-  writeInt64(out, at + 38, entry.currentTxnFirstOffset);
+  writeInt64(out, position, entry.producerId);
+  out.writeInt16BE(entry.epoch, position + 8);
+  out.writeInt32BE(batch?.lastSequence ?? NONE, position + 10);
+  writeInt64(out, position + 14, batch?.lastOffset ?? NONE);
+  out.writeInt32BE(batch?.offsetDelta ?? 0, position + 22);
+  writeInt64(out, position + 26, entry.lastTimestampMs);
+  out.writeInt32BE(entry.coordinatorEpoch, position + 34);
+  writeInt64(out, position + 38, entry.currentTxnFirstOffset);
 }
 
 /**
@@ -95,19 +95,24 @@ export function* decodeInSteps(bytes: Buffer, compute: Compute): Steps<ProducerE
   return entries;
 }
 
-function decodeEntry(bytes: Buffer, at: number): ProducerEntry {
-  const entry = new ProducerEntry(readInt64(bytes, at));
-  const epoch = bytes.readInt16BE(at + 8);
-  const lastOffset = readInt64(bytes, at + 14);
-  const timestampMs = readInt64(bytes, at + 26);
+function decodeEntry(bytes: Buffer, position: number): ProducerEntry {
+  const entry = new ProducerEntry(readInt64(bytes, position));
+  const epoch = bytes.readInt16BE(position + 8);
+  const lastOffset = readInt64(bytes, position + 14);
+  const timestampMs = readInt64(bytes, position + 26);
   // The last offset is -1 for a producer that has no data batch in its current epoch.
   if (lastOffset >= 0) {
-    const lastSequence = bytes.readInt32BE(at + 10);
-    entry.addBatch(epoch, { lastSequence, lastOffset, offsetDelta: bytes.readInt32BE(at + 22), timestampMs });
+    const lastSequence = bytes.readInt32BE(position + 10);
+    entry.addBatch(epoch, {
+      lastSequence,
+      lastOffset,
+      offsetDelta: bytes.readInt32BE(position + 22),
+      timestampMs,
+    });
   }
   entry.epoch = epoch;
   entry.lastTimestampMs = timestampMs;
-  entry.coordinatorEpoch = bytes.readInt32BE(at + 34);
-  entry.currentTxnFirstOffset = readInt64(bytes, at + 38);
+  entry.coordinatorEpoch = bytes.readInt32BE(position + 34);
+  entry.currentTxnFirstOffset = readInt64(bytes, position + 38);
   return entry;
 }

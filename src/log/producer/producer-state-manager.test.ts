@@ -20,7 +20,7 @@ function batch(baseSequence: number, count = 1, overrides: Partial<BatchInput> =
     timestampMs: NOW,
   }));
   const bytes = buildBatch({ records, producerId: 9, producerEpoch: 0, baseSequence, ...overrides }, compute);
-  return new BatchView().at(bytes, 0);
+  return new BatchView().moveTo(bytes, 0);
 }
 
 function marker(
@@ -39,7 +39,7 @@ function marker(
     },
     compute,
   );
-  return new BatchView().at(bytes, 0);
+  return new BatchView().moveTo(bytes, 0);
 }
 
 function checkResult(state: ProducerStateManager<string>, view: BatchView, checkSequence = true): string {

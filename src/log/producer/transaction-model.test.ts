@@ -151,15 +151,15 @@ function readCommitted(log: PartitionLog, from: number, maxBytes: number): strin
     const pendingAborts = aborted.toSorted((a, b) => a.firstOffset - b.firstOffset);
     const aborting = new Set<number>();
     const view = new BatchView();
-    for (let at = 0; at + BATCH_HEADER_BYTES <= bytes.length; at += view.sizeBytes) {
-      view.at(bytes, at);
-      if (at + view.sizeBytes > bytes.length) break;
+    for (let position = 0; position + BATCH_HEADER_BYTES <= bytes.length; position += view.sizeBytes) {
+      view.moveTo(bytes, position);
+      if (position + view.sizeBytes > bytes.length) break;
       while (pendingAborts[0] !== undefined && pendingAborts[0].firstOffset <= view.lastOffset)
         aborting.add(pendingAborts.shift()?.producerId as number);
       const isSkipped = view.isControl || (view.isTransactional && aborting.has(view.producerId));
       if (readTransactionMarker(view)?.type === 'ABORT') aborting.delete(view.producerId);
       if (!isSkipped) {
-        for (const record of readRecords(bytes, at))
+        for (const record of readRecords(bytes, position))
           if (record.offset >= next) values.push(record.value?.toString('hex') ?? '');
       }
       next = Math.max(next, view.endOffset);

@@ -51,7 +51,7 @@ function abortedTransactionsIn(
   assert(first < segments.count, 'the fetched range must belong to a segment');
   const endOffset = Math.min(upperBoundOffset, endOffsetOf(core, first, range));
   for (let i = first; i < segments.count; i++) {
-    if ((segments.at(i) as Segment).txnIndex.collect(fetchOffset, endOffset, found)) break;
+    if ((segments.at(i) as Segment).txnIndex.collectAbortedTransactions(fetchOffset, endOffset, found)) break;
   }
   return found;
 }

@@ -66,7 +66,7 @@ function checkReads(log: PartitionLog, { sizes, records }: WrittenLog): void {
     const sizeBytes = sizes[offset] as number;
     for (const maxBytes of [1, sizeBytes - 1, sizeBytes, sizeBytes + 1, 1_100_000]) {
       const [first] = readBatches(log, offset, { maxBytes, upperBoundOffset: end, minOneBatch: true });
-      const view = new BatchView().at(first as Buffer, 0);
+      const view = new BatchView().moveTo(first as Buffer, 0);
       assert.deepEqual(
         [view.baseOffset, view.sizeBytes],
         [offset, sizeBytes],
@@ -80,9 +80,9 @@ function checkReads(log: PartitionLog, { sizes, records }: WrittenLog): void {
 function checkTimestampLookups(log: PartitionLog, harness: LogHarness, timestamps: readonly number[]): void {
   const find = (lookup: (done: Parameters<PartitionLog['offsetForMaxTimestamp']>[0]) => void): number => {
     let found: number | null = null;
-    lookup((errorCode, at) => {
+    lookup((errorCode, result) => {
       assert.equal(errorCode, NONE);
-      found = at?.offset ?? -1;
+      found = result?.offset ?? -1;
     });
     assert.ok(harness.clock.runUntilTrue(() => found !== null));
     return found ?? -1;

@@ -134,7 +134,7 @@ function* search(lookup: Lookup, timestampMs: number, offset: number): Steps<Loo
     if (step.kind === 'batch') {
       const block = yield* decompress(step.batch, compute);
       if (block === null) return { errorCode: ErrorCode.CORRUPT_MESSAGE, found: null };
-      const view = new BatchView().at(step.batch, 0);
+      const view = new BatchView().moveTo(step.batch, 0);
       const found = findRecord(view, block, Math.max(from, lookup.log()?.logStartOffset ?? 0), timestampMs);
       if (found !== null) return { errorCode: ErrorCode.NONE, found };
       from = view.endOffset;
@@ -198,7 +198,7 @@ function readMatchingBatch(scanner: BatchScanner, timestampMs: number): StepResu
     return { kind: 'done', result: { errorCode: ErrorCode.NONE, found } };
   }
   // Copy the batch, because the shared chunk may be overwritten during asynchronous decompression.
-  const batch = Buffer.from(loaded.buffer.subarray(loaded.start, loaded.start + scanner.sizeBytes));
+  const batch = Buffer.from(loaded.buffer.subarray(loaded.batchStart, loaded.batchStart + scanner.sizeBytes));
   return { kind: 'batch', batch };
 }
 

@@ -108,26 +108,27 @@ suite('crash recovery', () => {
       const random = new Random(round, 9);
       const harness = new LogHarness({ seed: round }).open();
       const log = harness.log();
-      const ends: number[] = [];
+      const batchEndPositions: number[] = [];
       for (let i = 0; i < 5; i++) {
         harness.produce(log, harness.batch(2));
-        ends.push(log.sizeBytes);
+        batchEndPositions.push(log.sizeBytes);
       }
       harness.crash('process');
       const bytes = harness.disk.readFile(pathOf(0, '.log'));
-      const at = random.below(bytes.length);
-      bytes[at] = (bytes[at] as number) ^ (1 << random.below(8));
+      const bytePosition = random.below(bytes.length);
+      bytes[bytePosition] = (bytes[bytePosition] as number) ^ (1 << random.below(8));
       writeFile(harness, pathOf(0, '.log'), bytes);
       harness.open();
-      const corruptBatch = ends.findIndex((end) => at < end);
+      const corruptBatch = batchEndPositions.findIndex((end) => bytePosition < end);
       const recoveredBatches = harness.log().logEndOffset / 2;
       // The CRC does not cover the base offset or the epoch, so corruption there is detected only if it
       // breaks their order.
-      const start = corruptBatch === 0 ? 0 : (ends[corruptBatch - 1] as number);
+      const start = corruptBatch === 0 ? 0 : (batchEndPositions[corruptBatch - 1] as number);
       const isAlwaysDetected =
-        at - start >= BatchField.magic ||
-        (at - start >= BatchField.batchLength && at - start < BatchField.partitionLeaderEpoch);
-      if (isAlwaysDetected) assert.equal(recoveredBatches, corruptBatch, `byte ${at}`);
+        bytePosition - start >= BatchField.magic ||
+        (bytePosition - start >= BatchField.batchLength &&
+          bytePosition - start < BatchField.partitionLeaderEpoch);
+      if (isAlwaysDetected) assert.equal(recoveredBatches, corruptBatch, `byte ${bytePosition}`);
       else assert.ok(recoveredBatches >= corruptBatch);
     }
   });
@@ -181,12 +182,12 @@ suite('crash recovery', () => {
     const harness = new LogHarness().open();
     const log = harness.log();
     for (let i = 0; i < 3; i++) harness.produce(log, harness.batch(2), { leaderEpoch: 3 });
-    const at = log.sizeBytes;
+    const bytePosition = log.sizeBytes;
     harness.produce(log, harness.batch(2), { leaderEpoch: 3 });
     harness.flush(log);
     harness.crash('power');
     const bytes = harness.disk.readFile(pathOf(0, '.log'));
-    bytes.writeInt32BE(2, at + BatchField.partitionLeaderEpoch);
+    bytes.writeInt32BE(2, bytePosition + BatchField.partitionLeaderEpoch);
     writeFile(harness, pathOf(0, '.log'), bytes);
     harness.open();
     assert.equal(harness.log().logEndOffset, 6);
@@ -209,7 +210,8 @@ suite('crash recovery', () => {
     const path = pathOf(baseOffsets[1] as number, '.index');
     const index = harness.disk.readFile(path);
     // Shift the position of every 8-byte entry, so that it points into the middle of a batch.
-    for (let at = 4; at < index.length; at += 8) index.writeInt32BE(index.readInt32BE(at) + 7, at);
+    for (let bytePosition = 4; bytePosition < index.length; bytePosition += 8)
+      index.writeInt32BE(index.readInt32BE(bytePosition) + 7, bytePosition);
     writeFile(harness, path, index);
     harness.open();
     for (const { offset } of records) assert.equal(readAll(harness.log(), offset)[0]?.offset, offset);
@@ -331,19 +333,19 @@ suite('corruption after a clean shutdown', () => {
     const { harness, indexes, records } = indexedLog();
     const original = harness.disk.readFile(pathOf(0, '.index'));
     assert.ok(original.length >= 64);
-    for (let at = 0; at < original.length; at++) {
+    for (let bytePosition = 0; bytePosition < original.length; bytePosition++) {
       const corrupt = Buffer.from(original);
-      corrupt[at] = (corrupt[at] as number) ^ 0x10;
+      corrupt[bytePosition] = (corrupt[bytePosition] as number) ^ 0x10;
       writeFile(harness, pathOf(0, '.index'), corrupt);
       harness.open();
       const log = harness.log();
       const options = { maxBytes: 1, upperBoundOffset: log.logEndOffset, minOneBatch: true };
       for (const { offset } of records) {
         const [batch] = readBatches(log, offset, options);
-        assert.equal(new BatchView().at(batch as Buffer, 0).baseOffset, offset - (offset % 2));
+        assert.equal(new BatchView().moveTo(batch as Buffer, 0).baseOffset, offset - (offset % 2));
       }
       harness.waitUntilIdle(log);
-      assert.equal(log.segments[0]?.hasCorruptIndex, false, `byte ${at}`);
+      assert.equal(log.segments[0]?.hasCorruptIndex, false, `byte ${bytePosition}`);
       if (harness.disk.readFile(pathOf(0, '.index')).equals(original))
         assert.deepEqual(indexesOf(log), indexes);
       harness.close();
@@ -353,9 +355,9 @@ suite('corruption after a clean shutdown', () => {
   test('a corrupt or truncated time index does not affect timestamp lookups', () => {
     const { harness, records } = indexedLog();
     const original = harness.disk.readFile(pathOf(0, '.timeindex'));
-    const flipped = Array.from({ length: original.length }, (_, at) => {
+    const flipped = Array.from({ length: original.length }, (_, bytePosition) => {
       const corrupt = Buffer.from(original);
-      corrupt[at] = (corrupt[at] as number) ^ 0x08;
+      corrupt[bytePosition] = (corrupt[bytePosition] as number) ^ 0x08;
       return corrupt;
     });
     const truncated = [12, 24, 36].map((sizeBytes) => original.subarray(0, sizeBytes));

@@ -30,13 +30,13 @@ function* recoverSegmentAt(
   const expected = txnChecksums.get(baseOffset);
   // If only the process crashed, no write was lost, so keep all entries of a sealed segment's transaction
   // index if its checksum matches. They may describe markers that are now corrupt or missing in the segment.
-  const keepsIndex = request.keepAfterGaps === 'all' && i + 1 < baseOffsets.length;
-  const indexedOffset = keepsIndex ? (baseOffsets[i + 1] as number) : durableOffset;
+  const keepsWholeIndex = request.keepAfterGaps === 'all' && i + 1 < baseOffsets.length;
+  const keepEntriesBelow = keepsWholeIndex ? (baseOffsets[i + 1] as number) : durableOffset;
   const txnIndex = openTransactionIndexForRecovery(
     partitionFiles(context),
     baseOffset,
     expected,
-    indexedOffset,
+    keepEntriesBelow,
   );
   const segment = openUnindexed(context, baseOffset, txnIndex);
   const options = { ...recoveryOptions(context, i, logEndOffset), producers, durableOffset };

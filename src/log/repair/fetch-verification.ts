@@ -56,7 +56,7 @@ function* verify(verification: Verification): Steps<boolean> {
   const reader = new ChunkReader(disk, Math.min(range.lengthBytes, CHUNK_BYTES), () =>
     checkSegmentUnchanged(core, segment, truncationCount),
   );
-  reader.over(segment.file, range.position, segment.sizeBytes);
+  reader.startReading(segment.file, range.position, segment.sizeBytes);
   let verifiedBytes = 0;
   while (verifiedBytes < range.lengthBytes && (yield* reader.fill())) {
     while (verifiedBytes < range.lengthBytes && reader.next()) {

@@ -32,16 +32,16 @@ class ReplicaPair {
   /** Corrupts the follower's bytes at `position`, counted across all of its segments. */
   corrupt(position: number, sizeBytes = 1): void {
     const { random } = this.harness;
-    let at = position;
+    let filePosition = position;
     for (const { file } of this.follower.segments) {
-      if (at < file.sizeBytes) {
-        const bytes = Buffer.alloc(Math.min(sizeBytes, file.sizeBytes - at));
-        file.read(at, bytes, 0, bytes.length);
+      if (filePosition < file.sizeBytes) {
+        const bytes = Buffer.alloc(Math.min(sizeBytes, file.sizeBytes - filePosition));
+        file.read(filePosition, bytes, 0, bytes.length);
         for (let i = 0; i < bytes.length; i++) bytes[i] = (bytes[i] as number) ^ random.between(1, 255);
-        file.write(at, bytes);
+        file.write(filePosition, bytes);
         return;
       }
-      at -= file.sizeBytes;
+      filePosition -= file.sizeBytes;
     }
   }
 

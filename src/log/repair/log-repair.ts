@@ -227,10 +227,10 @@ export class LogRepair {
     let { nextOffset } = bounds;
     let endPosition = position;
     try {
-      reader.over(segment.file, position, segment.sizeBytes);
+      reader.startReading(segment.file, position, segment.sizeBytes);
       while (yield* fillChunk(reader)) {
         while (reader.next()) {
-          const view = this.#view.at(reader.buffer, reader.start);
+          const view = this.#view.moveTo(reader.buffer, reader.start);
           const { endOffset } = bounds;
           if (!isValidBatch(this.#core, view, reader.sizeBytes, { nextOffset, endOffset })) return false;
           const followsGap = view.magic === CURRENT_MAGIC && view.baseOffset > nextOffset;
@@ -371,24 +371,24 @@ export class LogRepair {
     const startOffset = rewrite.nextOffset;
     let isRangeReplaced = false;
     let isCorrupt = false;
-    for (let at = 0; !isRangeReplaced && at + BATCH_HEADER_BYTES <= records.length; ) {
-      const { sizeBytes, baseOffset, endOffset, magic } = view.at(records, at);
-      const isFullBatch = at + sizeBytes <= records.length;
+    for (let position = 0; !isRangeReplaced && position + BATCH_HEADER_BYTES <= records.length; ) {
+      const { sizeBytes, baseOffset, endOffset, magic } = view.moveTo(records, position);
+      const isFullBatch = position + sizeBytes <= records.length;
       // A partial batch is legal only after a complete one.
-      if (!isFullBatch && at > 0) break;
+      if (!isFullBatch && position > 0) break;
       const hasHeader = isFullBatch && sizeBytes >= BATCH_HEADER_BYTES && magic === CURRENT_MAGIC;
-      isCorrupt = !hasHeader || !isCrcValid(compute, records, at, sizeBytes);
+      isCorrupt = !hasHeader || !isCrcValid(compute, records, position, sizeBytes);
       if (isCorrupt) break;
       // Take only the batches in the corrupt range. The range is complete once the leader's batches reach its
       // end.
       isRangeReplaced = baseOffset >= resumeOffset;
       if (!isRangeReplaced && baseOffset >= rewrite.nextOffset) {
-        rewrite.output.addBatch(records, at, sizeBytes);
+        rewrite.output.addBatch(records, position, sizeBytes);
         rewrite.nextOffset = endOffset;
         this.replacedBatches++;
         isRangeReplaced = endOffset >= resumeOffset;
       }
-      at += sizeBytes;
+      position += sizeBytes;
     }
     // Write before throwing, because the caller regains ownership of `records` when the step ends.
     yield* rewrite.output.write();

@@ -85,11 +85,11 @@ export class BatchScanner {
     const available = this.#end - position;
     this.stopReason = available === 0 ? 'end' : 'malformed';
     if (available < MIN_ENTRY_BYTES) return false;
-    const at = this.#ensureBuffered(position, Math.min(available, BATCH_HEADER_BYTES));
-    if (at < 0) return false;
+    const start = this.#ensureBuffered(position, Math.min(available, BATCH_HEADER_BYTES));
+    if (start < 0) return false;
     const chunk = this.#chunk;
-    const length = chunk.readInt32BE(at + BatchField.batchLength);
-    const magic = chunk.readInt8(at + BatchField.magic);
+    const length = chunk.readInt32BE(start + BatchField.batchLength);
+    const magic = chunk.readInt8(start + BatchField.magic);
     const minSizeBytes = magic === CURRENT_MAGIC ? BATCH_HEADER_BYTES : MIN_ENTRY_BYTES;
     if (magic < 0 || magic > CURRENT_MAGIC || length + BATCH_OVERHEAD_BYTES < minSizeBytes) return false;
     if (length + BATCH_OVERHEAD_BYTES > available) return false;
@@ -97,7 +97,7 @@ export class BatchScanner {
     this.sizeBytes = length + BATCH_OVERHEAD_BYTES;
     this.magic = magic;
     this.#nextPosition = position + this.sizeBytes;
-    this.#parseHeader(at);
+    this.#parseHeader(start);
     return true;
   }
 
@@ -111,14 +111,14 @@ export class BatchScanner {
     if (this.#end - position < MIN_ENTRY_BYTES) return null;
     const isInChunk = position >= this.#chunkStart && position + MIN_ENTRY_BYTES <= this.#chunkEnd;
     const buffer = isInChunk ? this.#chunk : this.#peekBuffer;
-    const at = isInChunk ? position - this.#chunkStart : 0;
+    const start = isInChunk ? position - this.#chunkStart : 0;
     if (!isInChunk) {
       const read = (this.#file as DiskFile).read(position, buffer, 0, MIN_ENTRY_BYTES);
       if (read < MIN_ENTRY_BYTES) return null;
     }
-    if (buffer.readInt8(at + BatchField.magic) !== CURRENT_MAGIC) return null;
-    const leaderEpoch = buffer.readInt32BE(at + BatchField.partitionLeaderEpoch);
-    return { baseOffset: readInt64(buffer, at + BatchField.baseOffset), leaderEpoch };
+    if (buffer.readInt8(start + BatchField.magic) !== CURRENT_MAGIC) return null;
+    const leaderEpoch = buffer.readInt32BE(start + BatchField.partitionLeaderEpoch);
+    return { baseOffset: readInt64(buffer, start + BatchField.baseOffset), leaderEpoch };
   }
 
   /**
@@ -128,9 +128,9 @@ export class BatchScanner {
    */
   loadBatch(): number {
     if (this.sizeBytes > this.#chunk.length) return -1;
-    const at = this.#ensureBuffered(this.position, this.sizeBytes);
-    if (at >= 0 && this.magic === CURRENT_MAGIC) this.view.at(this.#chunk, at);
-    return at;
+    const start = this.#ensureBuffered(this.position, this.sizeBytes);
+    if (start >= 0 && this.magic === CURRENT_MAGIC) this.view.moveTo(this.#chunk, start);
+    return start;
   }
 
   /** The buffer that the result of `loadBatch` points into. */
@@ -143,12 +143,12 @@ export class BatchScanner {
    * the file is too short.
    * @throws DiskError
    */
-  readBatch(): { readonly buffer: Buffer; readonly start: number } | null {
-    const start = this.loadBatch();
-    if (start >= 0) return { buffer: this.#chunk, start };
+  readBatch(): { readonly buffer: Buffer; readonly batchStart: number } | null {
+    const batchStart = this.loadBatch();
+    if (batchStart >= 0) return { buffer: this.#chunk, batchStart };
     const buffer = Buffer.allocUnsafe(this.sizeBytes);
     const read = (this.#file as DiskFile).read(this.position, buffer, 0, this.sizeBytes);
-    return read === this.sizeBytes ? { buffer, start: 0 } : null;
+    return read === this.sizeBytes ? { buffer, batchStart: 0 } : null;
   }
 
   /**
@@ -157,11 +157,11 @@ export class BatchScanner {
    * @throws DiskError
    */
   isValid(compute: Compute): boolean {
-    const at = this.loadBatch();
-    if (this.magic !== CURRENT_MAGIC) return this.#isLegacyValid(at);
+    const start = this.loadBatch();
+    if (this.magic !== CURRENT_MAGIC) return this.#isLegacyValid(start);
     // The CRC covers the batch from its attributes on. A batch that fits into the chunk is checked in one
     // pass.
-    if (at >= 0) return isCrcValid(compute, this.#chunk, at, this.sizeBytes);
+    if (start >= 0) return isCrcValid(compute, this.#chunk, start, this.sizeBytes);
     const storedCrc = this.view.crc;
     let crc = 0;
     let position = this.position + BatchField.attributes;
@@ -180,14 +180,14 @@ export class BatchScanner {
     return header >= 0 && crc === storedCrc;
   }
 
-  #isLegacyValid(at: number): boolean {
-    if (at >= 0) return isLegacyCrcValid(this.#chunk, at);
+  #isLegacyValid(start: number): boolean {
+    if (start >= 0) return isLegacyCrcValid(this.#chunk, start);
     const batch = this.readBatch();
-    return batch !== null && isLegacyCrcValid(batch.buffer, batch.start);
+    return batch !== null && isLegacyCrcValid(batch.buffer, batch.batchStart);
   }
 
-  #parseHeader(at: number): void {
-    const view = this.view.at(this.#chunk, at);
+  #parseHeader(start: number): void {
+    const view = this.view.moveTo(this.#chunk, start);
     if (this.magic === CURRENT_MAGIC) {
       this.baseOffset = view.baseOffset;
       this.lastOffset = view.lastOffset;
@@ -196,7 +196,7 @@ export class BatchScanner {
       this.leaderEpoch = view.partitionLeaderEpoch;
       return;
     }
-    const entry = readLegacyEntry(this.#chunk, at);
+    const entry = readLegacyEntry(this.#chunk, start);
     this.baseOffset = entry.lastOffset;
     this.lastOffset = entry.lastOffset;
     this.maxTimestampHigh = highHalf(entry.maxTimestampMs);

@@ -39,7 +39,7 @@ export class LogStartDeletion {
   /** Schedules the deletion of segments that have been removed from the log. */
   add(segments: readonly Segment[]): void {
     this.#deleter.enqueue(segments);
-    if (this.#deleter.isEmpty) return;
+    if (this.#deleter.isQueueEmpty) return;
     this.#unsyncedDeletions++;
     this.#checkpointThenDelete();
   }
@@ -66,7 +66,7 @@ export class LogStartDeletion {
   #freeSpace(): void {
     const { background, resources } = this.#core;
     this.#needsRetry = true;
-    if (this.#isFreeingSpace || this.#deleter.isEmpty) return;
+    if (this.#isFreeingSpace || this.#deleter.isQueueEmpty) return;
     this.#isFreeingSpace = true;
     background.whenIdle(() => {
       background.begin();

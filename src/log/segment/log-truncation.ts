@@ -107,7 +107,7 @@ export class LogTruncation {
     core.truncationCount++;
     core.directoryDirty = true;
     // Rename deleted segments first, so that their file names cannot collide with a new segment's.
-    if (!deleter.isEmpty) finishSteps(deleter.renameQueued());
+    if (!deleter.isQueueEmpty) finishSteps(deleter.renameQueued());
     try {
       action();
     } catch (error) {

@@ -29,7 +29,7 @@ export class SegmentDeleter {
   }
 
   /** Whether no segment is waiting for `renameQueued`. */
-  get isEmpty(): boolean {
+  get isQueueEmpty(): boolean {
     return this.#queued.length === 0;
   }
 

@@ -282,7 +282,7 @@ suite('reading', () => {
       if (available <= maxBytes) assert.equal(read.lengthBytes, available);
       const head = Buffer.alloc(BATCH_HEADER_BYTES);
       read.range?.read(head, 0, 0, BATCH_HEADER_BYTES);
-      assert.equal(new BatchView().at(head, 0).baseOffset, from);
+      assert.equal(new BatchView().moveTo(head, 0).baseOffset, from);
       read.range?.release();
     }
   });
@@ -301,7 +301,7 @@ suite('reading', () => {
       const batch = readBatches(log, offset, options)[0];
       assert.ok(batch !== undefined);
       assert.equal(
-        new BatchView().at(batch, 0).baseOffset,
+        new BatchView().moveTo(batch, 0).baseOffset,
         starts.findLast((start) => start <= offset),
       );
     }

@@ -230,7 +230,7 @@ export function readAll(
       upperBoundOffset: upperBound,
       minOneBatch: true,
     })) {
-      const view = new BatchView().at(batch, 0);
+      const view = new BatchView().moveTo(batch, 0);
       for (const record of readRecords(batch, 0)) {
         if (record.offset < next) continue;
         records.push({
@@ -259,11 +259,11 @@ export function readBatches(
   result.range.read(bytes, 0, 0, bytes.length);
   result.range.release();
   const batches: Buffer[] = [];
-  for (let at = 0; at + BATCH_OVERHEAD_BYTES <= bytes.length; ) {
-    const sizeBytes = bytes.readInt32BE(at + BatchField.batchLength) + BATCH_OVERHEAD_BYTES;
-    if (at + sizeBytes > bytes.length) break;
-    batches.push(bytes.subarray(at, at + sizeBytes));
-    at += sizeBytes;
+  for (let position = 0; position + BATCH_OVERHEAD_BYTES <= bytes.length; ) {
+    const sizeBytes = bytes.readInt32BE(position + BatchField.batchLength) + BATCH_OVERHEAD_BYTES;
+    if (position + sizeBytes > bytes.length) break;
+    batches.push(bytes.subarray(position, position + sizeBytes));
+    position += sizeBytes;
   }
   assert.ok(!options.minOneBatch || batches.length > 0, 'a read with minOneBatch must return a batch');
   return batches;

@@ -59,10 +59,10 @@ function matchesPattern(
   { patternTypeFilter, resourceNameFilter: name }: AclFilter,
   { patternType, resourceName }: Omit<Acl, 'id'>,
 ): boolean {
-  const isMatch = patternTypeFilter === PatternType.MATCH;
-  if (!isMatch && !matchesCode(patternTypeFilter, patternType)) return false;
+  const isMatchFilter = patternTypeFilter === PatternType.MATCH;
+  if (!isMatchFilter && !matchesCode(patternTypeFilter, patternType)) return false;
   if (name === null) return true;
-  if (!isMatch) return name === resourceName;
+  if (!isMatchFilter) return name === resourceName;
   return patternType === PatternType.PREFIXED
     ? name.startsWith(resourceName)
     : name === resourceName || resourceName === WILDCARD;

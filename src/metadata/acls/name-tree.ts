@@ -137,7 +137,7 @@ function withChild<V>(node: TreeNode<V>, label: string, child: TreeNode<V> | nul
 
 /** Maintains the invariant that a non-root node without a value has at least two children. */
 function compress<V>(node: TreeNode<V>): TreeNode<V> | null {
-  const [only, second] = node.children;
+  const [first, second] = node.children;
   if (node.value !== null || second !== undefined) return node;
-  return only === undefined ? null : { ...only, label: node.label + only.label };
+  return first === undefined ? null : { ...first, label: node.label + first.label };
 }

@@ -231,11 +231,14 @@ test('errors name the directory that is locked, corrupt or failing', async () =>
     ['/data/a', '/data/metadata'],
   );
   assert.match(failures.map(({ message }) => message).join(), /^\/data\/b cannot be used/);
-  const metadata = new Machine();
-  metadata.disk.makeDirectory('/data');
-  metadata.disk.open('/data/metadata', 'create').close();
-  await assert.rejects(metadata.format(), { code: 'DIRECTORY_UNREADABLE', message: /^\/data\/metadata / });
-  assert.equal(metadata.disk.exists('/data/a'), false);
+  const badMetadataMachine = new Machine();
+  badMetadataMachine.disk.makeDirectory('/data');
+  badMetadataMachine.disk.open('/data/metadata', 'create').close();
+  await assert.rejects(badMetadataMachine.format(), {
+    code: 'DIRECTORY_UNREADABLE',
+    message: /^\/data\/metadata /,
+  });
+  assert.equal(badMetadataMachine.disk.exists('/data/a'), false);
 });
 
 test('after a power failure each directory is formatted or blank, and the next format completes the job', async () => {

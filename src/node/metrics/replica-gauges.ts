@@ -60,8 +60,8 @@ export function replicaGauges(sources: ReplicaSources): ReplicaGauges {
     if (partition.checkLeader(-1) === ErrorCode.KAFKA_STORAGE_ERROR) counts.offlineReplicas++;
     const registration = image.topics.byId(partition.topicId)?.partition(partition.partition);
     if (registration?.leader !== brokerId) continue;
-    const openSinceMs = partition.log?.earliestTransactionMs ?? -1;
-    if (openSinceMs >= 0 && openSinceMs < lateBeforeMs) counts.lateTransactions++;
+    const lastWriteMs = partition.log?.earliestTransactionMs ?? -1;
+    if (lastWriteMs >= 0 && lastWriteMs < lateBeforeMs) counts.lateTransactions++;
     const { isr, replicas } = registration;
     if (isr.length < expectedIsrSize(registration)) counts.underReplicated++;
     // The effective minimum is capped at the replication factor.

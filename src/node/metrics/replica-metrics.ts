@@ -48,7 +48,7 @@ export const REPLICA_METRICS: readonly Metric[] = [
   },
   gauge(
     'partitions_with_late_transactions_count',
-    'Partitions with a transaction that is still open more than 5 minutes past transaction.max.timeout.ms.',
+    'Partitions with an open transaction whose last write is older than transaction.max.timeout.ms plus 5 minutes.',
     (replicas) => replicas.lateTransactions,
   ),
   counter(

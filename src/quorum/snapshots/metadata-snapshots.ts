@@ -344,7 +344,7 @@ export class MetadataSnapshots {
     const { offset, epoch, timestampMs: lastContainedLogTimestampMs } = image.provenance;
     const id = { endOffset: offset + 1, epoch };
     const preamble = { lastContainedLogTimestampMs, kraftVersion, voters };
-    const stamp = { epoch: id.epoch, nowMs: clock.wallMs() };
+    const batchFields = { epoch: id.epoch, nowMs: clock.wallMs() };
     const writer = this.store.createWriter(id);
     let records = 0;
     const countedRecords = function* () {
@@ -353,7 +353,7 @@ export class MetadataSnapshots {
         yield record;
       }
     };
-    for (const batch of encodeSnapshotBatches(preamble, countedRecords(), stamp, compute)) {
+    for (const batch of encodeSnapshotBatches(preamble, countedRecords(), batchFields, compute)) {
       const error = yield* awaitDisk((done) => writer.append(batch, done));
       if (error !== null || this.#closed || !shouldContinue(records)) {
         writer.abort();

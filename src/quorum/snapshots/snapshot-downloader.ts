@@ -19,7 +19,7 @@ interface Download {
   readonly writer: SnapshotWriter;
   readonly chunks: Buffer[];
   isWriting: boolean;
-  isFreezing: boolean;
+  isFreezeRequested: boolean;
   isDiscarded: boolean;
 }
 
@@ -63,7 +63,7 @@ export class SnapshotDownloader {
         writer,
         chunks: [],
         isWriting: false,
-        isFreezing: false,
+        isFreezeRequested: false,
         isDiscarded: false,
       };
     } catch (error) {
@@ -81,7 +81,7 @@ export class SnapshotDownloader {
     const download = this.#download;
     // The download has already failed with a disk error.
     if (download === null) return this.#environment.clock.defer(() => this.#onFrozen(null));
-    download.isFreezing = true;
+    download.isFreezeRequested = true;
     return this.#advance(download);
   }
 
@@ -101,7 +101,7 @@ export class SnapshotDownloader {
     if (download.isDiscarded) return download.writer.abort();
     const chunk = download.chunks.shift();
     if (chunk === undefined) {
-      if (download.isFreezing && !this.#isFreezing) this.#freeze(download);
+      if (download.isFreezeRequested && !this.#isFreezing) this.#freeze(download);
       return;
     }
     download.isWriting = true;
@@ -111,7 +111,7 @@ export class SnapshotDownloader {
         if (this.#download === download) this.#download = null;
         download.writer.abort();
         this.#onError(error);
-        if (download.isFreezing) this.#onFrozen(null);
+        if (download.isFreezeRequested) this.#onFrozen(null);
         return;
       }
       this.#advance(download);

@@ -37,7 +37,7 @@ export interface SnapshotPreamble {
 }
 
 /** Header fields shared by all batches in a snapshot. */
-export interface SnapshotBatchHeader {
+export interface SnapshotBatchFields {
   /** Epoch of the last record included in the snapshot, or 0 in a bootstrap file. */
   readonly epoch: number;
   /** Wall-clock time. */
@@ -57,19 +57,19 @@ const MAX_BATCH_BYTES = 2 * MAX_METADATA_BATCH_BYTES;
 export function* encodeSnapshotBatches(
   preamble: SnapshotPreamble,
   records: Iterable<MetadataRecord>,
-  batchHeader: SnapshotBatchHeader,
+  batchFields: SnapshotBatchFields,
   compute: Compute,
 ): IterableIterator<Buffer> {
   const header = headerRecords(preamble);
-  yield controlBatch(header, 0, batchHeader, compute);
+  yield controlBatch(header, 0, batchFields, compute);
   let offset = header.length;
   const builder = new MetadataBatchBuilder(compute);
   const finishBatch = (): Buffer => {
     const { recordCount } = builder;
     const batch = builder.build({
       baseOffset: offset,
-      epoch: batchHeader.epoch,
-      timestampMs: batchHeader.nowMs,
+      epoch: batchFields.epoch,
+      timestampMs: batchFields.nowMs,
     });
     offset += recordCount;
     return batch;
@@ -80,7 +80,7 @@ export function* encodeSnapshotBatches(
     assert(builder.add(record), 'a record from the log must fit in a snapshot batch');
   }
   if (builder.recordCount > 0) yield finishBatch();
-  yield controlBatch([{ type: 'SNAPSHOT_FOOTER' }], offset, batchHeader, compute);
+  yield controlBatch([{ type: 'SNAPSHOT_FOOTER' }], offset, batchFields, compute);
 }
 
 type WritableControl = Exclude<ControlRecord, { type: 'UNKNOWN' }>;
@@ -96,11 +96,11 @@ function headerRecords(preamble: SnapshotPreamble): WritableControl[] {
 function controlBatch(
   records: readonly WritableControl[],
   baseOffset: number,
-  batchHeader: SnapshotBatchHeader,
+  batchFields: SnapshotBatchFields,
   compute: Compute,
 ): Buffer {
   return buildControlBatch(
-    { records, timestampMs: batchHeader.nowMs, baseOffset, partitionLeaderEpoch: batchHeader.epoch },
+    { records, timestampMs: batchFields.nowMs, baseOffset, partitionLeaderEpoch: batchFields.epoch },
     compute,
   );
 }
@@ -206,14 +206,14 @@ class SnapshotBatchReader {
   next(): boolean {
     if (this.#position === this.#source.sizeBytes) return false;
     if (!this.#fill(BATCH_HEADER_BYTES)) throw this.corruptionError('truncated batch');
-    const view = this.#view.at(this.#buffer, 0);
+    const view = this.#view.moveTo(this.#buffer, 0);
     const { sizeBytes } = view;
     if (view.magic !== 2 || sizeBytes < BATCH_HEADER_BYTES || sizeBytes > MAX_BATCH_BYTES) {
       throw this.corruptionError('invalid batch header');
     }
     if (!this.#fill(sizeBytes)) throw this.corruptionError('truncated batch');
     // `#fill` may have replaced the buffer.
-    this.#view.at(this.#buffer, 0);
+    this.#view.moveTo(this.#buffer, 0);
     if (!isCrcValid(this.#compute, this.#buffer, 0, sizeBytes)) throw this.corruptionError('CRC mismatch');
     if (view.baseOffset !== this.#nextOffset || view.recordCount !== view.lastOffsetDelta + 1) {
       throw this.corruptionError('offsets are not contiguous');

@@ -85,7 +85,7 @@ export function syncReplicaStates(quorum: Quorum, state: LeaderState): void {
   for (const voter of quorum.voters.voters) {
     const key = replicaKeyOf(voter);
     const previous = state.voters.get(voter.voterId);
-    const retained = previous !== undefined && matches(previous.key, key) ? previous : null;
+    const retained = previous !== undefined && matchesVoterKey(previous.key, key) ? previous : null;
     const observer = state.observers.get(formatKey(key)) ?? null;
     const progress = retained ?? observer ?? newProgress(key);
     progress.key = key;
@@ -112,7 +112,7 @@ export function syncReplicaStates(quorum: Quorum, state: LeaderState): void {
 /** Returns the progress of a replica, registering an observer on its first fetch. */
 function getOrCreateProgress(state: LeaderState, key: ReplicaKey): ReplicaProgress {
   const voter = state.voters.get(key.id);
-  if (voter !== undefined && matches(voter.key, key)) return voter;
+  if (voter !== undefined && matchesVoterKey(voter.key, key)) return voter;
   const observerKey = formatKey(key);
   let observer = state.observers.get(observerKey);
   if (observer === undefined) {
@@ -143,7 +143,7 @@ export function recordFetch(quorum: Quorum, state: LeaderState, key: ReplicaKey,
 /** Records contact with a voter, and resets the check-quorum timer once a majority has been in contact. */
 export function recordContact(quorum: Quorum, state: LeaderState, key: ReplicaKey): void {
   const voter = state.voters.get(key.id);
-  if (voter === undefined || !matches(voter.key, key) || key.id === quorum.options.nodeId) return;
+  if (voter === undefined || !matchesVoterKey(voter.key, key) || key.id === quorum.options.nodeId) return;
   state.fetchedVoters.add(key.id);
   if (state.fetchedVoters.size < requiredContacts(quorum)) return;
   state.fetchedVoters.clear();
@@ -190,7 +190,7 @@ function preferredSuccessors(quorum: Quorum, state: LeaderState): ReplicaKey[] {
 }
 
 /** An entry without a directory ID matches any directory of that node. */
-function matches(entry: ReplicaKey, key: ReplicaKey): boolean {
+function matchesVoterKey(entry: ReplicaKey, key: ReplicaKey): boolean {
   return entry.id === key.id && (entry.directoryId === ZERO_UUID || entry.directoryId === key.directoryId);
 }
 

@@ -32,7 +32,7 @@ export interface AuditedDecision {
 
 /** A logged entry. `heldBack` counts the entries that were suppressed after it. */
 interface LoggedEntry {
-  readonly atMs: number;
+  readonly loggedAtMs: number;
   readonly fields: Readonly<Record<string, string>>;
   heldBack: number;
 }
@@ -86,7 +86,7 @@ export class AuditLog {
       previous.heldBack++;
       return;
     }
-    this.#logged.set(key, { atMs: nowMs, fields, heldBack: 0 });
+    this.#logged.set(key, { loggedAtMs: nowMs, fields, heldBack: 0 });
     client.count++;
     this.#logger.info('Authorization decision', { event: 'acl.decision', ...fields });
   }
@@ -95,7 +95,7 @@ export class AuditLog {
     const key = JSON.stringify(fields);
     let entries = this.#clients.get(key);
     if (entries === undefined) {
-      entries = { atMs: nowMs, fields, heldBack: 0, count: 0 };
+      entries = { loggedAtMs: nowMs, fields, heldBack: 0, count: 0 };
       this.#clients.set(key, entries);
     }
     return entries;
@@ -106,9 +106,9 @@ export class AuditLog {
    * evicted one suppressed, if any.
    */
   #evictExpired(entries: Map<string, LoggedEntry>, nowMs: number): void {
-    for (const [key, { atMs, fields, heldBack }] of entries) {
+    for (const [key, { loggedAtMs, fields, heldBack }] of entries) {
       // Entries are ordered oldest first, so the first one that can stay ends the scan.
-      if (nowMs - atMs < REPEAT_INTERVAL_MS && entries.size < MAX_TRACKED_ENTRIES) return;
+      if (nowMs - loggedAtMs < REPEAT_INTERVAL_MS && entries.size < MAX_TRACKED_ENTRIES) return;
       entries.delete(key);
       if (heldBack === 0) continue;
       if (entries === this.#logged)

@@ -68,9 +68,9 @@ export class TokenBucketMutationQuota implements MutationQuota {
   #chargeNewPartitions(partitions: number): boolean {
     // Admitted without charge, because the controller will reject it.
     if (this.#newPartitionCount + partitions > MAX_NEW_PARTITIONS) return true;
-    const isCharged = this.#charge(partitions);
-    if (isCharged) this.#newPartitionCount += partitions;
-    return isCharged;
+    const isAdmitted = this.#charge(partitions);
+    if (isAdmitted) this.#newPartitionCount += partitions;
+    return isAdmitted;
   }
 
   /** Charges the partitions to the quota. Returns false if the topic must be rejected instead. */

@@ -21,19 +21,21 @@ export function peerSaslClientFactory(
     : 'sasl.mechanism.inter.broker.protocol';
   const mechanism = config.get(setting);
   const settings = new MechanismSettings(config, listenerName, mechanism);
-  const name = settings.jaasConfigName;
+  const jaasConfigName = settings.jaasConfigName;
   if (mechanism === 'GSSAPI')
     throw configError([
       config.formatProblem(setting, `Kerberos is not supported; allowed: ${CLIENT_MECHANISMS.join(', ')}`),
     ]);
   const jaas = settings.clientLoginModule();
   if (jaas === null)
-    throw configError([`${name} must be set: nodes use these credentials to authenticate to each other`]);
+    throw configError([
+      `${jaasConfigName} must be set: nodes use these credentials to authenticate to each other`,
+    ]);
   try {
     return createSaslClientFactory(ports, mechanism, jaas, settings);
   } catch (error) {
     if (error instanceof BrokerError) throw error;
     const problem = error instanceof Error ? error.message : String(error);
-    throw configError([`${name} is not valid: ${problem}`]);
+    throw configError([`${jaasConfigName} is not valid: ${problem}`]);
   }
 }

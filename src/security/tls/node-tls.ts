@@ -142,7 +142,7 @@ function isEqual(a: TlsSettings, b: TlsSettings): boolean {
 
 function serverSettings(
   effectiveConfig: BrokerConfig,
-  config: BrokerConfig,
+  staticConfig: BrokerConfig,
   listenerName: string,
   protocol: SecurityProtocol,
 ): TlsServerSettings {
@@ -151,28 +151,32 @@ function serverSettings(
     protocol === 'SASL_SSL' && !effectiveConfig.isSetForListener(listenerName, 'ssl.client.auth');
   const clientAuth = isExempt ? 'none' : effectiveConfig.getForListener(listenerName, 'ssl.client.auth');
   return {
-    ...tlsSettings(createReader(effectiveConfig, config, listenerName)),
+    ...tlsSettings(createReader(effectiveConfig, staticConfig, listenerName)),
     clientAuth: clientAuth as TlsServerSettings['clientAuth'],
     allowedChanges: {
-      subject: config.getForListener(listenerName, 'ssl.allow.dn.changes'),
-      names: config.getForListener(listenerName, 'ssl.allow.san.changes'),
+      subject: staticConfig.getForListener(listenerName, 'ssl.allow.dn.changes'),
+      names: staticConfig.getForListener(listenerName, 'ssl.allow.san.changes'),
     },
   };
 }
 
 function clientSettings(
   effectiveConfig: BrokerConfig,
-  config: BrokerConfig,
+  staticConfig: BrokerConfig,
   listenerName: string,
 ): TlsClientSettings {
   return {
-    ...tlsSettings(createReader(effectiveConfig, config, listenerName)),
+    ...tlsSettings(createReader(effectiveConfig, staticConfig, listenerName)),
     checksHostName:
       effectiveConfig.getForListener(listenerName, 'ssl.endpoint.identification.algorithm') !== '',
   };
 }
 
-function createReader(effectiveConfig: BrokerConfig, config: BrokerConfig, listenerName: string): TlsReader {
+function createReader(
+  effectiveConfig: BrokerConfig,
+  staticConfig: BrokerConfig,
+  listenerName: string,
+): TlsReader {
   return {
     text(name) {
       const value: string | Password | null = effectiveConfig.getForListener(listenerName, name);
@@ -180,8 +184,10 @@ function createReader(effectiveConfig: BrokerConfig, config: BrokerConfig, liste
       // The controller cannot validate store paths for this node, so a disallowed path falls back to the
       // static value.
       const isDisallowedPath =
-        value !== null && isStoreLocationConfig(name) && !isAllowedStorePath(config, listenerName, value);
-      return isDisallowedPath ? config.getForListener(listenerName, name) : value;
+        value !== null &&
+        isStoreLocationConfig(name) &&
+        !isAllowedStorePath(staticConfig, listenerName, value);
+      return isDisallowedPath ? staticConfig.getForListener(listenerName, name) : value;
     },
     list: (name) => effectiveConfig.getForListener(listenerName, name),
   };

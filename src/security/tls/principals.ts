@@ -114,16 +114,16 @@ function translatePattern(pattern: string): JavaRegex {
  */
 function createMatcher(regex: JavaRegex): (text: string) => Match[] | null {
   if (regex.re2 === null) return regExpMatcher(regex);
-  let anchored: RE2JS;
+  let compiled: RE2JS;
   try {
-    anchored = RE2JS.compile(regex.re2);
+    compiled = RE2JS.compile(regex.re2);
   } catch {
     // RE2 limits repetition counts.
     return regExpMatcher(regex);
   }
   return (text) => {
-    if (!anchored.matches(text)) return null;
-    const re2Matcher = anchored.matcher(text);
+    if (!compiled.matches(text)) return null;
+    const re2Matcher = compiled.matcher(text);
     const matches: Match[] = [];
     while (re2Matcher.find()) {
       const length = re2Matcher.groupCount() + 1;

@@ -62,9 +62,9 @@ export class ConnectionAuthenticator {
         return true;
       });
     } else if (securityProtocol === 'SSL') {
-      const principal = createPrincipalMapper(config, listenerName);
+      const toPrincipal = createPrincipalMapper(config, listenerName);
       this.#byListener.set(listenerName, (connection, { subject }) => {
-        const mapped = principal(subject);
+        const mapped = toPrincipal(subject);
         if (mapped === null) {
           this.#logUnmappedCertificate(connection, subject);
           return false;

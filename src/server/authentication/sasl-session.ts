@@ -43,7 +43,7 @@ const MIN_SESSION_MS = 1000;
 
 /** An authentication in progress with a negotiated mechanism. */
 interface AuthenticationAttempt {
-  readonly name: string;
+  readonly mechanismName: string;
   readonly mechanism: EnabledMechanism;
   readonly server: ServerMechanism;
   /** An error found during the handshake, reported when the client sends its first token. */
@@ -61,7 +61,7 @@ export class SaslSession implements Dispatcher, SaslExchange {
   /** Mechanism of the current session, or null before the first authentication. */
   #sessionMechanism: string | null = null;
   #sessionStartMs = 0;
-  #expiresMs = Number.POSITIVE_INFINITY;
+  #expiresAtMs = Number.POSITIVE_INFINITY;
 
   constructor(services: SaslServices, connection: Connection) {
     this.#services = services;
@@ -93,7 +93,7 @@ export class SaslSession implements Dispatcher, SaslExchange {
     if (this.#state === 'raw-token')
       return this.#handleRawToken(context, (body as { readonly authBytes: Buffer }).authBytes);
     // An expired session may only re-authenticate.
-    if (this.#state === 'complete' && apiKey !== ApiKey.SASL_HANDSHAKE && monotonicMs() > this.#expiresMs)
+    if (this.#state === 'complete' && apiKey !== ApiKey.SASL_HANDSHAKE && monotonicMs() > this.#expiresAtMs)
       return context.closeConnection();
     if (this.#state === 'authenticate' && apiKey !== ApiKey.SASL_AUTHENTICATE)
       return this.#reject(
@@ -115,11 +115,11 @@ export class SaslSession implements Dispatcher, SaslExchange {
     return isFirst;
   }
 
-  handshake(context: HandshakeContext, name: string): void {
+  handshake(context: HandshakeContext, mechanismName: string): void {
     const { mechanisms } = this.#services.sasl;
     if (this.#state === 'complete' && !this.#canReauthenticate())
       return context.respond({ errorCode: ErrorCode.ILLEGAL_SASL_STATE, mechanisms: [] });
-    const mechanism = mechanisms.get(name);
+    const mechanism = mechanisms.get(mechanismName);
     const enabled = [...mechanisms.keys()];
     if (mechanism === undefined)
       return this.#reject(
@@ -129,10 +129,10 @@ export class SaslSession implements Dispatcher, SaslExchange {
       );
     const current = this.#sessionMechanism;
     const handshakeError =
-      current === null || current === name
+      current === null || current === mechanismName
         ? null
-        : `SASL mechanism '${name}' requested by client is not supported for re-authentication of mechanism '${current}'`;
-    this.#attempt = { name, mechanism, server: mechanism.createServer(), handshakeError };
+        : `SASL mechanism '${mechanismName}' requested by client is not supported for re-authentication of mechanism '${current}'`;
+    this.#attempt = { mechanismName, mechanism, server: mechanism.createServer(), handshakeError };
     this.#state = context.apiVersion === 0 ? 'raw-token' : 'authenticate';
     // Intercept the connection's frames until the exchange completes.
     this.#connection.dispatcher = this;
@@ -217,20 +217,20 @@ export class SaslSession implements Dispatcher, SaslExchange {
   }
 
   /** Starts an authenticated session. Returns its lifetime in milliseconds, or 0 if it does not expire. */
-  #startSession({ name, mechanism }: AuthenticationAttempt, identity: Identity): number {
+  #startSession({ mechanismName, mechanism }: AuthenticationAttempt, identity: Identity): number {
     const { monotonicMs, nowMs, table } = this.#services;
     const connection = this.#connection;
     connection.principal = identity.principal;
     connection.isTokenAuthenticated = identity.isTokenAuthenticated;
     this.#attempt = null;
-    this.#sessionMechanism = name;
+    this.#sessionMechanism = mechanismName;
     this.#state = 'complete';
     this.#sessionStartMs = monotonicMs();
     const lifetimes: number[] = [];
     if (mechanism.maxSessionMs > 0) lifetimes.push(mechanism.maxSessionMs);
     if (identity.expiresAtMs !== null) lifetimes.push(Math.max(0, identity.expiresAtMs - nowMs()));
     const lifetimeMs = Math.min(...lifetimes, Number.MAX_SAFE_INTEGER);
-    this.#expiresMs = this.#sessionStartMs + lifetimeMs;
+    this.#expiresAtMs = this.#sessionStartMs + lifetimeMs;
     // A session that expires stays the dispatcher so that it can check the expiry on every request.
     connection.dispatcher = lifetimes.length === 0 ? table : this;
     return lifetimes.length === 0 ? 0 : lifetimeMs;
@@ -238,7 +238,7 @@ export class SaslSession implements Dispatcher, SaslExchange {
 
   #canReauthenticate(): boolean {
     return (
-      this.#expiresMs < Number.POSITIVE_INFINITY &&
+      this.#expiresAtMs < Number.POSITIVE_INFINITY &&
       this.#services.monotonicMs() - this.#sessionStartMs >= MIN_SESSION_MS
     );
   }
@@ -251,9 +251,9 @@ export class SaslSession implements Dispatcher, SaslExchange {
       : `Cannot change principals during re-authentication from ${formatPrincipal(current)}: ${formatPrincipal(principal)}`;
   }
 
-  #defaultFailureMessage({ name }: AuthenticationAttempt): string {
+  #defaultFailureMessage({ mechanismName }: AuthenticationAttempt): string {
     const phase = this.#sessionMechanism === null ? 'authentication' : 're-authentication';
-    return `Authentication failed during ${phase} due to invalid credentials with SASL mechanism ${name}`;
+    return `Authentication failed during ${phase} due to invalid credentials with SASL mechanism ${mechanismName}`;
   }
 
   /**
@@ -266,7 +266,7 @@ export class SaslSession implements Dispatcher, SaslExchange {
     peerLogger.warn('SASL authentication failed', {
       event: 'sasl.authentication_failed',
       reason,
-      mechanism: this.#attempt?.name,
+      mechanism: this.#attempt?.mechanismName,
       peer: `${peerHost}:${peerPort}`,
       listener,
     });

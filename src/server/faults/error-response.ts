@@ -95,12 +95,12 @@ function isErrorCode(field: FieldLayout): boolean {
  * @param key the field that identifies the entry; undefined for the top-level struct.
  */
 function buildStruct(struct: StructLayout, node: RequestNode, key: FieldLayout | undefined): UntypedMessage {
-  const entries = new Map(arraysWithErrorCodes(struct).map(({ field, element }) => [field, element]));
+  const elementLayouts = new Map(arraysWithErrorCodes(struct).map(({ field, element }) => [field, element]));
   return Object.fromEntries(
     struct.fields
       .filter(({ present }) => present)
       .map((field) => {
-        const element = entries.get(field);
+        const element = elementLayouts.get(field);
         if (element !== undefined)
           return [
             field.name,

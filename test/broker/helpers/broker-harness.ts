@@ -29,7 +29,7 @@ export function recordsIn(bytes: Buffer | null, fromOffset = 0): RecordView[] {
   const records: RecordView[] = [];
   const view = new BatchView();
   for (let position = 0; bytes !== null && position + BATCH_HEADER_BYTES <= bytes.length; ) {
-    view.at(bytes, position);
+    view.moveTo(bytes, position);
     if (position + view.sizeBytes > bytes.length) break;
     records.push(...readRecords(bytes, position).filter(({ offset }) => offset >= fromOffset));
     position += view.sizeBytes;

@@ -8,7 +8,7 @@ import { awaitCallback, pattern } from '../support/conformance-env.ts';
 export function diskDirectoriesSuite(name: string, factory: DiskFactory): void {
   listAndRenameSuite(name, factory);
   listSubdirectoriesSuite(name, factory);
-  removeSuite(name, factory);
+  overwriteAndRemoveSuite(name, factory);
   replaceSuite(name, factory);
   lockSuite(name, factory);
 }
@@ -95,7 +95,7 @@ function listSubdirectoriesSuite(name: string, factory: DiskFactory): void {
     }));
 }
 
-function removeSuite(name: string, factory: DiskFactory): void {
+function overwriteAndRemoveSuite(name: string, factory: DiskFactory): void {
   test(`${name} disk: a rename over a file replaces it`, (context) =>
     withDisk(context, factory, {}, async (env) => {
       const { disk, root } = env;

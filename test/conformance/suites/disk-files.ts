@@ -10,9 +10,9 @@ import { awaitCallback, pattern } from '../support/conformance-env.ts';
 export function diskFilesSuite(name: string, factory: DiskFactory): void {
   openSuite(name, factory);
   coldReadSuite(name, factory);
-  optionalSuite(name, factory);
+  optionalMethodsSuite(name, factory);
   appendSuite(name, factory);
-  flushSuite(name, factory);
+  appendAndFlushSuite(name, factory);
   failureSuite(name, factory);
 }
 
@@ -67,7 +67,7 @@ function coldReadSuite(name: string, factory: DiskFactory): void {
 }
 
 /** Tests methods that an implementation may omit. */
-function optionalSuite(name: string, factory: DiskFactory): void {
+function optionalMethodsSuite(name: string, factory: DiskFactory): void {
   test(`${name} disk: a non-blocking read of a lease succeeds once its data is prefetched`, (context) =>
     withDisk(context, factory, {}, async (env) => {
       const path = `${env.root}/f`;
@@ -214,7 +214,7 @@ function appendSuite(name: string, factory: DiskFactory): void {
   }
 }
 
-function flushSuite(name: string, factory: DiskFactory): void {
+function appendAndFlushSuite(name: string, factory: DiskFactory): void {
   test(`${name} disk: an append may have no buffers or thousands of buffers`, (context) =>
     withDisk(context, factory, {}, async (env) => {
       const file = env.disk.open(`${env.root}/f`, 'create');

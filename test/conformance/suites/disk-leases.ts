@@ -127,7 +127,7 @@ function descriptorSuite(name: string, factory: DiskFactory): void {
     withDisk(context, factory, { maxDescriptors: 64 }, async (env) => {
       const files: DiskFile[] = [];
       for (let i = 0; i < 1000; i++) files.push(await createFile(env, `segment-${i}`, 64, i));
-      const held = files.slice(0, 40).map((file) => file.lease(0, 64));
+      const leases = files.slice(0, 40).map((file) => file.lease(0, 64));
       const target = Buffer.alloc(64);
       for (let round = 0; round < 2; round++) {
         files.forEach((file, i) => {
@@ -143,7 +143,7 @@ function descriptorSuite(name: string, factory: DiskFactory): void {
         }
         assert.ok(maxOpen <= 64, `${maxOpen} descriptors`);
       }
-      held.forEach((range, i) => {
+      leases.forEach((range, i) => {
         assert.deepEqual(bytesOf(range), pattern(64, i));
         range.release();
       });
@@ -153,10 +153,10 @@ function descriptorSuite(name: string, factory: DiskFactory): void {
     withDisk(context, factory, { maxDescriptors: 8 }, async (env) => {
       const files: DiskFile[] = [];
       for (let i = 0; i < 50; i++) files.push(await createFile(env, `segment-${i}`, 64, i));
-      const held = files.map((file) => file.lease(0, 64));
+      const leases = files.map((file) => file.lease(0, 64));
       for (const file of files) file.unlink();
-      held.forEach((range, i) => assert.deepEqual(bytesOf(range), pattern(64, i)));
-      for (const range of held) range.release();
+      leases.forEach((range, i) => assert.deepEqual(bytesOf(range), pattern(64, i)));
+      for (const range of leases) range.release();
       const open = env.openDescriptors();
       if (open !== null) assert.ok(open <= 8, `${open} descriptors`);
     }));

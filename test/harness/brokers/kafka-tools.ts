@@ -108,8 +108,8 @@ export class KafkaTools {
  * It is cached in `$ODRADEK_CACHE` or `~/.cache/odradek`, keyed by the POM's hash. The directory is renamed
  * into place, so it is complete if it exists.
  */
-async function provideJars(name: string): Promise<string> {
-  const pom = join(JAVA_DIRECTORY, name);
+async function provideJars(pomName: string): Promise<string> {
+  const pom = join(JAVA_DIRECTORY, pomName);
   const content = readFileSync(pom);
   const version = /<kafka\.version>([^<]+)</.exec(content.toString())?.[1] ?? 'unknown';
   const digest = createHash('sha256').update(content).digest('hex').slice(0, 8);

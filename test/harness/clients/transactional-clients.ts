@@ -59,8 +59,11 @@ export const kafkajs: TransactionalClient = async (bootstrap, transactionalId) =
       const transaction = await producer.transaction();
       // Send to one partition at a time. In a multi-partition send, kafkajs drops records that a former
       // leader rejected.
-      for (const target of new Set(values.map(({ partition }) => partition)))
-        await transaction.send({ topic, messages: values.filter(({ partition }) => partition === target) });
+      for (const targetPartition of new Set(values.map(({ partition }) => partition)))
+        await transaction.send({
+          topic,
+          messages: values.filter(({ partition }) => partition === targetPartition),
+        });
       return transaction;
     },
     close: () => producer.disconnect(),

@@ -6,7 +6,7 @@ import { MIXED, parseSizedValue, sizedValue } from '../data/sized-records.ts';
 import { eventually, TIMEOUT_FACTOR } from '../wait.ts';
 
 /** Maximum number of unacknowledged records. */
-const IN_FLIGHT = 8;
+const MAX_IN_FLIGHT = 8;
 const READ_TIMEOUT_MS = 60_000;
 
 export interface LoadTarget {
@@ -35,7 +35,9 @@ export class AcknowledgedLoad {
     const bootstrap = topic.bootstrap.split(',');
     this.#producer = new Producer(this.#ports.ports, { bootstrap, lingerMs: 0 });
     this.#acknowledged = Array.from({ length: topic.partitions }, () => new Map<number, number>());
-    this.#writers = Promise.all(Array.from({ length: IN_FLIGHT }, () => this.#write())).then(() => undefined);
+    this.#writers = Promise.all(Array.from({ length: MAX_IN_FLIGHT }, () => this.#write())).then(
+      () => undefined,
+    );
     // Avoid an unhandled rejection; `waitForMore` and `finish` report the error.
     this.#writers.catch(() => undefined);
   }

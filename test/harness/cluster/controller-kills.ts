@@ -76,7 +76,7 @@ export async function killControllers(cluster: NodeCluster, kills: number): Prom
  * Returns the leader's ID once two checks, `STABLE_MS` apart, find the same leader and all voters caught up.
  */
 async function waitForStableLeader(client: TestClient): Promise<number> {
-  const leader = async (): Promise<number | null> => {
+  const caughtUpLeaderId = async (): Promise<number | null> => {
     const response = await callLatest(
       client,
       DescribeQuorumRequest,
@@ -93,9 +93,9 @@ async function waitForStableLeader(client: TestClient): Promise<number> {
     );
     return isCaughtUp ? leaderId : null;
   };
-  const before = await eventually('all voters have caught up', leader, WAIT);
+  const before = await eventually('all voters have caught up', caughtUpLeaderId, WAIT);
   await sleep(STABLE_MS);
-  const after = await eventually('all voters have caught up', leader, WAIT);
+  const after = await eventually('all voters have caught up', caughtUpLeaderId, WAIT);
   return before === after ? after : await waitForStableLeader(client);
 }
 

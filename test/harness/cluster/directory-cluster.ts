@@ -95,10 +95,10 @@ export class DirectoryCluster {
    * Returns the name of the directory that the metadata assigns to each of the topic's replicas on a node, by
    * partition. A replica without an assignment yields `unassigned`, and an unrecognized directory ID is
    * returned unchanged.
-   * @param from the node whose metadata log is read.
+   * @param metadataNodeId the node whose metadata log is read.
    */
-  assignedDirectories(id: number, topic: string, from = id): readonly string[] {
-    const found = metadataOnDisk(this.metadataPath(from)).topics.byName(topic);
+  assignedDirectories(id: number, topic: string, metadataNodeId = id): readonly string[] {
+    const found = metadataOnDisk(this.metadataPath(metadataNodeId)).topics.byName(topic);
     const names = new Map(DIRECTORY_NAMES.map((name) => [this.#directoryId(id, name), name]));
     return [...(found?.partitions ?? [])]
       .toSorted(([a], [b]) => a - b)
@@ -110,13 +110,13 @@ export class DirectoryCluster {
   async waitUntilAssignmentsMatch(
     topic: string,
     ids: readonly number[],
-    from = ids[0] as number,
+    metadataNodeId = ids[0] as number,
   ): Promise<void> {
     for (const id of ids)
       await eventually(
         `the directory assignments of node ${id} match its disk`,
         () => {
-          const assignments = this.assignedDirectories(id, topic, from);
+          const assignments = this.assignedDirectories(id, topic, metadataNodeId);
           return (
             assignments.length > 0 &&
             assignments.every((name, i) => name === this.directoryOnDisk(id, `${topic}-${i}`))

@@ -21,7 +21,7 @@ export function metadataOnDisk(directory: string): MetadataImage {
     .sort()) {
     const bytes = readFileSync(join(path, name));
     for (let position = 0; position + BATCH_HEADER_BYTES <= bytes.length; position += view.sizeBytes) {
-      view.at(bytes, position);
+      view.moveTo(bytes, position);
       // The remainder is a partial write or preallocated space.
       if (view.magic !== CURRENT_MAGIC || position + view.sizeBytes > bytes.length) break;
       if (!view.isControl)

@@ -53,7 +53,7 @@ interface MockPartition {
   /** By producer ID: the producer epoch, and the sequences and offsets of the last five batches. */
   readonly producers: Map<
     number,
-    { epoch: number; recentBatches: { first: number; next: number; offset: number }[] }
+    { epoch: number; recentBatches: { firstSequence: number; next: number; offset: number }[] }
   >;
 }
 
@@ -120,7 +120,7 @@ export class MockBroker {
     const log = this.#partition(topic, partition);
     const [firstDropped] = log.batches.splice(-count);
     assert.ok(firstDropped !== undefined, 'the partition has no batch to truncate');
-    log.endOffset = new BatchView().at(firstDropped, 0).baseOffset;
+    log.endOffset = new BatchView().moveTo(firstDropped, 0).baseOffset;
     log.epochEnds.set(log.leaderEpoch++, log.endOffset);
     log.producers.clear();
   }
@@ -236,7 +236,7 @@ export class MockBroker {
   }
 
   #append(partition: MockPartition, batch: Buffer): { errorCode: number; baseOffset?: number } {
-    const view = new BatchView().at(batch, 0);
+    const view = new BatchView().moveTo(batch, 0);
     assert.equal(view.sizeBytes, batch.length, 'expected exactly one complete batch per partition');
     assert.ok(isCrcValid(this.#options.compute, batch, 0, batch.length), 'invalid batch CRC');
     if (view.producerId >= 0) {
@@ -263,13 +263,13 @@ export class MockBroker {
       producer = { epoch: view.producerEpoch, recentBatches: [] };
       partition.producers.set(view.producerId, producer);
     }
-    const duplicate = producer.recentBatches.find(({ first }) => first === view.baseSequence);
+    const duplicate = producer.recentBatches.find(({ firstSequence }) => firstSequence === view.baseSequence);
     if (duplicate !== undefined) return { errorCode: 0, baseOffset: duplicate.offset };
     if (view.baseSequence !== (producer.recentBatches.at(-1)?.next ?? 0)) {
       return { errorCode: ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER };
     }
     const next = addToSequence(view.baseSequence, view.lastOffsetDelta + 1);
-    producer.recentBatches.push({ first: view.baseSequence, next, offset: partition.endOffset });
+    producer.recentBatches.push({ firstSequence: view.baseSequence, next, offset: partition.endOffset });
     if (producer.recentBatches.length > MAX_RECENT_BATCHES) producer.recentBatches.shift();
     return null;
   }
@@ -325,7 +325,7 @@ export class MockBroker {
     }
     const view = new BatchView();
     const fetchedBatches = batches
-      .filter((batch) => view.at(batch, 0).endOffset > fetchOffset)
+      .filter((batch) => view.moveTo(batch, 0).endOffset > fetchOffset)
       .slice(0, MAX_FETCH_BATCHES);
     const code = fetchOffset > endOffset ? ErrorCode.OFFSET_OUT_OF_RANGE : errorCode;
     // An incremental response omits partitions that have nothing to report.

@@ -23,7 +23,7 @@ export interface AdminCaseContext {
  * Whether the next step must wait for this request's change to be applied. True for topic and config changes
  * that are not validate-only, offset commits and deletions, and replica moves.
  */
-function isMutating([, , body]: Step): boolean {
+function needsWaitUntilApplied([, , body]: Step): boolean {
   if ('validateOnly' in body) return body['validateOnly'] !== true;
   // These fields identify OffsetCommit and OffsetDelete, AlterReplicaLogDirs, and DeleteTopics.
   return 'groupId' in body || 'dirs' in body || 'topicNames' in body;
@@ -39,7 +39,7 @@ export async function runAdminCase(context: AdminCaseContext, adminCase: AdminCa
     const response = await normalizedResponse(context, step);
     responses.push(response);
     // The next step must see a successful change, which Kafka applies asynchronously.
-    if (i + 1 < steps.length && isMutating(step) && response.includes('"NONE"'))
+    if (i + 1 < steps.length && needsWaitUntilApplied(step) && response.includes('"NONE"'))
       await waitUntilApplied(context.port);
   }
   return responses;

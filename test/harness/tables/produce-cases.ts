@@ -161,25 +161,25 @@ function recordCases(factory: BatchFactory): ProduceCase[] {
 }
 
 function timestampCases(factory: BatchFactory): ProduceCase[] {
-  const at = (name: string, timestampMs: number) => ({
+  const withTimestamp = (name: string, timestampMs: number) => ({
     name: `timestamps: ${name}`,
     bytes: factory.valid({}, timestampMs),
   });
-  const header = (name: string, field: number, value: bigint) => ({
+  const withHeaderField = (name: string, field: number, value: bigint) => ({
     name: `timestamps: ${name}`,
     bytes: factory.modifiedWithCrc((batch) => batch.writeBigInt64BE(value, field)),
   });
   const minuteMs = 60_000;
   return [
-    at('none', -1),
-    at('-2', -2),
-    at('0', 0),
-    at('a day ago', factory.nowMs - 1_440 * minuteMs),
-    at('in 50 minutes', factory.nowMs + 50 * minuteMs),
-    at('in 70 minutes', factory.nowMs + 70 * minuteMs),
-    header('max timestamp matches no record', BatchField.maxTimestamp, 5n),
-    header('max timestamp of -1', BatchField.maxTimestamp, -1n),
-    header('past 2^53', BatchField.baseTimestamp, 2n ** 60n),
+    withTimestamp('none', -1),
+    withTimestamp('-2', -2),
+    withTimestamp('0', 0),
+    withTimestamp('a day ago', factory.nowMs - 1_440 * minuteMs),
+    withTimestamp('in 50 minutes', factory.nowMs + 50 * minuteMs),
+    withTimestamp('in 70 minutes', factory.nowMs + 70 * minuteMs),
+    withHeaderField('max timestamp matches no record', BatchField.maxTimestamp, 5n),
+    withHeaderField('max timestamp of -1', BatchField.maxTimestamp, -1n),
+    withHeaderField('past 2^53', BatchField.baseTimestamp, 2n ** 60n),
   ];
 }
 

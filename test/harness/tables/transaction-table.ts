@@ -222,7 +222,11 @@ function init(fields: (producer: TableProducer) => Fields = () => ({}), version 
   ];
 }
 
-function end(committed: boolean, version: number, fields: (producer: TableProducer) => Fields = () => ({})) {
+function endTxn(
+  committed: boolean,
+  version: number,
+  fields: (producer: TableProducer) => Fields = () => ({}),
+) {
   return (producer: TableProducer) =>
     [END_TXN, version, producer.identity({ committed, ...fields(producer) })] as const;
 }
@@ -285,18 +289,18 @@ export const TRANSACTION_TABLE_PROBES: Readonly<Record<string, Probe>> = {
   'write: version 12, an older epoch': write(12, olderEpoch),
   'write: version 12, a future epoch': write(12, futureEpoch),
   'write: version 12, an unknown transactional ID': write(12, () => ({ transactionalId: 'nobody' })),
-  'commit: version 4': end(true, PROTOCOL_V1.endTxn),
-  'commit: version 4, an older epoch': end(true, PROTOCOL_V1.endTxn, olderEpoch),
-  'commit: version 4, an unknown producer ID': end(true, PROTOCOL_V1.endTxn, unknownProducer),
-  'abort: version 4': end(false, PROTOCOL_V1.endTxn),
-  'abort: version 4, a future epoch': end(false, PROTOCOL_V1.endTxn, futureEpoch),
-  'commit: version 5': end(true, 5),
-  'commit: version 5, an older epoch': end(true, 5, olderEpoch),
-  'commit: version 5, a future epoch': end(true, 5, futureEpoch),
-  'commit: version 5, an unknown producer ID': end(true, 5, unknownProducer),
-  'abort: version 5': end(false, 5),
-  'abort: version 5, an older epoch': end(false, 5, olderEpoch),
-  'abort: version 5, a future epoch': end(false, 5, futureEpoch),
+  'commit: version 4': endTxn(true, PROTOCOL_V1.endTxn),
+  'commit: version 4, an older epoch': endTxn(true, PROTOCOL_V1.endTxn, olderEpoch),
+  'commit: version 4, an unknown producer ID': endTxn(true, PROTOCOL_V1.endTxn, unknownProducer),
+  'abort: version 4': endTxn(false, PROTOCOL_V1.endTxn),
+  'abort: version 4, a future epoch': endTxn(false, PROTOCOL_V1.endTxn, futureEpoch),
+  'commit: version 5': endTxn(true, 5),
+  'commit: version 5, an older epoch': endTxn(true, 5, olderEpoch),
+  'commit: version 5, a future epoch': endTxn(true, 5, futureEpoch),
+  'commit: version 5, an unknown producer ID': endTxn(true, 5, unknownProducer),
+  'abort: version 5': endTxn(false, 5),
+  'abort: version 5, an older epoch': endTxn(false, 5, olderEpoch),
+  'abort: version 5, a future epoch': endTxn(false, 5, futureEpoch),
   'add a group': (producer) => [
     ADD_OFFSETS,
     PROTOCOL_V1.addOffsets,

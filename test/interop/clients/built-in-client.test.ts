@@ -145,12 +145,12 @@ async function checkKcat(fixture: Fixture, kcat: string, codec: string): Promise
 }
 
 async function checkOffsets({ admin }: Fixture): Promise<void> {
-  const at = (timestampMs: number) => ({ topic: 'codec-none', partition: 0, timestampMs });
+  const queryFor = (timestampMs: number) => ({ topic: 'codec-none', partition: 0, timestampMs });
   const found = await admin.listOffsets([
-    at(OffsetSpec.EARLIEST),
-    at(OffsetSpec.LATEST),
-    at(OffsetSpec.MAX_TIMESTAMP),
-    at(1_500),
+    queryFor(OffsetSpec.EARLIEST),
+    queryFor(OffsetSpec.LATEST),
+    queryFor(OffsetSpec.MAX_TIMESTAMP),
+    queryFor(1_500),
   ]);
   assert.deepEqual(
     found.map(({ offset }) => offset),

@@ -25,10 +25,7 @@ test('Odradek and Kafka nodes form a cluster over SASL_SSL', async (t) => {
   t.after(remove);
   const pathOf = (name: string) => join(path, name);
   await run(process.execPath, [ODRADEK_PROGRAM, 'certificates', 'node', '-d', path], WAIT);
-  const tls = {
-    'ssl.truststore.type': 'PEM',
-    'ssl.truststore.location': pathOf('ca.crt'),
-  };
+  const tls = { 'ssl.truststore.type': 'PEM', 'ssl.truststore.location': pathOf('ca.crt') };
   const kafka = kafkaProgram(tools);
   const cluster = await NodeCluster.prepare(t, {
     voters: 'configured',

@@ -19,9 +19,9 @@ const OTHER_PACKAGES = ['kafkajs@2', 'typescript@5', '@types/node@22'];
 /** Sample programs that use the package. */
 const PROGRAMS = join(ROOT_DIRECTORY, 'testdata/package');
 
-const work = temporaryDirectory('package');
+const workDirectory = temporaryDirectory('package');
 /** Prepended to `PATH` so that commands use the pinned Node version. */
-const bin = join(work.path, 'bin');
+const bin = join(workDirectory.path, 'bin');
 
 /** Returns an environment without the variables that npm and the test runner pass to child processes. */
 function userEnvironment(
@@ -45,12 +45,12 @@ function runIn(
 
 /** Returns the entry point of an npm version installed by the `before` hook. */
 function npmScript(version: string): string {
-  return join(work.path, `node_modules/npm${version}/bin/npm-cli.js`);
+  return join(workDirectory.path, `node_modules/npm${version}/bin/npm-cli.js`);
 }
 
 /** Commits a copy of the working tree to a new repository that npm can clone. */
 async function createRepository(): Promise<string> {
-  const repository = join(work.path, 'repository');
+  const repository = join(workDirectory.path, 'repository');
   await copyCheckout(repository);
   const author = ['-c', 'user.name=test', '-c', 'user.email=test@localhost'];
   await runIn(repository, 'git', ['init', '-q']);
@@ -66,7 +66,7 @@ async function install(
   source: string,
   extraEnv: Readonly<Record<string, string>>,
 ): Promise<string> {
-  const directory = join(work.path, name);
+  const directory = join(workDirectory.path, name);
   mkdirSync(directory);
   writeFileSync(join(directory, 'package.json'), '{ "type": "module", "private": true }');
   const args = [npmScript(npm), 'install', '--no-audit', '--no-fund', source, ...OTHER_PACKAGES];
@@ -78,7 +78,7 @@ async function install(
  * Starts the installed broker, creates a topic with the installed CLI, and checks that the broker uses the
  * expected I/O implementation.
  */
-async function checkCommand(
+async function checkBrokerAndCli(
   directory: string,
   npm: string,
   implementation: 'addon' | 'portable',
@@ -138,15 +138,25 @@ suite('npm package', () => {
   before(async () => {
     mkdirSync(bin);
     symlinkSync(process.execPath, join(bin, 'node'));
-    writeFileSync(join(work.path, 'package.json'), '{ "private": true }');
+    writeFileSync(join(workDirectory.path, 'package.json'), '{ "private": true }');
     const versions = NPM_VERSIONS.map((version) => `npm${version}@npm:npm@${version}`);
-    await runIn(work.path, 'npm', ['install', '--no-audit', '--no-fund', ...versions]);
+    await runIn(workDirectory.path, 'npm', ['install', '--no-audit', '--no-fund', ...versions]);
     repository = await createRepository();
-    const args = [npmScript('11'), 'pack', '--json', '--pack-destination', work.path, ROOT_DIRECTORY];
-    await runIn(work.path, 'node', args);
-    tarball = join(work.path, readdirSync(work.path).find((name) => name.endsWith('.tgz')) ?? '');
+    const args = [
+      npmScript('11'),
+      'pack',
+      '--json',
+      '--pack-destination',
+      workDirectory.path,
+      ROOT_DIRECTORY,
+    ];
+    await runIn(workDirectory.path, 'node', args);
+    tarball = join(
+      workDirectory.path,
+      readdirSync(workDirectory.path).find((name) => name.endsWith('.tgz')) ?? '',
+    );
   });
-  after(work.remove);
+  after(workDirectory.remove);
 
   test('contains only the build output, type declarations and package documentation', async () => {
     const { stdout } = await run('tar', ['tzf', tarball], { timeoutMs: TIMEOUT_MS });
@@ -168,7 +178,7 @@ suite('npm package', () => {
   for (const npm of NPM_VERSIONS) {
     test(`works when npm ${npm} installs it from a tarball with scripts disabled`, async () => {
       const directory = await install(`tarball-${npm}`, npm, tarball, { npm_config_ignore_scripts: 'true' });
-      await checkCommand(directory, npm, 'addon');
+      await checkBrokerAndCli(directory, npm, 'addon');
       await checkPrograms(directory);
       await checkTypes(directory);
     });
@@ -176,7 +186,7 @@ suite('npm package', () => {
     test(`works when npm ${npm} installs it from git without a C compiler`, async () => {
       const source = `git+file://${repository}`;
       const directory = await install(`git-${npm}`, npm, source, { CC: '/nowhere/cc' });
-      await checkCommand(directory, npm, 'portable');
+      await checkBrokerAndCli(directory, npm, 'portable');
       await checkPrograms(directory);
     });
   }

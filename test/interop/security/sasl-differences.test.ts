@@ -95,7 +95,7 @@ const claims = { sub: 'anna', scope: ['read'], iat: now - 5, exp: now + 3600 };
  * Builds the initial client message with an unsigned token. `suffix` follows the token's final dot and holds
  * a signature or extensions. `header` is the GS2 header.
  */
-const bearer = (overrides: object, suffix = '', header = 'n,,') =>
+const bearerMessage = (overrides: object, suffix = '', header = 'n,,') =>
   authenticate(
     `${header}\u0001auth=Bearer ${encoded({ alg: 'none' })}.${encoded({ ...claims, ...overrides })}.${suffix}\u0001\u0001`,
   );
@@ -107,18 +107,18 @@ const errorAck = authenticate('\u0001');
 
 /** Request sequences for OAUTHBEARER. */
 const OAUTH_EXCHANGES: Readonly<Record<string, readonly Step[]>> = {
-  'a valid token': [oauthHandshake, bearer({}), metadata],
-  'a token with extensions': [oauthHandshake, bearer({}, '\u0001tenant=a b'), metadata],
-  'a token with a matching authorization ID': [oauthHandshake, bearer({}, '', 'n,a=anna,')],
-  'a token with a different authorization ID': [oauthHandshake, bearer({}, '', 'n,a=ben,')],
-  'a token without a subject': [oauthHandshake, bearer({ sub: '' }), errorAck],
-  'an expired token': [oauthHandshake, bearer({ iat: now - 9, exp: now - 5 }), errorAck],
-  'a token issued in the future': [oauthHandshake, bearer({ iat: now + 600 }), errorAck],
-  'a token without an expiration time': [oauthHandshake, bearer({ exp: null }), errorAck],
-  'a token without the required scope': [oauthHandshake, bearer({ scope: 'write' }), errorAck],
-  'a token with a signature': [oauthHandshake, bearer({}, 'c2ln'), errorAck],
+  'a valid token': [oauthHandshake, bearerMessage({}), metadata],
+  'a token with extensions': [oauthHandshake, bearerMessage({}, '\u0001tenant=a b'), metadata],
+  'a token with a matching authorization ID': [oauthHandshake, bearerMessage({}, '', 'n,a=anna,')],
+  'a token with a different authorization ID': [oauthHandshake, bearerMessage({}, '', 'n,a=ben,')],
+  'a token without a subject': [oauthHandshake, bearerMessage({ sub: '' }), errorAck],
+  'an expired token': [oauthHandshake, bearerMessage({ iat: now - 9, exp: now - 5 }), errorAck],
+  'a token issued in the future': [oauthHandshake, bearerMessage({ iat: now + 600 }), errorAck],
+  'a token without an expiration time': [oauthHandshake, bearerMessage({ exp: null }), errorAck],
+  'a token without the required scope': [oauthHandshake, bearerMessage({ scope: 'write' }), errorAck],
+  'a token with a signature': [oauthHandshake, bearerMessage({}, 'c2ln'), errorAck],
   'a malformed token': [oauthHandshake, authenticate('n,,\u0001auth=Bearer abc\u0001\u0001'), errorAck],
-  'an invalid extension name': [oauthHandshake, bearer({}, '\u0001a1=b')],
+  'an invalid extension name': [oauthHandshake, bearerMessage({}, '\u0001a1=b')],
   'an empty message': [oauthHandshake, authenticate('')],
   'an error acknowledgment without a preceding error': [oauthHandshake, errorAck],
 };
@@ -239,7 +239,7 @@ async function signedTokenExchanges(keyFile: string): Promise<Record<string, rea
     'a duplicate scope': await signed({ scope: ['a', 'a'] }),
     'a signature from a different key': await signed({}, unknown),
     'an unknown key ID': await signed({}, unknown, 'unknown'),
-    'an unsigned token': [oauthHandshake, bearer(validClaims), errorAck],
+    'an unsigned token': [oauthHandshake, bearerMessage(validClaims), errorAck],
   };
 }
 

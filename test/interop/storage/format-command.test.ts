@@ -104,10 +104,10 @@ function readSnapshotFile(path: string) {
 test('odradek format and StorageTool accept the same options and write the same files', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
-  const work = temporaryDirectory('format-tools');
-  t.after(work.remove);
-  const [data, metadata] = [join(work.path, 'data'), join(work.path, 'metadata')];
-  const file = join(work.path, 'server.properties');
+  const workDirectory = temporaryDirectory('format-tools');
+  t.after(workDirectory.remove);
+  const [data, metadata] = [join(workDirectory.path, 'data'), join(workDirectory.path, 'metadata')];
+  const file = join(workDirectory.path, 'server.properties');
   for (const [settings, options, shouldSucceed] of CASES) {
     const properties = {
       'process.roles': 'broker,controller',

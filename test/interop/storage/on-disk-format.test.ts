@@ -34,8 +34,9 @@ test('DumpLogSegments reads every segment, index and snapshot after a clean shut
   if (tools === null) return;
   const target = await startTarget(t, SETTINGS);
   const { bootstrap } = target.process;
-  const topicOf = (topic: string) => ({ bootstrap, topic, count: COUNT, file: '', workDirectory: '' });
-  for (const [topic, compression] of TOPICS) await produceWithBuiltInClient(topicOf(topic), { compression });
+  const workloadFor = (topic: string) => ({ bootstrap, topic, count: COUNT, file: '', workDirectory: '' });
+  for (const [topic, compression] of TOPICS)
+    await produceWithBuiltInClient(workloadFor(topic), { compression });
 
   await t.test('after a clean shutdown', async () => {
     await target.process.stop();
@@ -52,7 +53,7 @@ test('DumpLogSegments reads every segment, index and snapshot after a clean shut
 
   await t.test('after crash recovery', async () => {
     await target.process.start();
-    await produceWithBuiltInClient({ ...topicOf('later') });
+    await produceWithBuiltInClient({ ...workloadFor('later') });
     await target.process.kill();
     await target.process.start();
     await target.process.stop();
@@ -79,10 +80,10 @@ test('DumpLogSegments reads every segment, index and snapshot after a clean shut
   });
 
   await t.test('StorageTool accepts the log directory', async () => {
-    const out = await storageInfo(tools, target);
-    assert.match(out, new RegExp(`Found log directory:\\s+${target.dataDirectory}`));
-    assert.match(out, /Found metadata: .*"?node\.id"?=\d+/);
-    assert.doesNotMatch(out, /Found problem/);
+    const output = await storageInfo(tools, target);
+    assert.match(output, new RegExp(`Found log directory:\\s+${target.dataDirectory}`));
+    assert.match(output, /Found metadata: .*"?node\.id"?=\d+/);
+    assert.doesNotMatch(output, /Found problem/);
   });
 });
 

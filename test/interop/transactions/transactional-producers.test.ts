@@ -163,13 +163,13 @@ const CLIENTS: readonly {
 
 for (const { name, client, killed } of CLIENTS) {
   test(`${name}: aborted records are never read and committed records survive a broker crash`, async (t) => {
-    const found = client(t);
-    if (found !== null) await checkCommitAndAbort(t, found, killed);
+    const transactionalClient = client(t);
+    if (transactionalClient !== null) await checkCommitAndAbort(t, transactionalClient, killed);
   });
 
   test(`${name}: a new producer with the same transactional ID fences the old one and aborts its transaction`, async (t) => {
-    const found = client(t);
-    if (found !== null) await checkFencing(t, found);
+    const transactionalClient = client(t);
+    if (transactionalClient !== null) await checkFencing(t, transactionalClient);
   });
 }
 
@@ -188,8 +188,10 @@ test('transactional offsets are committed or aborted together with their transac
   await Promise.all([producer.connect(), admin.connect()]);
   t.after(() => Promise.all([producer.disconnect(), admin.disconnect()]));
   const offsets = async (): Promise<string[]> => {
-    const [found] = await admin.fetchOffsets({ groupId: 'billing', topics: ['orders'] });
-    return (found?.partitions ?? []).sort((a, b) => a.partition - b.partition).map(({ offset }) => offset);
+    const [topicOffsets] = await admin.fetchOffsets({ groupId: 'billing', topics: ['orders'] });
+    return (topicOffsets?.partitions ?? [])
+      .sort((a, b) => a.partition - b.partition)
+      .map(({ offset }) => offset);
   };
   const send = async (transaction: Transaction, offset: string): Promise<void> => {
     await transaction.send({ topic: 'orders', messages: [{ value: offset, partition: 1 }] });

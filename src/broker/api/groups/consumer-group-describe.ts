@@ -53,7 +53,7 @@ export function consumerGroupDescribeApi(services: Services, groups: GroupCoordi
         authorizer.authorize(context, AclOperation.DESCRIBE, ResourceType.TOPIC, topic);
       context.respond({
         throttleTimeMs: 0,
-        groups: described.map((group) => withOperations(checkTopicAccess(group, canDescribe))),
+        groups: described.map((group) => withOperations(redactIfUnauthorized(group, canDescribe))),
       });
     },
   });
@@ -63,7 +63,7 @@ export function consumerGroupDescribeApi(services: Services, groups: GroupCoordi
  * Replaces the description with an error if a member's assignment includes a topic that the client may not
  * describe.
  */
-function checkTopicAccess(
+function redactIfUnauthorized(
   group: DescribedConsumerGroup,
   canDescribe: (topic: string) => boolean,
 ): DescribedConsumerGroup {

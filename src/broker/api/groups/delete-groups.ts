@@ -80,12 +80,12 @@ function deleteAll(
 ): void {
   const results: DeletedGroup[] = [];
   const partitions = byPartition.entries();
-  const next = (): void => {
+  const nextPartition = (): void => {
     const { value } = partitions.next();
     if (value === undefined) done(results);
-    else step(...value);
+    else deleteInPartition(...value);
   };
-  const step = (partition: number, groupIds: readonly string[]): void =>
+  const deleteInPartition = (partition: number, groupIds: readonly string[]): void =>
     groups.writeToPartition(
       partition,
       (shard) => shard.delete(groupIds),
@@ -96,8 +96,10 @@ function deleteAll(
           results.push(result);
         // The shard may delete only some of the groups in one write.
         const remaining = progress?.remaining ?? [];
-        clock.defer(() => (remaining.length === 0 ? next() : step(partition, remaining)));
+        clock.defer(() =>
+          remaining.length === 0 ? nextPartition() : deleteInPartition(partition, remaining),
+        );
       },
     );
-  next();
+  nextPartition();
 }

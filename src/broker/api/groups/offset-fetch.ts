@@ -57,7 +57,7 @@ export function offsetFetchApi(services: Services, groups: GroupCoordinator): Ap
       const requested = requestedGroups(context.apiVersion, request);
       const results: OffsetFetchGroupResponse[] = [];
       const done = countdown(requested.length, () => {
-        const body = response(context.apiVersion, results);
+        const body = buildResponse(context.apiVersion, results);
         const encoding = context.cancelled ? null : chooseEncoding(context.apiVersion, results);
         return encoding === null ? reply(body) : respondLarge(runner, context, { body, encoding });
       });
@@ -110,7 +110,7 @@ function requestedGroups(
 }
 
 /** Builds the response for the API version. Before version 8 it holds a single group. */
-function response(apiVersion: number, results: readonly OffsetFetchGroupResponse[]): Response {
+function buildResponse(apiVersion: number, results: readonly OffsetFetchGroupResponse[]): Response {
   if (apiVersion >= FIRST_VERSION_WITH_GROUPS) return { groups: results, topics: [] };
   const [result] = results;
   const topics = (result?.topics ?? []).map(({ name, partitions }) => ({ name: name ?? '', partitions }));

@@ -56,7 +56,7 @@ class DeleteRecordsCall extends Timer {
       const topicError = checkTopic(this.#services, context, name);
       return { name, partitions: partitions.map((requested) => this.#delete(name, requested, topicError)) };
     });
-    this.#completeOne();
+    this.#decrementPending();
     if (this.#pendingCount === 0) return;
     context.onCancelled = () => timerWheel.cancel(this);
     // `timeoutMs` is meant for replication. Wait at least until the context's deadline, so that a short
@@ -80,12 +80,12 @@ class DeleteRecordsCall extends Timer {
       if (this.#pendingCount === 0) return;
       result.errorCode = errorCode;
       result.lowWatermark = lowWatermark;
-      this.#completeOne();
+      this.#decrementPending();
     });
     return result;
   }
 
-  #completeOne(): void {
+  #decrementPending(): void {
     if (--this.#pendingCount === 0) this.#respond();
   }
 

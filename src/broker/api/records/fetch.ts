@@ -308,16 +308,16 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
     let mustRespond = false;
     let waitableCount = 0;
     let remainingBytes = this.#maxBytes;
-    let ranges = 0;
+    let rangeCount = 0;
     this.#hasColdPartitions = false;
     this.#replicationThrottleMs = 0;
     this.#availableBytes = 0;
     this.#options.minOneBatch = true;
     for (const partition of this.#plan.partitions) {
       this.#options.nonBlocking = nonBlocking || this.#availableBytes > 0;
-      const isFinal = this.#read(partition, remainingBytes);
+      const cannotWait = this.#read(partition, remainingBytes);
       const isDeferredError = DEFERRED_ERRORS.has(partition.errorCode);
-      if (isFinal && !isDeferredError) mustRespond = true;
+      if (cannotWait && !isDeferredError) mustRespond = true;
       // Without a session, the leader does not know which high watermark it last sent.
       if (this.#plan.session !== null && this.#canAdvanceHighWatermark(partition)) mustRespond = true;
       // A deferred error that the client has already received does not trigger another immediate response.
@@ -326,7 +326,7 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
       if (partition.lengthBytes === 0) continue;
       this.#options.minOneBatch = false;
       this.#availableBytes += partition.lengthBytes;
-      remainingBytes = ++ranges < MAX_RANGES ? Math.max(0, remainingBytes - partition.lengthBytes) : 0;
+      remainingBytes = ++rangeCount < MAX_RANGES ? Math.max(0, remainingBytes - partition.lengthBytes) : 0;
     }
     this.#options.nonBlocking = false;
     return mustRespond || waitableCount === 0;

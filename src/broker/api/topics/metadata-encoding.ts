@@ -18,7 +18,7 @@ type TopicResponse = Response['topics'][number];
 
 export interface LargeMetadataResponse {
   /** The response without its topics. */
-  readonly envelope: Response;
+  readonly baseResponse: Response;
   readonly version: number;
   readonly correlationId: number;
   /** Existing topics, and error responses for the rest. */
@@ -30,9 +30,9 @@ export interface LargeMetadataResponse {
 
 /** Encodes the complete response frame. Returns null if the request was cancelled. */
 export function* encodeInSteps(response: LargeMetadataResponse): Steps<Buffer[] | null> {
-  const { envelope, version, correlationId, items } = response;
+  const { baseResponse, version, correlationId, items } = response;
   const parts = new ChunkCoalescer();
-  parts.add(RESPONSE_ENCODING.head(version, envelope, items.length));
+  parts.add(RESPONSE_ENCODING.head(version, baseResponse, items.length));
   let countSinceYield = 0;
   for (const item of items) {
     if (item instanceof TopicImage && item.partitionCount > MAX_PARTITIONS_PER_STEP) {
@@ -49,7 +49,7 @@ export function* encodeInSteps(response: LargeMetadataResponse): Steps<Buffer[] 
     yield;
     if (response.isCancelled()) return null;
   }
-  parts.add(RESPONSE_ENCODING.tail(version, envelope));
+  parts.add(RESPONSE_ENCODING.tail(version, baseResponse));
   const body = parts.finish();
   const bodyBytes = body.reduce((sum, { length }) => sum + length, 0);
   return [encodeResponseHeader({ response: MetadataResponse }, version, correlationId, bodyBytes), ...body];

@@ -284,7 +284,7 @@ class MetadataCall {
     for (const id of this.#services.metadataCache.image.cluster.brokers.keys())
       this.#reachability.isReachable(id);
     const steps = encodeInSteps({
-      envelope: this.#buildResponse([]),
+      baseResponse: this.#buildResponse([]),
       version: context.apiVersion,
       correlationId: context.correlationId,
       items,

@@ -26,10 +26,10 @@ const FIRST_VERSION_WITH_IMPLICIT_ADD = 5;
 /** The first version that supports TRANSACTION_ABORTABLE. */
 const FIRST_VERSION_WITH_ABORTABLE = 4;
 /** Older clients treat COORDINATOR_LOAD_IN_PROGRESS as fatal. */
-const FIRST_VERSION_WITH_LOADING = 2;
+const FIRST_VERSION_WITH_LOAD_IN_PROGRESS = 2;
 const DEFAULT_RETENTION_TIME = -1;
 /** An OffsetCommit version that, like this API, returns ILLEGAL_GENERATION for an unknown group. */
-const COMMIT_VERSION = 8;
+const EQUIVALENT_OFFSET_COMMIT_VERSION = 8;
 
 type Topics = TxnOffsetCommitRequest['topics'];
 type PartitionErrorLookup = (topic: string, partition: number) => ErrorCode;
@@ -76,7 +76,11 @@ export function txnOffsetCommitApi(
       };
       return verify({ services, groups, verification }, context, request, (errorCode) => {
         if (errorCode !== ErrorCode.NONE) return finish(errorCode, null);
-        return groups.write(groupId, (shard) => shard.commitOffsets(commit, COMMIT_VERSION, request), finish);
+        return groups.write(
+          groupId,
+          (shard) => shard.commitOffsets(commit, EQUIVALENT_OFFSET_COMMIT_VERSION, request),
+          finish,
+        );
       });
     },
   });
@@ -127,7 +131,7 @@ function verify(
 }
 
 function errorForVersion(code: ErrorCode, apiVersion: number): ErrorCode {
-  if (code === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS && apiVersion < FIRST_VERSION_WITH_LOADING)
+  if (code === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS && apiVersion < FIRST_VERSION_WITH_LOAD_IN_PROGRESS)
     return ErrorCode.COORDINATOR_NOT_AVAILABLE;
   if (code === ErrorCode.TRANSACTION_ABORTABLE && apiVersion < FIRST_VERSION_WITH_ABORTABLE)
     return ErrorCode.INVALID_TXN_STATE;

@@ -58,7 +58,7 @@ export function writeTxnMarkersApi(
       // Starts at 1 so that synchronous completions cannot send the response before all markers have been
       // submitted.
       let pending = 1;
-      const completeOne = (): void => {
+      const decrementPending = (): void => {
         if (--pending === 0 && !context.cancelled) context.respond({ markers: results });
       };
       const nowMs = clock.wallMs();
@@ -81,7 +81,7 @@ export function writeTxnMarkersApi(
               result.errorCode = COORDINATOR_ERRORS.has(errorCode)
                 ? ErrorCode.NOT_LEADER_OR_FOLLOWER
                 : errorCode;
-              context.guard(completeOne);
+              context.guard(decrementPending);
             };
             // The group coordinator writes the markers of `__consumer_offsets` itself, because it must commit
             // or discard the pending offsets.
@@ -92,7 +92,7 @@ export function writeTxnMarkersApi(
           }),
         })),
       }));
-      completeOne();
+      decrementPending();
     },
   });
 }

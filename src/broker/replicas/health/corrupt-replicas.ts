@@ -30,7 +30,7 @@ interface CorruptionState {
   /** Offset at which corruption was first detected. */
   readonly offset: number;
   /** Whether the attempt to write the corruption marker has finished, successfully or not. */
-  isPersisted: boolean;
+  isMarkerWriteDone: boolean;
   /** Whether the replica has been logged as unrepairable. */
   isUnrepairable: boolean;
 }
@@ -94,7 +94,7 @@ export class CorruptReplicas {
             error,
           },
         );
-      corrupt.isPersisted = true;
+      corrupt.isMarkerWriteDone = true;
       const registration = image().topics.byId(topicId)?.partition(index);
       if (registration !== undefined) this.#advance(partition, registration);
     });
@@ -116,7 +116,7 @@ export class CorruptReplicas {
     // A LOST replica with a corruption marker was still being repaired when the broker last stopped.
     const isSuspect = !isKnown && isLost(directoryOf(registration, this.#options.brokerId));
     const offset = isSuspect ? (partition.log?.corruption.markedOffset ?? null) : null;
-    if (offset !== null) this.#add(partition, offset, true).isPersisted = true;
+    if (offset !== null) this.#add(partition, offset, true).isMarkerWriteDone = true;
     if (!isKnown && offset === null) return false;
     this.#advance(partition, registration);
     return true;
@@ -150,7 +150,7 @@ export class CorruptReplicas {
       unrecoverableRanges: unrepairableRanges,
       onComplete: () => this.#onRepaired(partition),
     };
-    const corrupt = { task, offset, isPersisted: false, isUnrepairable: false };
+    const corrupt = { task, offset, isMarkerWriteDone: false, isUnrepairable: false };
     this.#corrupt.set(partition, corrupt);
     return corrupt;
   }
@@ -175,7 +175,7 @@ export class CorruptReplicas {
    */
   #advance(partition: Partition, registration: PartitionRegistration): void {
     const corrupt = this.#corrupt.get(partition);
-    if (corrupt?.isPersisted !== true || partition.stopped || partition.log?.offline === true) return;
+    if (corrupt?.isMarkerWriteDone !== true || partition.stopped || partition.log?.offline === true) return;
     const { brokerId, image } = this.#options;
     const step = nextCorruptionStep(corrupt.task, brokerId, registration);
     const canReport = hasDirectoryAssignment(image().features.metadataVersion);

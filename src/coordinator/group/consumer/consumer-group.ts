@@ -128,11 +128,12 @@ export class ConsumerGroup implements Group {
    */
   get isHomogeneous(): boolean {
     const { members, subscribedTopics, subscribedRegexes } = this.data;
-    const regexCount = subscribedRegexes.values().next().value;
+    const regexSubscriberCount = subscribedRegexes.values().next().value;
     // Either all members use one regex and no topic names, or none uses a regex and all name every topic.
-    if (regexCount !== undefined && regexCount !== members.size) return false;
+    if (regexSubscriberCount !== undefined && regexSubscriberCount !== members.size) return false;
     for (const { byName, byRegex } of subscribedTopics.values()) {
-      if (regexCount === undefined ? byName !== members.size : byRegex !== 1 || byName > 0) return false;
+      if (regexSubscriberCount === undefined ? byName !== members.size : byRegex !== 1 || byName > 0)
+        return false;
     }
     return true;
   }

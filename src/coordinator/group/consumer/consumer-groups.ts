@@ -143,7 +143,7 @@ export class ConsumerGroups {
     for (const group of this.#consumerGroups()) {
       for (const [memberId, member] of group.members) {
         this.#sessions.resetSessionTimeout(group.groupId, memberId);
-        this.#sessions.scheduleRevocationTimeout(group.groupId, member);
+        this.#sessions.scheduleRebalanceTimeout(group.groupId, member);
       }
     }
   }

@@ -58,7 +58,7 @@ export class ConsumerSessions {
    * Starts the rebalance timeout, within which the member must revoke its partitions. Does nothing if the
    * member has none to revoke, or is a classic member, which gets a join timeout instead.
    */
-  scheduleRevocationTimeout(groupId: string, member: ConsumerMember): void {
+  scheduleRebalanceTimeout(groupId: string, member: ConsumerMember): void {
     if (member.classic !== null || member.state !== MemberState.UNREVOKED_PARTITIONS) return;
     const { memberEpoch } = member;
     this.#schedule(

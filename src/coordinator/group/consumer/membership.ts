@@ -161,7 +161,7 @@ export class Membership {
     }
     if (sameCurrentAssignment(next, member)) return null;
     draft.push(currentAssignmentRecord(group.groupId, next));
-    this.#sessions.scheduleRevocationTimeout(group.groupId, next);
+    this.#sessions.scheduleRebalanceTimeout(group.groupId, next);
     return null;
   }
 }

@@ -134,14 +134,14 @@ test('stable offsets are read in steps from a snapshot taken at request time', (
   const requestedTopics = [{ name: 't', topicId: offset(0).topicId, partitionIndexes }];
   for (const topics of [null, requestedTopics]) {
     const request = { groupId: 'g', memberId: null, memberEpoch: -1, topics };
-    const slices = coordinator.fetchStableOffsets(request).response ?? assert.fail('expected a response');
-    assert.equal(slices.next().done, false, 'expected more than one step');
+    const steps = coordinator.fetchStableOffsets(request).response ?? assert.fail('expected a response');
+    assert.equal(steps.next().done, false, 'expected more than one step');
     for (let partition = 0; partition < count; partition++) {
       const key = { ...KEY, partition };
       coordinator.replay(offsetCommitRecord(key, offset(6)), count, 7);
       if (partition % 2 === 0) coordinator.replay(offsetTombstone(key), count, -1);
     }
-    const results = finishSteps(slices).topics?.[0]?.partitions ?? [];
+    const results = finishSteps(steps).topics?.[0]?.partitions ?? [];
     assert.equal(results.length, count);
     assert.ok(
       results.every(

@@ -47,7 +47,7 @@ export class ClassicScript {
   readonly #clients = new Map<string, string>();
   /** Display names by member id, and each client's current member id. */
   readonly #names = new Map<string, string>();
-  readonly #ids = new Map<string, string>();
+  readonly #memberIds = new Map<string, string>();
   #states = new Map<string, string>();
 
   constructor(config: Partial<GroupConfig>) {
@@ -100,7 +100,7 @@ export class ClassicScript {
     this.#clients.set(client, client);
     const instance = args.get('instance');
     if (instance !== undefined) this.#clients.set(instance, client);
-    if (isNew) this.#ids.delete(client);
+    if (isNew) this.#memberIds.delete(client);
     const protocols: MemberProtocol[] = (args.get('protocols') ?? 'range:x')
       .split(',')
       .filter((text) => text !== '')
@@ -113,8 +113,8 @@ export class ClassicScript {
       sessionTimeoutMs: Number(args.get('session') ?? 10_000),
       rebalanceTimeoutMs: Number(args.get('rebalance') ?? 20_000),
       memberId: args.has('as')
-        ? (this.#ids.get(args.get('as') ?? '') ?? (args.get('as') as string))
-        : (this.#ids.get(client) ?? ''),
+        ? (this.#memberIds.get(args.get('as') ?? '') ?? (args.get('as') as string))
+        : (this.#memberIds.get(client) ?? ''),
       groupInstanceId: args.get('instance') ?? null,
       protocolType: args.get('type') ?? 'consumer',
       protocols,
@@ -142,13 +142,16 @@ export class ClassicScript {
     const request = {
       groupId: groupOf(args),
       generationId: Number(args.get('gen') ?? 1),
-      memberId: this.#ids.get(args.get('as') ?? client) ?? '?',
+      memberId: this.#memberIds.get(args.get('as') ?? client) ?? '?',
       groupInstanceId: args.get('instance') ?? null,
       protocolType: args.get('type') ?? 'consumer',
       protocolName: args.get('protocol') ?? null,
       assignments: [...args]
         .filter(([name]) => !reserved.has(name))
-        .map(([name, text]) => ({ memberId: this.#ids.get(name) ?? name, assignment: Buffer.from(text) })),
+        .map(([name, text]) => ({
+          memberId: this.#memberIds.get(name) ?? name,
+          assignment: Buffer.from(text),
+        })),
     };
     const respond = ({ errorCode, assignment }: SyncGroupResponseData): void => {
       this.#lines.push(`  ${client} synced ${errorName(errorCode)} assignment=${assignment.toString()}`);
@@ -163,7 +166,7 @@ export class ClassicScript {
     const request = {
       groupId: groupOf(args),
       generationId: Number(args.get('gen') ?? 1),
-      memberId: this.#ids.get(args.get('as') ?? client) ?? '?',
+      memberId: this.#memberIds.get(args.get('as') ?? client) ?? '?',
       groupInstanceId: args.get('instance') ?? null,
     };
     this.harness.write(
@@ -179,7 +182,7 @@ export class ClassicScript {
       clients.length === 0
         ? [{ memberId: '', groupInstanceId: instance, reason: null }]
         : clients.map((client) => ({
-            memberId: this.#ids.get(client) ?? '?',
+            memberId: this.#memberIds.get(client) ?? '?',
             groupInstanceId: instance,
             reason: null,
           }));
@@ -213,7 +216,7 @@ export class ClassicScript {
     const request = {
       groupId: groupOf(args),
       generationIdOrMemberEpoch: Number(args.get('gen') ?? -1),
-      memberId: client === '-' ? '' : (this.#ids.get(client) ?? '?'),
+      memberId: client === '-' ? '' : (this.#memberIds.get(client) ?? '?'),
       groupInstanceId: args.get('instance') ?? null,
       retentionTimeMs: Number(args.get('retention') ?? -1),
       topics,
@@ -342,8 +345,8 @@ export class ClassicScript {
       const taken = [...this.#names.values()].filter((name) => name.replace(/\d+$/, '') === base).length;
       this.#names.set(memberId, taken === 0 ? base : `${base}${taken + 1}`);
     }
-    this.#ids.set(client, memberId);
-    this.#ids.set(this.#name(memberId), memberId);
+    this.#memberIds.set(client, memberId);
+    this.#memberIds.set(this.#name(memberId), memberId);
   }
 
   #name(memberId: string): string {

@@ -46,7 +46,7 @@ const STATE_NAMES = new Map<number, string>(
 export class ConsumerScript {
   readonly harness: GroupHarness;
   #lines: string[] = [];
-  readonly #ids = new Map<string, string>();
+  readonly #classicMemberIds = new Map<string, string>();
   readonly #epochs = new Map<string, number>();
   readonly #instances = new Map<string, string>();
   #states = new Map<string, string>();
@@ -209,7 +209,7 @@ export class ConsumerScript {
   // Classic protocol.
 
   #classicJoin(client: string, isNew: boolean, args: Arguments): void {
-    if (isNew) this.#ids.delete(client);
+    if (isNew) this.#classicMemberIds.delete(client);
     const instance = args.get('instance') ?? null;
     const topics = parseList(args.get('topics') ?? 't');
     const metadata = classicSubscription(topics, args.get('owns') ?? 'nothing');
@@ -217,7 +217,7 @@ export class ConsumerScript {
       groupId: 'g',
       sessionTimeoutMs: Number(args.get('session') ?? 10_000),
       rebalanceTimeoutMs: Number(args.get('rebalance') ?? 20_000),
-      memberId: this.#ids.get(client) ?? '',
+      memberId: this.#classicMemberIds.get(client) ?? '',
       groupInstanceId: instance,
       protocolType: args.get('type') ?? 'consumer',
       protocols: parseList(args.get('protocols') ?? 'range').map((name) => ({ name, metadata })),
@@ -226,7 +226,7 @@ export class ConsumerScript {
     const apiVersion = Number(args.get('v') ?? 9);
     const clientInfo = { clientId: client, clientHost: '10.0.0.1', apiVersion };
     const respond = (response: JoinGroupResponseData): void => {
-      if (response.memberId !== '') this.#ids.set(client, response.memberId);
+      if (response.memberId !== '') this.#classicMemberIds.set(client, response.memberId);
       if (response.errorCode === ErrorCode.MEMBER_ID_REQUIRED) return;
       if (response.errorCode === ErrorCode.NONE) this.#epochs.set(client, response.generationId ?? -1);
       const outcome =
@@ -239,8 +239,8 @@ export class ConsumerScript {
       (shard) => shard.join(clientInfo, request, respond),
       (errorCode) => this.#printFailure(client, errorCode),
     );
-    if (request.memberId === '' && instance === null && this.#ids.has(client)) {
-      const rejoinRequest = { ...request, memberId: this.#ids.get(client) as string };
+    if (request.memberId === '' && instance === null && this.#classicMemberIds.has(client)) {
+      const rejoinRequest = { ...request, memberId: this.#classicMemberIds.get(client) as string };
       this.harness.write(
         (shard) => shard.join(clientInfo, rejoinRequest, respond),
         (errorCode) => this.#printFailure(client, errorCode),
@@ -252,14 +252,14 @@ export class ConsumerScript {
     const request = {
       groupId: 'g',
       generationId: Number(args.get('gen') ?? this.#epochs.get(client) ?? -1),
-      memberId: this.#ids.get(client) ?? client,
+      memberId: this.#classicMemberIds.get(client) ?? client,
       groupInstanceId: args.get('instance') ?? null,
       protocolType: 'consumer',
       protocolName: args.get('protocol') ?? 'range',
       assignments: [...args]
-        .filter(([name]) => this.#ids.has(name))
+        .filter(([name]) => this.#classicMemberIds.has(name))
         .map(([name, text]) => ({
-          memberId: this.#ids.get(name) as string,
+          memberId: this.#classicMemberIds.get(name) as string,
           assignment: classicAssignment(text),
         })),
     };
@@ -278,7 +278,7 @@ export class ConsumerScript {
     const request = {
       groupId: 'g',
       generationId: Number(args.get('gen') ?? this.#epochs.get(client) ?? -1),
-      memberId: this.#ids.get(client) ?? client,
+      memberId: this.#classicMemberIds.get(client) ?? client,
       groupInstanceId: args.get('instance') ?? null,
     };
     this.harness.write(
@@ -290,7 +290,7 @@ export class ConsumerScript {
 
   #classicLeave(client: string, args: Arguments): void {
     const groupInstanceId = args.get('instance') ?? null;
-    const memberId = groupInstanceId === null ? (this.#ids.get(client) ?? client) : '';
+    const memberId = groupInstanceId === null ? (this.#classicMemberIds.get(client) ?? client) : '';
     this.harness.write(
       (shard) => shard.leave({ groupId: 'g', members: [{ memberId, groupInstanceId, reason: null }] }),
       (errorCode, response) =>
@@ -305,7 +305,7 @@ export class ConsumerScript {
   /** Replaces generated member ids with the names of their clients. */
   #withNames(line: string): string {
     let result = line;
-    for (const [client, memberId] of this.#ids) result = result.replaceAll(memberId, client);
+    for (const [client, memberId] of this.#classicMemberIds) result = result.replaceAll(memberId, client);
     return result;
   }
 
@@ -328,7 +328,7 @@ export class ConsumerScript {
     const request = {
       groupId: 'g',
       generationIdOrMemberEpoch: Number(args.get('epoch') ?? this.#epochs.get(client) ?? -1),
-      memberId: client === '-' ? '' : (this.#ids.get(client) ?? client),
+      memberId: client === '-' ? '' : (this.#classicMemberIds.get(client) ?? client),
       groupInstanceId: null,
       retentionTimeMs: -1,
       topics,

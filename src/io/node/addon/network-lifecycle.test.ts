@@ -222,7 +222,7 @@ test('serves a thousand connections and batches their frames', { skip }, async (
     () => clients.every((client) => client.receivedBytes === framed('response').length),
     'all responses',
   );
-  assert.ok(recorder.wakeups.length < 900, `${recorder.wakeups.length} calls for 1000 frames`);
+  assert.ok(recorder.framesPerCall.length < 900, `${recorder.framesPerCall.length} calls for 1000 frames`);
   for (const client of clients) client.socket.destroy();
   await waitUntil(() => recorder.closed.length === 1000, 'all connections to close');
 });

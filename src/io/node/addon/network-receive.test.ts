@@ -88,7 +88,7 @@ test('delivers the frames of one wakeup in a single call', { skip }, async (t) =
   const client = await connectClient(t, port);
   client.socket.write(Buffer.concat(Array.from({ length: 200 }, (_, i) => framed(`frame ${i}`))));
   await waitUntil(() => recorder.frames.length === 200, 'the frames');
-  assert.ok(recorder.wakeups.length <= 2, `took ${recorder.wakeups.length} calls`);
+  assert.ok(recorder.framesPerCall.length <= 2, `took ${recorder.framesPerCall.length} calls`);
 });
 
 test('delivers at most maxFrames per call and the rest in later calls', {
@@ -103,7 +103,7 @@ test('delivers at most maxFrames per call and the rest in later calls', {
     const sent = Buffer.concat(Array.from({ length: 100 }, (_, i) => framed(`frame ${i}`)));
     for (const { socket } of clients) socket.write(sent);
     await waitUntil(() => recorder.frames.length === 200, 'the frames');
-    assert.ok(Math.max(...recorder.wakeups) <= maxFrames, recorder.wakeups.join(' '));
+    assert.ok(Math.max(...recorder.framesPerCall) <= maxFrames, recorder.framesPerCall.join(' '));
     assert.equal(budget.usedBytes, 0);
   }
 });

@@ -40,10 +40,10 @@ export function* decompressLz4(input: Buffer, maxOutputBytes: number): CodecStep
   const output = new ChunkedOutput(maxOutputBytes);
   let position = header.endPosition;
   for (;;) {
-    const word = uint32At(input, position);
+    const sizeField = uint32At(input, position);
     // A zero size is the end mark.
-    if (word === 0) return output.toBuffer();
-    const sizeBytes = word & ~STORED;
+    if (sizeField === 0) return output.toBuffer();
+    const sizeBytes = sizeField & ~STORED;
     const start = position + 4;
     position = start + sizeBytes;
     if (sizeBytes > header.maxBlockBytes || position > input.length)
@@ -53,7 +53,7 @@ export function* decompressLz4(input: Buffer, maxOutputBytes: number): CodecStep
       if (uint32At(input, position) !== xxhash32(block)) throw corrupt('block checksum mismatch');
       position += 4;
     }
-    const bytes = (word & STORED) === 0 ? decompressBlock(block, header.maxBlockBytes) : block;
+    const bytes = (sizeField & STORED) === 0 ? decompressBlock(block, header.maxBlockBytes) : block;
     if (output.add(bytes)) yield;
   }
 }

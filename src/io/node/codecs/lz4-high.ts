@@ -25,8 +25,8 @@ const MAX_ATTEMPTS = 4096;
 export function* compressBlockHigh(uncompressed: Buffer, level: number): CodecSteps {
   const search = new MatchSearch(uncompressed, Math.min(2 ** (level - 1), MAX_ATTEMPTS));
   const out = new SequenceWriter(uncompressed);
-  const matchEnd = uncompressed.length - MATCH_LIMIT_BYTES;
-  for (let position = 0; position < matchEnd; ) {
+  const matchStartLimit = uncompressed.length - MATCH_LIMIT_BYTES;
+  for (let position = 0; position < matchStartLimit; ) {
     if (search.candidatesTried >= CANDIDATES_PER_STEP) {
       search.candidatesTried = 0;
       yield;
@@ -38,7 +38,7 @@ export function* compressBlockHigh(uncompressed: Buffer, level: number): CodecSt
     let { start, length } = search;
     // Lazy matching: a match that starts one byte later and is at least two bytes longer is worth an extra
     // literal.
-    if (position + 1 < matchEnd && search.find(position + 1) && search.length > length + 1) {
+    if (position + 1 < matchStartLimit && search.find(position + 1) && search.length > length + 1) {
       position++;
       ({ start, length } = search);
     }

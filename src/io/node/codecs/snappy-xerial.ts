@@ -80,8 +80,8 @@ export function* compressSnappy(input: Buffer): CodecSteps {
   return concatChunks(output);
 }
 
-function decompressBlock(block: Buffer, maxBytes: number, maxOutputBytes: number): Buffer {
-  checkDeclaredLength(block, maxBytes, maxOutputBytes);
+function decompressBlock(block: Buffer, remainingBytes: number, maxOutputBytes: number): Buffer {
+  checkDeclaredLength(block, remainingBytes, maxOutputBytes);
   return library().uncompressSync(block) as Buffer;
 }
 
@@ -89,11 +89,11 @@ function decompressBlock(block: Buffer, maxBytes: number, maxOutputBytes: number
  * Validates the block's declared length before the library allocates that much memory. `remainingBytes` is
  * the limit for this block; `maxOutputBytes` is only used in the error message.
  */
-function checkDeclaredLength(block: Buffer, maxBytes: number, maxOutputBytes: number): void {
+function checkDeclaredLength(block: Buffer, remainingBytes: number, maxOutputBytes: number): void {
   const uncompressedBytes = declaredLength(block);
   if (uncompressedBytes > block.length * MAX_EXPANSION)
     throw corrupt('declared length is too large for the block');
-  if (uncompressedBytes > maxBytes) throw tooLarge(maxOutputBytes);
+  if (uncompressedBytes > remainingBytes) throw tooLarge(maxOutputBytes);
 }
 
 function declaredLength(block: Buffer): number {

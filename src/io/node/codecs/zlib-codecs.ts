@@ -187,8 +187,8 @@ function zstdOptions(level: number | null): zlibModule.ZstdOptions {
 }
 
 function zlibError(error: unknown, maxOutputBytes: number): ComputeError {
-  const bounded = (error as NodeJS.ErrnoException).code === 'ERR_BUFFER_TOO_LARGE';
-  return bounded ? tooLarge(maxOutputBytes) : asComputeError(error);
+  const isTooLarge = (error as NodeJS.ErrnoException).code === 'ERR_BUFFER_TOO_LARGE';
+  return isTooLarge ? tooLarge(maxOutputBytes) : asComputeError(error);
 }
 
 function toCallback(done: ComputeCallback): (error: Error | null, output: Buffer) => void {

@@ -22,7 +22,7 @@ function isSegment(descriptor: number): boolean {
  * Starts flushing `segments` data files, then checks that a log flush and a file replacement in the metadata
  * directory still complete.
  */
-async function flushBehindSegments(
+async function flushMetadataDuringSegmentFlushes(
   t: TestContext,
   operations: FileOperations,
   { segments, isPrioritized }: { segments: number; isPrioritized: boolean },
@@ -62,11 +62,11 @@ function stuckAddon(): FileOperations {
 }
 
 test('the addon flushes a prioritized directory while all other flushes hang', { skip }, (t) =>
-  flushBehindSegments(t, stuckAddon(), { segments: SEGMENTS, isPrioritized: true }),
+  flushMetadataDuringSegmentFlushes(t, stuckAddon(), { segments: SEGMENTS, isPrioritized: true }),
 );
 
 test('the addon does not queue a flush behind a slow one while a thread is free', { skip }, (t) =>
-  flushBehindSegments(t, stuckAddon(), { segments: 1, isPrioritized: false }),
+  flushMetadataDuringSegmentFlushes(t, stuckAddon(), { segments: 1, isPrioritized: false }),
 );
 
 test('portable flushes and reads together leave one libuv pool thread free', (t) => {
@@ -88,5 +88,8 @@ test('portable flushes reserve one libuv pool thread for a prioritized directory
     assert.ok(blockedThreads < 4, 'queued behind segments');
     return fdatasync(descriptor, done);
   });
-  return flushBehindSegments(t, new PortableFileOperations(), { segments: SEGMENTS, isPrioritized: true });
+  return flushMetadataDuringSegmentFlushes(t, new PortableFileOperations(), {
+    segments: SEGMENTS,
+    isPrioritized: true,
+  });
 });

@@ -31,7 +31,7 @@ export function readIdentity(store: TlsKeyStore): Identity {
   const bytes = path === null ? null : readStoreFile('ssl.keystore.location', path);
   if (bytes === null || isPem(bytes)) {
     const text = bytes?.toString('latin1');
-    const key = pemKey(text ?? store.key ?? '', origin, store.keyPassword ?? store.password);
+    const key = parsePemKey(text ?? store.key ?? '', origin, store.keyPassword ?? store.password);
     return buildIdentity(key, pemCertificates(text ?? store.certificates ?? ''), origin);
   }
   const entries = decodeStore(bytes, store, 'ssl.keystore');
@@ -123,7 +123,7 @@ function decodeStore(
   throw invalidTlsError(`${names} is incorrect for ${path} (${prefix}.location)`);
 }
 
-function pemKey(text: string, origin: string, passphrase: string | null): KeyObject {
+function parsePemKey(text: string, origin: string, passphrase: string | null): KeyObject {
   const [block, kind = ''] = PRIVATE_KEY.exec(text) ?? [];
   if (block === undefined) throw invalidTlsError(`${origin} contains no PEM private key`);
   const pem = normalizePem(block);

@@ -73,19 +73,19 @@ export class ReloadingContext<Settings extends TlsSettings> {
    * corrected while the node is down, so it must not prevent startup.
    */
   #loadInitial(): LoadedContext<Settings> {
-    const first = this.#tryLoad(this.#lastSettings);
-    if (!(first instanceof BrokerError)) return first;
+    const configured = this.#tryLoad(this.#lastSettings);
+    if (!(configured instanceof BrokerError)) return configured;
     for (const settings of this.#endpoint.fallbacks?.() ?? []) {
       const loaded = this.#tryLoad(settings);
       if (loaded instanceof BrokerError) continue;
       this.#endpoint.report(
         'warn',
         'Failed to load the dynamic TLS configuration; using the static configuration',
-        { event: 'tls.dynamic_config_invalid', error: first.message },
+        { event: 'tls.dynamic_config_invalid', error: configured.message },
       );
       return loaded;
     }
-    throw first;
+    throw configured;
   }
 
   #tryLoad(settings: Settings): LoadedContext<Settings> | BrokerError {

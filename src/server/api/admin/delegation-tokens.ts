@@ -186,8 +186,8 @@ function createApi(services: AdminServices, tokens: TokenService): ApiHandler {
           if (response === null) return reject(errorCode);
           // The controller state machine has no keys, so the HMAC is added here. A response from a remote
           // node already has it.
-          const isNew = response.errorCode === ErrorCode.NONE && response.hmac.length === 0;
-          const hmac = isNew ? tokens.keys?.hmacOf(response.tokenId) : undefined;
+          const needsHmac = response.errorCode === ErrorCode.NONE && response.hmac.length === 0;
+          const hmac = needsHmac ? tokens.keys?.hmacOf(response.tokenId) : undefined;
           return respond({ ...response, hmac: hmac ?? response.hmac });
         },
       );

@@ -66,16 +66,16 @@ export class TargetAssigner {
     const { group } = draft;
     const { groupId } = group;
     if (group.groupEpoch <= group.assignmentEpoch || this.#jobs.has(groupId)) return;
-    const slices = this.#computeChanges(group);
+    const steps = this.#computeChanges(group);
     // A member cannot join without an assignment epoch, so a group's first assignment runs to completion
     // regardless of its size.
-    const slice =
-      group.assignmentEpoch > 0 ? slices.next() : ({ done: true, value: finishSteps(slices) } as const);
-    if (slice.done !== true) {
+    const step =
+      group.assignmentEpoch > 0 ? steps.next() : ({ done: true, value: finishSteps(steps) } as const);
+    if (step.done !== true) {
       this.#startJob(groupId);
       return;
     }
-    for (const { memberId, after } of slice.value)
+    for (const { memberId, after } of step.value)
       draft.push(targetAssignmentRecord(groupId, memberId, after));
     draft.push(targetEpochRecord(groupId, group.groupEpoch));
   }
@@ -116,10 +116,10 @@ export class TargetAssigner {
     if (job.changes === null) {
       context.perform(() => this.#write(groupId, job, job.group as ConsumerGroup));
     } else {
-      const slice = job.changes.next();
-      if (slice.done === true) {
+      const step = job.changes.next();
+      if (step.done === true) {
         job.changes = null;
-        job.writes = orderWrites(slice.value);
+        job.writes = orderWrites(step.value);
       }
     }
     if (this.#jobs.get(groupId) === job) context.schedule(job.timer, STEP_DELAY_MS);
@@ -163,12 +163,12 @@ export class TargetAssigner {
     }
     const records: CoordinatorRecord[] = [];
     const budget = new WorkBudget(this.#stepSize);
-    for (let isSliceFull = false; !isSliceFull && job.writtenCount < job.writes.length; job.writtenCount++) {
+    for (let isStepFull = false; !isStepFull && job.writtenCount < job.writes.length; job.writtenCount++) {
       const { memberId, instanceId, partitions } = job.writes[job.writtenCount] as TargetWrite;
       // A static member may have been replaced in the meantime. Members that have left get no target.
       const owner = group.members.has(memberId) ? memberId : group.staticMember(instanceId)?.memberId;
       if (owner !== undefined) records.push(targetAssignmentRecord(groupId, owner, partitions));
-      isSliceFull = budget.shouldYield(recordCost(partitions));
+      isStepFull = budget.shouldYield(recordCost(partitions));
     }
     if (job.writtenCount === job.writes.length) {
       records.push(targetEpochRecord(groupId, snapshot.groupEpoch));

@@ -9,7 +9,7 @@ interface Range {
   readonly partitionCount: number;
   quota: number;
   extraPartitions: number;
-  next: number;
+  nextPartition: number;
 }
 
 /**
@@ -33,7 +33,7 @@ export function* assignRange(spec: GroupSpec, budget: WorkBudget): Steps<Readonl
       partitionCount,
       quota: Math.floor(partitionCount / count),
       extraPartitions: partitionCount % count,
-      next: 0,
+      nextPartition: 0,
     });
   }
   const targets = new Map<string, Partitions>();
@@ -49,14 +49,14 @@ function takeRanges({ topicIds }: MemberSpec, ranges: ReadonlyMap<Uuid, Range>):
   const assignment = new Map<Uuid, readonly number[]>();
   for (const topicId of topicIds) {
     const range = ranges.get(topicId) as Range;
-    const start = range.next;
+    const start = range.nextPartition;
     const length = range.quota + (range.extraPartitions > 0 ? 1 : 0);
     if (range.extraPartitions > 0) range.extraPartitions--;
-    range.next = Math.min(start + length, range.partitionCount);
-    if (range.next > start) {
+    range.nextPartition = Math.min(start + length, range.partitionCount);
+    if (range.nextPartition > start) {
       assignment.set(
         topicId,
-        Array.from({ length: range.next - start }, (_, i) => start + i),
+        Array.from({ length: range.nextPartition - start }, (_, i) => start + i),
       );
     }
   }

@@ -107,12 +107,12 @@ function* balance(
   { balancer, loads }: { readonly balancer: Balancer; readonly loads: Int32Array },
   budget: WorkBudget,
 ): Steps<void> {
-  let lastMoved = -1;
+  let lastMovedTopicIndex = -1;
   for (let round = 0; round < MAX_ROUNDS; round++) {
     for (const [index, topic] of topics.entries()) {
       // Stop after cycling through all topics without a move.
-      if (index === lastMoved) return;
-      if (balanceTopic(topic, balancer, loads) > 0 || lastMoved === -1) lastMoved = index;
+      if (index === lastMovedTopicIndex) return;
+      if (balanceTopic(topic, balancer, loads) > 0 || lastMovedTopicIndex === -1) lastMovedTopicIndex = index;
       if (budget.shouldYield(workUnits(topic))) yield;
     }
   }

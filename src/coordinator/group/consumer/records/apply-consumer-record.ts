@@ -112,12 +112,12 @@ function updateDerivedState(
 ): ConsumerGroup {
   const { data } = group;
   // Partition sets are immutable, so equal references mean that the partitions are unchanged.
-  const sameEpochs =
+  const isOwnershipUnchanged =
     before?.assigned === after?.assigned &&
     before?.pendingRevocation === after?.pendingRevocation &&
     before?.memberEpoch === after?.memberEpoch;
   let { partitionEpochs, serverAssignors, subscribedRegexes, classicProtocols } = data;
-  if (!sameEpochs) {
+  if (!isOwnershipUnchanged) {
     if (before !== undefined) {
       partitionEpochs = withoutEpochs(partitionEpochs, before.assigned, before.memberEpoch);
       partitionEpochs = withoutEpochs(partitionEpochs, before.pendingRevocation, before.memberEpoch);
