@@ -96,14 +96,14 @@ export class DispatchTable implements Dispatcher {
   constructor(options: {
     counters: Counters;
     monotonicMs: () => number;
-    deadlineMs: number;
+    requestTimeoutMs: number;
     /** Passed to each handler's `configure`. */
     config?: BrokerConfig;
   }) {
     this.#config = options.config;
     this.#counters = options.counters;
     this.#monotonicMs = options.monotonicMs;
-    this.#requestTimeoutMs = options.deadlineMs;
+    this.#requestTimeoutMs = options.requestTimeoutMs;
   }
 
   /** Registers a handler. Throws if its API key already has one. */

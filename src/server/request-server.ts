@@ -80,7 +80,7 @@ export class RequestServer {
     };
     this.#peerLog = limitRepeats(logger, { ...PEER_LOG_LIMIT, monotonicMs });
     const requestTimeoutMs = config.get('request.timeout.ms');
-    this.table = new DispatchTable({ counters, monotonicMs, deadlineMs: requestTimeoutMs, config });
+    this.table = new DispatchTable({ counters, monotonicMs, requestTimeoutMs, config });
     for (const handler of saslApis()) this.table.add(handler);
     this.faults = new FaultInjector({ table: this.table, timerWheel: options.timerWheel, monotonicMs });
     this.connectionConfigs = new ConnectionConfigs({

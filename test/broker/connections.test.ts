@@ -54,7 +54,7 @@ function createFixture(maxRetainedBytes = 1 << 20) {
   const counters = new Counters();
   const { logger, lines } = recordingLogger();
   const monotonicMs = () => clock.monotonicMs();
-  const table = new DispatchTable({ counters, monotonicMs, deadlineMs: 30_000 });
+  const table = new DispatchTable({ counters, monotonicMs, requestTimeoutMs: 30_000 });
   const serial: RequestContext<{ errorCode: number }>[] = [];
   const overlapping: { context: RequestContext; records: Buffer }[] = [];
   const handlers: ApiHandler[] = [

@@ -155,7 +155,7 @@ export const serverConfigs = {
   'request.timeout.ms': int({
     default: 30_000,
     importance: 'HIGH',
-    doc: 'Timeout for requests sent by this node. It also bounds the handling of requests that it receives.',
+    doc: 'Timeout for requests sent by this node. It is also how long a client is assumed to wait for a response.',
   }),
   'socket.connection.setup.timeout.max.ms': long({
     default: 30_000,

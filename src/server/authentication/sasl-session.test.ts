@@ -62,7 +62,7 @@ class Client {
           1,
         ),
     });
-    const table = new DispatchTable({ counters: new Counters(), monotonicMs, deadlineMs: 30_000 });
+    const table = new DispatchTable({ counters: new Counters(), monotonicMs, requestTimeoutMs: 30_000 });
     this.#table = table;
     const image = () => MetadataImage.EMPTY;
     table.add(apiVersionsApi({ handlers: () => table.handlers(), image, kraftVersion: () => 0 }));

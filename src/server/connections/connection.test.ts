@@ -9,7 +9,11 @@ import { Connection } from './connection.ts';
 
 // A property added after construction changes the hidden class, which makes the request path polymorphic.
 test('caches quotas in a declared field of the connection', () => {
-  const table = new DispatchTable({ counters: new Counters(), monotonicMs: () => 0, deadlineMs: 30_000 });
+  const table = new DispatchTable({
+    counters: new Counters(),
+    monotonicMs: () => 0,
+    requestTimeoutMs: 30_000,
+  });
   const connection = new Connection(1, 'PLAINTEXT', { host: '127.0.0.1', port: 1 }, table, 0);
   const declaredFields = Object.keys(connection);
   cachedQuota(

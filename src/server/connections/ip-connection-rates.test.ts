@@ -88,7 +88,7 @@ test("connections over their IP's rate quota are closed after a delay while othe
     sampleMs: 1000,
   });
   const monotonicMs = () => clock.monotonicMs();
-  const table = new DispatchTable({ counters: new Counters(), monotonicMs, deadlineMs: 30_000 });
+  const table = new DispatchTable({ counters: new Counters(), monotonicMs, requestTimeoutMs: 30_000 });
   const admitted: number[] = [];
   const closed: number[] = [];
   const admission = new ConnectionAdmission({
