@@ -177,8 +177,8 @@ static napi_value file_lock(napi_env env, napi_callback_info info) {
   return addon_make_number(env, error == -EACCES && fd >= 0 ? -EAGAIN : error < 0 ? error : fd);
 }
 
-// fileWarmth(descriptor, position, length, probe) -> enum cache_state. Reports whether a range is in the page
-// cache, for tests and diagnostics.
+// pageCacheState(descriptor, position, length, probe) -> enum cache_state. Reports whether a range is in the
+// page cache, for tests and diagnostics.
 static napi_value file_get_cache_state(napi_env env, napi_callback_info info) {
   napi_value arguments[4];
   bool probe = false;
@@ -197,7 +197,7 @@ bool files_define(napi_env env, napi_value exports) {
       {"fileRead", file_read},
       {"fileTruncate", file_truncate},
       {"fileLock", file_lock},
-      {"fileWarmth", file_get_cache_state},
+      {"pageCacheState", file_get_cache_state},
       {"fileReadCached", file_read_cached},
       {"fileReserve", file_reserve},
       {"fileNoReadAhead", file_no_read_ahead},

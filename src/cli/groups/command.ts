@@ -70,8 +70,8 @@ function addResetOffsetsCommand(groups: Command): void {
   withConnectionOptions(groups.command('reset-offsets <group>'))
     .description(
       "Reset a group's committed offsets. The group must have no active members. This is a dry run " +
-        'unless --execute is given. Specify one reset option and, except with --from-file, --topic or ' +
-        '--all-topics.',
+        'unless --execute is given. Specify one reset option. Also specify --topic or --all-topics, ' +
+        'unless you use --from-file.',
     )
     .option(TOPIC_OPTION, 'topic to reset, optionally with a list of partitions (repeatable)', collectValues)
     .option('--all-topics', 'reset all topics for which the group has committed offsets')

@@ -32,8 +32,8 @@ export interface ConsumerOptions extends ClientOptions {
   readonly partitionMaxBytes?: number;
   /**
    * What to do when an offset is out of range. The default, `error`, fails `poll` with OFFSET_OUT_OF_RANGE,
-   * or with LOG_TRUNCATED if consumed records were truncated. With the other values, the consumer resumes at
-   * the truncation offset in that case.
+   * or with LOG_TRUNCATED if consumed records were truncated. `earliest` and `latest` reset to the log start
+   * or end; after a truncation, both resume at the truncation offset.
    */
   readonly offsetReset?: 'earliest' | 'latest' | 'error';
   /**

@@ -171,7 +171,7 @@ suite('automatic leader rebalancing', () => {
   });
 });
 
-test('with unclean election enabled, another replica takes over from the last in-sync replica and stays leader when it restarts', () => {
+test('with unclean election enabled, another replica takes over from the last in-sync replica and stays leader when the old one restarts', () => {
   const harness = cluster();
   const configs = [
     { name: 'unclean.leader.election.enable', configOperation: ConfigOperationType.SET, value: 'true' },
@@ -194,6 +194,7 @@ test('a replica whose directory is missing after a clean shutdown is not elected
     const harness = cluster({ 'min.insync.replicas': '2' });
     const previousBrokerEpoch = harness.controller.image.cluster.broker(1)?.epoch ?? -1;
     for (const id of [3, 2]) harness.heartbeat(id, { wantFence: true });
+    // The first heartbeat starts the controlled shutdown, and the second completes it.
     for (let i = 0; i < 2; i++) harness.heartbeat(1, { wantShutDown: true });
     assert.equal(harness.partition('a', 0), '-1 e1 isr=[] elr=[1,2] last=[1]');
     harness.send(

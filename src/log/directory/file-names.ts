@@ -14,7 +14,7 @@ export const BOOTSTRAP_FILE = 'bootstrap.checkpoint';
 export const CLEAN_SHUTDOWN_FILE = '.kafka_cleanshutdown';
 /** The offset up to which each log has been flushed. */
 export const RECOVERY_POINT_FILE = 'recovery-point-offset-checkpoint';
-/** The start offset of each log for which the segment files on disk do not imply it. */
+/** Log start offsets that cannot be derived from the segment files. */
 export const LOG_START_FILE = 'log-start-offset-checkpoint';
 export const HIGH_WATERMARK_FILE = 'replication-offset-checkpoint';
 

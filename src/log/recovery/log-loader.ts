@@ -228,7 +228,7 @@ function validatedLogStartOffset(
   const first = epochs?.entries[0]?.startOffset ?? logStartOffset;
   if (!request.trusted || first >= logStartOffset) return logStartOffset;
   logger.warn(
-    'Checkpointed log start offset is ahead of the leader epoch cache; using the start offset of the first epoch',
+    'Ignoring the checkpointed log start offset because the leader epoch cache starts at a lower offset; using that offset',
     {
       event: 'log.start_offset_checkpoint_ignored',
       file: LOG_START_FILE,

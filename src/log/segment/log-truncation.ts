@@ -140,8 +140,8 @@ export class LogTruncation {
   }
 
   /**
-   * Records the gap that remains if a truncation into a gap or a batch left the log end offset beyond the
-   * last batch, so that the gap is not mistaken for data loss.
+   * Truncating inside a batch or an offset gap leaves the log end offset past the last batch. Records that
+   * gap so that recovery does not report data loss. Compacted logs need no record: they may have any gap.
    * @throws DiskError
    */
   #recordGapBelow(endOffset: number): void {

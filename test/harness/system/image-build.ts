@@ -32,7 +32,7 @@ function mountScript({ upper, directory, variables, user }: Image): string {
   const settings = variables.map(shellQuote).join(' ');
   return `
 set -eu
-# A copy of a file system that another test has mounted would keep it alive.
+# The new mount namespace inherits other tests' fault-injection mounts. Unmount them so as not to pin them.
 findmnt -rno TARGET | grep /odradek-faults- | while read -r each; do umount -l "$each"; done
 mkdir -p ${merged} ${upper}.work
 mount -t overlay overlay -o lowerdir=/,upperdir=${upper},workdir=${upper}.work ${merged}

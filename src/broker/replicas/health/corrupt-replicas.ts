@@ -16,6 +16,10 @@ import type { Partition } from '../../../replication/partition.ts';
 import type { Counters } from '../../../server/counters.ts';
 import type { DirectoryAssignment } from '../directory-assignments.ts';
 
+/** The reasons why a corrupt replica cannot be repaired. */
+const NO_OTHER_REPLICA = 'no other replica is in sync';
+const CANNOT_REPORT = 'metadata.version does not support directory assignment; upgrade it';
+
 export interface CorruptReplicasOptions {
   readonly brokerId: number;
   readonly image: () => MetadataImage;
@@ -183,8 +187,8 @@ export class CorruptReplicas {
       corrupt.isUnrepairable = false;
       partition.withhold(corrupt.offset);
       this.#assign(partition, LOST_DIRECTORY);
-    } else if (step === 'report' || step === 'serve')
-      this.#serveWithoutRepair(partition, corrupt, registration);
+    } else if (step === 'report') this.#serveWithoutRepair(partition, corrupt, registration, CANNOT_REPORT);
+    else if (step === 'serve') this.#serveWithoutRepair(partition, corrupt, registration, NO_OTHER_REPLICA);
     else if (step === 'repair') partition.repair(corrupt.task);
     else if (step === 'restore') {
       partition.log?.corruption.acceptLogEnd();
@@ -209,6 +213,7 @@ export class CorruptReplicas {
     partition: Partition,
     corrupt: CorruptionState,
     registration: PartitionRegistration,
+    reason: string,
   ): void {
     const isDirectoryAssigned =
       directoryOf(registration, this.#options.brokerId) === partition.log?.directoryId;
@@ -224,15 +229,13 @@ export class CorruptReplicas {
     if (corrupt.isUnrepairable) return;
     corrupt.isUnrepairable = true;
     const { topic, partition: index, log } = partition;
-    this.#options.logger.error(
-      'Cannot repair corrupt replica: no other replica is in sync; intact records are still served',
-      {
-        event: 'replica.unrepairable',
-        topic,
-        partition: index,
-        offset: corrupt.offset,
-        path: log?.path,
-      },
-    );
+    this.#options.logger.error('Cannot repair corrupt replica; intact records are still served', {
+      event: 'replica.unrepairable',
+      topic,
+      partition: index,
+      offset: corrupt.offset,
+      path: log?.path,
+      reason,
+    });
   }
 }

@@ -126,7 +126,7 @@ export interface FilesBinding {
    * Whether a range is in the page cache: 0 no, 1 yes, 2 unknown. `probe` forces the fallback that avoids
    * `cachestat`.
    */
-  fileWarmth(descriptor: number, position: number, lengthBytes: number, probe: boolean): number;
+  pageCacheState(descriptor: number, position: number, lengthBytes: number, probe: boolean): number;
   /**
    * Starts a thread pool for the `file…Later` functions, which each queue a job. A row with the ID and result
    * of each finished job is written to `results`, and `completed` is called with the number of rows.

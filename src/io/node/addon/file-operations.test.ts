@@ -180,16 +180,22 @@ test('listing does not follow symlinks to directories, and survives a callback t
     fs.mkdirSync(root + '/directory');
     fs.symlinkSync(root + '/directory', root + '/link');
     process.once('uncaughtException', (error) => {
-      console.log(error.message, operations.list(root).length);
+      console.log(JSON.stringify({ ...JSON.parse(error.message), listedAfterThrow: operations.list(root).length }));
       fs.rmSync(root, { recursive: true });
     });
     operations.listSubdirectories(root, (found) => {
       const kinds = found('').map(({ name, kind }) => name + ' ' + kind).sort();
-      throw new Error([...kinds, found('directory')?.length, found('link')].join());
+      throw new Error(JSON.stringify({ kinds, inDirectory: found('directory'), inLink: found('link') ?? null }));
     });`;
   const args = ['--input-type=module-typescript', '-e', script];
   const run = spawnSync(process.execPath, args, { encoding: 'utf8' });
-  assert.deepEqual([run.stdout, run.status], ['directory directory,link other,0, 2\n', 0], run.stderr);
+  assert.equal(run.status, 0, run.stderr);
+  assert.deepEqual(JSON.parse(run.stdout), {
+    kinds: ['directory directory', 'link other'],
+    inDirectory: [],
+    inLink: null,
+    listedAfterThrow: 2,
+  });
 });
 
 test('a subdirectory listing omits directories beyond its size limit', {
@@ -252,8 +258,16 @@ test('detects page cache residency both with and without cachestat', { skip }, (
   const descriptor = operations.open(`${root}/file`, 'create');
   operations.writeSync(descriptor, pattern(3_000_000), 0);
   for (const probe of [false, true]) {
-    assert.equal(binding.fileWarmth(descriptor, 0, 3_000_000, probe), 1, 'freshly written data is cached');
-    assert.equal(binding.fileWarmth(descriptor, 5, 0, probe), 1, 'an empty range always counts as cached');
+    assert.equal(
+      binding.pageCacheState(descriptor, 0, 3_000_000, probe),
+      1,
+      'freshly written data is cached',
+    );
+    assert.equal(
+      binding.pageCacheState(descriptor, 5, 0, probe),
+      1,
+      'an empty range always counts as cached',
+    );
   }
   fs.fsyncSync(descriptor);
   spawnSync('dd', [`if=${root}/file`, 'iflag=nocache', 'count=0', 'status=none']);
@@ -264,10 +278,10 @@ test('detects page cache residency both with and without cachestat', { skip }, (
     return fincore.status === 0 ? Number(fincore.stdout) : Number.NaN;
   };
   if (residentBytes() === 0) {
-    assert.equal(binding.fileWarmth(descriptor, 0, 3_000_000, false), 0);
+    assert.equal(binding.pageCacheState(descriptor, 0, 3_000_000, false), 0);
     // Newer kernels read ahead even for non-blocking reads, so a fast disk can load the data during the
     // probe.
-    const probed = binding.fileWarmth(descriptor, 0, 3_000_000, true);
+    const probed = binding.pageCacheState(descriptor, 0, 3_000_000, true);
     assert.ok(probed !== 1 || residentBytes() > 0, 'the probe reported cached data, but none is resident');
   } else {
     t.diagnostic('could not drop the page cache, or fincore is unavailable');

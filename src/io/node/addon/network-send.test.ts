@@ -301,14 +301,14 @@ test('a file that is not in the page cache is loaded by a thread and sent in ful
   await new Promise<void>((done) => file.flush(() => done()));
   const dropped = spawnSync('dd', [`if=${file.path}`, 'iflag=nocache', 'count=0', 'status=none']);
   const range = file.lease(0, content.length);
-  const residency = binding.fileWarmth(range.acquireDescriptor(), 0, content.length, false);
+  const residency = binding.pageCacheState(range.acquireDescriptor(), 0, content.length, false);
   if (dropped.status !== 0 || residency !== 0) t.diagnostic('could not drop the file from the page cache');
   const client = await connectClient(t, port);
   await waitUntil(() => recorder.opened.length === 1, 'the connection to open');
   network.send(recorder.opened[0] as number, [Buffer.from('header'), range]);
   await waitUntil(() => client.receivedBytes === content.length + 6, 'all bytes');
   assert.ok(client.received.subarray(6).equals(content));
-  assert.equal(binding.fileWarmth(file.lease(0, 1).acquireDescriptor(), 0, content.length, false), 1);
+  assert.equal(binding.pageCacheState(file.lease(0, 1).acquireDescriptor(), 0, content.length, false), 1);
 });
 
 test('descriptors opened for read-ahead are closed promptly, so that they do not pin deleted files', {
@@ -376,11 +376,12 @@ test('while other clients are active, a large range is sent in small chunks inte
   assert.ok(responses >= 4, `only ${responses} responses were sent between ${chunks.length} chunks`);
 });
 
-test('each response with a file range is pushed at once from a corked socket, and a later small response uncorks it', {
+test('each response with a file range is flushed immediately from a corked socket, and a later small response uncorks it', {
   skip,
 }, (t) => {
   if (!hasStrace(t)) return;
   const trace = runUnderStrace('network-push.strace.ts', '-e', 'trace=sendfile,sendto,setsockopt');
+  // Setting TCP_NODELAY flushes a corked socket. "end" ends each large response, and "done" the small one.
   const patterns = [/sendfile/, /"end"/, /done"/, /TCP_CORK, \[1\]/, /TCP_CORK, \[0\]/, /TCP_NODELAY/];
   const calls = trace.split('\n').flatMap((line) => patterns.find((regex) => regex.test(line))?.source ?? []);
   const responseCalls = ['sendfile', '"end"', 'TCP_NODELAY'];
