@@ -1,0 +1,65 @@
+// A transport is the byte stream of one connection: a nonblocking socket and, optionally, a TLS session.
+//
+// The functions follow the conventions of the system calls they stand for: they return a number of plaintext
+// bytes, or -1 with `errno` set. EAGAIN means that the caller must wait for the socket, and EPROTO that TLS
+// has failed. EINTR is retried internally. They use no reactor or Node-API state, so any thread may call them
+// as long as only one uses a given transport at a time, for both directions.
+//
+// TLS buffers data in both directions, which adds two rules. Both cost nothing without TLS.
+// - Input: wait for epoll only after EAGAIN, or after a short read if `transport_has_input` is false.
+// - Output: call `transport_flush` after a series of sends, and whenever `transport_has_output` is true and
+//   the socket is writable. A receive can produce output too, such as the reply to a key update.
+#ifndef ODRADEK_TRANSPORT_H
+#define ODRADEK_TRANSPORT_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/types.h>
+#include <sys/uio.h>
+
+struct tls_session;
+
+struct transport {
+  int fd;
+  int low_water;  // current SO_RCVLOWAT of the socket
+  bool corked;
+  // Maintained by the TLS session; see the accessors below.
+  bool has_input, has_output;
+  struct tls_session *tls;  // NULL for plaintext
+};
+
+static inline struct transport transport_of(int fd) { return (struct transport){.fd = fd, .low_water = 1}; }
+
+// Whether the next receive may return data, EOF or an error that epoll will not report.
+static inline bool transport_has_input(const struct transport *transport) { return transport->has_input; }
+// Whether ciphertext is waiting to be written to the socket. A graceful close must wait for it.
+static inline bool transport_has_output(const struct transport *transport) { return transport->has_output; }
+
+// Like readv. Returns 0 at EOF.
+ssize_t transport_receive(struct transport *transport, const struct iovec *vectors, int count);
+
+// Like sendmsg. The bytes it accepts have been copied. `more` announces that another send follows
+// immediately, so a partial packet may be held back.
+ssize_t transport_send(struct transport *transport, const struct iovec *vectors, int count, bool more);
+
+// Like sendfile. Returns 0 if the file ends at `position`, and blocks if the range is not in the page cache.
+// With `more`, a partial packet is held back until `transport_push`. With TLS, the bytes it accepts have been
+// copied; without, the kernel may still reference the file's pages.
+ssize_t transport_send_file(struct transport *transport, int fd, int64_t position, size_t length, bool more);
+
+// Writes the pending ciphertext. Returns 0 once none is left.
+int transport_flush(struct transport *transport);
+
+// Sends the partial packet that `transport_send_file` held back. Call it when there is nothing more to send.
+// `expect_file` says that the next response will probably contain a file range too.
+void transport_push(struct transport *transport, bool expect_file);
+
+// Asks epoll to report the socket only once about `bytes` of plaintext can be received, and never later than
+// that. 1 restores the default. Call it after the last receive, because it accounts for buffered input.
+void transport_set_low_water(struct transport *transport, int bytes);
+
+// Returns the number of bytes in the socket's receive queue, or 0 if it is unknown.
+uint32_t transport_unread_bytes(const struct transport *transport);
+
+#endif
