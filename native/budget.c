@@ -1,0 +1,101 @@
+// Receive budgets, which limit the memory used by incomplete large frames. Small frames never wait for a
+// budget, and a large frame waits only when its buffer is full.
+#include <sys/ioctl.h>
+
+#include "frames.h"
+
+void progress_restart(const struct reactor *reactor, struct connection *connection) {
+  connection->progress_ms = reactor->now_ms;
+  connection->progress_bytes = 0;
+}
+
+// Resumes as many waiting connections as the free memory allows. If no memory is free and no connection is
+// exempt from the limit, resumes the first waiter so that it can take the exemption.
+static void budget_resume(struct reactor *reactor, struct budget *budget) {
+  double available = budget->cell[BUDGET_MAX_BYTES] - budget->cell[BUDGET_USED_BYTES];
+  while (!link_empty(&budget->waiting) && (available > 0 || !budget->exempt)) {
+    struct connection *connection = CONTAINER_OF(budget->waiting.next, struct connection, waiting);
+    link_remove(&connection->waiting);
+    progress_restart(reactor, connection);
+    connection_schedule(reactor, connection);
+    if (available <= 0) return;
+    available -= FRAME_HEADROOM_BYTES;
+  }
+}
+
+void budget_charge(struct reactor *reactor, struct connection *connection, uint64_t bytes) {
+  reactor->budgets_changed |= bytes > 0;
+  connection->charged_bytes += bytes;
+  connection->limits.budget->cell[BUDGET_USED_BYTES] += (double)bytes;
+}
+
+void budget_release(struct reactor *reactor, struct connection *connection, uint64_t bytes) {
+  reactor->budgets_changed |= bytes > 0;
+  connection->charged_bytes -= bytes;
+  connection->limits.budget->cell[BUDGET_USED_BYTES] -= (double)bytes;
+}
+
+// Whether receiving more data requires more memory. Only true for large frames.
+static bool needs_memory(const struct connection *connection) {
+  const struct assembly *assembly = &connection->assembly;
+  if (assembly->prefix_bytes < 4 || assembly->size <= SMALL_FRAME_BYTES) return false;
+  return assembly->large < 0 ||
+         (assembly->received == assembly->capacity && assembly->received < assembly->size);
+}
+
+bool budget_admits(struct reactor *reactor, struct connection *connection) {
+  struct budget *budget = connection->limits.budget;
+  bool fits = budget->cell[BUDGET_USED_BYTES] < budget->cell[BUDGET_MAX_BYTES] || !needs_memory(connection);
+  if (!fits && !budget->exempt) budget->exempt = connection;
+  if (fits || budget->exempt == connection) {
+    link_remove(&connection->waiting);
+    return true;
+  }
+  if (link_empty(&connection->waiting)) link_append(&budget->waiting, &connection->waiting);
+  reactor_tick_within(reactor, TICK_MAX_MS * 10);
+  return false;
+}
+
+// Checks for data that the kernel has not reported because it is below the low-water mark. If there is enough
+// to qualify as progress, schedules a read and returns true.
+static bool check_unreported_progress(struct reactor *reactor, struct connection *connection) {
+  int unread = 0;
+  if (connection->low_water <= 1 || ioctl(connection->fd, FIONREAD, &unread) < 0) return false;
+  if (connection->progress_bytes + (uint32_t)unread < PROGRESS_BYTES) return false;
+  connection->readable = true;
+  connection_schedule(reactor, connection);
+  return true;
+}
+
+// Whether the connection holds a sizable partial frame that has made no progress within the stall timeout.
+static bool is_stalled(const struct reactor *reactor, const struct connection *connection) {
+  const struct assembly *assembly = &connection->assembly;
+  if (connection->state != CONNECTION_OPEN || connection->credits <= 0 || !link_empty(&connection->waiting))
+    return false;
+  if (assembly->capacity < PROGRESS_BYTES || assembly_complete(assembly)) return false;
+  return reactor->now_ms - connection->progress_ms >= connection->limits.budget->cell[BUDGET_STALL_MS];
+}
+
+bool budgets_reclaim(struct reactor *reactor) {
+  bool waiting = false;
+  for (uint32_t i = 0; i < reactor->budget_count; i++) {
+    // JS may have released memory.
+    budget_resume(reactor, reactor->budgets[i]);
+    waiting |= !link_empty(&reactor->budgets[i]->waiting);
+  }
+  for (uint32_t slot = 0; waiting && slot < reactor->slot_count; slot++) {
+    struct connection *connection = reactor->slots[slot];
+    if (!connection || link_empty(&connection->limits.budget->waiting)) continue;
+    if (!is_stalled(reactor, connection) || check_unreported_progress(reactor, connection)) continue;
+    connection_close(reactor, connection, CLOSE_FRAME_TIMEOUT, 0);
+  }
+  return waiting;
+}
+
+void budget_update(struct reactor *reactor, struct connection *connection) {
+  struct budget *budget = connection->limits.budget;
+  bool needs_exemption =
+      connection->state == CONNECTION_OPEN && connection->credits > 0 && connection->charged_bytes > 0;
+  if (budget->exempt == connection && !needs_exemption) budget->exempt = NULL;
+  budget_resume(reactor, budget);
+}
