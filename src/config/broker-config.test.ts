@@ -252,10 +252,24 @@ test('unsupported or incomplete configurations fail startup, and a policy class 
   ]);
 });
 
+test('the default thread counts follow the number of cores', () => {
+  const counts = (cores: number, overrides: Record<string, string> = {}) => {
+    const config = developmentConfig(overrides, { ...HOST_INFO, cores });
+    return [config.get('num.network.threads'), config.get('num.io.threads')];
+  };
+  assert.deepEqual(counts(1), [0, 0]);
+  assert.deepEqual(counts(2), [1, 1]);
+  assert.deepEqual(counts(96), [8, 8]);
+  assert.deepEqual(counts(1, { 'num.network.threads': '3', 'num.io.threads': '8' }), [3, 8]);
+  assert.deepEqual(counts(96, { 'num.network.threads': '0', 'num.io.threads': '0' }), [0, 0]);
+  assert.equal(createConfig().text('num.io.threads'), '0');
+});
+
 test('ignored settings produce one warning per reason unless they have their default value', () => {
   const parsed = createConfig({
     'num.io.threads': '16',
-    'num.network.threads': ' 3',
+    'group.coordinator.threads': '7',
+    'metrics.num.samples': ' 2',
     'background.threads': '20',
     'transaction.two.phase.commit.enable': 'true',
     // Not the default, but exempt from the warning because Kafka's sample configurations set it.
@@ -263,7 +277,7 @@ test('ignored settings produce one warning per reason unless they have their def
     'ssl.provider': 'hunter2',
   });
   assert.deepEqual(parsed.warnings, [
-    'num.io.threads (given), background.threads (given) have no effect: this work runs on a single thread',
+    'group.coordinator.threads (given), background.threads (given) have no effect: this work runs on a single thread',
     'transaction.two.phase.commit.enable (given) has no effect: two-phase commit is not supported',
     'ssl.provider (given) has no effect: Java security providers are not used',
   ]);

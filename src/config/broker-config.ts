@@ -13,6 +13,7 @@ import { type ParsedSettings, parseSettings, suggestsSetting } from './validatio
 import { checkConstraints } from './validation/constraints.ts';
 import { parseServers, parseVoters, type QuorumServer, type QuorumVoter } from './quorum-voters.ts';
 import { formatProblem, configError, DEVELOPMENT_ORIGIN, type Settings, redactSecrets } from './settings.ts';
+import { defaultThreadCount, isIoThreadConfig } from './thread-counts.ts';
 import { findUnsupported } from './validation/unsupported-features.ts';
 import { NO_VALUE, Password, type TypedValue } from './values.ts';
 
@@ -26,6 +27,8 @@ export interface HostInfo {
   readonly providers?: ProviderSources | undefined;
   /** The JAAS file named in `KAFKA_OPTS`, used by listeners without `sasl.jaas.config`. */
   readonly jaasFile?: JaasFile | null;
+  /** The cores that the node may use, which determine the default thread counts. Defaults to 1. */
+  readonly cores?: number;
 }
 
 const HOUR_MS = 3_600_000;
@@ -154,7 +157,14 @@ export class BrokerConfig implements ConfigReader {
   /** Returns both the parsed value and its string form. */
   typed(name: BrokerConfigName): TypedValue {
     const definition: ConfigDefinition = brokerConfigs[name];
-    return this.#values.get(name) ?? defaultOf(definition) ?? NO_VALUE;
+    return this.#values.get(name) ?? this.hostDefault(name) ?? defaultOf(definition) ?? NO_VALUE;
+  }
+
+  /** Returns the default value if it depends on the host, and undefined otherwise. */
+  hostDefault(name: string): TypedValue | undefined {
+    if (!isIoThreadConfig(name)) return undefined;
+    const value = defaultThreadCount(this.#hostInfo.cores ?? 1);
+    return { value, text: String(value) };
   }
 
   /** Whether the config is set explicitly. */

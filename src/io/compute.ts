@@ -96,4 +96,9 @@ export interface Compute {
    * selects the codec's default; snappy has no levels.
    */
   compress(codec: CompressionCodec, input: Buffer, level: number | null, done: ComputeCallback): void;
+  /**
+   * Sets the maximum number of I/O threads (`num.io.threads`); initially 0. May be called at any time.
+   * Omitted by implementations that have no such pool.
+   */
+  setThreads?(count: number): void;
 }

@@ -101,6 +101,7 @@ export class KillablePorts implements NodePorts {
       send: (connection, parts) => network.send(connection, parts),
       setCredits: (connection, credits) => network.setCredits(connection, credits),
       setLimits: (connection, limits) => network.setLimits?.(connection, limits),
+      setThreads: (count) => network.setThreads?.(count),
       recycle: (frame) => network.recycle(frame),
       unsentBytes: (connection) => network.unsentBytes(connection),
       resolveHost: (host, done) => network.resolveHost(host, this.#liveness.guard(done)),
@@ -132,6 +133,7 @@ export class KillablePorts implements NodePorts {
         compute.decompress(codec, buffer, start, end, maxOutputBytes, this.#liveness.guard(done)),
       compress: (codec, input, level, done) =>
         compute.compress(codec, input, level, this.#liveness.guard(done)),
+      setThreads: (count) => compute.setThreads?.(count),
     };
   }
 

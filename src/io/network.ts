@@ -196,6 +196,12 @@ export interface Network {
    */
   prioritize?(connection: ConnectionId): void;
   /**
+   * Sets the maximum number of threads that transfer large frames (`num.network.threads`); initially 0. They
+   * start on first use and do not change the behavior of this port. Omitted by single-threaded
+   * implementations.
+   */
+  setThreads?(count: number): void;
+  /**
    * Returns a buffer obtained from `FrameTable.retain` for reuse. Neither the buffer nor any view of it may
    * be used afterward. Buffers that are not recycled are simply garbage collected.
    */

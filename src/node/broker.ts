@@ -18,6 +18,7 @@ import { QuorumMember } from './quorum-member.ts';
 import { openAdminServer } from './startup/admin-server.ts';
 import { BrokerStartup } from './startup/broker-startup.ts';
 import { StorageWatch } from './storage-watch.ts';
+import { ThreadPools } from './thread-pools.ts';
 
 export interface BrokerOptions {
   readonly config: BrokerConfig;
@@ -164,7 +165,9 @@ export class Broker {
     const parts = this.#parts;
     parts.directories = await openNodeDirectories(context.environment, context.ports.disk, context.config);
     parts.admin = await openAdminServer(context, parts);
+    const threadPools = new ThreadPools(context.ports, context.dynamicConfigs);
     const quorumMember = await this.#joinQuorum(options);
+    quorumMember.source.subscribe(threadPools);
     if (context.config.isBroker)
       await new BrokerStartup(context, parts, { quorumMember, groupAssignmentStepSize, signal }).run();
     else parts.state = 'serving';

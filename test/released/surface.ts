@@ -44,8 +44,9 @@ export interface Surface {
 }
 
 const HELP_TIMEOUT_MS = 30_000;
-/** Settings whose values depend on the test run rather than on the build. */
-const RUN_SPECIFIC_SETTINGS = /^(advertised\.)?listeners$|^log\.dirs?$|^odradek\.(admin\.port|cluster\.id)$/;
+/** Settings whose values depend on the test run or its host rather than on the build. */
+const RUN_SPECIFIC_SETTINGS =
+  /^(advertised\.)?listeners$|^log\.dirs?$|^odradek\.(admin\.port|cluster\.id)$|^num\.(io|network)\.threads$/;
 
 /** Reads the public surface of a checkout whose `dist` has been built. */
 export async function readSurface(checkout: string): Promise<Surface> {

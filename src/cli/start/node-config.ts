@@ -8,7 +8,7 @@ import { isClusterMember } from '../../config/validation/quorum-rules.ts';
 import type { Settings } from '../../config/settings.ts';
 import { type ConfigFlags, loadSettings } from '../../config/sources/load-settings.ts';
 import { canonicalHostName } from '../../io/node/canonical-host.ts';
-import { hasSoleVoter, isFormatted, isLocalHost } from '../../io/process/host-info.ts';
+import { availableCores, hasSoleVoter, isFormatted, isLocalHost } from '../../io/process/host-info.ts';
 import { environment, hostName, readSmallFile, workingDirectory } from '../../io/process/process.ts';
 import { providerSources } from '../../io/process/provider-sources.ts';
 
@@ -32,7 +32,12 @@ export function readNodeSettings(configPath: string | undefined, flags: ConfigFl
  */
 export async function resolveConfig(settings: Settings): Promise<BrokerConfig> {
   const providers = providerSources();
-  const host = { workingDirectory: workingDirectory(), providers, jaasFile: jaasFileOf(providers) };
+  const host = {
+    workingDirectory: workingDirectory(),
+    providers,
+    jaasFile: jaasFileOf(providers),
+    cores: availableCores(),
+  };
   const createConfig = (name: string) => new BrokerConfig(settings, { ...host, hostName: name });
   return await configureForHost(createConfig, { local: hostName(), canonical: canonicalHostName });
 }

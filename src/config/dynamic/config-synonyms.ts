@@ -112,7 +112,10 @@ export class BrokerSynonyms {
       [ConfigSource.DYNAMIC_BROKER, (synonym) => this.#perBrokerConfigs.get(synonym)],
       [ConfigSource.DYNAMIC_DEFAULT_BROKER, (synonym) => this.#clusterConfigs.get(synonym)],
       [ConfigSource.STATIC_BROKER, (synonym) => this.#staticConfig.settingText(synonym)],
-      [ConfigSource.DEFAULT, defaultText],
+      [
+        ConfigSource.DEFAULT,
+        (synonym) => this.#staticConfig.hostDefault(synonym)?.text ?? defaultText(synonym),
+      ],
     ];
     for (const [source, textOf] of sources) {
       for (const synonym of names) {

@@ -70,6 +70,10 @@ test('an update can at most double or halve the effective thread count', () => {
   assert.match(validate('one-broker', {}, { 'num.io.threads': '40' }, {}, perBrokerConfigs) ?? '', /double/);
   const listenerConfig = { 'listener.name.plaintext.num.network.threads': '7' };
   assert.match(validate('all-brokers', listenerConfig) ?? '', /double the current value 3/);
+  assert.match(validate('one-broker', { 'num.io.threads': '0' }) ?? '', /at least 1/);
+  // Relative to the actual default, which is 0 here.
+  assert.equal(validate('one-broker', { 'num.io.threads': '2' }), null);
+  assert.equal(validate('one-broker', {}, {}, {}, { 'num.io.threads': '32' }), null);
 });
 
 test('keystore configs need a listener prefix and a broker id, read-only configs are rejected, and unknown names are accepted', () => {

@@ -7,6 +7,7 @@ import { printable } from '../../base/printable.ts';
 import type { BrokerConfig } from '../broker-config.ts';
 import { type BrokerConfigName, brokerConfigByName } from '../tables/broker.ts';
 import { parseConfigValue, type ConfigDefinition } from '../definition.ts';
+import { type IoThreadConfigName, KAFKA_THREAD_COUNTS } from '../thread-counts.ts';
 import { RESTART_REQUIRED_CONFIGS } from '../validation/ignored-configs.ts';
 import type { Setting, Settings } from '../settings.ts';
 import { isStoreLocationConfig, storePathProblem } from './keystore-paths.ts';
@@ -52,7 +53,6 @@ const CLUSTER_WIDE_LISTENER_CONFIGS: ReadonlySet<string> = new Set([
 const THREAD_COUNTS = [
   'background.threads',
   'log.cleaner.threads',
-  'num.io.threads',
   'num.recovery.threads.per.data.dir',
   'num.replica.fetchers',
   'remote.log.manager.copier.thread.pool.size',
@@ -226,6 +226,8 @@ function transitionProblem(current: BrokerConfig, next: BrokerConfig): string | 
     const problem = threadCountProblem(name, current.get(name), next.get(name));
     if (problem !== null) return problem;
   }
+  const ioThreads = ioThreadProblem('num.io.threads', null, current, next);
+  if (ioThreads !== null) return ioThreads;
   for (const name of JAVA_CLASSES) {
     const text = next.text(name) ?? '';
     if (text !== '' && text !== current.text(name) && text !== brokerConfigByName(name)?.defaultText) {
@@ -285,12 +287,29 @@ function listenerLimitsProblem(listener: string, current: BrokerConfig, next: Br
     const limit = next.getForListener(listener, name);
     if (limit < 1 && limit !== current.getForListener(listener, name)) return `Invalid ${name} ${limit}`;
   }
-  const threads = 'num.network.threads';
-  return threadCountProblem(
-    threads,
-    current.getForListener(listener, threads),
-    next.getForListener(listener, threads),
-  );
+  return ioThreadProblem('num.network.threads', listener, current, next);
+}
+
+/**
+ * The default of these counts differs between hosts. An update that Apache Kafka accepts given its own
+ * default is therefore accepted too, and so is any return to the default.
+ */
+function ioThreadProblem(
+  name: IoThreadConfigName,
+  listener: string | null,
+  current: BrokerConfig,
+  next: BrokerConfig,
+): string | null {
+  const countOf = (config: BrokerConfig): number =>
+    listener === null ? config.get(name) : config.getForListener(listener, name);
+  const isSet = (config: BrokerConfig): boolean =>
+    config.isSet(name) || (listener !== null && config.isSetForListener(listener, name));
+  if (!isSet(next)) return null;
+  const count = countOf(next);
+  // Doubling zero would never enable the threads.
+  const problem = threadCountProblem(name, count === 0 ? countOf(current) : countOf(current) || 1, count);
+  if (isSet(current)) return problem;
+  return problem === null && count > 0 ? null : threadCountProblem(name, KAFKA_THREAD_COUNTS[name], count);
 }
 
 /**

@@ -61,11 +61,14 @@ export const networkConfigs = {
     doc: 'Per-address overrides of max.connections.per.ip, as a comma-separated list of address:count.',
   }),
   'num.network.threads': int({
-    default: 3,
-    rule: atLeast(1),
+    default: 0,
+    rule: atLeast(0),
     importance: 'HIGH',
     updateMode: 'cluster-wide',
-    doc: 'Number of threads per listener that Kafka uses to read requests and send responses.',
+    doc:
+      'Maximum number of threads, shared by all listeners, that receive large requests and send large ' +
+      'responses; with 0, the main thread does. Defaults to ' +
+      'half of the available cores, at most 8, and to 0 in an embedded broker.',
   }),
   'queued.max.request.bytes': long({
     default: -1,

@@ -139,11 +139,13 @@ export const serverConfigs = {
     doc: 'Duration of each metrics sample.',
   }),
   'num.io.threads': int({
-    default: 8,
-    rule: atLeast(1),
+    default: 0,
+    rule: atLeast(0),
     importance: 'HIGH',
     updateMode: 'cluster-wide',
-    doc: 'Number of request handler threads in Kafka.',
+    doc:
+      'Maximum number of threads that validate and write large batches; 0 disables them. Defaults to ' +
+      'half of the available cores, at most 8, and to 0 in an embedded broker.',
   }),
   'num.replica.alter.log.dirs.threads': int({
     default: null,

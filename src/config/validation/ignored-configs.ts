@@ -37,13 +37,7 @@ const IGNORED_BROKER_CONFIGS: readonly IgnoredConfigs<BrokerConfigName>[] = [
   },
   {
     reason: 'this work runs on a single thread',
-    names: [
-      'background.threads',
-      'group.coordinator.threads',
-      'num.io.threads',
-      'num.network.threads',
-      'num.replica.alter.log.dirs.threads',
-    ],
+    names: ['background.threads', 'group.coordinator.threads', 'num.replica.alter.log.dirs.threads'],
   },
   {
     reason: 'delayed operations are removed when they complete',

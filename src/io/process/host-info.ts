@@ -1,12 +1,17 @@
-/** Facts about the local host that are used to validate the quorum config. */
+/** Facts about the local host that the configuration depends on. */
 import { lookup } from 'node:dns/promises';
 import { existsSync, readFileSync } from 'node:fs';
-import { networkInterfaces } from 'node:os';
+import { availableParallelism, networkInterfaces } from 'node:os';
 
 const LOOKUP_TIMEOUT_MS = 3000;
 
 /** Path of the quorum state file, relative to the metadata log directory. */
 const QUORUM_STATE = '__cluster_metadata-0/quorum-state';
+
+/** The number of cores that the process can use, given its CPU affinity and its cgroup's CPU quota. */
+export function availableCores(): number {
+  return availableParallelism();
+}
 
 export function isFormatted(logDir: string): boolean {
   return existsSync(`${logDir}/meta.properties`);
