@@ -1,7 +1,5 @@
 // Receive budgets, which limit the memory used by incomplete large frames. Small frames never wait for a
 // budget, and a large frame waits only when its buffer is full.
-#include <sys/ioctl.h>
-
 #include "frames.h"
 
 void progress_restart(const struct reactor *reactor, struct connection *connection) {
@@ -59,9 +57,9 @@ bool budget_admits(struct reactor *reactor, struct connection *connection) {
 // Checks for data that the kernel has not reported because it is below the low-water mark. If there is enough
 // to qualify as progress, schedules a read and returns true.
 static bool check_unreported_progress(struct reactor *reactor, struct connection *connection) {
-  int unread = 0;
-  if (connection->low_water <= 1 || ioctl(connection->fd, FIONREAD, &unread) < 0) return false;
-  if (connection->progress_bytes + (uint32_t)unread < PROGRESS_BYTES) return false;
+  if (connection->transport.low_water <= 1) return false;
+  uint32_t unread = transport_unread_bytes(&connection->transport);
+  if (connection->progress_bytes + unread < PROGRESS_BYTES) return false;
   connection->readable = true;
   connection_schedule(reactor, connection);
   return true;

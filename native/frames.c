@@ -8,10 +8,6 @@
 // received. Between 16 KiB and 1 MiB it instead gets 1 MiB of headroom in two cases:
 // - less than 25% of the budget is in use, so that most frames need no copy;
 // - at least 50% is in use and the frame was already admitted, so that it completes and frees its memory.
-#include <sys/socket.h>
-#include <sys/uio.h>
-#include <unistd.h>
-
 #include "frames.h"
 
 // A read is not worth the system call if the shared buffer has less than RECEIVE_MIN_BYTES free.
@@ -235,18 +231,15 @@ static void handle_eof(struct reactor *reactor, struct connection *connection) {
 static uint32_t receive_bytes(struct reactor *reactor, struct connection *connection, struct iovec *vectors,
                               int count) {
   size_t capacity = vectors[0].iov_len + (count > 1 ? vectors[1].iov_len : 0);
-  ssize_t bytes_read;
-  do
-    bytes_read = count > 1 ? readv(connection->fd, vectors, count)
-                           : recv(connection->fd, vectors->iov_base, capacity, 0);
-  while (bytes_read < 0 && errno == EINTR);
+  ssize_t bytes_read = transport_receive(&connection->transport, vectors, count);
   if (bytes_read > 0) {
     connection->last_active_ms = reactor->now_ms;
     connection->progress_bytes += (uint32_t)bytes_read;
     if (connection->progress_bytes >= PROGRESS_BYTES) progress_restart(reactor, connection);
     // After a short read the socket is empty, and new data triggers a new epoll edge. An EOF that was already
     // signaled triggers none, so in that case keep reading.
-    if ((size_t)bytes_read < capacity && !connection->hung_up) connection->readable = false;
+    if ((size_t)bytes_read < capacity && !connection->hung_up && !transport_has_input(&connection->transport))
+      connection->readable = false;
     return (uint32_t)bytes_read;
   }
   if (bytes_read == 0) handle_eof(reactor, connection);
@@ -319,9 +312,7 @@ static void set_low_water(struct connection *connection) {
                   : remaining > SMALL_FRAME_BYTES ? (int)remaining
                                                   : 1;
   // Keep the current value if more data is ready to be read.
-  if (low_water == connection->low_water || connection->readable) return;
-  if (setsockopt(connection->fd, SOL_SOCKET, SO_RCVLOWAT, &low_water, sizeof low_water) == 0)
-    connection->low_water = low_water;
+  if (!connection->readable) transport_set_low_water(&connection->transport, low_water);
 }
 
 void connection_receive(struct reactor *reactor, struct connection *connection) {

@@ -225,7 +225,7 @@ static napi_value network_peer(napi_env env, napi_callback_info info) {
   socklen_t length = sizeof address;
   char host[INET6_ADDRSTRLEN] = "", text[INET6_ADDRSTRLEN + 8];
   uint16_t port = 0;
-  if (connection && getpeername(connection->fd, (struct sockaddr *)&address, &length) == 0) {
+  if (connection && getpeername(connection->transport.fd, (struct sockaddr *)&address, &length) == 0) {
     const struct sockaddr_in *v4 = (const struct sockaddr_in *)&address;
     const struct sockaddr_in6 *v6 = (const struct sockaddr_in6 *)&address;
     bool is_v6 = address.ss_family == AF_INET6, mapped = is_v6 && IN6_IS_ADDR_V4MAPPED(&v6->sin6_addr);

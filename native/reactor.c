@@ -49,7 +49,7 @@ struct connection *connection_new(struct reactor *reactor, int fd, const struct 
   struct link *links[] = {&connection->ready, &connection->waiting, &connection->deadline,
                           &connection->closed, &connection->touched};
   for (size_t i = 0; i < COUNT_OF(links); i++) link_init(links[i]);
-  connection->fd = fd;
+  connection->transport = transport_of(fd);
   connection->slot = slot;
   // Masked to fit in a V8 small integer and, together with the slot, in the epoll data.
   connection->generation = reactor->generations[slot] = (reactor->generations[slot] + 1) & GENERATION_MASK;
@@ -57,7 +57,6 @@ struct connection *connection_new(struct reactor *reactor, int fd, const struct 
   connection->limits = *limits;
   connection->assembly.large = -1;
   connection->readahead_fd = -1;
-  connection->low_water = 1;
   connection->last_active_ms = reactor->now_ms;
   connection->state = listener >= 0 ? CONNECTION_OPEN : CONNECTION_CONNECTING;
   connection->writable = listener >= 0;
@@ -78,10 +77,10 @@ void connection_close(struct reactor *reactor, struct connection *connection, en
   connection->state = CONNECTION_CLOSED;
   connection->reason = (uint8_t)reason;
   connection->error = error;
-  hub_watch(&reactor->hub, EPOLL_CTL_DEL, connection->fd, 0, 0);
+  hub_watch(&reactor->hub, EPOLL_CTL_DEL, connection->transport.fd, 0, 0);
   // For CLOSE_RANGE this sends a reset. That discards the data still queued in the kernel, which may
   // reference pages of a file range that is no longer valid.
-  socket_close(connection->fd, reason);
+  socket_close(connection->transport.fd, reason);
   connection_drop_received(reactor, connection);
   connection_drop_unsent(reactor, connection);
   link_remove(&connection->ready);

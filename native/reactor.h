@@ -21,6 +21,7 @@
 #include "addon.h"
 #include "hub.h"
 #include "threads.h"
+#include "transport.h"
 
 enum {
   // Maximum bytes received and sent per connection (the quantum) and in total, in one round of an iteration.
@@ -200,18 +201,17 @@ struct connection {
   struct link deadline;  // in `reactor.deadlines`
   struct link closed;    // in `reactor.closed` until reported to JS
   struct link touched;   // in `reactor.touched` if this flush queued data
-  int fd;
+  struct transport transport;
   uint32_t slot, generation;
   int32_t listener;  // -1 for an outgoing connection
   enum connection_state state;
-  bool readable, writable, hung_up, awaiting_prefetch, input_ended, corked;
+  bool readable, writable, hung_up, awaiting_prefetch, input_ended;
   bool was_bulk;     // whether its most recent responses were large
   bool prioritized;  // latency-critical, so never treated as a bulk connection
   uint8_t reason;
   int error;
   // Number of frames that may still be delivered to JS.
   int32_t credits;
-  int low_water;  // current SO_RCVLOWAT of the socket
   struct limits limits;
   double deadline_ms;
   double last_active_ms;    // time of the last read or write
@@ -343,7 +343,7 @@ void connection_finish_connect(struct reactor *reactor, struct connection *conne
 // Closes gracefully (FIN), or with a reset for CLOSE_RANGE.
 void socket_close(int fd, enum close_reason reason);
 
-// --- frames.c ---
+// --- frames.c, budget.c and frame-pool.c ---
 
 void connection_receive(struct reactor *reactor, struct connection *connection);
 void connection_set_credits(struct reactor *reactor, struct connection *connection, int32_t credits);

@@ -4,10 +4,6 @@
 // JS collects its operations (sends, credits, closes) in a table and submits them in one `reactor_flush`
 // call. A flush queues all parts before sending, so that a connection's parts go out in one system call.
 #include <fcntl.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
-#include <sys/sendfile.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
 
@@ -105,7 +101,6 @@ static void queue_advance(struct reactor *reactor, struct connection *connection
 // Handles a failed send. Returns false if the connection was closed.
 static bool handle_send_error(struct reactor *reactor, struct connection *connection, int error,
                               enum close_reason reason) {
-  if (error == EINTR) return true;
   if (error == EAGAIN) {
     connection->writable = false;
     return true;
@@ -118,21 +113,19 @@ static bool handle_send_error(struct reactor *reactor, struct connection *connec
 // Sends the in-memory parts at the head of the queue. Returns false if the connection was closed.
 static bool send_bytes(struct reactor *reactor, struct connection *connection, int64_t *quantum) {
   struct iovec vectors[MAX_GATHER_PARTS];
-  struct msghdr message = {.msg_iov = vectors};
+  int vector_count = 0;
   int64_t remaining = *quantum < MAX_GATHER_BYTES ? *quantum : MAX_GATHER_BYTES;
   const struct part *part = connection->first;
-  for (; part && part->kind != PART_RANGE && message.msg_iovlen < MAX_GATHER_PARTS && remaining > 0;
+  for (; part && part->kind != PART_RANGE && vector_count < MAX_GATHER_PARTS && remaining > 0;
        part = part->next) {
     size_t length = part->length < (uint64_t)remaining ? part->length : (size_t)remaining;
-    vectors[message.msg_iovlen++] = (struct iovec){(void *)(uintptr_t)part->data, length};
+    vectors[vector_count++] = (struct iovec){(void *)(uintptr_t)part->data, length};
     remaining -= (int64_t)length;
   }
-  // Use MSG_MORE only if a range follows immediately. Bytes beyond the quantum may have to wait for other
+  // Announce more only if a range follows immediately. Bytes beyond the quantum may have to wait for other
   // connections.
-  int flags = MSG_NOSIGNAL | (part && part->kind == PART_RANGE && remaining > 0 ? MSG_MORE : 0);
-  ssize_t count = message.msg_iovlen == 1
-                      ? send(connection->fd, vectors[0].iov_base, vectors[0].iov_len, flags)
-                      : sendmsg(connection->fd, &message, flags);
+  bool more = part && part->kind == PART_RANGE && remaining > 0;
+  ssize_t count = transport_send(&connection->transport, vectors, vector_count, more);
   if (count < 0) return handle_send_error(reactor, connection, errno, CLOSE_RESET);
   *quantum -= count;
   queue_advance(reactor, connection, (uint64_t)count);
@@ -277,23 +270,6 @@ static bool window_ready(struct reactor *reactor, struct connection *connection,
   return true;
 }
 
-// A corked socket sends only full segments. The last few bytes of a response then share a packet with the end
-// of the preceding range instead of waking the receiver a second time. A range that no other part follows is
-// sent uncorked.
-static void set_cork(struct connection *connection, bool on) {
-  int value = on;
-  if (connection->corked != on) setsockopt(connection->fd, IPPROTO_TCP, TCP_CORK, &value, sizeof value);
-  connection->corked = on;
-}
-
-// Pushes the last partial segment once the send queue is empty. A connection that just sent a range will
-// probably send another, so it stays corked; setting TCP_NODELAY again pushes the pending data.
-static void push_pending(struct connection *connection, bool sent_range) {
-  const int on = 1;
-  if (connection->corked && sent_range) setsockopt(connection->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-  else set_cork(connection, false);
-}
-
 // Returns the chunk size for file ranges: a small fixed size while interactive connections are active,
 // otherwise about what can be sent in SEND_QUANTUM_MS, estimated from previous calls.
 static int64_t chunk_bytes(const struct reactor *reactor) {
@@ -320,11 +296,9 @@ static bool send_range(struct reactor *reactor, struct connection *connection, i
   int64_t chunk = chunk_bytes(reactor);
   // Avoid leaving a small remainder that would need another iteration.
   if (length > chunk + chunk / 2) length = chunk;
-  off_t position = part->position;
-  set_cork(connection, part->next && part->length <= MAX_CORK_BYTES);
   double start_ms = length < SEND_MIN_BYTES ? 0 : hub_now_ms();
-  // Node ignores SIGPIPE, so a closed socket results in an error return.
-  ssize_t count = sendfile(connection->fd, part->fd, &position, (size_t)length);
+  bool more = part->next && part->length <= MAX_CORK_BYTES;
+  ssize_t count = transport_send_file(&connection->transport, part->fd, part->position, (size_t)length, more);
   if (count < 0) return handle_send_error(reactor, connection, errno, CLOSE_RANGE);
   if (count == 0) {
     connection_close(reactor, connection, CLOSE_RANGE, 0);  // unexpected EOF
@@ -353,7 +327,7 @@ bool connection_send(struct reactor *reactor, struct connection *connection) {
     if (range && connection->first && connection->first->kind == PART_RANGE && hub_now_ms() > end_ms) break;
   }
   reactor->send_left -= initial_quantum - quantum;
-  if (!connection->first) push_pending(connection, sent_range);
+  if (!connection->first) transport_push(&connection->transport, sent_range);
   if (connection->first || connection->state != CONNECTION_DRAINING) return true;
   connection_close(reactor, connection, connection->reason, 0);
   return false;

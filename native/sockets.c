@@ -194,7 +194,7 @@ int connection_connect(struct reactor *reactor, const char *host, uint16_t port,
 void connection_finish_connect(struct reactor *reactor, struct connection *connection) {
   int error = 0;
   socklen_t length = sizeof error;
-  if (getsockopt(connection->fd, SOL_SOCKET, SO_ERROR, &error, &length) < 0) error = errno;
+  if (getsockopt(connection->transport.fd, SOL_SOCKET, SO_ERROR, &error, &length) < 0) error = errno;
   if (error != 0) {
     connection_close(reactor, connection, CLOSE_CONNECT, error);
     return;

@@ -13,6 +13,7 @@ import {
   ignoredReason,
 } from '../src/config/validation/ignored-configs.ts';
 import { IGNORED_VARIABLES, IGNORED_VARIABLE_PREFIXES } from '../src/config/sources/environment.ts';
+import { isIoThreadConfig } from '../src/config/thread-counts.ts';
 import { clientMetricsConfigs } from '../src/config/tables/client-metrics.ts';
 import { clientQuotaConfigs, ipQuotaConfigs } from '../src/config/tables/client-quota.ts';
 import { dynamicGroupConfigs } from '../src/config/tables/group.ts';
@@ -188,7 +189,8 @@ function settingValueTable(rows: string[][]): string {
 function settingsTable(table: Table, kind: ConfigKind = 'broker'): string {
   const hasUpdateColumn = Object.values(table).some(({ updateMode }) => updateMode !== 'read-only');
   const rows = Object.entries(table).map(([name, definition]) => {
-    const row = [code(name), ...definitionCells(definition, ignoredReason(kind, name))];
+    const shown = isIoThreadConfig(name) ? { ...definition, defaultText: 'cores / 2' } : definition;
+    const row = [code(name), ...definitionCells(shown, ignoredReason(kind, name))];
     if (hasUpdateColumn) row.push(requiresRestart(name, definition) ? '' : definition.updateMode);
     return row;
   });

@@ -8,9 +8,15 @@ import { findIncompatibilities } from './incompatibilities.ts';
 import { readSurface, type Surface } from './surface.ts';
 
 const THROTTLE_REASON = 'Apache Kafka describes a replication throttle rate only if it is set';
-/** Intentional fixes to incorrect released behavior, by format. Maps each difference to its justification. */
+const THREADS_REASON = 'the default depends on the number of cores, so it is not compared';
+const THREAD_DEFAULTS = {
+  '/settings/broker/num.io.threads: "8" is missing': THREADS_REASON,
+  '/settings/broker/num.network.threads: "3" is missing': THREADS_REASON,
+};
+/** Intentional changes to released behavior, by format. Maps each difference to its justification. */
 const CORRECTIONS: Readonly<Record<number, Readonly<Record<string, string>>>> = {
   1: {
+    ...THREAD_DEFAULTS,
     '/settings/broker/broker.id: "-1" is "1"': 'node.id is a synonym of broker.id, as in Apache Kafka',
     '/settings/broker/follower.replication.throttled.rate: "9223372036854775807" is missing': THROTTLE_REASON,
     '/settings/broker/leader.replication.throttled.rate: "9223372036854775807" is missing': THROTTLE_REASON,
@@ -18,6 +24,7 @@ const CORRECTIONS: Readonly<Record<number, Readonly<Record<string, string>>>> = 
       THROTTLE_REASON,
   },
   2: {
+    ...THREAD_DEFAULTS,
     '/commands/quotas set/usage: "[options] <client-or-quota...>" is "[options] <entity...> <quota=value...>"':
       'the command has always required both an entity and a quota',
   },
