@@ -20,6 +20,7 @@ import { securityRows } from './rows/security.ts';
 import { smallRows } from './rows/small.ts';
 import { startRows } from './rows/start.ts';
 import { transactionRows } from './rows/transactions.ts';
+import { WORKLOAD_OPTIONS, workloadRows } from './workloads/workloads.ts';
 
 /** A benchmark, run with `npm run bench -- <name>`. */
 export interface Bench {
@@ -33,8 +34,13 @@ export interface Bench {
   readonly measuresWallClock?: true;
   /** Set if the benchmark can compare against the broker of another commit. */
   readonly comparesCommits?: true;
-  /** @param baseline path of the built checkout to compare against */
-  run(baseline?: string): Promise<Row[]>;
+  /** The benchmark's own command-line options: the usage of each, and the pattern that it must match. */
+  readonly options?: Readonly<Record<string, RegExp>>;
+  /**
+   * @param baseline path of the built checkout to compare against
+   * @param flags the command-line options
+   */
+  run(baseline?: string, flags?: readonly string[]): Promise<Row[]>;
 }
 
 export const BENCHES: readonly Bench[] = [
@@ -75,6 +81,14 @@ export const BENCHES: readonly Bench[] = [
     title: 'Three nodes, compared with Apache Kafka',
     measuresWallClock: true,
     run: clusterRows,
+  },
+  {
+    name: 'workloads',
+    title: 'Java client workloads, compared with Apache Kafka',
+    measuresWallClock: true,
+    comparesCommits: true,
+    options: WORKLOAD_OPTIONS,
+    run: workloadRows,
   },
   {
     name: 'kafka',

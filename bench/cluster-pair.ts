@@ -1,4 +1,6 @@
-/** Runs a three-node Odradek cluster and a three-node Apache Kafka cluster side by side. */
+/** Runs an Odradek cluster and an Apache Kafka cluster side by side. */
+import { readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { Admin, type NewTopic } from '../src/client/admin/admin.ts';
 import type { ClientPorts } from '../src/client/cluster.ts';
 import type { ClusterNode } from '../test/harness/cluster/cluster-node.ts';
@@ -8,32 +10,55 @@ import { kafkaProgram, type NodeProgram, ODRADEK_NODE } from '../test/harness/cl
 import { PRODUCTION_JVM_FLAGS } from '../test/harness/brokers/kafka-broker.ts';
 import { KafkaTools } from '../test/harness/brokers/kafka-tools.ts';
 import { realPorts } from '../test/harness/clients/real-ports.ts';
+import { certificateFor, testCa } from '../test/harness/security/tls.ts';
+import { freePort } from '../test/harness/temporary.ts';
 import { eventually } from '../test/harness/wait.ts';
 import { cpuSeconds } from './harness.ts';
+import { profilerArguments } from './profiling.ts';
 
-const NODES = 3;
 const SETTINGS = {
-  'default.replication.factor': String(NODES),
-  'min.insync.replicas': '2',
+  // Remove the files of a deleted topic promptly, not a minute later during another measurement.
+  'log.segment.delete.delay.ms': '500',
+  'log.initial.task.delay.ms': '500',
   // Avoid segment rolls: the fsync of a rolled segment would disturb the measurement.
   'log.segment.bytes': '2147483647',
 };
 const WAIT_OPTIONS = { timeoutMs: 60_000, intervalMs: 100 };
 
-/** A three-node Odradek or Kafka cluster, with the I/O ports (network, clock) that its clients use. */
+export interface ClusterOptions {
+  /** Number of nodes, which is also the default replication factor. Defaults to 3. */
+  readonly nodes?: number;
+  readonly settings?: Readonly<Record<string, string>>;
+  /** Adds a TLS listener for clients. Replication stays in plaintext. */
+  readonly hasTlsListener?: boolean;
+}
+
+/** An Odradek or Kafka cluster, with the I/O ports (network, clock) that its clients use. */
 export class BenchCluster {
   readonly name: string;
   readonly nodes: readonly ClusterNode[];
   readonly bootstrap: readonly string[];
   readonly ports: ClientPorts;
+  /** The Java client settings for the TLS listener; empty if there is none. */
+  readonly tlsClientSettings: Readonly<Record<string, string>>;
   readonly #cluster: NodeCluster;
 
-  constructor(name: string, cluster: NodeCluster, ports: ClientPorts) {
+  constructor(
+    name: string,
+    cluster: NodeCluster,
+    ports: ClientPorts,
+    tlsClientSettings: Readonly<Record<string, string>> = {},
+  ) {
+    this.tlsClientSettings = tlsClientSettings;
     this.name = name;
     this.#cluster = cluster;
     this.nodes = cluster.nodes;
     this.bootstrap = cluster.bootstrap.split(',');
     this.ports = ports;
+  }
+
+  get pids(): number[] {
+    return this.nodes.map(({ process }) => process.pid);
   }
 
   /** Total CPU seconds used by all nodes. */
@@ -57,6 +82,20 @@ export class BenchCluster {
       admin.close();
     }
     await eventually(`${topic.name} is in sync`, async () => await this.#isInSync(topic.name), WAIT_OPTIONS);
+  }
+
+  /** Deletes a topic and waits until every node has removed its files. */
+  async deleteTopic(topic: string): Promise<void> {
+    const admin = new Admin(this.ports, { bootstrap: this.bootstrap });
+    try {
+      const [result] = await admin.deleteTopics([topic]);
+      if (result?.error) throw result.error;
+    } finally {
+      admin.close();
+    }
+    const hasFiles = ({ dataDirectory }: ClusterNode): boolean =>
+      readdirSync(dataDirectory).some((name) => name.startsWith(`${topic}-`));
+    await eventually(`the files of ${topic} are removed`, () => !this.nodes.some(hasFiles), WAIT_OPTIONS);
   }
 
   /** Returns the topic's partitions, grouped by leader. */
@@ -104,20 +143,60 @@ export async function withClusters<T>(
 export async function withCluster<T>(
   program: NodeProgram,
   use: (cluster: BenchCluster) => Promise<T>,
+  { nodes: nodeCount = 3, settings: overrides, hasTlsListener = false }: ClusterOptions = {},
 ): Promise<T> {
   const cleanups: (() => Promise<void>)[] = [];
   const { ports, close } = realPorts();
   try {
-    const nodes = Array.from({ length: NODES }, (_, i) => ({
+    const nodes = Array.from({ length: nodeCount }, (_, i) => ({
       id: i + 1,
       roles: 'broker,controller' as const,
       program,
     }));
-    const plan = { voters: 'configured', settings: SETTINGS, nodes } as const;
-    const cluster = await NodeCluster.start({ after: (cleanup) => void cleanups.push(cleanup) }, plan);
-    return await use(new BenchCluster(program.name, cluster, ports));
+    const settings = {
+      ...SETTINGS,
+      'default.replication.factor': String(nodeCount),
+      'min.insync.replicas': String(Math.min(2, nodeCount)),
+      ...overrides,
+    };
+    const plan = { voters: 'configured', settings, nodes } as const;
+    const cluster = await NodeCluster.prepare({ after: (cleanup) => void cleanups.push(cleanup) }, plan);
+    const tlsClientSettings = hasTlsListener ? await addTlsListeners(cluster) : {};
+    await cluster.format();
+    await cluster.start();
+    const result = await use(new BenchCluster(program.name, cluster, ports, tlsClientSettings));
+    // V8 writes its profile only on a clean shutdown.
+    if (profilerArguments().length > 0)
+      await Promise.all(cluster.nodes.map(({ process }) => process.dispose()));
+    return result;
   } finally {
     await close();
     for (const cleanup of cleanups) await cleanup();
   }
+}
+
+/** Adds a TLS listener to every node of a cluster that has not started, and returns the client settings. */
+async function addTlsListeners(cluster: NodeCluster): Promise<Record<string, string>> {
+  const { key, certificate } = certificateFor('node');
+  const addresses: string[] = [];
+  for (const node of cluster.nodes) {
+    const { host, directory, properties } = node.spec;
+    const address = `${host}:${await freePort()}`;
+    addresses.push(address);
+    writeFileSync(join(directory, 'node.pem'), key + certificate);
+    node.configure({
+      listeners: `${properties['listeners']},SSL://${address}`,
+      'listener.security.protocol.map': `${properties['listener.security.protocol.map']},SSL:SSL`,
+      'ssl.keystore.type': 'PEM',
+      'ssl.keystore.location': join(directory, 'node.pem'),
+    });
+  }
+  const truststore = join(cluster.node(1).spec.directory, 'ca.pem');
+  writeFileSync(truststore, testCa.certificate);
+  return {
+    'bootstrap.servers': addresses.join(','),
+    'security.protocol': 'SSL',
+    'ssl.truststore.type': 'PEM',
+    'ssl.truststore.location': truststore,
+  };
 }

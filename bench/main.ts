@@ -26,6 +26,9 @@ const { withCpusAwake } = await import('./harness.ts');
 const { environmentLine, formatTable, writeTables } = await import('./report.ts');
 
 const available = BENCHES.filter((bench) => baselineCommit === null || bench.comparesCommits === true);
+const selected = available.filter((bench) => names.length === 0 || names.includes(bench.name));
+const benchOptions = selected.flatMap((bench) => Object.entries(bench.options ?? {}));
+const isBenchOption = (flag: string): boolean => benchOptions.some(([, pattern]) => pattern.test(flag));
 // Reject unavailable benchmarks, unknown flags, conflicting round counts, and `--write` with a baseline. The
 // regex test is true for every flag except a `--rounds` flag with the chosen count.
 const invalidArguments = [
@@ -34,6 +37,7 @@ const invalidArguments = [
     (flag) =>
       ROUNDS_FLAG.exec(flag)?.[1] !== (rounds ?? '') &&
       flag !== '--profile' &&
+      !isBenchOption(flag) &&
       (flag !== '--write' || baselineCommit !== null),
   ),
 ];
@@ -43,7 +47,12 @@ if (invalidArguments.length > 0 || baselineCommit === '') {
     baselineCommit === ''
       ? '"against" requires a commit'
       : `Unknown argument: ${invalidArguments.join(', ')}`;
-  const options = baselineCommit === null ? '--write, --profile, --rounds=5' : '--profile, --rounds=5';
+  const options = [
+    ...(baselineCommit === null ? ['--write'] : []),
+    '--profile',
+    '--rounds=5',
+    ...benchOptions.map(([usage]) => usage),
+  ].join(', ');
   console.error(`${problem}. Benchmarks: ${known}. Options: ${options}`);
   process.exit(2);
 }
@@ -52,9 +61,8 @@ const baseline = baselineCommit === null ? null : buildCommit(baselineCommit);
 console.log(
   `${environmentLine()}${baseline === null ? '' : ` · compared with ${baseline.commit.slice(0, 7)}`}\n`,
 );
-for (const bench of available) {
-  if (names.length > 0 && !names.includes(bench.name)) continue;
-  const run = () => bench.run(baseline?.directory);
+for (const bench of selected) {
+  const run = () => bench.run(baseline?.directory, flags);
   const rows = await (bench.measuresWallClock ? withCpusAwake(run) : run());
   const title = baseline === null ? bench.title : 'median of each commit and median ratio';
   console.log(`${bench.name}: ${title}\n\n${formatTable(rows)}\n`);

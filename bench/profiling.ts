@@ -5,10 +5,12 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { NodeProgram } from '../test/harness/cluster/node-program.ts';
 
 const PROFILE_DIRECTORY = process.env.ODRADEK_BENCH_PROFILE;
 const SAMPLES_PER_SECOND = 1999;
-const recorders: ChildProcess[] = [];
+/** The `perf` processes, keyed by the PID that they record. */
+const recorders = new Map<number, ChildProcess>();
 
 /** Returns the Node flags that write a CPU profile on exit, or none if profiling is off. */
 export function profilerArguments(): string[] {
@@ -16,12 +18,24 @@ export function profilerArguments(): string[] {
   return ['--cpu-prof', '--cpu-prof-interval', '250', '--cpu-prof-dir', PROFILE_DIRECTORY];
 }
 
+/** Returns an Odradek program that writes a CPU profile on a clean shutdown if profiling is on. */
+export function profiled(program: NodeProgram): NodeProgram {
+  return {
+    ...program,
+    command(propertiesFile) {
+      const { command, args } = program.command(propertiesFile);
+      return { command, args: [...profilerArguments(), ...args] };
+    },
+  };
+}
+
 /** Starts `perf record` on a broker, including kernel time, if profiling is on and `perf` is installed. */
 export function recordNative(pid: number): void {
-  if (PROFILE_DIRECTORY === undefined || spawnSync('perf', ['--version']).status !== 0) return;
+  if (PROFILE_DIRECTORY === undefined || recorders.has(pid)) return;
+  if (spawnSync('perf', ['--version']).status !== 0) return;
   const file = join(PROFILE_DIRECTORY, `perf-${pid}.data`);
   const args = ['record', '-q', '-F', String(SAMPLES_PER_SECOND), '-o', file, '-p', String(pid)];
-  recorders.push(spawn('perf', args, { stdio: 'ignore' }));
+  recorders.set(pid, spawn('perf', args, { stdio: 'ignore' }));
 }
 
 interface Profile {
@@ -66,7 +80,7 @@ export function topFunctions(directory: string, count: number): string[] {
 
 /** Returns the top symbols recorded by `perf`, or nothing if it did not run. */
 export async function topSymbols(directory: string, count: number): Promise<string[]> {
-  await Promise.all(recorders.map((recorder) => stopRecorder(recorder)));
+  await Promise.all([...recorders.values()].map((recorder) => stopRecorder(recorder)));
   const lines: string[] = [];
   for (const name of existsSync(directory)
     ? readdirSync(directory).filter((file) => file.startsWith('perf-'))

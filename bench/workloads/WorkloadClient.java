@@ -1,0 +1,212 @@
+import java.io.BufferedReader;
+import java.io.InputStreamReader;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Random;
+import java.util.UUID;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.consumer.ConsumerRecords;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.errors.WakeupException;
+import org.apache.kafka.common.serialization.ByteArrayDeserializer;
+import org.apache.kafka.common.serialization.ByteArraySerializer;
+
+/**
+ * Runs producers and tailing consumers for the `workloads` benchmark. Reads one command per line from stdin,
+ * with tab-separated arguments, and prints one line of JSON for each. Exits with code 1 on any error.
+ *
+ * <pre>
+ * open SESSION TOPIC PARTITIONS KEYED [NAME=VALUE]...   creates a producer and a consumer
+ * gc                                                    collects garbage, so that a round rarely has to
+ * run SESSION RECORDS_PER_SECOND MILLISECONDS           runs a round; a rate of 0 is unlimited
+ * close SESSION
+ * </pre>
+ */
+public class WorkloadClient {
+  static final int RECORD_BYTES = 1024;
+  /** Every value starts with this prefix, followed by its sequence number within the round. */
+  static final String PREFIX = "{\"sequence\":\"";
+  static final int SEQUENCE_DIGITS = 8;
+  static final int MAX_ROUND_RECORDS = 10_000_000;
+  static final int DRAIN_TIMEOUT_SECONDS = 60;
+  /** Far more data than fits in a batch, so that compression never sees the same value twice. */
+  static final byte[][] VALUES = jsonValues(4096);
+
+  /** Per record: the time at which it was due, replaced by its latency when it is consumed. */
+  static final long[] NANOS = new long[MAX_ROUND_RECORDS];
+
+  public static void main(String[] args) throws Exception {
+    Thread.setDefaultUncaughtExceptionHandler((thread, error) -> fail(error));
+    Map<String, Session> sessions = new HashMap<>();
+    BufferedReader input = new BufferedReader(new InputStreamReader(System.in));
+    for (String line; (line = input.readLine()) != null; ) {
+      String[] words = line.split("\t");
+      String reply = "{}";
+      switch (words[0]) {
+        case "open" -> sessions.put(words[1], new Session(words));
+        case "gc" -> System.gc();
+        case "run" -> reply = sessions.get(words[1]).run(Integer.parseInt(words[2]), Long.parseLong(words[3]));
+        case "close" -> sessions.remove(words[1]).close();
+        default -> throw new IllegalArgumentException("Unknown command: " + line);
+      }
+      System.out.println(reply);
+    }
+    System.exit(0);
+  }
+
+  static void fail(Throwable error) {
+    error.printStackTrace();
+    Runtime.getRuntime().halt(1);
+  }
+
+  /** A producer and a consumer of one topic. */
+  static class Session {
+    final String topic;
+    final boolean isKeyed;
+    final KafkaProducer<byte[], byte[]> producer;
+    final KafkaConsumer<byte[], byte[]> consumer;
+    final Thread consumerThread = new Thread(this::consume);
+    final Random random = new Random(1);
+    volatile Round round;
+
+    Session(String[] words) {
+      topic = words[2];
+      isKeyed = Boolean.parseBoolean(words[4]);
+      Map<String, Object> settings = new HashMap<>();
+      for (int i = 5; i < words.length; i++) settings.put(words[i].split("=")[0], words[i].split("=", 2)[1]);
+      producer = new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer());
+      consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
+      List<TopicPartition> partitions = new ArrayList<>();
+      for (int i = 0; i < Integer.parseInt(words[3]); i++) partitions.add(new TopicPartition(topic, i));
+      consumer.assign(partitions);
+      for (TopicPartition partition : partitions) consumer.seek(partition, 0);
+      producer.partitionsFor(topic);
+      consumerThread.start();
+    }
+
+    /**
+     * At a fixed rate, latency counts from the time a record was due, not from when it was sent. A stall that
+     * blocks the producer therefore counts against every record it delays (no coordinated omission).
+     */
+    String run(int recordsPerSecond, long durationMs) throws InterruptedException {
+      Round current = new Round();
+      round = current;
+      long start = System.nanoTime();
+      int sent = 0;
+      for (; sent < MAX_ROUND_RECORDS; sent++) {
+        long due = recordsPerSecond == 0 ? System.nanoTime() : start + sent * 1_000_000_000L / recordsPerSecond;
+        if (due - start >= durationMs * 1_000_000) break;
+        for (long wait; (wait = due - System.nanoTime()) > 0; ) LockSupport.parkNanos(wait);
+        NANOS[sent] = due;
+        send(sent);
+      }
+      current.awaitConsumed(sent);
+      double seconds = (System.nanoTime() - start) / 1e9;
+      producer.flush();
+      Arrays.sort(NANOS, 0, sent);
+      return String.format(
+          Locale.ROOT,
+          "{\"records\":%d,\"seconds\":%f,\"p50Ms\":%f,\"p99Ms\":%f}",
+          sent, seconds, NANOS[sent / 2] / 1e6, NANOS[(int) (sent * 0.99)] / 1e6);
+    }
+
+    void send(int sequence) {
+      byte[] value = VALUES[sequence % VALUES.length].clone();
+      for (int i = SEQUENCE_DIGITS - 1, rest = sequence; i >= 0; i--, rest /= 10)
+        value[PREFIX.length() + i] = (byte) ('0' + rest % 10);
+      byte[] key = isKeyed ? ("user-" + random.nextInt(1_000_000)).getBytes(StandardCharsets.UTF_8) : null;
+      producer.send(new ProducerRecord<>(topic, key, value), (metadata, error) -> {
+        if (error != null) fail(error);
+      });
+    }
+
+    void consume() {
+      try {
+        while (true) {
+          ConsumerRecords<byte[], byte[]> records = consumer.poll(Duration.ofSeconds(1));
+          if (!records.isEmpty()) round.onConsumed(records);
+        }
+      } catch (WakeupException closed) {
+        consumer.close();
+      }
+    }
+
+    void close() throws InterruptedException {
+      producer.close();
+      consumer.wakeup();
+      consumerThread.join();
+    }
+  }
+
+  /** Checks that every record of a round is consumed exactly once and unchanged. */
+  static class Round {
+    final BitSet seen = new BitSet();
+    final CountDownLatch done = new CountDownLatch(1);
+    int consumed = 0;
+    int expected = -1;
+
+    synchronized void onConsumed(ConsumerRecords<byte[], byte[]> records) {
+      long now = System.nanoTime();
+      int body = PREFIX.length() + SEQUENCE_DIGITS;
+      for (ConsumerRecord<byte[], byte[]> record : records) {
+        byte[] value = record.value();
+        int sequence = 0;
+        for (int i = PREFIX.length(); i < body; i++) sequence = sequence * 10 + value[i] - '0';
+        if (!Arrays.equals(value, body, value.length, VALUES[sequence % VALUES.length], body, RECORD_BYTES))
+          throw new IllegalStateException("Record " + sequence + " is corrupt");
+        if (seen.get(sequence)) throw new IllegalStateException("Record " + sequence + " was consumed twice");
+        seen.set(sequence);
+        NANOS[sequence] = now - NANOS[sequence];
+        consumed++;
+      }
+      if (consumed == expected) done.countDown();
+    }
+
+    void awaitConsumed(int sent) throws InterruptedException {
+      synchronized (this) {
+        expected = sent;
+        if (consumed == expected) done.countDown();
+      }
+      done.await(DRAIN_TIMEOUT_SECONDS, TimeUnit.SECONDS);
+      synchronized (this) {
+        if (consumed != sent || seen.nextClearBit(0) != sent)
+          throw new IllegalStateException("Produced " + sent + " records but consumed " + consumed);
+      }
+    }
+  }
+
+  /** Returns order events of exactly RECORD_BYTES, with repeated field names and random values. */
+  static byte[][] jsonValues(int count) {
+    String[] states = {"created", "paid", "packed", "shipped", "delivered", "returned"};
+    Random random = new Random(1);
+    byte[][] values = new byte[count][];
+    for (int i = 0; i < count; i++) {
+      StringBuilder json = new StringBuilder(PREFIX + "0".repeat(SEQUENCE_DIGITS));
+      json.append("\",\"orderId\":\"").append(new UUID(random.nextLong(), random.nextLong()));
+      json.append("\",\"items\":[");
+      while (json.length() < RECORD_BYTES - 120)
+        json.append("{\"sku\":\"SKU-").append(random.nextInt(1_000_000))
+            .append("\",\"quantity\":").append(1 + random.nextInt(9))
+            .append(",\"priceCents\":").append(random.nextInt(100_000))
+            .append(",\"state\":\"").append(states[random.nextInt(states.length)]).append("\"},");
+      json.setLength(json.length() - 1);
+      json.append("],\"token\":\"");
+      while (json.length() < RECORD_BYTES - 2) json.append(Character.forDigit(random.nextInt(16), 16));
+      values[i] = json.append("\"}").toString().getBytes(StandardCharsets.UTF_8);
+    }
+    return values;
+  }
+}

@@ -1,0 +1,116 @@
+/** Measures one workload on each of several running clusters, in alternating rounds. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { BenchCluster } from '../cluster-pair.ts';
+import { prefaultMemory } from '../harness.ts';
+import { recordNative } from '../profiling.ts';
+import { warmUp } from '../warm-up.ts';
+import type { Workload } from './catalog.ts';
+import type { JavaClient, Session } from './java-client.ts';
+
+const RECORD_BYTES = 1024;
+const WARM_UP_ROUND_SECONDS = 2;
+/** A cluster that uses less than this share of a core counts as idle. */
+const IDLE_CORES = 0.1;
+const IDLE_SAMPLE_MS = 100;
+const MAX_IDLE_SAMPLES = 30;
+
+export interface Schedule {
+  readonly rounds: number;
+  readonly roundSeconds: number;
+  /** Limit for each cluster. */
+  readonly maxWarmUpSeconds: number;
+}
+
+export interface RoundResult {
+  /** CPU time of all nodes per record, in microseconds. */
+  readonly cpuUs: number;
+  readonly recordsPerSecond: number;
+  readonly p50Ms: number;
+  readonly p99Ms: number;
+}
+
+/** The results of one cluster. */
+export interface Measurement {
+  readonly isWarm: boolean;
+  readonly rounds: readonly RoundResult[];
+}
+
+/** Returns a measurement for each cluster. The topic is deleted afterwards, so that it burdens no later one. */
+export async function measureWorkload(
+  client: JavaClient,
+  clusters: readonly BenchCluster[],
+  workload: Workload,
+  schedule: Schedule,
+): Promise<Measurement[]> {
+  const sides = [];
+  for (const cluster of clusters) {
+    const load = new Load(client, cluster, workload, await openSession(client, cluster, workload));
+    const isWarm = await warmUp({
+      name: `${workload.name}, ${cluster.name} × ${cluster.nodes.length}`,
+      pids: cluster.pids,
+      maxSeconds: schedule.maxWarmUpSeconds,
+      round: async () => (await load.run(WARM_UP_ROUND_SECONDS)).cpuUs,
+    });
+    sides.push({ load, isWarm, rounds: [] as RoundResult[] });
+  }
+  for (const pid of clusters[0]?.pids ?? []) recordNative(pid);
+  for (let round = 0; round < schedule.rounds; round++)
+    for (const { load, rounds } of round % 2 === 0 ? sides.toReversed() : sides) {
+      await waitUntilIdle(clusters.filter((cluster) => cluster !== load.cluster));
+      rounds.push(await load.run(schedule.roundSeconds));
+    }
+  for (const { load } of sides) await load.session.close();
+  await Promise.all(clusters.map((cluster) => cluster.deleteTopic(workload.name)));
+  return sides.map(({ isWarm, rounds }) => ({ isWarm, rounds }));
+}
+
+async function openSession(client: JavaClient, cluster: BenchCluster, workload: Workload): Promise<Session> {
+  const { name: topic, partitions, isKeyed, compression, usesTls } = workload;
+  await cluster.createTopic({ name: topic, numPartitions: partitions });
+  const settings = {
+    ...(usesTls ? cluster.tlsClientSettings : { 'bootstrap.servers': cluster.bootstrap.join(',') }),
+    ...(compression === undefined ? {} : { 'compression.type': compression }),
+  };
+  return await client.open({ topic, partitions, isKeyed, settings });
+}
+
+/** A workload running against one cluster. */
+class Load {
+  readonly cluster: BenchCluster;
+  readonly session: Session;
+  readonly #client: JavaClient;
+  readonly #workload: Workload;
+  /** Throughput of the previous round. */
+  #recordsPerSecond: number;
+
+  constructor(client: JavaClient, cluster: BenchCluster, workload: Workload, session: Session) {
+    this.cluster = cluster;
+    this.session = session;
+    this.#client = client;
+    this.#workload = workload;
+    this.#recordsPerSecond = workload.recordsPerSecond;
+  }
+
+  async run(seconds: number): Promise<RoundResult> {
+    await this.#client.collectGarbage();
+    // Pre-fault 1.5 times the bytes that the round writes.
+    const replicaBytes = Math.max(1, this.#recordsPerSecond) * seconds * RECORD_BYTES;
+    prefaultMemory(1.5 * replicaBytes * this.cluster.nodes.length);
+    const before = this.cluster.cpuSeconds;
+    const report = await this.session.run(this.#workload.recordsPerSecond, seconds);
+    const cpuUs = ((this.cluster.cpuSeconds - before) * 1e6) / report.records;
+    this.#recordsPerSecond = report.records / report.seconds;
+    return { cpuUs, recordsPerSecond: this.#recordsPerSecond, p50Ms: report.p50Ms, p99Ms: report.p99Ms };
+  }
+}
+
+/** Lets the waiting clusters finish background work, such as JIT compilation, before another is measured. */
+async function waitUntilIdle(clusters: readonly BenchCluster[]): Promise<void> {
+  const cpuSeconds = (): number => clusters.reduce((sum, cluster) => sum + cluster.cpuSeconds, 0);
+  for (let sample = 0; sample < MAX_IDLE_SAMPLES; sample++) {
+    const before = cpuSeconds();
+    await sleep(IDLE_SAMPLE_MS);
+    if (cpuSeconds() - before < (IDLE_CORES * IDLE_SAMPLE_MS) / 1000) return;
+  }
+  console.error('The waiting cluster is still busy, which may raise the latency of the next round');
+}

@@ -1,0 +1,114 @@
+/** Compares Odradek with Apache Kafka under everyday workloads of the Java client. */
+import { join } from 'node:path';
+import { PRODUCTION_JVM_FLAGS } from '../../test/harness/brokers/kafka-broker.ts';
+import { KafkaTools } from '../../test/harness/brokers/kafka-tools.ts';
+import {
+  kafkaProgram,
+  type NodeProgram,
+  ODRADEK_NODE,
+  odradekProgram,
+} from '../../test/harness/cluster/node-program.ts';
+import { type BenchCluster, type ClusterOptions, withCluster } from '../cluster-pair.ts';
+import { median, type Row } from '../harness.ts';
+import { profiled } from '../profiling.ts';
+import { WORKLOADS } from './catalog.ts';
+import { JavaClient } from './java-client.ts';
+import { type Measurement, measureWorkload, type RoundResult } from './measure.ts';
+
+const NAME = `(${WORKLOADS.map(({ name }) => name).join('|')})`;
+
+/** The benchmark's command-line options. */
+export const WORKLOAD_OPTIONS = {
+  [`--workloads=${WORKLOADS.map(({ name }) => name).join(',')}`]: new RegExp(
+    `^--workloads=${NAME}(,${NAME})*$`,
+  ),
+  '--nodes=1|3': /^--nodes=[13]$/,
+  '--odradek-only': /^--odradek-only$/,
+  '--seconds=4': /^--seconds=[1-9]\d?$/,
+  '--max-warm-up=SECONDS': /^--max-warm-up=\d+$/,
+  '--set=NAME=VALUE': /^--set=[^=]+=/,
+};
+
+const ROUNDS = Number(process.env['ODRADEK_BENCH_TURNS'] ?? 3);
+const ROUND_SECONDS = 4;
+/** The first workload pays for most of the JIT compilation. */
+const MAX_FIRST_WARM_UP_SECONDS = 240;
+const MAX_WARM_UP_SECONDS = 30;
+
+export async function workloadRows(baseline?: string, flags: readonly string[] = []): Promise<Row[]> {
+  const valuesOf = (name: string): string[] =>
+    flags.filter((flag) => flag.startsWith(`--${name}=`)).map((flag) => flag.slice(name.length + 3));
+  const names = valuesOf('workloads').flatMap((list) => list.split(','));
+  const workloads = WORKLOADS.filter(({ name }) => names.length === 0 || names.includes(name));
+  const nodeCounts = valuesOf('nodes').length === 0 ? [1, 3] : valuesOf('nodes').map(Number);
+  const settings = Object.fromEntries(
+    valuesOf('set').map((pair) => pair.split(/=(.*)/, 2) as [string, string]),
+  );
+  const tools = await KafkaTools.provide();
+  const reference =
+    baseline === undefined
+      ? kafkaProgram(tools, PRODUCTION_JVM_FLAGS)
+      : odradekProgram(join(baseline, 'dist/odradek.mjs'), 'baseline');
+  const programs = [profiled(ODRADEK_NODE), ...(flags.includes('--odradek-only') ? [] : [reference])];
+  const client = new JavaClient(tools);
+  const rows: Row[] = [];
+  try {
+    for (const nodes of nodeCounts) {
+      const options = { nodes, settings, hasTlsListener: workloads.some(({ usesTls }) => usesTls) };
+      await withEach(programs, options, async (clusters) => {
+        for (const [i, workload] of workloads.entries()) {
+          const [odradek, other] = await measureWorkload(client, clusters, workload, {
+            rounds: ROUNDS,
+            roundSeconds: Number(valuesOf('seconds')[0] ?? ROUND_SECONDS),
+            maxWarmUpSeconds: Number(
+              valuesOf('max-warm-up')[0] ?? (i === 0 ? MAX_FIRST_WARM_UP_SECONDS : MAX_WARM_UP_SECONDS),
+            ),
+          });
+          rows.push(...rowsOf(`${workload.name} × ${nodes}`, odradek as Measurement, other));
+        }
+      });
+    }
+    return rows;
+  } finally {
+    client.close();
+  }
+}
+
+/** Starts a cluster of each program, runs `use`, then shuts them down. */
+async function withEach(
+  [program, ...rest]: readonly NodeProgram[],
+  options: ClusterOptions,
+  use: (clusters: readonly BenchCluster[]) => Promise<void>,
+): Promise<void> {
+  if (program === undefined) return await use([]);
+  await withCluster(
+    program,
+    (first) => withEach(rest, options, (others) => use([first, ...others])),
+    options,
+  );
+}
+
+const UNITS = { cpuUs: 'µs CPU per record', recordsPerSecond: 'records/s', p50Ms: 'ms p50', p99Ms: 'ms p99' };
+
+function rowsOf(label: string, odradek: Measurement, other: Measurement | undefined): Row[] {
+  const spread = (values: readonly number[], digits: number): string =>
+    `${median(values).toFixed(digits)} (${Math.min(...values).toFixed(digits)} to ${Math.max(...values).toFixed(digits)})`;
+  return (Object.keys(UNITS) as (keyof RoundResult)[]).map((metric) => {
+    const [ours = [], theirs = []] = [odradek, other].map((side) =>
+      side?.rounds.map((round) => round[metric]),
+    );
+    const digits = metric === 'recordsPerSecond' ? 0 : 1;
+    return {
+      label: `${label}: ${UNITS[metric]}`,
+      measured: spread(ours, digits),
+      reference: other === undefined ? '' : spread(theirs, digits),
+      ratio:
+        other === undefined
+          ? ''
+          : spread(
+              ours.map((value, i) => value / (theirs[i] as number)),
+              2,
+            ),
+    };
+  });
+}
