@@ -104,6 +104,8 @@ export class LogCore implements IndexOwner {
   repairCount = 0;
   /** Segments that have had a read error. Created lazily. */
   unreadableSegments: WeakSet<Segment> | null = null;
+  /** See `PartitionLog.onReadableRangeChanged`. */
+  onReadableRangeChanged: (() => void) | null = null;
 
   constructor(resources: LogResources, parts: LogParts) {
     this.resources = resources;
@@ -204,6 +206,7 @@ export class LogCore implements IndexOwner {
       path: this.location.path,
       error: cause,
     });
+    this.onReadableRangeChanged?.();
     this.reportFailure(cause);
   }
 

@@ -137,6 +137,14 @@ export class PartitionLog extends ReadableLog {
     this.#flusher.onFlushed = listener;
   }
 
+  /**
+   * Sets or clears the listener that is called when the log start offset advances, the log is truncated, or
+   * it is taken offline. The listener must not modify the log.
+   */
+  onReadableRangeChanged(listener: (() => void) | null): void {
+    this.#core.onReadableRangeChanged = listener;
+  }
+
   /** Calls `done`, possibly synchronously, once no append or background write is queued or in flight. */
   whenIdle(done: () => void): void {
     this.#lifecycle.whenIdle(done);
@@ -215,6 +223,7 @@ export class PartitionLog extends ReadableLog {
     offsets.start = offset;
     epochs.truncateFromStart(offset);
     this.#logStartDeletion.add(segments.removeFirst(Math.max(segments.floor(offset), 0)));
+    this.#core.onReadableRangeChanged?.();
   }
 
   /** Whether segments below the log start offset may still exist on disk under their original names. */

@@ -37,6 +37,10 @@ export class WaiterQueue {
   #head: AcknowledgementWaiter | null = null;
   #tail: AcknowledgementWaiter | null = null;
 
+  get isEmpty(): boolean {
+    return this.#head === null;
+  }
+
   /** Searches from the tail, because waiters arrive in offset order except for retries of older batches. */
   add(waiter: AcknowledgementWaiter): void {
     assert(!waiter.queued, 'the waiter must not already be queued');

@@ -6,6 +6,7 @@
  *     updateAssignment        replaces the ISR; a newer partition epoch clears the pending proposal
  *     onLocalEndAdvanced      updates the leader's end offset
  *     onFollowerFetch         records that a follower has all records below its fetch offset
+ *     markIdle, markActive    bracket a period in which the follower's session fetches on its behalf
  *     expandedIsr, shrunkIsr  return an ISR to propose to the controller
  *     propose                 marks that ISR as pending
  *     onProposalRejected      clears the pending proposal and keeps the ISR
@@ -57,6 +58,12 @@ export interface FollowerFetch {
   readonly logStartOffset: number;
 }
 
+/** A follower's fetch session. Each of its requests also fetches the partitions that it does not list. */
+export interface FollowerSessionClock {
+  /** When the session's most recent request arrived. */
+  readonly lastFetchMs: number;
+}
+
 /** A member of a proposed ISR. */
 export interface IsrMember {
   readonly brokerId: number;
@@ -66,6 +73,7 @@ export interface IsrMember {
 
 /** The leader's view of one follower. */
 interface FollowerState {
+  readonly brokerId: number;
   /** -1 until the follower's first fetch in this leader epoch. */
   endOffset: number;
   logStartOffset: number;
@@ -80,6 +88,11 @@ interface FollowerState {
   repeats: number;
   /** Whether the controller removed the follower from the ISR and it has not caught up since. */
   mustCatchUp: boolean;
+  /**
+   * Set while the follower is at the log end and its fetches are not reported individually. The session's last
+   * fetch then supersedes `lastCaughtUpMs` and `lastFetchMs`.
+   */
+  idleSession: FollowerSessionClock | null;
 }
 
 /**
@@ -98,7 +111,7 @@ export class LeaderState {
   #proposedIsr: readonly number[] | null = null;
   #lastRejectionMs = Number.NEGATIVE_INFINITY;
   #replicas: readonly number[];
-  #followers = new Map<number, FollowerState>();
+  #followers: readonly FollowerState[] = [];
   #minInsyncReplicas = 1;
   #localEndOffset: number;
   #highWatermark: number;
@@ -170,8 +183,8 @@ export class LeaderState {
    */
   get lowWatermark(): number {
     let lowWatermark = Number.POSITIVE_INFINITY;
-    for (const [id, { logStartOffset }] of this.#followers)
-      if (this.#rules.eligibleEpoch(id) >= 0) lowWatermark = Math.min(lowWatermark, logStartOffset);
+    for (const { brokerId, logStartOffset } of this.#followers)
+      if (this.#rules.eligibleEpoch(brokerId) >= 0) lowWatermark = Math.min(lowWatermark, logStartOffset);
     return lowWatermark;
   }
 
@@ -182,14 +195,30 @@ export class LeaderState {
   readReplicas(fetchOffset: number): ReadReplica[] {
     const nowMs = this.#rules.nowMs();
     const replicas: ReadReplica[] = [];
-    for (const [brokerId, { endOffset, logStartOffset, lastCaughtUpMs }] of this.#followers)
+    for (const { brokerId, endOffset, logStartOffset, lastCaughtUpMs, idleSession } of this.#followers)
       if (this.#isr.includes(brokerId) && endOffset >= fetchOffset && logStartOffset <= fetchOffset)
-        replicas.push({ brokerId, endOffset, lagMs: nowMs - lastCaughtUpMs });
+        replicas.push({
+          brokerId,
+          endOffset,
+          lagMs: nowMs - Math.max(lastCaughtUpMs, idleSession?.lastFetchMs ?? lastCaughtUpMs),
+        });
     return replicas;
   }
 
   get isOnlyReplica(): boolean {
-    return this.#followers.size === 0;
+    return this.#followers.length === 0;
+  }
+
+  /**
+   * Whether the passage of time alone can change the ISR or the high watermark, because a follower that they
+   * depend on is behind the leader.
+   */
+  get hasLaggingFollower(): boolean {
+    return this.#followers.some(
+      (follower) =>
+        follower.endOffset < this.#localEndOffset &&
+        (this.maximalIsr.includes(follower.brokerId) || this.#isAboutToJoin(follower)),
+    );
   }
 
   /**
@@ -197,7 +226,7 @@ export class LeaderState {
    * epoch.
    */
   validateFollowerFetch({ replicaId, brokerEpoch }: FollowerFetch, currentLeaderEpoch: number): ErrorCode {
-    if (!this.#followers.has(replicaId))
+    if (this.#follower(replicaId) === undefined)
       // The leader may not have seen the reassignment that adds this replica yet; UNKNOWN_LEADER_EPOCH makes
       // the follower retry. Without a leader epoch in the request, it is unknown which side is stale.
       return currentLeaderEpoch >= 0 ? ErrorCode.UNKNOWN_LEADER_EPOCH : ErrorCode.NOT_LEADER_OR_FOLLOWER;
@@ -235,9 +264,10 @@ export class LeaderState {
    * @param logEndOffset the leader's log end offset
    */
   onFollowerFetch(request: FollowerFetch, logEndOffset: number): boolean {
-    const follower = this.#followers.get(request.replicaId);
+    const follower = this.#follower(request.replicaId);
     if (follower === undefined) return false;
     const nowMs = this.#rules.nowMs();
+    endIdlePeriod(follower);
     // A restarted broker must catch up again before it is considered in sync.
     if (follower.brokerEpoch !== request.brokerEpoch && follower.brokerEpoch !== -1)
       follower.lastCaughtUpMs = Number.NEGATIVE_INFINITY;
@@ -256,11 +286,47 @@ export class LeaderState {
   }
 
   /**
+   * Lets `session` stand in for the follower's fetches until `markActive`. Returns false, and changes nothing,
+   * unless repeating `request` would only update the follower's caught-up time.
+   */
+  markIdle(request: FollowerFetch, session: FollowerSessionClock): boolean {
+    const { replicaId, brokerEpoch } = request;
+    const follower = this.#follower(replicaId);
+    if (follower === undefined || follower.idleSession !== null) return false;
+    const isRecorded =
+      follower.endOffset === request.fetchOffset &&
+      follower.logStartOffset === request.logStartOffset &&
+      follower.brokerEpoch === brokerEpoch;
+    if (!isRecorded || follower.endOffset < follower.lastFetchLeaderEndOffset) return false;
+    const eligibleEpoch = this.#rules.eligibleEpoch(replicaId);
+    if (brokerEpoch >= 0 && eligibleEpoch > brokerEpoch) return false;
+    // Only a reported fetch expands the ISR.
+    if (eligibleEpoch >= 0 && !this.#isr.includes(replicaId)) return false;
+    follower.idleSession = session;
+    return true;
+  }
+
+  /** Ends the period that `markIdle` began: later requests of `session` no longer count as fetches. */
+  markActive(replicaId: number, session: FollowerSessionClock): void {
+    const follower = this.#follower(replicaId);
+    if (follower?.idleSession === session) endIdlePeriod(follower);
+  }
+
+  /** -1 if the follower has not fetched in this leader epoch. */
+  endOffsetOf(replicaId: number): number {
+    return this.#follower(replicaId)?.endOffset ?? -1;
+  }
+
+  isIdle(replicaId: number): boolean {
+    return (this.#follower(replicaId)?.idleSession ?? null) !== null;
+  }
+
+  /**
    * Records that the records at `fetchOffset` are being sent to the follower. Returns true if they should be
    * checked for corruption, which is on the 4th, 8th, 16th, ... consecutive repeat.
    */
   onRecordsSent(replicaId: number, fetchOffset: number): boolean {
-    const follower = this.#followers.get(replicaId);
+    const follower = this.#follower(replicaId);
     if (follower === undefined) return false;
     const repeats = fetchOffset === follower.sentOffset ? follower.repeats + 1 : 0;
     follower.repeats = repeats;
@@ -276,11 +342,11 @@ export class LeaderState {
    * To join, it must be eligible and have reached both the high watermark and the start of this leader epoch.
    */
   expandedIsr(replicaId: number): readonly IsrMember[] | null {
-    const follower = this.#followers.get(replicaId);
+    const follower = this.#follower(replicaId);
     if (follower === undefined || this.hasPendingIsrChange || this.#isr.includes(replicaId)) return null;
     if (this.#rules.nowMs() - this.#lastRejectionMs < EXPAND_BACKOFF_MS) return null;
     if (follower.endOffset < Math.max(this.#highWatermark, this.epochStartOffset)) return null;
-    return this.#isEligible(replicaId, follower) ? this.#members([...this.#isr, replicaId]) : null;
+    return this.#isEligible(follower) ? this.#members([...this.#isr, replicaId]) : null;
   }
 
   /**
@@ -290,7 +356,7 @@ export class LeaderState {
   shrunkIsr(): readonly IsrMember[] | null {
     if (this.hasPendingIsrChange || this.#isr.length === 1) return null;
     const isr = this.#isr.filter((id) => {
-      const follower = this.#followers.get(id);
+      const follower = this.#follower(id);
       // The leader has no follower state and always stays in the ISR.
       return follower === undefined || this.#isCaughtUp(follower);
     });
@@ -333,9 +399,14 @@ export class LeaderState {
     );
   }
 
+  #follower(brokerId: number): FollowerState | undefined {
+    for (const follower of this.#followers) if (follower.brokerId === brokerId) return follower;
+    return undefined;
+  }
+
   #members(isr: readonly number[]): IsrMember[] {
     return isr.map((brokerId) => {
-      const follower = this.#followers.get(brokerId);
+      const follower = this.#follower(brokerId);
       return { brokerId, brokerEpoch: follower?.brokerEpoch ?? this.#rules.eligibleEpoch(brokerId) };
     });
   }
@@ -345,46 +416,45 @@ export class LeaderState {
    * back the high watermark nor qualify it to rejoin.
    */
   #onRemovedByController(replicaId: number): void {
-    const follower = this.#followers.get(replicaId);
+    const follower = this.#follower(replicaId);
     if (follower === undefined) return;
     follower.lastCaughtUpMs = Number.NEGATIVE_INFINITY;
     follower.lastFetchLeaderEndOffset = Number.POSITIVE_INFINITY;
     follower.endOffset = -1;
     follower.mustCatchUp = true;
+    follower.idleSession = null;
   }
 
   #updateFollowers(): void {
-    const followers = new Map<number, FollowerState>();
-    for (const id of this.#replicas) {
-      if (id === this.localId) continue;
-      const existing = this.#followers.get(id);
+    this.#followers = this.#replicas
+      .filter((id) => id !== this.localId)
+      .map((id) => this.#follower(id) ?? this.#newFollower(id));
+  }
+
+  #newFollower(brokerId: number): FollowerState {
+    return {
+      brokerId,
+      endOffset: -1,
+      logStartOffset: -1,
+      brokerEpoch: -1,
       // A new follower that is in the ISR gets a full `maxLagMs` to send its first fetch.
-      const lastCaughtUpMs = this.#isr.includes(id) ? this.#rules.nowMs() : Number.NEGATIVE_INFINITY;
-      followers.set(
-        id,
-        existing ?? {
-          endOffset: -1,
-          logStartOffset: -1,
-          brokerEpoch: -1,
-          lastCaughtUpMs,
-          lastFetchMs: Number.NEGATIVE_INFINITY,
-          // There is no previous fetch to catch up to.
-          lastFetchLeaderEndOffset: Number.POSITIVE_INFINITY,
-          sentOffset: -1,
-          repeats: 0,
-          mustCatchUp: false,
-        },
-      );
-    }
-    this.#followers = followers;
+      lastCaughtUpMs: this.#isr.includes(brokerId) ? this.#rules.nowMs() : Number.NEGATIVE_INFINITY,
+      lastFetchMs: Number.NEGATIVE_INFINITY,
+      // There is no previous fetch to catch up to.
+      lastFetchLeaderEndOffset: Number.POSITIVE_INFINITY,
+      sentOffset: -1,
+      repeats: 0,
+      mustCatchUp: false,
+      idleSession: null,
+    };
   }
 
   #isCaughtUp({ endOffset, lastCaughtUpMs }: FollowerState): boolean {
     return endOffset >= this.#localEndOffset || this.#rules.nowMs() - lastCaughtUpMs <= this.#rules.maxLagMs;
   }
 
-  #isEligible(replicaId: number, { brokerEpoch, mustCatchUp }: FollowerState): boolean {
-    const epoch = this.#rules.eligibleEpoch(replicaId);
+  #isEligible({ brokerId, brokerEpoch, mustCatchUp }: FollowerState): boolean {
+    const epoch = this.#rules.eligibleEpoch(brokerId);
     return !mustCatchUp && epoch >= 0 && (brokerEpoch === -1 || brokerEpoch === epoch);
   }
 
@@ -392,8 +462,8 @@ export class LeaderState {
    * Whether a follower outside the ISR is caught up and eligible. The high watermark waits for such a
    * follower, which could otherwise keep trailing it and never qualify to join.
    */
-  #isAboutToJoin(replicaId: number, follower: FollowerState): boolean {
-    return follower.endOffset >= 0 && this.#isCaughtUp(follower) && this.#isEligible(replicaId, follower);
+  #isAboutToJoin(follower: FollowerState): boolean {
+    return follower.endOffset >= 0 && this.#isCaughtUp(follower) && this.#isEligible(follower);
   }
 
   #advanceHighWatermark(): boolean {
@@ -402,12 +472,21 @@ export class LeaderState {
     if (!this.hasMinIsr) return false;
     const isr = this.maximalIsr;
     let minEndOffset = this.#localEndOffset;
-    for (const [id, follower] of this.#followers) {
+    for (const follower of this.#followers) {
       if (follower.endOffset >= minEndOffset) continue;
-      if (isr.includes(id) || this.#isAboutToJoin(id, follower)) minEndOffset = follower.endOffset;
+      if (isr.includes(follower.brokerId) || this.#isAboutToJoin(follower)) minEndOffset = follower.endOffset;
     }
     if (minEndOffset <= this.#highWatermark) return false;
     this.#highWatermark = minEndOffset;
     return true;
   }
+}
+
+/** Credits the follower with the last fetch of its idle session, at which it was still at the log end. */
+function endIdlePeriod(follower: FollowerState): void {
+  if (follower.idleSession === null) return;
+  const { lastFetchMs } = follower.idleSession;
+  follower.lastCaughtUpMs = Math.max(follower.lastCaughtUpMs, lastFetchMs);
+  follower.lastFetchMs = Math.max(follower.lastFetchMs, lastFetchMs);
+  follower.idleSession = null;
 }

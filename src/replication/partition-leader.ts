@@ -6,7 +6,7 @@ import type { PartitionLog } from '../log/partition-log.ts';
 import { type AcknowledgementWaiter, CallbackWaiter, WaiterQueue } from './acknowledgement.ts';
 import { type LeaderAppend, rejectedAppend } from './leader-append.ts';
 import { type Assignment, type FollowerFetch, type IsrMember, LeaderState } from './leader-state.ts';
-import type { IsrProposalResult, ReplicaHost } from './replica-host.ts';
+import type { IsrCheck, IsrProposalResult, ReplicaHost } from './replica-host.ts';
 
 /** The state of the partition that the leader role reads. */
 export interface PartitionContext {
@@ -25,7 +25,7 @@ export interface PartitionContext {
 export interface PartitionLeaderOptions {
   readonly host: ReplicaHost;
   readonly minInsyncReplicas: number;
-  /** Called when delayed fetches should check the partition again. */
+  /** Called when fetches should check the partition again; see `ProgressWatcher`. */
   readonly onProgress: () => void;
   /** Called when the controller accepts an ISR proposal. */
   readonly onIsrCommitted: (result: Extract<IsrProposalResult, { kind: 'changed' }>) => void;
@@ -41,13 +41,14 @@ interface PausedAppend {
  * watermark and the ISR, and completes the operations that wait for followers. One instance serves all leader
  * epochs.
  */
-export class PartitionLeader {
+export class PartitionLeader implements IsrCheck {
   readonly #partition: PartitionContext;
   readonly #host: ReplicaHost;
   readonly #onProgress: () => void;
   readonly #onIsrCommitted: PartitionLeaderOptions['onIsrCommitted'];
   #minInsyncReplicas: number;
   #state: LeaderState | null = null;
+  #isIsrCheckScheduled = false;
   /** Null unless appends are paused. */
   #pausedAppends: PausedAppend[] | null = null;
   /** Operations waiting for the high watermark. */
@@ -79,6 +80,7 @@ export class PartitionLeader {
       highWatermark: log.highWatermark,
       minInsyncReplicas: this.#minInsyncReplicas,
     });
+    this.#scheduleIsrCheck();
     this.#publishHighWatermark();
     // Recovered records may be unflushed. If the topic flushes every record, they would block the high
     // watermark, because nothing else flushes them. A failed flush takes the log offline.
@@ -95,7 +97,11 @@ export class PartitionLeader {
 
   /** Applies a change of the replicas or the ISR within the current leader epoch. */
   updateAssignment(assignment: Assignment): void {
-    if (this.#state?.updateAssignment(assignment)) this.#publishHighWatermark();
+    const hasAdvanced = this.#state?.updateAssignment(assignment);
+    this.#scheduleIsrCheck();
+    if (hasAdvanced) this.#publishHighWatermark();
+    // A follower that has left the ISR rejoins only if its session reads the partition again.
+    else this.#onProgress();
   }
 
   updateMinInsyncReplicas(minInsyncReplicas: number): void {
@@ -188,8 +194,6 @@ export class PartitionLeader {
     const startOffset = offset === -1 ? highWatermark : offset;
     if (startOffset < 0 || startOffset > highWatermark) return done(ErrorCode.OFFSET_OUT_OF_RANGE, -1);
     log.advanceLogStart(startOffset);
-    // Followers learn the new log start offset from their next fetch response.
-    this.#onProgress();
     return log.saveLogStart(log, (error) => {
       const failure = error === null ? this.#partition.checkLeader(-1) : ErrorCode.KAFKA_STORAGE_ERROR;
       if (failure !== ErrorCode.NONE) return done(failure, -1);
@@ -210,6 +214,7 @@ export class PartitionLeader {
   onLocalProgress(): void {
     const { log } = this.#partition;
     if (log === null || this.#state === null) return;
+    this.#scheduleIsrCheck();
     if (this.#state.onLocalEndAdvanced(log.acknowledgedEndOffset)) this.#publishHighWatermark();
     // Followers read up to the log end offset, so wake delayed fetches even if the high watermark is
     // unchanged.
@@ -219,9 +224,25 @@ export class PartitionLeader {
   /** Records a follower's position, which may advance the watermarks or expand the ISR. */
   onFollowerFetch(follower: FollowerFetch, logEndOffset: number): void {
     const state = this.#state as LeaderState;
+    // Another session of this follower considers the partition idle, and must report its position again.
+    if (state.isIdle(follower.replicaId)) this.#onProgress();
+    this.#scheduleIsrCheck();
     if (state.onFollowerFetch(follower, logEndOffset)) this.#publishHighWatermark();
-    this.#delayedDeletions.complete(this.#lowWatermark, ErrorCode.NONE);
+    if (!this.#delayedDeletions.isEmpty) this.#delayedDeletions.complete(this.#lowWatermark, ErrorCode.NONE);
     this.#proposeIsr(state.expandedIsr(follower.replicaId));
+  }
+
+  /** Call on every event that can leave a follower behind. An idle partition is never checked. */
+  #scheduleIsrCheck(): void {
+    if (this.#isIsrCheckScheduled || this.#state === null || this.#state.isOnlyReplica) return;
+    this.#isIsrCheckScheduled = true;
+    this.#host.scheduleIsrCheck(this);
+  }
+
+  checkIsr(): boolean {
+    this.maybeShrinkIsr();
+    this.#isIsrCheckScheduled = this.#state?.hasLaggingFollower === true;
+    return this.#isIsrCheckScheduled;
   }
 
   /**
@@ -232,6 +253,8 @@ export class PartitionLeader {
     const state = this.#state;
     // Followers cannot fetch from an offline log, so they must not be removed for lagging behind it.
     if (state === null || state.isOnlyReplica || this.#partition.log?.offline === true) return;
+    // A follower whose broker has become eligible again may now hold back the high watermark.
+    if (state.hasLaggingFollower) this.#scheduleIsrCheck();
     this.#proposeIsr(state.shrunkIsr());
     if (state.reevaluate()) this.#publishHighWatermark();
     this.#delayedDeletions.complete(this.#lowWatermark, ErrorCode.NONE);
@@ -270,6 +293,11 @@ export class PartitionLeader {
     state?.checkInvariants();
     this.#delayedProduces.checkInvariants(state?.highWatermark ?? null);
     if (state === null || log === null) return;
+    assert(
+      this.#isIsrCheckScheduled ||
+        state.isr.every((id) => id === state.localId || state.endOffsetOf(id) >= state.localEndOffset),
+      'a partition with a lagging in-sync follower must be scheduled for the ISR check',
+    );
     assert(state.highWatermark <= log.logEndOffset, 'the high watermark must not exceed the log end offset');
     assert(
       this.#partition.lastStableOffset <= state.highWatermark,

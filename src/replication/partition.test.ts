@@ -80,6 +80,8 @@ class FakeLog {
   onFlushed(listener: (() => void) | null): void {
     this.#flushListener = listener;
   }
+
+  onReadableRangeChanged(): void {}
 }
 
 class Waiter extends AcknowledgementWaiter {

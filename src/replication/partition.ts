@@ -7,7 +7,7 @@ import type { AcknowledgementWaiter } from './acknowledgement.ts';
 import { FetchReader } from './fetch-reader.ts';
 import { Follower } from './follower.ts';
 import type { RepairTask } from './follower-repair.ts';
-import type { Assignment } from './leader-state.ts';
+import type { Assignment, FollowerFetch, FollowerSessionClock } from './leader-state.ts';
 import { PartitionLeader } from './partition-leader.ts';
 import {
   failRead,
@@ -55,6 +55,7 @@ export class Partition {
   #offline = false;
   /** Created lazily, because most partitions on a large broker have no watchers. */
   #watchers: ProgressList | null = null;
+  readonly #notifyWatchers = (): void => this.#watchers?.notify();
 
   constructor(init: {
     topic: string;
@@ -72,7 +73,7 @@ export class Partition {
     this.#leader = new PartitionLeader(this, {
       host: init.host,
       minInsyncReplicas: init.minInsyncReplicas,
-      onProgress: () => this.#watchers?.notify(),
+      onProgress: this.#notifyWatchers,
       onIsrCommitted: (result) => this.assign({ ...(this.#assignment as Assignment), ...result }),
     });
     this.#reader = new FetchReader(this, this.#leader);
@@ -100,6 +101,11 @@ export class Partition {
   /** -1 if the leader is unknown. */
   get leaderId(): number {
     return this.#assignment?.leaderId ?? -1;
+  }
+
+  /** The committed ISR. Empty before the first assignment. */
+  get isr(): readonly number[] {
+    return this.#assignment?.isr ?? [];
   }
 
   /** Whether `brokerId` is in the committed ISR. */
@@ -150,6 +156,7 @@ export class Partition {
     const onProgress = (): void => this.#leader.onLocalProgress();
     log.onAppended(onProgress);
     log.onFlushed(onProgress);
+    log.onReadableRangeChanged(this.#notifyWatchers);
   }
 
   /**
@@ -179,6 +186,7 @@ export class Partition {
     assert(futureLog.logEndOffset === previous.logEndOffset, 'the future log must be caught up');
     previous.onAppended(null);
     previous.onFlushed(null);
+    previous.onReadableRangeChanged(null);
     futureLog.highWatermark = previous.highWatermark;
     this.#log = futureLog;
     this.#listenTo(futureLog);
@@ -238,8 +246,7 @@ export class Partition {
     // There is no other broker to fetch from.
     if (leaderId < 0 || leaderId === this.localId) return;
     const beganInSync = this.isInSync(this.localId);
-    const onProgress = (): void => this.#watchers?.notify();
-    this.#follower = new Follower(log, { leaderId, leaderEpoch, beganInSync }, onProgress);
+    this.#follower = new Follower(log, { leaderId, leaderEpoch, beganInSync }, this.#notifyWatchers);
     this.#follower.setRepairTask(this.#repair);
     this.#host.startFetching(this.#follower);
   }
@@ -301,6 +308,7 @@ export class Partition {
     this.#stopped = true;
     this.#log?.onAppended(null);
     this.#log?.onFlushed(null);
+    this.#log?.onReadableRangeChanged(null);
     this.#leader.resign(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
     this.#log = null;
     return this.#endFollower(done);
@@ -309,6 +317,11 @@ export class Partition {
   /** Returns `NONE` if this broker is the leader and `currentLeaderEpoch` is current or -1. */
   checkLeader(currentLeaderEpoch: number): ErrorCode {
     return this.#checkRole(currentLeaderEpoch, this.isLeader);
+  }
+
+  /** Like `checkLeader`, but with `anyReplica` also accepts a follower that can serve consumers. */
+  checkReadable(currentLeaderEpoch: number, anyReplica: boolean): ErrorCode {
+    return this.#checkRole(currentLeaderEpoch, this.isLeader || (anyReplica && this.#canServeFollowerReads));
   }
 
   /** Whether consumers may fetch from this replica while it is a follower. */
@@ -351,10 +364,18 @@ export class Partition {
     result.lengthBytes = 0;
     result.cold = null;
     result.divergingEpoch = null;
-    const canServe = this.isLeader || (options.anyReplica === true && this.#canServeFollowerReads);
-    const errorCode = this.#checkRole(options.currentLeaderEpoch, canServe);
+    const errorCode = this.checkReadable(options.currentLeaderEpoch, options.anyReplica === true);
     if (errorCode !== ErrorCode.NONE) failRead(result, errorCode);
     else this.#reader.read(this.#log as PartitionLog, fetchOffset, options, result);
+  }
+
+  /** See `LeaderState.markIdle`. The session must call `markFollowerActive` when it is notified of progress. */
+  markFollowerIdle(request: FollowerFetch, session: FollowerSessionClock): boolean {
+    return this.#leader.state?.markIdle(request, session) === true;
+  }
+
+  markFollowerActive(replicaId: number, session: FollowerSessionClock): void {
+    this.#leader.state?.markActive(replicaId, session);
   }
 
   /** Advances the log start offset and waits for the live followers; see `PartitionLeader.deleteRecords`. */
@@ -368,13 +389,13 @@ export class Partition {
     return isolation === 'last-stable' ? this.lastStableOffset : this.highWatermark;
   }
 
-  /** Notifies the link's watcher of new readable records and of role changes, until the link is unlinked. */
+  /** Notifies the link's watcher of every change that can affect a read, until the link is unlinked. */
   watch(link: ProgressLink): void {
     this.#watchers ??= new ProgressList();
     this.#watchers.add(link);
   }
 
-  /** Checks for lagging followers. Call periodically, and whenever the set of live brokers changes. */
+  /** Checks for lagging followers. Call whenever the set of live brokers changes. */
   checkReplicas(): void {
     this.#leader.maybeShrinkIsr();
   }

@@ -1,6 +1,9 @@
-/** Notified when a watched partition has more data to read or changes its role. */
+/**
+ * Notified whenever a read of a watched partition may have a different result: an offset has moved, or the
+ * role, the assignment or the state of the log has changed. Fetch sessions rely on this to skip idle partitions.
+ */
 export interface ProgressWatcher {
-  /** Must not link or unlink anything during the call. */
+  /** May unlink `link`, but must not link or unlink anything else during the call. */
   onProgress(link: ProgressLink): void;
 }
 
@@ -15,6 +18,10 @@ export class ProgressLink {
   constructor(watcher: ProgressWatcher, index: number) {
     this.watcher = watcher;
     this.index = index;
+  }
+
+  get isLinked(): boolean {
+    return this.next !== this;
   }
 
   /** Does nothing if the link is not in a list. */
@@ -42,6 +49,11 @@ export class ProgressList {
   }
 
   notify(): void {
-    for (let link = this.#head.next; link !== this.#head; link = link.next) link.watcher.onProgress(link);
+    const head = this.#head;
+    for (let link = head.next; link !== head; ) {
+      const { next } = link;
+      link.watcher.onProgress(link);
+      link = next;
+    }
   }
 }

@@ -21,10 +21,18 @@ export interface IsrProposal {
   readonly onResult: (result: IsrProposalResult) => void;
 }
 
+/** A partition whose followers may have to be removed from the ISR. */
+export interface IsrCheck {
+  /** Returns whether the partition must be checked again in the next period. */
+  checkIsr(): boolean;
+}
+
 /** The broker services that partitions use to reach the controller and other brokers. */
 export interface ReplicaHost extends ReplicaRules {
   /** Sends the proposal to the controller. */
   readonly proposeIsr: (proposal: IsrProposal) => void;
+  /** Runs `check` periodically until it returns false. */
+  readonly scheduleIsrCheck: (check: IsrCheck) => void;
   /** Fetches from the leader on behalf of `follower` until it ends. */
   readonly startFetching: (follower: Follower) => void;
 }

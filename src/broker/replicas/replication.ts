@@ -12,7 +12,7 @@ import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { hasDirectoryAssignment } from '../../metadata/features/metadata-version.ts';
 import type { Partition } from '../../replication/partition.ts';
-import type { IsrProposal, ReplicaHost } from '../../replication/replica-host.ts';
+import type { IsrCheck, IsrProposal, ReplicaHost } from '../../replication/replica-host.ts';
 import type { Counters } from '../../server/counters.ts';
 import type { MetadataCache } from '../cluster/metadata-cache.ts';
 import { DirectoryAssignments } from './directory-assignments.ts';
@@ -52,6 +52,8 @@ export class Replication implements MetadataPublisher {
   readonly #alterPartitionSender: AlterPartitionSender;
   readonly #fetchers: ReplicaFetchers;
   readonly #configs: DynamicBrokerConfigs;
+  /** The leaders that have had activity since the last periodic check, or have a lagging follower. */
+  readonly #isrChecks = new Set<IsrCheck>();
   #partitions: () => Iterable<Partition> = () => [];
   #timer: TimerHandle | null = null;
 
@@ -92,6 +94,7 @@ export class Replication implements MetadataPublisher {
         return broker === undefined || broker.fenced || broker.inControlledShutdown ? -1 : broker.epoch;
       },
       proposeIsr: (proposal) => this.#alterPartitionSender.propose(this.#withMetrics(proposal)),
+      scheduleIsrCheck: (check) => this.#isrChecks.add(check),
       startFetching: (follower) => this.#fetchers.follow(follower),
     };
   }
@@ -112,7 +115,7 @@ export class Replication implements MetadataPublisher {
     };
   }
 
-  /** Starts the periodic ISR check of the given partitions. */
+  /** Starts the periodic ISR check. `partitions` returns all local replicas. */
   start(partitions: () => Iterable<Partition>): void {
     this.#partitions = partitions;
     this.#scheduleIsrCheck();
@@ -125,7 +128,8 @@ export class Replication implements MetadataPublisher {
   onMetadata(delta: MetadataDelta, image: MetadataImage): void {
     this.quotas.onMetadata(delta, image);
     if (delta.configs !== null) this.#resizeFetchers(image);
-    if (delta.cluster !== null && delta.cluster.changedBrokers.size > 0) this.#checkIsrs();
+    if (delta.cluster !== null && delta.cluster.changedBrokers.size > 0)
+      for (const partition of this.#partitions()) partition.checkReplicas();
     if (delta.features !== null && hasDirectoryAssignment(image.features.metadataVersion))
       this.#reportDirectories();
   }
@@ -142,6 +146,7 @@ export class Replication implements MetadataPublisher {
     this.#alterPartitionSender.close();
     this.#fetchers.close();
     this.#partitions = () => [];
+    this.#isrChecks.clear();
     if (this.#timer !== null) this.#options.clock.cancel(this.#timer);
   }
 
@@ -164,15 +169,11 @@ export class Replication implements MetadataPublisher {
     this.#fetchers.resize(effectiveBrokerConfig(this.#configs, configs).get('num.replica.fetchers'));
   }
 
-  #checkIsrs(): void {
-    for (const partition of this.#partitions()) partition.checkReplicas();
-  }
-
   #scheduleIsrCheck(): void {
     const { clock } = this.#options;
     // As in Kafka, a lagging follower leaves the ISR after at most 1.5 times `replica.lag.time.max.ms`.
     this.#timer = clock.schedule(clock.monotonicMs() + Math.max(1, this.host.maxLagMs / 2), () => {
-      this.#checkIsrs();
+      for (const check of this.#isrChecks) if (!check.checkIsr()) this.#isrChecks.delete(check);
       this.#scheduleIsrCheck();
     });
   }

@@ -117,6 +117,7 @@ export class LogTruncation {
       return error;
     }
     pipeline.reset();
+    core.onReadableRangeChanged?.();
     return null;
   }
 
