@@ -63,6 +63,8 @@ bool addon_arguments(napi_env env, napi_callback_info info, napi_value *values, 
 double addon_number(napi_env env, napi_value value);
 int64_t addon_integer(napi_env env, napi_value value);
 struct bytes addon_bytes(napi_env env, napi_value value);
+// Converts the three arguments `buffer, start, end`. Also throws if the range is out of bounds.
+struct bytes addon_range(napi_env env, const napi_value *values);
 void *addon_external(napi_env env, napi_value value);
 // Copies a JS string into `text`. Throws and returns false if the value is not a string or is longer than
 // `capacity - 1` bytes.
@@ -82,6 +84,8 @@ bool crc32c_define(napi_env env, napi_value exports);
 bool memory_define(napi_env env, napi_value exports);
 bool scheduling_define(napi_env env, napi_value exports);
 bool records_define(napi_env env, napi_value exports);
+bool validator_define(napi_env env, napi_value exports);
+bool io_pool_define(napi_env env, napi_value exports);
 bool files_define(napi_env env, napi_value exports);
 bool listing_define(napi_env env, napi_value exports);
 bool file_threads_define(napi_env env, napi_value exports);

@@ -60,6 +60,15 @@ struct bytes addon_bytes(napi_env env, napi_value value) {
   return (struct bytes){data, length * element_bytes(type)};
 }
 
+struct bytes addon_range(napi_env env, const napi_value *values) {
+  struct bytes bytes = addon_bytes(env, values[0]);
+  int64_t start = addon_integer(env, values[1]), end = addon_integer(env, values[2]);
+  if (start >= 0 && end >= start && (uint64_t)end <= bytes.length)
+    return (struct bytes){bytes.data + start, (size_t)(end - start)};
+  addon_throw(env, "range is out of bounds");
+  return (struct bytes){NULL, 0};
+}
+
 void *addon_external(napi_env env, napi_value value) {
   void *pointer = NULL;
   if (napi_get_value_external(env, value, &pointer) != napi_ok) addon_throw(env, "expected a handle");
@@ -95,7 +104,8 @@ bool addon_define(napi_env env, napi_value exports, const struct addon_function 
 NAPI_MODULE_INIT() {
   if (!crc32c_define(env, exports) || !records_define(env, exports) || !files_define(env, exports) ||
       !listing_define(env, exports) || !file_threads_define(env, exports) || !network_define(env, exports) ||
-      !memory_define(env, exports) || !scheduling_define(env, exports)) {
+      !memory_define(env, exports) || !scheduling_define(env, exports) || !validator_define(env, exports) ||
+      !io_pool_define(env, exports)) {
     addon_throw(env, "failed to initialize the addon");
     return NULL;
   }

@@ -6,14 +6,28 @@
 
 #include "scheduling.h"
 
-// Jobs only make system calls on the caller's buffers, so a small stack suffices.
+// Jobs keep their data on the heap, so a small stack suffices.
 enum { STACK_BYTES = 256 << 10 };
 
-static void append(struct job **first, struct job **last, struct job *job) {
+void job_append(struct job **first, struct job **last, struct job *job) {
   job->next = NULL;
   if (*first) (*last)->next = job;
   else *first = job;
   *last = job;
+}
+
+bool thread_start(pthread_t *thread, void *(*run)(void *data), void *data) {
+  pthread_attr_t attributes;
+  pthread_attr_init(&attributes);
+  pthread_attr_setstacksize(&attributes, STACK_BYTES);
+  // Block signals in the new thread; Node's threads handle them.
+  sigset_t all, old_mask;
+  sigfillset(&all);
+  pthread_sigmask(SIG_SETMASK, &all, &old_mask);
+  int error = pthread_create(thread, &attributes, run, data);
+  pthread_sigmask(SIG_SETMASK, &old_mask, NULL);
+  pthread_attr_destroy(&attributes);
+  return error == 0;
 }
 
 void completions_open(struct completions *completions, struct hub *hub) {
@@ -30,12 +44,12 @@ struct job *completions_take(struct completions *completions) {
   return jobs;
 }
 
-static void complete(struct job *job) {
+void completions_add(struct job *job) {
   struct completions *completions = job->completions;
   pthread_mutex_lock(&completions->mutex);
   // If the list is not empty, a wakeup is already pending.
   bool wake = completions->first == NULL;
-  append(&completions->first, &completions->last, job);
+  job_append(&completions->first, &completions->last, job);
   // Wake under the lock, so that a thread that later finds the list empty can safely close the hub.
   if (wake) hub_wake(completions->hub);
   pthread_mutex_unlock(&completions->mutex);
@@ -73,7 +87,7 @@ static void *worker_main(void *data) {
     pthread_mutex_unlock(&worker->mutex);
     if (!job) return NULL;
     job->run(job);
-    complete(job);
+    completions_add(job);
   }
 }
 
@@ -87,24 +101,14 @@ struct worker *worker_start_with_idle_hook(int niceness, void (*idle)(void *data
   worker->idle_data = data;
   pthread_mutex_init(&worker->mutex, NULL);
   pthread_cond_init(&worker->changed, NULL);
-  pthread_attr_t attributes;
-  pthread_attr_init(&attributes);
-  pthread_attr_setstacksize(&attributes, STACK_BYTES);
-  // Block signals in the new thread; Node's threads handle them.
-  sigset_t all, old_mask;
-  sigfillset(&all);
-  pthread_sigmask(SIG_SETMASK, &all, &old_mask);
-  int error = pthread_create(&worker->thread, &attributes, worker_main, worker);
-  pthread_sigmask(SIG_SETMASK, &old_mask, NULL);
-  pthread_attr_destroy(&attributes);
-  if (error == 0) return worker;
+  if (thread_start(&worker->thread, worker_main, worker)) return worker;
   free(worker);
   return NULL;
 }
 
 void worker_submit(struct worker *worker, struct job *job) {
   pthread_mutex_lock(&worker->mutex);
-  append(&worker->first, &worker->last, job);
+  job_append(&worker->first, &worker->last, job);
   pthread_cond_signal(&worker->changed);
   pthread_mutex_unlock(&worker->mutex);
 }

@@ -35,7 +35,14 @@ struct worker {
   void *idle_data;
 };
 
+// Appends a job to a singly linked queue, which is empty if `*first` is NULL.
+void job_append(struct job **first, struct job **last, struct job *job);
+// Starts a thread with a small stack and all signals blocked. Returns false on failure.
+bool thread_start(pthread_t *thread, void *(*run)(void *data), void *data);
+
 void completions_open(struct completions *completions, struct hub *hub);
+// Hands a finished job to the JS thread through `job->completions`.
+void completions_add(struct job *job);
 // Removes and returns all finished jobs, linked by `next` in completion order. Returns NULL if there are
 // none.
 struct job *completions_take(struct completions *completions);
