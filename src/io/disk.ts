@@ -84,6 +84,11 @@ export interface FileRange {
    */
   read(target: Buffer, targetStart: number, offset: number, lengthBytes: number): void;
   /**
+   * Copies the entire range into `target` without a system call, if it was appended recently enough for the
+   * disk to have a copy. Otherwise returns false, and may have overwritten up to `lengthBytes` of `target`.
+   */
+  copyIfCached?(target: Buffer, targetStart: number): boolean;
+  /**
    * Like `read`, but throws `ColdRead` instead of blocking. Only available on disks that can detect a page
    * cache miss.
    * @throws DiskError, ColdRead

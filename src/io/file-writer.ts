@@ -27,6 +27,7 @@ interface Append {
   parts: readonly Buffer[];
   remainingBytes: number;
   readonly done: DiskCallback;
+  next: Append | null;
 }
 
 /**
@@ -41,7 +42,9 @@ export class FileWriter {
   #sizeBytes: number;
   /** Bytes already written for the append at the head of the queue. */
   #headBytes = 0;
-  #appends: Append[] = [];
+  /** The queue of appends. A linked list, because an array is reallocated each time it stops being empty. */
+  #head: Append | null = null;
+  #tail: Append | null = null;
   #writing = false;
   /** Set while `#pump` or a write callback is running, so that synchronous completions do not recurse. */
   #pumping = false;
@@ -50,11 +53,11 @@ export class FileWriter {
   #appendsSubmitted = 0;
   #appendsFinished = 0;
   /** Flushes waiting for the append with the given sequence number to finish. */
-  #flushesAwaitingAppends: { appendNumber: number; done: DiskCallback }[] = [];
-  #flushesAwaitingSync: DiskCallback[] = [];
+  #flushesAwaitingAppends: { appendNumber: number; done: DiskCallback }[] | null = null;
+  #flushesAwaitingSync: DiskCallback[] | null = null;
   #syncing = false;
   #syncErrorCode: string | null = null;
-  #idleCallbacks: (() => void)[] = [];
+  #idleCallbacks: (() => void)[] | null = null;
 
   constructor(target: WriteTarget, sizeBytes: number) {
     this.#target = target;
@@ -68,12 +71,12 @@ export class FileWriter {
 
   /** Whether an append is in flight. */
   get appending(): boolean {
-    return this.#appends.length > 0;
+    return this.#head !== null;
   }
 
   /** Whether an append or flush is in flight. */
   get busy(): boolean {
-    return this.appending || this.#syncing || this.#flushesAwaitingAppends.length > 0;
+    return this.appending || this.#syncing || this.#flushesAwaitingAppends !== null;
   }
 
   /** Records a size change made outside the writer, such as a truncation. No append may be in flight. */
@@ -84,10 +87,11 @@ export class FileWriter {
 
   /** Queues an append. See `DiskFile.append` for the failure semantics. */
   append(parts: readonly Buffer[], done: DiskCallback): void {
-    let remainingBytes = 0;
-    for (const part of parts) remainingBytes += part.length;
     this.#appendsSubmitted++;
-    this.#appends.push({ parts, remainingBytes, done });
+    const append = { parts, remainingBytes: totalBytes(parts), done, next: null };
+    if (this.#tail === null) this.#head = append;
+    else this.#tail.next = append;
+    this.#tail = append;
     this.#pump();
   }
 
@@ -96,13 +100,13 @@ export class FileWriter {
    * because the kernel may have dropped the dirty pages.
    */
   flush(done: DiskCallback): void {
-    if (this.appending) this.#flushesAwaitingAppends.push({ appendNumber: this.#appendsSubmitted, done });
-    else this.#sync(done);
+    if (!this.appending) this.#sync(done);
+    else (this.#flushesAwaitingAppends ??= []).push({ appendNumber: this.#appendsSubmitted, done });
   }
 
   /** Calls `callback` once nothing is in flight, immediately if the writer is already idle. */
   onIdle(callback: () => void): void {
-    if (this.busy) this.#idleCallbacks.push(callback);
+    if (this.busy) (this.#idleCallbacks ??= []).push(callback);
     else callback();
   }
 
@@ -111,7 +115,7 @@ export class FileWriter {
     this.#pumping = true;
     // Clear the flag even if a callback throws, so that later appends are still written.
     try {
-      while (this.#appends.length > 0 && !this.#writing) this.#writeHead(this.#appends[0] as Append);
+      while (this.#head !== null && !this.#writing) this.#writeHead(this.#head);
     } finally {
       this.#pumping = false;
     }
@@ -131,8 +135,8 @@ export class FileWriter {
   }
 
   readonly #onWritten = (code: string | null, writtenBytes: number): void => {
-    const append = this.#appends[0];
-    assert(this.#writing && append !== undefined, 'write completed more than once');
+    const append = this.#head;
+    assert(this.#writing && append !== null, 'write completed more than once');
     this.#writing = false;
     // True if the write completed synchronously, inside `#pump`.
     const inline = this.#pumping;
@@ -158,7 +162,8 @@ export class FileWriter {
   #completeHead(append: Append): void {
     this.#sizeBytes += this.#headBytes;
     this.#headBytes = 0;
-    this.#appends.shift();
+    this.#head = append.next;
+    if (this.#head === null) this.#tail = null;
     this.#appendsFinished++;
     try {
       append.done(null);
@@ -169,8 +174,10 @@ export class FileWriter {
 
   /** Rolls back the failed append at the head of the queue and cancels the rest. */
   #fail(code: string): void {
-    const failed = this.#appends;
-    this.#appends = [];
+    const failed: Append[] = [];
+    for (let append = this.#head; append !== null; append = append.next) failed.push(append);
+    this.#head = null;
+    this.#tail = null;
     this.#headBytes = 0;
     const path = this.#target.path;
     let headError = new DiskError(code, path, 'append to');
@@ -187,23 +194,24 @@ export class FileWriter {
   }
 
   #onAppendFinished(): void {
-    let first = this.#flushesAwaitingAppends[0];
+    let first = this.#flushesAwaitingAppends?.[0];
     while (first !== undefined && first.appendNumber <= this.#appendsFinished) {
-      this.#flushesAwaitingAppends.shift();
+      this.#flushesAwaitingAppends?.shift();
+      if (this.#flushesAwaitingAppends?.length === 0) this.#flushesAwaitingAppends = null;
       this.#sync(first.done);
-      first = this.#flushesAwaitingAppends[0];
+      first = this.#flushesAwaitingAppends?.[0];
     }
     this.#notifyIfIdle();
   }
 
   #sync(done: DiskCallback): void {
-    this.#flushesAwaitingSync.push(done);
+    (this.#flushesAwaitingSync ??= []).push(done);
     if (!this.#syncing) this.#startSync();
   }
 
   #startSync(): void {
-    const flushes = this.#flushesAwaitingSync;
-    this.#flushesAwaitingSync = [];
+    const flushes = this.#flushesAwaitingSync ?? [];
+    this.#flushesAwaitingSync = null;
     this.#syncing = true;
     const onSynced = (code: string | null): void => {
       assert(this.#syncing, 'sync completed more than once');
@@ -211,7 +219,7 @@ export class FileWriter {
       this.#syncErrorCode = code;
       const error = code === null ? null : new DiskError(code, this.#target.path, 'flush');
       for (const done of flushes) done(error);
-      if (this.#flushesAwaitingSync.length > 0 && !this.#syncing) this.#startSync();
+      if (this.#flushesAwaitingSync !== null && !this.#syncing) this.#startSync();
       this.#notifyIfIdle();
     };
     if (this.#syncErrorCode !== null) onSynced(this.#syncErrorCode);
@@ -220,11 +228,17 @@ export class FileWriter {
 
   #notifyIfIdle(): void {
     while (!this.busy) {
-      const callback = this.#idleCallbacks.shift();
+      const callback = this.#idleCallbacks?.shift();
       if (callback === undefined) return;
       callback();
     }
   }
+}
+
+export function totalBytes(parts: readonly Buffer[]): number {
+  let bytes = 0;
+  for (const part of parts) bytes += part.length;
+  return bytes;
 }
 
 /** Returns the parts without their first `count` bytes. */

@@ -408,6 +408,13 @@ test('sends large ranges with sendfile and copies small ones', { skip }, async (
   assert.ok(sends <= 40, `${sends} send calls were made`);
 });
 
+test('sends recently appended ranges without reading the file', { skip }, (t) => {
+  if (!hasStrace(t)) return;
+  const trace = runUnderStrace('network-tail.strace.ts', '-e', 'trace=sendfile,preadv2,sendto');
+  assert.match(trace, /sendto\(/);
+  assert.doesNotMatch(trace, /sendfile\(|preadv2\(/);
+});
+
 /** Returns this process's open descriptors for a file. */
 function descriptorsOf(path: string): string[] {
   return readdirSync('/proc/self/fd').filter((descriptor) => {

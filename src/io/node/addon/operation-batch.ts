@@ -65,6 +65,21 @@ export class OperationBatch {
       return;
     }
     this.#memory.arena.set(bytes, this.arenaBytes);
+    this.#addArenaPart(length);
+  }
+
+  /** Adds a copy of the range if the disk has it in memory and the arena has space. Returns whether it did. */
+  sendCachedRange(connection: Connection, range: FileRange): boolean {
+    // This may flush, which resets the arena, so it must precede the copy.
+    this.#prepareSend(connection);
+    if (this.arenaBytes + range.lengthBytes > ARENA_BYTES) return false;
+    if (range.copyIfCached?.(this.#memory.arena, this.arenaBytes) !== true) return false;
+    this.#addArenaPart(range.lengthBytes);
+    return true;
+  }
+
+  /** Adds the `length` bytes that were just copied to the end of the arena. */
+  #addArenaPart(length: number): void {
     if (!this.#extendArenaPart(length)) this.#writePart(Part.ARENA, this.arenaBytes, length, 0);
     this.arenaBytes += length;
   }

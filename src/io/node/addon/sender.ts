@@ -69,6 +69,7 @@ export class Sender {
   send(connection: Connection, parts: readonly SendPart[]): number {
     for (let i = 0; i < parts.length; i++) {
       const part = parts[i] as SendPart;
+      if (!isBytes(part) && this.#sendIfCached(connection, part)) continue;
       const trailingZeros =
         isBytes(part) || connection.queue !== null ? 0 : mergeableZeroBytes(part, parts[i + 1]);
       this.#sendPart(connection, part, trailingZeros);
@@ -149,6 +150,15 @@ export class Sender {
     else if (connection.queue !== null) connection.queue.push([part]);
     else if (isBytes(part)) this.#sendBytes(connection, part);
     else this.#sendRange(connection, part, trailingZeros);
+  }
+
+  /** Sends a copy of a recently appended range and releases it. Returns false if the disk has no copy. */
+  #sendIfCached(connection: Connection, range: FileRange): boolean {
+    if (connection.state !== 'open' || connection.queue !== null) return false;
+    if (!this.#operations.sendCachedRange(connection, range)) return false;
+    this.#addBatchedBytes(connection, range.lengthBytes);
+    range.release();
+    return true;
   }
 
   #sendBytes(connection: Connection, bytes: Buffer): void {

@@ -4,13 +4,15 @@ import { assert } from '../../../base/assert.ts';
  * A file whose descriptor the cache may close and reopen at any time, unless it is pinned by a lease or an
  * in-flight call.
  *
- *     closed ── acquire ──> open, in the list ── pin ──> open, pinned
- *        └─── eviction, drop ───┘    └─────── last unpin ────┘
+ *     closed ── acquire ──> open ── pin ──> open, pinned
+ *        └─ eviction, drop ──┘ └─── last unpin ───┘
  */
 export abstract class CachedDescriptor {
   /** -1 while closed. Only the cache may modify this field and those below. */
   descriptor = -1;
   pins = 0;
+  /** Whether the file was used since eviction last considered it. */
+  isReferenced = false;
   older: CachedDescriptor | null = null;
   newer: CachedDescriptor | null = null;
 
@@ -23,13 +25,16 @@ export abstract class CachedDescriptor {
 }
 
 /**
- * LRU cache that keeps at most `maxDescriptors` files open. Pinned files are never closed, so the limit can
- * be exceeded until they are unpinned.
+ * Keeps at most `maxDescriptors` files open. Pinned files are never closed, so the limit can be exceeded
+ * until they are unpinned.
+ *
+ * Eviction approximates LRU with the second-chance algorithm, so that using a file modifies only that file.
+ * Moving it within a list would cause cache misses on three others for every write and lease.
  */
 export class DescriptorCache {
   readonly #maxDescriptors: number;
   #openCount = 0;
-  /** LRU list of the open, unpinned files. */
+  /** The eviction queue. It has all open files, except pinned ones that eviction has already passed. */
   #oldest: CachedDescriptor | null = null;
   #newest: CachedDescriptor | null = null;
 
@@ -52,24 +57,21 @@ export class DescriptorCache {
    */
   acquire(file: CachedDescriptor): number {
     if (file.descriptor < 0) this.#openFile(file);
-    else if (file.pins === 0 && this.#newest !== file) {
-      this.#unlink(file);
-      this.#link(file);
-    }
+    else file.isReferenced = true;
     return file.descriptor;
   }
 
   /** Returns the file's descriptor and keeps it open until `unpin`. */
   pin(file: CachedDescriptor): number {
-    if (file.descriptor < 0) this.#openFile(file);
-    if (file.pins++ === 0) this.#unlink(file);
-    return file.descriptor;
+    const descriptor = this.acquire(file);
+    file.pins++;
+    return descriptor;
   }
 
   unpin(file: CachedDescriptor): void {
     assert(file.pins > 0 && file.descriptor >= 0, 'file unpinned more often than pinned');
     if (--file.pins > 0) return;
-    this.#link(file);
+    if (file.older === null && this.#oldest !== file) this.#link(file);
     this.#evict(this.#maxDescriptors);
   }
 
@@ -112,6 +114,7 @@ export class DescriptorCache {
 
   endIo(): void {
     this.#inFlight--;
+    if (this.#waiters.length === 0) return;
     // A completion frees about one descriptor, so only a few waiters are woken. The last completion wakes all
     // of them, since no later one will.
     const count = this.#inFlight === 0 ? this.#waiters.length : 2;
@@ -136,13 +139,23 @@ export class DescriptorCache {
   }
 
   #evict(maxOpen: number): void {
-    while (this.#openCount > maxOpen && this.#oldest !== null) this.#close(this.#oldest);
+    while (this.#openCount > maxOpen && this.#oldest !== null) {
+      const file = this.#oldest;
+      if (file.pins === 0 && !file.isReferenced) {
+        this.#close(file);
+        continue;
+      }
+      this.#unlink(file);
+      file.isReferenced = false;
+      if (file.pins === 0) this.#link(file);
+    }
   }
 
   #close(file: CachedDescriptor): void {
     this.#unlink(file);
     const { descriptor } = file;
     file.descriptor = -1;
+    file.isReferenced = false;
     this.#openCount--;
     file.closeDescriptor(descriptor);
   }

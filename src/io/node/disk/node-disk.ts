@@ -13,6 +13,7 @@ import {
 } from '../../disk.ts';
 import { callThen, KeyedQueue } from '../../keyed-queue.ts';
 import { LeaseTable } from '../../lease.ts';
+import { AppendCache } from './append-cache.ts';
 import { DescriptorCache } from './descriptor-cache.ts';
 import { type FileLock, type FileOperations, PRIORITY_QUEUE_ID } from './file-operations.ts';
 import { describeLockHolder } from './lock-holder.ts';
@@ -43,6 +44,7 @@ export class NodeDisk implements Disk, NodeFileOwner {
   readonly operations: FileOperations;
   readonly descriptors: DescriptorCache;
   readonly leases: LeaseTable;
+  readonly appendCache = new AppendCache();
   readonly paths = new OpenPaths<NodeFile>();
   isNonBlocking = false;
   readonly bootId = readBootId();

@@ -1,4 +1,4 @@
-import { assert } from '../../../base/assert.ts';
+import { AssertionFailure, assert } from '../../../base/assert.ts';
 import {
   ColdRead,
   type DirectoryEntry,
@@ -7,8 +7,9 @@ import {
   type DiskFile,
   type OpenMode,
 } from '../../disk.ts';
-import { FileWriter, type WriteTarget } from '../../file-writer.ts';
+import { FileWriter, totalBytes, type WriteTarget } from '../../file-writer.ts';
 import { Lease, type LeasedFile, type LeaseTable } from '../../lease.ts';
+import { type AppendCache, MAX_APPENDS_PER_READ, MAX_CACHED_BYTES, NOT_CACHED } from './append-cache.ts';
 import { CachedDescriptor, type DescriptorCache } from './descriptor-cache.ts';
 import { type DescriptorRange, type FileOperations, PRIORITY_QUEUE_ID } from './file-operations.ts';
 import type { OpenPaths, PathNode } from './open-paths.ts';
@@ -22,6 +23,7 @@ export interface NodeFileOwner {
   readonly operations: FileOperations;
   readonly descriptors: DescriptorCache;
   readonly leases: LeaseTable;
+  readonly appendCache: AppendCache;
   readonly paths: OpenPaths<NodeFile>;
   /** Returns the size of an open file and the queue of its device. */
   inspect(descriptor: number, path: string): { sizeBytes: number; queueId: number };
@@ -54,6 +56,10 @@ class NodeRange extends Lease implements DescriptorRange {
 
   get queueId(): number {
     return (this.file as NodeFile).queueId;
+  }
+
+  copyIfCached(target: Buffer, targetStart: number): boolean {
+    return !this.revoked && (this.file as NodeFile).copyIfCached(this, target, targetStart);
   }
 }
 
@@ -100,6 +106,10 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
    * survives minor GCs.
    */
   readonly #leases: NodeRange[] = [];
+  /** The ID of the file's last append in the `AppendCache`. */
+  #cachedAppendId: number = NOT_CACHED;
+  /** Number of further appends to cache. Leases renew it, so that a file without readers is not copied. */
+  #appendsToCache = 0;
   #path: string;
   #pathVersion: number;
   #isOpen = true;
@@ -159,6 +169,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
   write(position: number, data: Buffer): void {
     this.#assertUsable(true);
     assert(position >= 0 && position + data.length <= this.sizeBytes, 'write extends outside the file');
+    this.#cachedAppendId = NOT_CACHED;
     this.#withDescriptor('write', (descriptor) =>
       this.#owner.operations.writeSync(descriptor, data, position),
     );
@@ -178,6 +189,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
         position + lengthBytes + trailingZeroBytes > sizeBytes,
     );
     for (const lease of affectedLeases) lease.revoke();
+    this.#cachedAppendId = NOT_CACHED;
     this.#withDescriptor('truncate', (descriptor) => this.#owner.operations.truncate(descriptor, sizeBytes));
     this.#writer.resetSize(sizeBytes);
   }
@@ -202,6 +214,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
     // Open before pinning, because `#acquire` converts a failure to a `DiskError` and `pin` does not.
     this.#acquire('open');
     this.#owner.descriptors.pin(this);
+    if (this.sizeBytes - position <= MAX_CACHED_BYTES) this.#appendsToCache = MAX_APPENDS_PER_READ;
     const Range = this.#owner.operations.readAsync === undefined ? CacheAwareNodeRange : AsyncNodeRange;
     const range = new Range(this.#owner.leases, this, position, lengthBytes);
     range.index = this.#leases.push(range) - 1;
@@ -253,6 +266,11 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
     if (!this.#isUsedForSend) this.#owner.operations.disableReadAhead(this.descriptor);
     this.#isUsedForSend = true;
     return this.descriptor;
+  }
+
+  copyIfCached(range: NodeRange, target: Buffer, targetStart: number): boolean {
+    if (range.lengthBytes > MAX_CACHED_BYTES) return false;
+    return this.#owner.appendCache.copy(this.#cachedAppendId, range, target, targetStart);
   }
 
   readLeased(position: number, target: Buffer, targetStart: number, lengthBytes: number): number {
@@ -309,8 +327,19 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
     this.#owner.operations.write(descriptor, parts, position, this.queueId, (code, writtenBytes) => {
       this.#unpin();
       this.#owner.descriptors.endIo();
+      if (code === null) this.#cacheAppend(parts, position, writtenBytes);
       done(code, writtenBytes);
     });
+  }
+
+  /** An append that is not cached invalidates the earlier ones, because a lookup needs them contiguous. */
+  #cacheAppend(parts: readonly Buffer[], position: number, writtenBytes: number): void {
+    if (this.#appendsToCache === 0 || writtenBytes > MAX_CACHED_BYTES || writtenBytes < totalBytes(parts)) {
+      this.#cachedAppendId = NOT_CACHED;
+      return;
+    }
+    this.#appendsToCache--;
+    this.#cachedAppendId = this.#owner.appendCache.add(this.#cachedAppendId, position, parts, writtenBytes);
   }
 
   sync(done: (code: string | null) => void): void {
@@ -331,6 +360,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
   }
 
   rollbackTo(sizeBytes: number): string | null {
+    this.#cachedAppendId = NOT_CACHED;
     try {
       this.#owner.operations.truncate(this.#owner.descriptors.acquire(this), sizeBytes);
       return null;
@@ -435,8 +465,9 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
   }
 
   #assertUsable(writing: boolean): void {
-    assert(this.#isOpen, `${this.#path} is closed`);
-    assert(!writing || this.#mode !== 'read', `${this.#path} is open read-only`);
+    // Not `assert`, whose message would be built on every call.
+    if (!this.#isOpen) throw new AssertionFailure(`${this.#path} is closed`);
+    if (writing && this.#mode === 'read') throw new AssertionFailure(`${this.#path} is open read-only`);
   }
 
   #diskError(error: unknown, operation: string): DiskError {
