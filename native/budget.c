@@ -84,6 +84,8 @@ bool budgets_reclaim(struct reactor *reactor) {
   for (uint32_t slot = 0; waiting && slot < reactor->slot_count; slot++) {
     struct connection *connection = reactor->slots[slot];
     if (!connection || link_empty(&connection->limits.budget->waiting)) continue;
+    // The progress of a network thread is known only once its transfer is back.
+    if (connection->transfer && is_stalled(reactor, connection)) handoff_recall(reactor, connection);
     if (!is_stalled(reactor, connection) || check_unreported_progress(reactor, connection)) continue;
     connection_close(reactor, connection, CLOSE_FRAME_TIMEOUT, 0);
   }

@@ -214,7 +214,7 @@ static bool deliver_buffered(struct reactor *reactor, struct connection *connect
 
 // --- receiving ---
 
-static void handle_eof(struct reactor *reactor, struct connection *connection) {
+void connection_reached_eof(struct reactor *reactor, struct connection *connection) {
   if (connection->unsent == 0) {
     connection_close(reactor, connection, CLOSE_PEER, 0);
     return;
@@ -242,7 +242,7 @@ static uint32_t receive_bytes(struct reactor *reactor, struct connection *connec
       connection->readable = false;
     return (uint32_t)bytes_read;
   }
-  if (bytes_read == 0) handle_eof(reactor, connection);
+  if (bytes_read == 0) connection_reached_eof(reactor, connection);
   else if (errno == EAGAIN) connection->readable = connection->hung_up = false;
   else connection_close(reactor, connection, CLOSE_RESET, errno);
   return 0;
@@ -286,6 +286,7 @@ static uint32_t receive_large(struct reactor *reactor, struct connection *connec
     connection_close(reactor, connection, CLOSE_RESET, ENOMEM);
     return 0;
   }
+  if (handoff_receive(reactor, connection)) return 0;
   uint32_t available = assembly->capacity - assembly->received;
   bool completes_frame = assembly->capacity == assembly->size && available <= quantum;
   if (available > quantum) available = (uint32_t)quantum;
@@ -301,26 +302,25 @@ static uint32_t receive_large(struct reactor *reactor, struct connection *connec
   return bytes_read;
 }
 
-// Raises SO_RCVLOWAT during a large frame so that the kernel signals only when a large chunk, or the rest of
-// the frame, has arrived. Each wakeup costs as much as copying tens of kilobytes. The kernel still signals
-// early if the receive window fills up.
+// Raises SO_RCVLOWAT during a large frame, and lowers it afterward.
 static void set_low_water(struct connection *connection) {
   if (connection->state != CONNECTION_OPEN) return;
   const struct assembly *assembly = &connection->assembly;
-  uint32_t remaining = assembly->large >= 0 ? assembly->size - assembly->received : 0;
-  int low_water = remaining > MAX_LOW_WATER_BYTES ? MAX_LOW_WATER_BYTES
-                  : remaining > SMALL_FRAME_BYTES ? (int)remaining
-                                                  : 1;
+  int low_water = low_water_for(assembly->large >= 0 ? assembly->size - assembly->received : 0);
   // Keep the current value if more data is ready to be read.
   if (!connection->readable) transport_set_low_water(&connection->transport, low_water);
 }
 
 void connection_receive(struct reactor *reactor, struct connection *connection) {
+  if (connection->transfer &&
+      !(connection_can_receive(connection) && handoff_yield(reactor, connection, DIRECTION_RECEIVE)))
+    return;
   int64_t quantum =
       reactor->receive_left < RECEIVE_QUANTUM_BYTES ? reactor->receive_left : RECEIVE_QUANTUM_BYTES;
   uint32_t frames = reactor->frame_count;
   while (connection->state == CONNECTION_OPEN && deliver_buffered(reactor, connection)) {
-    if (connection->credits <= 0 || !connection->readable || quantum <= 0) break;
+    if (connection->credits <= 0 || handoff_receive(reactor, connection)) break;
+    if (!connection->readable || quantum <= 0) break;
     // Defer EOF to a later iteration so that the responses to these frames are sent first.
     if (connection->hung_up && reactor->frame_count > frames) break;
     if (!budget_admits(reactor, connection)) break;
@@ -331,7 +331,7 @@ void connection_receive(struct reactor *reactor, struct connection *connection) 
     quantum -= bytes_read;
     reactor->receive_left -= bytes_read;
   }
-  set_low_water(connection);
+  if (connection->handed_off != DIRECTION_RECEIVE) set_low_water(connection);
   budget_update(reactor, connection);
 }
 
@@ -357,6 +357,7 @@ void connection_set_limits(struct reactor *reactor, struct connection *connectio
 }
 
 void connection_drop_received(struct reactor *reactor, struct connection *connection) {
+  if (connection->handed_off == DIRECTION_RECEIVE) handoff_cancel(reactor, connection);
   if (connection->backlog) backlog_free(reactor, connection);
   assembly_release(reactor, connection);
   link_remove(&connection->waiting);

@@ -174,7 +174,9 @@ static napi_value network_idle(napi_env env, napi_callback_info info) {
   if (!reactor) return NULL;
   const struct connection *connection =
       connection_at(reactor, addon_number(env, arguments[1]), addon_number(env, arguments[2]));
-  return addon_make_number(env, connection ? hub_now_ms() - connection->last_active_ms : 0);
+  if (!connection) return addon_make_number(env, 0);
+  double last_active_ms = connection_last_active_ms(reactor, connection);
+  return addon_make_number(env, hub_now_ms() - last_active_ms);
 }
 
 // networkConnect(handle, host, port, ...limits) -> 0 with slot and generation in the results, or -errno
@@ -267,6 +269,28 @@ static napi_value network_adopt(napi_env env, napi_callback_info info) {
   return addon_make_number(env, pool_adopt(reactor, bytes.data, bytes.length));
 }
 
+// networkSetThreads(handle, count)
+static napi_value network_set_threads(napi_env env, napi_callback_info info) {
+  napi_value arguments[2];
+  if (!addon_arguments(env, info, arguments, 2)) return NULL;
+  struct reactor *reactor = reactor_of(env, arguments[0]);
+  if (!reactor) return NULL;
+  handoffs_set_threads(reactor, (uint32_t)addon_integer(env, arguments[1]));
+  reactor_rearm(reactor);
+  return NULL;
+}
+
+// networkThreadBytes(handle, sent) -> the bytes that network threads have sent (1) or received (0)
+static napi_value network_thread_bytes(napi_env env, napi_callback_info info) {
+  napi_value arguments[2];
+  if (!addon_arguments(env, info, arguments, 2)) return NULL;
+  const struct reactor *reactor = reactor_of(env, arguments[0]);
+  if (!reactor) return NULL;
+  const struct handoffs *handoffs = &reactor->handoffs;
+  bool sent = addon_integer(env, arguments[1]) != 0;
+  return addon_make_number(env, (double)(sent ? handoffs->sent_bytes : handoffs->received_bytes));
+}
+
 // networkClose(handle)
 static napi_value network_close(napi_env env, napi_callback_info info) {
   napi_value arguments[1];
@@ -278,12 +302,20 @@ static napi_value network_close(napi_env env, napi_callback_info info) {
 
 bool network_define(napi_env env, napi_value exports) {
   static const struct addon_function functions[] = {
-      {"networkOpen", network_open},         {"networkListen", network_listen},
-      {"networkUnlisten", network_unlisten}, {"networkConnect", network_connect},
-      {"networkPeer", network_peer},         {"networkFlush", network_flush},
-      {"networkAdopt", network_adopt},       {"networkClose", network_close},
-      {"networkAccept", network_accept},     {"networkIdle", network_idle},
-      {"networkLimit", network_limit},       {"networkAddBudget", network_add_budget},
+      {"networkOpen", network_open},
+      {"networkListen", network_listen},
+      {"networkUnlisten", network_unlisten},
+      {"networkConnect", network_connect},
+      {"networkPeer", network_peer},
+      {"networkFlush", network_flush},
+      {"networkAdopt", network_adopt},
+      {"networkClose", network_close},
+      {"networkAccept", network_accept},
+      {"networkIdle", network_idle},
+      {"networkLimit", network_limit},
+      {"networkAddBudget", network_add_budget},
+      {"networkSetThreads", network_set_threads},
+      {"networkThreadBytes", network_thread_bytes},
   };
   return addon_define(env, exports, functions, COUNT_OF(functions));
 }

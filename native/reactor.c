@@ -38,6 +38,24 @@ static bool slot_allocate(struct reactor *reactor, uint32_t *slot) {
   return true;
 }
 
+static uint64_t epoll_data(const struct connection *connection) {
+  return (uint64_t)(connection->generation & GENERATION_MASK) << 32 | connection->slot;
+}
+
+static uint32_t events_to_watch(const struct connection *connection) {
+  if (connection->handed_off == DIRECTION_SEND) return EPOLLIN | EPOLLRDHUP | EPOLLET;
+  if (connection->handed_off == 0) return EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET;
+  // Changing the events reports a writable socket again, which would cost an iteration.
+  return (connection->writable ? 0 : EPOLLOUT) | EPOLLRDHUP | EPOLLET;
+}
+
+void connection_watch(struct reactor *reactor, struct connection *connection) {
+  uint32_t events = events_to_watch(connection);
+  if (events == connection->watched) return;
+  connection->watched = events;
+  hub_watch(&reactor->hub, EPOLL_CTL_MOD, connection->transport.fd, events, epoll_data(connection));
+}
+
 struct connection *connection_new(struct reactor *reactor, int fd, const struct limits *limits,
                                   int32_t listener) {
   struct connection *connection = calloc(1, sizeof *connection);
@@ -56,12 +74,12 @@ struct connection *connection_new(struct reactor *reactor, int fd, const struct 
   connection->listener = listener;
   connection->limits = *limits;
   connection->assembly.large = -1;
-  connection->readahead_fd = -1;
+  connection->readahead.fd = -1;
   connection->last_active_ms = reactor->now_ms;
   connection->state = listener >= 0 ? CONNECTION_OPEN : CONNECTION_CONNECTING;
   connection->writable = listener >= 0;
-  uint64_t data = (uint64_t)(connection->generation & GENERATION_MASK) << 32 | slot;
-  if (hub_watch(&reactor->hub, EPOLL_CTL_ADD, fd, EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, data) < 0) {
+  connection->watched = events_to_watch(connection);
+  if (hub_watch(&reactor->hub, EPOLL_CTL_ADD, fd, connection->watched, epoll_data(connection)) < 0) {
     reactor->free_slots[reactor->free_count++] = slot;
     free(connection);
     return NULL;
@@ -77,6 +95,8 @@ void connection_close(struct reactor *reactor, struct connection *connection, en
   connection->state = CONNECTION_CLOSED;
   connection->reason = (uint8_t)reason;
   connection->error = error;
+  // From here on, the socket's descriptor may be reused and the queued files may be truncated or closed.
+  if (connection->transfer) handoff_cancel(reactor, connection);
   hub_watch(&reactor->hub, EPOLL_CTL_DEL, connection->transport.fd, 0, 0);
   // For CLOSE_RANGE this sends a reset. That discards the data still queued in the kernel, which may
   // reference pages of a file range that is no longer valid.
@@ -220,13 +240,19 @@ static void poll_events(struct reactor *reactor) {
   }
 }
 
-bool connection_has_work(const struct connection *connection) {
-  if (connection->state == CONNECTION_CLOSED || connection->state == CONNECTION_CONNECTING) return false;
-  if (connection->first && connection->writable && !connection->awaiting_prefetch) return true;
-  if (connection->state == CONNECTION_DRAINING || connection->credits <= 0 ||
-      !link_empty(&connection->waiting))
+bool connection_can_receive(const struct connection *connection) {
+  if (connection->state != CONNECTION_OPEN || connection->credits <= 0 || !link_empty(&connection->waiting) ||
+      connection_is_blocked(connection, DIRECTION_RECEIVE))
     return false;
   return connection->readable || connection->backlog || assembly_complete(&connection->assembly);
+}
+
+bool connection_has_work(const struct connection *connection) {
+  if (connection->state == CONNECTION_CLOSED || connection->state == CONNECTION_CONNECTING) return false;
+  if (connection->first && connection->writable && !connection->awaiting_prefetch &&
+      !connection_is_blocked(connection, DIRECTION_SEND))
+    return true;
+  return connection_can_receive(connection);
 }
 
 // Services a connection up to its quantum and requeues it if it has more work.
@@ -257,10 +283,13 @@ static void poll_prefetches(struct reactor *reactor) {
   }
 }
 
-// Polls for socket events, then for completed prefetches. The order matters because polling consumes the
-// wakeup that signals a completion.
+// Polls for socket events, then for completions. The order matters because polling consumes the wakeup that
+// signals a completion.
 static void poll_all(struct reactor *reactor) {
+  // The end of a transfer causes a socket event, which would otherwise need another iteration.
+  handoffs_poll(reactor);
   poll_events(reactor);
+  handoffs_poll(reactor);
   poll_prefetches(reactor);
 }
 
@@ -377,6 +406,7 @@ void reactor_shutdown(struct reactor *reactor) {
   if (reactor->shut_down) return;
   reactor->shut_down = true;
   close_all(reactor);
+  handoffs_set_threads(reactor, 0);
   uint32_t closed = 0;
   for (struct link *link = reactor->closed.next; link != &reactor->closed; link = link->next) closed++;
   free_reported(reactor, closed);

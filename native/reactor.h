@@ -13,6 +13,9 @@
 // called interactive. While interactive connections are active, bulk data is sent in small chunks, and the
 // iteration ends after the chunk during which a request arrived.
 //
+// With network threads, the rest of a large frame and a large send queue are handed off to a thread
+// (handoff.c). Frames are still admitted and delivered here, one at a time.
+//
 // Sockets are registered once, edge-triggered. `readable` and `writable` cache the state last reported by the
 // kernel, and the ready lists hold the connections with pending work.
 #ifndef ODRADEK_REACTOR_H
@@ -53,6 +56,15 @@ enum {
   POOL_MAX_BUFFER_BYTES = 4 << 20,
   // Idle buffers release their pages after this long without a large frame.
   POOL_TRIM_MS = 1000,
+  MAX_GATHER_PARTS = 64,
+  // Corking makes longer ranges about 10% more expensive, which outweighs the saved packet.
+  MAX_CORK_BYTES = 256 << 10,
+  // File ranges are checked against the page cache, and prefetched if necessary, in windows of this size.
+  WINDOW_BYTES = 1 << 20,
+  // The last window may be this much longer, because a 1 MiB fetch returns slightly more than 1 MiB.
+  WINDOW_SLACK_BYTES = 4 << 10,
+  // For this long after a prefetch, pages reported as cached may still have I/O in flight.
+  PREFETCH_SETTLE_MS = 1000,
   // Maximum number of prefetch threads, which read file data into the page cache. There is one per device.
   MAX_PREFETCHERS = 16,
   // Lets the event loop take precedence over prefetch threads when CPUs are scarce.
@@ -109,8 +121,12 @@ enum { FRAME_SHARED = 0 };
 
 enum connection_state { CONNECTION_CONNECTING, CONNECTION_OPEN, CONNECTION_DRAINING, CONNECTION_CLOSED };
 
+enum direction { DIRECTION_RECEIVE = 1, DIRECTION_SEND = 2 };
+
 struct reactor;
 struct connection;
+struct transfer;
+struct network_threads;
 
 enum budget_field {
   BUDGET_MAX_BYTES,
@@ -148,6 +164,33 @@ struct assembly {
 static inline bool assembly_started(const struct assembly *assembly) { return assembly->prefix_bytes > 0; }
 static inline bool assembly_complete(const struct assembly *assembly) {
   return assembly->prefix_bytes == 4 && assembly->received == assembly->size;
+}
+
+// The SO_RCVLOWAT for a frame that lacks `remaining` bytes. The kernel then signals only when a large chunk,
+// or the rest of the frame, has arrived, or if the receive window fills up. Each wakeup costs as much as
+// copying tens of kilobytes.
+static inline int low_water_for(uint64_t remaining) {
+  if (remaining > MAX_LOW_WATER_BYTES) return MAX_LOW_WATER_BYTES;
+  return remaining > SMALL_FRAME_BYTES ? (int)remaining : 1;
+}
+
+struct file_window {
+  int fd;  // -1 for none
+  int64_t start, end;
+};
+
+static inline bool file_window_contains(const struct file_window *window, int fd, int64_t position) {
+  return fd == window->fd && position >= window->start && position < window->end;
+}
+
+// The size of the next window of a range that has `remaining` bytes left to send.
+static inline int64_t window_bytes(uint64_t remaining) {
+  return remaining <= WINDOW_BYTES + WINDOW_SLACK_BYTES ? (int64_t)remaining : WINDOW_BYTES;
+}
+
+static inline enum close_reason send_error_reason(int error, bool is_range) {
+  bool is_socket_error = error == EPIPE || error == ECONNRESET || error == ETIMEDOUT || error == EPROTO;
+  return is_range && !is_socket_error ? CLOSE_RANGE : CLOSE_RESET;
 }
 
 // Part kinds in the operation table: bytes in the arena, a JS buffer or a file range.
@@ -205,7 +248,7 @@ struct connection {
   uint32_t slot, generation;
   int32_t listener;  // -1 for an outgoing connection
   enum connection_state state;
-  bool readable, writable, hung_up, awaiting_prefetch, input_ended;
+  bool readable, writable, hung_up, awaiting_prefetch;
   bool was_bulk;     // whether its most recent responses were large
   bool prioritized;  // latency-critical, so never treated as a bulk connection
   uint8_t reason;
@@ -227,10 +270,26 @@ struct connection {
   uint64_t unsent;
   uint32_t ranges_done;
   // The file window most recently read ahead for this connection. A misprediction costs one read.
-  int readahead_fd;
-  int64_t readahead_start, readahead_end;
+  struct file_window readahead;
   bool readahead_in_flight;
   bool awaiting_readahead;  // `awaiting_prefetch` is set until the read-ahead completes
+  // The work that a network thread is doing for this connection, or NULL.
+  struct transfer *transfer;
+  uint8_t handed_off;  // the direction of `transfer`, or 0
+  uint8_t blocked;     // the other direction if it waits for `transfer` to give up the TLS session, or 0
+  uint32_t watched;    // the events that the reactor polls for
+};
+
+// Whether the main thread must wait for a network thread before it can receive or send.
+static inline bool connection_is_blocked(const struct connection *connection, enum direction direction) {
+  return (connection->handed_off | connection->blocked) & direction;
+}
+
+struct handoffs {
+  struct network_threads *pool;  // created on first use
+  uint32_t max_threads;
+  uint32_t count;                       // connections with a transfer
+  uint64_t received_bytes, sent_bytes;  // totals of all transfers
 };
 
 struct listener {
@@ -251,6 +310,7 @@ struct reactor {
     struct streams *streams;  // owned by the worker thread
   } prefetchers[MAX_PREFETCHERS];
   uint32_t prefetcher_count;
+  struct handoffs handoffs;
   bool cachestat_unreliable;  // cachestat(2) gives wrong results on this file system
   // Connections with pending work: the default list, connections receiving a large request, and bulk
   // connections.
@@ -297,7 +357,11 @@ struct connection *connection_new(struct reactor *reactor, int fd, const struct 
                                   int32_t listener);
 void connection_close(struct reactor *reactor, struct connection *connection, enum close_reason reason,
                       int error);
-// Whether the connection has data it can send, or input that it has credits for.
+// Polls for the events that the main thread handles, which exclude those of a direction that is handed off.
+void connection_watch(struct reactor *reactor, struct connection *connection);
+// Whether the connection has input that it has credits for.
+bool connection_can_receive(const struct connection *connection);
+// Whether the connection can send or receive.
 bool connection_has_work(const struct connection *connection);
 void connection_schedule(struct reactor *reactor, struct connection *connection);
 static inline bool connection_is_bulk(const struct connection *connection) {
@@ -306,6 +370,10 @@ static inline bool connection_is_bulk(const struct connection *connection) {
 // Whether interactive connections are active, in which case bulk sends would delay them.
 static inline bool reactor_has_interactive(const struct reactor *reactor) {
   return reactor->now_ms - reactor->last_interactive_ms < INTERACTIVE_WINDOW_MS;
+}
+// Whether cachestat(2) must be confirmed by probing, because it also counts pages that are still being read.
+static inline bool reactor_must_probe(const struct reactor *reactor) {
+  return !reactor->cachestat_unreliable && reactor->now_ms - reactor->last_prefetch_ms <= PREFETCH_SETTLE_MS;
 }
 // Like `connection_schedule`, for a connection with new socket events. If it is not yet scheduled and its
 // budget has priority, it goes to the front of the list.
@@ -346,6 +414,8 @@ void socket_close(int fd, enum close_reason reason);
 // --- frames.c, budget.c and frame-pool.c ---
 
 void connection_receive(struct reactor *reactor, struct connection *connection);
+// Closes the connection, after sending what is queued.
+void connection_reached_eof(struct reactor *reactor, struct connection *connection);
 void connection_set_credits(struct reactor *reactor, struct connection *connection, int32_t credits);
 // Changes the maximum frame size and moves the connection's charged bytes to the new budget.
 void connection_set_limits(struct reactor *reactor, struct connection *connection, uint32_t max_frame_bytes,
@@ -367,6 +437,8 @@ void frames_recycle(struct reactor *reactor);
 
 // Sends as much as the socket accepts, up to the quantum. Returns false if the connection was closed.
 bool connection_send(struct reactor *reactor, struct connection *connection);
+// Continues after a network thread has sent the first `bytes` of the queue. May close the connection.
+void connection_sent(struct reactor *reactor, struct connection *connection, uint64_t bytes);
 void connection_drop_unsent(struct reactor *reactor, struct connection *connection);
 // Resumes the connection that was waiting for a prefetch, and frees the job.
 void connection_prefetch_done(struct reactor *reactor, struct job *job);
@@ -374,5 +446,32 @@ void connection_prefetch_done(struct reactor *reactor, struct job *job);
 // result table. Returns false if they are invalid.
 bool reactor_flush(struct reactor *reactor, uint32_t count, uint32_t arena_used);
 void parts_free_spares(struct reactor *reactor);
+
+// --- handoff.c ---
+
+// Sets `num.network.threads`.
+void handoffs_set_threads(struct reactor *reactor, uint32_t max_threads);
+// Applies the results of the transfers that are done.
+void handoffs_poll(struct reactor *reactor);
+// Whether a network thread can take over `bytes` in this direction, and would save more than it costs.
+bool handoff_is_worthwhile(const struct reactor *reactor, const struct connection *connection,
+                           enum direction direction, uint64_t bytes);
+// Has a thread fill the buffer of the current frame, if that is worthwhile. Returns false otherwise.
+bool handoff_receive(struct reactor *reactor, struct connection *connection);
+// Has a thread send the queue, which must not contain borrowed parts. Returns false if none is available.
+bool handoff_send(struct reactor *reactor, struct connection *connection);
+// Like `last_active_ms`, but includes a transfer in progress.
+double connection_last_active_ms(const struct reactor *reactor, const struct connection *connection);
+
+// The following functions require a connection that has a transfer.
+
+// Whether the main thread may use the transport in this direction. With TLS, recalls a transfer in the other
+// direction without waiting for it; the connection is scheduled when it is back. May close the connection.
+bool handoff_yield(struct reactor *reactor, struct connection *connection, enum direction direction);
+// Takes the transfer back and applies its result. Waits for at most one quantum of nonblocking I/O. May close
+// the connection.
+void handoff_recall(struct reactor *reactor, struct connection *connection);
+// Like `handoff_recall`, but discards the result.
+void handoff_cancel(struct reactor *reactor, struct connection *connection);
 
 #endif

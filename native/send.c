@@ -12,20 +12,11 @@
 #include "streams.h"
 
 enum {
-  MAX_GATHER_PARTS = 64,
   MAX_GATHER_BYTES = 256 << 10,
   // Every chunk wakes the receiver, so smaller chunks cost more than they save for other connections.
   MIN_CHUNK_BYTES = 256 << 10,
   // Chunk size while interactive connections are active, since they wait for each chunk to be sent.
   INTERACTIVE_CHUNK_BYTES = 64 << 10,
-  // File ranges are checked against the page cache, and prefetched if necessary, in windows of this size.
-  WINDOW_BYTES = 1 << 20,
-  // The last window may be this much longer, because a 1 MiB fetch returns slightly more than 1 MiB.
-  WINDOW_SLACK_BYTES = 4 << 10,
-  // For this long after a prefetch, pages reported as cached may still have I/O in flight.
-  PREFETCH_SETTLE_MS = 1000,
-  // Corking makes longer ranges about 10% more expensive, which outweighs the saved packet.
-  MAX_CORK_BYTES = 256 << 10,
   // Ranges up to this size are copied through the arena and sent together with the adjacent parts. Compared
   // with a separate sendfile, this takes 11% less CPU time at 2 KiB, the same at 8 KiB and 14% more at 16
   // KiB.
@@ -79,12 +70,39 @@ void connection_drop_unsent(struct reactor *reactor, struct connection *connecti
   connection->unsent = 0;
 }
 
+// Returns the JS buffer at `index` in the SHARED_PARTS array, or NULL on failure.
+static napi_value part_buffer(struct reactor *reactor, uint32_t index) {
+  napi_env env = reactor->hub.env;
+  napi_value shared, buffers, buffer;
+  if (napi_get_reference_value(env, reactor->shared, &shared) != napi_ok ||
+      napi_get_element(env, shared, SHARED_PARTS, &buffers) != napi_ok ||
+      napi_get_element(env, buffers, index, &buffer) != napi_ok)
+    return NULL;
+  return buffer;
+}
+
+// Copies or pins the unsent borrowed parts so that they outlive the flush. Returns false if out of memory.
+static bool retain_borrowed(struct reactor *reactor, struct connection *connection) {
+  for (struct part *part; (part = connection->borrowed); connection->borrowed = part->next) {
+    if (part->kind == PART_ARENA) {
+      part->block = malloc(part->length);
+      if (!part->block) return false;
+      part->data = memcpy(part->block, part->data, part->length);
+    } else if (part->kind == PART_BUFFER) {
+      napi_value buffer = part_buffer(reactor, part->index);
+      if (!buffer || napi_create_reference(reactor->hub.env, buffer, 1, &part->reference) != napi_ok)
+        return false;
+    }
+  }
+  return true;
+}
+
 // --- sending ---
 
 // Advances the send queue past bytes that were sent.
 static void queue_advance(struct reactor *reactor, struct connection *connection, uint64_t bytes) {
   connection->unsent -= bytes;
-  connection->last_active_ms = reactor->now_ms;
+  if (reactor->now_ms > connection->last_active_ms) connection->last_active_ms = reactor->now_ms;
   while (connection->first) {
     struct part *part = connection->first;
     uint64_t step = bytes < part->length ? bytes : part->length;
@@ -100,13 +118,13 @@ static void queue_advance(struct reactor *reactor, struct connection *connection
 
 // Handles a failed send. Returns false if the connection was closed.
 static bool handle_send_error(struct reactor *reactor, struct connection *connection, int error,
-                              enum close_reason reason) {
+                              bool is_range) {
   if (error == EAGAIN) {
     connection->writable = false;
+    connection_watch(reactor, connection);
     return true;
   }
-  if (error == EPIPE || error == ECONNRESET || error == ETIMEDOUT) reason = CLOSE_RESET;
-  connection_close(reactor, connection, reason, error);
+  connection_close(reactor, connection, send_error_reason(error, is_range), error);
   return false;
 }
 
@@ -126,7 +144,7 @@ static bool send_bytes(struct reactor *reactor, struct connection *connection, i
   // connections.
   bool more = part && part->kind == PART_RANGE && remaining > 0;
   ssize_t count = transport_send(&connection->transport, vectors, vector_count, more);
-  if (count < 0) return handle_send_error(reactor, connection, errno, CLOSE_RESET);
+  if (count < 0) return handle_send_error(reactor, connection, errno, false);
   *quantum -= count;
   queue_advance(reactor, connection, (uint64_t)count);
   return true;
@@ -195,9 +213,7 @@ static bool submit_prefetch(struct reactor *reactor, struct connection *connecti
 // read-ahead in flight.
 static void read_ahead(struct reactor *reactor, struct connection *connection, int fd, int64_t position) {
   if (connection->readahead_in_flight) return;
-  connection->readahead_fd = fd;
-  connection->readahead_start = position;
-  connection->readahead_end = position + WINDOW_BYTES;
+  connection->readahead = (struct file_window){fd, position, position + WINDOW_BYTES};
   connection->readahead_in_flight = submit_prefetch(
       reactor, connection,
       (struct prefetch_job){.fd = fd, .position = position, .length = WINDOW_BYTES, .is_readahead = true});
@@ -237,9 +253,7 @@ static bool is_cached(const struct reactor *reactor, const struct part *part, in
                       bool prefetched) {
   if (file_cache_state(part->fd, part->position, window, reactor->cachestat_unreliable) != CACHE_HIT)
     return false;
-  if (prefetched || reactor->cachestat_unreliable ||
-      reactor->now_ms - reactor->last_prefetch_ms > PREFETCH_SETTLE_MS)
-    return true;
+  if (prefetched || !reactor_must_probe(reactor)) return true;
   return file_cache_state(part->fd, part->position, window, true) == CACHE_HIT;
 }
 
@@ -247,15 +261,13 @@ static bool is_cached(const struct reactor *reactor, const struct part *part, in
 // connection. If the prefetch cannot be started, returns true and the send may block.
 static bool window_ready(struct reactor *reactor, struct connection *connection, struct part *part) {
   if (part->position < part->cached_end) return true;
-  int64_t window = part->length <= WINDOW_BYTES + WINDOW_SLACK_BYTES ? (int64_t)part->length : WINDOW_BYTES,
-          end = part->position + window;
-  bool in_readahead = part->fd == connection->readahead_fd && part->position >= connection->readahead_start &&
-                      part->position < connection->readahead_end;
+  int64_t window = window_bytes(part->length), end = part->position + window;
+  bool in_readahead = file_window_contains(&connection->readahead, part->fd, part->position);
   if (in_readahead && connection->readahead_in_flight) {
     connection->awaiting_readahead = connection->awaiting_prefetch = true;
     return false;
   }
-  bool cached = is_cached(reactor, part, window, in_readahead && end <= connection->readahead_end);
+  bool cached = is_cached(reactor, part, window, in_readahead && end <= connection->readahead.end);
   if (!cached &&
       submit_prefetch(reactor, connection,
                       (struct prefetch_job){.fd = part->fd, .position = part->position, .length = window})) {
@@ -264,9 +276,9 @@ static bool window_ready(struct reactor *reactor, struct connection *connection,
   }
   part->cached_end = end;
   // Read further ahead once the reader reaches the second half of the prefetched window.
-  if (in_readahead && end + WINDOW_BYTES / 2 >= connection->readahead_end)
+  if (in_readahead && end + WINDOW_BYTES / 2 >= connection->readahead.end)
     read_ahead(reactor, connection, part->fd,
-               end > connection->readahead_end ? end : connection->readahead_end);
+               end > connection->readahead.end ? end : connection->readahead.end);
   return true;
 }
 
@@ -299,7 +311,7 @@ static bool send_range(struct reactor *reactor, struct connection *connection, i
   double start_ms = length < SEND_MIN_BYTES ? 0 : hub_now_ms();
   bool more = part->next && part->length <= MAX_CORK_BYTES;
   ssize_t count = transport_send_file(&connection->transport, part->fd, part->position, (size_t)length, more);
-  if (count < 0) return handle_send_error(reactor, connection, errno, CLOSE_RANGE);
+  if (count < 0) return handle_send_error(reactor, connection, errno, true);
   if (count == 0) {
     connection_close(reactor, connection, CLOSE_RANGE, 0);  // unexpected EOF
     return false;
@@ -310,7 +322,39 @@ static bool send_range(struct reactor *reactor, struct connection *connection, i
   return true;
 }
 
+// Hands the queue to a network thread if that is worthwhile. Prefetching stays on the main thread, so a
+// thread starts only with data that it can send.
+static bool try_handoff(struct reactor *reactor, struct connection *connection) {
+  if (!handoff_is_worthwhile(reactor, connection, DIRECTION_SEND, connection->unsent)) return false;
+  struct part *first = connection->first, *next = first->next;
+  if (first->kind == PART_RANGE && !window_ready(reactor, connection, first)) return false;
+  // The thread would send only the header of a sequential reader's response.
+  if (first->kind != PART_RANGE && next && next->kind == PART_RANGE &&
+      file_window_contains(&connection->readahead, next->fd, next->position))
+    return false;
+  return retain_borrowed(reactor, connection) && handoff_send(reactor, connection);
+}
+
+// Pushes out the last packet once the queue is empty, and completes a drain. Returns false if the connection
+// was closed.
+static bool finish_sending(struct reactor *reactor, struct connection *connection, bool sent_range) {
+  if (connection->first) return true;
+  transport_push(&connection->transport, sent_range);
+  if (connection->state != CONNECTION_DRAINING) return true;
+  connection_close(reactor, connection, connection->reason, 0);
+  return false;
+}
+
+void connection_sent(struct reactor *reactor, struct connection *connection, uint64_t bytes) {
+  if (bytes > 0) queue_advance(reactor, connection, bytes);
+  // If it is not, the next send finds out.
+  connection->writable = true;
+  finish_sending(reactor, connection, true);
+}
+
 bool connection_send(struct reactor *reactor, struct connection *connection) {
+  if (connection->transfer && !handoff_yield(reactor, connection, DIRECTION_SEND))
+    return connection->state != CONNECTION_CLOSED;
   int64_t quantum = reactor->send_left < SEND_QUANTUM_BYTES ? reactor->send_left : SEND_QUANTUM_BYTES;
   if (quantum < SEND_MIN_BYTES) quantum = SEND_MIN_BYTES;
   int64_t initial_quantum = quantum;
@@ -318,6 +362,7 @@ bool connection_send(struct reactor *reactor, struct connection *connection) {
   // While interactive connections are active, send one chunk at a time and poll for events in between.
   double end_ms = reactor_has_interactive(reactor) ? 0 : hub_now_ms() + SEND_QUANTUM_MS;
   while (connection->first && connection->writable && !connection->awaiting_prefetch && quantum > 0) {
+    if (try_handoff(reactor, connection) || connection->awaiting_prefetch) break;
     bool range = connection->first->kind == PART_RANGE;
     if (!(range ? send_range(reactor, connection, &quantum) : send_bytes(reactor, connection, &quantum)))
       return false;
@@ -327,10 +372,7 @@ bool connection_send(struct reactor *reactor, struct connection *connection) {
     if (range && connection->first && connection->first->kind == PART_RANGE && hub_now_ms() > end_ms) break;
   }
   reactor->send_left -= initial_quantum - quantum;
-  if (!connection->first) transport_push(&connection->transport, sent_range);
-  if (connection->first || connection->state != CONNECTION_DRAINING) return true;
-  connection_close(reactor, connection, connection->reason, 0);
-  return false;
+  return finish_sending(reactor, connection, sent_range);
 }
 
 // --- operations requested by JS ---
@@ -346,17 +388,6 @@ static bool copy_range(struct reactor *reactor, struct part *part) {
   part->kind = PART_ARENA;
   part->data = target;
   return true;
-}
-
-// Returns the JS buffer at `index` in the SHARED_PARTS array, or NULL on failure.
-static napi_value part_buffer(struct reactor *reactor, uint32_t index) {
-  napi_env env = reactor->hub.env;
-  napi_value shared, buffers, buffer;
-  if (napi_get_reference_value(env, reactor->shared, &shared) != napi_ok ||
-      napi_get_element(env, shared, SHARED_PARTS, &buffers) != napi_ok ||
-      napi_get_element(env, buffers, index, &buffer) != napi_ok)
-    return NULL;
-  return buffer;
 }
 
 static bool read_part(struct reactor *reactor, const double *fields, struct part *part) {
@@ -409,23 +440,6 @@ static void request_close(struct reactor *reactor, struct connection *connection
   }
 }
 
-// Copies or pins the unsent borrowed parts so that they outlive the flush. Returns false if out of memory.
-static bool retain_borrowed(struct reactor *reactor, struct connection *connection) {
-  for (struct part *part = connection->borrowed; part; part = part->next) {
-    if (part->kind == PART_ARENA) {
-      part->block = malloc(part->length);
-      if (!part->block) return false;
-      part->data = memcpy(part->block, part->data, part->length);
-    } else if (part->kind == PART_BUFFER) {
-      napi_value buffer = part_buffer(reactor, part->index);
-      if (!buffer || napi_create_reference(reactor->hub.env, buffer, 1, &part->reference) != napi_ok)
-        return false;
-    }
-  }
-  connection->borrowed = NULL;
-  return true;
-}
-
 static void flush_connection(struct reactor *reactor, struct connection *connection) {
   link_remove(&connection->touched);
   // During an iteration, defer a large send so that it does not delay other responses. While interactive
@@ -434,6 +448,8 @@ static void flush_connection(struct reactor *reactor, struct connection *connect
   bool defer = reactor_has_interactive(reactor) ? connection_is_bulk(connection) && reactor->in_iteration
                                                 : connection->unsent > MIN_CHUNK_BYTES &&
                                                       reactor->in_iteration && reactor->frame_count > 1;
+  // A handoff takes no longer than a small send.
+  defer &= !handoff_is_worthwhile(reactor, connection, DIRECTION_SEND, connection->unsent);
   if (!defer && !connection_send(reactor, connection)) return;
   if (!retain_borrowed(reactor, connection)) {
     connection_close(reactor, connection, CLOSE_RESET, ENOMEM);

@@ -102,6 +102,7 @@ export class KillablePorts implements NodePorts {
       setCredits: (connection, credits) => network.setCredits(connection, credits),
       setLimits: (connection, limits) => network.setLimits?.(connection, limits),
       setThreads: (count) => network.setThreads?.(count),
+      threadBytes: (direction) => network.threadBytes?.(direction) ?? 0,
       recycle: (frame) => network.recycle(frame),
       unsentBytes: (connection) => network.unsentBytes(connection),
       resolveHost: (host, done) => network.resolveHost(host, this.#liveness.guard(done)),

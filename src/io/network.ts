@@ -201,6 +201,8 @@ export interface Network {
    * implementations.
    */
   setThreads?(count: number): void;
+  /** The total bytes that those threads have transferred. */
+  threadBytes?(direction: 'received' | 'sent'): number;
   /**
    * Returns a buffer obtained from `FrameTable.retain` for reuse. Neither the buffer nor any view of it may
    * be used afterward. Buffers that are not recycled are simply garbage collected.

@@ -59,6 +59,10 @@ export interface NetworkBinding {
    * the pool does not need it.
    */
   networkAdopt(handle: NativeHandle, buffer: Buffer): number;
+  /** Sets the maximum number of network threads. Lowering it waits for the threads to stop. */
+  networkSetThreads(handle: NativeHandle, count: number): void;
+  /** Returns the total bytes that network threads have sent (1) or received (0). */
+  networkThreadBytes(handle: NativeHandle, sent: number): number;
   networkClose(handle: NativeHandle): void;
 }
 

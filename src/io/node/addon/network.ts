@@ -208,6 +208,16 @@ export class AddonNetwork implements Network {
     if (connection?.state === 'open') this.#sender.prioritize(connection);
   }
 
+  setThreads(count: number): void {
+    if (!this.#isShutDown) this.#binding.networkSetThreads(this.#handle, count);
+  }
+
+  threadBytes(direction: 'received' | 'sent'): number {
+    return this.#isShutDown
+      ? 0
+      : this.#binding.networkThreadBytes(this.#handle, direction === 'sent' ? 1 : 0);
+  }
+
   recycle(frame: Buffer): void {
     if (this.#poison) frame.fill(POISON);
     if (this.#isShutDown || this.#copies.release(frame) || this.#adopt(frame)) return;

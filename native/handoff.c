@@ -1,0 +1,147 @@
+// The reactor's side of network threads: hands the byte work of large frames to a thread as a transfer
+// (transfer.h), and applies the result to the connection. A connection has at most one transfer.
+#include "network-threads.h"
+
+enum {
+  // A handoff costs two thread wakeups. See docs/adr/0039-network-threads.md for the measurements.
+  MIN_TRANSFER_BYTES = 256 << 10,
+  MIN_TLS_TRANSFER_BYTES = 128 << 10,
+  // Progress is reported, and sent ranges are released, only at the end of a transfer.
+  MAX_SEND_TRANSFER_BYTES = 4 << 20,
+};
+
+bool handoff_is_worthwhile(const struct reactor *reactor, const struct connection *connection,
+                           enum direction direction, uint64_t bytes) {
+  if (reactor->handoffs.max_threads == 0 || connection->transfer || connection->prioritized) return false;
+  if (!connection->transport.tls) return bytes >= MIN_TRANSFER_BYTES;
+  if (bytes < MIN_TLS_TRANSFER_BYTES) return false;
+  // Two directions that need the TLS session would keep recalling each other's transfers.
+  if (direction == DIRECTION_SEND) return connection->assembly.large < 0;
+  return !connection->first && !transport_has_output(&connection->transport);
+}
+
+static bool start(struct reactor *reactor, struct connection *connection, struct transfer request) {
+  struct handoffs *handoffs = &reactor->handoffs;
+  if (!handoffs->pool) handoffs->pool = network_threads_new(&reactor->hub);
+  struct transfer *transfer = handoffs->pool ? malloc(sizeof *transfer) : NULL;
+  if (!transfer) return false;
+  *transfer = request;
+  transfer->connection = connection;
+  transfer->transport = &connection->transport;
+  if (!network_threads_submit(handoffs->pool, transfer, handoffs->max_threads)) {
+    free(transfer);
+    return false;
+  }
+  handoffs->count++;
+  connection->transfer = transfer;
+  connection->handed_off = request.direction;
+  connection_watch(reactor, connection);
+  return true;
+}
+
+bool handoff_receive(struct reactor *reactor, struct connection *connection) {
+  const struct assembly *assembly = &connection->assembly;
+  uint32_t space = assembly->capacity - assembly->received;
+  if (!handoff_is_worthwhile(reactor, connection, DIRECTION_RECEIVE, space)) return false;
+  return start(reactor, connection,
+               (struct transfer){.direction = DIRECTION_RECEIVE,
+                                 .buffer = assembly->data + assembly->received,
+                                 .length = space});
+}
+
+bool handoff_send(struct reactor *reactor, struct connection *connection) {
+  // Take everything if only a little more would be left.
+  bool is_capped = connection->unsent > MAX_SEND_TRANSFER_BYTES + MIN_TRANSFER_BYTES;
+  struct cache_policy cache = {.cachestat_unreliable = reactor->cachestat_unreliable,
+                               .probe = reactor_must_probe(reactor),
+                               .readahead = connection->readahead};
+  return start(reactor, connection,
+               (struct transfer){.direction = DIRECTION_SEND,
+                                 .part = connection->first,
+                                 .cached_end = connection->first->cached_end,
+                                 .length = is_capped ? MAX_SEND_TRANSFER_BYTES : connection->unsent,
+                                 .cache = cache});
+}
+
+// Frees a transfer that the pool has given back, and returns its final state.
+static struct transfer release(struct reactor *reactor, struct connection *connection) {
+  struct transfer result = *connection->transfer;
+  free(connection->transfer);
+  connection->transfer = NULL;
+  connection->handed_off = connection->blocked = 0;
+  reactor->handoffs.count--;
+  if (result.direction == DIRECTION_SEND) reactor->handoffs.sent_bytes += result.transferred;
+  else reactor->handoffs.received_bytes += result.transferred;
+  if (result.last_active_ms > connection->last_active_ms) connection->last_active_ms = result.last_active_ms;
+  if (connection->state != CONNECTION_CLOSED) connection_watch(reactor, connection);
+  return result;
+}
+
+static void apply_receive(struct connection *connection, const struct transfer *result) {
+  connection->assembly.received += (uint32_t)result->transferred;
+  connection->progress_bytes += (uint32_t)result->transferred;
+  if (connection->progress_bytes >= PROGRESS_BYTES && result->last_active_ms > connection->progress_ms) {
+    connection->progress_ms = result->last_active_ms;
+    connection->progress_bytes = 0;
+  }
+  // The next read finds out, and also lowers the socket's low-water mark.
+  connection->readable = true;
+}
+
+// Applies the result of a transfer that the pool has given back. May close the connection.
+static void complete(struct reactor *reactor, struct connection *connection) {
+  struct transfer result = release(reactor, connection);
+  if (result.failed) {
+    connection_close(reactor, connection, result.reason, result.error);
+    return;
+  }
+  if (result.direction == DIRECTION_SEND) connection_sent(reactor, connection, result.transferred);
+  else apply_receive(connection, &result);
+  if (result.reached_eof) connection_reached_eof(reactor, connection);
+  if (connection->state != CONNECTION_CLOSED) connection_wake(reactor, connection);
+}
+
+void handoffs_poll(struct reactor *reactor) {
+  for (struct transfer *transfer;
+       reactor->handoffs.count > 0 && (transfer = network_threads_take(reactor->handoffs.pool));)
+    complete(reactor, transfer->connection);
+}
+
+bool handoff_yield(struct reactor *reactor, struct connection *connection, enum direction direction) {
+  if (connection_is_blocked(connection, direction)) return false;
+  if (!connection->transport.tls) return true;
+  if (!network_threads_recall(reactor->handoffs.pool, connection->transfer, false)) {
+    connection->blocked = direction;
+    return false;
+  }
+  complete(reactor, connection);
+  return connection->state != CONNECTION_CLOSED;
+}
+
+void handoff_recall(struct reactor *reactor, struct connection *connection) {
+  network_threads_recall(reactor->handoffs.pool, connection->transfer, true);
+  complete(reactor, connection);
+}
+
+void handoff_cancel(struct reactor *reactor, struct connection *connection) {
+  network_threads_recall(reactor->handoffs.pool, connection->transfer, true);
+  release(reactor, connection);
+}
+
+double connection_last_active_ms(const struct reactor *reactor, const struct connection *connection) {
+  double transfer_ms =
+      connection->transfer ? network_threads_last_active_ms(reactor->handoffs.pool, connection->transfer) : 0;
+  return transfer_ms > connection->last_active_ms ? transfer_ms : connection->last_active_ms;
+}
+
+void handoffs_set_threads(struct reactor *reactor, uint32_t max_threads) {
+  struct handoffs *handoffs = &reactor->handoffs;
+  bool shrinks = max_threads < handoffs->max_threads;
+  handoffs->max_threads = max_threads;
+  if (!shrinks || !handoffs->pool) return;
+  // Stop all threads. Those that are still allowed start again on demand.
+  for (uint32_t slot = 0; slot < reactor->slot_count; slot++)
+    if (reactor->slots[slot] && reactor->slots[slot]->transfer) handoff_recall(reactor, reactor->slots[slot]);
+  network_threads_free(handoffs->pool);
+  handoffs->pool = NULL;
+}
