@@ -142,6 +142,7 @@ export class LogCore implements IndexOwner {
 
   /** Prepares a segment that has become part of the log. */
   attachSegment(segment: Segment): void {
+    this.offsets.markChanged();
     segment.indexes.attach(this.resources.indexMemory, this);
     if (this.irregularities.has(`gap-after ${segment.baseOffset}`)) segment.hasLegalTailGap = true;
     if (this.irregularities.has(`lost-after ${segment.baseOffset}`)) segment.hasLostTail = true;
@@ -254,6 +255,7 @@ export class LogCore implements IndexOwner {
     );
     // Force a check for a missing partition directory.
     this.#checkedEndOffset = -1;
+    this.offsets.markChanged();
     return this.reportCorruption(offset, `read error ${error.code}`);
   }
 
@@ -277,6 +279,8 @@ export class LogCore implements IndexOwner {
       // stays in `#rebuilding`, so that the rebuild is attempted and logged only once.
       if (error === null && isRebuilt === true) {
         this.#rebuilding.delete(segment);
+        // The segment's max timestamp, which retention depends on, may have been corrected.
+        this.offsets.markChanged();
         this.logger.warn('Rebuilt an index that did not match its segment', {
           event: 'index.rebuilt',
           segment: segment.file.path,

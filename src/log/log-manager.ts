@@ -15,6 +15,7 @@ import type { LogFailureListener } from './log-failure.ts';
 import { LogMaintenance, type LogMaintenanceOptions } from './manager/log-maintenance.ts';
 import { LogFactory } from './manager/log-factory.ts';
 import { LogRegistry } from './manager/log-registry.ts';
+import { LogSchedule } from './manager/log-schedule.ts';
 import { type LogResources, createLogResources } from './log-resources.ts';
 import { LogStartup, type LogStartupOptions } from './manager/log-startup.ts';
 import type { PartitionLog } from './partition-log.ts';
@@ -60,11 +61,7 @@ export class LogManager {
     this.#resources = createLogResources(environment, options.producerIdExpirationMs, options.maxIndexBytes);
     if (options.isFullyReplicated !== undefined)
       this.#resources.isFullyReplicated = options.isFullyReplicated;
-    this.#registry = new LogRegistry(this.#resources, {
-      directories: options.directories,
-      configOf: options.configOf,
-      promotingLogs: () => this.futures.promoting(),
-    });
+    this.#registry = new LogRegistry(this.#resources, options);
     this.#directoryDeleter = new DirectoryDeleter(environment);
     this.factory = new LogFactory(this.#resources, options.directories, (directory) =>
       this.#registry.countIn(directory),
@@ -82,7 +79,7 @@ export class LogManager {
         },
       },
     });
-    this.#maintenance = new LogMaintenance(environment, this.#registry, options);
+    this.#maintenance = new LogMaintenance(this.#resources, this.#registry, options);
     this.cleaner = options.cleaner === undefined ? null : this.#createCleaner(options.cleaner);
     for (const directory of options.directories)
       directory.onOffline((cause) => this.#onDirectoryFailed(directory, cause));
@@ -114,9 +111,9 @@ export class LogManager {
 
   #createCleaner(settings: CleanerSettings): LogCleaner {
     return new LogCleaner(this.#environment, settings, {
-      all: () => this.#registry.openLogs(),
-      canClean: (log) =>
-        this.get(log.topic, log.partition) === log && this.futures.get(log.topic, log.partition) === null,
+      schedule: new LogSchedule(this.#registry, ({ config }) => config.cleanupPolicy.includes('compact')),
+      subscribe: (onChanged) => this.#registry.changes.subscribe(onChanged),
+      canClean: (log) => this.#registry.has(log) && this.futures.get(log.topic, log.partition) === null,
       onCleaned: (log) => this.#registry.checkpointsOf(log.directory).save('cleaned', () => {}),
     });
   }

@@ -11,17 +11,14 @@ export interface CheckpointedOffsets {
 
 /** The current offsets of a log, and their checkpointed values. */
 export class LogOffsets {
-  /** The first readable offset. */
-  start: number;
-  /** Offset after the last published record. */
-  end: number;
-  /** Everything below this offset is durable. */
-  flushedEnd: number;
-  highWatermark: number;
-  /** Everything below this offset has been compacted. */
-  cleaned: number;
-  /** The target of a pending truncation, or Infinity if there is none. Checkpoints must not exceed it. */
-  pendingTruncationOffset = Number.POSITIVE_INFINITY;
+  /** Called once, at the next `markChanged`. Set by `LogChanges`. */
+  onNextChange: (() => void) | null = null;
+  #start: number;
+  #end: number;
+  #flushedEnd: number;
+  #highWatermark: number;
+  #cleaned: number;
+  #pendingTruncationOffset: number | null = null;
   /**
    * Upper bounds for the values that a restart may find in the checkpoints. A checkpoint that is ahead of the
    * log would make recovery trust unflushed data.
@@ -32,13 +29,84 @@ export class LogOffsets {
     offsets: { start: number; end: number; flushedEnd: number; highWatermark: number },
     checkpointed: CheckpointedOffsets,
   ) {
-    this.start = offsets.start;
-    this.end = offsets.end;
-    this.flushedEnd = offsets.flushedEnd;
-    this.highWatermark = offsets.highWatermark;
+    this.#start = offsets.start;
+    this.#end = offsets.end;
+    this.#flushedEnd = offsets.flushedEnd;
+    this.#highWatermark = offsets.highWatermark;
     this.checkpointed = checkpointed;
-    this.cleaned = checkpointed.cleaned;
+    this.#cleaned = checkpointed.cleaned;
     this.checkInvariants();
+  }
+
+  /** The first readable offset. */
+  get start(): number {
+    return this.#start;
+  }
+
+  set start(offset: number) {
+    if (offset !== this.#start) this.markChanged();
+    this.#start = offset;
+  }
+
+  /** Offset after the last published record. */
+  get end(): number {
+    return this.#end;
+  }
+
+  set end(offset: number) {
+    if (offset !== this.#end) this.markChanged();
+    this.#end = offset;
+  }
+
+  /** Everything below this offset is durable. */
+  get flushedEnd(): number {
+    return this.#flushedEnd;
+  }
+
+  set flushedEnd(offset: number) {
+    if (offset !== this.#flushedEnd) this.markChanged();
+    this.#flushedEnd = offset;
+  }
+
+  get highWatermark(): number {
+    return this.#highWatermark;
+  }
+
+  set highWatermark(offset: number) {
+    if (offset !== this.#highWatermark) this.markChanged();
+    this.#highWatermark = offset;
+  }
+
+  /** Everything below this offset has been compacted. */
+  get cleaned(): number {
+    return this.#cleaned;
+  }
+
+  set cleaned(offset: number) {
+    if (offset !== this.#cleaned) this.markChanged();
+    this.#cleaned = offset;
+  }
+
+  /** The target of a pending truncation, or Infinity if there is none. Checkpoints must not exceed it. */
+  get pendingTruncationOffset(): number {
+    return this.#pendingTruncationOffset ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Counts as a change even if the value stays, because the end of a truncation replaces the producer state. */
+  set pendingTruncationOffset(offset: number) {
+    this.markChanged();
+    this.#pendingTruncationOffset = offset < Number.POSITIVE_INFINITY ? offset : null;
+  }
+
+  /**
+   * Makes checkpoints, retention and the other periodic tasks visit the log again. Changing an offset does so
+   * implicitly; any other change that affects those tasks must call this.
+   */
+  markChanged(): void {
+    const listener = this.onNextChange;
+    if (listener === null) return;
+    this.onNextChange = null;
+    listener();
   }
 
   /** The offsets that are safe to checkpoint now. */

@@ -16,7 +16,7 @@ import { LogWriter } from './append/log-writer.ts';
 import { produceRules } from './append/produce-rules.ts';
 import { ReadableLog } from './read/readable-log.ts';
 import { LogCorruption } from './repair/log-corruption.ts';
-import { verifyDeletableSegments, countDeletableSegments } from './segment/retention.ts';
+import { verifyDeletableSegments, countDeletableSegments, retentionDeadlineMs } from './segment/retention.ts';
 import { BatchView } from '../records/batch.ts';
 import type { Segment } from './segment/segment.ts';
 import { SegmentDeleter } from './segment/segment-deleter.ts';
@@ -162,6 +162,7 @@ export class PartitionLog extends ReadableLog {
   updateConfig(config: LogConfig): void {
     this.#core.config = config;
     this.#core.rules = produceRules(this.topic, this.partition, config);
+    this.#core.offsets.markChanged();
     this.#flusher.onConfigChanged();
   }
 
@@ -260,8 +261,18 @@ export class PartitionLog extends ReadableLog {
     if (yield* verifyDeletableSegments(this.#core, nowMs)) this.applyRetention(nowMs);
   }
 
-  /** Removes producers that have been idle for `producer.id.expiration.ms`. Called periodically. */
-  expireProducers(nowMs: number): Steps<void> {
+  /**
+   * Returns the wall-clock time from which `applyRetention` may have work even if the log does not change.
+   * @throws DiskError
+   */
+  retentionDeadlineMs(nowMs: number): number {
+    if (this.offline) return Number.POSITIVE_INFINITY;
+    // A deletion in progress may have to be retried.
+    return this.isDeletingSegments ? Number.NEGATIVE_INFINITY : retentionDeadlineMs(this.#core, nowMs);
+  }
+
+  /** See `ProducerStateManager.expire`. */
+  expireProducers(nowMs: number): Steps<number> {
     return this.#core.producers.expire(nowMs);
   }
 

@@ -12,6 +12,11 @@ export interface CleaningRange {
   readonly cleanableBytes: number;
   /** How far the oldest dirty sealed segment is past `max.compaction.lag.ms`, or 0 if none is overdue. */
   readonly overdueMs: number;
+  /**
+   * The wall-clock time from which a compaction lag may alter this range even if the log does not change, or
+   * Infinity.
+   */
+  readonly validUntilMs: number;
 }
 
 /** Returns the cleanable bytes as a fraction of the clean and cleanable bytes. */
@@ -37,14 +42,15 @@ export function cleaningRange(core: LogCore, nowMs: number): CleaningRange {
   const firstDirtyOffset = isCheckpointInRange ? offsets.cleaned : offsets.start;
   const firstDirtyIndex = Math.max(segments.floor(firstDirtyOffset), 0);
   let endIndex = Math.min(segments.count - 1, Math.max(segments.floor(lastStableOffset), 0));
+  let minLagEndMs = Number.POSITIVE_INFINITY;
   // Stop at the first segment that has a record newer than `min.compaction.lag.ms`.
-  for (let i = firstDirtyIndex; i < endIndex; i++) {
-    if (
-      config.minCompactionLagMs > 0 &&
-      largestTimestamp(all[i] as Segment) > nowMs - config.minCompactionLagMs
-    )
-      endIndex = i;
+  for (let i = firstDirtyIndex; i < endIndex && config.minCompactionLagMs > 0; i++) {
+    const cleanableFromMs = largestTimestamp(all[i] as Segment) + config.minCompactionLagMs;
+    if (cleanableFromMs <= nowMs) continue;
+    endIndex = i;
+    minLagEndMs = cleanableFromMs;
   }
+  const maxLagEndMs = compactionDeadlineMs(core, firstDirtyIndex, nowMs);
   let cleanBytes = 0;
   let cleanableBytes = 0;
   for (let i = 0; i < segments.count; i++) {
@@ -58,7 +64,8 @@ export function cleaningRange(core: LogCore, nowMs: number): CleaningRange {
     firstUncleanableOffset,
     cleanBytes,
     cleanableBytes: firstUncleanableOffset > firstDirtyOffset ? cleanableBytes : 0,
-    overdueMs: overdueMs(core, firstDirtyIndex, nowMs),
+    overdueMs: Math.max(nowMs - maxLagEndMs, 0),
+    validUntilMs: Math.min(minLagEndMs, maxLagEndMs),
   };
 }
 
@@ -67,17 +74,17 @@ function largestTimestamp(segment: Segment): number {
 }
 
 /**
- * Returns how far the oldest dirty sealed segment is past `max.compaction.lag.ms`, or 0. A segment's age is
- * that of its first batch.
+ * Returns a time before which no dirty sealed segment exceeds `max.compaction.lag.ms`; it is exact once it has
+ * passed. A segment's age is that of its first batch.
  */
-function overdueMs({ segments, config, scanner }: LogCore, firstDirtyIndex: number, nowMs: number): number {
-  const deadlineMs = nowMs - config.maxCompactionLagMs;
-  // The lag is effectively unlimited, as it is by default, so avoid reading the segments.
-  if (deadlineMs < 0) return 0;
-  let overdue = 0;
+function compactionDeadlineMs(core: LogCore, firstDirtyIndex: number, nowMs: number): number {
+  const { segments, config, scanner } = core;
+  // No timestamp is that old yet, as is the case by default, so avoid reading the segments.
+  if (config.maxCompactionLagMs > nowMs) return config.maxCompactionLagMs;
+  let deadlineMs = Number.POSITIVE_INFINITY;
   for (let i = firstDirtyIndex; i < segments.count - 1; i++) {
     const firstTimestampMs = (segments.at(i) as Segment).firstBatchTimestamp(scanner);
-    if (firstTimestampMs > 0) overdue = Math.max(overdue, deadlineMs - firstTimestampMs);
+    if (firstTimestampMs > 0) deadlineMs = Math.min(deadlineMs, firstTimestampMs + config.maxCompactionLagMs);
   }
-  return overdue;
+  return deadlineMs;
 }

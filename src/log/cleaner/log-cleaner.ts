@@ -1,8 +1,10 @@
 import { BrokerError } from '../../base/broker-error.ts';
+import { PriorityQueue } from '../../base/priority-queue.ts';
 import { DiskError } from '../../io/disk.ts';
 import type { TimerHandle } from '../../io/clock.ts';
 import { partitionDirectoryName } from '../directory/file-names.ts';
 import type { LogEnvironment } from '../log-environment.ts';
+import type { LogSchedule } from '../manager/log-schedule.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import { isResourceExhausted } from '../disk-errors.ts';
 import { runSteps, type Steps } from '../../base/steps.ts';
@@ -48,7 +50,10 @@ export const DEFAULT_CLEANER_SETTINGS: CleanerSettings = {
 
 /** The cleaner's view of the log manager. */
 export interface CleanableLogs {
-  all(): Iterable<PartitionLog>;
+  /** Selects the compacted logs that the cleaner must examine. */
+  readonly schedule: LogSchedule;
+  /** Registers a listener for the changed and the removed logs. */
+  subscribe(onChanged: (log: PartitionLog) => void): void;
   /** Returns false if the log must be skipped, such as while it is being moved to another directory. */
   canClean(log: PartitionLog): boolean;
   /** Called after a pass, to checkpoint its progress. */
@@ -90,6 +95,10 @@ export class LogCleaner {
   #settings: CleanerSettings;
   readonly #logs: CleanableLogs;
   readonly #throttle: IoThrottle;
+  /** The logs that every search examines: those that need cleaning or cannot be examined at present. */
+  readonly #candidates = new Set<PartitionLog>();
+  /** The other logs with cleanable bytes, dirtiest first: the priority is the negated dirty ratio. */
+  readonly #belowThreshold = new PriorityQueue<PartitionLog>();
   readonly #inProgress = new Set<PartitionLog>();
   /**
    * Logs that are skipped until a restart or repair, each with its repair count at the time of the failure.
@@ -118,6 +127,7 @@ export class LogCleaner {
     this.#logs = logs;
     this.#throttle = new IoThrottle(environment.clock, settings.maxBytesPerSecond);
     this.#lastRunMs = environment.clock.monotonicMs();
+    logs.subscribe((log) => this.#belowThreshold.delete(log));
   }
 
   /** Starts the cleaners. The first pass runs after one backoff period. */
@@ -266,22 +276,34 @@ export class LogCleaner {
     // A log that has been repaired since its failure may be cleanable again.
     for (const [log, repairCount] of this.#uncleanable)
       if (log.offline || log.corruption.repairCount > repairCount) this.#uncleanable.delete(log);
-    for (const log of this.#logs.all()) {
+    for (const log of this.#logs.schedule.takeDue(nowMs)) this.#candidates.add(log);
+    for (const log of this.#candidates) {
       if (++examined % LOGS_PER_STEP === 0) yield;
       if (this.#isStopped) return null;
+      this.#belowThreshold.delete(log);
+      if (log.offline || !log.config.cleanupPolicy.includes('compact')) this.#candidates.delete(log);
       const range = this.#isEligible(log) ? this.#rangeOf(log, nowMs) : null;
       if (range === null) continue;
       const ratio = dirtyRatio(range);
       maxRatio = Math.max(maxRatio, ratio);
       maxDelayMs = Math.max(maxDelayMs, range.overdueMs);
-      if (ratio <= bestRatio || !needsCleaning(range, log.config.minCleanableDirtyRatio)) continue;
-      best = { log, range };
-      bestRatio = ratio;
+      if (!needsCleaning(range, log.config.minCleanableDirtyRatio)) this.#setAside({ log, range });
+      else if (ratio > bestRatio) {
+        best = { log, range };
+        bestRatio = ratio;
+      }
     }
-    this.#maxDirtyRatio = maxRatio;
+    this.#maxDirtyRatio = Math.max(maxRatio, -this.#belowThreshold.minPriority);
     this.#maxDelayMs = maxDelayMs;
     // Check again, because another cleaner may have taken the log while this search yielded.
     return best !== null && this.#isEligible(best.log) ? best : null;
+  }
+
+  /** Omits a log that needs no cleaning from the searches, until it changes or its range expires. */
+  #setAside({ log, range }: Candidate): void {
+    this.#candidates.delete(log);
+    this.#logs.schedule.revisitAt(log, range.validUntilMs);
+    if (range.cleanableBytes > 0) this.#belowThreshold.add(log, -dirtyRatio(range));
   }
 
   #isEligible(log: PartitionLog): boolean {

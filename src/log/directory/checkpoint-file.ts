@@ -23,8 +23,14 @@ export interface EpochEntry {
   readonly startOffset: number;
 }
 
-export function formatOffsetCheckpoint(entries: readonly OffsetEntry[]): string {
-  return format(entries.map(({ topic, partition, offset }) => `${topic} ${partition} ${offset}`));
+/** Returns the two lines that precede the entries. */
+export function formatHeader(entryCount: number): string {
+  return `${VERSION}\n${entryCount}\n`;
+}
+
+/** Returns one line of an offset checkpoint. */
+export function formatOffsetEntry({ topic, partition, offset }: OffsetEntry): string {
+  return `${topic} ${partition} ${offset}\n`;
 }
 
 /** @throws CheckpointFormatError */
@@ -69,7 +75,7 @@ export function parseNumbers(text: string, fields: number): number[][] {
 }
 
 function format(lines: readonly string[]): string {
-  let text = `${VERSION}\n${lines.length}\n`;
+  let text = formatHeader(lines.length);
   for (const line of lines) text += `${line}\n`;
   return text;
 }

@@ -1,5 +1,5 @@
 import { type DiskCallback, DiskError } from '../../io/disk.ts';
-import { formatOffsetCheckpoint, type OffsetEntry } from './checkpoint-file.ts';
+import { CheckpointEntries, type CheckpointField } from './checkpoint-entries.ts';
 import { formatCleanShutdown } from './clean-shutdown.ts';
 import { removeBootId } from './boot-id-file.ts';
 import {
@@ -12,21 +12,19 @@ import {
 } from './file-names.ts';
 import type { LogDirectory } from './log-directory.ts';
 import type { LogEnvironment } from '../log-environment.ts';
-import type { CheckpointedOffsets } from '../log-offsets.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import { isResourceExhausted } from '../disk-errors.ts';
 import type { LazyLog } from '../manager/lazy-logs.ts';
+import type { LogChanges } from '../manager/log-changes.ts';
 import { awaitDisk } from '../../io/disk-steps.ts';
 import { runSteps, type Steps } from '../../base/steps.ts';
 
-/** Logs processed between yields. */
-const LOGS_PER_STEP = 500;
 /** Delay before retrying a failed checkpoint reset. */
 const RETRY_MS = 1000;
 
 interface CheckpointKind {
   readonly file: string;
-  readonly field: keyof CheckpointedOffsets;
+  readonly field: CheckpointField;
 }
 
 const RECOVERY_POINT_CHECKPOINT: CheckpointKind = { file: RECOVERY_POINT_FILE, field: 'recoveryPoint' };
@@ -62,9 +60,10 @@ interface Job {
 export class DirectoryCheckpoints {
   readonly directory: LogDirectory;
   readonly #environment: LogEnvironment;
-  readonly #logs: () => readonly PartitionLog[];
-  readonly #lazyLogs: () => Iterable<LazyLog>;
-  readonly #lastWritten = new Map<string, string>();
+  readonly #changes: LogChanges;
+  readonly #entries = new CheckpointEntries();
+  /** The files that are known to hold what `#entries` last formatted. */
+  readonly #savedFiles = new Set<string>();
   /** Partitions that appear in the files but have no log here, usually because it was deleted. */
   #orphans = new Set<string>();
   /** Orphans omitted by the write in progress. The files may list them until it completes. */
@@ -75,20 +74,30 @@ export class DirectoryCheckpoints {
   #logStartWaiters: DiskCallback[] = [];
   #pendingResets: { readonly log: PartitionLog; readonly done: DiskCallback }[] = [];
 
-  /**
-   * @param logs returns the open logs of this directory
-   * @param lazyLogs returns the unloaded logs of all directories
-   */
-  constructor(
-    environment: LogEnvironment,
-    directory: LogDirectory,
-    logs: () => readonly PartitionLog[],
-    lazyLogs: () => Iterable<LazyLog>,
-  ) {
+  constructor(environment: LogEnvironment, directory: LogDirectory, changes: LogChanges) {
     this.#environment = environment;
     this.directory = directory;
-    this.#logs = logs;
-    this.#lazyLogs = lazyLogs;
+    this.#changes = changes;
+    changes.subscribe((log) => {
+      if (log.directory === directory)
+        this.#entries.markChanged(partitionDirectoryName(log.topic, log.partition));
+    });
+  }
+
+  /** Lists `log` in the files from now on, in place of any lazy log with its partition directory name. */
+  add(name: string, log: PartitionLog): void {
+    this.#entries.set(name, log);
+    this.#changes.watch(log);
+  }
+
+  addLazy(name: string, log: LazyLog): void {
+    this.#entries.set(name, log);
+  }
+
+  /** Stops listing `log`. Its entries are orphans until all files have been rewritten. */
+  remove(name: string, log: PartitionLog): void {
+    this.#entries.delete(name, log);
+    this.addOrphan(name);
   }
 
   /** Writes one checkpoint file. Calls `done` whether or not the write succeeds. */
@@ -227,60 +236,28 @@ export class DirectoryCheckpoints {
   }
 
   *#writeFile({ file, field }: CheckpointKind): Steps<DiskError | null> {
-    const entries = this.#lazyLogEntries(field);
-    const written: { readonly log: PartitionLog; readonly offset: number }[] = [];
-    const logs = this.#logs();
-    for (let i = 0; i < logs.length; i++) {
-      const log = logs[i] as PartitionLog;
-      const offset = log.offsets.safeToCheckpoint[field];
-      if (needsEntry(log, field, offset)) {
-        entries.push({ topic: log.topic, partition: log.partition, offset });
-        // Until the write completes, a restart may find either the old or the new value.
-        log.offsets.checkpointed[field] = Math.max(log.offsets.checkpointed[field], offset);
-        written.push({ log, offset });
-      } else {
-        written.push({ log, offset: 0 });
-      }
-      if (i % LOGS_PER_STEP === LOGS_PER_STEP - 1) yield;
-    }
-    const error = yield* this.#replace(file, formatOffsetCheckpoint(entries));
-    if (error === null) for (const { log, offset } of written) log.offsets.checkpointed[field] = offset;
+    this.#changes.publish();
+    const { hasChanged, onSaved, onFailed } = yield* this.#entries.refresh(field);
+    const isSaved = !hasChanged && this.#savedFiles.has(file);
+    const error = isSaved ? null : yield* this.#replace(file, this.#entries.format(field));
+    if (error === null) onSaved();
+    else onFailed();
     return error;
   }
 
-  /** Lazy logs keep their checkpointed offsets, which remain valid if a log is loaded during the write. */
-  #lazyLogEntries(field: CheckpointKind['field']): OffsetEntry[] {
-    const entries: OffsetEntry[] = [];
-    for (const { topic, partition, directory, checkpointed } of this.#lazyLogs()) {
-      const offset = checkpointed[field];
-      if (directory === this.directory && offset > 0) entries.push({ topic, partition, offset });
-    }
-    return entries;
-  }
-
-  *#replace(file: string, text: string): Steps<DiskError | null> {
-    if (this.#lastWritten.get(file) === text) return null;
+  *#replace(file: string, content: Buffer): Steps<DiskError | null> {
     const { disk, logger } = this.#environment;
     const path = `${this.directory.path}/${file}`;
-    this.#lastWritten.delete(file);
-    const error = yield* awaitDisk((done: DiskCallback) => disk.replaceFile(path, Buffer.from(text), done));
+    this.#savedFiles.delete(file);
+    const error = yield* awaitDisk((done: DiskCallback) => disk.replaceFile(path, content, done));
     if (error === null) {
-      this.#lastWritten.set(file, text);
+      this.#savedFiles.add(file);
       return null;
     }
     logger.warn('Failed to write checkpoint file', { event: 'log_dir.checkpoint_write_failed', path, error });
     if (!isResourceExhausted(error)) this.directory.fail(error);
     return error;
   }
-}
-
-/**
- * Whether the checkpoint needs an entry for `log`. A cleaner offset of 0 is omitted. So is a log start offset
- * that the first segment's base offset implies, unless older segments may still be on disk.
- */
-function needsEntry(log: PartitionLog, field: CheckpointKind['field'], offset: number): boolean {
-  if (field === 'cleaned') return offset > 0;
-  return field !== 'logStartOffset' || log.isDeletingSegments || offset > (log.segments[0]?.baseOffset ?? 0);
 }
 
 function offlineError(directory: LogDirectory): DiskError {

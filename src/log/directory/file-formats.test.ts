@@ -7,7 +7,8 @@ import { formatProperties } from '../../config/sources/properties.ts';
 import { PausableCompute } from '../../records/testing/pausable-compute.ts';
 import {
   formatEpochCheckpoint,
-  formatOffsetCheckpoint,
+  formatHeader,
+  formatOffsetEntry,
   parseEpochCheckpoint,
   parseOffsetCheckpoint,
 } from './checkpoint-file.ts';
@@ -61,7 +62,7 @@ suite('files written by Kafka', () => {
         { topic: 'topic-a', partition: 0, offset: 12 },
         { topic: '__consumer_offsets', partition: 49, offset: 7 },
       ]);
-      assert.equal(formatOffsetCheckpoint(entries), textOf(name));
+      assert.equal(formatHeader(entries.length) + entries.map(formatOffsetEntry).join(''), textOf(name));
     });
   }
 

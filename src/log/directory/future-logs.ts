@@ -38,8 +38,6 @@ export class FutureLogs {
   readonly #options: FutureLogsOptions;
   /** Keyed by the directory name of the current log. */
   readonly #byName = new Map<string, PartitionLog>();
-  /** Future logs that are being promoted, and so already appear in their directory's checkpoints. */
-  readonly #promoting = new Set<PartitionLog>();
   /** Moves interrupted by the last shutdown, for the caller to restart. */
   unfinishedMoves: readonly UnfinishedMove[] = [];
 
@@ -59,11 +57,6 @@ export class FutureLogs {
 
   all(): IterableIterator<PartitionLog> {
     return this.#byName.values();
-  }
-
-  /** Returns the future logs that the checkpoints must list in addition to the current logs. */
-  promoting(): Iterable<PartitionLog> {
-    return this.#promoting;
   }
 
   /**
@@ -99,14 +92,13 @@ export class FutureLogs {
     const { current } = this.#options;
     const { topic, partition } = log;
     const checkpoints = current.checkpointsOf(future.directory);
+    const name = partitionDirectoryName(topic, partition);
     const finish = (error: DiskError | null): void => {
-      this.#promoting.delete(future);
       // The destination's checkpoints may already list the log that was not promoted.
-      if (error !== null && current.get(topic, partition) !== future)
-        checkpoints.addOrphan(partitionDirectoryName(topic, partition));
+      if (error !== null && current.get(topic, partition) !== future) checkpoints.remove(name, future);
       done(error);
     };
-    this.#promoting.add(future);
+    checkpoints.add(name, future);
     checkpoints.reset(future, (error) => {
       if (error !== null) return finish(error);
       return checkpoints.saveLogStarts((startError) => {
@@ -177,7 +169,6 @@ export class FutureLogs {
 
   #promote(log: PartitionLog, future: PartitionLog): void {
     this.#byName.delete(partitionDirectoryName(log.topic, log.partition));
-    this.#promoting.delete(future);
     future.offsets.cleaned = Math.min(log.offsets.cleaned, future.logEndOffset);
     this.#options.current.replace(log, future);
   }

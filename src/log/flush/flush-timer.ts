@@ -1,3 +1,4 @@
+import { PriorityQueue } from '../../base/priority-queue.ts';
 import type { Clock, TimerHandle } from '../../io/clock.ts';
 
 export interface Flushable {
@@ -8,7 +9,7 @@ export interface Flushable {
 /** A single timer that enforces `flush.ms` for all logs. */
 export class FlushTimer {
   readonly #clock: Clock;
-  readonly #deadlines = new Map<Flushable, number>();
+  readonly #deadlines = new PriorityQueue<Flushable>();
   #timer: TimerHandle | null = null;
   #armedDeadlineMs = Number.POSITIVE_INFINITY;
 
@@ -19,8 +20,7 @@ export class FlushTimer {
   /** Schedules a flush of `log` after `delayMs`, unless one is due earlier. */
   schedule(log: Flushable, delayMs: number): void {
     const deadlineMs = this.#clock.monotonicMs() + delayMs;
-    if ((this.#deadlines.get(log) ?? Number.POSITIVE_INFINITY) <= deadlineMs) return;
-    this.#deadlines.set(log, deadlineMs);
+    this.#deadlines.add(log, deadlineMs);
     if (deadlineMs < this.#armedDeadlineMs) this.#arm(deadlineMs);
   }
 
@@ -44,14 +44,8 @@ export class FlushTimer {
   #fire(): void {
     this.#timer = null;
     this.#armedDeadlineMs = Number.POSITIVE_INFINITY;
-    const nowMs = this.#clock.monotonicMs();
-    const due: Flushable[] = [];
-    let nextMs = Number.POSITIVE_INFINITY;
-    for (const [log, deadlineMs] of this.#deadlines) {
-      if (deadlineMs <= nowMs) due.push(log);
-      else nextMs = Math.min(nextMs, deadlineMs);
-    }
-    for (const log of due) this.#deadlines.delete(log);
+    const due = this.#deadlines.takeUpTo(this.#clock.monotonicMs());
+    const nextMs = this.#deadlines.minPriority;
     if (nextMs < Number.POSITIVE_INFINITY) this.#arm(nextMs);
     for (const log of due) log.flushNow();
   }

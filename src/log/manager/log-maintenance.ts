@@ -1,7 +1,10 @@
 import { runSteps, type Steps } from '../../base/steps.ts';
 import { DiskError } from '../../io/disk.ts';
 import type { LogEnvironment } from '../log-environment.ts';
+import type { LogResources } from '../log-resources.ts';
+import type { ProducerExpiration } from '../producer/producer-state-manager.ts';
 import type { LogRegistry } from './log-registry.ts';
+import { LogSchedule } from './log-schedule.ts';
 import { MaintenanceScheduler } from './maintenance-scheduler.ts';
 import type { PartitionLog } from '../partition-log.ts';
 
@@ -20,15 +23,28 @@ export interface LogMaintenanceOptions {
   readonly producerIdExpirationCheckIntervalMs?: number;
 }
 
-/** Periodic tasks for all logs: checkpoints, retention, producer expiration and directory checks. */
+/**
+ * The periodic tasks of the logs: checkpoints, retention, producer expiration and directory checks. Each visits
+ * only the logs that have changed or reached a deadline.
+ */
 export class LogMaintenance {
   readonly #environment: LogEnvironment;
   readonly #registry: LogRegistry;
   readonly #scheduler: MaintenanceScheduler;
+  readonly #producerExpiration: ProducerExpiration;
+  readonly #directoryChecks: LogSchedule;
+  readonly #retention: LogSchedule;
+  /** A deadline is the time of the oldest producer's last write, so it survives a change of the expiration. */
+  readonly #idleProducers: LogSchedule;
 
-  constructor(environment: LogEnvironment, registry: LogRegistry, options: LogMaintenanceOptions) {
+  constructor(resources: LogResources, registry: LogRegistry, options: LogMaintenanceOptions) {
+    const { environment } = resources;
     this.#environment = environment;
     this.#registry = registry;
+    this.#producerExpiration = resources.producerExpiration;
+    this.#directoryChecks = new LogSchedule(registry, (log) => log.logEndOffset > 0);
+    this.#retention = new LogSchedule(registry, (log) => log.logEndOffset > 0 || log.isDeletingSegments);
+    this.#idleProducers = new LogSchedule(registry, (log) => log.producerCount > 0);
     // The defaults are Kafka's.
     this.#scheduler = new MaintenanceScheduler(environment.clock, {
       initialDelayMs: options.initialTaskDelayMs ?? 30_000,
@@ -46,8 +62,8 @@ export class LogMaintenance {
       checkpointLogStartOffsets: () => this.#checkpointAll('logStarts'),
       checkpointHighWatermarks: () => this.#checkpointAll('highWatermarks'),
       checkDirectoriesExist: () => this.#checkDirectoriesExist(),
-      expireProducers: () => this.#forEachLog((log, nowMs) => log.expireProducers(nowMs)),
-      applyRetention: () => this.#forEachLog((log, nowMs) => this.#applyRetention(log, nowMs)),
+      expireProducers: () => this.#expireProducers(),
+      applyRetention: () => this.#visit(this.#retention, 0, (log, nowMs) => this.#applyRetention(log, nowMs)),
     });
   }
 
@@ -67,14 +83,23 @@ export class LogMaintenance {
       if (directory.offline || this.#environment.disk.exists(directory.path)) continue;
       directory.fail(new DiskError('ENOENT', directory.path, 'access'));
     }
-    this.#forEachLog((log) => log.checkDirectoryExists());
+    this.#visit(this.#directoryChecks, 0, (log) => log.checkDirectoryExists());
+  }
+
+  #expireProducers(): void {
+    const schedule = this.#idleProducers;
+    this.#visit(schedule, this.#producerExpiration.afterMs, function* (log, nowMs) {
+      schedule.revisitAt(log, yield* log.expireProducers(nowMs));
+    });
   }
 
   *#applyRetention(log: PartitionLog, nowMs: number): Steps<void> {
     try {
       yield* log.applyRetentionInSteps(nowMs);
+      this.#retention.revisitAt(log, log.retentionDeadlineMs(nowMs));
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
+      this.#retention.revisitAt(log, Number.NEGATIVE_INFINITY);
       this.#environment.logger.warn(
         'Failed to delete old segments; the log may exceed its retention limits',
         {
@@ -86,10 +111,17 @@ export class LogMaintenance {
     }
   }
 
-  /** Runs `task` for each log that is open now. May yield to the event loop between logs. */
-  #forEachLog(task: (log: PartitionLog, nowMs: number) => Steps<void> | undefined | void): void {
-    const logs = [...this.#registry.openLogs()];
+  /**
+   * Runs `task` for each log that has changed, or whose deadline was at least `delayMs` ago. May yield to the
+   * event loop between logs.
+   */
+  #visit(
+    schedule: LogSchedule,
+    delayMs: number,
+    task: (log: PartitionLog, nowMs: number) => Steps<void> | undefined | void,
+  ): void {
     const { clock } = this.#environment;
+    const logs = schedule.takeDue(clock.wallMs() - delayMs);
     function* visit(): Steps<void> {
       for (const log of logs) {
         const steps = task(log, clock.wallMs());

@@ -6,33 +6,34 @@ import type { LogDirectory } from '../directory/log-directory.ts';
 import type { LogResources } from '../log-resources.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import { type LazyLog, LazyLogs } from './lazy-logs.ts';
+import { LogChanges } from './log-changes.ts';
 
 export interface LogRegistryOptions {
   readonly directories: readonly LogDirectory[];
   readonly configOf: (topic: string) => LogConfig;
-  /** Future logs that are being promoted. The checkpoints must already include them. */
-  readonly promotingLogs: () => Iterable<PartitionLog>;
 }
 
 /** The logs of a node by partition, and the checkpoints of the directories that hold them. */
 export class LogRegistry {
   /** Logs that were found at startup and are loaded on first use. */
   readonly lazyLogs: LazyLogs;
+  readonly changes = new LogChanges();
   readonly #open = new Map<string, PartitionLog>();
   readonly #openCounts = new Map<LogDirectory, number>();
   readonly #checkpoints = new Map<LogDirectory, DirectoryCheckpoints>();
 
-  constructor(resources: LogResources, { directories, configOf, promotingLogs }: LogRegistryOptions) {
+  constructor(resources: LogResources, { directories, configOf }: LogRegistryOptions) {
     this.lazyLogs = new LazyLogs(resources, configOf, (log) => void this.add(log));
-    for (const directory of directories) {
-      const checkpoints = new DirectoryCheckpoints(
-        resources.environment,
+    for (const directory of directories)
+      this.#checkpoints.set(
         directory,
-        () => [...this.#open.values(), ...promotingLogs()].filter((log) => log.directory === directory),
-        () => this.lazyLogs.all(),
+        new DirectoryCheckpoints(resources.environment, directory, this.changes),
       );
-      this.#checkpoints.set(directory, checkpoints);
-    }
+  }
+
+  /** Whether `log` is the current log of its partition. */
+  has(log: PartitionLog): boolean {
+    return this.get(log.topic, log.partition) === log;
   }
 
   /** Null if the log does not exist or is not loaded yet. */
@@ -71,6 +72,7 @@ export class LogRegistry {
     const checkpoints = this.checkpointsOf(log.directory);
     this.#open.set(name, log);
     this.#adjustCount(log.directory, 1);
+    checkpoints.add(name, log);
     log.resetCheckpoints = (truncated, done) => checkpoints.reset(truncated, done);
     log.saveLogStart = (_log, done) => checkpoints.saveLogStarts(done);
     // The checkpoints may be ahead of the log, or describe an earlier log with the same name.
@@ -80,9 +82,11 @@ export class LogRegistry {
   }
 
   addLazy(log: LazyLog): BrokerError | null {
-    const otherPath = this.#pathOf(partitionDirectoryName(log.topic, log.partition));
+    const name = partitionDirectoryName(log.topic, log.partition);
+    const otherPath = this.#pathOf(name);
     if (otherPath !== undefined) return duplicateLogError(otherPath, log.location.path);
     this.lazyLogs.add(log);
+    this.checkpointsOf(log.directory).addLazy(name, log);
     return null;
   }
 
@@ -90,7 +94,9 @@ export class LogRegistry {
   remove(log: PartitionLog): void {
     const name = partitionDirectoryName(log.topic, log.partition);
     if (this.#open.delete(name)) this.#adjustCount(log.directory, -1);
-    this.checkpointsOf(log.directory).addOrphan(name);
+    this.checkpointsOf(log.directory).remove(name, log);
+    // Lets the periodic tasks drop the log.
+    log.offsets.markChanged();
   }
 
   #pathOf(name: string): string | undefined {

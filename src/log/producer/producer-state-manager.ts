@@ -414,18 +414,22 @@ export class ProducerStateManager<Ticket> {
   /**
    * Removes producers that have been idle for `producer.id.expiration.ms` and have no open transaction.
    * Appends may run between steps.
+   * @returns the time of the oldest last write among the producers that can still expire, or Infinity
    */
-  *expire(nowMs: number): Steps<void> {
+  *expire(nowMs: number): Steps<number> {
     const entries = this.#entries;
+    let oldestWriteMs = Number.POSITIVE_INFINITY;
     let checked = 0;
     for (const entry of entries.values()) {
       if (this.#isExpired(entry, nowMs) && !this.#pending.has(entry.producerId))
         entries.delete(entry.producerId);
+      else if (!entry.hasOpenTransaction) oldestWriteMs = Math.min(oldestWriteMs, entry.lastTimestampMs);
       if (++checked % EXPIRATION_CHECKS_PER_STEP > 0) continue;
       yield;
-      // The state was reloaded, which already dropped the expired producers.
-      if (this.#entries !== entries) return;
+      // The state was reloaded, so its producers are unknown.
+      if (this.#entries !== entries) return Number.NEGATIVE_INFINITY;
     }
+    return oldestWriteMs;
   }
 
   #isExpired(entry: ProducerEntry, nowMs: number): boolean {

@@ -123,6 +123,9 @@ export class LogStartDeletion {
     const { disk } = resources.environment;
     const error = yield* awaitDisk((done) => disk.flushDirectory(location.path, done));
     // Deletions added in the meantime may not be covered by this flush.
-    if (error === null && this.#unsyncedDeletions === deletionCount) this.#unsyncedDeletions = 0;
+    if (error !== null || this.#unsyncedDeletions !== deletionCount) return;
+    this.#unsyncedDeletions = 0;
+    // The checkpoint may now omit the log start offset.
+    this.#core.offsets.markChanged();
   }
 }

@@ -70,6 +70,22 @@ export function* verifyDeletableSegments(core: LogCore, nowMs: number): Steps<bo
 }
 
 /**
+ * Returns the wall-clock time from which retention may delete a segment even if the log does not change:
+ * -Infinity if it can already, and Infinity if it never will.
+ * @throws DiskError
+ */
+export function retentionDeadlineMs(core: LogCore, nowMs: number): number {
+  const { config } = core;
+  const log = retentionView(core);
+  if (countDeletable(log, config, nowMs) > 0) return Number.NEGATIVE_INFINITY;
+  const expiresByTime = config.cleanupPolicy.includes('delete') && config.retentionMs >= 0;
+  // Only the first segment matters, because retention stops at the first segment that it keeps.
+  return expiresByTime && isCommitted(log, 0)
+    ? newestWriteMs(log, 0) + config.retentionMs
+    : Number.POSITIVE_INFINITY;
+}
+
+/**
  * Returns the number of deletable segments, and those among them with unverified timestamps. Verifying them
  * may change the number.
  */
@@ -130,19 +146,25 @@ function countSizeBreached(log: RetentionLog, { retentionBytes }: LogConfig): nu
 
 function countTimeBreached(log: RetentionLog, { retentionMs }: LogConfig, nowMs: number): number {
   if (retentionMs < 0) return 0;
-  return countWhile(log, (i) => {
-    const { maxTimestampMs } = log.segments[i] as RetentionSegment;
-    return nowMs - (maxTimestampMs >= 0 ? maxTimestampMs : log.lastModifiedMs(i)) > retentionMs;
-  });
+  return countWhile(log, (i) => nowMs - newestWriteMs(log, i) > retentionMs);
+}
+
+function newestWriteMs(log: RetentionLog, i: number): number {
+  const { maxTimestampMs } = log.segments[i] as RetentionSegment;
+  return maxTimestampMs >= 0 ? maxTimestampMs : log.lastModifiedMs(i);
 }
 
 function countWhile(log: RetentionLog, isDeletable: (i: number) => boolean): number {
   const { segments } = log;
-  for (let i = 0; i < segments.length; i++) {
-    const isEmptyActive = i === segments.length - 1 && (segments[i] as RetentionSegment).sizeBytes === 0;
-    if (isEmptyActive || segmentEndOffset(log, i) > log.highWatermark || !isDeletable(i)) return i;
-  }
+  for (let i = 0; i < segments.length; i++) if (!isCommitted(log, i) || !isDeletable(i)) return i;
   return segments.length;
+}
+
+/** Whether segment `i` is entirely below the high watermark and is not an empty active segment. */
+function isCommitted(log: RetentionLog, i: number): boolean {
+  const { segments } = log;
+  const isEmptyActive = i === segments.length - 1 && (segments[i] as RetentionSegment).sizeBytes === 0;
+  return !isEmptyActive && segmentEndOffset(log, i) <= log.highWatermark;
 }
 
 /** Returns the exclusive upper bound of the offsets in segment `i`. */
