@@ -1,0 +1,54 @@
+/** Finds elections, fencings and errors in the logs of the nodes that no step of the test explains. */
+import { readFileSync } from 'node:fs';
+import type { ClusterNode } from '../harness/cluster/cluster-node.ts';
+import { isEvent } from '../harness/logged-events.ts';
+
+/** What a step of the test may cause. */
+export interface ExpectedEvents {
+  /** 1 if the step stops the active controller, and otherwise 0. */
+  readonly elections: number;
+  /** The broker that the step kills. A broker that shuts down is not reported as fenced. */
+  readonly fencedBrokerId?: number;
+}
+
+/** Reads the log files of the nodes incrementally. */
+export class ClusterEvents {
+  /** The number of characters already read, by log file. */
+  readonly #positions: Map<string, number>;
+
+  constructor(nodes: readonly ClusterNode[]) {
+    this.#positions = new Map(nodes.map(({ spec }) => [spec.logFile as string, 0]));
+  }
+
+  /** Returns the violations among the lines logged since the previous call. */
+  check({ elections, fencedBrokerId }: ExpectedEvents): string[] {
+    const lines = this.#readNewLines();
+    const activations = lines.filter(isEvent('controller.activated'));
+    const fencings = lines.filter(isEvent('controller.broker_fenced'));
+    const isExpected = (line: string): boolean => line.includes(`"brokerId":${fencedBrokerId},`);
+    const spuriousFencings = [
+      ...fencings.filter((line) => !isExpected(line)),
+      ...fencings.filter(isExpected).slice(1),
+    ];
+    return [
+      // Too few activations would mean that this check cannot see them.
+      ...(activations.length === elections
+        ? []
+        : [`${activations.length} controller elections instead of ${elections}: ${activations.join(' ')}`]),
+      ...spuriousFencings.map((line) => `spurious fencing: ${line}`),
+      ...lines
+        .filter(isEvent('controller.unclean_leader_elected'))
+        .map((line) => `unclean election: ${line}`),
+      ...lines.filter((line) => line.includes('"level":"error"')).map((line) => `error: ${line}`),
+    ];
+  }
+
+  #readNewLines(): string[] {
+    return [...this.#positions].flatMap(([path, position]) => {
+      const text = readFileSync(path, 'utf8');
+      const end = text.lastIndexOf('\n') + 1;
+      this.#positions.set(path, end);
+      return text.slice(position, end).split('\n');
+    });
+  }
+}
