@@ -1,16 +1,13 @@
 /** Builds the topic and partition entries of a Fetch response. */
 import { ErrorCode } from '../../../base/errors.ts';
-import type { AbortedTransaction } from '../../../log/index/transaction-index.ts';
 import type { FetchResponse } from '../../../protocol/messages/fetch.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
 import type { LeaderHints } from '../../cluster/leader-hints.ts';
-import type { FetchPartition } from './fetch-session.ts';
+import { type FetchPartition, NO_TRANSACTIONS } from './fetch-partition.ts';
 
 /** Earlier versions do not support KAFKA_STORAGE_ERROR. */
 const FIRST_VERSION_WITH_STORAGE_ERROR = 6;
 const NO_RECORDS = Buffer.alloc(0);
-/** Shared empty list of aborted transactions. */
-export const NO_TRANSACTIONS: readonly AbortedTransaction[] = [];
 /**
  * Partition errors that do not prevent a fetch from being delayed; otherwise a client that keeps fetching a
  * deleted topic would busy-loop. They are reported when the fetch completes, which is immediately if every

@@ -6,7 +6,9 @@ import { codecOf } from '../../../protocol/codec.ts';
 import { FetchRequest } from '../../../protocol/messages/fetch.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
 import { Counters } from '../../../server/counters.ts';
-import { type FetchPartition, type FetchPlan, FetchSessionCache } from './fetch-session.ts';
+import type { FetchPartition } from './fetch-partition.ts';
+import { type FetchPlan, FetchSessionCache } from './fetch-session.ts';
+import type { Fetcher } from './fetcher.ts';
 
 type Input = InputOf<typeof FetchRequest>;
 
@@ -15,6 +17,24 @@ const VERSION = 12;
 function request(fields: Partial<Input>, version = VERSION): FetchRequest {
   const codec = codecOf(FetchRequest, version);
   return codec.decode(codec.encode({ maxWaitMs: 0, minBytes: 1, topics: [], ...fields }));
+}
+
+const CONSUMER: Fetcher = {
+  connectionId: 1,
+  principal: 'User:ANONYMOUS',
+  replicaId: -1,
+  brokerEpoch: -1,
+  privileged: false,
+  usesTopicIds: false,
+  isolation: 'high-watermark',
+  anyReplica: true,
+  rack: '',
+  acls: {},
+  brokers: null,
+};
+
+function fetcher(fields: Partial<Fetcher> = {}): Fetcher {
+  return { ...CONSUMER, ...fields };
 }
 
 function topics(...partitions: number[]): Input['topics'] {
@@ -55,18 +75,13 @@ function partitionIndexes(partitions: readonly FetchPartition[]): number[] {
 }
 
 function openSession(sessions: FetchSessionCache, partitions: number[], nowMs = 0): number {
-  const plan = sessions.begin(
-    request({ sessionEpoch: 0, topics: topics(...partitions) }),
-    VERSION,
-    false,
-    nowMs,
-  );
+  const plan = sessions.begin(request({ sessionEpoch: 0, topics: topics(...partitions) }), fetcher(), nowMs);
   return complete(sessions, plan, {}, nowMs).sessionId;
 }
 
 test('a sessionless fetch does not create a session', () => {
   const sessions = createCache();
-  const plan = sessions.begin(request({ sessionEpoch: -1, topics: topics(0, 1) }), VERSION, false, 0);
+  const plan = sessions.begin(request({ sessionEpoch: -1, topics: topics(0, 1) }), fetcher(), 0);
   const { sessionId, partitions } = complete(sessions, plan);
   assert.equal(sessionId, 0);
   assert.deepEqual(partitionIndexes(partitions), [0, 1]);
@@ -78,15 +93,15 @@ test('a session can start empty and gain partitions later', () => {
   const sessionId = openSession(sessions, []);
   assert.ok(sessionId > 0);
   sessions.checkInvariants();
-  const next = sessions.begin(request({ sessionId, sessionEpoch: 1, topics: topics(3) }), VERSION, false, 0);
+  const next = sessions.begin(request({ sessionId, sessionEpoch: 1, topics: topics(3) }), fetcher(), 0);
   assert.deepEqual(partitionIndexes(complete(sessions, next).partitions), [3]);
 });
 
 test('a request superseded by a later one in its session fails and changes nothing', () => {
   const sessions = createCache();
   const sessionId = openSession(sessions, [0, 1]);
-  const earlier = sessions.begin(request({ sessionId, sessionEpoch: 1 }), VERSION, false, 0);
-  const later = sessions.begin(request({ sessionId, sessionEpoch: 2 }), VERSION, false, 0);
+  const earlier = sessions.begin(request({ sessionId, sessionEpoch: 1 }), fetcher(), 0);
+  const later = sessions.begin(request({ sessionId, sessionEpoch: 2 }), fetcher(), 0);
   assert.deepEqual(complete(sessions, earlier, { 1: 50 }), {
     errorCode: ErrorCode.INVALID_FETCH_SESSION_EPOCH,
     sessionId,
@@ -101,11 +116,11 @@ test('a session caches its partitions and responds only with those that changed'
   const sessions = createCache();
   const sessionId = openSession(sessions, [0, 1, 2]);
   assert.ok(sessionId > 0);
-  const unchanged = sessions.begin(request({ sessionId, sessionEpoch: 1 }), VERSION, false, 0);
+  const unchanged = sessions.begin(request({ sessionId, sessionEpoch: 1 }), fetcher(), 0);
   assert.deepEqual(partitionIndexes(unchanged.partitions), [0, 1, 2]);
   assert.deepEqual(unchanged.partitions[2]?.fetchOffset, 20);
   assert.deepEqual(partitionIndexes(complete(sessions, unchanged).partitions), []);
-  const withRecords = sessions.begin(request({ sessionId, sessionEpoch: 2 }), VERSION, false, 0);
+  const withRecords = sessions.begin(request({ sessionId, sessionEpoch: 2 }), fetcher(), 0);
   assert.deepEqual(partitionIndexes(complete(sessions, withRecords, { 1: 50 }).partitions), [1]);
   sessions.checkInvariants();
 });
@@ -124,7 +139,7 @@ test('a partition is included when its high watermark or log start offset change
     { highWatermark: 6, logStartOffset: 2, divergingEpoch: { epoch: 1, endOffset: 3 } },
   ];
   for (const [i, state] of states.entries()) {
-    const plan = sessions.begin(request({ sessionId, sessionEpoch: i + 1 }), VERSION, false, 0);
+    const plan = sessions.begin(request({ sessionId, sessionEpoch: i + 1 }), fetcher(), 0);
     for (const partition of plan.partitions) {
       const read = {
         errorCode: ErrorCode.NONE,
@@ -161,8 +176,7 @@ test('an incremental request adds, updates and removes partitions', () => {
         { topic: 'unknown', partitions: [0] },
       ],
     }),
-    VERSION,
-    false,
+    fetcher(),
     0,
   );
   assert.deepEqual(partitionIndexes(plan.partitions), [1, 5]);
@@ -171,8 +185,7 @@ test('an incremental request adds, updates and removes partitions', () => {
   complete(sessions, plan);
   const last = sessions.begin(
     request({ sessionId, sessionEpoch: 2, forgottenTopicsData: [{ topic: 't', partitions: [1, 5] }] }),
-    VERSION,
-    false,
+    fetcher(),
     0,
   );
   assert.equal(last.errorCode, ErrorCode.NONE);
@@ -183,11 +196,11 @@ test('an incremental request adds, updates and removes partitions', () => {
 test('partitions that returned records are read after those that did not', () => {
   const sessions = createCache();
   const sessionId = openSession(sessions, [0, 1, 2, 3]);
-  complete(sessions, sessions.begin(request({ sessionId, sessionEpoch: 1 }), VERSION, false, 0), {
+  complete(sessions, sessions.begin(request({ sessionId, sessionEpoch: 1 }), fetcher(), 0), {
     0: 10,
     2: 10,
   });
-  const next = sessions.begin(request({ sessionId, sessionEpoch: 2 }), VERSION, false, 0);
+  const next = sessions.begin(request({ sessionId, sessionEpoch: 2 }), fetcher(), 0);
   assert.deepEqual(partitionIndexes(next.partitions), [1, 3, 0, 2]);
 });
 
@@ -195,7 +208,7 @@ test('an unknown session id, a wrong epoch and a switch between topic names and 
   const sessions = createCache();
   const sessionId = openSession(sessions, [0]);
   const errorCodeFor = (fields: Partial<Input>, version = VERSION) =>
-    sessions.begin(request(fields, version), version, false, 0).errorCode;
+    sessions.begin(request(fields, version), fetcher({ usesTopicIds: version >= 13 }), 0).errorCode;
   assert.equal(
     errorCodeFor({ sessionId: sessionId + 1, sessionEpoch: 1 }),
     ErrorCode.FETCH_SESSION_ID_NOT_FOUND,
@@ -212,14 +225,13 @@ test('epoch -1 or 0 with a session id closes that session', () => {
   const first = openSession(sessions, [0]);
   complete(
     sessions,
-    sessions.begin(request({ sessionId: first, sessionEpoch: -1, topics: topics(0) }), VERSION, false, 0),
+    sessions.begin(request({ sessionId: first, sessionEpoch: -1, topics: topics(0) }), fetcher(), 0),
   );
   assert.equal(sessions.size, 0);
   const second = openSession(sessions, [0]);
   const replaced = sessions.begin(
     request({ sessionId: second, sessionEpoch: 0, topics: topics(0) }),
-    VERSION,
-    false,
+    fetcher(),
     0,
   );
   const third = complete(sessions, replaced).sessionId;
@@ -230,11 +242,11 @@ test('epoch -1 or 0 with a session id closes that session', () => {
 test('the epoch wraps from 2147483647 to 1', () => {
   const sessions = createCache();
   const sessionId = openSession(sessions, [0]);
-  const plan = sessions.begin(request({ sessionId, sessionEpoch: 1 }), VERSION, false, 0);
+  const plan = sessions.begin(request({ sessionId, sessionEpoch: 1 }), fetcher(), 0);
   (plan.session as { epoch: number }).epoch = 0x7fffffff;
-  sessions.begin(request({ sessionId, sessionEpoch: 0x7fffffff }), VERSION, false, 0);
+  sessions.begin(request({ sessionId, sessionEpoch: 0x7fffffff }), fetcher(), 0);
   assert.equal(
-    sessions.begin(request({ sessionId, sessionEpoch: 1 }), VERSION, false, 0).errorCode,
+    sessions.begin(request({ sessionId, sessionEpoch: 1 }), fetcher(), 0).errorCode,
     ErrorCode.NONE,
   );
 });
@@ -247,7 +259,7 @@ test('a full cache admits a session of the same size only after another has been
   const third = openSession(sessions, [2], 120_001);
   assert.ok(third > 0);
   assert.equal(sessions.size, 2);
-  const evicted = sessions.begin(request({ sessionId: first, sessionEpoch: 1 }), VERSION, false, 120_001);
+  const evicted = sessions.begin(request({ sessionId: first, sessionEpoch: 1 }), fetcher(), 120_001);
   assert.equal(evicted.errorCode, ErrorCode.FETCH_SESSION_ID_NOT_FOUND);
 });
 
@@ -258,7 +270,7 @@ test('an active session is evicted only by a larger session, and only when it is
   const fetchAt = (nowMs: number) =>
     complete(
       sessions,
-      sessions.begin(request({ sessionId, sessionEpoch: epoch++ }), VERSION, false, nowMs),
+      sessions.begin(request({ sessionId, sessionEpoch: epoch++ }), fetcher(), nowMs),
       {},
       nowMs,
     );
@@ -273,9 +285,13 @@ test('an active session is evicted only by a larger session, and only when it is
 test('a follower session evicts a consumer session', () => {
   const sessions = createCache(1);
   openSession(sessions, [0, 1], 0);
-  const plan = sessions.begin(request({ sessionEpoch: 0, topics: topics(0) }), VERSION, true, 1);
+  const plan = sessions.begin(
+    request({ sessionEpoch: 0, topics: topics(0) }),
+    fetcher({ privileged: true }),
+    1,
+  );
   assert.ok(complete(sessions, plan, {}, 1).sessionId > 0);
-  const consumer = sessions.begin(request({ sessionEpoch: 0, topics: topics(0, 1, 2) }), VERSION, false, 2);
+  const consumer = sessions.begin(request({ sessionEpoch: 0, topics: topics(0, 1, 2) }), fetcher(), 2);
   assert.equal(complete(sessions, consumer, {}, 2).sessionId, 0);
 });
 
@@ -283,8 +299,7 @@ test('a partition listed twice in a full fetch is cached once', () => {
   const sessions = createCache();
   const plan = sessions.begin(
     request({ sessionEpoch: 0, topics: [...topics(0), ...topics(0)] }),
-    VERSION,
-    false,
+    fetcher(),
     0,
   );
   assert.deepEqual(partitionIndexes(complete(sessions, plan).partitions), [0]);

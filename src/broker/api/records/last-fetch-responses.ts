@@ -1,7 +1,8 @@
 import { ZERO_UUID } from '../../../base/uuid.ts';
 import type { Partition } from '../../../replication/partition.ts';
 import type { ConnectionInfo } from '../../../server/request-context.ts';
-import type { FetchPartition, FetchPlan } from './fetch-session.ts';
+import type { FetchPartition } from './fetch-partition.ts';
+import type { FetchPlan } from './fetch-session.ts';
 
 /** Maximum partitions tracked per response. */
 const MAX_TRACKED_PARTITIONS = 64;

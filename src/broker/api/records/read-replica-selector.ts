@@ -22,8 +22,17 @@ export class ReadReplicaSelector {
    */
   select(partition: Partition, fetchOffset: number, { rack, listener }: ConsumerLocation): number {
     if (!partition.isLeader) return -1;
-    const rackOf = (brokerId: number): string | null =>
-      this.#metadataCache.node(brokerId, listener)?.rack ?? null;
+    const rackOf = (brokerId: number): string | null => this.#rackOf(brokerId, listener);
     return selectReplicaInRack(rack, partition.localId, partition.readReplicas(fetchOffset), rackOf);
+  }
+
+  /** Whether `select` would return a follower if all in-sync followers had the consumer's fetch offset. */
+  hasCandidate(partition: Partition, { rack, listener }: ConsumerLocation): boolean {
+    if (!partition.isLeader || this.#rackOf(partition.localId, listener) === rack) return false;
+    return partition.isr.some((brokerId) => this.#rackOf(brokerId, listener) === rack);
+  }
+
+  #rackOf(brokerId: number, listener: string): string | null {
+    return this.#metadataCache.node(brokerId, listener)?.rack ?? null;
   }
 }
