@@ -1,5 +1,6 @@
 /** Registry of all benchmarks, in execution order. */
 import type { Row } from './harness.ts';
+import type { Report } from './report.ts';
 import { clusterRows } from './rows/cluster.ts';
 import { codecRows } from './rows/codec.ts';
 import { coldRows } from './rows/cold.ts';
@@ -20,6 +21,7 @@ import { securityRows } from './rows/security.ts';
 import { smallRows } from './rows/small.ts';
 import { startRows } from './rows/start.ts';
 import { transactionRows } from './rows/transactions.ts';
+import { zeroCopyRows } from './rows/zero-copy.ts';
 import { WORKLOAD_OPTIONS, workloadRows } from './workloads/workloads.ts';
 
 /** A benchmark, run with `npm run bench -- <name>`. */
@@ -40,7 +42,7 @@ export interface Bench {
    * @param baseline path of the built checkout to compare against
    * @param flags the command-line options
    */
-  run(baseline?: string, flags?: readonly string[]): Promise<Row[]>;
+  run(baseline?: string, flags?: readonly string[]): Promise<Row[] | Report>;
 }
 
 export const BENCHES: readonly Bench[] = [
@@ -57,6 +59,7 @@ export const BENCHES: readonly Bench[] = [
     comparesCommits: true,
     run: fetchRows,
   },
+  { name: 'zero-copy', title: 'Fetch with sendfile, compared with copying', run: zeroCopyRows },
   {
     name: 'ingest',
     title: 'Produce, compared with a bare server that checksums and appends',
@@ -104,7 +107,7 @@ export const BENCHES: readonly Bench[] = [
   },
   {
     name: 'replication',
-    title: 'Replication on three nodes, compared with Apache Kafka',
+    title: 'Follower CPU time, and failover compared with Apache Kafka',
     measuresWallClock: true,
     run: replicationRows,
   },

@@ -87,6 +87,9 @@ const EXTRA_SOURCES: Readonly<Record<string, readonly string[]>> = {
   recover: ['native/checksum.c'],
 };
 
+/** Flags for the programs that are shared libraries. */
+const EXTRA_FLAGS: Readonly<Record<string, readonly string[]>> = { copy: ['-shared', '-fPIC'] };
+
 /** Compiles a program in `bench/limits/` if it is out of date, and returns the path of the binary. */
 export function bareProgram(name: string): string {
   const sources = [`bench/limits/${name}.c`, ...(EXTRA_SOURCES[name] ?? [])].map((path) => join(ROOT, path));
@@ -94,7 +97,7 @@ export function bareProgram(name: string): string {
   const modifiedMs = [...sources, join(ROOT, 'bench/limits/frames.h')].map((path) => statSync(path).mtimeMs);
   if (!existsSync(binary) || statSync(binary).mtimeMs < Math.max(...modifiedMs)) {
     mkdirSync(join(ROOT, '.build/bench'), { recursive: true });
-    const flags = ['-std=c11', '-D_GNU_SOURCE', '-O2', '-Wall', '-Wextra'];
+    const flags = ['-std=c11', '-D_GNU_SOURCE', '-O2', '-Wall', '-Wextra', ...(EXTRA_FLAGS[name] ?? [])];
     execFileSync('cc', [...flags, '-o', binary, ...sources, '-pthread'], { stdio: 'inherit' });
   }
   return binary;
@@ -128,6 +131,8 @@ export interface BrokerOptions {
   readonly logFile?: string;
   /** Checkout whose bundled broker is started. Defaults to this repository. */
   readonly checkout?: string;
+  /** Additional environment variables. */
+  readonly env?: Readonly<Record<string, string>>;
 }
 
 /** Running brokers, killed on exit so that a failed benchmark leaks no processes. */
@@ -146,6 +151,7 @@ export async function startBroker(
     watchLoop = false,
     logFile,
     checkout = ROOT,
+    env,
   } = 'length' in options ? { settings: options } : options;
   const port = await freePort();
   const args = [
@@ -161,6 +167,7 @@ export async function startBroker(
   ];
   const started = performance.now();
   const child = spawn(process.execPath, args, {
+    env: { ...process.env, ...env },
     stdio: [
       'ignore',
       logFile === undefined ? 'ignore' : openSync(logFile, 'w'),

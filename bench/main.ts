@@ -23,7 +23,7 @@ if (rounds !== undefined) process.env.ODRADEK_BENCH_TURNS = rounds;
 // Imported dynamically because these modules read the environment variables above when they load.
 const { BENCHES } = await import('./benchmarks.ts');
 const { withCpusAwake } = await import('./harness.ts');
-const { environmentLine, formatTable, writeTables } = await import('./report.ts');
+const { environmentLine, formatTable, reportOf, writeReport } = await import('./report.ts');
 
 const available = BENCHES.filter((bench) => baselineCommit === null || bench.comparesCommits === true);
 const selected = available.filter((bench) => names.length === 0 || names.includes(bench.name));
@@ -63,10 +63,16 @@ console.log(
 );
 for (const bench of selected) {
   const run = () => bench.run(baseline?.directory, flags);
-  const rows = await (bench.measuresWallClock ? withCpusAwake(run) : run());
+  const report = reportOf(await (bench.measuresWallClock ? withCpusAwake(run) : run()));
   const title = baseline === null ? bench.title : 'median of each commit and median ratio';
-  console.log(`${bench.name}: ${title}\n\n${formatTable(rows)}\n`);
-  if (flags.includes('--write')) writeTables([{ bench, rows }]);
+  console.log(`${bench.name}: ${title}\n\n${formatTable(report.cells)}\n`);
+  if (report.caption !== undefined) console.log(`${report.caption}\n`);
+  if (flags.includes('--write'))
+    writeReport(
+      bench,
+      flags.filter((flag) => flag !== '--write'),
+      report,
+    );
 }
 baseline?.remove();
 if (profileDirectory !== null) {

@@ -1,9 +1,15 @@
 /** Runs librdkafka's performance client against Odradek and Apache Kafka in alternating rounds. */
+import { execFileSync } from 'node:child_process';
 import { run } from '../test/harness/run.ts';
-import { cpuSeconds, median, type Row, prefaultMemory } from './harness.ts';
+import { median, type Row, prefaultMemory } from './harness.ts';
+import { formatRatio, formatTarget, ratiosOf, type Target } from './ratios.ts';
+import { servingCpuSeconds, warmUpBoth } from './warm-up.ts';
 
 const ROUNDS = Number(process.env['ODRADEK_BENCH_TURNS'] ?? 5);
 const RECORD_BYTES = 1024;
+const MAX_SMALL_WARM_UP_SECONDS = 60;
+/** Also bounds the disk space: a producer writes about 200 MB per second. */
+const MAX_WARM_UP_SECONDS = 30;
 
 const PRODUCE_ARGS = ['-P', '-p', '0', '-s', String(RECORD_BYTES), '-t'] as const;
 const CONSUME_ARGS = ['-C', '-p', '0', '-o', 'beginning', '-t'] as const;
@@ -17,9 +23,10 @@ const LOADS = {
  * and a round with large batches makes only about 300 requests.
  */
 const SMALL_LOADS = {
-  produce: [...PRODUCE_ARGS, 'small', '-X', 'batch.num.messages=16'],
-  consume: [...CONSUME_ARGS, 'small', '-X', 'fetch.message.max.bytes=16384'],
+  produce: [...PRODUCE_ARGS, 'small', '-X', 'batch.num.messages=4'],
+  consume: [...CONSUME_ARGS, 'small', '-X', 'fetch.message.max.bytes=8192'],
 } as const;
+const SMALL_LOAD_RECORDS = 30_000;
 
 interface RoundResult {
   /** Broker CPU seconds per GB. */
@@ -43,12 +50,12 @@ export interface PerformanceClientOptions {
   readonly settings?: readonly string[];
   /** Records produced or consumed per round. */
   readonly records: number;
-  /** Records per small-request warm-up round. Defaults to `records`. */
-  readonly smallRecords?: number;
-  /** Unmeasured rounds that let the JIT compilers warm up. */
-  readonly warmUpRounds: number;
-  /** Maximum ratio of Odradek's CPU time to Apache Kafka's. Not checked if omitted. */
-  readonly maxCpuRatio?: number;
+}
+
+/** Targets for the ratio of Odradek's result to Apache Kafka's. */
+export interface Targets {
+  readonly cost?: Target;
+  readonly rate?: Target;
 }
 
 /** Produces and consumes the same 1 KB records on both brokers. */
@@ -68,35 +75,37 @@ export class PerformanceClient {
    * Measures CPU time and throughput of both brokers.
    * @param title row label, such as `produce 1 KB records`
    */
-  async rows(workload: keyof typeof LOADS, title: string): Promise<Row[]> {
-    const { brokers, warmUpRounds, maxCpuRatio = Number.POSITIVE_INFINITY } = this.#options;
-    for (let round = 0; round < warmUpRounds; round++)
-      for (const broker of brokers)
-        await this.#runClient(broker, SMALL_LOADS[workload], this.#options.smallRecords);
-    for (let round = 0; round < warmUpRounds; round++)
-      for (const broker of brokers) await this.#runClient(broker, LOADS[workload]);
-    const rounds: (readonly [odradek: RoundResult, kafka: RoundResult])[] = [];
-    for (let round = 0; round < ROUNDS; round++) {
-      const odradek = await this.#runClient(brokers[0], LOADS[workload]);
-      rounds.push([odradek, await this.#runClient(brokers[1], LOADS[workload])]);
-    }
-    const row = (read: (result: RoundResult) => number, name: string, unit: string, digits: number): Row => {
-      const [odradek, kafka] = [0, 1].map((side) =>
-        median(rounds.map((round) => read(round[side] as RoundResult))),
-      );
-      const ratios = rounds
-        .map(([odradekResult, kafkaResult]) => read(odradekResult) / read(kafkaResult))
-        .sort((a, b) => a - b);
-      const [min = Number.NaN, max = Number.NaN] = [ratios[0], ratios.at(-1)];
-      const isMissed = name === 'CPU' && median(ratios) > maxCpuRatio;
+  async rows(workload: keyof typeof LOADS, title: string, targets: Targets = {}): Promise<Row[]> {
+    const { brokers } = this.#options;
+    await warmUpBoth(
+      `${title}, small requests`,
+      brokers,
+      MAX_SMALL_WARM_UP_SECONDS,
+      async (broker) => (await this.#runClient(broker, SMALL_LOADS[workload], SMALL_LOAD_RECORDS)).cost,
+    );
+    const note = await warmUpBoth(
+      title,
+      brokers,
+      MAX_WARM_UP_SECONDS,
+      async (broker) => (await this.#runClient(broker, LOADS[workload])).cost,
+    );
+    // Write back the data of the warm-up now, not during the measurement.
+    execFileSync('sync');
+    const sides = brokers.map((broker) => ({ broker, rounds: [] as RoundResult[] }));
+    for (let round = 0; round < ROUNDS; round++)
+      for (const { broker, rounds } of round % 2 === 0 ? sides : sides.toReversed())
+        rounds.push(await this.#runClient(broker, LOADS[workload]));
+    const row = (metric: keyof RoundResult, name: string, unit: string, digits: number): Row => {
+      const [odradek = [], kafka = []] = sides.map(({ rounds }) => rounds.map((result) => result[metric]));
+      const target = targets[metric];
       return {
-        label: `${title}: ${name}`,
-        measured: `${odradek?.toFixed(digits)} ${unit}`,
-        reference: `Apache Kafka ${kafka?.toFixed(digits)} ${unit}`,
-        ratio: `${median(ratios).toFixed(2)}× (${min.toFixed(2)} to ${max.toFixed(2)})${isMissed ? ' MISSED' : ''}`,
+        label: `${title}: ${name}${target === undefined ? '' : `, ${formatTarget(target)}`}${note}`,
+        measured: `${median(odradek).toFixed(digits)} ${unit}`,
+        reference: `Apache Kafka ${median(kafka).toFixed(digits)} ${unit}`,
+        ratio: formatRatio(ratiosOf(odradek, kafka), target),
       };
     };
-    return [row(({ cost }) => cost, 'CPU', 'cpu-s/GB', 2), row(({ rate }) => rate, 'throughput', 'MB/s', 0)];
+    return [row('cost', 'CPU', 'cpu-s/GB', 2), row('rate', 'throughput', 'MB/s', 0)];
   }
 
   async #runClient(
@@ -107,7 +116,7 @@ export class PerformanceClient {
     const { program, settings = [] } = this.#options;
     // Pre-fault 1.5 times the bytes that one round writes.
     if (args.includes('-P')) prefaultMemory(records * RECORD_BYTES * 1.5);
-    const before = cpuSeconds(broker.pid);
+    const before = servingCpuSeconds(broker.pid);
     const settingArgs = settings.flatMap((setting) => ['-X', setting]);
     const allArgs = [...args, ...settingArgs, '-b', broker.bootstrap, '-c', String(records), '-q'];
     const { stdout, stderr } = await run(program, allArgs, { timeoutMs: 120_000, expectCodes: 'any' });
@@ -117,7 +126,7 @@ export class PerformanceClient {
     if (count < records - 1) throw new Error(`the client transferred too few records: ${stdout}${stderr}`);
     const gigabytes = (count * RECORD_BYTES) / 1e9;
     return {
-      cost: (cpuSeconds(broker.pid) - before) / gigabytes,
+      cost: (servingCpuSeconds(broker.pid) - before) / gigabytes,
       rate: (gigabytes * 1e6) / Number(match?.[2]),
     };
   }

@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import test from 'node:test';
-import { formatTable, markdownTable, withSection } from './report.ts';
+import { withDirectory } from './harness.ts';
+import { formatTable, markdownTable, reportOf, writeReport } from './report.ts';
 
 const rows = [
   { label: 'a', measured: '1', reference: '2', ratio: '0.5×' },
@@ -8,17 +11,30 @@ const rows = [
 ];
 
 test('a table has a stall column only if at least one row reports a stall', () => {
-  assert.equal(markdownTable(rows.slice(0, 1)).split('\n')[2], '| a | 1 | 2 | 0.5× |');
-  assert.equal(markdownTable(rows).split('\n')[3], '| b | 10 |  |  | 3 ms |');
-  assert.match(formatTable(rows), /Longest stall/);
+  assert.equal(markdownTable(reportOf(rows.slice(0, 1)).cells).split('\n')[2], '| a | 1 | 2 | 0.5× |');
+  assert.equal(markdownTable(reportOf(rows).cells).split('\n')[3], '| b | 10 |  |  | 3 ms |');
+  assert.match(formatTable(reportOf(rows).cells), /Longest stall/);
 });
 
-test('withSection replaces the section of the same name and leaves the rest of the page unchanged', () => {
-  const first = withSection(withSection('# Page\n\ntext\n', 'one', 'first'), 'two', 'second');
-  assert.equal(
-    first,
-    '# Page\n\ntext\n\n<!-- bench one -->\nfirst\n<!-- /bench one -->\n\n<!-- bench two -->\nsecond\n<!-- /bench two -->\n',
-  );
-  const updated = withSection(first, 'one', 'newer');
-  assert.equal(updated, first.replace('first', 'newer'));
+test('writing a report replaces its own section, chart and summary, and nothing else', async () => {
+  await withDirectory(async (root) => {
+    const read = (path: string): string => readFileSync(join(root, path), 'utf8');
+    const page = (content: string): string =>
+      `# Page\n\n<!-- bench one -->\n${content}<!-- /bench one -->\n\n<!-- bench two -->\nkept\n<!-- /bench two -->\n`;
+    mkdirSync(join(root, 'docs'));
+    for (const path of ['README.md', 'docs/performance.md']) writeFileSync(join(root, path), page('stale\n'));
+    const report = { cells: [['A'], ['1']], chart: { description: 'Bars', svg: '<svg/>' }, summary: 'Fast' };
+
+    writeReport({ name: 'unpublished', title: 'Title' }, [], report, root);
+    assert.equal(read('docs/performance.md'), page('stale\n'));
+    assert.equal(existsSync(join(root, 'docs/unpublished.svg')), false);
+
+    writeReport({ name: 'one', title: 'Title' }, ['--rounds=7'], report, root);
+    assert.equal(
+      read('docs/performance.md').replace(/ · commit .*/, ''),
+      page('### Title\n\n![Bars](one.svg)\n\n| A |\n| --- |\n| 1 |\n\n`npm run bench -- one --rounds=7`\n\n'),
+    );
+    assert.equal(read('docs/one.svg'), '<svg/>');
+    assert.equal(read('README.md'), page('Fast\n\n'));
+  });
 });

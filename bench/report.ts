@@ -5,7 +5,18 @@ import { cpus, release, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { ROOT, type Row } from './harness.ts';
 
-const PAGE = join(ROOT, 'docs/performance.md');
+/** The results of a benchmark. */
+export interface Report {
+  /** The header, followed by the rows. */
+  readonly cells: readonly (readonly string[])[];
+  /** Explains the table. */
+  readonly caption?: string;
+  readonly chart?: { readonly description: string; readonly svg: string };
+  /** Headline figures for the README, in Markdown. */
+  readonly summary?: string;
+}
+
+const PAGE = 'docs/performance.md';
 const HEADERS: Required<Row> = {
   label: 'Measurement',
   measured: 'Odradek',
@@ -25,9 +36,16 @@ export function environmentLine(): string {
   return `commit ${git('rev-parse', '--short', 'HEAD')}${dirtySuffix} · Node ${process.versions.node} · Linux ${release()} · ${cpu} · ${memory}`;
 }
 
-/** Formats rows as space-aligned columns. */
-export function formatTable(rows: readonly Row[]): string {
-  const cells = tableCells(rows);
+/** Arranges rows in the standard columns. A report is returned unchanged. */
+export function reportOf(result: Row[] | Report): Report {
+  if (!Array.isArray(result)) return result;
+  const columns: (keyof Row)[] = ['label', 'measured', 'reference', 'ratio'];
+  if (result.some((row) => row.stall !== undefined)) columns.push('stall');
+  return { cells: [HEADERS, ...result].map((row) => columns.map((column) => row[column] ?? '')) };
+}
+
+/** Formats cells as space-aligned columns. */
+export function formatTable(cells: Report['cells']): string {
   const widths = (cells[0] as string[]).map((_, column) =>
     Math.max(...cells.map((row) => (row[column] as string).length)),
   );
@@ -41,40 +59,43 @@ export function formatTable(rows: readonly Row[]): string {
     .join('\n');
 }
 
-export function markdownTable(rows: readonly Row[]): string {
-  const [header = [], ...body] = tableCells(rows);
+export function markdownTable([header = [], ...body]: Report['cells']): string {
   return [header, header.map(() => '---'), ...body].map((row) => `| ${row.join(' | ')} |`).join('\n');
 }
 
-/** A benchmark and its results. */
-export interface Table {
-  readonly bench: { readonly name: string; readonly title: string };
-  readonly rows: readonly Row[];
+/**
+ * Writes the table between the benchmark's markers in docs/performance.md, the chart to `docs/NAME.svg` and the
+ * summary to the README. A benchmark that has no markers on the page is not published.
+ * @param flags the options of the run, which are shown with the results
+ */
+export function writeReport(
+  { name, title }: { readonly name: string; readonly title: string },
+  flags: readonly string[],
+  { cells, caption, chart, summary }: Report,
+  root = ROOT,
+): void {
+  const paragraphs = [
+    `### ${title}`,
+    ...(chart === undefined ? [] : [`![${chart.description}](${name}.svg)`]),
+    markdownTable(cells),
+    ...(caption === undefined ? [] : [caption]),
+    `\`${['npm run bench --', name, ...flags].join(' ')}\` · ${environmentLine()}`,
+  ];
+  if (!replaceSection(join(root, PAGE), name, paragraphs.join('\n\n'))) {
+    console.log(`Not written: ${PAGE} has no section for ${name}\n`);
+    return;
+  }
+  if (chart !== undefined) writeFileSync(join(root, `docs/${name}.svg`), chart.svg);
+  if (summary !== undefined) replaceSection(join(root, 'README.md'), name, summary);
 }
 
-/** Writes each table between its markers in docs/performance.md. Tables without markers are appended. */
-export function writeTables(tables: readonly Table[]): void {
-  let page = readFileSync(PAGE, 'utf8');
-  for (const { bench, rows } of tables) page = withSection(page, bench.name, section(bench, rows));
-  writeFileSync(PAGE, page);
-}
-
-/** Returns the page with the named section replaced, or appended if it is missing. */
-export function withSection(page: string, name: string, content: string): string {
+/** Returns false, and leaves the file unchanged, if it has no such section. */
+function replaceSection(path: string, name: string, content: string): boolean {
+  const page = readFileSync(path, 'utf8');
   const begin = `<!-- bench ${name} -->`;
-  const end = `<!-- /bench ${name} -->`;
   const from = page.indexOf(begin);
-  const to = page.indexOf(end);
-  if (from < 0 || to < from) return `${page.trimEnd()}\n\n${begin}\n${content}\n${end}\n`;
-  return `${page.slice(0, from)}${begin}\n${content}\n${page.slice(to)}`;
-}
-
-function section(bench: Table['bench'], rows: readonly Row[]): string {
-  return `### ${bench.title}\n\n\`npm run bench -- ${bench.name}\` · ${environmentLine()}\n\n${markdownTable(rows)}\n`;
-}
-
-function tableCells(rows: readonly Row[]): string[][] {
-  const columns: (keyof Row)[] = ['label', 'measured', 'reference', 'ratio'];
-  if (rows.some((row) => row.stall !== undefined)) columns.push('stall');
-  return [HEADERS, ...rows].map((row) => columns.map((column) => row[column] ?? ''));
+  const to = page.indexOf(`<!-- /bench ${name} -->`);
+  if (from < 0 || to < from) return false;
+  writeFileSync(path, `${page.slice(0, from)}${begin}\n${content}\n\n${page.slice(to)}`);
+  return true;
 }

@@ -7,6 +7,10 @@ const MAX_IMPROVEMENT = 0.05;
 const MAX_COMPILER_SHARE = 0.05;
 /** Number of consecutive rounds that must meet both conditions. */
 const STABLE_ROUNDS = 2;
+/** A shorter load is repeated to fill a round, because compilation comes in bursts. */
+const MIN_ROUND_MS = 2_000;
+/** Number of rounds shown in the progress output. */
+const SHOWN_ROUNDS = 6;
 
 /** One round of warm-up. */
 export interface WarmUpRound {
@@ -22,7 +26,7 @@ export interface WarmUpOptions {
   /** The server's processes. */
   readonly pids: readonly number[];
   readonly maxSeconds: number;
-  /** Runs one round of the load and returns the CPU time per unit of work. */
+  /** Runs the load once and returns the CPU time per unit of work. */
   readonly round: () => Promise<number>;
 }
 
@@ -33,14 +37,17 @@ export async function warmUp({ name, pids, maxSeconds, round }: WarmUpOptions): 
   const rounds: WarmUpRound[] = [];
   do {
     const before = threadTimes(pids);
-    const cost = await round();
+    const costs: number[] = [];
+    const endMs = performance.now() + MIN_ROUND_MS;
+    while (performance.now() < endMs) costs.push(await round());
+    const cost = costs.reduce((sum, value) => sum + value) / costs.length;
     const after = threadTimes(pids);
     rounds.push({ cost, compilerShare: (after.compiler - before.compiler) / (after.total - before.total) });
   } while (!isStable(rounds) && elapsedSeconds() < maxSeconds);
   const outcome = isStable(rounds) ? 'warm' : 'NOT WARM';
   const history = rounds
     .map(({ cost, compilerShare }) => `${cost.toPrecision(3)}/${(compilerShare * 100).toFixed(0)}`)
-    .slice(-6)
+    .slice(-SHOWN_ROUNDS)
     .join(' ');
   console.error(`${name}: ${outcome} after ${elapsedSeconds().toFixed(0)} s (cost/JIT %: ${history})`);
   return isStable(rounds);
@@ -59,6 +66,42 @@ export function isStable(rounds: readonly WarmUpRound[]): boolean {
       ({ cost, compilerShare }) =>
         cost >= bestEarlier * (1 - MAX_IMPROVEMENT) && compilerShare <= MAX_COMPILER_SHARE,
     );
+}
+
+/** Returns a suffix for a row's label that names the servers whose warm-up did not finish, if any. */
+export function warmUpNote(isWarmByName: Readonly<Record<string, boolean>>): string {
+  const names = Object.keys(isWarmByName).filter((name) => !isWarmByName[name]);
+  return names.length === 0 ? '' : ` (NOT WARM: ${names.join(', ')})`;
+}
+
+/**
+ * Warms up Odradek and then Apache Kafka under the same load, and returns the `warmUpNote`.
+ * @param round runs the load once and returns the CPU time per unit of work
+ */
+export async function warmUpBoth<T extends { readonly pid: number }>(
+  name: string,
+  [odradek, kafka]: readonly [odradek: T, kafka: T],
+  maxSeconds: number,
+  round: (broker: T) => Promise<number>,
+): Promise<string> {
+  const isWarmByName: Record<string, boolean> = {};
+  for (const [brokerName, broker] of Object.entries({ Odradek: odradek, 'Apache Kafka': kafka }))
+    isWarmByName[brokerName] = await warmUp({
+      name: `${name}, ${brokerName}`,
+      pids: [broker.pid],
+      maxSeconds,
+      round: () => round(broker),
+    });
+  return warmUpNote(isWarmByName);
+}
+
+/**
+ * Returns the CPU time of the processes without that of a JVM's compiler threads. Even a warm JVM compiles in
+ * occasional bursts, which a long-running broker would amortize.
+ */
+export function servingCpuSeconds(...pids: readonly number[]): number {
+  const { total, compiler } = threadTimes(pids);
+  return (total - compiler) / 1e9;
 }
 
 /** Returns the CPU time of all threads and of HotSpot's compiler threads, in nanoseconds. Linux only. */

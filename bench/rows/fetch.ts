@@ -26,7 +26,6 @@ const SHAPES = [
   { kilobytes: 1024, connections: 8 },
   { kilobytes: 1024, connections: 64 },
 ] as const;
-type Shape = (typeof SHAPES)[number];
 const SECONDS = 0.8;
 /** Maximum ratio of the broker's CPU time to the bare server's. */
 const MAX_CPU_RATIO = 1.5;
@@ -37,13 +36,13 @@ const MAX_CPU_RATIO = 1.5;
  */
 export async function fetchRows(baseline?: string): Promise<Row[]> {
   return await withDirectory(async (directory) => {
-    const broker = await brokerSide(await startBroker(directory));
+    const broker = await brokerSide(await startBroker(directory), 'Odradek');
     const other = await (baseline === undefined
       ? bareSide(directory)
-      : brokerSide(await startBaseline(baseline)));
+      : brokerSide(await startBaseline(baseline), 'baseline'));
     try {
       const rows: Row[] = [];
-      for (const shape of SHAPES) rows.push(await row(broker, other, shape));
+      for (const shape of SHAPES) rows.push(await fetchRow(broker, other, shape));
       return rows;
     } finally {
       await other.server.stop();
@@ -52,8 +51,14 @@ export async function fetchRows(baseline?: string): Promise<Row[]> {
   });
 }
 
+/** The size of each fetch, and the number of connections that send them. */
+interface Shape {
+  readonly kilobytes: number;
+  readonly connections: number;
+}
+
 /** A server that has the test data, and a builder for its requests. */
-interface Side {
+export interface Side {
   readonly server: Server;
   /** Label used in the reference column. */
   readonly name: string;
@@ -62,12 +67,13 @@ interface Side {
   readonly frame: (batchIndex: number, maxBytes: number) => Buffer;
 }
 
-async function brokerSide(server: Server): Promise<Side> {
+/** Fills a topic on the broker with the test data. */
+export async function brokerSide(server: Server, name: string): Promise<Side> {
   const topicId = await createTopic(server, 'warm', 1);
   const recordsPerBatch = await fillTopic(server, 'warm', BATCH_BYTES, DATA_BYTES);
   return {
     server,
-    name: 'baseline',
+    name,
     isBare: false,
     frame: (batchIndex, maxBytes) =>
       fetchFrame({ topicId, partition: 0, offset: batchIndex * recordsPerBatch, maxBytes }),
@@ -94,7 +100,8 @@ function hasCpuLimit({ kilobytes, connections }: Shape): boolean {
   return kilobytes >= 1024 && connections > 1;
 }
 
-async function row(broker: Side, other: Side, shape: Shape): Promise<Row> {
+/** Runs the same fetches against both sides. */
+export async function fetchRow(broker: Side, other: Side, shape: Shape): Promise<Row> {
   const { kilobytes, connections } = shape;
   const maxBytes = kilobytes * 1024;
   // Every fetch starts and ends on a batch boundary.

@@ -8,8 +8,8 @@ import { type Row, withDirectory } from '../harness.ts';
 import { PerformanceClient } from '../performance-client.ts';
 
 const RECORDS = 300_000;
-/** Enough for the JVM's JIT compiler to warm up. */
-const WARM_UP_ROUNDS = 4;
+/** For one consumer that catches up from the page cache. */
+const CATCH_UP_TARGETS = { rate: { atLeast: 1 } };
 /** Avoid segment rolls: the fsync of a rolled segment would disturb the measurement. */
 const SETTINGS = { 'log.segment.bytes': '2147483647' };
 
@@ -25,12 +25,11 @@ export async function kafkaRows(): Promise<Row[]> {
         program,
         brokers: [odradek, kafka],
         records: RECORDS,
-        warmUpRounds: WARM_UP_ROUNDS,
       });
       await client.prepare();
       return [
         ...(await client.rows('produce', 'produce 1 KB records')),
-        ...(await client.rows('consume', 'consume 1 KB records')),
+        ...(await client.rows('consume', 'catch-up read of 1 KB records', CATCH_UP_TARGETS)),
       ];
     } finally {
       await Promise.all([odradek, kafka].map((broker) => broker.dispose()));

@@ -10,6 +10,7 @@ import { encodeRequest } from '../../src/protocol/headers.ts';
 import { ProduceRequest } from '../../src/protocol/messages/produce.ts';
 import {
   type LoadReport,
+  logBytes,
   runLoad,
   median,
   type Row,
@@ -27,13 +28,15 @@ const QUOTA_BYTES_PER_SECOND = 10e6;
 const SMALL_BATCH_BYTES = 200;
 const SMALL_REQUESTS_PER_SECOND = 1000;
 const SMALL_CONNECTIONS = 16;
-const ROUNDS = Number(process.env.ODRADEK_BENCH_TURNS ?? 5);
-const SECONDS = 5;
+const ROUNDS = Number(process.env.ODRADEK_BENCH_TURNS ?? 3);
 /**
- * Longer than the whole quota window (`quota.window.num` samples of one second), so that the greedy client
- * starts each round unthrottled.
+ * The quota window: `quota.window.num` samples of one second. A measurement lasts one window, because a
+ * throttled client's rate varies within it.
  */
-const COOLDOWN_MS = 12_000;
+const WINDOW_SECONDS = 11;
+/** An idle client may use a window's quota in one burst. The measurement starts once that has left the window. */
+const BURST_SECONDS = WINDOW_SECONDS + 2;
+const WARM_UP_SECONDS = 5;
 /** Maximum factor by which the other clients' p99 may increase. */
 const MAX_RATIO = 1.2;
 
@@ -45,18 +48,17 @@ export async function quotasRows(): Promise<Row[]> {
       await createTopic(broker, 'small', 1);
       await createTopic(broker, GREEDY, GREEDY_CONNECTIONS);
       await setGreedyQuota(broker);
-      // Warm-up.
-      await runSmallProducers(broker, 1);
+      await runSmallProducers(broker, WARM_UP_SECONDS);
       const rounds: { alone: LoadReport; withGreedy: LoadReport; greedyBytesPerSecond: number }[] = [];
       for (let round = 0; round < ROUNDS; round++) {
-        const alone = await runSmallProducers(broker, SECONDS);
-        // The greedy client starts one second before the measurement and ends one second after it.
-        const greedy = runGreedyProducer(broker, SECONDS + 2);
-        await sleep(1000);
-        const withGreedy = await runSmallProducers(broker, SECONDS);
-        const { sentBytes, seconds } = await greedy;
-        rounds.push({ alone, withGreedy, greedyBytesPerSecond: sentBytes / seconds });
-        await sleep(COOLDOWN_MS);
+        const alone = await runSmallProducers(broker, WINDOW_SECONDS);
+        const greedy = runGreedyProducer(broker, BURST_SECONDS + WINDOW_SECONDS + 1);
+        await sleep(BURST_SECONDS * 1000);
+        const bytesBefore = greedyBytes(directory);
+        const withGreedy = await runSmallProducers(broker, WINDOW_SECONDS);
+        const greedyBytesPerSecond = (greedyBytes(directory) - bytesBefore) / withGreedy.seconds;
+        rounds.push({ alone, withGreedy, greedyBytesPerSecond });
+        await greedy;
       }
       const ratio = median(rounds.map(({ alone, withGreedy }) => withGreedy.p99Us / alone.p99Us));
       const p99 = (side: 'alone' | 'withGreedy') =>
@@ -74,6 +76,13 @@ export async function quotasRows(): Promise<Row[]> {
       await broker.stop();
     }
   });
+}
+
+function greedyBytes(directory: string): number {
+  let bytes = 0;
+  for (let partition = 0; partition < GREEDY_CONNECTIONS; partition++)
+    bytes += logBytes(directory, `${GREEDY}-${partition}`);
+  return bytes;
 }
 
 async function runSmallProducers(broker: Server, seconds: number): Promise<LoadReport> {

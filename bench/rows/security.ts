@@ -18,25 +18,16 @@ import { Admin } from '../../src/client/admin/admin.ts';
 import { alterClientQuotas } from '../../src/client/admin/client-quotas.ts';
 import { createPorts } from '../../src/io/node/ports.ts';
 import { AclOperation, ResourceType } from '../../src/security/authorizer.ts';
-import {
-  cpuSeconds,
-  measureLoad,
-  median,
-  type Row,
-  type Server,
-  startBroker,
-  withDirectory,
-} from '../harness.ts';
+import { measureLoad, median, type Row, type Server, startBroker, withDirectory } from '../harness.ts';
 import { PerformanceClient } from '../performance-client.ts';
 import { batchOfSize, produceFrame } from '../requests.ts';
 import { createTopic } from '../topics.ts';
+import { servingCpuSeconds, warmUpBoth } from '../warm-up.ts';
 
 const HOST = '127.0.0.1';
 const RECORDS = 200_000;
-const SMALL_RECORDS = 50_000;
-const WARM_UP_ROUNDS = 3;
-/** Maximum ratio of Odradek's CPU time to Apache Kafka's over TLS. */
-const MAX_TLS_CPU_RATIO = 0.8;
+const TLS_TARGETS = { cost: { atMost: 0.4 } };
+const MAX_HANDSHAKE_WARM_UP_SECONDS = 60;
 const HANDSHAKE_ROUNDS = 3;
 const HANDSHAKE_SECONDS = 2;
 const HANDSHAKE_CLIENTS = 4;
@@ -82,14 +73,11 @@ async function tlsRows(directory: string): Promise<Row[]> {
         'socket.nagle.disable=true',
       ],
       records: RECORDS,
-      smallRecords: SMALL_RECORDS,
-      warmUpRounds: WARM_UP_ROUNDS,
-      maxCpuRatio: MAX_TLS_CPU_RATIO,
     });
     await client.prepare();
     return [
-      ...(await client.rows('produce', 'produce 1 KB records over TLS')),
-      ...(await client.rows('consume', 'consume 1 KB records over TLS')),
+      ...(await client.rows('produce', 'produce 1 KB records over TLS', TLS_TARGETS)),
+      ...(await client.rows('consume', 'consume 1 KB records over TLS', TLS_TARGETS)),
       await handshakeRow(openssl, directory, brokers, false),
       await handshakeRow(openssl, directory, brokers, true),
     ];
@@ -158,7 +146,7 @@ async function handshakeRow(
       pathOf('authority.pem'),
     ];
     const args = ['s_time', '-new', '-time', String(HANDSHAKE_SECONDS), ...connectArgs, ...client];
-    const [before, startedMs] = [cpuSeconds(process.pid), performance.now()];
+    const [before, startedMs] = [servingCpuSeconds(process.pid), performance.now()];
     const clients = Array.from({ length: HANDSHAKE_CLIENTS }, () =>
       run(openssl, args, { timeoutMs: 30_000, env: { OPENSSL_CONF: pathOf('openssl.cnf') } }),
     );
@@ -169,10 +157,16 @@ async function handshakeRow(
       count += Number(match[1]);
     }
     const seconds = (performance.now() - startedMs) / 1000;
-    return { rate: count / seconds, costMs: ((cpuSeconds(process.pid) - before) * 1000) / count };
+    return { rate: count / seconds, costMs: ((servingCpuSeconds(process.pid) - before) * 1000) / count };
   };
-  // Warm-up.
-  for (const broker of [odradek, kafka]) await measure(broker);
+  const label = `full TLS handshakes, ${isMutualTls ? 'mutual TLS' : '2048-bit RSA key'}`;
+  const withPid = (broker: TlsBroker) => ({ ...broker, pid: broker.process.pid });
+  const note = await warmUpBoth(
+    label,
+    [withPid(odradek), withPid(kafka)],
+    MAX_HANDSHAKE_WARM_UP_SECONDS,
+    async (broker) => (await measure(broker)).costMs,
+  );
   const rounds: Readonly<Record<'odradek' | 'kafka', { rate: number; costMs: number }>>[] = [];
   for (let round = 0; round < HANDSHAKE_ROUNDS; round++)
     rounds.push({ odradek: await measure(odradek), kafka: await measure(kafka) });
@@ -184,7 +178,7 @@ async function handshakeRow(
   };
   const ratio = median(rounds.map((round) => round.odradek.rate / round.kafka.rate));
   return {
-    label: `full TLS handshakes, ${isMutualTls ? 'mutual TLS' : '2048-bit RSA key'}`,
+    label: `${label}${note}`,
     measured: summarize('odradek'),
     reference: `Apache Kafka ${summarize('kafka')}`,
     ratio: `${ratio.toFixed(2)}×${ratio < 1 ? ' MISSED' : ''}`,
@@ -202,6 +196,7 @@ const AUTHORIZER_FLAGS = [
  * and two without.
  */
 const OVERHEAD_ROUNDS = 12;
+const OVERHEAD_WARM_UP_ROUNDS = 3;
 const SHAPE = { connections: 64, depth: 5 };
 /** Number of unrelated clients that each get an ACL and a quota. */
 const OTHER_CLIENTS = 100;
@@ -224,7 +219,7 @@ async function aclAndQuotaRows(directory: string): Promise<Row[]> {
     const load = { ...SHAPE, frames: [produceFrame('small', 0, batch)], seconds: 1 };
     const costs = new Map<Server, number[]>(nodes.map((node) => [node, []]));
     // Negative rounds are warm-up and are not recorded.
-    for (let round = -WARM_UP_ROUNDS; round < OVERHEAD_ROUNDS; round++)
+    for (let round = -OVERHEAD_WARM_UP_ROUNDS; round < OVERHEAD_ROUNDS; round++)
       for (const node of round % 2 === 0 ? nodes : nodes.toReversed()) {
         const { cpuSeconds: seconds, responses } = await measureLoad(node, load);
         if (round >= 0) costs.get(node)?.push((seconds / responses) * 1e6);

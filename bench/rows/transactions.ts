@@ -9,13 +9,14 @@ import { PRODUCTION_JVM_FLAGS, prepareKafka } from '../../test/harness/brokers/k
 import { KafkaTools } from '../../test/harness/brokers/kafka-tools.ts';
 import { prepareOdradek } from '../../test/harness/brokers/odradek-broker.ts';
 import { realPorts } from '../../test/harness/clients/real-ports.ts';
-import { cpuSeconds, median, type Row, withDirectory } from '../harness.ts';
+import { median, type Row, withDirectory } from '../harness.ts';
+import { servingCpuSeconds, warmUpBoth } from '../warm-up.ts';
 
 const TOPIC = 'orders';
 const PARTITIONS = 8;
 const DEFAULT_ROUNDS = 5;
-/** Enough for the JVM's JIT compiler to warm up. */
-const WARM_UP_MS = 15_000;
+const MAX_WARM_UP_SECONDS = 90;
+const WARM_UP_ROUND_MS = 2_000;
 const ROUND_MS = 4_000;
 const RECORD = Buffer.alloc(1_000, 'odradek ');
 
@@ -56,6 +57,13 @@ interface RoundResult {
   readonly cpuMs: number;
 }
 
+interface LoadResult {
+  readonly odradek: RoundResult;
+  readonly kafka: RoundResult;
+  /** Names the brokers whose warm-up did not finish. */
+  readonly note: string;
+}
+
 /** Reports the cost of small and large transactions, and the overhead of a large one over plain writes. */
 export async function transactionRows(): Promise<Row[]> {
   const tools = await KafkaTools.provide();
@@ -65,8 +73,9 @@ export async function transactionRows(): Promise<Row[]> {
     const { ports, close } = realPorts();
     try {
       await Promise.all([odradek, kafka].map((broker) => prepare(broker, ports)));
-      const resultsByLoad = new Map<Load, readonly [odradek: RoundResult, kafka: RoundResult]>();
-      for (const load of [SINGLE_PRODUCER, MANY_PRODUCERS, LARGE_TRANSACTIONS, NON_TRANSACTIONAL])
+      const resultsByLoad = new Map<Load, LoadResult>();
+      // The load with the most requests per second comes first, because it warms up the brokers fastest.
+      for (const load of [MANY_PRODUCERS, SINGLE_PRODUCER, LARGE_TRANSACTIONS, NON_TRANSACTIONAL])
         resultsByLoad.set(load, await compareBrokers(load, [odradek, kafka], ports));
       return [
         ...[SINGLE_PRODUCER, MANY_PRODUCERS, LARGE_TRANSACTIONS].map((load) => rowOf(load, resultsByLoad)),
@@ -94,16 +103,21 @@ async function compareBrokers(
   load: Load,
   brokers: readonly [BrokerProcess, BrokerProcess],
   ports: ClientPorts,
-): Promise<readonly [RoundResult, RoundResult]> {
+): Promise<LoadResult> {
   const rounds = Number(process.env['ODRADEK_BENCH_TURNS'] ?? DEFAULT_ROUNDS);
-  const clients = brokers.map((broker) => new Clients(load, broker, ports));
+  const clients = [new Clients(load, brokers[0], ports), new Clients(load, brokers[1], ports)] as const;
   try {
-    for (const client of clients) await client.run(WARM_UP_MS);
+    const note = await warmUpBoth(
+      load.label,
+      clients,
+      MAX_WARM_UP_SECONDS,
+      async (client) => (await client.run(WARM_UP_ROUND_MS)).cpuMs,
+    );
     const results: RoundResult[][] = [[], []];
     for (let round = 0; round < rounds; round++)
       for (const [i, client] of clients.entries()) results[i]?.push(await client.run(ROUND_MS));
     const [odradek = [], kafka = []] = results;
-    return [medians(odradek), medians(kafka)];
+    return { odradek: medians(odradek), kafka: medians(kafka), note };
   } finally {
     for (const client of clients) client.close();
   }
@@ -136,9 +150,14 @@ class Clients {
     );
   }
 
+  /** The broker's process ID. */
+  get pid(): number {
+    return this.#broker.pid;
+  }
+
   async run(durationMs: number): Promise<RoundResult> {
     const startMs = performance.now();
-    const startCpuSeconds = cpuSeconds(this.#broker.pid);
+    const startCpuSeconds = servingCpuSeconds(this.#broker.pid);
     let operations = 0;
     const work = async (producer: Producer): Promise<void> => {
       while (performance.now() - startMs < durationMs) {
@@ -150,7 +169,7 @@ class Clients {
     const seconds = (performance.now() - startMs) / 1000;
     return {
       rate: operations / seconds,
-      cpuMs: ((cpuSeconds(this.#broker.pid) - startCpuSeconds) * 1000) / operations,
+      cpuMs: ((servingCpuSeconds(this.#broker.pid) - startCpuSeconds) * 1000) / operations,
     };
   }
 
@@ -168,20 +187,20 @@ class Clients {
   }
 }
 
-type ResultsByLoad = ReadonlyMap<Load, readonly [odradek: RoundResult, kafka: RoundResult]>;
+type ResultsByLoad = ReadonlyMap<Load, LoadResult>;
 
-function resultsOf(load: Load, resultsByLoad: ResultsByLoad): readonly [RoundResult, RoundResult] {
+function resultsOf(load: Load, resultsByLoad: ResultsByLoad): LoadResult {
   const results = resultsByLoad.get(load);
   if (results === undefined) throw new Error(`${load.label} was not measured`);
   return results;
 }
 
 function rowOf(load: Load, resultsByLoad: ResultsByLoad): Row {
-  const [odradek, kafka] = resultsOf(load, resultsByLoad);
+  const { odradek, kafka, note } = resultsOf(load, resultsByLoad);
   const text = ({ rate, cpuMs }: RoundResult): string =>
     `${cpuMs.toFixed(2)} ms CPU (${rate.toFixed(0)} transactions/s)`;
   return {
-    label: load.label,
+    label: `${load.label}${note}`,
     measured: text(odradek),
     reference: `Apache Kafka ${text(kafka)}`,
     ratio: `${(odradek.cpuMs / kafka.cpuMs).toFixed(2)}×`,
@@ -191,9 +210,9 @@ function rowOf(load: Load, resultsByLoad: ResultsByLoad): Row {
 function overheadRow(resultsByLoad: ResultsByLoad): Row {
   const large = resultsOf(LARGE_TRANSACTIONS, resultsByLoad);
   const plain = resultsOf(NON_TRANSACTIONAL, resultsByLoad);
-  const [odradek, kafka] = [large[0].cpuMs - plain[0].cpuMs, large[1].cpuMs - plain[1].cpuMs];
+  const [odradek, kafka] = [large.odradek.cpuMs - plain.odradek.cpuMs, large.kafka.cpuMs - plain.kafka.cpuMs];
   return {
-    label: 'transaction overhead for 1,000 records of 1 KB',
+    label: `transaction overhead for 1,000 records of 1 KB${large.note || plain.note}`,
     measured: `${odradek.toFixed(2)} ms CPU`,
     reference: `Apache Kafka ${kafka.toFixed(2)} ms CPU`,
     ratio: `${(odradek / kafka).toFixed(2)}×`,

@@ -17,6 +17,7 @@ import java.util.concurrent.locks.LockSupport;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.producer.Callback;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
@@ -44,6 +45,9 @@ public class WorkloadClient {
   static final int DRAIN_TIMEOUT_SECONDS = 60;
   /** Far more data than fits in a batch, so that compression never sees the same value twice. */
   static final byte[][] VALUES = jsonValues(4096);
+  static final Callback FAIL_ON_ERROR = (metadata, error) -> {
+    if (error != null) fail(error);
+  };
 
   /** Per record: the time at which it was due, replaced by its latency when it is consumed. */
   static final long[] NANOS = new long[MAX_ROUND_RECORDS];
@@ -91,9 +95,13 @@ public class WorkloadClient {
       consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
       List<TopicPartition> partitions = new ArrayList<>();
       for (int i = 0; i < Integer.parseInt(words[3]); i++) partitions.add(new TopicPartition(topic, i));
+      // A leader that is still creating a partition may reject a producer's first batch and accept its second.
+      // The first would then be out of order forever, so send one record to each partition and wait for it.
+      for (TopicPartition partition : partitions)
+        producer.send(new ProducerRecord<>(topic, partition.partition(), null, VALUES[0]), FAIL_ON_ERROR);
+      producer.flush();
       consumer.assign(partitions);
-      for (TopicPartition partition : partitions) consumer.seek(partition, 0);
-      producer.partitionsFor(topic);
+      for (TopicPartition partition : partitions) consumer.seek(partition, 1);
       consumerThread.start();
     }
 
@@ -128,9 +136,7 @@ public class WorkloadClient {
       for (int i = SEQUENCE_DIGITS - 1, rest = sequence; i >= 0; i--, rest /= 10)
         value[PREFIX.length() + i] = (byte) ('0' + rest % 10);
       byte[] key = isKeyed ? ("user-" + random.nextInt(1_000_000)).getBytes(StandardCharsets.UTF_8) : null;
-      producer.send(new ProducerRecord<>(topic, key, value), (metadata, error) -> {
-        if (error != null) fail(error);
-      });
+      producer.send(new ProducerRecord<>(topic, key, value), FAIL_ON_ERROR);
     }
 
     void consume() {

@@ -5,6 +5,8 @@ import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
 import type { KafkaTools } from '../../test/harness/brokers/kafka-tools.ts';
 
+/** The client would warn about every retry while a topic is being created. */
+const LOG_LEVEL_FLAG = '-Dodradek.level=error';
 /** A young generation this large is rarely collected during a round, which keeps pauses out of the latency. */
 const JVM_FLAGS = ['-Xms2g', '-Xmx2g', '-Xmn1600m', '-XX:+UseSerialGC', '-XX:+AlwaysPreTouch'];
 
@@ -39,7 +41,11 @@ export class JavaClient {
   #sessionCount = 0;
 
   constructor(tools: KafkaTools) {
-    const args = tools.javaArguments(join(import.meta.dirname, 'WorkloadClient.java'), [], JVM_FLAGS);
+    const args = tools.javaArguments(
+      join(import.meta.dirname, 'WorkloadClient.java'),
+      [],
+      [...JVM_FLAGS, LOG_LEVEL_FLAG],
+    );
     this.#child = spawn(tools.java, args, { stdio: ['pipe', 'pipe', 'inherit'] });
     // A write fails only if the JVM has exited, and `#send` reports that.
     this.#child.stdin.on('error', () => undefined);
@@ -67,12 +73,8 @@ export class JavaClient {
 
   async #send(...words: readonly (string | number)[]): Promise<string> {
     this.#child.stdin.write(`${words.join('\t')}\n`);
-    for (;;) {
-      const line = await this.#lines.next();
-      if (line.done === true) throw new Error(`the Java client exited during "${words.join(' ')}"`);
-      if (line.value.startsWith('{')) return line.value;
-      // Anything else is the client's log.
-      console.error(line.value);
-    }
+    const line = await this.#lines.next();
+    if (line.done === true) throw new Error(`the Java client exited during "${words.join(' ')}"`);
+    return line.value;
   }
 }

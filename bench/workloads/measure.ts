@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { BenchCluster } from '../cluster-pair.ts';
 import { prefaultMemory } from '../harness.ts';
 import { recordNative } from '../profiling.ts';
-import { warmUp } from '../warm-up.ts';
+import { servingCpuSeconds, warmUp } from '../warm-up.ts';
 import type { Workload } from './catalog.ts';
 import type { JavaClient, Session } from './java-client.ts';
 
@@ -96,9 +96,9 @@ class Load {
     // Pre-fault 1.5 times the bytes that the round writes.
     const replicaBytes = Math.max(1, this.#recordsPerSecond) * seconds * RECORD_BYTES;
     prefaultMemory(1.5 * replicaBytes * this.cluster.nodes.length);
-    const before = this.cluster.cpuSeconds;
+    const before = servingCpuSeconds(...this.cluster.pids);
     const report = await this.session.run(this.#workload.recordsPerSecond, seconds);
-    const cpuUs = ((this.cluster.cpuSeconds - before) * 1e6) / report.records;
+    const cpuUs = ((servingCpuSeconds(...this.cluster.pids) - before) * 1e6) / report.records;
     this.#recordsPerSecond = report.records / report.seconds;
     return { cpuUs, recordsPerSecond: this.#recordsPerSecond, p50Ms: report.p50Ms, p99Ms: report.p99Ms };
   }

@@ -9,19 +9,18 @@ import {
   odradekProgram,
 } from '../../test/harness/cluster/node-program.ts';
 import { type BenchCluster, type ClusterOptions, withCluster } from '../cluster-pair.ts';
-import { median, type Row } from '../harness.ts';
 import { profiled } from '../profiling.ts';
+import type { Report } from '../report.ts';
 import { WORKLOADS } from './catalog.ts';
 import { JavaClient } from './java-client.ts';
-import { type Measurement, measureWorkload, type RoundResult } from './measure.ts';
+import { type Measurement, measureWorkload } from './measure.ts';
+import { type Result, workloadReport } from './results.ts';
 
-const NAME = `(${WORKLOADS.map(({ name }) => name).join('|')})`;
+const NAMES = WORKLOADS.map(({ name }) => name);
 
 /** The benchmark's command-line options. */
 export const WORKLOAD_OPTIONS = {
-  [`--workloads=${WORKLOADS.map(({ name }) => name).join(',')}`]: new RegExp(
-    `^--workloads=${NAME}(,${NAME})*$`,
-  ),
+  [`--workloads=${NAMES.join(',')}`]: new RegExp(`^--workloads=((${NAMES.join('|')})(,(?!$)|$))+$`),
   '--nodes=1|3': /^--nodes=[13]$/,
   '--odradek-only': /^--odradek-only$/,
   '--seconds=4': /^--seconds=[1-9]\d?$/,
@@ -35,9 +34,13 @@ const ROUND_SECONDS = 4;
 const MAX_FIRST_WARM_UP_SECONDS = 240;
 const MAX_WARM_UP_SECONDS = 30;
 
-export async function workloadRows(baseline?: string, flags: readonly string[] = []): Promise<Row[]> {
+/**
+ * Runs the selected workloads. The clusters of a topology and the client stay up across all of them.
+ * @param baseline checkout to compare against instead of Apache Kafka
+ */
+export async function workloadRows(baseline?: string, flags: readonly string[] = []): Promise<Report> {
   const valuesOf = (name: string): string[] =>
-    flags.filter((flag) => flag.startsWith(`--${name}=`)).map((flag) => flag.slice(name.length + 3));
+    flags.filter((flag) => flag.startsWith(`--${name}=`)).map((flag) => flag.slice(`--${name}=`.length));
   const names = valuesOf('workloads').flatMap((list) => list.split(','));
   const workloads = WORKLOADS.filter(({ name }) => names.length === 0 || names.includes(name));
   const nodeCounts = valuesOf('nodes').length === 0 ? [1, 3] : valuesOf('nodes').map(Number);
@@ -51,24 +54,23 @@ export async function workloadRows(baseline?: string, flags: readonly string[] =
       : odradekProgram(join(baseline, 'dist/odradek.mjs'), 'baseline');
   const programs = [profiled(ODRADEK_NODE), ...(flags.includes('--odradek-only') ? [] : [reference])];
   const client = new JavaClient(tools);
-  const rows: Row[] = [];
+  const results: Result[] = [];
   try {
     for (const nodes of nodeCounts) {
       const options = { nodes, settings, hasTlsListener: workloads.some(({ usesTls }) => usesTls) };
       await withEach(programs, options, async (clusters) => {
         for (const [i, workload] of workloads.entries()) {
+          const maxWarmUpSeconds = i === 0 ? MAX_FIRST_WARM_UP_SECONDS : MAX_WARM_UP_SECONDS;
           const [odradek, other] = await measureWorkload(client, clusters, workload, {
             rounds: ROUNDS,
             roundSeconds: Number(valuesOf('seconds')[0] ?? ROUND_SECONDS),
-            maxWarmUpSeconds: Number(
-              valuesOf('max-warm-up')[0] ?? (i === 0 ? MAX_FIRST_WARM_UP_SECONDS : MAX_WARM_UP_SECONDS),
-            ),
+            maxWarmUpSeconds: Number(valuesOf('max-warm-up')[0] ?? maxWarmUpSeconds),
           });
-          rows.push(...rowsOf(`${workload.name} × ${nodes}`, odradek as Measurement, other));
+          results.push({ workload, nodes, odradek: odradek as Measurement, reference: other });
         }
       });
     }
-    return rows;
+    return workloadReport(results, reference.name);
   } finally {
     client.close();
   }
@@ -86,29 +88,4 @@ async function withEach(
     (first) => withEach(rest, options, (others) => use([first, ...others])),
     options,
   );
-}
-
-const UNITS = { cpuUs: 'µs CPU per record', recordsPerSecond: 'records/s', p50Ms: 'ms p50', p99Ms: 'ms p99' };
-
-function rowsOf(label: string, odradek: Measurement, other: Measurement | undefined): Row[] {
-  const spread = (values: readonly number[], digits: number): string =>
-    `${median(values).toFixed(digits)} (${Math.min(...values).toFixed(digits)} to ${Math.max(...values).toFixed(digits)})`;
-  return (Object.keys(UNITS) as (keyof RoundResult)[]).map((metric) => {
-    const [ours = [], theirs = []] = [odradek, other].map((side) =>
-      side?.rounds.map((round) => round[metric]),
-    );
-    const digits = metric === 'recordsPerSecond' ? 0 : 1;
-    return {
-      label: `${label}: ${UNITS[metric]}`,
-      measured: spread(ours, digits),
-      reference: other === undefined ? '' : spread(theirs, digits),
-      ratio:
-        other === undefined
-          ? ''
-          : spread(
-              ours.map((value, i) => value / (theirs[i] as number)),
-              2,
-            ),
-    };
-  });
 }

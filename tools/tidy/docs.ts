@@ -119,8 +119,8 @@ function proseOf(page: Page): { readonly line: number; readonly text: string }[]
   let isGenerated = false;
   for (const [i, text] of page.text.split('\n').entries()) {
     if (text.startsWith('```')) isCode = !isCode;
-    else if (/^<!-- bench \w+ -->$/.test(text)) isGenerated = true;
-    else if (/^<!-- \/bench \w+ -->$/.test(text)) isGenerated = false;
+    else if (/^<!-- bench [\w-]+ -->$/.test(text)) isGenerated = true;
+    else if (/^<!-- \/bench [\w-]+ -->$/.test(text)) isGenerated = false;
     else if (!isCode && !isGenerated && !text.startsWith('|')) prose.push({ line: i + 1, text });
   }
   return prose;

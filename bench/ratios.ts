@@ -1,0 +1,32 @@
+/** Summarizes the ratios of paired rounds and checks them against a target. */
+import { median } from './harness.ts';
+
+export type Target = { readonly atMost: number } | { readonly atLeast: number };
+
+/** The median and range of a value over several rounds. */
+export interface Spread {
+  readonly median: number;
+  readonly min: number;
+  readonly max: number;
+}
+
+export function spreadOf(values: readonly number[]): Spread {
+  return { median: median(values), min: Math.min(...values), max: Math.max(...values) };
+}
+
+/** Returns the spread of the per-round ratios. Both lists have one value per round. */
+export function ratiosOf(values: readonly number[], references: readonly number[]): Spread {
+  return spreadOf(values.map((value, round) => value / (references[round] as number)));
+}
+
+/** Formats ratios as `0.51× (0.43 to 0.64)`, followed by `MISSED` if the median misses the target. */
+export function formatRatio({ median: ratio, min, max }: Spread, target?: Target): string {
+  const isMet =
+    target === undefined || ('atMost' in target ? ratio <= target.atMost : ratio >= target.atLeast);
+  return `${ratio.toFixed(2)}× (${min.toFixed(2)} to ${max.toFixed(2)})${isMet ? '' : ' MISSED'}`;
+}
+
+/** Formats a target as `target ≤ 0.4×`. */
+export function formatTarget(target: Target): string {
+  return `target ${'atMost' in target ? `≤ ${target.atMost.toFixed(1)}` : `≥ ${target.atLeast.toFixed(1)}`}×`;
+}
