@@ -1,7 +1,7 @@
 import { limitRepeats, type RepeatLimiter } from '../base/repeat-limiter.ts';
 import { BlockBudget, BLOCK_BUDGET_BYTES } from '../records/block-budget.ts';
-import type { ValidationResources } from '../records/validate.ts';
 import { AppendGate } from './append/append-gate.ts';
+import { ValidatorPool } from './append/validator-pool.ts';
 import { BatchPositionCache } from './read/batch-position-cache.ts';
 import { BatchScanner } from './segment/batch-scanner.ts';
 import { FlushTimer } from './flush/flush-timer.ts';
@@ -18,7 +18,7 @@ export interface LogResources {
   readonly gate: AppendGate;
   readonly flushTimer: FlushTimer;
   readonly indexMemory: IndexMemory;
-  readonly validation: ValidationResources;
+  readonly validation: ValidatorPool;
   /** A shared scanner, to be used only for lookups that complete without yielding. */
   readonly scanner: BatchScanner;
   readonly positionCache: BatchPositionCache;
@@ -55,11 +55,11 @@ export function createLogResources(
     gate: new AppendGate(),
     flushTimer: new FlushTimer(environment.clock),
     indexMemory: new IndexMemory(maxIndexBytes),
-    validation: {
+    validation: new ValidatorPool({
       compute: environment.compute,
       budget: new BlockBudget(BLOCK_BUDGET_BYTES),
       defer: (callback) => environment.clock.defer(callback),
-    },
+    }),
     scanner: newScanner(),
     positionCache: new BatchPositionCache(),
     failureLimiter: limitRepeats(environment.logger, {

@@ -11,7 +11,10 @@ const TWO_POW_32 = 0x1_0000_0000;
  * compare equal, but their order is never reversed.
  */
 export function readInt64(buffer: Buffer, position: number): number {
-  return buffer.readInt32BE(position) * TWO_POW_32 + buffer.readUInt32BE(position + 4);
+  const high = buffer.readInt32BE(position);
+  const low = buffer.readInt32BE(position + 4);
+  // Floating-point arithmetic would make V8 box even a small result in the field that stores it.
+  return high === 0 && low >= 0 ? low : high * TWO_POW_32 + (low >>> 0);
 }
 
 /** Writes an integer as an int64. Values of 2^63 or more are clamped to the maximum. */

@@ -169,7 +169,8 @@ export class Follower {
       this.#busy = false;
       done(errorCode, errorMessage);
       // `done` may have started another operation.
-      if (!this.#busy) for (const callback of this.#idleCallbacks.splice(0)) callback();
+      if (this.#busy || this.#idleCallbacks.length === 0) return;
+      for (const callback of this.#idleCallbacks.splice(0)) callback();
     };
   }
 

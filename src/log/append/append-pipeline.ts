@@ -3,11 +3,13 @@ import { ErrorCode } from '../../base/errors.ts';
 import { DiskError } from '../../io/disk.ts';
 import { assignOffsetAndEpoch, BATCH_HEADER_BYTES, BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
 import { readTransactionMarker } from '../../records/transaction-marker.ts';
-import { type ProduceRules, ProduceValidator, type ValidationResources } from '../../records/validate.ts';
+import type { ProduceRules, ProduceValidator } from '../../records/validate.ts';
 import { validateReplicatedBatches, stampAppendTime } from './admission.ts';
 import type { AppendGate, GatedPipeline } from './append-gate.ts';
+import { AppendQueue } from './append-queue.ts';
 import type { AppendCallback, AppendRequest } from './append-request.ts';
 import { PendingAppend } from './pending-append.ts';
+import type { ValidatorPool } from './validator-pool.ts';
 import type { ProducerStateManager } from '../producer/producer-state-manager.ts';
 import type { Segment } from '../segment/segment.ts';
 
@@ -37,6 +39,7 @@ const MAX_WRITE_APPENDS = 256;
 const MAX_REBUILT_BYTES = 8 * 1024 * 1024;
 /** Maximum number of waiting and reserved appends per log. Further appends are rejected. */
 const MAX_QUEUED_APPENDS = 65_536;
+const NO_APPENDS: readonly PendingAppend[] = [];
 
 /** The operations that the pipeline needs from its log. */
 export interface AppendHost {
@@ -76,31 +79,29 @@ export class AppendPipeline implements GatedPipeline {
   /** The log end offset after all reserved appends are published, which is the next offset to assign. */
   reservedEndOffset: number;
   readonly #host: AppendHost;
-  readonly #validation: ValidationResources;
+  readonly #validators: ValidatorPool;
   readonly #producers: ProducerStateManager<PendingAppend>;
   readonly #gate: AppendGate;
-  /** Created lazily for the first client batch. */
-  #validator: ProduceValidator | null = null;
-  readonly #view = new BatchView();
-  #waiting: PendingAppend[] = [];
-  #admitting: PendingAppend | null = null;
-  #reserved: PendingAppend[] = [];
+  readonly #waiting = new AppendQueue();
+  /** Whether an append has left `#waiting` and is being validated. */
+  #isAdmitting = false;
+  readonly #reserved = new AppendQueue();
   /** Total size of the rebuilt batches in `#reserved`. */
   #rebuiltBytes = 0;
-  #inFlight: PendingAppend[] = [];
+  #inFlight = NO_APPENDS;
   #running = false;
   #isEnqueuedAtGate = false;
   #pauseCount = 0;
-  #idleCallbacks: (() => void)[] = [];
+  #idleCallbacks: (() => void)[] | null = null;
 
   constructor(
     host: AppendHost,
-    validation: ValidationResources,
+    validators: ValidatorPool,
     producers: ProducerStateManager<PendingAppend>,
     gate: AppendGate,
   ) {
     this.#host = host;
-    this.#validation = validation;
+    this.#validators = validators;
     this.#producers = producers;
     this.#gate = gate;
     this.reservedEndOffset = host.logEndOffset;
@@ -109,7 +110,7 @@ export class AppendPipeline implements GatedPipeline {
   get isIdle(): boolean {
     return (
       this.#waiting.length === 0 &&
-      this.#admitting === null &&
+      !this.#isAdmitting &&
       this.#reserved.length === 0 &&
       this.#inFlight.length === 0
     );
@@ -131,7 +132,7 @@ export class AppendPipeline implements GatedPipeline {
   /** Calls `done`, possibly synchronously, once the pipeline is idle. */
   whenIdle(done: () => void): void {
     if (this.isIdle && !this.#running) return done();
-    this.#idleCallbacks.push(done);
+    (this.#idleCallbacks ??= []).push(done);
     return undefined;
   }
 
@@ -140,7 +141,7 @@ export class AppendPipeline implements GatedPipeline {
    * write completes.
    */
   shutDown(): void {
-    const entries = [...this.#reserved.splice(0), ...this.#waiting.splice(0)];
+    const entries = [...this.#reserved.drain(), ...this.#waiting.drain()];
     this.#rebuiltBytes = 0;
     const last = this.#inFlight.at(-1);
     // With a write in flight, the reservations are rolled back when that write completes.
@@ -162,13 +163,12 @@ export class AppendPipeline implements GatedPipeline {
   /** Rejects the waiting appends if the pipeline is paused. Used when the pause may last indefinitely. */
   rejectIfPaused(message: string): void {
     if (this.#pauseCount === 0) return;
-    for (const entry of this.#waiting.splice(0)) {
+    for (const entry of this.#waiting.drain()) {
       // Record the failure, so that the producer's later batches cannot overtake this one.
       if (entry.sizeBytes >= BATCH_HEADER_BYTES) {
-        const view = this.#view.moveTo(entry.buffer, entry.start);
+        const view = new BatchView().moveTo(entry.buffer, entry.start);
         if (view.magic === CURRENT_MAGIC && view.hasProducerId && !view.isControl)
           this.#producers.onAppendFailed(view);
-        view.release();
       }
       this.#reject(entry, ErrorCode.KAFKA_STORAGE_ERROR, message);
     }
@@ -188,8 +188,8 @@ export class AppendPipeline implements GatedPipeline {
     this.#running = true;
     try {
       while (this.#pauseCount === 0) {
-        if (this.#admitting === null && this.#waiting.length > 0 && !this.#isOverMemoryLimit()) {
-          this.#admit(this.#waiting.shift() as PendingAppend);
+        if (!this.#isAdmitting && this.#waiting.length > 0 && !this.#isOverMemoryLimit()) {
+          this.#admit(this.#waiting.shift());
         } else if (this.#inFlight.length === 0 && this.#reserved.length > 0 && !this.#deferIfCorked()) {
           this.#write();
         } else {
@@ -200,8 +200,10 @@ export class AppendPipeline implements GatedPipeline {
       // The pipeline is consistent whenever it invokes a callback, so it can continue if one throws.
       this.#running = false;
     }
-    if (this.#idleCallbacks.length > 0 && this.isIdle)
-      for (const done of this.#idleCallbacks.splice(0)) done();
+    const idleCallbacks = this.#idleCallbacks;
+    if (idleCallbacks === null || !this.isIdle) return;
+    this.#idleCallbacks = null;
+    for (const done of idleCallbacks) done();
   }
 
   #isOverMemoryLimit(): boolean {
@@ -220,11 +222,11 @@ export class AppendPipeline implements GatedPipeline {
   // Admit stage.
 
   #admit(entry: PendingAppend): void {
-    this.#admitting = entry;
+    this.#isAdmitting = true;
     const { request } = entry;
     if (request.origin !== 'replica' && request.leaderEpoch < this.#host.latestEpoch) {
       // Leader epochs must not decrease: recovery would discard such a batch as stale.
-      this.#admitting = null;
+      this.#isAdmitting = false;
       return this.#reject(
         entry,
         ErrorCode.NOT_LEADER_OR_FOLLOWER,
@@ -232,21 +234,20 @@ export class AppendPipeline implements GatedPipeline {
       );
     }
     if (request.origin === 'client') {
-      this.#validator ??= new ProduceValidator(this.#validation);
-      this.#validator.validate(request, this.#host.rules, this.#onValidated);
+      const validator = this.#validators.acquire();
+      validator.validate(request, this.#host.rules, () => this.#onValidated(entry, validator));
       return;
     }
     if (request.origin === 'replica') this.#admitReplicated(entry);
     else this.#admitTrusted(entry);
-    this.#admitting = null;
+    this.#isAdmitting = false;
   }
 
-  readonly #onValidated = (): void => {
-    const entry = this.#admitting as PendingAppend;
-    const validator = this.#validator as ProduceValidator;
+  #onValidated(entry: PendingAppend, validator: ProduceValidator): void {
     const { errorCode, errorMessage, recordErrors, buffer, start, end } = validator;
     // The validator may have rebuilt the batch in a new buffer. The entry takes over that memory.
-    entry.holdBudget(this.#validation.budget, validator.release());
+    entry.holdBudget(this.#validators.resources.budget, validator.release());
+    this.#validators.release(validator);
     entry.buffer = buffer;
     entry.start = start;
     entry.end = end;
@@ -255,13 +256,13 @@ export class AppendPipeline implements GatedPipeline {
     } else if (errorCode !== ErrorCode.NONE) {
       entry.fail(errorCode, errorMessage, this.#host.logStartOffset, recordErrors);
     } else {
-      const view = this.#view.moveTo(buffer, start);
+      const view = new BatchView().moveTo(buffer, start);
       if (this.#host.rules.logAppendTime) entry.logAppendTimeMs = entry.request.nowMs;
       if (this.#checkProducerState(entry, view, true)) this.#reserveClientBatch(entry, view);
     }
-    this.#admitting = null;
+    this.#isAdmitting = false;
     this.#run();
-  };
+  }
 
   /**
    * Returns true if the batch may be appended. Otherwise the entry is rejected, completed as a duplicate, or
@@ -316,12 +317,13 @@ export class AppendPipeline implements GatedPipeline {
    */
   #admitTrusted(entry: PendingAppend): void {
     const { buffer, start, end, request } = entry;
-    const view = this.#view;
+    const { compute } = this.#validators.resources;
+    const view = new BatchView();
     if (request.origin === 'coordinator') {
       for (let position = start; position < end; position += view.sizeBytes) {
         view.moveTo(buffer, position);
         if (!this.#checkProducerState(entry, view, false)) return;
-        if (this.#host.rules.logAppendTime) stampAppendTime(this.#validation.compute, view, request.nowMs);
+        if (this.#host.rules.logAppendTime) stampAppendTime(compute, view, request.nowMs);
       }
       if (this.#host.rules.logAppendTime) entry.logAppendTimeMs = request.nowMs;
     }
@@ -344,12 +346,8 @@ export class AppendPipeline implements GatedPipeline {
    * Admits batches from the leader, which already have offsets and epochs and must follow the local log end.
    */
   #admitReplicated(entry: PendingAppend): void {
-    const failure = validateReplicatedBatches(
-      entry,
-      this.#view,
-      this.reservedEndOffset,
-      this.#validation.compute,
-    );
+    const { compute } = this.#validators.resources;
+    const failure = validateReplicatedBatches(entry, new BatchView(), this.reservedEndOffset, compute);
     if (failure !== null) return this.#reject(entry, failure.code, failure.message);
     // The response had no complete batch, so there is nothing to write.
     if (entry.sizeBytes === 0) {
@@ -365,7 +363,7 @@ export class AppendPipeline implements GatedPipeline {
   // Write stage.
 
   #write(): void {
-    const first = this.#reserved[0] as PendingAppend;
+    const first = this.#reserved.first as PendingAppend;
     let segment: Segment;
     try {
       segment = this.#host.segmentFor(first);
@@ -375,7 +373,7 @@ export class AppendPipeline implements GatedPipeline {
     }
     // A roll starts a flush. If that fails synchronously, the log is offline and all reserved appends have
     // already failed.
-    if (this.#reserved[0] !== first) return undefined;
+    if (this.#reserved.first !== first) return undefined;
     const group = this.#nextWriteGroup(segment);
     this.#inFlight = group;
     const parts = group.length === 1 ? [first.bytesToWrite] : group.map((entry) => entry.bytesToWrite);
@@ -393,16 +391,16 @@ export class AppendPipeline implements GatedPipeline {
 
   /** Dequeues the appends for one write to `segment`. Returns at least one append. */
   #nextWriteGroup(segment: Segment): PendingAppend[] {
-    let sizeBytes = (this.#reserved[0] as PendingAppend).sizeBytes;
-    let count = 1;
-    while (count < this.#reserved.length && count < MAX_WRITE_APPENDS) {
-      const next = this.#reserved[count] as PendingAppend;
+    const first = this.#reserved.shift();
+    const group = [first];
+    let { sizeBytes } = first;
+    while (this.#reserved.first !== null && group.length < MAX_WRITE_APPENDS) {
+      const next = this.#reserved.first;
       if (sizeBytes + next.sizeBytes > MAX_WRITE_BYTES || !this.#host.hasRoom(segment, sizeBytes, next))
         break;
       sizeBytes += next.sizeBytes;
-      count++;
+      group.push(this.#reserved.shift());
     }
-    const group = this.#reserved.splice(0, count);
     for (const { heldBytes } of group) this.#rebuiltBytes -= heldBytes;
     return group;
   }
@@ -428,16 +426,15 @@ export class AppendPipeline implements GatedPipeline {
 
   #publish(segment: Segment): void {
     const group = this.#inFlight;
-    const view = this.#view;
+    const view = new BatchView();
     for (const entry of group) {
       const hasReservation = entry.request.origin !== 'replica';
       for (let position = entry.start; position < entry.end; position += view.sizeBytes) {
         this.#host.publishBatch(segment, view.moveTo(entry.buffer, position), hasReservation);
       }
       assert(this.#host.logEndOffset === entry.endOffset, 'an append must end at its reserved end offset');
-      view.release();
     }
-    this.#inFlight = [];
+    this.#inFlight = NO_APPENDS;
     this.#host.onPublished();
     for (const entry of group) entry.succeed(this.#host.logStartOffset);
   }
@@ -446,9 +443,8 @@ export class AppendPipeline implements GatedPipeline {
 
   /** Fails all in-flight and reserved appends and releases their offsets. */
   #failWrite(error: DiskError): void {
-    const entries = [...this.#inFlight, ...this.#reserved];
-    this.#inFlight = [];
-    this.#reserved = [];
+    const entries = [...this.#inFlight, ...this.#reserved.drain()];
+    this.#inFlight = NO_APPENDS;
     this.#rebuiltBytes = 0;
     this.#undoReservations();
     this.#host.onWriteFailed(error);
@@ -459,7 +455,7 @@ export class AppendPipeline implements GatedPipeline {
   /** Fails the in-flight appends because the log went offline before they were fully published. */
   #failInFlight(): void {
     const entries = this.#inFlight;
-    this.#inFlight = [];
+    this.#inFlight = NO_APPENDS;
     this.#undoReservations();
     for (const entry of entries) this.#reject(entry, ErrorCode.KAFKA_STORAGE_ERROR, 'The log is offline');
   }
@@ -475,7 +471,7 @@ export class AppendPipeline implements GatedPipeline {
 
   /** Resets the reserved end offset after a truncation. No append may be reserved or in flight. */
   reset(): void {
-    const isEmpty = this.#admitting === null && this.#reserved.length + this.#inFlight.length === 0;
+    const isEmpty = !this.#isAdmitting && this.#reserved.length + this.#inFlight.length === 0;
     assert(isEmpty, 'no append may be in progress during a truncation');
     this.#undoReservations();
   }

@@ -23,6 +23,8 @@ export class PendingAppend {
   /** Bytes of the memory budget that a rebuilt batch holds until the append completes. */
   heldBytes = 0;
   #budget: BlockBudget | null = null;
+  /** Owned by `AppendQueue`. */
+  next: PendingAppend | null = null;
 
   constructor(request: AppendRequest, done: AppendCallback) {
     this.request = request;

@@ -13,16 +13,24 @@ export class LeaderEpochCache {
    */
   onDecrease: (() => void) | null = null;
   readonly #entries: EpochEntry[] = [];
-  #onChange: () => void = () => {};
+  /** The epoch of the last entry, which every append and fetch needs. */
+  #latestEpoch: number;
+  #listener: () => void = () => {};
 
   constructor(entries: readonly EpochEntry[] = []) {
     this.#entries.push(...entries);
+    this.#latestEpoch = entries.at(-1)?.epoch ?? -1;
     this.checkInvariants();
   }
 
   /** Sets the listener that is called after every change. */
   onChange(listener: () => void): void {
-    this.#onChange = listener;
+    this.#listener = listener;
+  }
+
+  #onChange(): void {
+    this.#latestEpoch = this.#entries.at(-1)?.epoch ?? -1;
+    this.#listener();
   }
 
   get entries(): readonly EpochEntry[] {
@@ -31,7 +39,7 @@ export class LeaderEpochCache {
 
   /** -1 if the cache is empty. */
   get latestEpoch(): number {
-    return this.#entries.at(-1)?.epoch ?? -1;
+    return this.#latestEpoch;
   }
 
   /**
@@ -114,6 +122,7 @@ export class LeaderEpochCache {
    */
   endOffsetFor(epoch: number, logEndOffset: number): EpochEnd | null {
     if (epoch < 0 || epoch > this.latestEpoch) return null;
+    if (epoch === this.latestEpoch) return { epoch, endOffset: logEndOffset };
     let next = this.#entries.length;
     while (next > 0 && (this.#entries[next - 1] as EpochEntry).epoch > epoch) next--;
     const endOffset = this.#entries[next]?.startOffset ?? logEndOffset;

@@ -1,7 +1,7 @@
-import { DiskError, type FileRange } from '../../io/disk.ts';
+import { ColdRead, DiskError, type FileRange } from '../../io/disk.ts';
 import type { LogCore } from '../log-core.ts';
 import type { ReadResult, ReadOptions } from './read-types.ts';
-import { guardRead, readLog, STORAGE_ERROR } from './range-lookup.ts';
+import { EMPTY_RESULT, readLog, STORAGE_ERROR } from './range-lookup.ts';
 import { CHUNK_BYTES } from '../log-resources.ts';
 import type { Segment } from '../segment/segment.ts';
 
@@ -14,12 +14,16 @@ export function checkedRead(core: LogCore, offset: number, options: ReadOptions)
   const { segments, unreadableSegments } = core;
   const hadReadError =
     unreadableSegments?.has(segments.at(Math.max(segments.floor(offset), 0)) as Segment) === true;
-  const read = (): ReadResult =>
-    hadReadError ? readAndProbe(core, offset, options) : readLog(core, offset, options);
-  return guardRead(
-    () => (options.nonBlocking === true ? disk.nonBlocking(read) : read()),
-    (error) => core.onReadFailed(offset, error),
-  );
+  const read = hadReadError ? readAndProbe : readLog;
+  try {
+    if (options.nonBlocking !== true) return read(core, offset, options);
+    return disk.nonBlocking(() => read(core, offset, options));
+  } catch (error) {
+    if (error instanceof ColdRead) return { ...EMPTY_RESULT, cold: error };
+    if (!(error instanceof DiskError)) throw error;
+    core.onReadFailed(offset, error);
+    return STORAGE_ERROR;
+  }
 }
 
 /**

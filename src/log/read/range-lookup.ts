@@ -32,7 +32,12 @@ export interface ReadContext extends CompactionState {
   onReadFailed(offset: number, error: DiskError): void;
 }
 
-const EMPTY_RESULT: ReadResult = { errorCode: ErrorCode.NONE, range: null, lengthBytes: 0, cold: null };
+export const EMPTY_RESULT: ReadResult = {
+  errorCode: ErrorCode.NONE,
+  range: null,
+  lengthBytes: 0,
+  cold: null,
+};
 const OUT_OF_RANGE: ReadResult = { ...EMPTY_RESULT, errorCode: ErrorCode.OFFSET_OUT_OF_RANGE };
 export const STORAGE_ERROR: ReadResult = { ...EMPTY_RESULT, errorCode: ErrorCode.KAFKA_STORAGE_ERROR };
 
@@ -232,17 +237,5 @@ function isFollowedByZeros(
     // This is only an optimization, so it must neither fail nor delay the read.
     if (!(error instanceof DiskError || error instanceof ColdRead)) throw error;
     return false;
-  }
-}
-
-/** Runs a read, and converts a `ColdRead` or disk error into a result. */
-export function guardRead(read: () => ReadResult, onError: (error: DiskError) => void): ReadResult {
-  try {
-    return read();
-  } catch (error) {
-    if (error instanceof ColdRead) return { ...EMPTY_RESULT, cold: error };
-    if (!(error instanceof DiskError)) throw error;
-    onError(error);
-    return STORAGE_ERROR;
   }
 }

@@ -1,29 +1,32 @@
 /** Number of batches tracked. */
 const SLOTS = 16;
-const NO_SLOTS = new Float64Array(0);
+/** The fields of a slot. */
+const BASE_OFFSET = 0;
+const END_OFFSET = 1;
+const POSITION = 2;
+const SLOT_FIELDS = 3;
+const NO_SLOTS: number[] = [];
 
 /**
  * The positions of the last few batches in the active segment, so that reads and high watermarks near the log
- * end need no disk access. Stored in parallel ring buffers. A batch is identified by its age, where 1 is the
+ * end need no disk access. Stored in a ring buffer. A batch is identified by its age, where 1 is the
  * newest.
  */
 export class TailPositions {
-  /** Allocated lazily, because most logs on a large broker are idle. */
-  #baseOffsets = NO_SLOTS;
-  #endOffsets = NO_SLOTS;
-  #positions = NO_SLOTS;
+  /**
+   * Allocated lazily, because most logs on a large broker are idle. A typed array would add an object and a
+   * native allocation, and so two cache misses to every append and read.
+   */
+  #slots = NO_SLOTS;
   #count = 0;
   #next = 0;
 
   push(baseOffset: number, endOffset: number, position: number): void {
-    if (this.#positions === NO_SLOTS) {
-      this.#baseOffsets = new Float64Array(SLOTS);
-      this.#endOffsets = new Float64Array(SLOTS);
-      this.#positions = new Float64Array(SLOTS);
-    }
-    this.#baseOffsets[this.#next] = baseOffset;
-    this.#endOffsets[this.#next] = endOffset;
-    this.#positions[this.#next] = position;
+    if (this.#slots === NO_SLOTS) this.#slots = Array.from({ length: SLOTS * SLOT_FIELDS }, () => 0);
+    const start = this.#next * SLOT_FIELDS;
+    this.#slots[start + BASE_OFFSET] = baseOffset;
+    this.#slots[start + END_OFFSET] = endOffset;
+    this.#slots[start + POSITION] = position;
     this.#next = (this.#next + 1) % SLOTS;
     if (this.#count < SLOTS) this.#count++;
   }
@@ -38,21 +41,21 @@ export class TailPositions {
    */
   ageOf(offset: number): number {
     let age = 0;
-    while (age < this.#count && (this.#endOffsets[this.#slot(age + 1)] as number) > offset) age++;
+    while (age < this.#count && this.#field(age + 1, END_OFFSET) > offset) age++;
     if (age === 0 || age < this.#count) return age;
     // The oldest tracked batch is the result only if no earlier, untracked batch can contain the offset.
     return this.baseOffsetAt(age) <= offset ? age : 0;
   }
 
   baseOffsetAt(age: number): number {
-    return this.#baseOffsets[this.#slot(age)] as number;
+    return this.#field(age, BASE_OFFSET);
   }
 
   positionAt(age: number): number {
-    return this.#positions[this.#slot(age)] as number;
+    return this.#field(age, POSITION);
   }
 
-  #slot(age: number): number {
-    return (this.#next - age + SLOTS) % SLOTS;
+  #field(age: number, field: number): number {
+    return this.#slots[((this.#next - age + SLOTS) % SLOTS) * SLOT_FIELDS + field] as number;
   }
 }

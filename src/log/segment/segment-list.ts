@@ -6,10 +6,13 @@ import type { Segment } from './segment.ts';
  */
 export class SegmentList {
   readonly #segments: Segment[];
+  /** The last segment. Appends and tail reads need no other, so they do not touch the array. */
+  #active: Segment;
 
   constructor(segments: Segment[]) {
     assert(segments.length > 0, 'a log must have at least one segment');
     this.#segments = segments;
+    this.#active = segments.at(-1) as Segment;
     this.checkInvariants();
   }
 
@@ -22,7 +25,7 @@ export class SegmentList {
   }
 
   get active(): Segment {
-    return this.#segments[this.#segments.length - 1] as Segment;
+    return this.#active;
   }
 
   all(): readonly Segment[] {
@@ -51,12 +54,15 @@ export class SegmentList {
   push(segment: Segment): void {
     assert(segment.baseOffset > this.active.baseOffset, 'segments must be in offset order');
     this.#segments.push(segment);
+    this.#active = segment;
   }
 
   /** Removes the segments from `index` on and returns them, newest first. `index` must be positive. */
   removeFrom(index: number): Segment[] {
     assert(index > 0, 'the first segment must not be removed');
-    return this.#segments.splice(index).reverse();
+    const removed = this.#segments.splice(index);
+    this.#active = this.#segments.at(-1) as Segment;
+    return removed.reverse();
   }
 
   /** Removes and returns the first `count` segments, which must not include the active one. */
@@ -79,6 +85,7 @@ export class SegmentList {
 
   /** Replaces all segments with `segment` and returns the old ones, newest first. */
   replaceAll(segment: Segment): Segment[] {
+    this.#active = segment;
     return this.#segments.splice(0, this.#segments.length, segment).reverse();
   }
 
@@ -104,6 +111,7 @@ export class SegmentList {
   }
 
   checkInvariants(): void {
+    assert(this.#active === this.#segments.at(-1), 'the active segment must be the last one');
     for (let i = 1; i < this.#segments.length; i++) {
       const previous = this.#segments[i - 1] as Segment;
       assert(

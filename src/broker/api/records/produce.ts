@@ -11,7 +11,7 @@
  */
 import { ErrorCode } from '../../../base/errors.ts';
 import { StepRunner } from '../../../base/step-runner.ts';
-import { finishSteps, type Steps, type Wait } from '../../../base/steps.ts';
+import type { Steps, Wait } from '../../../base/steps.ts';
 import { Timer } from '../../../base/timer-wheel.ts';
 import type { AppendResult } from '../../../log/append/append-request.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
@@ -38,11 +38,8 @@ const FIRST_VERSION_WITH_TOPIC_IDS = 13;
 const FIRST_VERSION_WITH_LEADER_HINTS = 10;
 /** Only a client with this id and ALTER on the cluster may write to internal topics. */
 const ADMIN_CLIENT_ID = '__admin_client';
-/**
- * The batches of a request with up to this many partitions are submitted inline. Larger requests are
- * submitted in steps.
- */
-const MAX_INLINE_PARTITIONS = 32;
+/** Batches submitted per step. The first step runs inline, and is the only one for most requests. */
+const PARTITIONS_PER_STEP = 32;
 /**
  * Maximum in-flight appends for a request that is submitted in steps. Without a limit, the thread pool could
  * complete all of them together, and their callbacks would block the event loop.
@@ -54,9 +51,18 @@ const MIN_FLUSH_CHECK_INTERVAL_MS = 10;
 type Response = InputOf<typeof ProduceResponse>;
 type Context = RequestContext<Response>;
 type TopicData = ProduceRequest['topicData'][number];
+type PartitionData = TopicData['partitionData'][number];
 type PartitionResponse = Response['responses'][number]['partitionResponses'][number];
 /** A partition's response, filled in as the append progresses. */
 type Result = { -readonly [K in keyof PartitionResponse]: PartitionResponse[K] } & { errorCode: number };
+
+/** The position of the next batch to submit. It refers to the request frame. */
+interface Submission {
+  readonly topics: readonly TopicData[];
+  topicIndex: number;
+  /** The topic at `topicIndex`, or null until it is resolved. It has one result per submitted partition. */
+  topic: { readonly name: string; readonly errorCode: ErrorCode; readonly results: Result[] } | null;
+}
 
 export function produceApi(services: Services, verification: ProduceVerification): ApiHandler {
   // Large requests share one runner, so together they block the event loop no longer than a single one would.
@@ -152,23 +158,41 @@ class ProduceCall extends Timer {
     const { context } = this;
     this.hasStarted = true;
     this.#verification = verification;
-    const steps = this.#startTopics(request);
-    const count = request.topicData.reduce((sum, { partitionData }) => sum + partitionData.length, 0);
-    if (count <= MAX_INLINE_PARTITIONS) {
-      finishSteps(steps);
+    const submission: Submission = { topics: request.topicData, topicIndex: 0, topic: null };
+    if (this.#submitStep(submission)) {
       this.onAppendComplete();
       return;
     }
     context.blocksLaterRequests = true;
-    runner.run(steps, (error) => {
+    runner.run(this.#submitRemaining(submission), (error) => {
       context.unblockLaterRequests();
       if (error === null) context.guard(() => this.onAppendComplete());
       else context.fail(error);
     });
   }
 
-  *#startTopics(request: ProduceRequest): Steps<void> {
-    for (const topic of request.topicData) yield* this.#startTopic(topic);
+  *#submitRemaining(submission: Submission): Steps<void> {
+    do yield this.#pendingAppends <= MAX_IN_FLIGHT_APPENDS ? undefined : this.#waitForAppend();
+    while (!this.#submitStep(submission));
+  }
+
+  /** Submits the next batches, within the limits of a step. Returns true once all are submitted. */
+  #submitStep(submission: Submission): boolean {
+    let count = 0;
+    for (; submission.topicIndex < submission.topics.length; submission.topicIndex++) {
+      const topicData = submission.topics[submission.topicIndex] as TopicData;
+      const { name, errorCode, results } = (submission.topic ??= this.#startTopic(topicData));
+      while (results.length < topicData.partitionData.length) {
+        if (count++ === PARTITIONS_PER_STEP || this.#pendingAppends > MAX_IN_FLIGHT_APPENDS) return false;
+        const { index, records } = topicData.partitionData[results.length] as PartitionData;
+        const result: Result = { index, errorCode, baseOffset: -1, logAppendTimeMs: -1, logStartOffset: -1 };
+        results.push(result);
+        if (errorCode !== ErrorCode.NONE) this.#failed = true;
+        else this.#startPartition(name, result, records);
+      }
+      submission.topic = null;
+    }
+    return true;
   }
 
   /** Returns an error that applies to every partition, or `NONE`. */
@@ -195,18 +219,11 @@ class ProduceCall extends Timer {
     return this.#requestError !== ErrorCode.NONE;
   }
 
-  *#startTopic(topic: TopicData): Steps<void> {
-    const resolved = this.resolveTopic(topic);
-    const topicError = this.isRejected ? this.#requestError : resolved.errorCode;
+  #startTopic(topic: TopicData): NonNullable<Submission['topic']> {
+    const { name, errorCode } = this.resolveTopic(topic);
     const results: Result[] = [];
-    for (const { index, records } of topic.partitionData) {
-      const result: Result = { index, errorCode: topicError, baseOffset: -1 };
-      results.push(result);
-      if (topicError !== ErrorCode.NONE) this.#failed = true;
-      else this.#startPartition(resolved.name, result, records);
-      yield this.#pendingAppends <= MAX_IN_FLIGHT_APPENDS ? undefined : this.#waitForAppend();
-    }
     this.#responses.push({ name: topic.name, topicId: topic.topicId, partitionResponses: results });
+    return { name, errorCode: this.isRejected ? this.#requestError : errorCode, results };
   }
 
   #waitForAppend(): Wait {
@@ -278,7 +295,7 @@ class ProduceCall extends Timer {
         acks: this.acks,
         guard: verification?.guardOf(partition),
       },
-      (outcome) => this.context.guard(() => append.onAppended(outcome)),
+      (outcome) => append.onAppended(outcome),
     );
     if (errorCode === ErrorCode.NONE) return;
     this.#pendingAppends--;
@@ -414,6 +431,14 @@ class PartitionAppend extends AcknowledgementWaiter {
   }
 
   onAppended(outcome: AppendResult): void {
+    try {
+      this.#applyOutcome(outcome);
+    } catch (error) {
+      this.#call.context.fail(error);
+    }
+  }
+
+  #applyOutcome(outcome: AppendResult): void {
     const { result } = this;
     result.baseOffset = outcome.baseOffset;
     result.logAppendTimeMs = outcome.logAppendTimeMs;
