@@ -90,3 +90,18 @@ test('replicas follow broker id order until the first shuffle', () => {
       assert.deepEqual(others, [(first + 1) % 3, (first + 2) % 3]);
   }
 });
+
+test('with one partition per broker on equal racks, every broker has one leader and equally many replicas', () => {
+  const size = fc.integer({ min: 1, max: 12 });
+  fc.assert(
+    fc.property(size, size, fc.integer({ min: 1, max: 6 }), fc.nat(), (racks, rackSize, replicas, seed) => {
+      const usable = brokers(...Array.from({ length: racks * rackSize }, (_, id) => `rack${id % racks}`));
+      const replicationFactor = Math.min(replicas, racks);
+      const placements = placeOrFail(usable, usable.length, replicationFactor, seed);
+      assert.equal(new Set(placements.map(([leader]) => leader)).size, usable.length);
+      const placed = placements.flat();
+      for (const { id } of usable)
+        assert.equal(placed.filter((replica) => replica === id).length, replicationFactor);
+    }),
+  );
+});
