@@ -187,6 +187,7 @@ export class ActiveController {
    */
   armTimer(): void {
     const { environment, controller, raftClient } = this.#options;
+    if (this.#timer !== null && !controller.mayBeDueBefore(this.#timer.deadlineMs)) return;
     const deadlineMs = raftClient() === null ? null : controller.nextDeadlineMs();
     if (deadlineMs === null || (this.#timer !== null && this.#timer.deadlineMs <= deadlineMs)) return;
     this.cancelTimer();

@@ -249,6 +249,17 @@ export class Controller {
     return { records: fencingRecords, reason: 'broker session expired', response: null };
   }
 
+  /**
+   * Returns false only if `tick` is not due before `timeMs`. Unlike `nextDeadlineMs`, takes constant time, so it
+   * can be called after every heartbeat.
+   */
+  mayBeDueBefore(timeMs: number): boolean {
+    const heartbeatMs = this.#context.heartbeats.earliestPossibleDeadlineMs(this.#state.image);
+    return (
+      Math.min(heartbeatMs, this.#elections.nextDeadlineMs(), this.#tokenSweeper.nextDeadlineMs()) < timeMs
+    );
+  }
+
   /** Monotonic time at which `tick` is next due, or null if nothing is scheduled. */
   nextDeadlineMs(): number | null {
     if (!this.#active) return null;

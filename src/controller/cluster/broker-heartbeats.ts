@@ -34,6 +34,11 @@ export class BrokerHeartbeats {
   readonly #sessionTimeoutMs: number;
   readonly #disconnectTimeoutMs: number;
   #states = new Map<number, HeartbeatState>();
+  /**
+   * The last result of `nextDeadlineMs` and the registrations that it was computed from. Heartbeats only move
+   * deadlines later, so it remains a lower bound until another kind of change clears it.
+   */
+  #lastDeadline: { readonly cluster: MetadataImage['cluster']; readonly deadlineMs: number } | null = null;
   /** Number of brokers fenced because their session expired. */
   timedOutCount = 0;
 
@@ -50,6 +55,7 @@ export class BrokerHeartbeats {
    */
   reset(image: MetadataImage, nowMs: number, deadBrokerId: number | null): void {
     this.#states = new Map();
+    this.#lastDeadline = null;
     for (const broker of image.cluster.brokers.values()) {
       const isPossiblyAlive = broker.id !== deadBrokerId;
       this.#states.set(
@@ -84,6 +90,7 @@ export class BrokerHeartbeats {
   onDisconnect(brokerId: number, epoch: number, nowMs: number): void {
     const state = this.#states.get(brokerId);
     if (state?.epoch === epoch) state.disconnectedAtMs ??= nowMs;
+    this.#lastDeadline = null;
   }
 
   hasValidSession(brokerId: number, epoch: number, nowMs: number): boolean {
@@ -129,7 +136,9 @@ export class BrokerHeartbeats {
     epoch: number,
     pendingTransition: 'none' | 'shutdown' | 'fence',
   ): void {
-    this.#getOrCreate(brokerId, epoch).pendingTransition = pendingTransition;
+    const state = this.#getOrCreate(brokerId, epoch);
+    if (state.pendingTransition !== pendingTransition) this.#lastDeadline = null;
+    state.pendingTransition = pendingTransition;
   }
 
   /** Returns a broker whose controlled shutdown needs another batch of partition changes, or null. */
@@ -181,7 +190,13 @@ export class BrokerHeartbeats {
     for (const broker of image.cluster.brokers.values()) {
       if (!broker.fenced) next = Math.min(next, this.#sessionDeadlineMs(broker.id, broker.epoch));
     }
+    this.#lastDeadline = { cluster: image.cluster, deadlineMs: next };
     return next === Infinity ? null : next;
+  }
+
+  /** Returns a time at or before `nextDeadlineMs`, without visiting every broker. */
+  earliestPossibleDeadlineMs(image: MetadataImage): number {
+    return this.#lastDeadline?.cluster === image.cluster ? this.#lastDeadline.deadlineMs : -Infinity;
   }
 
   /**
@@ -216,6 +231,7 @@ export class BrokerHeartbeats {
     if (existing !== undefined && existing.epoch === epoch) return existing;
     const state = newHeartbeatState(epoch, null, true);
     this.#states.set(brokerId, state);
+    this.#lastDeadline = null;
     return state;
   }
 }

@@ -543,3 +543,30 @@ test('cleanup after an unclean broker shutdown completes when the controller fai
     new Set(['isr=[2] elr=[] last=[]']),
   );
 });
+
+suite('the constant-time deadline check', () => {
+  test('is not affected by heartbeats or by records that change no registration', () => {
+    const harness = cluster();
+    const deadlineMs = harness.controller.nextDeadlineMs() ?? assert.fail();
+    harness.advance(1000);
+    harness.heartbeat(1);
+    harness.createTopic('b', [[1, 2, 3]]);
+    assert.equal(harness.controller.mayBeDueBefore(deadlineMs), false);
+    assert.equal(harness.controller.mayBeDueBefore(deadlineMs + 1), true);
+  });
+
+  test('notices a session that a lost connection has shortened', () => {
+    const harness = cluster();
+    const deadlineMs = harness.controller.nextDeadlineMs() ?? assert.fail();
+    const { epoch } = harness.controller.image.cluster.broker(1) ?? assert.fail();
+    harness.controller.onBrokerDisconnect(1, epoch, harness.nowMs);
+    assert.equal(harness.controller.mayBeDueBefore(deadlineMs), true);
+  });
+
+  test('notices the session of a newly unfenced broker', () => {
+    const harness = new ControllerHarness();
+    const deadlineMs = harness.controller.nextDeadlineMs() ?? assert.fail();
+    harness.startBroker(1);
+    assert.equal(harness.controller.mayBeDueBefore(deadlineMs), true);
+  });
+});
