@@ -5,6 +5,7 @@ import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
 import { AVAILABILITY_SCENARIO } from './availability/availability-scenario.ts';
 import { DEFAULT_TIMEOUTS_SCENARIO } from './availability/default-timeouts-scenario.ts';
+import { RACK_LOSS_BROKERS, RACK_LOSS_SCENARIO } from './availability/rack-loss-scenario.ts';
 import { crashTasks, countOperations, type Shard } from './runner/exhaustive.ts';
 import { CLUSTER_SCENARIOS } from './cluster/cluster-scenario.ts';
 import { runTasks } from './cli/jobs.ts';
@@ -36,8 +37,9 @@ const HELP = `npm run sim -- [options]        (for the Raft simulator, see npm r
                   ${CORRUPTION_SCENARIO}: replication with on-disk record corruption (alias: damage);
                   ${TRANSACTION_SCENARIO}: transactions on replicated partitions;
                   ${AVAILABILITY_SCENARIO}: long runs with default timeouts, one fault at a time and bounded outages;
-                  ${DEFAULT_TIMEOUTS_SCENARIO}: long runs with default timeouts and overlapping faults
-  --nodes N       cluster size (default 5); in the last seven scenarios, the number of brokers (at least ${REPLICATION_FACTOR}; default: chosen by the seed)
+                  ${DEFAULT_TIMEOUTS_SCENARIO}: long runs with default timeouts and overlapping faults;
+                  ${RACK_LOSS_SCENARIO}: ${RACK_LOSS_BROKERS} brokers with default timeouts lose a rack and recover (ignores --events)
+  --nodes N       cluster size (default 5); in the last eight scenarios, the number of brokers (at least ${REPLICATION_FACTOR}; default: chosen by the seed, ${RACK_LOSS_BROKERS} for ${RACK_LOSS_SCENARIO})
   --events N      events to run before healing all faults (default 2000; 12000 for clusters; 8000 with replicated partitions; 25000 with default timeouts; 400 with --exhaustive)
   --jobs N        spread the seeds over N processes (default 1)
   --exhaustive    rerun each seed with a crash at every disk operation (default scenarios: segments and topics)
@@ -53,7 +55,7 @@ const HELP = `npm run sim -- [options]        (for the Raft simulator, see npm r
 
 /** Scenarios whose nodes are brokers with replicated partitions. */
 const SCENARIOS_WITH_REPLICATION = [...REPLICATED_SCENARIOS, TRANSACTION_SCENARIO] as const;
-const MAX_NODES = 30;
+const MAX_NODES = 300;
 const EXHAUSTIVE_EVENTS = 400;
 /**
  * Together these cover segment rolls, flushes, index, snapshot and checkpoint writes, record and segment

@@ -10,7 +10,7 @@ export const AVAILABILITY_SCENARIO = 'availability' as const;
 const CONTROLLERS = 3;
 const TOPIC = 't0';
 
-const NO_RANDOM_FAULTS: ClusterFaults = {
+export const NO_RANDOM_FAULTS: ClusterFaults = {
   stopEveryMs: 0,
   powerShare: 0,
   killShare: 0,

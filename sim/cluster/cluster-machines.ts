@@ -55,6 +55,7 @@ export class ClusterMachines {
   readonly #nodeFaults = new Map<ClusterNode, () => void>();
   /** Nodes that must not be started yet. */
   readonly #heldDown = new Set<ClusterNode>();
+  readonly #checkStride: number;
   #nextCheckEvent = 0;
   #isHealing = false;
 
@@ -63,6 +64,7 @@ export class ClusterMachines {
     this.#world = world;
     this.#plan = plan;
     this.#hooks = hooks;
+    this.#checkStride = plan.checkStride ?? 1;
     const { clock } = world;
     const random = (this.#random = world.random.fork());
     const internet = (this.internet = new VirtualInternet({ clock, random: world.random.fork() }));
@@ -79,6 +81,11 @@ export class ClusterMachines {
   /** Hosts of all brokers. */
   get brokers(): readonly string[] {
     return this.nodes.filter(({ plan }) => plan.isBroker).map(({ host }) => host);
+  }
+
+  /** The node that most recently became the active controller. */
+  get activeController(): ClusterNode {
+    return this.nodes.reduce((a, b) => (b.controllerEpoch > a.controllerEpoch ? b : a));
   }
 
   /** Formats and starts all nodes. */
@@ -105,12 +112,20 @@ export class ClusterMachines {
     }
   }
 
+  /** Runs events for `durationMs` of virtual time, or until the run fails. */
+  async runFor(durationMs: number): Promise<void> {
+    const { clock } = this.#world;
+    let hasElapsed = false;
+    clock.schedule(clock.monotonicMs() + durationMs, () => (hasElapsed = true));
+    await this.drive(() => hasElapsed, durationMs + 1);
+  }
+
   #checkNodes(): void {
     for (const node of this.nodes)
       if (node.machine.pendingCrash !== null) this.#crash(node, node.machine.pendingCrash);
     const { eventsRun } = this.#world.clock;
     if (eventsRun < this.#nextCheckEvent) return;
-    this.#nextCheckEvent = eventsRun + EVENTS_BETWEEN_CHECKS;
+    this.#nextCheckEvent = eventsRun + EVENTS_BETWEEN_CHECKS * this.#checkStride;
     for (const { machine } of this.nodes) this.#world.checkInternal(() => machine.broker?.checkInvariants());
     this.#hooks.inspect?.();
   }
@@ -303,7 +318,9 @@ export class ClusterMachines {
   /** Waits until `findProblem` returns null, and fails the run on timeout. */
   async expectEventually(findProblem: () => string | null): Promise<void> {
     if (this.#world.failure !== null) return;
-    const recovered = await this.drive(() => findProblem() === null, HEAL_TIMEOUT_MS);
+    let calls = 0;
+    const hasRecovered = (): boolean => calls++ % this.#checkStride === 0 && findProblem() === null;
+    const recovered = await this.drive(hasRecovered, HEAL_TIMEOUT_MS);
     if (!recovered)
       this.#world.fail(new Violation(LIVENESS, findProblem() ?? 'the cluster recovered after the deadline'));
   }

@@ -76,6 +76,11 @@ export interface ClusterPlan {
   readonly faults: ClusterFaults;
   /** Settings applied to every node. */
   readonly settings: Readonly<Record<string, string>>;
+  /**
+   * Multiplies the number of events between checks that visit every node; 1 by default. A large cluster has
+   * proportionally more events, so checking as often as in a small one would take quadratic time.
+   */
+  readonly checkStride?: number;
 }
 
 /** All parameters of a run, fixed before it starts. */

@@ -33,7 +33,7 @@ export type ReplicatedClusterPlan = Pick<
   | 'replicationFactor'
   | 'requestTimeoutMs'
 > &
-  Partial<Pick<ReplicationScenario, 'corruptionEveryMs' | 'bootstrapRecords'>> & {
+  Partial<Pick<ReplicationScenario, 'corruptionEveryMs' | 'bootstrapRecords' | 'checkStride'>> & {
     /** If set, clients must authenticate and a user without ACLs periodically attempts requests. */
     readonly security?: { readonly intruderEveryMs: number };
     /** If set, the run also has a compacted topic. */

@@ -1,4 +1,5 @@
 import { FaultEpisodes } from '../availability/fault-episodes.ts';
+import { RackLoss } from '../availability/rack-loss.ts';
 import { GroupLedger } from '../groups/ledger.ts';
 import type { World } from '../core/world.ts';
 import type { ClientHost } from './client-host.ts';
@@ -86,13 +87,17 @@ export class ReplicationRun {
     ];
   }
 
-  /** Simulates `events` events, then heals the cluster. Any violation is recorded in `world.failure`. */
+  /**
+   * Simulates `events` events or the scenario's rack loss, then heals the cluster. Any violation is recorded in
+   * `world.failure`.
+   */
   async run(events: number): Promise<void> {
-    const { episodes, topics } = this.#scenario;
+    const { episodes, rackLoss, topics } = this.#scenario;
     await this.#cluster.machines.start();
     await this.#cluster.createTopics(this.#admin);
     for (const client of this.#clients) client.start();
-    if (episodes === undefined) await this.#injectRandomFaults(events);
+    if (rackLoss !== undefined) await new RackLoss(this.#world, this.#cluster, topics).run(rackLoss);
+    else if (episodes === undefined) await this.#injectRandomFaults(events);
     else await new FaultEpisodes(this.#world, this.#cluster, topics).run(episodes, events);
     if (this.#world.failure === null) await this.#heal();
     if (this.#world.failure === null) await this.#cluster.audit(this.#auditor);

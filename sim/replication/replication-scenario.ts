@@ -1,6 +1,7 @@
 import type { Random } from '../../src/base/random.ts';
 import type { CompressionCodec } from '../../src/io/compute.ts';
 import { ELR_FEATURE } from '../../src/metadata/features/supported-features.ts';
+import type { RackLossPlan } from '../availability/rack-loss-plan.ts';
 import type { EpisodeKind } from '../availability/recovery-bounds.ts';
 import { DATA_DIRECTORY, SECOND_DIRECTORY } from '../core/simulated-node.ts';
 import type { ClusterFaults, ClusterNodePlan, ClusterPlan } from '../cluster/cluster-scenario.ts';
@@ -70,6 +71,8 @@ export interface ReplicationScenario extends ClusterPlan {
   readonly corruptionEveryMs: number;
   /** If set, these faults are injected one at a time instead of `faults`. See `FaultEpisodes`. */
   readonly episodes?: readonly EpisodeKind[];
+  /** If set, the only fault is the loss of one rack. See `RackLoss`. */
+  readonly rackLoss?: RackLossPlan;
   readonly writers: readonly WriterPlan[];
   readonly readers: readonly ReaderPlan[];
   readonly epochReaders: readonly EpochReaderPlan[];

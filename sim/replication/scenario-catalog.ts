@@ -5,6 +5,7 @@ import {
   DEFAULT_TIMEOUTS_SCENARIO,
   drawDefaultTimeoutsScenario,
 } from '../availability/default-timeouts-scenario.ts';
+import { drawRackLossScenario, RACK_LOSS_SCENARIO } from '../availability/rack-loss-scenario.ts';
 import { withNodeFaults } from '../cluster/node-fault-plan.ts';
 import { withVariants } from './cluster-variants.ts';
 import {
@@ -20,7 +21,11 @@ export const LONG_SCENARIOS = [AVAILABILITY_SCENARIO, DEFAULT_TIMEOUTS_SCENARIO]
 const SLOW_PAUSE_MS = 2_000;
 
 /** All scenarios that `ReplicationRun` supports. */
-export const REPLICATED_SCENARIOS = [...REPLICATION_SCENARIOS, ...LONG_SCENARIOS] as const;
+export const REPLICATED_SCENARIOS = [
+  ...REPLICATION_SCENARIOS,
+  ...LONG_SCENARIOS,
+  RACK_LOSS_SCENARIO,
+] as const;
 
 export type ReplicatedScenarioName = (typeof REPLICATED_SCENARIOS)[number];
 
@@ -35,6 +40,7 @@ export function drawReplicatedScenario(
   random: Random,
 ): ReplicationScenario {
   const scale = DEFAULT_TIMEOUTS_SCALE;
+  if (name === RACK_LOSS_SCENARIO) return drawRackLossScenario(nodes, random);
   if (name === AVAILABILITY_SCENARIO)
     return withVariants(drawAvailabilityScenario(nodes, random), seed, SLOW_PAUSE_MS);
   if (name === DEFAULT_TIMEOUTS_SCENARIO)

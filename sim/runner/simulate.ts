@@ -10,10 +10,9 @@ import {
   isClusterScenario,
 } from '../cluster/cluster-scenario.ts';
 import { withNodeFaults } from '../cluster/node-fault-plan.ts';
-import { SpuriousFencingChecker } from '../checkers/availability/spurious-fencing.ts';
+import { availabilityCheckers } from '../checkers/availability/availability-checkers.ts';
 import { replicationCheckers } from '../checkers/replication/replication-checkers.ts';
 import { transactionCheckers } from '../checkers/transactions/transaction-checkers.ts';
-import { WriteAvailabilityChecker } from '../checkers/availability/write-availability.ts';
 import { FollowerRun } from '../broker/follower-run.ts';
 import { GroupRun } from '../groups/group-run.ts';
 import { drawGroupScenario, type GroupScenarioName, isGroupScenario } from '../groups/group-scenario.ts';
@@ -205,7 +204,6 @@ async function simulateReplication(
   random: Random,
 ): Promise<SimulationResult> {
   const scenario = drawReplicatedScenario(name, options, random.fork());
-  const brokers = scenario.nodes.filter(({ isBroker }) => isBroker).map(({ id }) => id);
   const losslessTopicNames = durableTopicsOf(scenario);
   const isIdempotent = (producer: number): boolean => scenario.writers[producer]?.idempotent ?? false;
   const world = new World(random, {
@@ -220,9 +218,7 @@ async function simulateReplication(
         areOffsetsLossless: guaranteesDurability(scenario, { hasUncleanElections: false }),
         hasElr: scenario.hasElr,
       }),
-      ...(scenario.episodes !== undefined
-        ? [new SpuriousFencingChecker(brokers), new WriteAvailabilityChecker()]
-        : []),
+      ...availabilityCheckers(scenario),
     ],
   });
   await world.run(async () => {

@@ -132,6 +132,11 @@ export class VirtualInternet implements PipeEnvironment {
     return minMs + this.#random.below(Math.round((maxMs - minMs) * 1000) + 1) / 1000;
   }
 
+  /** The names of all hosts that are up. */
+  get hostNames(): string[] {
+    return [...this.#hosts.keys()];
+  }
+
   /** Returns a host's network, or null if the host is down. */
   find(name: string): VirtualNetwork | null {
     return this.#hosts.get(name) ?? null;

@@ -23,6 +23,7 @@ const SIMULATED_SEEDS: Readonly<Record<string, number>> = {
   transactions: 500,
   availability: 500,
   'default-timeouts': 250,
+  'rack-loss': 40,
 };
 /** Limits the work lost when a run is interrupted. */
 const SEEDS_PER_STAGE = 250;

@@ -5,12 +5,14 @@ import { MetadataImage } from '../../../src/metadata/metadata-image.ts';
 import { type MetadataRecord, metadataRecord } from '../../../src/metadata/metadata-record.ts';
 import type { MetadataChange } from '../../cluster/cluster-events.ts';
 import type { SimulationEvent } from '../../core/events.ts';
+import { SpuriousElectionChecker } from '../availability/spurious-election.ts';
 import { type Checker, Violation } from '../checker.ts';
 import { MetadataVisibilityChecker } from './metadata-visibility.ts';
 import { FencedLeaderChecker } from './fenced-leader.ts';
 import { ImageConsistencyChecker } from './image-consistency.ts';
 import { MetadataFreshnessChecker } from './metadata-freshness.ts';
 import { MetadataDurabilityChecker } from './metadata-durability.ts';
+import { ReplicaPlacementChecker } from './replica-placement.ts';
 import { SingleControllerChecker } from './single-controller.ts';
 
 const TOPIC_ID = 'JEXY6aqzQY-32P5TStzaFg';
@@ -37,11 +39,11 @@ const brokerRecord = (brokerId: number, fenced: boolean): MetadataRecord =>
     inControlledShutdown: false,
     logDirs: [],
   });
-const partitionLedBy = (leader: number): MetadataRecord =>
+const partitionLedBy = (leader: number, followers: readonly number[] = [], partitionId = 0): MetadataRecord =>
   metadataRecord('PartitionRecord', {
-    partitionId: 0,
+    partitionId,
     topicId: TOPIC_ID,
-    replicas: [leader],
+    replicas: [leader, ...followers],
     isr: [leader],
     removingReplicas: [],
     addingReplicas: [],
@@ -161,4 +163,50 @@ suite('cluster checkers', () => {
     assertHolds(new MetadataFreshnessChecker(10_000), ...history, published('n2', imageOf(4)));
     assertViolated(new MetadataFreshnessChecker(10_000), ...history, published('n1', imageOf(4)));
   });
+});
+
+test('only a fault on the active controller permits an election, and only one', () => {
+  const fault = (id: number): SimulationEvent => ({
+    kind: 'fault-injected',
+    fault: 'power',
+    unhealthy: [id],
+    recoveryMs: 1,
+  });
+  assertViolated(new SpuriousElectionChecker(), activated('n1', 1), activated('n1', 2));
+  assertViolated(new SpuriousElectionChecker(), activated('n1', 1), fault(2), activated('n3', 2));
+  assertViolated(
+    new SpuriousElectionChecker(),
+    activated('n1', 1),
+    fault(1),
+    activated('n2', 2),
+    activated('n1', 3),
+  );
+});
+
+suite('replica placement', () => {
+  // Brokers 1 and 2 share a rack, as do 3 and 4, and 5 and 6.
+  const nodes = [1, 2, 3, 4, 5, 6].map((id) => ({
+    id,
+    isBroker: true,
+    isController: false,
+    rack: `rack${Math.ceil(id / 2)}`,
+  }));
+  /** @param assignment one word per partition and one digit per replica */
+  const check = (assignment: string): void => {
+    const partitions = assignment.split(' ').map((word, index) => {
+      const [leader = -1, ...followers] = word.split('').map(Number);
+      return partitionLedBy(leader, followers, index);
+    });
+    assertHolds(new ReplicaPlacementChecker(nodes), published('n1', imageOf(1, TOPIC, ...partitions)));
+  };
+
+  test('may be uneven by a remainder', () => check('13 45 62 24 36'));
+
+  for (const [title, assignment, message] of [
+    ['two replicas in one rack', '13 56', /replicas 5,6, two of which share a rack/],
+    ['leaders concentrated in one rack', '13 25', /2 preferred leaders on broker 1,2 but 0 on broker 3,4/],
+    ['leaders concentrated on one broker', '13 45 62 14 36 52', /2 preferred leaders on broker 1 but 0/],
+    ['replicas concentrated on one broker', '13 35 51 23 46 62', /3 replicas on broker 3 but 1 on broker 4/],
+  ] as const)
+    test(`must not have ${title}`, () => assert.throws(() => check(assignment), message));
 });
