@@ -21,6 +21,15 @@ export function isResourceExhausted(error: DiskError): boolean {
 }
 
 /**
+ * Combines the outcomes of concurrent operations. Returns the first error, unless it is transient and `next` is
+ * not: a retry because of the transient error could succeed and so hide a failing disk.
+ */
+export function mostSevereError(first: DiskError | null, next: DiskError | null): DiskError | null {
+  if (first === null || next === null) return first ?? next;
+  return isResourceExhausted(first) && !isResourceExhausted(next) ? next : first;
+}
+
+/**
  * Converts an out-of-space error from an fsync to `EIO`, and returns any other error unchanged. Such an fsync
  * (thin provisioning, NFS) may have dropped the written pages, so unlike a failed write it must not be
  * retried.

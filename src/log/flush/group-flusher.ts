@@ -1,5 +1,5 @@
 import type { DiskCallback, DiskError } from '../../io/disk.ts';
-import { isResourceExhausted } from '../disk-errors.ts';
+import { isResourceExhausted, mostSevereError } from '../disk-errors.ts';
 import type { Segment } from '../segment/segment.ts';
 
 /** The operations that `GroupFlusher` needs from its log. */
@@ -84,10 +84,10 @@ export class GroupFlusher {
     const segments = this.#host.unflushedSegments();
     // One completion per segment, plus one for the auxiliary files.
     let remaining = segments.length + 1;
-    let firstError: DiskError | null = null;
+    let failure: DiskError | null = null;
     const onPartDone: DiskCallback = (error) => {
-      firstError ??= error;
-      if (--remaining === 0) this.#finish(firstError, logEndOffset, waiters);
+      failure = mostSevereError(failure, error);
+      if (--remaining === 0) this.#finish(failure, logEndOffset, waiters);
     };
     for (const segment of segments) segment.flush(this.#host.isSealed(segment), onPartDone);
     this.#host.flushAuxiliaryFiles(onPartDone);

@@ -117,6 +117,25 @@ test('a flush is retried later if there is no space for an auxiliary file', () =
   assert.equal(log.flushedEndOffset, 1);
 });
 
+for (const [what, failsFirst, failsLast] of [
+  ['a segment', 'append', { operation: 'flush', pathPrefix: '/data/t-0/00000000000000000000.log' }],
+  ['an auxiliary file', 'flushDirectory', { operation: 'append', pathPrefix: '/data/t-0/leader-epoch' }],
+] as const)
+  test(`an I/O error on ${what} is fatal even if the same flush first runs out of space`, () => {
+    expectErrors('log_dir.failed');
+    const harness = new LogHarness({
+      disk: { latency: { flushDirectoryMs: [1, 1], appendMs: [5, 5], flushMs: [50, 50], inlineAppends: 0 } },
+    }).open();
+    const log = harness.log();
+    harness.produce(log, harness.batch(1));
+    harness.disk.faults.add({ operation: failsFirst, code: 'ENOSPC' });
+    harness.disk.faults.add({ ...failsLast, code: 'EIO', times: 1 });
+    let code: string | undefined;
+    log.flush((error) => (code = error?.code));
+    harness.clock.runUntilTrue(() => code !== undefined);
+    assert.deepEqual([code, log.directory.offline], ['EIO', true]);
+  });
+
 test('appends that are pending when the directory goes offline fail and are not published', () => {
   expectErrors('log_dir.failed');
   const harness = new LogHarness({ disk: { latency: { ...SSD_LATENCY, inlineAppends: 0 } } }).open();

@@ -2,6 +2,7 @@ import type { DiskCallback, DiskError } from '../../io/disk.ts';
 import { TXN_CHECKSUM_FILE, formatTxnChecksums } from '../index/txn-checksums.ts';
 import { formatEpochCheckpoint } from '../directory/checkpoint-file.ts';
 import { LEADER_EPOCH_FILE, PARTITION_METADATA_FILE } from '../directory/file-names.ts';
+import { mostSevereError } from '../disk-errors.ts';
 import { GroupFlusher, type FlushHost } from './group-flusher.ts';
 import { IRREGULARITIES_FILE } from '../segment/irregularities.ts';
 import type { LogCore } from '../log-core.ts';
@@ -177,10 +178,10 @@ export class LogFlusher implements FlushHost {
     core.parentDirty = false;
     // One completion per directory, plus one for each of the four small files below.
     let remaining = paths.length + 4;
-    let firstError: DiskError | null = null;
+    let failure: DiskError | null = null;
     const onPartDone: DiskCallback = (error) => {
-      firstError ??= error;
-      if (--remaining === 0) done(firstError);
+      failure = mostSevereError(failure, error);
+      if (--remaining === 0) done(failure);
     };
     for (const path of paths) {
       core.resources.environment.disk.flushDirectory(path, (error) => {

@@ -1,4 +1,5 @@
 import type { DiskCallback, DiskError } from '../../io/disk.ts';
+import { mostSevereError } from '../disk-errors.ts';
 import type { IndexOwner } from './entry-table.ts';
 import type { IndexMemory } from './index-memory.ts';
 import type { OffsetIndex } from './offset-index.ts';
@@ -95,12 +96,12 @@ export class SegmentIndexes {
   ): void {
     const files = this.#files();
     let remaining = files.length;
-    let firstError: DiskError | null = null;
+    let failure: DiskError | null = null;
     const onFileDone: DiskCallback = (error) => {
-      firstError ??= error;
+      failure = mostSevereError(failure, error);
       if (--remaining > 0) return;
-      if (release && firstError === null) for (const index of files) index.release();
-      done(firstError);
+      if (release && failure === null) for (const index of files) index.release();
+      done(failure);
     };
     for (const index of files) action(index, onFileDone);
   }
