@@ -225,6 +225,15 @@ suite('log manager', () => {
     assert.throws(() => harness.open(), { code: 'LOG_DUPLICATED' });
   });
 
+  test('a startup that fails on a duplicate log closes both copies', () => {
+    const harness = new LogHarness(TWO_DIRECTORIES).open();
+    harness.produce(harness.log(), harness.batch(1));
+    harness.close();
+    harness.disk.makeDirectory('/b/t-0');
+    assert.throws(() => harness.open(), { code: 'LOG_DUPLICATED' });
+    assert.equal(harness.disk.openFiles, 0);
+  });
+
   test('a startup that fails on a duplicate log leaves the checkpoints unchanged', () => {
     const harness = new LogHarness(TWO_DIRECTORIES).open();
     for (let i = 0; i < 6; i++) harness.produce(harness.log('t', i), harness.batch(1));

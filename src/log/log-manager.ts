@@ -315,7 +315,12 @@ export class LogManager {
     };
     const finish = (): void => done(uncleanDirectories);
     const closeLogs = (): void =>
-      new LogCloser(clock, [...this.#registry.openLogs()], onClosed, finish).start();
+      new LogCloser(
+        clock,
+        [...this.#registry.openLogs(), ...this.#registry.displacedLogs],
+        onClosed,
+        finish,
+      ).start();
     if (this.cleaner === null) closeLogs();
     else this.cleaner.stop(closeLogs);
   }

@@ -18,6 +18,8 @@ export class LogRegistry {
   /** Logs that were found at startup and are loaded on first use. */
   readonly lazyLogs: LazyLogs;
   readonly changes = new LogChanges();
+  /** Open logs that `add` replaced with a duplicate. Startup then fails and must close them as well. */
+  readonly displacedLogs: PartitionLog[] = [];
   readonly #open = new Map<string, PartitionLog>();
   readonly #openCounts = new Map<LogDirectory, number>();
   readonly #checkpoints = new Map<LogDirectory, DirectoryCheckpoints>();
@@ -70,6 +72,8 @@ export class LogRegistry {
     const name = partitionDirectoryName(log.topic, log.partition);
     const otherPath = this.#pathOf(name);
     const checkpoints = this.checkpointsOf(log.directory);
+    const displaced = this.#open.get(name);
+    if (displaced !== undefined) this.displacedLogs.push(displaced);
     this.#open.set(name, log);
     this.#adjustCount(log.directory, 1);
     checkpoints.add(name, log);
