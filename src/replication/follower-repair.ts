@@ -4,8 +4,8 @@ import type { UnrecoverableRanges, LogRepair } from '../log/repair/log-repair.ts
 import type { FetchedRecords, FollowerCallback, FollowerPosition } from './fetched-records.ts';
 
 /**
- * After this many corrupt responses, the current batch is considered corrupt on the leader too, and is
- * skipped. The count restarts only when a batch is skipped.
+ * After this many corrupt responses for the same batch, it is considered corrupt on the leader too, and is
+ * skipped.
  */
 const MAX_CORRUPT_RESPONSES = 8;
 /**
@@ -37,6 +37,8 @@ export class FollowerRepair {
   readonly #log: PartitionLog;
   readonly #task: RepairTask;
   readonly #repair: LogRepair;
+  /** The fetch offset that `#corruptResponses` applies to. */
+  #corruptOffset = -1;
   #corruptResponses = 0;
   #emptyResponses = 0;
   #isStopped = false;
@@ -111,7 +113,7 @@ export class FollowerRepair {
     const repair = this.#repair;
     task.verifiedOffset = Math.max(task.verifiedOffset, repair.verifiedOffset);
     if (this.#isStopped) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
-    if (errorCode === ErrorCode.CORRUPT_MESSAGE && ++this.#corruptResponses >= MAX_CORRUPT_RESPONSES) {
+    if (errorCode === ErrorCode.CORRUPT_MESSAGE && this.#countCorruptResponse() >= MAX_CORRUPT_RESPONSES) {
       this.#corruptResponses = 0;
       return repair.skipCorruptBatch((code, reason) => this.#completeStep(code, reason, done));
     }
@@ -127,5 +129,13 @@ export class FollowerRepair {
       return this.advance(done);
     }
     return done(ErrorCode.NONE, null);
+  }
+
+  /** Returns the number of corrupt responses for the current batch, including this one. */
+  #countCorruptResponse(): number {
+    const { fetchOffset } = this.#repair;
+    if (fetchOffset !== this.#corruptOffset) this.#corruptResponses = 0;
+    this.#corruptOffset = fetchOffset;
+    return ++this.#corruptResponses;
   }
 }
