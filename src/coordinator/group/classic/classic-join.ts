@@ -106,19 +106,27 @@ export class ClassicJoin {
   }
 
   #joinGroup(group: ClassicGroup, join: JoinContext): ClassicResult {
-    const { request, respond } = join;
+    const { request } = join;
     if (
       !this.#hasRoomFor(group, request.memberId) ||
       maxMetadataBytes(request) > GROUP_LIMITS.memberMetadataBytes
-    ) {
-      // The group is full or the member's metadata is too large. Evict the member, or discard its issued id,
-      // so that no rebalance waits for it.
-      const member = group.members.get(request.memberId);
-      if (member === undefined) group.remove(request.memberId);
-      else this.#rebalance.removeMember(group, member);
-      return this.#rejectWithoutMemberId(respond, ErrorCode.GROUP_MAX_SIZE_REACHED);
-    }
+    )
+      return this.#evict(group, join);
     return request.memberId === '' ? this.#joinNewMember(group, join) : this.#joinExistingMember(group, join);
+  }
+
+  /**
+   * Rejects a member because the group is full or its metadata is too large. Removes the member, or discards its
+   * issued id, so that no rebalance waits for it and its partitions are reassigned.
+   */
+  #evict(group: ClassicGroup, { request, respond }: JoinContext): ClassicResult {
+    const member = group.members.get(request.memberId);
+    if (member === undefined) group.remove(request.memberId);
+    else this.#rebalance.removeMember(group, member);
+    respond(joinErrorResponse('', ErrorCode.GROUP_MAX_SIZE_REACHED));
+    return member === undefined
+      ? this.#rebalance.maybeCompleteJoin(group)
+      : this.#rebalance.maybePrepareRebalanceOrCompleteJoin(group);
   }
 
   /**

@@ -29,7 +29,7 @@ const ERROR_NAMES = new Map<number, string>(Object.entries(ErrorCode).map(([name
  * changes. A member id is printed as the name of its client, with a numeric suffix from the second id on.
  *
  *     join A [new] [v=9] [group=g] [session=10000] [rebalance=20000] [type=consumer]
- *            [protocols=range:x,sticky:y] [instance=i] [as=NAME]
+ *            [protocols=range:x,sticky:y] [padding=BYTES] [instance=i] [as=NAME]
  *     sync A gen=1 [A=x] [B=y]         heartbeat A gen=1 [instance=i]    leave A B [instance=i]
  *     commit A|- gen=1 t-0=5 [v=9]     offsets [group=g] [stable]        delete-offsets t-0 [group=g]
  *     list [states=Stable] [types=..]  describe [group=g] [v=6]          delete g
@@ -101,12 +101,13 @@ export class ClassicScript {
     const instance = args.get('instance');
     if (instance !== undefined) this.#clients.set(instance, client);
     if (isNew) this.#memberIds.delete(client);
+    const padding = Buffer.alloc(Number(args.get('padding') ?? 0));
     const protocols: MemberProtocol[] = (args.get('protocols') ?? 'range:x')
       .split(',')
       .filter((text) => text !== '')
       .map((text) => {
         const [name = '', data = ''] = text.split(':');
-        return { name, metadata: subscription(data) };
+        return { name, metadata: Buffer.concat([subscription(data), padding]) };
       });
     const request = {
       groupId: groupOf(args),
