@@ -5,6 +5,8 @@ import { defineCall } from '../apis.ts';
 import { responseError, type ClientError } from '../client-error.ts';
 
 const UPDATE_FEATURES = defineCall(UpdateFeaturesRequest, UpdateFeaturesResponse);
+/** Version 0 cannot validate an update without applying it. */
+const VALIDATE_FEATURES = { ...UPDATE_FEATURES, minVersion: 1 };
 const TIMEOUT_MS = 60_000;
 /** UpdateFeatures upgrade types. */
 const UPGRADE = 1;
@@ -32,13 +34,16 @@ export async function updateFeatures(
     featureUpdates: [...levels].map(([feature, maxVersionLevel]) => ({
       feature,
       maxVersionLevel,
-      // Version 0 has a downgrade flag instead of an upgrade type. It has no validate-only mode, so
-      // `validateOnly` is dropped.
+      // Version 0 has a downgrade flag instead of an upgrade type.
       ...(version === 0 ? { allowDowngrade: downgrade } : { upgradeType }),
     })),
     ...(version === 0 ? {} : { validateOnly }),
   });
-  await admin.requestController(UPDATE_FEATURES, buildRequest, updateError);
+  await admin.requestController(
+    validateOnly ? VALIDATE_FEATURES : UPDATE_FEATURES,
+    buildRequest,
+    updateError,
+  );
 }
 
 function updateError({ errorCode, errorMessage, results }: UpdateFeaturesResponse): ClientError | null {

@@ -76,6 +76,7 @@ const SUPPORTED_APIS: readonly number[] = [
   ApiKey.METADATA,
   ApiKey.API_VERSIONS,
   ApiKey.INIT_PRODUCER_ID,
+  ApiKey.UPDATE_FEATURES,
 ];
 
 /**
@@ -174,6 +175,7 @@ export class MockBroker {
       return { errorCode: 0, apiKeys: SUPPORTED_APIS.map((key) => this.#rangeOf(key)) };
     if (apiKey === ApiKey.INIT_PRODUCER_ID)
       return { throttleTimeMs: 0, errorCode, producerId: this.#nextProducerId++, producerEpoch: 0 };
+    if (apiKey === ApiKey.UPDATE_FEATURES) return { errorCode, errorMessage: null, results: [] };
     if (apiKey === ApiKey.METADATA) return this.#metadata(body as MetadataRequest);
     if (apiKey === ApiKey.LIST_OFFSETS) return this.#listOffsets(body as ListOffsetsRequest);
     if (apiKey === ApiKey.FETCH) return this.#fetch(body as FetchRequest, errorCode);
