@@ -125,8 +125,8 @@ export interface ReceiveBudget {
    */
   readonly stallMs?: number;
   /**
-   * Whether these connections are served first when several are ready (best effort). No listener of a
-   * node sets it.
+   * Whether these connections are served first when several are ready (best effort). Set for controller
+   * listeners.
    */
   readonly highPriority?: boolean;
   /**

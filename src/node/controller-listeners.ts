@@ -44,9 +44,10 @@ export class ControllerListeners {
    * Binds the listeners. Connections are not served until `serve` is called.
    * @throws BrokerError `LISTEN_FAILED`
    */
-  constructor(options: Omit<RequestServerOptions, 'cork' | 'uncork'>) {
-    // `cork` and `uncork` batch appends to the data logs, which these listeners never write to.
-    this.#options = { ...options, cork() {}, uncork() {} };
+  constructor(options: Omit<RequestServerOptions, 'cork' | 'uncork' | 'highPriority'>) {
+    // `cork` and `uncork` batch appends to the data logs, which these listeners never write to. On a node
+    // with both roles, votes and heartbeats must not wait behind client requests.
+    this.#options = { ...options, cork() {}, uncork() {}, highPriority: true };
     this.#server = new RequestServer(this.#options);
     const { controller, advertisedController } = options.config.listeners;
     const listener = options.config.controllerListenerNames[0] ?? '';

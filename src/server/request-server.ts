@@ -40,6 +40,11 @@ export interface RequestServerOptions {
   /** Called before and after the frames of one network wakeup are processed, so that appends are batched. */
   readonly cork: () => void;
   readonly uncork: () => void;
+  /**
+   * Whether requests are read before those of other servers on the same network. Does not apply to a SASL
+   * connection until it has authenticated.
+   */
+  readonly highPriority?: boolean;
 }
 
 export interface BoundListener {
@@ -72,7 +77,7 @@ export class RequestServer {
     // Applied only if set explicitly: Kafka's default of 500 would needlessly split large wakeups.
     const isBounded = config.isSet('queued.max.requests');
     const maxFrames = isBounded ? config.get('queued.max.requests') : Number.POSITIVE_INFINITY;
-    this.#budget = { maxBytes, maxFrames, usedBytes: 0 };
+    this.#budget = { maxBytes, maxFrames, highPriority: options.highPriority ?? false, usedBytes: 0 };
     this.#unauthenticatedBudget = {
       maxBytes: Math.min(maxBytes, MAX_UNAUTHENTICATED_BYTES_IN_FLIGHT),
       maxFrames,

@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
+import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { defineCall } from '../../src/client/apis.ts';
 import { ApiKey } from '../../src/protocol/api-keys.ts';
 import { FetchSnapshotRequest, FetchSnapshotResponse } from '../../src/protocol/messages/fetch-snapshot.ts';
 import { encodeAddress, encodePrincipal } from '../../src/protocol/principal-bytes.ts';
 import { EndpointType } from '../../src/server/api/admin/describe-cluster.ts';
+import { DispatchTable } from '../../src/server/dispatch-table.ts';
 import {
   ApiVersions,
   CreateTopics,
@@ -14,7 +16,7 @@ import {
   UpdateFeatures,
 } from './helpers/apis.ts';
 import { UpgradeType } from './helpers/protocol-constants.ts';
-import { testInEnvs } from './helpers/test-env.ts';
+import { createRealEnv, testInEnvs } from './helpers/test-env.ts';
 
 const SOFTWARE = { clientSoftwareName: 'test', clientSoftwareVersion: '1.0' };
 const FETCH_SNAPSHOT = { request: FetchSnapshotRequest, response: FetchSnapshotResponse };
@@ -184,3 +186,24 @@ function countOccurrences(bytes: Buffer, part: Buffer): number {
   for (let index = bytes.indexOf(part); index >= 0; index = bytes.indexOf(part, index + 1)) count++;
   return count;
 }
+
+test('a request on a controller listener overtakes client requests that arrived in the same wakeup', async (t) => {
+  const env = createRealEnv('addon');
+  t.after(() => env.end());
+  const broker = await env.start(LISTENERS);
+  const controller = await env.connect(broker, 'CONTROLLER');
+  const clients = [await env.connect(broker), await env.connect(broker), controller];
+  const callAll = () => Promise.all(clients.map((client) => client.call(ApiVersions, 4, SOFTWARE)));
+  // Ensure that every connection has been accepted.
+  await callAll();
+  const { mock } = t.mock.method(DispatchTable.prototype, 'handle');
+  await controller.call(ApiVersions, 4, SOFTWARE);
+  const controllerTable = mock.calls[0]?.this;
+  mock.resetCalls();
+  // The clients share the broker's event loop, so all requests are written before it reads any.
+  await callAll();
+  assert.deepEqual(
+    mock.calls.map((call) => call.this === controllerTable),
+    [true, false, false],
+  );
+});
