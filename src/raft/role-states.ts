@@ -87,8 +87,6 @@ export interface ReplicaProgress {
   lastCaughtUpMs: number;
   /** The leader's log end offset at the time of the replica's last fetch. */
   lastFetchLeaderEndOffset: number;
-  /** Whether the replica has acknowledged this leader. */
-  hasAcknowledged: boolean;
 }
 
 /** An AddRaftVoter or RemoveRaftVoter request in progress. */

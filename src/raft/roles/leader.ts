@@ -135,7 +135,6 @@ export function recordFetch(quorum: Quorum, state: LeaderState, key: ReplicaKey,
   progress.lastFetchLeaderEndOffset = log.endOffset;
   progress.lastFetchMs = nowMs;
   progress.endOffset = fetchOffset;
-  progress.hasAcknowledged = true;
   recordContact(quorum, state, key);
   maybeAdvanceHighWatermark(quorum, state);
 }
@@ -201,7 +200,6 @@ function newProgress(key: ReplicaKey): ReplicaProgress {
     lastFetchMs: -1,
     lastCaughtUpMs: -1,
     lastFetchLeaderEndOffset: -1,
-    hasAcknowledged: false,
   };
 }
 

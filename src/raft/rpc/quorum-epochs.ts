@@ -209,10 +209,6 @@ export function handleEpochResponse(
   if (result !== 'unhandled') return result;
   if (errorCode !== ErrorCode.NONE) return 'failed';
   const { role } = quorum;
-  if (role.name === 'leader' && sent.apiKey === ApiKey.BEGIN_QUORUM_EPOCH) {
-    const progress = role.voters.get(sent.destination.id);
-    if (progress !== undefined) progress.hasAcknowledged = true;
-  }
   if (role.name === 'resigned' && sent.apiKey === ApiKey.END_QUORUM_EPOCH)
     role.unacknowledged.delete(sent.destination.id);
   return 'done';
