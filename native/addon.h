@@ -90,5 +90,7 @@ bool files_define(napi_env env, napi_value exports);
 bool listing_define(napi_env env, napi_value exports);
 bool file_threads_define(napi_env env, napi_value exports);
 bool network_define(napi_env env, napi_value exports);
+bool tls_context_define(napi_env env, napi_value exports);
+bool tls_handshake_define(napi_env env, napi_value exports);
 
 #endif

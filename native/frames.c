@@ -215,7 +215,7 @@ static bool deliver_buffered(struct reactor *reactor, struct connection *connect
 // --- receiving ---
 
 void connection_reached_eof(struct reactor *reactor, struct connection *connection) {
-  if (connection->unsent == 0) {
+  if (!connection_has_output(connection)) {
     connection_close(reactor, connection, CLOSE_PEER, 0);
     return;
   }
@@ -242,9 +242,15 @@ static uint32_t receive_bytes(struct reactor *reactor, struct connection *connec
       connection->readable = false;
     return (uint32_t)bytes_read;
   }
-  if (bytes_read == 0) connection_reached_eof(reactor, connection);
-  else if (errno == EAGAIN) connection->readable = connection->hung_up = false;
-  else connection_close(reactor, connection, CLOSE_RESET, errno);
+  if (bytes_read == 0) {
+    // epoll does not announce a close_notify. Treat it like an announced EOF, which waits for the responses.
+    if (connection->hung_up || !connection->transport.tls) connection_reached_eof(reactor, connection);
+    connection->hung_up = true;
+  } else if (errno != EAGAIN) {
+    connection_close(reactor, connection, CLOSE_RESET, errno);
+  } else if (!transport_has_input(&connection->transport)) {
+    connection->readable = connection->hung_up = false;
+  }
   return 0;
 }
 

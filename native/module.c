@@ -105,7 +105,8 @@ NAPI_MODULE_INIT() {
   if (!crc32c_define(env, exports) || !records_define(env, exports) || !files_define(env, exports) ||
       !listing_define(env, exports) || !file_threads_define(env, exports) || !network_define(env, exports) ||
       !memory_define(env, exports) || !scheduling_define(env, exports) || !validator_define(env, exports) ||
-      !io_pool_define(env, exports)) {
+      !io_pool_define(env, exports) || !tls_context_define(env, exports) ||
+      !tls_handshake_define(env, exports)) {
     addon_throw(env, "failed to initialize the addon");
     return NULL;
   }

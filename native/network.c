@@ -86,8 +86,7 @@ static napi_value network_open(napi_env env, napi_callback_info info) {
   return handle;
 }
 
-// Returns the reactor for a handle. Throws and returns NULL if the reactor has been shut down.
-static struct reactor *reactor_of(napi_env env, napi_value handle) {
+struct reactor *reactor_of(napi_env env, napi_value handle) {
   struct reactor *reactor = addon_external(env, handle);
   if (reactor && !reactor->shut_down) return reactor;
   addon_throw(env, "the network has been closed");

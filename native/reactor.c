@@ -4,6 +4,7 @@
 #include <sys/epoll.h>
 
 #include "streams.h"
+#include "tls-session.h"
 
 enum { EVENTS_PER_WAIT = 256, WAITS_PER_ITERATION = 4 };
 
@@ -98,6 +99,11 @@ void connection_close(struct reactor *reactor, struct connection *connection, en
   // From here on, the socket's descriptor may be reused and the queued files may be truncated or closed.
   if (connection->transfer) handoff_cancel(reactor, connection);
   hub_watch(&reactor->hub, EPOLL_CTL_DEL, connection->transport.fd, 0, 0);
+  if (connection->transport.tls) {
+    if (error == EPROTO) connection->error = -tls_error(&connection->transport);
+    // close_notify would make an aborted response look like an orderly close.
+    tls_close(&connection->transport, reason != CLOSE_RANGE && reason != CLOSE_RESET);
+  }
   // For CLOSE_RANGE this sends a reset. That discards the data still queued in the kernel, which may
   // reference pages of a file range that is no longer valid.
   socket_close(connection->transport.fd, reason);
@@ -166,7 +172,8 @@ static double *progress_row(struct reactor *reactor) {
 }
 
 void connection_report_progress(struct reactor *reactor, struct connection *connection) {
-  if (connection->unsent == 0 && !connection->reported_unsent && connection->ranges_done == 0) return;
+  uint64_t unsent = connection_unwritten_bytes(connection);
+  if (unsent == 0 && !connection->reported_unsent && connection->ranges_done == 0) return;
   double *row = progress_row(reactor);
   if (!row) {
     connection_schedule(reactor, connection);  // reported in the next iteration
@@ -174,9 +181,9 @@ void connection_report_progress(struct reactor *reactor, struct connection *conn
   }
   row[0] = EVENT_PROGRESS;
   row[1] = connection->slot;
-  row[2] = (double)connection->unsent;
+  row[2] = (double)unsent;
   row[3] = connection->ranges_done;
-  connection->reported_unsent = connection->unsent > 0;
+  connection->reported_unsent = unsent > 0;
   connection->ranges_done = 0;
 }
 
@@ -209,7 +216,7 @@ static void on_connection_event(struct reactor *reactor, struct connection *conn
   if (events & EPOLLOUT) connection->writable = true;
   if (events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) connection->readable = connection->hung_up = true;
   if (events & (EPOLLERR | EPOLLHUP)) connection->writable = true;
-  if (events & EPOLLERR && connection->credits <= 0) {
+  if (events & EPOLLERR && connection->credits <= 0 && !connection->handshaking) {
     // A connection without credits is never read, so the error would otherwise go unnoticed.
     connection_close(reactor, connection, CLOSE_RESET, ECONNRESET);
     return;
@@ -249,16 +256,20 @@ bool connection_can_receive(const struct connection *connection) {
 
 bool connection_has_work(const struct connection *connection) {
   if (connection->state == CONNECTION_CLOSED || connection->state == CONNECTION_CONNECTING) return false;
-  if (connection->first && connection->writable && !connection->awaiting_prefetch &&
-      !connection_is_blocked(connection, DIRECTION_SEND))
-    return true;
+  if (connection->handshaking) return false;
+  bool can_send = connection->first ? !connection->awaiting_prefetch : connection_has_output(connection);
+  if (can_send && connection->writable && !connection_is_blocked(connection, DIRECTION_SEND)) return true;
   return connection_can_receive(connection);
 }
 
 // Services a connection up to its quantum and requeues it if it has more work.
 static void run_connection(struct reactor *reactor, struct connection *connection) {
   link_remove(&connection->ready);
-  if (connection->first && !connection_send(reactor, connection)) return;
+  if (connection->handshaking) {
+    event_add(reactor, EVENT_HANDSHAKE, connection->slot, 0, 0);
+    return;
+  }
+  if (connection_has_output(connection) && !connection_send(reactor, connection)) return;
   connection_report_progress(reactor, connection);
   if (connection->state == CONNECTION_OPEN) connection_receive(reactor, connection);
   if (connection_has_work(connection)) connection_schedule(reactor, connection);

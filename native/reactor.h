@@ -110,8 +110,9 @@ enum event_kind {
   EVENT_ACCEPTED,   // generation, listener
   EVENT_CONNECTED,  // generation
   EVENT_PROGRESS,   // unsent bytes, file ranges completed since the last progress event
-  EVENT_CLOSED,     // reason, errno or the size of an oversized frame
+  EVENT_CLOSED,     // reason; errno, a negated OpenSSL error code or the size of an oversized frame
   EVENT_SHORTAGE,   // errno of the failed accept, open file limit; the slot is the listener index
+  EVENT_HANDSHAKE,  // none; the socket of a TLS handshake has events
 };
 enum { EVENT_FIELDS = 4, FRAME_FIELDS = 4 };
 
@@ -249,6 +250,7 @@ struct connection {
   int32_t listener;  // -1 for an outgoing connection
   enum connection_state state;
   bool readable, writable, hung_up, awaiting_prefetch;
+  bool handshaking;  // JS is running the TLS handshake (tls-handshake.c), so the reactor does no I/O
   bool was_bulk;     // whether its most recent responses were large
   bool prioritized;  // latency-critical, so never treated as a bulk connection
   uint8_t reason;
@@ -279,6 +281,15 @@ struct connection {
   uint8_t blocked;     // the other direction if it waits for `transfer` to give up the TLS session, or 0
   uint32_t watched;    // the events that the reactor polls for
 };
+
+// Bytes that have not reached the kernel: the send queue, and what TLS has taken from it but not yet written.
+static inline uint64_t connection_unwritten_bytes(const struct connection *connection) {
+  return connection->unsent + (connection->transfer ? 0 : connection->transport.output_bytes);
+}
+
+static inline bool connection_has_output(const struct connection *connection) {
+  return connection->first || connection_unwritten_bytes(connection) > 0;
+}
 
 // Whether the main thread must wait for a network thread before it can receive or send.
 static inline bool connection_is_blocked(const struct connection *connection, enum direction direction) {
@@ -394,6 +405,11 @@ void reactor_rearm(struct reactor *reactor);
 void reactor_shutdown(struct reactor *reactor);
 void reactor_free(struct reactor *reactor);
 extern const struct hub_events reactor_events;
+
+// --- network.c ---
+
+// Returns the reactor for a handle. Throws and returns NULL if the reactor has been shut down.
+struct reactor *reactor_of(napi_env env, napi_value handle);
 
 // --- sockets.c ---
 

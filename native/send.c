@@ -335,10 +335,20 @@ static bool try_handoff(struct reactor *reactor, struct connection *connection) 
   return retain_borrowed(reactor, connection) && handoff_send(reactor, connection);
 }
 
-// Pushes out the last packet once the queue is empty, and completes a drain. Returns false if the connection
-// was closed.
+// Writes what TLS has collected. Returns false if the connection was closed.
+static bool flush_transport(struct reactor *reactor, struct connection *connection) {
+  struct transport *transport = &connection->transport;
+  if (connection->transfer || !connection->writable || !transport_has_output(transport)) return true;
+  if (transport_flush(transport) < 0) return handle_send_error(reactor, connection, errno, false);
+  if (reactor->now_ms > connection->last_active_ms) connection->last_active_ms = reactor->now_ms;
+  return true;
+}
+
+// Ends a series of sends. Once everything is written, pushes out the last packet and completes a drain.
+// Returns false if the connection was closed.
 static bool finish_sending(struct reactor *reactor, struct connection *connection, bool sent_range) {
-  if (connection->first) return true;
+  if (!flush_transport(reactor, connection)) return false;
+  if (connection_has_output(connection)) return true;
   transport_push(&connection->transport, sent_range);
   if (connection->state != CONNECTION_DRAINING) return true;
   connection_close(reactor, connection, connection->reason, 0);
@@ -430,7 +440,7 @@ static bool queue_parts(struct reactor *reactor, struct connection *connection, 
 }
 
 static void request_close(struct reactor *reactor, struct connection *connection, enum close_mode mode) {
-  if (mode == CLOSE_MODE_DRAIN && connection->first && connection->state == CONNECTION_OPEN) {
+  if (mode == CLOSE_MODE_DRAIN && connection_has_output(connection) && connection->state == CONNECTION_OPEN) {
     connection->state = CONNECTION_DRAINING;
     connection->reason = CLOSE_LOCAL;
     connection_drop_received(reactor, connection);

@@ -8,6 +8,8 @@
 #include <sys/sendfile.h>
 #include <sys/socket.h>
 
+#include "tls-session.h"
+
 static bool set_option(const struct transport *transport, int level, int name, int value) {
   return setsockopt(transport->fd, level, name, &value, sizeof value) == 0;
 }
@@ -20,6 +22,7 @@ static void set_cork(struct transport *transport, bool on) {
 }
 
 ssize_t transport_receive(struct transport *transport, const struct iovec *vectors, int count) {
+  if (transport->tls) return tls_receive(transport, vectors, count);
   ssize_t result;
   do
     result = count > 1 ? readv(transport->fd, vectors, count)
@@ -29,6 +32,7 @@ ssize_t transport_receive(struct transport *transport, const struct iovec *vecto
 }
 
 ssize_t transport_send(struct transport *transport, const struct iovec *vectors, int count, bool more) {
+  if (transport->tls) return tls_send(transport, vectors, count);
   struct msghdr message = {.msg_iov = (struct iovec *)(uintptr_t)vectors, .msg_iovlen = (size_t)count};
   int flags = MSG_NOSIGNAL | (more ? MSG_MORE : 0);
   ssize_t result;
@@ -40,6 +44,7 @@ ssize_t transport_send(struct transport *transport, const struct iovec *vectors,
 }
 
 ssize_t transport_send_file(struct transport *transport, int fd, int64_t position, size_t length, bool more) {
+  if (transport->tls) return tls_send_file(transport, fd, position, length);
   set_cork(transport, more);
   off_t offset = position;
   ssize_t result;
@@ -49,10 +54,7 @@ ssize_t transport_send_file(struct transport *transport, int fd, int64_t positio
   return result;
 }
 
-int transport_flush(struct transport *transport) {
-  (void)transport;
-  return 0;
-}
+int transport_flush(struct transport *transport) { return transport->tls ? tls_flush(transport) : 0; }
 
 void transport_push(struct transport *transport, bool expect_file) {
   // Setting TCP_NODELAY again pushes the pending data and leaves the socket corked.
@@ -61,6 +63,10 @@ void transport_push(struct transport *transport, bool expect_file) {
 }
 
 void transport_set_low_water(struct transport *transport, int bytes) {
+  if (transport->tls) {
+    size_t buffered = tls_buffered_input_bytes(transport);
+    bytes = (size_t)bytes > buffered ? bytes - (int)buffered : 1;
+  }
   if (bytes != transport->low_water && set_option(transport, SOL_SOCKET, SO_RCVLOWAT, bytes))
     transport->low_water = bytes;
 }

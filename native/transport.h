@@ -6,7 +6,7 @@
 // as long as only one uses a given transport at a time, for both directions.
 //
 // TLS buffers data in both directions, which adds two rules. Both cost nothing without TLS.
-// - Input: wait for epoll only after EAGAIN, or after a short read if `transport_has_input` is false.
+// - Input: wait for epoll only if `transport_has_input` is false, even after EAGAIN or a short read.
 // - Output: call `transport_flush` after a series of sends, and whenever `transport_has_output` is true and
 //   the socket is writable. A receive can produce output too, such as the reply to a key update.
 #ifndef ODRADEK_TRANSPORT_H
@@ -25,7 +25,8 @@ struct transport {
   int low_water;  // current SO_RCVLOWAT of the socket
   bool corked;
   // Maintained by the TLS session; see the accessors below.
-  bool has_input, has_output;
+  bool has_input;
+  uint32_t output_bytes;    // accepted by a send, but not yet written to the socket
   struct tls_session *tls;  // NULL for plaintext
 };
 
@@ -33,8 +34,10 @@ static inline struct transport transport_of(int fd) { return (struct transport){
 
 // Whether the next receive may return data, EOF or an error that epoll will not report.
 static inline bool transport_has_input(const struct transport *transport) { return transport->has_input; }
-// Whether ciphertext is waiting to be written to the socket. A graceful close must wait for it.
-static inline bool transport_has_output(const struct transport *transport) { return transport->has_output; }
+// Whether data is waiting to be written to the socket. A graceful close must wait for it.
+static inline bool transport_has_output(const struct transport *transport) {
+  return transport->output_bytes > 0;
+}
 
 // Like readv. Returns 0 at EOF.
 ssize_t transport_receive(struct transport *transport, const struct iovec *vectors, int count);
@@ -48,7 +51,7 @@ ssize_t transport_send(struct transport *transport, const struct iovec *vectors,
 // copied; without, the kernel may still reference the file's pages.
 ssize_t transport_send_file(struct transport *transport, int fd, int64_t position, size_t length, bool more);
 
-// Writes the pending ciphertext. Returns 0 once none is left.
+// Encrypts and writes what the sends have collected. Returns 0 once nothing is left.
 int transport_flush(struct transport *transport);
 
 // Sends the partial packet that `transport_send_file` held back. Call it when there is nothing more to send.

@@ -17,6 +17,7 @@ const SYSTEM = [
   'test/{cli,cluster,corruption,released}/**/*.test.ts',
   'test/embedded/{cluster,manual,types}.test.ts',
   'test/broker/replica-moves.test.ts',
+  'src/io/node/tls/network.test.ts',
   'sim/**/{coverage,determinism,regressions}.test.ts',
 ];
 const INTEROP = ['test/interop/**/*.test.ts'];
@@ -55,7 +56,8 @@ export const SUITES = {
   sanitized: {
     patterns: [
       // The tests that exercise the addon, run against a build with sanitizers.
-      'src/io/node/addon/*.test.ts',
+      'src/io/node/addon/**/*.test.ts',
+      'src/io/node/tls/{handshakes,trust-anchors}.test.ts',
       'test/conformance/addon-*.test.ts',
       'test/broker/{fetch,produce,cold-reads}.test.ts',
     ],

@@ -190,6 +190,7 @@ export type LogEvent =
   | 'tls.client_config_write_failed'
   | 'tls.dynamic_config_invalid'
   | 'tls.handshake_failed'
+  | 'tls.native_unavailable'
   | 'tls.principal_mapping_failed'
   | 'tls.reload_failed'
   | 'tls.reloaded'

@@ -40,6 +40,8 @@ export interface Ports {
 export interface PortsOptions {
   /** Defaults to `addon`, and falls back to `portable` if the addon cannot be loaded. */
   readonly prefer?: 'addon' | 'portable';
+  /** For tests: leaves TLS to Node's TLS stack, as when the addon cannot use Node's OpenSSL. */
+  readonly nodeTls?: boolean;
   /** Maximum open file descriptors. Exceeded only while files are pinned by leases or I/O in flight. */
   readonly maxDescriptors?: number;
   /** Age at which a lease is revoked because its reader is assumed to be stuck. */
@@ -55,7 +57,7 @@ export interface PortsOptions {
 
 /** Creates the ports backed by the real system. */
 export function createPorts(options: PortsOptions = {}): Ports {
-  const { prefer = 'addon', debugPoison = false, background = false, ...limits } = options;
+  const { prefer = 'addon', nodeTls = false, debugPoison = false, background = false, ...limits } = options;
   const clock = new NodeClock({ background });
   const http = new NodeHttpServer({ background });
   const random = new Random(...entropy(3));
@@ -88,6 +90,7 @@ export function createPorts(options: PortsOptions = {}): Ports {
       poison: debugPoison,
       resolver,
       background,
+      tls: { disabled: nodeTls },
       createTlsNetwork: (firstId) =>
         new PortableNetwork({ clock, debugPoison, background, firstId, resolver }),
     }),

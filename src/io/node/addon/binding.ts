@@ -1,10 +1,11 @@
 /** Type declarations for the functions exported by the native addon. */
+import type { NativeTlsOptions, VerifyCallback } from './tls/tls-binding.ts';
 
 /** Opaque handle to a native object. */
 export type NativeHandle = { readonly native: unique symbol };
 
 /** See `native/network.c`. Negative return values are system errors. */
-export interface NetworkBinding {
+export interface NetworkBinding extends TlsBinding {
   /**
    * Opens a reactor that calls `onWakeup` once per wakeup. `shared` holds the values of `SharedMemory`. If
    * `background` is 1, its sockets do not keep the process alive.
@@ -64,6 +65,33 @@ export interface NetworkBinding {
   /** Returns the total bytes that network threads have sent (1) or received (0). */
   networkThreadBytes(handle: NativeHandle, sent: number): number;
   networkClose(handle: NativeHandle): void;
+}
+
+/** See `native/tls-context.c` and `native/tls-handshake.c`. */
+export interface TlsBinding {
+  /** Returns the version of the OpenSSL that the addon found. Throws if there is none that it can use. */
+  tlsVersion(): string;
+  /** Creates an OpenSSL context. Throws OpenSSL's reason on failure. */
+  tlsContext(options: NativeTlsOptions): NativeHandle;
+  /** Returns OpenSSL's reason string for an error code. */
+  tlsErrorText(error: number): string;
+  /**
+   * Attaches a TLS session to a connection, which then reports `Event.HANDSHAKE` for its socket's events.
+   * Returns 0 or a negative system error.
+   * @param serverName for SNI, or empty
+   */
+  tlsStart(
+    handle: NativeHandle,
+    slot: number,
+    generation: number,
+    context: NativeHandle,
+    serverName: string,
+  ): number;
+  /**
+   * Advances the handshake and returns a `HandshakeStatus`, or a negated OpenSSL error code if it fails.
+   * After a failure, further calls deliver the alert and discard input until the peer closes.
+   */
+  tlsHandshake(handle: NativeHandle, slot: number, generation: number, verify: VerifyCallback): number;
 }
 
 /** See `native/crc32c.c`. */

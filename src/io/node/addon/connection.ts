@@ -17,6 +17,14 @@ export function isSendable(range: FileRange): range is SendableRange {
   return typeof (range as Partial<SendableRange>).acquireDescriptor === 'function';
 }
 
+/** The TLS side of a connection. The connection stays in the state `opening` until its handshake succeeds. */
+export interface ConnectionTls extends Pick<NetworkHandler, 'onClose'> {
+  /** Called when the socket is connected, and whenever it has new events during the handshake. */
+  onSocketReady(): void;
+  /** Explains the OpenSSL error that closed the connection after its handshake. */
+  describeError(error: number): string;
+}
+
 /**
  * The JavaScript-side state of one connection.
  *
@@ -67,6 +75,8 @@ export class Connection {
   onRangeRevoked: (() => void) | null = null;
   /** Sends and credits issued before the connection was established. */
   preConnect: { readonly parts: SendPart[]; credits: number } | null = null;
+  /** Null for plaintext. Receives `onClose` in place of the handler. */
+  tls: ConnectionTls | null = null;
 
   constructor(id: ConnectionId, handler: NetworkHandler, limits: ConnectionLimits) {
     this.id = id;

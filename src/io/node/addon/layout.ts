@@ -35,7 +35,14 @@ export const OPERATION_FIELDS = 4;
 /** Send part fields: kind and three values. */
 export const PART_FIELDS = 4;
 
-export const Event = { ACCEPTED: 0, CONNECTED: 1, PROGRESS: 2, CLOSED: 3, ACCEPT_FAILED: 4 } as const;
+export const Event = {
+  ACCEPTED: 0,
+  CONNECTED: 1,
+  PROGRESS: 2,
+  CLOSED: 3,
+  ACCEPT_FAILED: 4,
+  HANDSHAKE: 5,
+} as const;
 export const Operation = { CREDITS: 0, CLOSE: 1, SEND: 2, PRIORITIZE: 3 } as const;
 /**
  * `DRAIN` closes after sending queued data and `NOW` immediately. `RANGE` closes immediately because a file

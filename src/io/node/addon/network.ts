@@ -29,16 +29,17 @@ import {
   FRAME_FIELDS,
   type SharedMemory,
 } from './layout.ts';
+import { closeDetail, describeAcceptError, describeListenError } from './network-errors.ts';
 import { Sender, totalUnsentBytes } from './sender.ts';
 import { errorName } from './system-error.ts';
+import type { AddonTlsAcceptor } from './tls/acceptor.ts';
+import { AddonTls, type AddonTlsOptions } from './tls/addon-tls.ts';
 
 /** Default length of the kernel's accept queue. */
 const LISTEN_BACKLOG = 511;
 /** Minimum size of a large-frame buffer. Anything smaller is either a copy or a view of shared memory. */
 const LARGE_FRAME_BUFFER_BYTES = 128 * 1024;
-const STALLED_DETAIL =
-  'the peer stalled in the middle of a frame while other connections were waiting for memory';
-/** TLS connection IDs start here, far above any ID that the addon will assign. */
+/** The IDs of connections on Node's TLS stack start here, far above any ID that the addon will assign. */
 const FIRST_TLS_ID = 2 ** 48;
 /** In tests, this byte overwrites frames that are no longer valid. */
 const POISON = 0xdb;
@@ -53,8 +54,9 @@ export interface AddonNetworkOptions {
   readonly resolver?: HostResolver;
   /** If set, sockets do not keep the process alive. */
   readonly background?: boolean;
+  readonly tls?: AddonTlsOptions;
   /**
-   * Creates the network for TLS connections, which the addon does not support. Called on first use.
+   * Creates the network for TLS connections if the addon cannot perform TLS. Called on first use.
    * @param firstId the lowest connection ID that the network may assign
    */
   readonly createTlsNetwork?: (firstId: ConnectionId) => Network;
@@ -84,6 +86,7 @@ export class AddonNetwork implements Network {
   readonly #copies = new FrameCopyPool();
   readonly #window: FrameWindow;
   readonly #listeners: (AddonListener | undefined)[] = [];
+  readonly #tls: AddonTls;
   readonly #createTlsNetwork: AddonNetworkOptions['createTlsNetwork'];
   #tlsNetwork: Network | null = null;
   #lastId = 0;
@@ -113,6 +116,15 @@ export class AddonNetwork implements Network {
       deferred: this.#deferred,
       onFlushed: () => this.#budgets.update(),
     });
+    this.#tls = new AddonTls(
+      {
+        binding: this.#binding,
+        handle: this.#handle,
+        open: (connection, peer) => this.#open(connection, peer),
+        close: (connection) => this.close(connection.id, 'now'),
+      },
+      options.tls,
+    );
   }
 
   listen(options: {
@@ -125,7 +137,8 @@ export class AddonNetwork implements Network {
   }): Listener {
     const { host, port, limits, handler } = options;
     assert(!this.#isShutDown, 'network has been shut down');
-    if (options.tls) return this.#ensureTlsNetwork().listen(options);
+    const acceptor = options.tls ? this.#tls.createAcceptor(options.tls) : null;
+    if (options.tls && acceptor === null) return this.#ensureTlsNetwork().listen(options);
     const budget = this.#budgets.acquire(limits.budget);
     // `::` also accepts IPv4 connections, but is unavailable on hosts without IPv6.
     const hosts = host === '' ? ['::', '0.0.0.0'] : [host];
@@ -141,7 +154,8 @@ export class AddonNetwork implements Network {
         limits.receiveBufferBytes ?? 0,
         budget,
       );
-      if (listenResult >= 0) return this.#registerListener(listenResult, bindHost, limits, handler);
+      if (listenResult >= 0)
+        return this.#registerListener(listenResult, bindHost, { limits, handler, acceptor });
     }
     this.#budgets.release(limits.budget);
     throw new BrokerError(
@@ -159,10 +173,11 @@ export class AddonNetwork implements Network {
   }): ConnectionId {
     const { host, port, limits, handler } = options;
     assert(!this.#isShutDown, 'network has been shut down');
-    if (options.tls) return this.#ensureTlsNetwork().connect(options);
+    if (options.tls && !this.#tls.isAvailable) return this.#ensureTlsNetwork().connect(options);
     const connection = new Connection(++this.#lastId, handler, limits);
     this.#connections.set(connection.id, connection);
     this.#budgets.acquire(limits.budget);
+    if (options.tls && !this.#tls.secure(connection, options.tls, host)) return connection.id;
     if (process.getBuiltinModule('node:net').isIP(host) !== 0) {
       this.#tryConnect(connection, { host, port }, [host]);
       return connection.id;
@@ -280,7 +295,7 @@ export class AddonNetwork implements Network {
     for (const connection of open) this.#discard(connection);
     this.#budgets.update();
     setImmediate(() => {
-      for (const { handler, id } of open) handler.onClose(id, 'local', '');
+      for (const { tls, handler, id } of open) (tls ?? handler).onClose(id, 'local', '');
       if (this.#tlsNetwork === null) done();
       else this.#tlsNetwork.shutdown(done);
     });
@@ -315,6 +330,7 @@ export class AddonNetwork implements Network {
       const value = rows[offset + 2] as number;
       if (kind === Event.ACCEPTED) this.#onAccepted(slot, value, rows[offset + 3] as number);
       else if (kind === Event.CONNECTED) this.#onEstablished(this.#slots[slot] as Connection);
+      else if (kind === Event.HANDSHAKE) this.#slots[slot]?.tls?.onSocketReady();
       else if (kind === Event.PROGRESS)
         this.#sender.onProgress(this.#slots[slot], value, rows[offset + 3] as number);
       else if (kind === Event.ACCEPT_FAILED)
@@ -372,8 +388,7 @@ export class AddonNetwork implements Network {
   #registerListener(
     listenResult: number,
     host: string,
-    limits: ConnectionLimits,
-    handler: NetworkHandler,
+    { limits, handler, acceptor }: Pick<AddonListener, 'limits' | 'handler' | 'acceptor'>,
   ): Listener {
     // `networkListen` returns `index * 65536 + port`.
     const index = Math.floor(listenResult / 65536);
@@ -382,6 +397,7 @@ export class AddonNetwork implements Network {
       port: listenResult % 65536,
       limits,
       handler,
+      acceptor,
       setAccepting: (accepting) => {
         if (listener.closed || this.#isShutDown) return;
         this.#binding.networkAccept(this.#handle, index, accepting ? 1 : 0);
@@ -391,6 +407,7 @@ export class AddonNetwork implements Network {
         listener.closed = true;
         if (this.#isShutDown) return;
         this.#binding.networkUnlisten(this.#handle, index);
+        acceptor?.close();
         this.#budgets.release(limits.budget);
       },
       closed: false,
@@ -400,34 +417,40 @@ export class AddonNetwork implements Network {
   }
 
   #onAccepted(slot: number, generation: number, index: number): void {
-    const { handler, limits } = this.#listeners[index] as AddonListener;
+    const { handler, limits, acceptor } = this.#listeners[index] as AddonListener;
     const connection = new Connection(++this.#lastId, handler, limits);
     this.#budgets.acquire(limits.budget);
     this.#connections.set(connection.id, connection);
     this.#assignSlot(connection, slot, generation);
-    this.#notifyOpened(connection);
+    if (this.#isShutDown) return;
+    if (acceptor === null) this.#open(connection);
+    else acceptor.accept(connection, this.#peerOf(connection));
   }
 
   #onEstablished(connection: Connection): void {
     // The connection was closed locally while the attempt was in flight.
     if (connection.state !== 'opening') return;
     connection.endAttempt?.(true);
+    connection.nextAttempt = null;
+    if (connection.tls === null) this.#open(connection);
+    else connection.tls.onSocketReady();
+  }
+
+  #open(connection: Connection, peer?: Peer): void {
     const preConnect = connection.preConnect;
     connection.preConnect = null;
     connection.state = 'open';
     if (preConnect !== null && preConnect.parts.length > 0) this.#sender.send(connection, preConnect.parts);
     if (preConnect !== null && preConnect.credits > 0)
       this.#sender.setCredits(connection, preConnect.credits);
-    this.#notifyOpened(connection);
+    connection.handler.onOpen(connection.id, peer ?? this.#peerOf(connection));
   }
 
-  #notifyOpened(connection: Connection): void {
-    if (this.#isShutDown) return;
-    connection.state = 'open';
+  #peerOf(connection: Connection): Peer {
     const peer = this.#binding.networkPeer(this.#handle, connection.slot, connection.generation);
     const [host = '', port = ''] = peer.split(' ');
     if (host !== this.#lastHost) this.#lastHost = host;
-    connection.handler.onOpen(connection.id, { host: this.#lastHost, port: Number(port) });
+    return { host: this.#lastHost, port: Number(port) };
   }
 
   #assignSlot(connection: Connection, slot: number, generation: number): void {
@@ -491,7 +514,7 @@ export class AddonNetwork implements Network {
       connection.nextAttempt(errorName(error));
       return;
     }
-    this.#notifyClosed(connection, closeReason, closeDetail(closeReason, error, connection.limits));
+    this.#notifyClosed(connection, closeReason, closeDetail(closeReason, error, connection));
   }
 
   #notifyClosed(connection: Connection, reason: CloseReason, detail: string): void {
@@ -499,7 +522,7 @@ export class AddonNetwork implements Network {
     connection.state = 'closed';
     connection.releaseAll();
     this.#budgets.release(connection.limits.budget);
-    connection.handler.onClose(connection.id, reason, detail);
+    (connection.tls ?? connection.handler).onClose(connection.id, reason, detail);
   }
 
   /** Releases a connection's resources during shutdown. */
@@ -515,38 +538,11 @@ export class AddonNetwork implements Network {
 interface AddonListener extends Listener {
   readonly limits: ConnectionLimits;
   readonly handler: NetworkHandler;
+  /** Null for plaintext. */
+  readonly acceptor: AddonTlsAcceptor | null;
   closed: boolean;
 }
 
 function preConnectState(connection: Connection): NonNullable<Connection['preConnect']> {
   return (connection.preConnect ??= { parts: [], credits: 0 });
-}
-
-/**
- * Returns the `detail` for `onClose`. `value` is the frame size for `frame-size`; otherwise it is an errno or
- * 0.
- */
-function closeDetail(reason: CloseReason, value: number, limits: ConnectionLimits): string {
-  if (reason === 'frame-size')
-    return `frame size ${value} is outside the allowed range of 0 to ${limits.maxFrameBytes} bytes`;
-  if (reason === 'frame-timeout') return STALLED_DETAIL;
-  if (value !== 0) return errorName(value);
-  return reason === 'range'
-    ? 'the segment was truncated, or the client took too long to read the response'
-    : '';
-}
-
-/** @param limit the process's open file limit */
-function describeAcceptError(errno: number, limit: number): string {
-  const code = errorName(errno);
-  return code === 'EMFILE' ? `${code}, the open file limit is ${limit}` : code;
-}
-
-function describeListenError(errno: number): string {
-  const code = errorName(errno);
-  if (code === 'EADDRINUSE') return `${code}, the address is already in use; choose another port`;
-  if (code === 'EACCES') return `${code}, ports below 1024 require privileges; choose another port`;
-  if (code === 'EADDRNOTAVAIL') return `${code}, the address is not assigned to this host`;
-  if (code === 'ENXIO') return 'the host name cannot be resolved';
-  return code;
 }

@@ -1,25 +1,21 @@
 import type net from 'node:net';
 import type { Server, TLSSocket } from 'node:tls';
-import { BrokerError } from '../../../base/broker-error.ts';
 import type { TlsServer, TlsServerSettings } from '../../tls.ts';
 import { subjectOf } from './distinguished-name.ts';
-import { ReloadingContext, type LoadedContext } from './reloading-context.ts';
+import type { LoadedContext, ReloadingContext } from './reloading-context.ts';
 import { describeHandshakeError } from './handshake-errors.ts';
-
-/** Limits on pending handshakes. */
-export interface HandshakeLimits {
-  /** Time that a peer has to complete the handshake. */
-  readonly timeoutMs: number;
-  /** Maximum concurrent handshakes; each uses about 60 KB. */
-  readonly maxCount: number;
-}
-
-const DEFAULT_LIMITS: HandshakeLimits = { timeoutMs: 10_000, maxCount: 1000 };
+import {
+  DEFAULT_HANDSHAKE_LIMITS,
+  describeEviction,
+  type HandshakeLimits,
+  loadServerContext,
+  reportFailedHandshake,
+} from './server-policy.ts';
 
 /** `subject` is that of the peer's certificate, or undefined if it presented none. */
 type OnSecure = (socket: TLSSocket, subject: string | undefined) => void;
 
-/** Performs the server side of TLS handshakes for a listener, using the current keys and settings. */
+/** Performs a listener's handshakes with Node's TLS stack, using the current keys and settings. */
 export class TlsAcceptor {
   readonly #tls: TlsServer;
   readonly #context: ReloadingContext<TlsServerSettings>;
@@ -33,16 +29,11 @@ export class TlsAcceptor {
   #server: { readonly loaded: LoadedContext<TlsServerSettings>; readonly server: Server } | null = null;
 
   /** @throws BrokerError `TLS_INVALID` if the keys or certificates are unusable */
-  constructor(tls: TlsServer, onSecure: OnSecure, limits = DEFAULT_LIMITS) {
+  constructor(tls: TlsServer, onSecure: OnSecure, limits = DEFAULT_HANDSHAKE_LIMITS) {
     this.#tls = tls;
     this.#limits = limits;
     this.#onSecure = onSecure;
-    this.#context = new ReloadingContext(tls);
-    if (this.#context.current.identity === null) {
-      const text =
-        "ssl.keystore.location is not set; set it to the file that contains this node's key and certificate";
-      throw new BrokerError('TLS_INVALID', text);
-    }
+    this.#context = loadServerContext(tls);
   }
 
   /** Starts a handshake. If it fails, the connection is closed and the failure is logged. */
@@ -53,7 +44,7 @@ export class TlsAcceptor {
       const [[oldest, oldestSocket] = ['', null]] = this.#pending;
       this.#pending.delete(oldest);
       oldestSocket?.destroy();
-      this.#report(oldest, `more than ${maxCount} handshakes were pending, so the oldest was dropped`);
+      this.#report(oldest, describeEviction(this.#limits));
     }
     this.#pending.set(peer, socket);
     socket.on('close', () => {
@@ -128,7 +119,7 @@ export class TlsAcceptor {
 
   #report(peer: string, problem: string): void {
     const [address = ''] = peer.split(' ');
-    this.#tls.report('info', 'TLS handshake failed', { event: 'tls.handshake_failed', address, problem });
+    reportFailedHandshake(this.#tls, address, problem);
   }
 }
 

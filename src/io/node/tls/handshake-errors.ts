@@ -18,6 +18,10 @@ const CAUSES: ReadonlyMap<string, string> = new Map([
   ['ERR_SSL_SSLV3_ALERT_CERTIFICATE_UNKNOWN', 'the peer does not trust the local certificate'],
   ['ERR_SSL_SSL/TLS_ALERT_BAD_CERTIFICATE', 'the peer rejected the local certificate'],
   ['ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE', 'the peer rejected the local certificate'],
+  ['ERR_SSL_SSL/TLS_ALERT_CERTIFICATE_EXPIRED', 'the peer reports that the local certificate has expired'],
+  ['ERR_SSL_SSLV3_ALERT_CERTIFICATE_EXPIRED', 'the peer reports that the local certificate has expired'],
+  ['ERR_SSL_SSL/TLS_ALERT_CERTIFICATE_REVOKED', 'the peer reports that the local certificate is revoked'],
+  ['ERR_SSL_SSLV3_ALERT_CERTIFICATE_REVOKED', 'the peer reports that the local certificate is revoked'],
   [
     'ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED',
     'the server requires a client certificate (ssl.keystore.location)',

@@ -1,5 +1,5 @@
-// Runs the network conformance suites over TLS, on the network that `createPorts` returns. The addon does not
-// support TLS, so it delegates these connections to a `PortableNetwork`.
+// Runs the network conformance suites over Node's TLS stack, to which the addon's network delegates if it
+// cannot use OpenSSL itself.
 import { networkFlowSuite } from '../../../../test/conformance/suites/network-flow-control.ts';
 import { networkFramesSuite } from '../../../../test/conformance/suites/network-frames.ts';
 import { networkLifecycleSuite } from '../../../../test/conformance/suites/network-lifecycle.ts';
@@ -12,10 +12,10 @@ import { PortableFileOperations } from '../portable/file-operations.ts';
 const server = tlsServer();
 const client = tlsClient();
 const factory = nodeNetworkFactory({
-  createNetwork: () => overTls(createPorts({ debugPoison: true }).network, server, client),
+  createNetwork: () => overTls(createPorts({ debugPoison: true, nodeTls: true }).network, server, client),
   createOperations: () => new PortableFileOperations(),
 });
-networkFramesSuite('TLS', factory);
-networkFlowSuite('TLS', factory);
-networkSendSuite('TLS', factory);
-networkLifecycleSuite('TLS', factory);
+networkFramesSuite('Node TLS', factory);
+networkFlowSuite('Node TLS', factory);
+networkSendSuite('Node TLS', factory);
+networkLifecycleSuite('Node TLS', factory);

@@ -20,10 +20,18 @@ const JAVA_PROTOCOLS: ReadonlyMap<string, readonly SecureVersion[]> = new Map([
   ['SSLv3', []],
 ]);
 
+/** Options for Node's TLS stack, with keys and certificates as PEM text. */
+interface ContextOptions extends SecureContextOptions {
+  key?: string;
+  cert?: string;
+  ca?: string[];
+  crl?: string[];
+}
+
 /** TLS settings together with the keys and certificates loaded from them. */
 export interface LoadedContext<Settings extends TlsSettings> {
   readonly settings: Settings;
-  readonly options: SecureContextOptions;
+  readonly options: ContextOptions;
   /** Created from `options`. */
   readonly context: SecureContext;
   readonly identity: Identity | null;
@@ -161,7 +169,7 @@ export class ReloadingContext<Settings extends TlsSettings> {
 function load<Settings extends TlsSettings>(settings: Settings, report: TlsReport): LoadedContext<Settings> {
   const { keyStore, trustStore, cipherSuites } = settings;
   const identity = keyStore === null ? null : readIdentity(keyStore);
-  const options: SecureContextOptions = {
+  const options: ContextOptions = {
     ...versionRange(settings.protocols),
     // As in Java, trust every certificate in the truststore, even if its issuer is missing.
     allowPartialTrustChain: true,
@@ -169,7 +177,7 @@ function load<Settings extends TlsSettings>(settings: Settings, report: TlsRepor
   const ciphers = cipherList(cipherSuites, report);
   if (ciphers !== undefined) options.ciphers = ciphers;
   if (identity !== null) {
-    options.key = identity.key.export({ type: 'pkcs8', format: 'pem' });
+    options.key = identity.key.export({ type: 'pkcs8', format: 'pem' }).toString();
     options.cert = identity.chain.map(String).join('');
   }
   const revocationLists = trustStore === null ? [] : readRevocationLists(trustStore);
