@@ -20,6 +20,7 @@ import { replicationRows } from './rows/replication.ts';
 import { securityRows } from './rows/security.ts';
 import { smallRows } from './rows/small.ts';
 import { startRows } from './rows/start.ts';
+import { THREAD_OPTIONS, threadRows } from './rows/threads.ts';
 import { transactionRows } from './rows/transactions.ts';
 import { zeroCopyRows } from './rows/zero-copy.ts';
 import { WORKLOAD_OPTIONS, workloadRows } from './workloads/workloads.ts';
@@ -65,6 +66,12 @@ export const BENCHES: readonly Bench[] = [
     title: 'Produce, compared with a bare server that checksums and appends',
     comparesCommits: true,
     run: ingestRows,
+  },
+  {
+    name: 'threads',
+    title: 'Network and I/O threads, compared with the same broker without them',
+    options: THREAD_OPTIONS,
+    run: threadRows,
   },
   {
     name: 'quotas',

@@ -1,7 +1,9 @@
 /** Creates benchmark topics with the built-in client and fills them with the load generator. */
+import { readdirSync } from 'node:fs';
 import { Admin } from '../src/client/admin/admin.ts';
 import { createPorts } from '../src/io/node/ports.ts';
 import type { Uuid } from '../src/base/uuid.ts';
+import { eventually } from '../test/harness/wait.ts';
 import { runLoad, type Server } from './harness.ts';
 import { batchOfSize, produceFrame } from './requests.ts';
 
@@ -12,13 +14,26 @@ export async function createTopic(
   numPartitions: number,
   configs: Readonly<Record<string, string>> = {},
 ): Promise<Uuid> {
+  const topic = { name, numPartitions, replicationFactor: 1, configs };
+  const [outcome] = await withAdmin(broker, (admin) => admin.createTopics([topic]));
+  if (outcome === undefined || outcome.error !== null)
+    throw outcome?.error ?? new Error('the CreateTopics response does not include the topic');
+  return outcome.topicId;
+}
+
+/** Deletes a topic and waits until its files have been removed from the log directory. */
+export async function deleteTopic(broker: Server, name: string, directory: string): Promise<void> {
+  const [outcome] = await withAdmin(broker, (admin) => admin.deleteTopics([name]));
+  if (outcome?.error) throw outcome.error;
+  const isRemoved = (): boolean => !readdirSync(directory).some((entry) => entry.startsWith(`${name}-`));
+  await eventually(`the files of ${name} are removed`, isRemoved, { timeoutMs: 30_000 });
+}
+
+async function withAdmin<T>(broker: Server, use: (admin: Admin) => Promise<T>): Promise<T> {
   const ports = createPorts();
   const admin = new Admin(ports, { bootstrap: [`127.0.0.1:${broker.port}`] });
   try {
-    const [outcome] = await admin.createTopics([{ name, numPartitions, replicationFactor: 1, configs }]);
-    if (outcome === undefined || outcome.error !== null)
-      throw outcome?.error ?? new Error('the CreateTopics response does not include the topic');
-    return outcome.topicId;
+    return await use(admin);
   } finally {
     admin.close();
     await new Promise<void>((done) => ports.network.shutdown(done));

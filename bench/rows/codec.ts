@@ -73,7 +73,7 @@ function toPromise(
 }
 
 /** Generates deterministic JSON lines that are about as repetitive as application logs. */
-function generateLogLines(sizeBytes: number): Buffer {
+export function generateLogLines(sizeBytes: number): Buffer {
   let seed = 12_345;
   const next = (limit: number): number => {
     seed = (Math.imul(seed, 1_103_515_245) + 12_345) >>> 0;
