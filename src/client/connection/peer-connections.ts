@@ -3,7 +3,7 @@ import type { Network, ReceiveBudget } from '../../io/network.ts';
 import { CLIENT_VERSION } from '../apis.ts';
 import type { Call } from '../call.ts';
 import { ClientError, type Done } from '../client-error.ts';
-import { Connection, type SendOptions } from './connection.ts';
+import { Connection, NO_RESPONSE, type SendOptions } from './connection.ts';
 import type { PeerSecurity } from '../../security/peer-security.ts';
 
 /** Receive budget shared by one instance's connections. It is raised if a single response may be larger. */
@@ -30,6 +30,11 @@ export interface PeerConnectionsOptions {
   readonly security: PeerSecurity;
   /** Defaults to 32 MiB. */
   readonly maxResponseBytes?: number;
+  /**
+   * Whether responses are delivered from within the network's callback, which saves an event loop iteration per
+   * request. Errors are deferred regardless.
+   */
+  readonly deliversResponsesDirectly?: boolean;
 }
 
 /**
@@ -46,6 +51,8 @@ export class PeerConnections {
    * attempt.
    */
   readonly #connectFailures = new Map<string, number>();
+  /** The most recently used entry of `#connections`, which saves building its key for every request. */
+  #last: { readonly to: PeerAddress; readonly connection: Connection } | null = null;
   #closed = false;
 
   constructor(options: PeerConnectionsOptions) {
@@ -54,7 +61,7 @@ export class PeerConnections {
     this.#budget = { maxBytes: Math.max(MAX_BYTES_IN_FLIGHT, this.#maxResponseBytes), usedBytes: 0 };
   }
 
-  /** Like `Connection.send`, but `done` is always called in a later event loop iteration. */
+  /** Like `Connection.send`, but `done` is never called synchronously. */
   send<Request, Response>(
     to: PeerAddress,
     call: Call<Request, Response>,
@@ -62,16 +69,22 @@ export class PeerConnections {
     options: SendOptions,
     done: Done<Response>,
   ): void {
-    const { clock } = this.#options;
+    const { clock, deliversResponsesDirectly = false } = this.#options;
     if (this.#closed) {
       clock.defer(() => done(new ClientError('CONNECTION_CLOSED', 'this node is shutting down')));
       return;
     }
-    this.#connectionTo(to).send(
+    if (this.#last === null || this.#last.connection.closed || !isSameAddress(to, this.#last.to))
+      this.#last = { to, connection: this.#connectionTo(to) };
+    this.#last.connection.send(
       call,
       () => request,
       options,
-      (result) => clock.defer(() => done(result)),
+      (result) => {
+        const isResponse = result !== NO_RESPONSE && !(result instanceof ClientError);
+        if (deliversResponsesDirectly && isResponse) done(result);
+        else clock.defer(() => done(result));
+      },
     );
   }
 

@@ -48,7 +48,7 @@ export class FollowerSession {
   /** Fetches the partition from its current position. Does nothing while that position is unknown. */
   include(follower: Follower): void {
     if (!follower.isReady) return;
-    this.#toForget.delete(follower);
+    if (this.#toForget.size > 0) this.#toForget.delete(follower);
     const sent = this.#sent.get(follower);
     if (sent === undefined || !isSamePosition(sent, follower.position)) this.#toSend.add(follower);
   }
@@ -69,13 +69,23 @@ export class FollowerSession {
 
   /** Builds the session fields of the next request and records its positions as sent. */
   nextRequest(): SessionRequestFields {
+    const forgotten = this.#takeForgotten();
+    if (this.#epoch === 0) this.#includeAll();
+    const forgottenTopicsData = this.#epoch === 0 ? [] : this.#buildForgottenTopics(forgotten);
+    return {
+      sessionId: this.#id,
+      sessionEpoch: this.#epoch,
+      topics: this.#buildTopics(),
+      forgottenTopicsData,
+    };
+  }
+
+  #takeForgotten(): readonly Follower[] {
+    if (this.#toForget.size === 0) return [];
     const forgotten = [...this.#toForget];
     this.#toForget.clear();
     for (const follower of forgotten) this.#sent.delete(follower);
-    if (this.#epoch === 0) this.#includeAll();
-    const ids = { sessionId: this.#id, sessionEpoch: this.#epoch };
-    const forgottenTopicsData = this.#epoch === 0 ? [] : this.#buildForgottenTopics(forgotten);
-    return { ...ids, topics: this.#buildTopics(), forgottenTopicsData };
+    return forgotten;
   }
 
   /**
@@ -110,7 +120,9 @@ export class FollowerSession {
         partition: follower.partition,
         currentLeaderEpoch: follower.leaderEpoch,
         partitionMaxBytes: this.#maxBytes,
-        ...position,
+        fetchOffset: position.fetchOffset,
+        lastFetchedEpoch: position.lastFetchedEpoch,
+        logStartOffset: position.logStartOffset,
       });
     }
     this.#toSend.clear();

@@ -22,8 +22,11 @@ export class FollowerThrottle {
   readonly #quota: ReplicationQuota;
   readonly #session: FollowerSession;
   /** All partitions of the fetcher. */
-  readonly #fetchStates: ReadonlyMap<string, ThrottleableState>;
-  /** Partitions that are subject to the quota but not currently excluded. */
+  readonly #fetchStates: { values(): Iterable<ThrottleableState> };
+  /**
+   * Partitions that are subject to the quota, not excluded, and possibly out of sync. One that is found in sync
+   * is dropped until its next `onIncluded`.
+   */
   readonly #throttleable = new Set<ThrottleableState>();
   readonly #excluded = new Set<ThrottleableState>();
   /** The version of the quota's throttled replicas at the last rebuild. */
@@ -32,14 +35,15 @@ export class FollowerThrottle {
   constructor(
     quota: ReplicationQuota,
     session: FollowerSession,
-    fetchStates: ReadonlyMap<string, ThrottleableState>,
+    fetchStates: { values(): Iterable<ThrottleableState> },
   ) {
     this.#quota = quota;
     this.#session = session;
     this.#fetchStates = fetchStates;
   }
 
-  add(fetchState: ThrottleableState): void {
+  /** Called when the partition is added, and each time it is fetched again after a response or a backoff. */
+  onIncluded(fetchState: ThrottleableState): void {
     if (this.#isSubjectToQuota(fetchState)) this.#throttleable.add(fetchState);
   }
 
@@ -66,8 +70,8 @@ export class FollowerThrottle {
       return 0;
     }
     for (const fetchState of this.#throttleable) {
-      if (fetchState.isWriting || fetchState.timer !== null || isInSync(fetchState)) continue;
       this.#throttleable.delete(fetchState);
+      if (fetchState.isWriting || fetchState.timer !== null || isInSync(fetchState)) continue;
       this.#excluded.add(fetchState);
       this.#session.exclude(fetchState.follower);
     }

@@ -1,6 +1,5 @@
 import { ErrorCode, errorName } from '../../../base/errors.ts';
 import type { Logger } from '../../../base/logger.ts';
-import type { Uuid } from '../../../base/uuid.ts';
 import { FETCH, LIST_OFFSETS } from '../../../client/apis.ts';
 import { ClientError } from '../../../client/client-error.ts';
 import type { PeerAddress, PeerConnections } from '../../../client/connection/peer-connections.ts';
@@ -11,6 +10,7 @@ import type { ReplicationQuota } from '../../../replication/replication-quota.ts
 import type { Counters } from '../../../server/counters.ts';
 import { FollowerSession } from './follower-session.ts';
 import { FollowerThrottle } from './follower-throttle.ts';
+import { PartitionMap } from './partition-map.ts';
 
 /**
  * How long the next request waits for pending writes. After that, the request excludes the slow partitions
@@ -92,6 +92,10 @@ interface PartitionFetchState {
 
 /** Tracks the log writes that result from one response. */
 interface WriteRound {
+  readonly response: FetchResponse;
+  /** When the response arrived, by the monotonic and the wall clock. */
+  readonly nowMs: number;
+  readonly wallMs: number;
   pendingWrites: number;
   /** Any record buffer from the response, used to recycle its memory. Null if the response has no records. */
   records: Buffer | null;
@@ -110,8 +114,9 @@ type WriteCallback = (errorCode: number, errorMessage: string | null) => void;
 export class LeaderFetcher {
   readonly #options: LeaderFetcherOptions;
   readonly #session: FollowerSession;
-  /** By topic id and partition. */
-  readonly #fetchStates = new Map<string, PartitionFetchState>();
+  readonly #fetchStates = new PartitionMap<PartitionFetchState>();
+  /** Includes every partition that is behind the leader's high watermark. Pruned by `lag`. */
+  readonly #lagging = new Set<PartitionFetchState>();
   #state: 'idle' | 'scheduled' | 'fetching' | 'writing' | 'backoff' | 'closed' = 'idle';
   #round: WriteRound | null = null;
   /** Number of slow writes that requests no longer wait for. */
@@ -149,8 +154,11 @@ export class LeaderFetcher {
   /** Maximum lag behind the leader's high watermark across all partitions, in offsets. */
   get lag(): number {
     let lag = 0;
-    for (const { follower, highWatermark } of this.#fetchStates.values())
-      lag = Math.max(lag, highWatermark - follower.position.fetchOffset);
+    for (const fetchState of this.#lagging) {
+      const offsets = lagOf(fetchState);
+      if (offsets <= 0) this.#lagging.delete(fetchState);
+      lag = Math.max(lag, offsets);
+    }
     return lag;
   }
 
@@ -163,8 +171,7 @@ export class LeaderFetcher {
       failures: 0,
       timer: null,
     };
-    this.#fetchStates.set(keyOf(follower.topicId, follower.partition), fetchState);
-    this.#throttle.add(fetchState);
+    this.#fetchStates.set(follower.topicId, follower.partition, fetchState);
     this.#include(fetchState);
   }
 
@@ -173,8 +180,11 @@ export class LeaderFetcher {
     const { follower } = fetchState;
     if (follower.isReady) {
       this.#session.include(follower);
+      this.#throttle.onIncluded(fetchState);
+      if (lagOf(fetchState) > 0) this.#lagging.add(fetchState);
       return this.#scheduleFetch();
     }
+    this.#session.exclude(follower);
     fetchState.isWriting = true;
     return follower.prepare((errorCode, errorMessage) => {
       fetchState.isWriting = false;
@@ -185,13 +195,13 @@ export class LeaderFetcher {
   }
 
   remove(follower: Follower): void {
-    const key = keyOf(follower.topicId, follower.partition);
-    const fetchState = this.#fetchStates.get(key);
+    const fetchState = this.#fetchStates.get(follower.topicId, follower.partition);
     this.#session.exclude(follower);
     // The follower has already been removed, or replaced by the follower of a later leader epoch.
     if (fetchState?.follower !== follower) return;
     if (fetchState.timer !== null) this.#options.clock.cancel(fetchState.timer);
-    this.#fetchStates.delete(key);
+    this.#fetchStates.delete(follower.topicId, follower.partition);
+    this.#lagging.delete(fetchState);
     this.#throttle.remove(fetchState);
   }
 
@@ -236,6 +246,7 @@ export class LeaderFetcher {
     if (this.#handoverTimer !== null) clock.cancel(this.#handoverTimer);
     for (const { timer } of this.#fetchStates.values()) if (timer !== null) clock.cancel(timer);
     this.#fetchStates.clear();
+    this.#lagging.clear();
     peerConnections.close();
   }
 
@@ -268,6 +279,7 @@ export class LeaderFetcher {
     if (address === null || brokerEpoch < 0) return this.#backOff();
     this.#state = 'fetching';
     this.#fetchAddress = address;
+    const { sessionId, sessionEpoch, topics, forgottenTopicsData } = this.#session.nextRequest();
     return peerConnections.send(
       address,
       FETCH,
@@ -276,7 +288,10 @@ export class LeaderFetcher {
         maxWaitMs: this.#maxWaitMs(throttleMs),
         minBytes: limits.minBytes,
         maxBytes: limits.maxBytes,
-        ...this.#session.nextRequest(),
+        sessionId,
+        sessionEpoch,
+        topics,
+        forgottenTopicsData,
       },
       { timeoutMs: limits.timeoutMs },
       (outcome) => {
@@ -332,17 +347,36 @@ export class LeaderFetcher {
     this.#failures = 0;
     this.#state = 'writing';
     // The extra count keeps synchronous completions from ending the round early.
-    const round: WriteRound = { pendingWrites: 1, records: null, hasFailed: false };
+    const round: WriteRound = {
+      response,
+      nowMs: clock.monotonicMs(),
+      wallMs: clock.wallMs(),
+      pendingWrites: 1,
+      records: null,
+      hasFailed: false,
+    };
     this.#round = round;
-    for (const { topicId, partitions } of response.responses)
-      for (const data of partitions) this.#processPartition(topicId, data, round);
-    this.#timer = clock.schedule(clock.monotonicMs() + WRITE_WAIT_MS, () => {
-      for (const { follower, isWriting } of this.#fetchStates.values())
-        if (isWriting) this.#session.exclude(follower);
-      this.#slowWrites += round.pendingWrites;
-      this.#finishRound();
-    });
+    for (const { topicId, partitions } of response.responses) {
+      const fetchStates = this.#fetchStates.ofTopic(topicId);
+      for (const data of partitions)
+        this.#processPartition(fetchStates?.get(data.partitionIndex), data, round);
+    }
+    // Most writes complete synchronously, and then no timer is needed.
+    if (round.pendingWrites > 1)
+      this.#timer = clock.schedule(clock.monotonicMs() + WRITE_WAIT_MS, () => this.#onWritesSlow(round));
     return this.#onWriteDone(round);
+  }
+
+  /** Stops waiting for the round's writes, and fetches without their partitions. */
+  #onWritesSlow(round: WriteRound): void {
+    for (const { topicId, partitions } of round.response.responses) {
+      for (const { partitionIndex } of partitions) {
+        const fetchState = this.#fetchStates.get(topicId, partitionIndex);
+        if (fetchState?.isWriting) this.#session.exclude(fetchState.follower);
+      }
+    }
+    this.#slowWrites += round.pendingWrites;
+    this.#finishRound();
   }
 
   #onWriteDone(round: WriteRound): void {
@@ -362,8 +396,11 @@ export class LeaderFetcher {
     this.#fetch();
   }
 
-  #processPartition(topicId: Uuid, data: PartitionData, round: WriteRound): void {
-    const fetchState = this.#fetchStates.get(keyOf(topicId, data.partitionIndex));
+  #processPartition(
+    fetchState: PartitionFetchState | undefined,
+    data: PartitionData,
+    round: WriteRound,
+  ): void {
     // Ignore data for a partition that has been removed, is still writing or is backing off; it is fetched
     // again later if needed.
     if (fetchState === undefined || fetchState.isWriting || fetchState.timer !== null) return;
@@ -375,10 +412,11 @@ export class LeaderFetcher {
     if (errorCode !== ErrorCode.NONE)
       return this.#onPartitionError(fetchState, errorCode, 'error in the Fetch response');
     fetchState.highWatermark = data.highWatermark;
+    if (lagOf(fetchState) > 0) this.#lagging.add(fetchState);
     const bytes = data.records?.length ?? 0;
     if (bytes > 0) round.records ??= data.records;
     this.#options.counters.replicationBytesIn += bytes;
-    this.#throttle.record(fetchState, bytes, this.#options.clock.monotonicMs());
+    this.#throttle.record(fetchState, bytes, round.nowMs);
     return fetchState.follower.processResponse(
       {
         highWatermark: data.highWatermark,
@@ -386,7 +424,7 @@ export class LeaderFetcher {
         divergingEpoch: divergingEpoch.endOffset < 0 ? null : divergingEpoch,
         records: data.records ?? NO_RECORDS,
       },
-      this.#options.clock.wallMs(),
+      round.wallMs,
       this.#beginWrite(fetchState, round),
     );
   }
@@ -491,6 +529,6 @@ function backoffMs(failures: number, maxMs: number): number {
   return Math.min(maxMs, INITIAL_BACKOFF_MS * 2 ** Math.min(failures, 16));
 }
 
-function keyOf(topicId: Uuid, partition: number): string {
-  return `${topicId}:${partition}`;
+function lagOf({ follower, highWatermark }: PartitionFetchState): number {
+  return highWatermark - follower.position.fetchOffset;
 }

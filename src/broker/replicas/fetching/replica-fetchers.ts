@@ -127,6 +127,7 @@ class FetcherPair {
           clientId,
           requestTimeoutMs: limits.timeoutMs,
           maxResponseBytes,
+          deliversResponsesDirectly: true,
         }),
         limits: { ...limits, maxWaitMs: Math.min(limits.maxWaitMs, maxWaitMs) },
         ...(beforeFetch === undefined ? {} : { beforeFetch }),
