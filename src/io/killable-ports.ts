@@ -4,7 +4,7 @@ import type { Compute } from './compute.ts';
 import type { Disk } from './disk.ts';
 import type { HttpListener, HttpServer } from './http.ts';
 import { KillableDisk, Liveness } from './killable-disk.ts';
-import type { Network, NetworkHandler } from './network.ts';
+import type { Handshake, Network, NetworkHandler } from './network.ts';
 import type { Resources } from './resources.ts';
 import type { Secrets } from './secrets.ts';
 
@@ -103,6 +103,7 @@ export class KillablePorts implements NodePorts {
       setLimits: (connection, limits) => network.setLimits?.(connection, limits),
       setThreads: (count) => network.setThreads?.(count),
       threadBytes: (direction) => network.threadBytes?.(direction) ?? 0,
+      prioritize: (connection) => network.prioritize?.(connection),
       recycle: (frame) => network.recycle(frame),
       unsentBytes: (connection) => network.unsentBytes(connection),
       resolveHost: (host, done) => network.resolveHost(host, this.#liveness.guard(done)),
@@ -121,6 +122,11 @@ export class KillablePorts implements NodePorts {
       ),
       onDrain: this.#liveness.guard((connection) => handler.onDrain(connection)),
       onAcceptFailed: this.#liveness.guard((detail) => handler.onAcceptFailed?.(detail)),
+      // Without this hook the network starts handshakes itself, so it must not be added to a handler.
+      ...(handler.onHandshake !== undefined && {
+        onHandshake: this.#liveness.guard((handshake: Handshake) => handler.onHandshake?.(handshake)),
+      }),
+      onHandshakeClosed: this.#liveness.guard((handshake) => handler.onHandshakeClosed?.(handshake)),
     };
   }
 
