@@ -18,6 +18,7 @@ import { LogRegistry } from './manager/log-registry.ts';
 import { LogSchedule } from './manager/log-schedule.ts';
 import { type LogResources, createLogResources } from './log-resources.ts';
 import { LogStartup, type LogStartupOptions } from './manager/log-startup.ts';
+import { type LogSummary, LogTotals } from './manager/log-totals.ts';
 import type { PartitionLog } from './partition-log.ts';
 import { DirectoryDeleter } from './directory/directory-deleter.ts';
 
@@ -52,6 +53,8 @@ export class LogManager {
   readonly futures: FutureLogs;
   /** Null if the cleaner is disabled. */
   readonly cleaner: LogCleaner | null;
+  /** Created lazily, because only the metrics need it. */
+  #totals: LogTotals | null = null;
   #closing = false;
 
   private constructor(environment: LogEnvironment, options: LogManagerOptions) {
@@ -181,6 +184,10 @@ export class LogManager {
   /** Returns the loaded logs, in no particular order. */
   all(): IterableIterator<PartitionLog> {
     return this.#registry.openLogs();
+  }
+
+  summary(): LogSummary {
+    return (this.#totals ??= new LogTotals(this.#registry)).sample();
   }
 
   get count(): number {

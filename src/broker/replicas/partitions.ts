@@ -8,6 +8,7 @@ import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { MetadataCache } from '../cluster/metadata-cache.ts';
 import { PartitionRegistry } from './partition-registry.ts';
+import type { TopicPartitions } from './partition-work.ts';
 import { PartitionWorkQueue } from './partition-work-queue.ts';
 import { PartitionWorker, type PartitionWorkerOptions } from './partition-worker.ts';
 import { isSmallDelta, ReplicaDeltaApplier, type ReplicaDeltaOptions } from './replica-delta-applier.ts';
@@ -72,18 +73,19 @@ export class Partitions implements MetadataPublisher {
     return this.#registry.partitions();
   }
 
-  /** Returns the number of replicas and of leaders, including pending role changes. */
-  counts(): { readonly partitions: number; readonly leaders: number } {
-    let partitions = 0;
-    let leaders = 0;
-    for (const partition of this.all()) {
-      partitions++;
-      const pending = this.#worker.pendingAssignment(partition);
-      const isLeader =
-        pending === undefined ? partition.isLeader : pending.registration.leader === this.#options.localId;
-      if (isLeader) leaders++;
-    }
-    return { partitions, leaders };
+  topics(): IterableIterator<TopicPartitions> {
+    return this.#registry.topics();
+  }
+
+  /** Whether the replica is the leader once its pending role change, if any, has been applied. */
+  willLead(partition: Partition): boolean {
+    const pending = this.#worker.pendingAssignment(partition);
+    return pending === undefined ? partition.isLeader : pending.registration.leader === this.#options.localId;
+  }
+
+  /** True from `start` until `stopAll`. */
+  get isStarted(): boolean {
+    return this.#queue.isStarted;
   }
 
   /** Whether all metadata deltas and the resulting disk work have been processed. */

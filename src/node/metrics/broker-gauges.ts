@@ -1,14 +1,14 @@
 import type { MetadataCache } from '../../broker/cluster/metadata-cache.ts';
 import type { Partitions } from '../../broker/replicas/partitions.ts';
 import type { Replication } from '../../broker/replicas/replication.ts';
-import type { TopicSettingsCache } from '../../broker/replicas/topic-settings.ts';
 import { DISABLED_CLEANER_GAUGES } from '../../log/cleaner/log-cleaner.ts';
 import type { LogDirectory } from '../../log/directory/log-directory.ts';
 import type { LogManager } from '../../log/log-manager.ts';
+import type { PartitionLog } from '../../log/partition-log.ts';
 import type { RequestServer } from '../../server/request-server.ts';
 import type { RequestHandling } from '../startup/request-handling.ts';
 import type { Gauges, QuorumGauges } from './metric.ts';
-import { replicaGauges } from './replica-gauges.ts';
+import { NO_REPLICAS, type ReplicaCounter } from './replica-counts.ts';
 
 /**
  * Added to `transaction.max.timeout.ms` to get the time after which an idle open transaction is considered
@@ -23,7 +23,7 @@ export interface GaugeSources {
   /** `transaction.max.timeout.ms`. */
   readonly maxTransactionTimeoutMs: number;
   readonly metadataCache: MetadataCache;
-  readonly settings: TopicSettingsCache;
+  readonly replicaCounter: ReplicaCounter;
   readonly directories: readonly LogDirectory[];
   readonly logs: LogManager | null;
   readonly partitions: Partitions | null;
@@ -33,16 +33,21 @@ export interface GaugeSources {
   readonly quorum: QuorumGauges | null;
 }
 
-/** Samples all gauges. Costs O(replicas). */
+/** Samples all gauges. Visits no idle replica. */
 export function brokerGauges(sources: GaugeSources): Gauges {
-  const { apis, directories, logs, partitions, quorum, replication, server, settings, metadataCache } =
-    sources;
-  const counts = partitions?.counts() ?? { partitions: 0, leaders: 0 };
-  let logBytes = 0;
-  for (const log of logs?.all() ?? []) logBytes += log.sizeBytes;
+  const { apis, directories, logs, quorum, replication, server, metadataCache } = sources;
+  const summary = logs?.summary();
+  const offlineLogDirectories = directories.filter(({ offline }) => offline).length;
+  const failureCount = offlineLogDirectories + (summary?.failureCount ?? 0);
+  const { partitions, leaders, ...replicaCounts } =
+    sources.partitions === null
+      ? NO_REPLICAS
+      : sources.replicaCounter.count(sources.partitions, metadataCache.image, failureCount);
+  const corruption = replication?.health.corrupt.counts();
   return {
-    ...counts,
-    logBytes,
+    partitions,
+    leaders,
+    logBytes: summary?.sizeBytes ?? 0,
     connections: server?.connections.size ?? 0,
     retainedBytes: server?.connections.retainedBytes ?? 0,
     fetchSessions: apis?.sessions.size ?? 0,
@@ -51,18 +56,30 @@ export function brokerGauges(sources: GaugeSources): Gauges {
     coordinators: apis?.coordinators.groups.counts() ?? { groups: 0, offsets: 0, shards: 0 },
     transactions: apis?.coordinators.transactions.counts() ?? { ids: 0, open: 0, ending: 0 },
     cleaner: logs?.cleaner?.gauges ?? DISABLED_CLEANER_GAUGES,
-    replicas: replicaGauges({
-      brokerId: sources.nodeId,
-      partitions: partitions?.all() ?? [],
-      image: metadataCache.image,
-      minInsyncReplicasOf: (topic) => settings.settingsFor(topic, metadataCache.image).minInsyncReplicas,
+    replicas: {
+      ...replicaCounts,
+      lateTransactions: countLateTransactions(sources, summary?.logsWithOpenTransactions ?? []),
+      corruptReplicas: corruption?.corrupt ?? 0,
+      unrepairableReplicas: corruption?.unrepairable ?? 0,
       fetcherLags: replication?.fetcherLags ?? new Map(),
       byteRates: replication?.byteRates ?? { leader: 0, follower: 0, directories: 0 },
-      corruption: replication?.health.corrupt.counts() ?? { corrupt: 0, unrepairable: 0 },
-      lateBeforeMs: sources.wallMs - sources.maxTransactionTimeoutMs - LATE_TRANSACTION_MARGIN_MS,
-    }),
-    offlineLogDirectories: directories.filter(({ offline }) => offline).length,
+    },
+    offlineLogDirectories,
     metadataOffset: metadataCache.image.provenance.offset,
     quorum,
   };
+}
+
+/** Counts the logs that this broker leads and whose earliest open transaction has had no write for too long. */
+function countLateTransactions(sources: GaugeSources, logs: Iterable<PartitionLog>): number {
+  const { topics } = sources.metadataCache.image;
+  const lateBeforeMs = sources.wallMs - sources.maxTransactionTimeoutMs - LATE_TRANSACTION_MARGIN_MS;
+  let count = 0;
+  for (const { topicId, partition, earliestTransactionMs } of logs)
+    if (
+      earliestTransactionMs < lateBeforeMs &&
+      topics.partition(topicId, partition)?.leader === sources.nodeId
+    )
+      count++;
+  return count;
 }

@@ -3,6 +3,7 @@ import { adminHandler } from '../admin-http.ts';
 import { brokerGauges } from '../metrics/broker-gauges.ts';
 import type { Gauges } from '../metrics/metric.ts';
 import { MetricsPage } from '../metrics/metrics-page.ts';
+import { ReplicaCounter } from '../metrics/replica-counts.ts';
 import type { NodeContext } from '../node-context.ts';
 import { notReadyReason, unhealthyReason } from '../node-health.ts';
 import type { NodeParts } from '../node-parts.ts';
@@ -12,8 +13,9 @@ export function openAdminServer(context: NodeContext, parts: NodeParts): Promise
   const { config, counters, logger, ports } = context;
   const { admin } = config;
   if (admin === null) return Promise.resolve(null);
+  const replicaCounter = new ReplicaCounter(config.nodeId, context.topicSettings);
   const handler = adminHandler({
-    metrics: new MetricsPage(counters, () => sampleGauges(context, parts)),
+    metrics: new MetricsPage(counters, () => sampleGauges(context, parts, replicaCounter)),
     unhealthyReason: () => unhealthyReason(parts),
     notReadyReason: () => notReadyReason(parts),
     logger,
@@ -26,15 +28,16 @@ export function openAdminServer(context: NodeContext, parts: NodeParts): Promise
 }
 
 function sampleGauges(
-  { config, ports, metadataCache, topicSettings }: NodeContext,
+  { config, ports, metadataCache }: NodeContext,
   parts: NodeParts,
+  replicaCounter: ReplicaCounter,
 ): Gauges {
   return brokerGauges({
     nodeId: config.nodeId,
     wallMs: ports.clock.wallMs(),
     maxTransactionTimeoutMs: config.get('transaction.max.timeout.ms'),
     metadataCache,
-    settings: topicSettings,
+    replicaCounter,
     directories: parts.directories,
     logs: parts.logs,
     partitions: parts.partitions,
