@@ -19,6 +19,7 @@ import { isResourceExhausted } from './disk-errors.ts';
 import type { SnapshotStore } from './producer/snapshot-store.ts';
 import { rebuildIndexes } from './index/index-rebuild.ts';
 import type { Segment } from './segment/segment.ts';
+import { SegmentDeleter } from './segment/segment-deleter.ts';
 import { runSteps } from '../base/steps.ts';
 import { TailPositions } from './read/tail-positions.ts';
 
@@ -65,6 +66,7 @@ export class LogCore implements IndexOwner {
   readonly location: LogLocation;
   readonly resources: LogResources;
   #logger: Logger | null = null;
+  #deleter: SegmentDeleter | null = null;
   readonly segments: SegmentList;
   readonly tail = new TailPositions();
   readonly epochs: LeaderEpochCache;
@@ -74,11 +76,11 @@ export class LogCore implements IndexOwner {
   readonly offsets: LogOffsets;
   readonly background = new BackgroundWork();
   /** Segments whose indexes are being rebuilt, or whose rebuild failed. */
-  readonly #rebuilding = new WeakSet<Segment>();
+  #rebuilding: WeakSet<Segment> | null = null;
   /** Segments for which missing records have already been reported. */
-  readonly #reportedMissing = new WeakSet<Segment>();
-  config: LogConfig;
-  rules: ProduceRules;
+  #reportedMissing: WeakSet<Segment> | null = null;
+  #config: LogConfig;
+  #rules: ProduceRules | null = null;
   /** Whether the partition directory and its parent need an fsync. */
   directoryDirty = false;
   parentDirty = false;
@@ -121,8 +123,7 @@ export class LogCore implements IndexOwner {
     this.producers = parts.producers;
     this.snapshots = parts.snapshots;
     this.offsets = parts.offsets;
-    this.config = parts.config;
-    this.rules = produceRules(parts.topic, parts.partition, parts.config);
+    this.#config = parts.config;
     this.#isDirectorySyncDeferred = parts.directoryEntriesDirty;
     this.hasLostRecords = parts.hasLostRecords;
     this.maybeRequireDirectorySync();
@@ -159,6 +160,31 @@ export class LogCore implements IndexOwner {
         error,
       });
     this.background.end();
+  }
+
+  get config(): LogConfig {
+    return this.#config;
+  }
+
+  set config(config: LogConfig) {
+    this.#config = config;
+    this.#rules = null;
+    this.offsets.markChanged();
+  }
+
+  /** Created lazily. */
+  get rules(): ProduceRules {
+    return (this.#rules ??= produceRules(this.topic, this.partition, this.#config));
+  }
+
+  /** Created lazily. */
+  get deleter(): SegmentDeleter {
+    const { environment } = this.resources;
+    return (this.#deleter ??= new SegmentDeleter(environment, () => this.#config.fileDeleteDelayMs));
+  }
+
+  closeDeleter(): void {
+    this.#deleter?.close();
   }
 
   /** Created lazily. */
@@ -201,6 +227,7 @@ export class LogCore implements IndexOwner {
   /** Takes this log offline until the next startup, which recovers it. */
   markBroken(cause: Error): void {
     this.broken = true;
+    this.offsets.markChanged();
     this.directory.hasFailedLog = true;
     this.logger.error('Taking log offline until the broker restarts', {
       event: 'log.offline',
@@ -216,8 +243,8 @@ export class LogCore implements IndexOwner {
   onRecordsMissing(segment: Segment, offset: number): void {
     // Gaps are expected in a compacted log.
     const isCleaned = this.config.cleanupPolicy.includes('compact') || this.offsets.cleaned > 0;
-    if (isCleaned || this.#reportedMissing.has(segment)) return;
-    this.#reportedMissing.add(segment);
+    if (isCleaned || this.#reportedMissing?.has(segment) === true) return;
+    (this.#reportedMissing ??= new WeakSet()).add(segment);
     this.logger.error('Records are missing from a segment; check the disk', {
       event: 'log.records_missing_in_segment',
       segment: segment.file.path,
@@ -266,9 +293,10 @@ export class LogCore implements IndexOwner {
   }
 
   scheduleIndexRebuild(segment: Segment): void {
-    if (this.#rebuilding.has(segment) || this.offline) return;
+    const rebuilding = (this.#rebuilding ??= new WeakSet());
+    if (rebuilding.has(segment) || this.offline) return;
     const isSealed = (): boolean => segment !== this.segments.active;
-    this.#rebuilding.add(segment);
+    rebuilding.add(segment);
     const { clock } = this.resources.environment;
     this.background.begin();
     const steps = rebuildIndexes(segment, this.config.indexIntervalBytes, isSealed, (endOffset) =>
@@ -278,7 +306,7 @@ export class LogCore implements IndexOwner {
       // After a success or a transient error, the segment may be rebuilt again. After any other failure it
       // stays in `#rebuilding`, so that the rebuild is attempted and logged only once.
       if (error === null && isRebuilt === true) {
-        this.#rebuilding.delete(segment);
+        rebuilding.delete(segment);
         // The segment's max timestamp, which retention depends on, may have been corrected.
         this.offsets.markChanged();
         this.logger.warn('Rebuilt an index that did not match its segment', {
@@ -286,7 +314,7 @@ export class LogCore implements IndexOwner {
           segment: segment.file.path,
         });
       } else if (error instanceof DiskError && isResourceExhausted(error)) {
-        this.#rebuilding.delete(segment);
+        rebuilding.delete(segment);
         this.failureLogger.warn('Index rebuild postponed: out of disk space or file descriptors', {
           event: 'index.rebuild_postponed',
           segment: segment.file.path,

@@ -2,21 +2,18 @@ import { type DiskCallback, DiskError } from '../io/disk.ts';
 import type { AppendPipeline } from './append/append-pipeline.ts';
 import type { LogCore } from './log-core.ts';
 import type { LogFlusher } from './flush/log-flusher.ts';
-import type { SegmentDeleter } from './segment/segment-deleter.ts';
 
 /** Takes a log out of service: on a clean close, on deletion, or when the log or its directory fails. */
 export class LogLifecycle {
   readonly #core: LogCore;
   readonly #flusher: LogFlusher;
   readonly #pipeline: AppendPipeline;
-  readonly #deleter: SegmentDeleter;
   readonly #removeOfflineListener: () => void;
 
-  constructor(core: LogCore, flusher: LogFlusher, pipeline: AppendPipeline, deleter: SegmentDeleter) {
+  constructor(core: LogCore, flusher: LogFlusher, pipeline: AppendPipeline) {
     this.#core = core;
     this.#flusher = flusher;
     this.#pipeline = pipeline;
-    this.#deleter = deleter;
     this.#removeOfflineListener = core.directory.onOffline(() => this.#stopWrites());
   }
 
@@ -67,7 +64,7 @@ export class LogLifecycle {
     this.#pipeline.shutDown();
     this.whenIdle(() => {
       for (const segment of this.#core.segments.all()) segment.close();
-      this.#deleter.close();
+      this.#core.closeDeleter();
       done(error);
     });
   }

@@ -13,15 +13,21 @@ import type { LogResources } from './log-resources.ts';
 import { LogStartDeletion } from './segment/log-start-deletion.ts';
 import { LogTruncation } from './segment/log-truncation.ts';
 import { LogWriter } from './append/log-writer.ts';
-import { produceRules } from './append/produce-rules.ts';
 import { ReadableLog } from './read/readable-log.ts';
 import { LogCorruption } from './repair/log-corruption.ts';
 import { verifyDeletableSegments, countDeletableSegments, retentionDeadlineMs } from './segment/retention.ts';
 import { BatchView } from '../records/batch.ts';
 import type { Segment } from './segment/segment.ts';
-import { SegmentDeleter } from './segment/segment-deleter.ts';
 import { type CheckpointReset, TopicIdBarrier } from './append/topic-id-barrier.ts';
 import type { Steps } from '../base/steps.ts';
+
+/** The checkpoint files of a log's directory. */
+export interface LogCheckpoints {
+  /** Lowers any checkpointed offsets that are ahead of `log`. */
+  reset(log: PartitionLog, done: DiskCallback): void;
+  /** Durably writes the log start offsets. */
+  saveLogStarts(done: DiskCallback): void;
+}
 
 /**
  * The log of one partition. It is used only from the main thread and is consistent between calls. Records
@@ -32,16 +38,14 @@ export class PartitionLog extends ReadableLog {
   readonly #flusher: LogFlusher;
   readonly #writer: LogWriter;
   readonly #pipeline: AppendPipeline;
-  readonly #deleter: SegmentDeleter;
-  readonly #logStartDeletion: LogStartDeletion;
   readonly #topicIdBarrier: TopicIdBarrier;
   readonly #lifecycle: LogLifecycle;
   /** Created lazily. */
   #truncation: LogTruncation | null = null;
-  /** Lowers any checkpointed offsets that are ahead of the log. Set by `LogRegistry`. */
-  resetCheckpoints: (log: PartitionLog, done: DiskCallback) => void = (_log, done) => done(null);
-  /** Durably writes the log start offset checkpoint. Set by `LogRegistry`. */
-  saveLogStart: (log: PartitionLog, done: DiskCallback) => void = (_log, done) => done(null);
+  /** Created lazily. */
+  #logStartDeletion: LogStartDeletion | null = null;
+  /** Set by `LogRegistry`. Null for a log that no checkpoint lists. */
+  checkpoints: LogCheckpoints | null = null;
 
   /** Use `loadLog` or `LogFactory` to obtain a log. */
   constructor(resources: LogResources, parts: LogParts) {
@@ -55,13 +59,9 @@ export class PartitionLog extends ReadableLog {
     });
     this.#writer = new LogWriter(core, this.#flusher, (cause) => this.takeOffline(cause));
     this.#pipeline = new AppendPipeline(this.#writer, resources.validation, core.producers, resources.gate);
-    this.#deleter = new SegmentDeleter(resources.environment, () => core.config.fileDeleteDelayMs);
-    this.#logStartDeletion = new LogStartDeletion(core, this.#deleter, (done) =>
-      this.saveLogStart(this, done),
-    );
     this.#topicIdBarrier = new TopicIdBarrier(core, this.#flusher, this.#pipeline, parts.needsMetadataWrite);
     this.#writer.setRollJitter(core.segments.active);
-    this.#lifecycle = new LogLifecycle(core, this.#flusher, this.#pipeline, this.#deleter);
+    this.#lifecycle = new LogLifecycle(core, this.#flusher, this.#pipeline);
   }
 
   /**
@@ -161,8 +161,6 @@ export class PartitionLog extends ReadableLog {
    */
   updateConfig(config: LogConfig): void {
     this.#core.config = config;
-    this.#core.rules = produceRules(this.topic, this.partition, config);
-    this.#core.offsets.markChanged();
     this.#flusher.onConfigChanged();
   }
 
@@ -199,9 +197,10 @@ export class PartitionLog extends ReadableLog {
   #getTruncation(): LogTruncation {
     this.#truncation ??= new LogTruncation(this.#core, {
       pipeline: this.#pipeline,
-      deleter: this.#deleter,
+      deleter: this.#core.deleter,
       whenIdle: (done) => this.whenIdle(done),
-      resetCheckpoints: (done) => this.resetCheckpoints(this, done),
+      resetCheckpoints: (done) =>
+        this.checkpoints === null ? done(null) : this.checkpoints.reset(this, done),
       takeOffline: (cause) => this.takeOffline(cause),
     });
     return this.#truncation;
@@ -223,13 +222,22 @@ export class PartitionLog extends ReadableLog {
     if (offset <= offsets.start || this.offline) return;
     offsets.start = offset;
     epochs.truncateFromStart(offset);
+    this.#logStartDeletion ??= new LogStartDeletion(this.#core, this.#core.deleter, (done) =>
+      this.saveLogStart(done),
+    );
     this.#logStartDeletion.add(segments.removeFirst(Math.max(segments.floor(offset), 0)));
     this.#core.onReadableRangeChanged?.();
   }
 
+  /** Durably writes the log start offset checkpoint. */
+  saveLogStart(done: DiskCallback): void {
+    if (this.checkpoints === null) done(null);
+    else this.checkpoints.saveLogStarts(done);
+  }
+
   /** Whether segments below the log start offset may still exist on disk under their original names. */
   get isDeletingSegments(): boolean {
-    return this.#logStartDeletion.isInProgress;
+    return this.#logStartDeletion?.isInProgress === true;
   }
 
   /**
@@ -239,7 +247,7 @@ export class PartitionLog extends ReadableLog {
    */
   applyRetention(nowMs: number): void {
     if (this.offline || this.#truncation?.isRebuilding === true) return;
-    this.#logStartDeletion.retry();
+    this.#logStartDeletion?.retry();
     const { segments } = this.#core;
     const count = countDeletableSegments(this.#core, nowMs);
     if (count < segments.count) {
@@ -306,21 +314,21 @@ export class PartitionLog extends ReadableLog {
    * @returns the new first dirty offset
    */
   *clean(range: CleaningRange, context: CleaningContext): Steps<number> {
-    const endOffset = yield* new CleaningPass(this.#core, this.#deleter, range, context).run();
+    const endOffset = yield* new CleaningPass(this.#core, this.#core.deleter, range, context).run();
     this.#flusher.saveTxnChecksums();
     return endOffset;
   }
 
   /** Operations to report, verify and repair corrupt batches. */
   get corruption(): LogCorruption {
-    return new LogCorruption(this.#core, { deleter: this.#deleter, seal: () => this.sealActive() });
+    return new LogCorruption(this.#core, { deleter: this.#core.deleter, seal: () => this.sealActive() });
   }
 
   /** Updates the paths after the partition directory has been renamed. */
   onDirectoryRenamed(path: string): void {
     this.#core.location.path = path;
     for (const segment of this.segments) segment.onDirectoryRenamed(path);
-    this.#deleter.onDirectoryRenamed(path);
+    this.#core.deleter.onDirectoryRenamed(path);
   }
 
   /**

@@ -247,7 +247,7 @@ export class Follower {
     // crash.
     const startOffset = log.logStartOffset;
     if (logStartOffset <= this.#durableLogStartOffset) return done();
-    return log.saveLogStart(log, (error) => {
+    return log.saveLogStart((error) => {
       // If the checkpoint fails, the leader still sees the old offset, and DeleteRecords keeps waiting.
       if (error === null) this.#durableLogStartOffset = startOffset;
       done();

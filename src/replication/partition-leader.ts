@@ -194,7 +194,7 @@ export class PartitionLeader implements IsrCheck {
     const startOffset = offset === -1 ? highWatermark : offset;
     if (startOffset < 0 || startOffset > highWatermark) return done(ErrorCode.OFFSET_OUT_OF_RANGE, -1);
     log.advanceLogStart(startOffset);
-    return log.saveLogStart(log, (error) => {
+    return log.saveLogStart((error) => {
       const failure = error === null ? this.#partition.checkLeader(-1) : ErrorCode.KAFKA_STORAGE_ERROR;
       if (failure !== ErrorCode.NONE) return done(failure, -1);
       const waiter = new CallbackWaiter(startOffset, (code) =>

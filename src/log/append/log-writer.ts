@@ -92,10 +92,13 @@ export class LogWriter implements AppendHost {
     core.attachSegment(segment);
     core.tail.clear();
     core.directoryDirty = true;
-    background.run((done) => sealed.indexes.persist(true, done), this.#onIndexWriteFailed);
+    background.run(
+      (done) => sealed.indexes.persist(true, done),
+      (error) => this.#onIndexWriteFailed(error),
+    );
     background.run(
       (done) => snapshots.write(baseOffset, producers, clock, done),
-      this.#onSnapshotWriteFailed,
+      (error) => this.#onSnapshotWriteFailed(error),
     );
     // Flush the sealed segment early to shorten recovery after a crash.
     this.#flusher.flushNow();
@@ -127,19 +130,19 @@ export class LogWriter implements AppendHost {
   }
 
   /** Not fatal: the next flush writes the indexes from memory. */
-  readonly #onIndexWriteFailed = (error: DiskError): void => {
+  #onIndexWriteFailed(error: DiskError): void {
     this.#core.logger.warn('Failed to write index file; record data is not affected', {
       event: 'index.write_failed',
       error,
     });
-  };
+  }
 
-  readonly #onSnapshotWriteFailed = (error: DiskError): void => {
+  #onSnapshotWriteFailed(error: DiskError): void {
     this.#core.logger.warn('Failed to write producer state snapshot; the state can be rebuilt from the log', {
       event: 'log.producer_snapshot_write_failed',
       error,
     });
-  };
+  }
 
   publishBatch(segment: Segment, batch: BatchView, hasReservation: boolean): void {
     if (batch.magic !== CURRENT_MAGIC) return this.#publishLegacy(segment, batch);

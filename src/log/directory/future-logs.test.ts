@@ -72,7 +72,7 @@ suite('promoting a future log', () => {
       log.highWatermark = 2;
       log.advanceLogStart(1);
       let isSaved = false;
-      log.saveLogStart(log, () => {
+      log.saveLogStart(() => {
         isSaved = true;
       });
       harness.flush(log);

@@ -17,16 +17,17 @@ const FLUSH_RETRY_MS = 1000;
 export class LogFlusher implements FlushHost {
   readonly #core: LogCore;
   readonly #groupFlusher: GroupFlusher;
-  readonly #epochFile: SmallFileWriter;
-  readonly #metadataFile: SmallFileWriter;
+  /** Each writer is created on first use, because most logs on a large broker never need it. */
+  #epochFile: SmallFileWriter | null = null;
+  #metadataFile: SmallFileWriter | null = null;
   /** Whether `partition.metadata` needs a write that has not been requested yet. */
   #metadataDirty: boolean;
   /** The contents last passed to the leader epoch checkpoint, or null if the file's contents are unknown. */
   #epochText: string | null;
-  readonly #txnChecksumFile: SmallFileWriter;
+  #txnChecksumFile: SmallFileWriter | null = null;
   /** Like `#epochText`, for the transaction index checksums. */
   #txnChecksumText: string | null;
-  readonly #irregularitiesFile: SmallFileWriter;
+  #irregularitiesFile: SmallFileWriter | null = null;
   #isClosing = false;
   /** Called when the flushed end offset advances. */
   onFlushed: (() => void) | null = null;
@@ -38,34 +39,39 @@ export class LogFlusher implements FlushHost {
   ) {
     this.#core = core;
     this.#groupFlusher = new GroupFlusher(this);
-    const { disk } = core.resources.environment;
-    this.#epochFile = new SmallFileWriter(
-      disk,
-      () => `${core.location.path}/${LEADER_EPOCH_FILE}`,
-      () => this.#epochContent(),
-    );
-    this.#metadataFile = new SmallFileWriter(
-      disk,
-      () => `${core.location.path}/${PARTITION_METADATA_FILE}`,
-      () => formatPartitionMetadata(core.topicId),
-    );
-    this.#txnChecksumFile = new SmallFileWriter(
-      disk,
-      () => `${core.location.path}/${TXN_CHECKSUM_FILE}`,
-      () => this.#txnChecksumContent(),
-    );
     this.#txnChecksumText = dirty.txnChecksums ? null : formatTxnChecksums(core.segments.all());
     this.#epochText = dirty.epochs ? null : this.#epochContent();
     this.#metadataDirty = dirty.metadata;
-    this.#irregularitiesFile = new SmallFileWriter(
-      disk,
-      () => `${core.location.path}/${IRREGULARITIES_FILE}`,
-      () => core.irregularities.text,
-    );
     // Save a new irregularity immediately: the operating system may write back the batches that it describes
     // long before the next flush.
-    core.irregularities.onChange = () => this.#irregularitiesFile.save();
-    if (core.irregularities.hasChanged) this.#irregularitiesFile.save();
+    core.irregularities.onChange = () => this.#saveIrregularities();
+    if (core.irregularities.hasChanged) this.#saveIrregularities();
+  }
+
+  #createWriter(fileName: string, content: () => string): SmallFileWriter {
+    const { resources, location, closed } = this.#core;
+    const writer = new SmallFileWriter(
+      resources.environment.disk,
+      () => `${location.path}/${fileName}`,
+      content,
+    );
+    if (closed) writer.close();
+    return writer;
+  }
+
+  #metadataWriter(): SmallFileWriter {
+    this.#metadataFile ??= this.#createWriter(PARTITION_METADATA_FILE, () =>
+      formatPartitionMetadata(this.#core.topicId),
+    );
+    return this.#metadataFile;
+  }
+
+  #saveIrregularities(): void {
+    this.#irregularitiesFile ??= this.#createWriter(
+      IRREGULARITIES_FILE,
+      () => this.#core.irregularities.text,
+    );
+    this.#irregularitiesFile.save();
   }
 
   /** Makes everything published before the call durable. */
@@ -103,17 +109,17 @@ export class LogFlusher implements FlushHost {
    * Defers writes of `partition.metadata` until `resumeMetadataWrites`. Flushes do not wait for it meanwhile.
    */
   pauseMetadataWrites(): void {
-    this.#metadataFile.pause();
+    this.#metadataWriter().pause();
   }
 
   resumeMetadataWrites(): void {
-    this.#metadataFile.resume();
+    this.#metadataWriter().resume();
   }
 
   #saveMetadata(): void {
     if (!this.#metadataDirty) return;
     this.#metadataDirty = false;
-    this.#metadataFile.save();
+    this.#metadataWriter().save();
   }
 
   /**
@@ -122,16 +128,16 @@ export class LogFlusher implements FlushHost {
    */
   whenMetadataSaved(done: DiskCallback): void {
     this.#saveMetadata();
-    this.#metadataFile.whenSaved(done);
+    whenSaved(this.#metadataFile, done);
   }
 
   /** Cancels the flush timer and stops writing the small files. */
   close(): void {
     this.cancelTimer();
-    this.#epochFile.close();
-    this.#txnChecksumFile.close();
-    this.#irregularitiesFile.close();
-    this.#metadataFile.close();
+    this.#epochFile?.close();
+    this.#txnChecksumFile?.close();
+    this.#irregularitiesFile?.close();
+    this.#metadataFile?.close();
   }
 
   /**
@@ -195,11 +201,11 @@ export class LogFlusher implements FlushHost {
     // Apache Kafka treats a log without a topic ID as a stray.
     if (core.offsets.end > 0 || this.#isClosing) this.#saveMetadata();
     this.#saveEpochs();
-    this.#epochFile.whenSaved(onPartDone);
+    whenSaved(this.#epochFile, onPartDone);
     this.saveTxnChecksums();
-    this.#txnChecksumFile.whenSaved(onPartDone);
-    this.#irregularitiesFile.whenSaved(onPartDone);
-    this.#metadataFile.whenSaved(onPartDone);
+    whenSaved(this.#txnChecksumFile, onPartDone);
+    whenSaved(this.#irregularitiesFile, onPartDone);
+    whenSaved(this.#metadataFile, onPartDone);
   }
 
   /**
@@ -211,6 +217,7 @@ export class LogFlusher implements FlushHost {
     const text = this.#epochContent();
     if (text === this.#epochText) return;
     this.#epochText = text;
+    this.#epochFile ??= this.#createWriter(LEADER_EPOCH_FILE, () => this.#epochContent());
     this.#epochFile.save();
   }
 
@@ -219,6 +226,7 @@ export class LogFlusher implements FlushHost {
     const text = this.#txnChecksumContent();
     if (text === this.#txnChecksumText) return;
     this.#txnChecksumText = text;
+    this.#txnChecksumFile ??= this.#createWriter(TXN_CHECKSUM_FILE, () => this.#txnChecksumContent());
     this.#txnChecksumFile.save();
   }
 
@@ -254,4 +262,9 @@ export class LogFlusher implements FlushHost {
     // failure.
     if (!this.#core.closed) this.#core.directory.fail(error);
   }
+}
+
+function whenSaved(file: SmallFileWriter | null, done: DiskCallback): void {
+  if (file === null) done(null);
+  else file.whenSaved(done);
 }

@@ -22,6 +22,9 @@ interface Page {
   end: number;
 }
 
+/** Shared placeholder for an empty array. Never modified. */
+const NO_PAGES: Page[] = [];
+
 /** The log that owns a table. It must not truncate or close its files during a spill. */
 export interface IndexOwner {
   /** Called when the table starts writing entries to free memory. */
@@ -56,13 +59,13 @@ export class EntryTable implements SpillableTable {
   #persisting = false;
   /** Size of the tail being spilled, or 0 if no spill is in progress. */
   #spillingBytes = 0;
-  #waiters: DiskCallback[] = [];
+  #waiters: DiskCallback[] | null = null;
   /** Lets an in-flight write detect that the table was truncated in the meantime. */
   #truncationCount = 0;
   /** The most recently used element of `#pages`. */
   #currentPage: Page | null = null;
   /** A ring buffer in load order. `#nextPage` is the next slot to fill. */
-  #pages: Page[] = [];
+  #pages = NO_PAGES;
   #nextPage = 0;
   /** The buffer that the result of the last `locate` or `grow` points into. */
   #located: Buffer = EMPTY_BUFFER;
@@ -327,14 +330,14 @@ export class EntryTable implements SpillableTable {
   evictPages(): void {
     if (this.#currentPage !== null && this.#located === this.#currentPage.bytes) this.#located = EMPTY_BUFFER;
     this.#currentPage = null;
-    this.#pages = [];
+    this.#pages = NO_PAGES;
     this.#nextPage = 0;
     this.#memory?.onPagesEvicted(this);
   }
 
   /** Writes the unpersisted entries. Calls `done` once all current entries are written, or on error. */
   persist(done: DiskCallback): void {
-    this.#waiters.push(done);
+    (this.#waiters ??= []).push(done);
     if (this.#persisting) return;
     try {
       if (this.isPersisted && this.#hasExactFileSize()) this.#completeWaiters(null);
@@ -439,7 +442,9 @@ export class EntryTable implements SpillableTable {
   }
 
   #completeWaiters(error: DiskError | null): void {
-    for (const done of this.#waiters.splice(0)) done(error);
+    const waiters = this.#waiters ?? [];
+    this.#waiters = null;
+    for (const done of waiters) done(error);
   }
 
   /**
@@ -450,6 +455,7 @@ export class EntryTable implements SpillableTable {
     for (const page of this.#pages) {
       if (index >= page.first && index < page.end) return (this.#currentPage = page);
     }
+    if (this.#pages === NO_PAGES) this.#pages = [];
     // Allocate a page or reuse the oldest one.
     const loaded = (this.#pages[this.#nextPage] ??= {
       bytes: Buffer.allocUnsafeSlow(PAGE_ENTRIES * this.entryBytes),

@@ -15,7 +15,7 @@ export class LeaderEpochCache {
   readonly #entries: EpochEntry[] = [];
   /** The epoch of the last entry, which every append and fetch needs. */
   #latestEpoch: number;
-  #listener: () => void = () => {};
+  #listener: (() => void) | null = null;
 
   constructor(entries: readonly EpochEntry[] = []) {
     this.#entries.push(...entries);
@@ -30,7 +30,7 @@ export class LeaderEpochCache {
 
   #onChange(): void {
     this.#latestEpoch = this.#entries.at(-1)?.epoch ?? -1;
-    this.#listener();
+    this.#listener?.();
   }
 
   get entries(): readonly EpochEntry[] {

@@ -77,8 +77,7 @@ export class LogRegistry {
     this.#open.set(name, log);
     this.#adjustCount(log.directory, 1);
     checkpoints.add(name, log);
-    log.resetCheckpoints = (truncated, done) => checkpoints.reset(truncated, done);
-    log.saveLogStart = (_log, done) => checkpoints.saveLogStarts(done);
+    log.checkpoints = checkpoints;
     // The checkpoints may be ahead of the log, or describe an earlier log with the same name.
     if (!checkpoints.isConsistentWith(log))
       log.awaitCheckpointReset((done, onError) => checkpoints.resetWithRetry(log, done, onError));

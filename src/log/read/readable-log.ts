@@ -15,8 +15,6 @@ import type { AbortedTransaction } from '../index/transaction-index.ts';
 /** The read side of a partition's log: offsets, records, leader epochs and producers, as published. */
 export abstract class ReadableLog {
   readonly #core: LogCore;
-  /** Asynchronous lookups call this at each step, because the log can go offline between steps. */
-  readonly #coreIfOnline = (): LogCore | null => (this.#core.offline ? null : this.#core);
 
   protected constructor(core: LogCore) {
     this.#core = core;
@@ -126,7 +124,7 @@ export abstract class ReadableLog {
    * batch must be decompressed.
    */
   offsetForTimestamp(timestampMs: number, done: LookupCallback): void {
-    lookUpTimestamp(this.#coreIfOnline, this.#core.resources.environment, timestampMs, done);
+    lookUpTimestamp(() => this.#coreIfOnline(), this.#core.resources.environment, timestampMs, done);
   }
 
   /**
@@ -134,7 +132,7 @@ export abstract class ReadableLog {
    * timestamp, and may be null if the record with the largest one is below the log start offset.
    */
   offsetForMaxTimestamp(done: LookupCallback): void {
-    lookUpMaxTimestamp(this.#coreIfOnline, this.#core.resources.environment, done);
+    lookUpMaxTimestamp(() => this.#coreIfOnline(), this.#core.resources.environment, done);
   }
 
   /** The last epoch in the leader epoch cache, or -1 if the cache is empty. */
@@ -173,5 +171,10 @@ export abstract class ReadableLog {
   get earliestTransactionMs(): number {
     const { producers } = this.#core;
     return producers.get(producers.transactions.earliestProducerId)?.lastTimestampMs ?? -1;
+  }
+
+  /** Asynchronous lookups call this at each step, because the log can go offline between steps. */
+  #coreIfOnline(): LogCore | null {
+    return this.#core.offline ? null : this.#core;
   }
 }

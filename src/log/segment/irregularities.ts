@@ -10,6 +10,8 @@ export const IRREGULARITIES_FILE = 'irregularities-checkpoint';
  */
 export type Irregularity = 'epoch-decrease' | 'offset-gap' | `${'gap' | 'lost'}-after ${number}`;
 
+const NO_LINES: ReadonlySet<string> = new Set();
+
 /**
  * Lets recovery and repair distinguish legal offset gaps and epoch decreases from corruption. No CRC covers
  * offsets and leader epochs.
@@ -17,12 +19,13 @@ export type Irregularity = 'epoch-decrease' | 'offset-gap' | `${'gap' | 'lost'}-
 export class Irregularities {
   /** Called when `text` has changed. */
   onChange: (() => void) | null = null;
-  readonly #lines: Set<string>;
+  /** Copied on write, so that the many logs without irregularities share one set. */
+  #lines: ReadonlySet<string>;
   readonly #loadedCount: number;
 
   /** @param text the content of the file */
   constructor(text = '') {
-    this.#lines = new Set(text.split('\n').filter((line) => line !== ''));
+    this.#lines = text === '' ? NO_LINES : new Set(text.split('\n').filter((line) => line !== ''));
     this.#loadedCount = this.#lines.size;
   }
 
@@ -41,7 +44,7 @@ export class Irregularities {
 
   add(irregularity: Irregularity): void {
     if (this.has(irregularity)) return;
-    this.#lines.add(irregularity);
+    this.#lines = new Set(this.#lines).add(irregularity);
     this.onChange?.();
   }
 }

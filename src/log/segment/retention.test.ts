@@ -218,7 +218,7 @@ suite('applying retention', () => {
         for (let i = harness.random.below(3); i > 0; i--) {
           const to = harness.random.between(log.logStartOffset, durableEnd);
           log.advanceLogStart(to);
-          log.saveLogStart(log, (error) => {
+          log.saveLogStart((error) => {
             if (error === null) durableStart = Math.max(durableStart, to);
           });
           harness.clock.runFor(harness.random.below(30));

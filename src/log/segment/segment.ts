@@ -100,7 +100,7 @@ export class Segment {
   #indexChanges = 1;
   #flushedIndexChanges = 0;
   #flushesInFlight = 0;
-  readonly #flushWaiters: (() => void)[] = [];
+  #flushWaiters: (() => void)[] | null = null;
 
   constructor(parts: SegmentParts) {
     this.baseOffset = parts.baseOffset;
@@ -349,7 +349,7 @@ export class Segment {
 
   /** Calls `callback`, possibly synchronously, once no flush is in flight. */
   whenFlushed(callback: () => void): void {
-    if (this.isFlushing) this.#flushWaiters.push(callback);
+    if (this.isFlushing) (this.#flushWaiters ??= []).push(callback);
     else callback();
   }
 
@@ -362,7 +362,8 @@ export class Segment {
     this.#flush(sealed, (error) => {
       this.#flushesInFlight--;
       done(error);
-      while (!this.isFlushing && this.#flushWaiters.length > 0) this.#flushWaiters.shift()?.();
+      const waiters = this.#flushWaiters ?? [];
+      while (!this.isFlushing && waiters.length > 0) waiters.shift()?.();
     });
   }
 

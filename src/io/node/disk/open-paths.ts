@@ -1,15 +1,48 @@
 import { assert } from '../../../base/assert.ts';
 
+const NO_FILES: readonly never[] = [];
+
 /** One path component in an `OpenPaths` tree. */
 export class PathNode<F> {
   name: string;
   parent: PathNode<F> | null;
-  readonly children = new Map<string, PathNode<F>>();
-  readonly files = new Set<F>();
+  /** The open files with exactly this path; rarely more than one. */
+  files: readonly F[] = NO_FILES;
+  /** Most partition directories have a single open file, so a map is allocated only for a second child. */
+  #children: PathNode<F> | Map<string, PathNode<F>> | null = null;
 
   constructor(name: string, parent: PathNode<F> | null) {
     this.name = name;
     this.parent = parent;
+  }
+
+  get isEmpty(): boolean {
+    return this.files.length === 0 && this.#children === null;
+  }
+
+  children(): Iterable<PathNode<F>> {
+    if (this.#children instanceof Map) return this.#children.values();
+    return this.#children === null ? [] : [this.#children];
+  }
+
+  child(name: string): PathNode<F> | undefined {
+    if (this.#children instanceof Map) return this.#children.get(name);
+    return this.#children?.name === name ? this.#children : undefined;
+  }
+
+  /** No other child may have the same name. */
+  addChild(child: PathNode<F>): void {
+    const children = this.#children;
+    if (children === null) this.#children = child;
+    else if (children instanceof Map) children.set(child.name, child);
+    else this.#children = new Map([children, child].map((node) => [node.name, node]));
+  }
+
+  /** Does nothing if `child` was detached earlier, even if a new node has taken its name. */
+  removeChild(child: PathNode<F>): void {
+    if (this.child(child.name) !== child) return;
+    if (this.#children instanceof Map && this.#children.size > 1) this.#children.delete(child.name);
+    else this.#children = null;
   }
 }
 
@@ -25,13 +58,15 @@ export class OpenPaths<F> {
   /** Registers an open file and returns the node that tracks its path. */
   add(path: string, file: F): PathNode<F> {
     const node = this.#findOrCreate(path);
-    node.files.add(file);
+    node.files = node.files.concat([file]);
     return node;
   }
 
   /** Unregisters a closed file. */
   remove(node: PathNode<F>, file: F): void {
-    assert(node.files.delete(file), 'file is not registered at this path');
+    const index = node.files.indexOf(file);
+    assert(index >= 0, 'file is not registered at this path');
+    node.files = node.files.toSpliced(index, 1);
     prune(node);
   }
 
@@ -51,12 +86,12 @@ export class OpenPaths<F> {
     this.version++;
     const oldParent = node.parent;
     assert(oldParent !== null, 'cannot rename the root');
-    oldParent.children.delete(node.name);
+    oldParent.removeChild(node);
     const slash = to.lastIndexOf('/');
     const parent = this.#findOrCreate(to.slice(0, slash));
     node.name = to.slice(slash + 1);
     node.parent = parent;
-    parent.children.set(node.name, node);
+    parent.addChild(node);
     prune(oldParent);
     return replaced;
   }
@@ -68,7 +103,7 @@ export class OpenPaths<F> {
   detach(path: string): F[] {
     const node = this.#find(path);
     if (node === null || node.parent === null) return [];
-    node.parent.children.delete(node.name);
+    node.parent.removeChild(node);
     prune(node.parent);
     return [...filesBelow(node)];
   }
@@ -76,7 +111,7 @@ export class OpenPaths<F> {
   #find(path: string): PathNode<F> | null {
     let node: PathNode<F> | undefined = this.#root;
     for (const name of splitPath(path)) {
-      node = node.children.get(name);
+      node = node.child(name);
       if (node === undefined) return null;
     }
     return node;
@@ -85,8 +120,8 @@ export class OpenPaths<F> {
   #findOrCreate(path: string): PathNode<F> {
     let node = this.#root;
     for (const name of splitPath(path)) {
-      let next = node.children.get(name);
-      if (next === undefined) node.children.set(name, (next = new PathNode(name, node)));
+      let next = node.child(name);
+      if (next === undefined) node.addChild((next = new PathNode(name, node)));
       node = next;
     }
     return node;
@@ -96,16 +131,15 @@ export class OpenPaths<F> {
 /** Removes the node and its ancestors while they are empty. */
 function prune<F>(node: PathNode<F>): void {
   let current = node;
-  while (current.parent !== null && current.files.size === 0 && current.children.size === 0) {
-    // A detached node may have been replaced by a new node with the same name.
-    if (current.parent.children.get(current.name) === current) current.parent.children.delete(current.name);
+  while (current.parent !== null && current.isEmpty) {
+    current.parent.removeChild(current);
     current = current.parent;
   }
 }
 
 function* filesBelow<F>(node: PathNode<F>): Generator<F> {
   yield* node.files;
-  for (const child of node.children.values()) yield* filesBelow(child);
+  for (const child of node.children()) yield* filesBelow(child);
 }
 
 function splitPath(path: string): string[] {
