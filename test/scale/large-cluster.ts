@@ -109,9 +109,14 @@ export class LargeCluster {
     });
   }
 
-  /** Waits until, according to `observer`, every ISR has exactly `size` replicas. */
-  async waitForIsrSize(size: number, observer: ClusterNode): Promise<void> {
-    await this.#withAdmin([observer.process.bootstrap], async (admin) => {
+  /** Waits until a node that is not running has left every ISR. */
+  async waitUntilOutOfIsrs(node: ClusterNode): Promise<void> {
+    await this.#waitForIsrSize(NODES - 1, node);
+  }
+
+  /** Waits until every ISR has exactly `size` replicas, according to a node other than `subject`. */
+  async #waitForIsrSize(size: number, subject: ClusterNode): Promise<void> {
+    await this.#withAdmin([this.others(subject)[0].process.bootstrap], async (admin) => {
       for (const { name, numPartitions } of this.#topics) {
         const hasSize = async (): Promise<boolean> => {
           const partitions = (await admin.describeTopics([name]))[0]?.partitions ?? [];
@@ -133,17 +138,18 @@ export class LargeCluster {
     }
   }
 
-  /** Shuts a node down. Throws unless it exits cleanly. */
+  /** Shuts a node down and waits until it has left every ISR. Throws unless it exits cleanly. */
   async stop(node: ClusterNode): Promise<void> {
     const { code, signal } = await node.process.stop(STEP_TIMEOUT_MS);
     // The JVM reports a handled SIGTERM as 143.
     if (code !== 0 && code !== 143) throw new Error(`node ${node.id} exited with ${signal ?? code}`);
+    await this.waitUntilOutOfIsrs(node);
   }
 
   /** Starts a node that has left the ISRs, and waits until it is back in all of them. */
   async rejoin(node: ClusterNode): Promise<void> {
     await node.process.start();
-    await this.waitForIsrSize(NODES, this.others(node)[0]);
+    await this.#waitForIsrSize(NODES, node);
   }
 
   others(node: ClusterNode): [ClusterNode, ClusterNode] {

@@ -44,7 +44,7 @@ class ScaleTest {
       const victim = await cluster.controller();
       await this.#step(`kill node ${victim.id}`, { elections: 1, fencedBrokerId: victim.id }, async () => {
         await victim.process.kill();
-        await cluster.waitForIsrSize(2, cluster.others(victim)[0]);
+        await cluster.waitUntilOutOfIsrs(victim);
         await load.waitForProgress();
       });
       await this.#rejoin(victim, load);
