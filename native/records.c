@@ -125,9 +125,11 @@ static const uint8_t *walk_complete_records(struct walk *total, struct cursor cu
   // A local copy can stay in registers.
   struct walk walk = *total;
   struct record record;
-  while (walk.count < walk.expected && walk_record(&cursor, &record)) add_record(&walk, &record);
+  const uint8_t *position = cursor.position;
+  for (; walk.count < walk.expected && walk_record(&cursor, &record); position = cursor.position)
+    add_record(&walk, &record);
   *total = walk;
-  return cursor.position;
+  return position;
 }
 
 // Returns false if the records are corrupt.

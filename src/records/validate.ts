@@ -20,9 +20,10 @@ import type { RecordError } from './record-error.ts';
 import { inspectRecords, renumberOffsets } from './record-inspection.ts';
 
 /**
- * Validates a produced batch before the leader appends it, and applies in-place edits. The fast path makes
- * one pass for the CRC and one for the records. A third pass is needed only for batches that may be rejected
- * or that have timestamps beyond 2^53. See docs/formats.md §9.
+ * Validates a produced batch before the leader appends it, and applies in-place edits. A batch that can be
+ * appended as it is usually needs only `Compute.validateBatch`. All others take the full path, which decides
+ * the error: one pass for the CRC, one for the records, and a third for batches that may be rejected or that
+ * have timestamps beyond 2^53. See docs/formats.md §9.
  */
 
 /** A topic's validation rules for produced batches, built once per config change. */
@@ -121,8 +122,26 @@ export class ProduceValidator {
     this.#rules = rules;
     this.#nowMs = bytes.nowMs;
     this.#done = done;
-    if (!this.#checkFrame(bytes) || !this.#checkHeader(rules)) return done();
-    return this.#checkRecords();
+    if (!this.#checkFrame(bytes) || !this.#checkBaseOffsetAndSize(rules)) return done();
+    const view = this.#view;
+    const keepsCodec = rules.targetCodec === null || rules.targetCodec === view.codec;
+    if (this.#compute.validateBatch === undefined || !keepsCodec || checkHeaderFields(view) !== null)
+      return this.#validateFully(rules);
+    const { buffer, start, end } = this;
+    return this.#compute.validateBatch(buffer, start, end, MAX_PRODUCED_BLOCK_BYTES, this.#onBatchWalked);
+  }
+
+  readonly #onBatchWalked = (walk: RecordWalk | null): void => {
+    const rules = this.#rules as ProduceRules;
+    const needsRenumbering = walk?.sequentialOffsets === false && this.#view.codec !== 0;
+    if (walk === null || needsRenumbering || !this.#passesFastPath(rules, walk))
+      return this.#validateFully(rules);
+    this.#applyWalk(walk);
+    return this.#finish(rules);
+  };
+
+  #validateFully(rules: ProduceRules): void {
+    return this.#checkHeader(rules) ? this.#checkRecords() : this.#done();
   }
 
   /**
@@ -183,7 +202,7 @@ export class ProduceValidator {
     return true;
   }
 
-  #checkHeader(rules: ProduceRules): boolean {
+  #checkBaseOffsetAndSize(rules: ProduceRules): boolean {
     const view = this.#view;
     const sizeBytes = view.sizeBytes;
     if (view.baseOffset !== 0) {
@@ -198,7 +217,12 @@ export class ProduceValidator {
         `The batch for ${rules.name} is ${sizeBytes} bytes, more than the allowed ${rules.maxMessageBytes}`,
       );
     }
-    if (!isCrcValid(this.#compute, view.buffer, view.start, sizeBytes)) {
+    return true;
+  }
+
+  #checkHeader(rules: ProduceRules): boolean {
+    const view = this.#view;
+    if (!isCrcValid(this.#compute, view.buffer, view.start, view.sizeBytes)) {
       return this.#reject(ErrorCode.CORRUPT_MESSAGE, `The batch for ${rules.name} has an invalid CRC`);
     }
     const problem = checkHeaderFields(view);

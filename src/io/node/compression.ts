@@ -14,9 +14,9 @@ import {
 import { gzipCodec, type ZlibCodec, zstdCodec } from './codecs/zlib-codecs.ts';
 
 /** Inputs up to this size are processed inline, which is cheaper than dispatching to a worker thread. */
-const INLINE_INPUT_BYTES = 64 * 1024;
+export const INLINE_INPUT_BYTES = 64 * 1024;
 /** Inline decompression is abandoned if the output exceeds this size. */
-const INLINE_OUTPUT_BYTES = 1024 * 1024;
+export const INLINE_OUTPUT_BYTES = 1024 * 1024;
 /** Inline decompression is abandoned if the input has more frames than this. */
 const INLINE_FRAMES = 4;
 

@@ -1,8 +1,19 @@
-import type { CompressionCodec, Compute, ComputeCallback, RecordWalk } from '../../compute.ts';
+import type {
+  CompressionCodec,
+  Compute,
+  ComputeCallback,
+  RecordWalk,
+  ValidationCallback,
+} from '../../compute.ts';
 import { compress, decompress } from '../compression.ts';
 import { crc32c } from '../portable/crc32c.ts';
 import { RecordWalker } from '../portable/record-walk.ts';
+import { BatchValidator } from './batch-validator.ts';
 import type { ChecksumBinding, RecordsBinding } from './binding.ts';
+import type { IoPoolBinding, ValidatorBinding } from './validation-binding.ts';
+import { readWalk, WALK_FIELDS } from './walk-result.ts';
+
+type ComputeBinding = ChecksumBinding & RecordsBinding & ValidatorBinding & IoPoolBinding;
 
 /**
  * Below this size, the JavaScript implementation is faster than a call into the addon, which costs about 90
@@ -12,30 +23,19 @@ const NATIVE_CRC_BYTES = 96;
 /** Below this size, `walkRecords` likewise uses the JavaScript implementation. */
 const NATIVE_WALK_BYTES = 160;
 
-/** Result fields, in the order used by native/records.c. */
-const WalkField = {
-  STATUS: 0,
-  COUNT: 1,
-  MAX_TIMESTAMP: 2,
-  OFFSET_OF_MAX: 3,
-  MIN_TIMESTAMP: 4,
-  SEQUENTIAL: 5,
-  FIRST_NULL_KEY: 6,
-  FIELDS: 7,
-} as const;
-const STATUSES = ['ok', 'corrupt', 'overflow'] as const;
-
 /**
- * Uses the addon for hardware-accelerated checksums and record validation. Compression is the same as in the
- * portable implementation.
+ * Uses the addon for hardware-accelerated checksums, batch validation and the decompression of small inputs.
+ * Everything else is the same as in the portable implementation.
  */
 export class AddonCompute implements Compute {
-  readonly #binding: ChecksumBinding & RecordsBinding;
+  readonly #binding: ComputeBinding;
+  readonly #validator: BatchValidator;
   readonly #walker = new RecordWalker();
-  readonly #fields = new Float64Array(WalkField.FIELDS);
+  readonly #fields = new Float64Array(WALK_FIELDS);
 
-  constructor(binding: ChecksumBinding & RecordsBinding) {
+  constructor(binding: ComputeBinding) {
     this.#binding = binding;
+    this.#validator = new BatchValidator(binding);
   }
 
   crc32c(buffer: Buffer, start: number, end: number, seed = 0): number {
@@ -53,18 +53,26 @@ export class AddonCompute implements Compute {
   ): RecordWalk {
     if (end - start < NATIVE_WALK_BYTES)
       return this.#walker.walk(buffer, start, end, expectedCount, firstOffsetDelta);
-    const fields = this.#fields;
-    const { result } = this.#walker;
-    this.#binding.walkRecords(buffer, start, end, expectedCount, fields, firstOffsetDelta);
-    result.status = STATUSES[fields[WalkField.STATUS] as number] as RecordWalk['status'];
-    result.count = fields[WalkField.COUNT] as number;
-    result.maxTimestampDelta = fields[WalkField.MAX_TIMESTAMP] as number;
-    result.offsetDeltaOfMaxTimestamp = fields[WalkField.OFFSET_OF_MAX] as number;
-    result.minTimestampDelta = fields[WalkField.MIN_TIMESTAMP] as number;
-    result.sequentialOffsets = fields[WalkField.SEQUENTIAL] === 1;
-    result.firstNullKeyIndex = fields[WalkField.FIRST_NULL_KEY] as number;
-    result.hasNullKey = result.firstNullKeyIndex >= 0;
-    return result;
+    this.#binding.walkRecords(buffer, start, end, expectedCount, this.#fields, firstOffsetDelta);
+    return readWalk(this.#fields, 0, this.#walker.result);
+  }
+
+  validateBatch(
+    buffer: Buffer,
+    start: number,
+    end: number,
+    maxOutputBytes: number,
+    done: ValidationCallback,
+  ): void {
+    this.#validator.validate(buffer, start, end, maxOutputBytes, done);
+  }
+
+  verifyChecksums(buffer: Buffer, start: number, end: number, done: (verifiedEnd: number) => void): void {
+    this.#validator.verifyChecksums(buffer, start, end, done);
+  }
+
+  setThreads(count: number): void {
+    this.#validator.setThreads(count);
   }
 
   decompress(
@@ -75,7 +83,9 @@ export class AddonCompute implements Compute {
     maxOutputBytes: number,
     done: ComputeCallback,
   ): void {
-    decompress(codec, buffer.subarray(start, end), maxOutputBytes, done);
+    const output = this.#validator.decompress(codec, buffer, start, end, maxOutputBytes);
+    if (output !== null) done(null, output);
+    else decompress(codec, buffer.subarray(start, end), maxOutputBytes, done);
   }
 
   compress(codec: CompressionCodec, input: Buffer, level: number | null, done: ComputeCallback): void {

@@ -34,7 +34,8 @@ export class ChunkedOutput {
   add(chunk: Buffer): boolean {
     this.sizeBytes += chunk.length;
     if (this.sizeBytes > this.#maxOutputBytes) throw tooLarge(this.#maxOutputBytes);
-    if (chunk.length < SMALL_CHUNK_BYTES) this.#addSmall(chunk);
+    // The first chunk is often the only one, and then it needs no staging buffer.
+    if (chunk.length < SMALL_CHUNK_BYTES && this.#chunks.length > 0) this.#addSmall(chunk);
     else {
       this.#flushStaging();
       this.#chunks.push(chunk);
