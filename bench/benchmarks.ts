@@ -47,7 +47,13 @@ export interface Bench {
 }
 
 export const BENCHES: readonly Bench[] = [
-  { name: 'start', title: 'Startup time and idle memory', measuresWallClock: true, run: startRows },
+  {
+    name: 'start',
+    title: 'Startup time and idle memory',
+    measuresWallClock: true,
+    comparesCommits: true,
+    run: startRows,
+  },
   {
     name: 'small',
     title: 'Small requests, compared with a bare echo server',
