@@ -3,6 +3,7 @@ import { ErrorCode } from '../../base/errors.ts';
 import { type BatchView, NONE } from '../../records/batch.ts';
 import type { TransactionMarker } from '../../records/transaction-marker.ts';
 import { FailedWrites } from './failed-writes.ts';
+import { PendingBatches } from './pending-batches.ts';
 import {
   firstSequenceOf,
   isLaterSequence,
@@ -72,7 +73,9 @@ export interface ProducerExpiration {
 export class ProducerStateManager<Ticket> {
   /** The maps are allocated lazily, because most logs on a large broker are idle. */
   #entries: Map<number, ProducerEntry> = NO_ENTRIES;
-  #pending: Map<number, PendingBatch<Ticket>[]> = NO_ENTRIES;
+  /** The element of `#entries` that was last modified. A partition often has only one active producer. */
+  #lastEntry: ProducerEntry | null = null;
+  readonly #pending = new PendingBatches<PendingBatch<Ticket>>();
   /**
    * For producers without an entry, the first sequence of a batch that failed. Their later batches must not
    * overtake it.
@@ -98,6 +101,7 @@ export class ProducerStateManager<Ticket> {
 
   /** Returns null if the producer has no published batches. */
   get(producerId: number): ProducerEntry | null {
+    if (this.#lastEntry?.producerId === producerId) return this.#lastEntry;
     return this.#entries.get(producerId) ?? null;
   }
 
@@ -204,19 +208,19 @@ export class ProducerStateManager<Ticket> {
 
   /** Returns the producer's state including its reserved batches. */
   #effectiveState(producerId: number): EffectiveState {
-    return this.#pending.get(producerId)?.at(-1) ?? this.#entries.get(producerId) ?? UNKNOWN_PRODUCER;
+    return this.#pending.of(producerId).at(-1) ?? this.get(producerId) ?? UNKNOWN_PRODUCER;
   }
 
   /** Looks for a pending or published batch that this one duplicates. Returns null if there is none. */
   #findDuplicate(batch: BatchView): ProducerCheckResult<Ticket> | null {
     const { producerId, producerEpoch: epoch, baseSequence, lastSequence } = batch;
     const original = this.#pending
-      .get(producerId)
-      ?.find(
+      .of(producerId)
+      .find(
         (candidate) => candidate.epoch === epoch && hasSequenceRange(candidate, baseSequence, lastSequence),
       );
     if (original !== undefined) return { kind: 'pending', ticket: original.ticket };
-    const published = this.#entries.get(producerId)?.find(epoch, baseSequence, lastSequence) ?? null;
+    const published = this.get(producerId)?.find(epoch, baseSequence, lastSequence) ?? null;
     return published === null ? null : { kind: 'duplicate', batch: published };
   }
 
@@ -240,7 +244,7 @@ export class ProducerStateManager<Ticket> {
     );
     const { producerId, producerEpoch: epoch } = batch;
     const previous = this.#effectiveState(producerId);
-    if (marker === null) this.#expectedSequences.delete(producerId);
+    if (marker === null && this.#expectedSequences !== NO_ENTRIES) this.#expectedSequences.delete(producerId);
     this.#failedWrites?.delete(producerId);
     const pending =
       marker === null
@@ -262,37 +266,27 @@ export class ProducerStateManager<Ticket> {
             lastMarkerOffset: batch.baseOffset,
             ticket,
           };
-    const list = this.#pending.get(producerId);
-    if (list !== undefined) {
-      list.push(pending);
-      return;
-    }
-    if (this.#pending === NO_ENTRIES) this.#pending = new Map();
-    this.#pending.set(producerId, [pending]);
+    this.#pending.push(producerId, pending);
   }
 
   /** Applies a reserved batch after it has been written. Returns the transaction that it aborts, if any. */
   publish(batch: BatchView, marker: TransactionMarker | null): AbortedTransaction | null {
-    const { producerId } = batch;
-    const list = this.#pending.get(producerId);
-    const first = list?.shift();
+    const first = this.#pending.shift(batch.producerId);
     assert(
       first !== undefined && (marker !== null || first.firstSequence === batch.baseSequence),
       'batches must be published in reservation order',
     );
-    if (list?.length === 0) this.#pending.delete(producerId);
     return this.apply(batch, marker);
   }
 
   /** Rolls back all reservations after a failed write. */
   dropPending(): void {
-    for (const [producerId, pending] of this.#pending) {
+    for (const [producerId, pending] of this.#pending.drain()) {
       const first = pending.find(({ firstSequence }) => firstSequence !== NONE);
       if (first === undefined) continue;
       this.#expectSequence(producerId, first.epoch, first.firstSequence);
       (this.#failedWrites ??= new FailedWrites()).add(producerId, first.epoch);
     }
-    this.#pending.clear();
   }
 
   /**
@@ -325,7 +319,7 @@ export class ProducerStateManager<Ticket> {
   }
 
   get hasNoPendingBatches(): boolean {
-    return this.#pending.size === 0;
+    return this.#pending.isEmpty;
   }
 
   /**
@@ -351,8 +345,8 @@ export class ProducerStateManager<Ticket> {
   }
 
   #mutableEntry(producerId: number): ProducerEntry {
-    let entry = this.#entries.get(producerId);
-    if (entry === undefined) {
+    let entry = this.get(producerId);
+    if (entry === null) {
       entry = new ProducerEntry(producerId, this.#generation);
       this.#expectedSequences.delete(producerId);
       if (this.#entries === NO_ENTRIES) this.#entries = new Map();
@@ -361,6 +355,7 @@ export class ProducerStateManager<Ticket> {
       entry = entry.copy(this.#generation);
       this.#entries.set(producerId, entry);
     }
+    this.#lastEntry = entry;
     return entry;
   }
 
@@ -402,12 +397,14 @@ export class ProducerStateManager<Ticket> {
   replaceWith(other: ProducerStateManager<never>): void {
     assert(this.hasNoPendingBatches, 'no batch may be reserved when the producer state is replaced');
     this.#entries = other.#entries;
+    this.#lastEntry = null;
     this.transactions.replaceWith(other.transactions);
   }
 
   clear(): void {
     assert(this.hasNoPendingBatches, 'no batch may be reserved when the producer state is cleared');
     this.#entries.clear();
+    this.#lastEntry = null;
     this.transactions.clear();
   }
 
@@ -421,9 +418,10 @@ export class ProducerStateManager<Ticket> {
     let oldestWriteMs = Number.POSITIVE_INFINITY;
     let checked = 0;
     for (const entry of entries.values()) {
-      if (this.#isExpired(entry, nowMs) && !this.#pending.has(entry.producerId))
+      if (this.#isExpired(entry, nowMs) && !this.#pending.has(entry.producerId)) {
         entries.delete(entry.producerId);
-      else if (!entry.hasOpenTransaction) oldestWriteMs = Math.min(oldestWriteMs, entry.lastTimestampMs);
+        this.#lastEntry = null;
+      } else if (!entry.hasOpenTransaction) oldestWriteMs = Math.min(oldestWriteMs, entry.lastTimestampMs);
       if (++checked % EXPIRATION_CHECKS_PER_STEP > 0) continue;
       yield;
       // The state was reloaded, so its producers are unknown.
@@ -450,6 +448,10 @@ export class ProducerStateManager<Ticket> {
   }
 
   checkInvariants(logEndOffset: number): void {
+    assert(
+      this.#lastEntry === null || this.#entries.get(this.#lastEntry.producerId) === this.#lastEntry,
+      'the last entry must be current',
+    );
     let open = 0;
     for (const entry of this.#entries.values()) {
       let previous: ProducerBatch | null = null;
