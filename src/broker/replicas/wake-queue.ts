@@ -59,7 +59,7 @@ export class WakeQueue {
       operation.onWake();
     }
     if (index === this.#woken.length) {
-      this.#woken.length = 0;
+      if (index > 0) this.#woken = [];
       this.#runCount = 0;
       return;
     }

@@ -10,7 +10,7 @@ const CAPACITIES = [4096, 8192, 16384, 32768, 65536].map((bytes) => bytes + MARK
 
 /** Pools buffers, in a few size classes, for copies of small frames that must outlive their wakeup. */
 export class FrameCopyPool {
-  readonly #idle: Buffer[][] = CAPACITIES.map(() => []);
+  readonly #idle: ArrayBufferLike[][] = CAPACITIES.map(() => []);
 
   /** Returns a copy of `[start, end)` that may later be passed to `release`. */
   copy(source: Buffer, start: number, end: number): Buffer {
@@ -22,9 +22,10 @@ export class FrameCopyPool {
     }
     let sizeClass = 0;
     while ((CAPACITIES[sizeClass] as number) < lengthBytes) sizeClass++;
-    const memory = this.#idle[sizeClass]?.pop() ?? Buffer.allocUnsafeSlow(CAPACITIES[sizeClass] as number);
-    source.copy(memory, 0, start, end);
-    return memory.subarray(0, lengthBytes);
+    const memory = this.#idle[sizeClass]?.pop() ?? new ArrayBuffer(CAPACITIES[sizeClass] as number);
+    const target = Buffer.from(memory, 0, lengthBytes);
+    source.copy(target, 0, start, end);
+    return target;
   }
 
   /**
@@ -32,10 +33,12 @@ export class FrameCopyPool {
    * if the buffer did not come from this pool.
    */
   release(copy: Buffer): boolean {
-    const sizeClass = CAPACITIES.indexOf(copy.buffer.byteLength);
+    // The getter calls into V8's runtime.
+    const memory = copy.buffer;
+    const sizeClass = CAPACITIES.indexOf(memory.byteLength);
     if (sizeClass < 0) return false;
-    const idle = this.#idle[sizeClass] as Buffer[];
-    if ((idle.length + 1) * copy.buffer.byteLength <= MAX_IDLE_BYTES) idle.push(Buffer.from(copy.buffer));
+    const idle = this.#idle[sizeClass] as ArrayBufferLike[];
+    if ((idle.length + 1) * memory.byteLength <= MAX_IDLE_BYTES) idle.push(memory);
     return true;
   }
 }

@@ -36,10 +36,10 @@ export class FrameWindow implements FrameTable {
   }
 
   move(first: number, count: number): void {
+    // Emptying the array instead would make V8 reallocate it on every wakeup.
+    if (this.#anyRetained) for (let i = 0; i < this.#count; i++) this.#retained[i] = undefined;
     this.#first = first;
     this.#count = count;
-    if (!this.#anyRetained) return;
-    this.#retained.length = 0;
     this.#anyRetained = false;
   }
 
