@@ -3,6 +3,7 @@
 // unmodified until the write completes. Results are delivered to JS in batches of up to RESULT_ROWS.
 #include "files.h"
 #include "hub.h"
+#include "scheduling.h"
 #include "threads.h"
 
 enum { RESULT_ROWS = 256, RESULT_FIELDS = 3 };
@@ -13,7 +14,7 @@ struct file_threads {
   struct completions done;
   struct worker *(*workers)[WORK_KINDS];  // indexed by queue
   size_t queue_count;
-  double *results;  // shared with JS; each row is id, result, duration in ms
+  double *results;  // shared with JS; each row is id, result, duration in ms of a write that blocked
   napi_ref shared;
   bool shut_down, released_by_js, released_by_loop;
 };
@@ -35,9 +36,11 @@ static void run_sync(struct job *job) {
 
 static void run_write(struct job *job) {
   struct file_job *work = CONTAINER_OF(job, struct file_job, job);
+  long sleeps = thread_sleep_count();
   double started_ms = hub_now_ms();
   work->result = file_write(work->fd, work->parts, work->part_count, work->position);
-  work->elapsed_ms = hub_now_ms() - started_ms;
+  // A write that never blocked was not throttled, however long other threads kept it from running.
+  work->elapsed_ms = thread_sleep_count() == sleeps ? 0 : hub_now_ms() - started_ms;
 }
 
 static void run_prefetch(struct job *job) {

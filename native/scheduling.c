@@ -1,4 +1,4 @@
-// Lowers thread priorities. See scheduling.h.
+// Thread priorities and context switch counts. See scheduling.h.
 #include "scheduling.h"
 
 #include <sched.h>
@@ -16,6 +16,17 @@ int thread_lower_priority(int thread, int niceness) {
   return syscall(SYS_sched_setscheduler, thread, SCHED_BATCH, &none) < 0 ? -errno : 0;
 }
 
+long thread_sleep_count(void) {
+  struct rusage usage;
+  return getrusage(RUSAGE_THREAD, &usage) < 0 ? 0 : usage.ru_nvcsw;
+}
+
+// threadSleepCount() -> count. JS binding for `thread_sleep_count`.
+static napi_value sleep_count(napi_env env, napi_callback_info info) {
+  (void)info;
+  return addon_make_number(env, (double)thread_sleep_count());
+}
+
 // threadYields(thread, niceness) -> 0 or a negative errno. JS binding for `thread_lower_priority`.
 static napi_value lower_priority(napi_env env, napi_callback_info info) {
   napi_value arguments[2];
@@ -26,6 +37,9 @@ static napi_value lower_priority(napi_env env, napi_callback_info info) {
 }
 
 bool scheduling_define(napi_env env, napi_value exports) {
-  static const struct addon_function functions[] = {{"threadYields", lower_priority}};
+  static const struct addon_function functions[] = {
+      {"threadYields", lower_priority},
+      {"threadSleepCount", sleep_count},
+  };
   return addon_define(env, exports, functions, COUNT_OF(functions));
 }

@@ -197,6 +197,8 @@ export interface SchedulingBinding {
    * wakeup.
    */
   threadYields(thread: number, niceness: number): number;
+  /** How often the calling thread has blocked. Being preempted does not count. */
+  threadSleepCount(): number;
 }
 
 export interface AddonBinding

@@ -109,7 +109,7 @@ test('a queue with slow writes switches to its thread without affecting other qu
   const operations = new AddonFileOperations({
     ...real,
     fileWrite: (_, data) => {
-      for (const endMs = performance.now() + (slow ? 5 : 0); performance.now() < endMs; );
+      if (slow) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5);
       return data.length;
     },
     fileThreadsOpen: () => ({}) as ReturnType<typeof real.fileThreadsOpen>,
@@ -133,6 +133,22 @@ test('a queue with slow writes switches to its thread without affecting other qu
   writeToQueue(0);
   writeToQueue(0);
   assert.deepEqual(threadedWrites, ['queue 0', 'queue 0']);
+});
+
+test('writes that are slow without blocking, as when the thread is preempted, stay inline', { skip }, () => {
+  assert.ok(binding);
+  const operations = new AddonFileOperations({
+    ...binding,
+    fileWrite: (_, data) => {
+      for (const endMs = performance.now() + 5; performance.now() < endMs; );
+      return data.length;
+    },
+    threadSleepCount: () => 7,
+    fileThreadsOpen: () => assert.fail('a write was sent to a thread'),
+  });
+  let completed = 0;
+  for (let i = 0; i < 4; i++) operations.write(0, [Buffer.from('x')], 0, 0, () => completed++);
+  assert.equal(completed, 4);
 });
 
 test('concurrent syncs of many files each complete once', {

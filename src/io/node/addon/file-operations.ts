@@ -1,8 +1,9 @@
 import type { DirectoryEntry, SubdirectoryListing, OpenMode } from '../../disk.ts';
 import type { FileLock, FileOperations } from '../disk/file-operations.ts';
+import { totalBytes } from '../../file-writer.ts';
 import { monotonicMs } from '../monotonic.ts';
 import { JobQueue } from '../disk/job-queue.ts';
-import type { FilesBinding, NativeHandle } from './binding.ts';
+import type { FilesBinding, NativeHandle, SchedulingBinding } from './binding.ts';
 import { parseSubdirectoryListing, parseDirectoryListing } from './directory-listing.ts';
 import { errorName, systemError } from './system-error.ts';
 
@@ -22,8 +23,8 @@ const RESULT_FIELDS = 3;
  */
 const MAX_INLINE_WRITE_BYTES = 1 << 20;
 /**
- * Two writes this slow within `SLOW_QUEUE_MS` indicate that the kernel is throttling writers. A single slow
- * write may be noise.
+ * Two writes this slow within `SLOW_QUEUE_MS` indicate that the kernel is throttling writers, provided that
+ * the second one blocked. On a busy host, a write is also slow when its thread is preempted.
  */
 const SLOW_WRITE_MS = 4;
 /** How long a throttled queue sends its writes to its thread. Extended while the writes remain slow. */
@@ -55,7 +56,7 @@ interface PendingJob {
  */
 export class AddonFileOperations implements FileOperations {
   readonly name = 'addon';
-  readonly #binding: FilesBinding;
+  readonly #binding: FilesBinding & SchedulingBinding;
   readonly #results = new Float64Array(RESULT_ROWS * RESULT_FIELDS);
   /**
    * Indexed by job ID; IDs are reused. A Map that is filled and emptied for every write would keep its old
@@ -70,7 +71,7 @@ export class AddonFileOperations implements FileOperations {
   readonly #syncs: JobQueue[] = [];
   #threads: NativeHandle | null = null;
 
-  constructor(binding: FilesBinding) {
+  constructor(binding: FilesBinding & SchedulingBinding) {
     this.#binding = binding;
   }
 
@@ -103,12 +104,15 @@ export class AddonFileOperations implements FileOperations {
       if (error < 0) this.#complete(id, error, 0);
       return;
     }
+    // Counting takes a system call, so only the writes that follow a slow one are checked for blocking.
+    const sleepCount = this.#hasRecentSlowWrite(queueId, startedMs) ? this.#binding.threadSleepCount() : -1;
     const singlePart = parts.length === 1 ? parts[0] : undefined;
     const written =
       singlePart === undefined
         ? this.#binding.fileWriteParts(descriptor, parts, position)
         : this.#binding.fileWrite(descriptor, singlePart, 0, position);
-    this.#recordWriteDuration(queueId, monotonicMs() - startedMs);
+    if (monotonicMs() - startedMs >= SLOW_WRITE_MS && this.#binding.threadSleepCount() !== sleepCount)
+      this.#onSlowWrite(queueId);
     if (written < 0) done(errorName(written), 0);
     else done(null, written);
   }
@@ -229,8 +233,8 @@ export class AddonFileOperations implements FileOperations {
     // submit more work.
     for (let row = 0; row < rows; row++) {
       const offset = row * RESULT_FIELDS;
-      const [id = 0, result = 0, durationMs = 0] = this.#results.subarray(offset, offset + RESULT_FIELDS);
-      this.#complete(id, result, durationMs);
+      const results = this.#results;
+      this.#complete(results[offset] as number, results[offset + 1] as number, results[offset + 2] as number);
     }
   };
 
@@ -238,16 +242,18 @@ export class AddonFileOperations implements FileOperations {
     const { done, queueId } = this.#pending[id] as PendingJob;
     this.#pending[id] = null;
     this.#freeIds.push(id);
-    this.#recordWriteDuration(queueId, durationMs);
+    if (durationMs >= SLOW_WRITE_MS) this.#onSlowWrite(queueId);
     if (result < 0) done(errorName(result), 0);
     else done(null, result);
   }
 
-  #recordWriteDuration(queueId: number, durationMs: number): void {
-    if (durationMs < SLOW_WRITE_MS) return;
+  #hasRecentSlowWrite(queueId: number, nowMs: number): boolean {
+    return nowMs - (this.#lastSlowMs[queueId] ?? -Infinity) < SLOW_QUEUE_MS;
+  }
+
+  #onSlowWrite(queueId: number): void {
     const nowMs = monotonicMs();
-    if (nowMs - (this.#lastSlowMs[queueId] ?? -Infinity) < SLOW_QUEUE_MS)
-      this.#slowUntilMs[queueId] = nowMs + SLOW_QUEUE_MS;
+    if (this.#hasRecentSlowWrite(queueId, nowMs)) this.#slowUntilMs[queueId] = nowMs + SLOW_QUEUE_MS;
     this.#lastSlowMs[queueId] = nowMs;
   }
 }
@@ -256,10 +262,4 @@ export class AddonFileOperations implements FileOperations {
 function checkResult(result: number, syscall: string): number {
   if (result < 0) throw systemError(result, syscall);
   return result;
-}
-
-function totalBytes(parts: readonly Buffer[]): number {
-  let bytes = 0;
-  for (const part of parts) bytes += part.length;
-  return bytes;
 }
