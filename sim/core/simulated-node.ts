@@ -99,6 +99,7 @@ export class SimulatedNode {
       'log.flush.start.offset.checkpoint.interval.ms': String(taskIntervals.checkpointMs),
       'replica.high.watermark.checkpoint.interval.ms': String(taskIntervals.highWatermarkMs),
       'log.retention.check.interval.ms': String(taskIntervals.retentionMs),
+      'num.io.threads': random.pick(['0', '2']),
       ...plan.settings,
     };
     this.disk = new MachineDisk({

@@ -1,14 +1,32 @@
+import { assert } from '../../src/base/assert.ts';
 import type { Clock } from '../../src/io/clock.ts';
-import { type CompressionCodec, type ComputeCallback, ComputeError } from '../../src/io/compute.ts';
+import {
+  type CompressionCodec,
+  type ComputeCallback,
+  ComputeError,
+  type RecordWalk,
+  type ValidationCallback,
+} from '../../src/io/compute.ts';
 import { AddonCompute } from '../../src/io/node/addon/compute.ts';
 import { loadAddon } from '../../src/io/node/addon/loader.ts';
 import { compressSync, decompressSync } from '../../src/io/node/compression.ts';
 import { PortableCompute } from '../../src/io/node/portable/compute.ts';
+import {
+  BATCH_HEADER_BYTES,
+  BatchView,
+  CURRENT_MAGIC,
+  isCrcValid,
+  isKnownCodec,
+} from '../../src/records/batch.ts';
 
 /** Inputs up to this size are processed inline, as in the real implementations. */
 const INLINE_INPUT_BYTES = 64 * 1024;
 /** Simulated worker thread time for larger inputs. */
 const MS_PER_MEGABYTE = 4;
+/** Far below the addon's thresholds, so that most runs send some batches to the I/O threads and some not. */
+const INLINE_BATCH_BYTES = 128;
+/** The longest that a job waits for an I/O thread. */
+const MAX_QUEUE_MS = 5;
 
 const { binding } = loadAddon();
 const addon = binding === null ? null : new AddonCompute(binding);
@@ -25,15 +43,74 @@ export class FastCompute extends PortableCompute {
 
 /**
  * The compute port of a simulated host. Runs the production code on the main thread, but delays the
- * compression and decompression of large inputs by a simulated duration. The delay uses the host's clock, so
- * a crashed host receives no callbacks.
+ * compression and decompression of large inputs by a simulated duration, as well as the jobs of the I/O
+ * threads. The delay uses the host's clock, so a crashed host receives no callbacks.
  */
 export class VirtualCompute extends FastCompute {
   readonly #clock: Clock;
+  #hasThreads = false;
 
   constructor(clock: Clock) {
     super();
     this.#clock = clock;
+  }
+
+  setThreads(count: number): void {
+    this.#hasThreads = count > 0;
+  }
+
+  validateBatch(
+    buffer: Buffer,
+    start: number,
+    end: number,
+    maxOutputBytes: number,
+    done: ValidationCallback,
+  ): void {
+    if (!this.#hasThreads) return done(null);
+    const finish = (): void => done(this.#walkBatch(new BatchView().moveTo(buffer, start), maxOutputBytes));
+    return end - start <= INLINE_BATCH_BYTES ? finish() : this.#runOnIoThread(buffer, start, end, finish);
+  }
+
+  verifyChecksums(buffer: Buffer, start: number, end: number, done: (verifiedEnd: number) => void): void {
+    if (!this.#hasThreads || end - start <= INLINE_BATCH_BYTES) return done(start);
+    return this.#runOnIoThread(buffer, start, end, () => {
+      const view = new BatchView().moveTo(buffer, start);
+      while (this.#hasValidChecksum(view, end)) view.start += view.sizeBytes;
+      done(view.start);
+    });
+  }
+
+  /** Jobs complete out of order. The delay derives from the input, so it needs no random generator. */
+  #runOnIoThread(buffer: Buffer, start: number, end: number, job: () => void): void {
+    const crc = this.crc32c(buffer, start, end);
+    this.#clock.schedule(this.#clock.monotonicMs() + (crc / 2 ** 32) * MAX_QUEUE_MS, () => {
+      assert(this.crc32c(buffer, start, end) === crc, 'a buffer changed while an I/O thread was reading it');
+      job();
+    });
+  }
+
+  #hasValidChecksum(view: BatchView, end: number): boolean {
+    if (end - view.start < BATCH_HEADER_BYTES || view.magic !== CURRENT_MAGIC) return false;
+    const { buffer, start, sizeBytes } = view;
+    return (
+      sizeBytes >= BATCH_HEADER_BYTES &&
+      sizeBytes <= end - start &&
+      isCrcValid(this, buffer, start, sizeBytes)
+    );
+  }
+
+  #walkBatch(view: BatchView, maxOutputBytes: number): RecordWalk | null {
+    const { buffer, start, sizeBytes, codec } = view;
+    if (!isKnownCodec(codec) || !isCrcValid(this, buffer, start, sizeBytes)) return null;
+    let block = buffer.subarray(start + BATCH_HEADER_BYTES, start + sizeBytes);
+    try {
+      if (codec !== 0) block = decompressSync(codec, block, maxOutputBytes);
+    } catch (error) {
+      if (error instanceof ComputeError) return null;
+      throw error;
+    }
+    const walk = this.walkRecords(block, 0, block.length, view.recordCount);
+    return walk.status === 'corrupt' ? null : walk;
   }
 
   override decompress(

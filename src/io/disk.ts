@@ -205,6 +205,11 @@ export interface Disk {
    * files. Omitted by implementations that have no shared queue.
    */
   prioritize?(directory: string): void;
+  /**
+   * Sets the maximum number of threads per device that copy large appends to the page cache (`num.io.threads`);
+   * initially 0. May be called at any time. Omitted by implementations that have no such threads.
+   */
+  setThreads?(count: number): void;
   /** Whether a file or directory exists at the path. */
   exists(path: string): boolean;
   /** Lists a directory, sorted by name in byte order. Throws `ENOENT` if it does not exist. */

@@ -55,6 +55,10 @@ export class KillableDisk implements Disk {
     this.#disk.prioritize?.(directory);
   }
 
+  setThreads(count: number): void {
+    this.#disk.setThreads?.(count);
+  }
+
   exists(path: string): boolean {
     return this.#disk.exists(path);
   }

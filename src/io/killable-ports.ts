@@ -136,6 +136,14 @@ export class KillablePorts implements NodePorts {
       crc32c: (buffer, start, end, seed) => compute.crc32c(buffer, start, end, seed),
       walkRecords: (buffer, start, end, expectedCount, firstOffsetDelta) =>
         compute.walkRecords(buffer, start, end, expectedCount, firstOffsetDelta),
+      validateBatch: (buffer, start, end, maxOutputBytes, done) =>
+        compute.validateBatch === undefined
+          ? done(null)
+          : compute.validateBatch(buffer, start, end, maxOutputBytes, this.#liveness.guard(done)),
+      verifyChecksums: (buffer, start, end, done) =>
+        compute.verifyChecksums === undefined
+          ? done(start)
+          : compute.verifyChecksums(buffer, start, end, this.#liveness.guard(done)),
       decompress: (codec, buffer, start, end, maxOutputBytes, done) =>
         compute.decompress(codec, buffer, start, end, maxOutputBytes, this.#liveness.guard(done)),
       compress: (codec, input, level, done) =>

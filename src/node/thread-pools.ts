@@ -8,11 +8,14 @@ import type { BrokerPorts } from './broker-ports.ts';
 
 /** Applies `num.network.threads` and `num.io.threads` to the ports, initially and after dynamic updates. */
 export class ThreadPools implements MetadataPublisher {
-  readonly #ports: Pick<BrokerPorts, 'network' | 'compute'>;
+  readonly #ports: Pick<BrokerPorts, 'network' | 'compute' | 'disk'>;
   readonly #dynamicConfigs: DynamicBrokerConfigs;
   #config: BrokerConfig;
 
-  constructor(ports: Pick<BrokerPorts, 'network' | 'compute'>, dynamicConfigs: DynamicBrokerConfigs) {
+  constructor(
+    ports: Pick<BrokerPorts, 'network' | 'compute' | 'disk'>,
+    dynamicConfigs: DynamicBrokerConfigs,
+  ) {
     this.#ports = ports;
     this.#dynamicConfigs = dynamicConfigs;
     this.#config = dynamicConfigs.staticConfig;
@@ -34,6 +37,8 @@ export class ThreadPools implements MetadataPublisher {
       config.getForListener(listenerName, 'num.network.threads'),
     );
     this.#ports.network.setThreads?.(Math.max(0, ...networkThreads));
-    this.#ports.compute.setThreads?.(config.get('num.io.threads'));
+    const ioThreads = config.get('num.io.threads');
+    this.#ports.compute.setThreads?.(ioThreads);
+    this.#ports.disk.setThreads?.(ioThreads);
   }
 }

@@ -100,6 +100,7 @@ export class RaftLog {
       // Unused, because these batches do not come from a Produce request.
       produceVersion: 0,
       nowMs,
+      isPrioritized: true,
     };
     this.#log.append(request, (outcome) => {
       if (generation === this.#generation && !this.#closed) this.#onAppendComplete(append, outcome);

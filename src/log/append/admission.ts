@@ -5,7 +5,7 @@ import {
   BATCH_HEADER_BYTES,
   BATCH_OVERHEAD_BYTES,
   BatchField,
-  type BatchView,
+  BatchView,
   CURRENT_MAGIC,
   isCrcValid,
   MIN_LEGACY_LENGTH,
@@ -27,15 +27,17 @@ export interface ValidationFailure {
  * Validates batches fetched from the leader and sets the entry's offsets, end position and max timestamp. A
  * partial batch at the end of the fetch response is dropped. Offset gaps are legal, since compaction creates
  * them.
+ * @param verifiedEnd the result of `Compute.verifyChecksums`, or the entry's start
  * @returns null if the batches can be appended at `logEndOffset`
  */
 export function validateReplicatedBatches(
   entry: PendingAppend,
-  view: BatchView,
+  verifiedEnd: number,
   logEndOffset: number,
   compute: Compute,
 ): ValidationFailure | null {
   const { buffer } = entry;
+  const view = new BatchView();
   let position = entry.start;
   let nextOffset = logEndOffset;
   for (
@@ -44,7 +46,7 @@ export function validateReplicatedBatches(
     sizeBytes = completeBatchSize(buffer, position, entry.end)
   ) {
     view.moveTo(buffer, position);
-    const failure = checkFormat(view, compute);
+    const failure = position < verifiedEnd ? null : checkFormat(view, compute);
     if (failure !== null) return failure;
     const legacy = view.magic === CURRENT_MAGIC ? null : readLegacyEntry(buffer, position);
     if (legacy === null && isFromLaterEpoch(view, entry.request.leaderEpoch)) {

@@ -155,6 +155,44 @@ suite('append pipeline', () => {
     assert.deepEqual([first.outcome?.baseOffset, second.outcome?.baseOffset], [0, 3]);
   });
 
+  test('a truncation waits for a replicated append whose checksums are being verified', () => {
+    const harness = new LogHarness().open();
+    const log = harness.log();
+    const events: string[] = [];
+    harness.compute.paused = true;
+    const request = harness.request(harness.batch(2, { partitionLeaderEpoch: 0 }), { origin: 'replica' });
+    log.append(request, ({ endOffset }) => events.push(`appended ${endOffset}`));
+    log.truncateTo(0, () => events.push('truncated'));
+    assert.equal(events.length, 0);
+    harness.compute.runPending();
+    assert.ok(harness.clock.runUntilTrue(() => events.length === 2));
+    assert.deepEqual([events, log.logEndOffset], [['appended 2', 'truncated'], 0]);
+  });
+
+  test('a replicated append fails if the log goes offline while its checksums are being verified', () => {
+    expectErrors('log.offline');
+    const harness = new LogHarness().open();
+    const log = harness.log();
+    const errors: string[] = [];
+    harness.compute.paused = true;
+    const request = harness.request(harness.batch(2, { partitionLeaderEpoch: 0 }), { origin: 'replica' });
+    log.append(request, ({ errorCode }) => errors.push(errorName(errorCode)));
+    log.takeOffline(new Error('injected'));
+    assert.equal(errors.length, 0);
+    harness.compute.runPending();
+    assert.deepEqual([errors, log.segments[0]?.file.sizeBytes], [['KAFKA_STORAGE_ERROR'], 0]);
+  });
+
+  test('a prioritized replicated append does not wait for the I/O threads', () => {
+    const harness = new LogHarness().open();
+    const log = harness.log();
+    harness.compute.paused = true;
+    harness.produce(log, harness.batch(2, { partitionLeaderEpoch: 0 }), {
+      origin: 'replica',
+      isPrioritized: true,
+    });
+  });
+
   test('a failed write rolls back all later reservations, and their offsets are reused', () => {
     expectErrors('log.append_failed');
     const harness = new LogHarness({ disk: SLOW_DISK }).open();

@@ -238,9 +238,21 @@ export class AppendPipeline implements GatedPipeline {
       validator.validate(request, this.#host.rules, () => this.#onValidated(entry, validator));
       return;
     }
-    if (request.origin === 'replica') this.#admitReplicated(entry);
+    const { compute } = this.#validators.resources;
+    if (request.origin === 'replica' && compute.verifyChecksums !== undefined && !request.isPrioritized) {
+      compute.verifyChecksums(entry.buffer, entry.start, entry.end, (end) => this.#onVerified(entry, end));
+      return;
+    }
+    if (request.origin === 'replica') this.#admitReplicated(entry, entry.start);
     else this.#admitTrusted(entry);
     this.#isAdmitting = false;
+  }
+
+  #onVerified(entry: PendingAppend, verifiedEnd: number): void {
+    if (this.#host.offline) this.#reject(entry, ErrorCode.KAFKA_STORAGE_ERROR, 'The log is offline');
+    else this.#admitReplicated(entry, verifiedEnd);
+    this.#isAdmitting = false;
+    this.#run();
   }
 
   #onValidated(entry: PendingAppend, validator: ProduceValidator): void {
@@ -344,10 +356,11 @@ export class AppendPipeline implements GatedPipeline {
 
   /**
    * Admits batches from the leader, which already have offsets and epochs and must follow the local log end.
+   * @param verifiedEnd the position up to which the CRCs are known to match
    */
-  #admitReplicated(entry: PendingAppend): void {
+  #admitReplicated(entry: PendingAppend, verifiedEnd: number): void {
     const { compute } = this.#validators.resources;
-    const failure = validateReplicatedBatches(entry, new BatchView(), this.reservedEndOffset, compute);
+    const failure = validateReplicatedBatches(entry, verifiedEnd, this.reservedEndOffset, compute);
     if (failure !== null) return this.#reject(entry, failure.code, failure.message);
     // The response had no complete batch, so there is nothing to write.
     if (entry.sizeBytes === 0) {

@@ -35,6 +35,8 @@ export interface AppendRequest {
    * bump the producer epoch (KIP-890). Only for `coordinator`.
    */
   readonly transactionVersion?: number;
+  /** Set by the metadata log, whose `replica` appends must not queue behind clients on the I/O threads. */
+  readonly isPrioritized?: boolean;
   /** Set for a transactional `client` batch, unless verification is disabled. */
   readonly guard?: VerificationGuard | undefined;
 }

@@ -2,8 +2,9 @@ import { FastCompute } from '../../../sim/virtual/compute.ts';
 import type { CompressionCodec, ComputeCallback } from '../../io/compute.ts';
 
 /**
- * A portable `Compute` for record and log tests. While `paused` is set, compression and decompression are
- * queued until `runPending`, as if they were running on a worker thread.
+ * A portable `Compute` for record and log tests. While `paused` is set, compression, decompression and
+ * the verification of replicated batches are queued until `runPending`, as if they were running on a worker
+ * thread.
  */
 export class PausableCompute extends FastCompute {
   paused = false;
@@ -27,6 +28,10 @@ export class PausableCompute extends FastCompute {
     done: ComputeCallback,
   ): void {
     this.#run(() => super.compress(codec, input, level, done));
+  }
+
+  verifyChecksums(_buffer: Buffer, start: number, _end: number, done: (verifiedEnd: number) => void): void {
+    this.#run(() => done(start));
   }
 
   /** Runs the queued work. */

@@ -36,6 +36,9 @@ export interface FileOperations {
     done: (code: string | null, writtenBytes: number) => void,
   ): void;
 
+  /** See `Disk.setThreads`. */
+  setThreads?(count: number): void;
+
   /** Synchronously writes all of `data` at `position`. */
   writeSync(descriptor: number, data: Buffer, position: number): void;
 

@@ -71,6 +71,10 @@ export class NodeDisk implements Disk, NodeFileOwner {
     return file;
   }
 
+  setThreads(count: number): void {
+    this.operations.setThreads?.(count);
+  }
+
   prioritize(directory: string): void {
     this.#prioritized.add(directory);
   }
