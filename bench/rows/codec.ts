@@ -3,6 +3,7 @@ import zlib from 'node:zlib';
 import { median, type Row } from '../harness.ts';
 import { PortableCompute } from '../../src/io/node/portable/compute.ts';
 import type { CompressionCodec } from '../../src/io/compute.ts';
+import { validationRows } from './validation.ts';
 
 const BLOCK_BYTES = 1 << 20;
 const RUNS = 9;
@@ -20,7 +21,7 @@ const CODECS: readonly {
   { id: 4, name: 'zstd', library: { compress: zlib.zstdCompressSync, decompress: zlib.zstdDecompressSync } },
 ];
 
-/** Measures compression and decompression of 1 MB of text-like records with each codec. */
+/** Measures compression and decompression of 1 MB of text-like records with each codec, then validation. */
 export async function codecRows(): Promise<Row[]> {
   const compute = new PortableCompute();
   const block = generateLogLines(BLOCK_BYTES);
@@ -38,7 +39,7 @@ export async function codecRows(): Promise<Row[]> {
     rows.push(row(`compress ${name} (${size})`, compressMs, libraryCompressMs));
     rows.push(row(`decompress ${name}`, decompressMs, libraryDecompressMs));
   }
-  return rows;
+  return [...rows, ...(await validationRows(block))];
 }
 
 function row(label: string, ms: number, libraryMs: number | null): Row {
