@@ -258,7 +258,10 @@ static uint32_t receive_bytes(struct reactor *reactor, struct connection *connec
 static size_t shared_space(const struct reactor *reactor, const struct connection *connection) {
   size_t available = reactor->receive.length - reactor->receive_used;
   if (available < RECEIVE_MIN_BYTES || frames_full(reactor, connection)) return 0;
-  return available < SMALL_FRAME_BYTES ? available : SMALL_FRAME_BYTES;
+  // Read just enough of a large frame for it to get its whole buffer, and leave the rest to a network thread.
+  size_t max_bytes = connection->expects_large_frame ? FRAME_HEADROOM_THRESHOLD_BYTES + RECEIVE_MIN_BYTES
+                                                     : SMALL_FRAME_BYTES;
+  return available < max_bytes ? available : max_bytes;
 }
 
 // Delivers the frames just read into the shared buffer and saves any leftover bytes.
@@ -280,7 +283,9 @@ static uint32_t receive_shared(struct reactor *reactor, struct connection *conne
   struct iovec vector = {reactor->receive.data + reactor->receive_used, shared_space(reactor, connection)};
   if (vector.iov_len == 0) return 0;
   uint32_t bytes_read = receive_bytes(reactor, connection, &vector, 1);
-  if (bytes_read > 0) process_shared(reactor, connection, bytes_read);
+  if (bytes_read == 0) return 0;
+  connection->expects_large_frame = false;
+  process_shared(reactor, connection, bytes_read);
   return bytes_read;
 }
 

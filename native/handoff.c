@@ -35,7 +35,8 @@ static bool start(struct reactor *reactor, struct connection *connection, struct
   handoffs->count++;
   connection->transfer = transfer;
   connection->handed_off = request.direction;
-  connection_watch(reactor, connection);
+  // Most sends never fill the socket, so the reactor stops polling only when it gets an unwanted event.
+  if (request.direction == DIRECTION_RECEIVE) connection_watch(reactor, connection);
   return true;
 }
 
@@ -84,7 +85,8 @@ static void apply_receive(struct connection *connection, const struct transfer *
     connection->progress_ms = result->last_active_ms;
     connection->progress_bytes = 0;
   }
-  // The next read finds out, and also lowers the socket's low-water mark.
+  connection->expects_large_frame = true;
+  // Possibly not, but the next read also lowers the socket's low-water mark.
   connection->readable = true;
 }
 

@@ -209,6 +209,7 @@ static void on_connection_event(struct reactor *reactor, struct connection *conn
     if (connection_has_work(connection)) connection_schedule(reactor, connection);
     return;
   }
+  if (events & EPOLLOUT && connection->handed_off == DIRECTION_SEND) connection_watch(reactor, connection);
   if (events & EPOLLIN) {
     connection->readable = true;
     if (!connection->was_bulk) reactor->last_interactive_ms = reactor->now_ms;

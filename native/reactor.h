@@ -277,9 +277,10 @@ struct connection {
   bool awaiting_readahead;  // `awaiting_prefetch` is set until the read-ahead completes
   // The work that a network thread is doing for this connection, or NULL.
   struct transfer *transfer;
-  uint8_t handed_off;  // the direction of `transfer`, or 0
-  uint8_t blocked;     // the other direction if it waits for `transfer` to give up the TLS session, or 0
-  uint32_t watched;    // the events that the reactor polls for
+  uint8_t handed_off;        // the direction of `transfer`, or 0
+  uint8_t blocked;           // the other direction if it waits for `transfer` to give up TLS, or 0
+  bool expects_large_frame;  // whether a thread received the previous frame
+  uint32_t watched;          // the events that the reactor polls for
 };
 
 // Bytes that have not reached the kernel: the send queue, and what TLS has taken from it but not yet written.

@@ -21,6 +21,7 @@ const { values, positionals: filters } = parseArgs({
     cluster: flag,
     'third-party': flag,
     sanitized: flag,
+    tsan: flag,
     shard: { type: 'string' },
   },
 });
@@ -56,7 +57,8 @@ const { status } = spawnSync(
       NODE_COMPILE_CACHE: join(ROOT, 'node_modules/.cache/compile'),
       ...suite.env,
       ...process.env,
-      ...(values.sanitized === true ? sanitizerEnvironment() : {}),
+      ...(values.sanitized === true ? sanitizerEnvironment('address') : {}),
+      ...(values.tsan === true ? sanitizerEnvironment('thread') : {}),
     },
   },
 );

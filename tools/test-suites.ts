@@ -14,7 +14,9 @@ export interface Suite {
 
 /** Tests that start processes or clusters, open data from released versions, or replay many simulations. */
 const SYSTEM = [
-  'test/{cli,cluster,corruption,released}/**/*.test.ts',
+  'test/{cli,cluster,corruption,released,stress}/**/*.test.ts',
+  'test/conformance/addon-{network-threads,validation}.test.ts',
+  'src/io/node/addon/network-threads.test.ts',
   'test/embedded/{cluster,manual,types}.test.ts',
   'test/broker/replica-moves.test.ts',
   'src/io/node/tls/network.test.ts',
@@ -60,8 +62,21 @@ export const SUITES = {
       'src/io/node/tls/{handshakes,trust-anchors}.test.ts',
       'test/conformance/addon-*.test.ts',
       'test/broker/{fetch,produce,cold-reads}.test.ts',
+      'test/stress/*.test.ts',
     ],
     concurrency: 3,
+    env: { ODRADEK_THREADS: 'on' },
+  },
+  tsan: {
+    patterns: [
+      // The tests that use the addon's threads, run against a build with ThreadSanitizer.
+      'src/io/node/addon/{compute,file-operations,io-pool,network-threads}.test.ts',
+      'test/conformance/addon-{compute,disk,network-threads,validation}.test.ts',
+      'test/broker/threads.test.ts',
+      'test/stress/*.test.ts',
+    ],
+    concurrency: 2,
+    env: { ODRADEK_THREADS: 'on' },
   },
 } as const satisfies Record<string, Suite>;
 
