@@ -1,4 +1,5 @@
 import { assert } from '../../../base/assert.ts';
+import { Fifo } from '../../../base/fifo.ts';
 
 /**
  * A file whose descriptor the cache may close and reopen at any time, unless it is pinned by a lease or an
@@ -40,7 +41,7 @@ export class DescriptorCache {
 
   /** Number of writes and flushes in flight, and the operations waiting for one to finish. */
   #inFlight = 0;
-  readonly #waiters: (() => void)[] = [];
+  readonly #waiters = new Fifo<() => void>();
 
   constructor(maxDescriptors: number) {
     assert(maxDescriptors > 0, 'maxDescriptors must be positive');
@@ -114,11 +115,14 @@ export class DescriptorCache {
 
   endIo(): void {
     this.#inFlight--;
-    if (this.#waiters.length === 0) return;
     // A completion frees about one descriptor, so only a few waiters are woken. The last completion wakes all
     // of them, since no later one will.
-    const count = this.#inFlight === 0 ? this.#waiters.length : 2;
-    for (const retry of this.#waiters.splice(0, count)) setImmediate(retry);
+    const count = this.#inFlight === 0 ? Number.POSITIVE_INFINITY : 2;
+    for (let i = 0; i < count; i++) {
+      const retry = this.#waiters.shift();
+      if (retry === undefined) return;
+      setImmediate(retry);
+    }
   }
 
   /**
