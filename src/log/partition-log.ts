@@ -321,7 +321,7 @@ export class PartitionLog extends ReadableLog {
 
   /** Operations to report, verify and repair corrupt batches. */
   get corruption(): LogCorruption {
-    return new LogCorruption(this.#core, { deleter: this.#core.deleter, seal: () => this.sealActive() });
+    return new LogCorruption(this.#core, { seal: () => this.sealActive() });
   }
 
   /** Updates the paths after the partition directory has been renamed. */

@@ -11,7 +11,6 @@ import type { LogCore } from '../log-core.ts';
 import { newScanner } from '../log-resources.ts';
 import { detectLostTail } from '../segment/offset-gaps.ts';
 import type { Segment } from '../segment/segment.ts';
-import type { SegmentDeleter } from '../segment/segment-deleter.ts';
 import { isResourceExhausted } from '../disk-errors.ts';
 import {
   findNextValidBatch,
@@ -26,7 +25,6 @@ const CHUNK_BYTES = 256 * 1024;
 const CLEANER_POLL_INTERVAL_MS = 5;
 
 export interface RepairContext {
-  readonly deleter: SegmentDeleter;
   /** Rolls a new segment once no append is pending, so that the former active segment can be rewritten. */
   readonly seal: () => Steps<void>;
 }
@@ -413,7 +411,7 @@ export class LogRepair {
     // The repair preserves all offsets, so the transaction index is copied unchanged.
     for (let i = 0; i < source.txnIndex.count; i++) output.segment.addAborted(source.txnIndex.at(i));
     yield* output.finish();
-    yield* swapSegments(this.#core, this.#context.deleter, {
+    yield* swapSegments(this.#core, this.#core.deleter, {
       sources: [source],
       cleaned: output.segment,
       check: () => this.#checkNotAborted(),
