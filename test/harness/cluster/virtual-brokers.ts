@@ -12,6 +12,7 @@ import type { ClientPorts } from '../../../src/client/cluster.ts';
 import { Producer, type ProducerOptions } from '../../../src/client/producer/producer.ts';
 import { developmentConfig } from '../../../src/config/sources/development-profile.ts';
 import { initialFeatureLevels } from '../../../src/metadata/features/initial-features.ts';
+import type { HttpResponse } from '../../../src/io/http.ts';
 import { MetadataImage } from '../../../src/metadata/metadata-image.ts';
 import type { PartitionRegistration } from '../../../src/metadata/topics/partition-registration.ts';
 import { Broker } from '../../../src/node/broker.ts';
@@ -43,6 +44,7 @@ export class VirtualBrokers {
   readonly #random = new Random(1);
   readonly #internet = new VirtualInternet({ clock: this.clock, random: this.#random.fork() });
   readonly #disks = new Map<number, VirtualDisk>();
+  readonly #httpServers = new Map<number, VirtualHttpServer>();
   readonly #running = new Map<number, { readonly broker: Broker; readonly stop: () => Promise<void> }>();
   readonly #settings: Settings;
 
@@ -75,6 +77,15 @@ export class VirtualBrokers {
 
   broker(id: number): Broker {
     return this.#running.get(id)?.broker ?? assert.fail(`node ${id} is not running`);
+  }
+
+  /** Returns the metrics page of a node. Requires `odradek.admin.port`. */
+  async metrics(id: number): Promise<string> {
+    const port = this.broker(id).adminAddress?.port ?? assert.fail(`node ${id} has no admin port`);
+    const response = new Promise<HttpResponse | null>((resolve) => {
+      this.#httpServers.get(id)?.request(port, 'GET', '/metrics', resolve);
+    });
+    return (await this.wait(response))?.body ?? assert.fail(`node ${id} did not respond`);
   }
 
   /** The controller's view of a partition. */
@@ -117,6 +128,8 @@ export class VirtualBrokers {
   async startNode(id: number): Promise<void> {
     const clock = this.clock.forHost();
     const network = this.#internet.host(`n${id}`);
+    const http = new VirtualHttpServer(clock);
+    this.#httpServers.set(id, http);
     const startup = Broker.start({
       config: this.#config(id),
       ports: {
@@ -124,7 +137,7 @@ export class VirtualBrokers {
         network,
         disk: this.disk(id),
         compute: new VirtualCompute(clock),
-        http: new VirtualHttpServer(clock),
+        http,
         ...virtualSecurityPorts(clock, `n${id}`),
         random: this.#random.fork(),
       },
