@@ -17,6 +17,7 @@ import { offsetsRows } from './rows/offsets.ts';
 import { quorumRows } from './rows/quorum.ts';
 import { quotasRows } from './rows/quotas.ts';
 import { replicationRows } from './rows/replication.ts';
+import { SCALE_OPTIONS, scaleRows } from './rows/scale.ts';
 import { securityRows } from './rows/security.ts';
 import { smallRows } from './rows/small.ts';
 import { startRows } from './rows/start.ts';
@@ -142,5 +143,12 @@ export const BENCHES: readonly Bench[] = [
     title: 'Many partitions and log recovery',
     measuresWallClock: true,
     run: partitionRows,
+  },
+  {
+    name: 'scale',
+    title: 'Three nodes with many partitions, compared with Apache Kafka',
+    measuresWallClock: true,
+    options: SCALE_OPTIONS,
+    run: scaleRows,
   },
 ];

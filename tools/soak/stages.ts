@@ -88,6 +88,7 @@ export function soakStages(seed: number, referenceDirectory?: string): Stage[] {
       name: 'upgrade-9546be5',
       args: ['test/chaos/main.ts', ...seedArgs, '--from', '9546be5', '--minutes', '2'],
     },
+    { name: 'scale', args: ['test/scale/main.ts'] },
     { name: 'chaos-combined', args: ['test/chaos/main.ts', ...seedArgs, '--minutes=15', '--sasl'] },
     {
       name: 'chaos-dedicated',
