@@ -317,7 +317,8 @@ static uint32_t receive_large(struct reactor *reactor, struct connection *connec
 static void set_low_water(struct connection *connection) {
   if (connection->state != CONNECTION_OPEN) return;
   const struct assembly *assembly = &connection->assembly;
-  int low_water = low_water_for(assembly->large >= 0 ? assembly->size - assembly->received : 0);
+  uint32_t remaining = assembly->large >= 0 ? assembly->size - assembly->received : 0;
+  int low_water = low_water_for(&connection->transport, remaining);
   // Keep the current value if more data is ready to be read.
   if (!connection->readable) transport_set_low_water(&connection->transport, low_water);
 }

@@ -170,9 +170,10 @@ static inline bool assembly_complete(const struct assembly *assembly) {
 // The SO_RCVLOWAT for a frame that lacks `remaining` bytes. The kernel then signals only when a large chunk,
 // or the rest of the frame, has arrived, or if the receive window fills up. Each wakeup costs as much as
 // copying tens of kilobytes.
-static inline int low_water_for(uint64_t remaining) {
+static inline int low_water_for(const struct transport *transport, uint64_t remaining) {
   if (remaining > MAX_LOW_WATER_BYTES) return MAX_LOW_WATER_BYTES;
-  return remaining > SMALL_FRAME_BYTES ? (int)remaining : 1;
+  // TLS framing makes the kernel signal before the frame is complete, and the rest may be many records.
+  return remaining > (transport->tls ? 0 : SMALL_FRAME_BYTES) ? (int)remaining : 1;
 }
 
 struct file_window {

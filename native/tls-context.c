@@ -121,6 +121,8 @@ static bool configure_protocol(SSL_CTX *context, const struct context_options *o
   openssl.SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION);
   if (options->is_server) openssl.SSL_CTX_set_options(context, SSL_OP_CIPHER_SERVER_PREFERENCE);
   openssl.SSL_CTX_ctrl(context, SSL_CTRL_MODE, SSL_MODE_RELEASE_BUFFERS, NULL);
+  // OpenSSL then fetches many small records at a time, and allocates its buffer once for all of them.
+  openssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_READ_AHEAD, 1, NULL);
   // Sessions are resumed only from tickets, which take no memory on the server.
   openssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_SESS_CACHE_MODE, SSL_SESS_CACHE_OFF, NULL);
   // OpenSSL applies an empty list, which disables all suites before TLS 1.3, but reports it as an error.

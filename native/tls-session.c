@@ -18,6 +18,8 @@
 #include "byte-queue.h"
 
 enum {
+  // A record's header ends with the 16-bit length of its body.
+  RECORD_HEADER_BYTES = 5,
   MAX_RECORD_PLAINTEXT_BYTES = 16 << 10,
   // Maximum bytes per system call.
   BATCH_BYTES = 256 << 10,
@@ -35,7 +37,9 @@ struct tls_session {
   int fd;
   struct byte_queue input, output;  // ciphertext
   struct byte_queue staged;         // plaintext, collected so that small parts share a record
-  size_t undecrypted_bytes;         // handed to OpenSSL since it last returned plaintext
+  // The incomplete record at the end of what was read: its bytes so far, and the length from its header.
+  size_t partial_bytes;
+  uint16_t partial_length;
   // State of the current receive or handshake step.
   size_t wanted_bytes, reads_left;
   bool has_plaintext, socket_drained;
@@ -62,6 +66,21 @@ static void record_failure(struct tls_session *session) {
 
 // --- the BIO between OpenSSL and the queues ---
 
+// Follows the record boundaries, because OpenSSL does not reveal how much of a record it holds. Only the
+// socket's low-water mark depends on the result.
+static void track_records(struct tls_session *session, const uint8_t *data, size_t length) {
+  for (size_t offset = 0; offset < length;) {
+    while (session->partial_bytes < RECORD_HEADER_BYTES) {
+      if (offset == length) return;
+      session->partial_length = (uint16_t)(session->partial_length << 8 | data[offset++]);
+      session->partial_bytes++;
+    }
+    size_t missing = RECORD_HEADER_BYTES + session->partial_length - session->partial_bytes;
+    session->partial_bytes = missing <= length - offset ? 0 : session->partial_bytes + length - offset;
+    offset += missing;
+  }
+}
+
 // Reads from the socket into the empty input queue. Returns false if the current call gets no more input.
 static bool fill_input(struct tls_session *session) {
   if (session->input_ended || session->read_errno != 0 || session->reads_left == 0) return false;
@@ -77,6 +96,7 @@ static bool fill_input(struct tls_session *session) {
   while (count < 0 && errno == EINTR);
   session->socket_drained = count < (ssize_t)length;
   if (count > 0) {
+    track_records(session, target, (size_t)count);
     session->input.end += (size_t)count;
     session->received_any = true;
   } else if (count == 0) {
@@ -98,7 +118,6 @@ static int bio_read(BIO *bio, char *target, size_t capacity, size_t *count) {
   *count = min_size(capacity, byte_queue_length(input));
   memcpy(target, input->data + input->start, *count);
   input->start += *count;
-  session->undecrypted_bytes += *count;
   return 1;
 }
 
@@ -273,7 +292,6 @@ static size_t decrypt_into(struct tls_session *session, uint8_t *target, size_t 
     }
     total += count;
     session->wanted_bytes -= count;
-    session->undecrypted_bytes = 0;
     session->has_plaintext = true;
   }
   return total;
@@ -298,9 +316,7 @@ ssize_t tls_receive(struct transport *transport, const struct iovec *vectors, in
   return session->input_ended ? 0 : fail_with(EAGAIN);
 }
 
-size_t tls_buffered_input_bytes(const struct transport *transport) {
-  return transport->tls->undecrypted_bytes + byte_queue_length(&transport->tls->input);
-}
+size_t tls_buffered_input_bytes(const struct transport *transport) { return transport->tls->partial_bytes; }
 
 // --- handshake and shutdown ---
 

@@ -41,7 +41,7 @@ ssize_t tls_receive(struct transport *transport, const struct iovec *vectors, in
 ssize_t tls_send(struct transport *transport, const struct iovec *vectors, int count);
 ssize_t tls_send_file(struct transport *transport, int fd, int64_t position, size_t length);
 int tls_flush(struct transport *transport);
-// Returns an upper bound on the plaintext in the ciphertext that was read from the socket but not decrypted.
+// Returns the ciphertext that was read from the socket but not decrypted. Valid while `has_input` is false.
 size_t tls_buffered_input_bytes(const struct transport *transport);
 
 #endif

@@ -18,7 +18,8 @@ static enum transfer_outcome await_input(struct transfer *transfer) {
   // TLS must respond to a message from the peer, and this transfer may only receive.
   if (transport_has_output(transfer->transport)) return TRANSFER_ENDED;
   if (transport_has_input(transfer->transport)) return TRANSFER_YIELDED;
-  transport_set_low_water(transfer->transport, low_water_for(transfer->length - transfer->transferred));
+  uint64_t remaining = transfer->length - transfer->transferred;
+  transport_set_low_water(transfer->transport, low_water_for(transfer->transport, remaining));
   return TRANSFER_BLOCKED;
 }
 
