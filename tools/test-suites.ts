@@ -19,7 +19,8 @@ const SYSTEM = [
   'src/io/node/addon/network-threads.test.ts',
   'test/embedded/{cluster,manual,types}.test.ts',
   'test/broker/replica-moves.test.ts',
-  'src/io/node/tls/network.test.ts',
+  'src/io/node/tls/{network,portable-handshakes}.test.ts',
+  'src/io/node/addon/tls/network.test.ts',
   'sim/**/{coverage,determinism,regressions}.test.ts',
 ];
 const INTEROP = ['test/interop/**/*.test.ts'];

@@ -71,7 +71,7 @@ test('a client without a certificate is accepted only if none is required', asyn
   assert.equal(requested.peers()[0]?.subject, undefined);
 
   const required = listen(t, { clientAuth: 'required' });
-  await rejectionDetail(required.connect());
+  assert.match(await rejectionDetail(required.connect()), /the server requires a client certificate/);
   await waitUntil(() => required.problems().length === 1);
   assert.match(required.problems()[0] ?? '', /presented no certificate, but ssl\.client\.auth=required/);
   assert.equal(required.peers().length, 0);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { generateKeyPairSync } from 'node:crypto';
 import { type TestContext, test } from 'node:test';
+import tls from 'node:tls';
 import forge from 'node-forge';
 import { limits, Recorder } from '../../../../test/conformance/support/network-helpers.ts';
 import { revocationList } from '../../../../test/harness/security/revocation.ts';
@@ -98,6 +99,29 @@ test("an intermediate CA is trusted without its root, but the root's other certi
   const issuing = issue('issuing', testCa, { key: oldCa.key, extensions: CA });
   assert.equal(await acceptsClient(t, trusting(issuing), issue('anna', issuing)), true);
   assert.equal(await acceptsClient(t, trusting(issuing), issue('ben', testCa)), false);
+});
+
+test('both sides send the intermediate CA of their certificate', async (t) => {
+  const issuing = issue('issuing', testCa, { key: oldCa.key, extensions: CA });
+  const leaf = issue('node', issuing);
+  const chain = { ...leaf, certificate: leaf.certificate + issuing.certificate };
+  for (const pair of [leaf, chain]) {
+    assert.equal(await acceptsClient(t, trustStore, pair), pair === chain);
+    const settings = { server: { keyStore: keyStoreOf(pair) }, client: {} };
+    assert.equal(await isAccepted(t, 'client', settings), pair === chain);
+  }
+});
+
+test("without a truststore, only Node's default CAs are trusted", async (t) => {
+  const accepts = () => isAccepted(t, 'client', { server: {}, client: { trustStore: null } });
+  assert.equal(await accepts(), false);
+  // Node 22.18 cannot change them.
+  const { setDefaultCACertificates }: { setDefaultCACertificates?: (pem: string[]) => void } = tls;
+  if (setDefaultCACertificates === undefined) return;
+  const original = tls.getCACertificates('default');
+  t.after(() => setDefaultCACertificates(original));
+  setDefaultCACertificates([testCa.certificate]);
+  assert.equal(await accepts(), true);
 });
 
 test('a client certificate in the truststore admits only that client', async (t) => {

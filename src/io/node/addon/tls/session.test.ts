@@ -1,0 +1,263 @@
+// The addon's TLS against Node's TLS client, whose ciphertext the tests can hold back, split and corrupt.
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import net from 'node:net';
+import { Duplex } from 'node:stream';
+import { type TestContext, test } from 'node:test';
+import tls from 'node:tls';
+import {
+  certificateFor,
+  keyStoreOf,
+  testCa,
+  type TlsReport,
+  tlsClient,
+} from '../../../../../test/harness/security/tls.ts';
+import {
+  addonOrSkip,
+  framed,
+  limits,
+  pattern,
+  Recorder,
+  waitUntil,
+} from '../../../testing/network-fixture.ts';
+import type { TlsServer, TlsServerSettings } from '../../../tls.ts';
+import { NodeClock } from '../../clock.ts';
+import { PortableNetwork } from '../../portable/network.ts';
+import { createPorts } from '../../ports.ts';
+import { createCa } from '../../tls/certificate-generator.ts';
+import { AddonNetwork, type AddonNetworkOptions } from '../network.ts';
+
+const { binding, skip } = addonOrSkip();
+const HOST = '127.0.0.1';
+const VERSIONS = ['TLSv1.2', 'TLSv1.3'] as const;
+const ALERT_RECORD = 21;
+const node = certificateFor('node');
+
+function serverWith(overrides: Partial<TlsServerSettings>, reports: TlsReport[]): TlsServer {
+  const settings: TlsServerSettings = {
+    ...tlsClient().settings(),
+    keyStore: keyStoreOf(node),
+    clientAuth: 'none',
+    allowedChanges: { subject: false, names: false },
+    ...overrides,
+  };
+  return {
+    side: 'server',
+    settings: () => settings,
+    report: (_level, message, details) => void reports.push({ message, details }),
+  };
+}
+
+/** Starts a listener that echoes every frame. */
+function listen(
+  t: TestContext,
+  settings: Partial<TlsServerSettings> = {},
+  options: Partial<AddonNetworkOptions> = {},
+) {
+  const network = new AddonNetwork({ binding: binding ?? assert.fail(), poison: true, ...options });
+  t.after(() => new Promise<void>((done) => network.shutdown(done)));
+  const server = new Recorder();
+  server.onOpenHook = (connection) => network.setCredits(connection, 1_000_000);
+  server.onFrameHook = (connection, frames, i) => network.send(connection, [framed(frames.retain(i))]);
+  const reports: TlsReport[] = [];
+  const tlsServer = serverWith(settings, reports);
+  const { port } = network.listen({ host: HOST, port: 0, limits: limits(), handler: server, tls: tlsServer });
+  return { network, server, port, reports, problems: () => reports.map(({ details }) => details['problem']) };
+}
+
+/** Connects a client whose ciphertext goes to `held` instead of the socket once the handshake is over. */
+async function connectTapped(t: TestContext, port: number, options: tls.ConnectionOptions = {}) {
+  const wire = net.connect({ port, host: HOST, noDelay: true, allowHalfOpen: true });
+  t.after(() => wire.destroy());
+  const [held, incoming, plaintext]: [Buffer[], Buffer[], Buffer[]] = [[], [], []];
+  let isHolding = false;
+  const tap = new Duplex({
+    read: () => undefined,
+    write: (chunk: Buffer, _encoding, done) => {
+      if (isHolding) held.push(chunk);
+      else wire.write(chunk);
+      done();
+    },
+  });
+  wire.on('data', (chunk: Buffer) => void (incoming.push(chunk), tap.push(chunk)));
+  const socket = tls.connect({ socket: tap, host: HOST, ca: testCa.certificate, ...options });
+  socket.on('data', (chunk: Buffer) => plaintext.push(chunk));
+  await once(socket, 'secureConnect');
+  // With TLS 1.3, the client's last handshake message is still on its way to the tap.
+  socket.write(framed(''));
+  await waitUntil(() => plaintext.length > 0, 'the first response');
+  plaintext.length = 0;
+  isHolding = true;
+  const encrypt = async (bytes: Buffer): Promise<Buffer> => {
+    await new Promise((written) => socket.write(bytes, written));
+    return Buffer.concat(held.splice(0));
+  };
+  return { wire, socket, held, incoming, encrypt, received: () => Buffer.concat(plaintext) };
+}
+
+test("the default network performs TLS in the addon, without Node's TLS sockets", { skip }, async (t) => {
+  const spies = [t.mock.method(tls, 'connect'), t.mock.method(tls, 'createServer')];
+  for (const nodeTls of [false, true]) {
+    const { network } = createPorts({ nodeTls });
+    t.after(() => new Promise<void>((done) => network.shutdown(done)));
+    const handler = new Recorder();
+    const endpoint = { host: HOST, limits: limits(), handler };
+    const { port } = network.listen({ ...endpoint, port: 0, tls: serverWith({}, []) });
+    network.connect({ ...endpoint, port, tls: tlsClient() });
+    await waitUntil(() => handler.opened.length === 2, 'both ends');
+    for (const spy of spies) assert.equal(spy.mock.callCount(), nodeTls ? 1 : 0);
+  }
+});
+
+test("a listener falls back to Node's TLS if the process exports another OpenSSL", { skip }, async (t) => {
+  const { port, reports } = listen(
+    t,
+    {},
+    {
+      binding: { ...(binding ?? assert.fail()), tlsVersion: () => '3.0.0' },
+      createTlsNetwork: (firstId) => new PortableNetwork({ clock: new NodeClock(), firstId }),
+    },
+  );
+  await connectTapped(t, port);
+  assert.deepEqual(
+    reports.map(({ details }) => details['event']),
+    ['tls.native_unavailable'],
+  );
+});
+
+test('a rejected client receives an alert, even if it keeps sending', { skip }, async (t) => {
+  const { port, server, problems } = listen(t, { clientAuth: 'required' });
+  const cases = [
+    [createCa('stranger', 1), /ALERT_UNKNOWN_CA/],
+    [certificateFor('old', [], -0.01), /ALERT_CERTIFICATE_EXPIRED/],
+    [null, /ALERT_(CERTIFICATE_REQUIRED|HANDSHAKE_FAILURE)/],
+  ] as const;
+  for (const maxVersion of VERSIONS)
+    for (const [pair, alert] of cases) {
+      const identity = pair === null ? {} : { key: pair.key, cert: pair.certificate };
+      const socket = tls.connect({ port, host: HOST, ca: testCa.certificate, maxVersion, ...identity });
+      // With TLS 1.3 the client considers the handshake complete before the server has seen its certificate.
+      socket.on('secureConnect', () => socket.write(Buffer.alloc(2 << 20))).resume();
+      const [error] = (await once(socket, 'error')) as [NodeJS.ErrnoException];
+      socket.on('error', () => undefined).destroy();
+      assert.match(error.code ?? '', alert, maxVersion);
+    }
+  assert.equal(problems().length, VERSIONS.length * cases.length);
+  assert.deepEqual(server.opened, []);
+});
+
+test('an outgoing connection explains the alert that rejects its certificate', { skip }, async (t) => {
+  const { network, port } = listen(t, { clientAuth: 'required' });
+  const keyStore = keyStoreOf(testCa);
+  for (const protocol of VERSIONS) {
+    const handler = new Recorder();
+    handler.onOpenHook = (connection) => network.setCredits(connection, 1);
+    const client = tlsClient({ keyStore: null, protocols: [protocol] });
+    network.connect({ host: HOST, port, limits: limits(), handler, tls: client });
+    await waitUntil(() => handler.closed.length === 1, 'the rejection');
+    assert.match(handler.closed[0]?.detail ?? '', /requires a client certificate|alert handshake failure/);
+  }
+  const handler = new Recorder();
+  const unusable = tlsClient({ keyStore: { ...keyStore, key: node.key } });
+  network.connect({ host: HOST, port, limits: limits(), handler, tls: unusable });
+  await waitUntil(() => handler.closed.length === 1, 'the local failure');
+  assert.equal(handler.closed[0]?.reason, 'connect');
+  assert.match(handler.closed[0]?.detail ?? '', /does not match its certificate/);
+});
+
+test('stalled handshakes time out, and the oldest is dropped when too many are pending', {
+  skip,
+}, async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  const { port, problems } = listen(t, {}, { tls: { handshakeLimits: { timeoutMs: 1000, maxCount: 2 } } });
+  const closed: Promise<unknown>[] = [];
+  for (let i = 0; i < 3; i++) {
+    const socket = net.connect(port, HOST).resume();
+    closed.push(once(socket, 'close'));
+    await once(socket, 'connect');
+  }
+  await closed[0];
+  assert.deepEqual(problems(), ['more than 2 handshakes were pending, so the oldest was dropped']);
+  t.mock.timers.tick(1000);
+  await Promise.all(closed);
+  assert.deepEqual(problems().slice(1), ['the handshake timed out', 'the handshake timed out']);
+});
+
+test('a large frame is delivered wherever its records are split', { skip }, async (t) => {
+  const { network, server, port } = listen(t);
+  const { wire, encrypt, received } = await connectTapped(t, port);
+  const frame = framed(pattern(100_000));
+  const connection = server.opened[0] ?? assert.fail();
+  // The last record has a header of 5 bytes and a body of 1717.
+  for (const [i, tailBytes] of [1, 1000, 1717, 1719, 1722, 10_000, 70_000].entries()) {
+    const ciphertext = await encrypt(frame);
+    await waitUntil(() => network.idleMs(connection) > 2, 'the connection to be idle');
+    const before = performance.now();
+    wire.write(ciphertext.subarray(0, -tailBytes));
+    await waitUntil(() => network.idleMs(connection) < performance.now() - before, 'the first part');
+    wire.write(ciphertext.subarray(-tailBytes));
+    await waitUntil(() => received().length === (i + 1) * frame.length, `the last ${tailBytes} bytes`);
+    assert.ok(received().subarray(-frame.length).equals(frame));
+  }
+});
+
+test('thousands of tiny records that arrive together are all delivered', { skip }, async (t) => {
+  const { port } = listen(t);
+  const { wire, socket, encrypt, received } = await connectTapped(t, port);
+  socket.setMaxSendFragment(512);
+  const frames = Buffer.concat([300, 70_000, 0, 900_000, 5].map((size) => framed(pattern(size, size))));
+  wire.write(await encrypt(frames));
+  await waitUntil(() => received().length === frames.length, 'the responses');
+  assert.ok(received().equals(frames));
+});
+
+test('a request followed by close_notify gets its response and a close_notify', { skip }, async (t) => {
+  const { server, port } = listen(t);
+  // TLS 1.2 does not encrypt the record type.
+  const { wire, socket, held, incoming, encrypt, received } = await connectTapped(t, port, {
+    maxVersion: 'TLSv1.2',
+  });
+  const request = await encrypt(framed('last'));
+  socket.end();
+  await waitUntil(() => held.length > 0, 'close_notify');
+  wire.write(Buffer.concat([request, ...held]));
+  await once(wire, 'end');
+  await waitUntil(() => received().equals(framed('last')), 'the response');
+  const records = Buffer.concat(incoming);
+  let lastType = 0;
+  for (let offset = 0; offset < records.length; offset += 5 + records.readUInt16BE(offset + 3))
+    lastType = records.readUInt8(offset);
+  assert.equal(lastType, ALERT_RECORD);
+  await waitUntil(() => server.closed.length === 1, 'the close');
+  assert.equal(server.closed[0]?.reason, 'peer');
+});
+
+test("a corrupt record closes the connection and does not affect Node's own sockets", { skip }, async (t) => {
+  const { server, port } = listen(t);
+  const [victim, bystander] = [await connectTapped(t, port), await connectTapped(t, port)];
+  victim.socket.on('error', () => undefined);
+  const ciphertext = await victim.encrypt(framed('request'));
+  ciphertext.writeUInt8(ciphertext.readUInt8(8) ^ 1, 8);
+  victim.wire.write(ciphertext);
+  await waitUntil(() => server.closed.length === 1, 'the close');
+  assert.equal(server.closed[0]?.reason, 'reset');
+  assert.match(server.closed[0]?.detail ?? '', /bad record mac/);
+  bystander.wire.write(await bystander.encrypt(framed('request')));
+  await waitUntil(() => bystander.received().equals(framed('request')), 'the response');
+});
+
+test('sessions are resumed only if the listener does not request certificates', { skip }, async (t) => {
+  for (const clientAuth of ['none', 'requested'] as const)
+    for (const maxVersion of VERSIONS) {
+      const { port } = listen(t, { clientAuth });
+      const session = (await connectTapped(t, port, { maxVersion })).socket.getSession();
+      const { socket } = await connectTapped(t, port, { maxVersion, session });
+      assert.equal(socket.isSessionReused(), clientAuth === 'none', `${clientAuth}, ${maxVersion}`);
+    }
+});
+
+test('a list of only TLS 1.3 suites disables the older versions', { skip }, async (t) => {
+  const { port } = listen(t, { cipherSuites: ['TLS_CHACHA20_POLY1305_SHA256'] });
+  assert.equal((await connectTapped(t, port)).socket.getCipher().name, 'TLS_CHACHA20_POLY1305_SHA256');
+  await assert.rejects(connectTapped(t, port, { maxVersion: 'TLSv1.2' }), { code: /PROTOCOL_VERSION/ });
+});
