@@ -6,6 +6,7 @@ import { codecRows } from './rows/codec.ts';
 import { coldRows } from './rows/cold.ts';
 import { compactionRows } from './rows/compaction.ts';
 import { fetchRows } from './rows/fetch.ts';
+import { IDLE_PARTITION_OPTIONS, idlePartitionRows } from './rows/idle-partitions.ts';
 import { ingestRows } from './rows/ingest.ts';
 import { kafkaRows } from './rows/kafka.ts';
 import { manyRows } from './rows/many.ts';
@@ -136,6 +137,12 @@ export const BENCHES: readonly Bench[] = [
     title: 'Longest write outage of three nodes, compared with Apache Kafka',
     measuresWallClock: true,
     run: outageRows,
+  },
+  {
+    name: 'idle-partitions',
+    title: 'Cost of a replicated write next to idle partitions',
+    options: IDLE_PARTITION_OPTIONS,
+    run: idlePartitionRows,
   },
   { name: 'metadata', title: 'Loading the metadata of a large cluster', run: metadataRows },
   {
