@@ -16,6 +16,7 @@ import { clientQuotaConfigs, ipQuotaConfigs } from '../src/config/tables/client-
 import { type GroupConfigDefinition, dynamicGroupConfigs } from '../src/config/tables/group.ts';
 import { remoteLogMetadataConfigs } from '../src/config/tables/remote-log-metadata.ts';
 import { type TopicConfigDefinition, topicConfigs } from '../src/config/tables/topic.ts';
+import { isIoThreadConfig } from '../src/config/thread-counts.ts';
 
 /** A TSV row, or one of our configs in the same form, keyed by column name. */
 type Row = Readonly<Record<string, string>>;
@@ -41,6 +42,8 @@ function differences(
     }
     for (const [column, value] of Object.entries(row)) {
       if (IGNORED_COLUMNS.has(column) || own[column] === value) continue;
+      // These counts may be 0, and their defaults depend on the host.
+      if (isIoThreadConfig(key) && (column === 'default' || column === 'valid')) continue;
       lines.push(`${file}: ${key}: ${column} is "${value}" in Kafka but "${own[column] ?? ''}" in Odradek`);
     }
   }

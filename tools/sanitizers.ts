@@ -31,7 +31,7 @@ const SANITIZERS = {
     checks: 'thread',
     runtime: 'libtsan.so',
     options: {
-      TSAN_OPTIONS: 'halt_on_error=1:abort_on_error=1',
+      TSAN_OPTIONS: `halt_on_error=1:abort_on_error=1:suppressions=${join(import.meta.dirname, 'tsan.supp')}`,
     },
   },
 } as const;

@@ -43,11 +43,14 @@ const CONNECTIONS = 4;
 const PRODUCE_DEPTH = 2;
 /** Bytes produced per round. A zstd batch takes several times as long to validate. */
 const ROUND_BYTES: Readonly<Record<Variant, number>> = { plain: 256e6, zstd: 64e6, tls: 256e6 };
-const MAX_ROUND_BATCHES = 20_000;
+const MAX_ROUND_REQUESTS = 20_000;
 /** The number of times that a round fetches its data. */
-const FETCH_PASSES: Readonly<Record<Variant, number>> = { plain: 4, zstd: 16, tls: 1 };
-/** The rounds themselves send too few requests to warm up the JIT. */
-const WARM_UP = { batchBytes: 16_384, batches: 8000 };
+const FETCH_PASSES: Readonly<Record<Variant, number>> = { plain: 10, zstd: 40, tls: 2 };
+/**
+ * The rounds send too few requests to warm up the JIT. Small batches do that cheaply, and the larger size is
+ * the smallest that takes the same paths as the measured batches.
+ */
+const WARM_UP_BATCH_BYTES = [8 * 1024, 320 * 1024];
 const MAX_MAIN_THREAD_RATIO = 0.25;
 const MAX_TOTAL_RATIO = 1.15;
 
@@ -114,18 +117,15 @@ async function withSide<T>(threads: number, use: (side: Side) => Promise<T>): Pr
 
 async function compare(threaded: Side, unthreaded: Side, variant: Variant, batchKb: number): Promise<Row[]> {
   const batch = await batchFor(variant, batchKb * 1024);
-  const batches = Math.min(ROUND_BYTES[variant] / batch.batch.length, MAX_ROUND_BATCHES);
-  const warmUpBatch = await batchFor(variant, WARM_UP.batchBytes);
   prefaultMemory(3 * ROUND_BYTES[variant]);
-  for (const side of [threaded, unthreaded]) {
-    await runRound(side, variant, warmUpBatch, WARM_UP.batches / FETCH_PASSES[variant]);
-    await runRound(side, variant, batch, batches);
-  }
+  const warmUps = await Promise.all(WARM_UP_BATCH_BYTES.map((sizeBytes) => batchFor(variant, sizeBytes)));
+  for (const warmUp of [...warmUps, batch])
+    for (const side of [threaded, unthreaded]) await runRound(side, variant, warmUp);
   const withThreads: RoundCosts[] = [];
   const without: RoundCosts[] = [];
   for (let round = 0; round < ROUNDS; round++) {
     for (const side of round % 2 === 0 ? [threaded, unthreaded] : [unthreaded, threaded])
-      (side === threaded ? withThreads : without).push(await runRound(side, variant, batch, batches));
+      (side === threaded ? withThreads : without).push(await runRound(side, variant, batch));
   }
   return (['produce', 'fetch'] as const).flatMap((direction) =>
     costRows(
@@ -161,8 +161,8 @@ function costRows(label: string, withThreads: Cost[], without: Cost[], hasTarget
 
 let topicCount = 0;
 
-/** Produces about `batches` copies of the batch to a new topic, and fetches them one at a time. */
-async function runRound(side: Side, variant: Variant, content: Batch, batches: number): Promise<RoundCosts> {
+/** Produces copies of the batch to a new topic, and fetches them one at a time. */
+async function runRound(side: Side, variant: Variant, content: Batch): Promise<RoundCosts> {
   const { server, tlsPort, directory } = side;
   const { batch, records } = content;
   const topic = `round-${topicCount++}`;
@@ -170,7 +170,7 @@ async function runRound(side: Side, variant: Variant, content: Batch, batches: n
   const target =
     variant === 'tls' ? { port: tlsPort, ca: testCa.certificate } : { port: server.port, ca: null };
   const partitions = Array.from({ length: CONNECTIONS }, (_, partition) => partition);
-  const count = Math.ceil(batches / CONNECTIONS);
+  const count = Math.ceil(Math.min(ROUND_BYTES[variant] / batch.length, MAX_ROUND_REQUESTS) / CONNECTIONS);
   const totalBytes = CONNECTIONS * count * batch.length;
   const produces = partitions.map((partition) => [produceFrame(topic, partition, batch)]);
   const produce = await measure(server.pid, totalBytes, async () => {
@@ -182,7 +182,7 @@ async function runRound(side: Side, variant: Variant, content: Batch, batches: n
       fetchFrame({ topicId, partition, offset: i * records, maxBytes: batch.length }),
     ),
   );
-  const passes = FETCH_PASSES[variant];
+  const passes = Math.min(FETCH_PASSES[variant], Math.ceil(MAX_ROUND_REQUESTS / CONNECTIONS / count));
   const fetch = await measure(server.pid, passes * totalBytes, () =>
     runFrameLoad({ ...target, frames: fetches, requestsPerConnection: passes * count, depth: 1 }),
   );

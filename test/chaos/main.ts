@@ -13,6 +13,7 @@ import { buildCommit } from '../../tools/build-commit.ts';
 import { ODRADEK_NODE, odradekProgram } from '../harness/cluster/node-program.ts';
 import { IN_CI } from '../harness/environment.ts';
 import { KafkaTools } from '../harness/brokers/kafka-tools.ts';
+import { networkThreadCount, THREAD_SETTINGS, THREADS_OFF, THREADS_ON } from '../harness/system/threads.ts';
 import { Testbed } from './testbed.ts';
 import { NodeLogs } from './checks/node-logs.ts';
 import { WriteProbes } from './checks/write-probes.ts';
@@ -70,6 +71,7 @@ async function runInside(options: Options, directory: string): Promise<boolean> 
     if (from !== null) await rollingUpgrade(testbed, ODRADEK_NODE, history, options.minutes * 60_000);
     else await injectFaults({ testbed, history, logs }, options, random);
     await audit(testbed, workloads, history);
+    if (options.target === 'odradek' && history.violations.length === 0) checkThreads(testbed, history);
     logs.check();
     if (history.violations.length === 0) {
       await testbed.stop();
@@ -140,6 +142,14 @@ async function audit(testbed: Testbed, workloads: Workloads, history: History): 
   for (const step of [waitUntilInSync, () => workloads.finish(), waitUntilInSync])
     if (history.violations.length === 0)
       await step().catch((error: Error) => history.report('the final audit succeeds', error.message));
+}
+
+/** Network threads start on first use, so their number shows whether large payloads reached them. */
+function checkThreads({ cluster }: Testbed, history: History): void {
+  const count = cluster.nodes.reduce((sum, node) => sum + networkThreadCount(node.process.pid), 0);
+  console.log(`network threads in use: ${count}`);
+  if (THREAD_SETTINGS === (count === 0 ? THREADS_ON : THREADS_OFF))
+    history.report('ODRADEK_THREADS takes effect', `the nodes have started ${count} network threads`);
 }
 
 const options = readOptions();

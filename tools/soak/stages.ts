@@ -38,6 +38,14 @@ const CORRUPTION_PARTS = 20;
  * omitted
  */
 export function soakStages(seed: number, referenceDirectory?: string): Stage[] {
+  // Threads are on regardless of the number of cores, unless a stage turns them off.
+  return allStages(seed, referenceDirectory).map((stage) => ({
+    ...stage,
+    env: { ODRADEK_THREADS: 'on', ...stage.env },
+  }));
+}
+
+function allStages(seed: number, referenceDirectory?: string): Stage[] {
   const seedArgs = ['--seed', String(seed)];
   const randomSeedEnv = {
     ODRADEK_ROUNDS: 'full',
@@ -53,6 +61,8 @@ export function soakStages(seed: number, referenceDirectory?: string): Stage[] {
   return [
     tests('unit', [], randomSeedEnv),
     tests('system', ['--system'], randomSeedEnv),
+    tests('cluster-no-threads', ['--system', 'test/cluster/'], { ODRADEK_THREADS: 'off' }),
+    tests('tsan', ['--tsan'], randomSeedEnv),
     ...Object.entries(SIMULATED_SEEDS).flatMap(([scenario, count]) => simulations(scenario, seed, count)),
     { name: 'sim-raft', args: ['sim/cli/raft.ts', ...seedArgs, '--seeds', '1000', '--jobs', '2'] },
     { name: 'sim-exhaustive', args: ['sim/main.ts', '--exhaustive', ...seedArgs, '--jobs', '2', '--quiet'] },
@@ -80,6 +90,13 @@ export function soakStages(seed: number, referenceDirectory?: string): Stage[] {
     tests('interop-cluster', ['--cluster']),
     tests('third-party', ['--third-party']),
     tests('third-party-cluster', ['--third-party'], { ODRADEK_CLUSTER: '3' }),
+    ...chaosRuns(seedArgs),
+    ...(referenceDirectory ? referenceComparisons(referenceDirectory) : []),
+  ];
+}
+
+function chaosRuns(seedArgs: readonly string[]): Stage[] {
+  return [
     {
       name: 'upgrade-eceb4b5',
       args: ['test/chaos/main.ts', ...seedArgs, '--from', 'eceb4b5', '--replicas', '1', '--minutes', '2'],
@@ -101,7 +118,11 @@ export function soakStages(seed: number, referenceDirectory?: string): Stage[] {
         '--default-timeouts',
       ],
     },
-    ...(referenceDirectory ? referenceComparisons(referenceDirectory) : []),
+    {
+      name: 'chaos-no-threads',
+      args: ['test/chaos/main.ts', ...seedArgs, '--minutes=5'],
+      env: { ODRADEK_THREADS: 'off' },
+    },
   ];
 }
 

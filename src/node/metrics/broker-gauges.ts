@@ -1,6 +1,7 @@
 import type { MetadataCache } from '../../broker/cluster/metadata-cache.ts';
 import type { Partitions } from '../../broker/replicas/partitions.ts';
 import type { Replication } from '../../broker/replicas/replication.ts';
+import type { Network } from '../../io/network.ts';
 import { DISABLED_CLEANER_GAUGES } from '../../log/cleaner/log-cleaner.ts';
 import type { LogDirectory } from '../../log/directory/log-directory.ts';
 import type { LogManager } from '../../log/log-manager.ts';
@@ -20,6 +21,7 @@ const LATE_TRANSACTION_MARGIN_MS = 5 * 60_000;
 export interface GaugeSources {
   readonly nodeId: number;
   readonly wallMs: number;
+  readonly network: Network;
   /** `transaction.max.timeout.ms`. */
   readonly maxTransactionTimeoutMs: number;
   readonly metadataCache: MetadataCache;
@@ -50,6 +52,12 @@ export function brokerGauges(sources: GaugeSources): Gauges {
     logBytes: summary?.sizeBytes ?? 0,
     connections: server?.connections.size ?? 0,
     retainedBytes: server?.connections.retainedBytes ?? 0,
+    networkThreadBytes: new Map(
+      (['received', 'sent'] as const).map((direction) => [
+        direction,
+        sources.network.threadBytes?.(direction) ?? 0,
+      ]),
+    ),
     fetchSessions: apis?.sessions.size ?? 0,
     fetchSessionPartitions: apis?.sessions.partitionCount ?? 0,
     waitingFetches: apis?.delayedFetches.size ?? 0,

@@ -31,6 +31,8 @@ export interface QuorumGauges {
 export interface Gauges {
   readonly connections: number;
   readonly retainedBytes: number;
+  /** By direction. */
+  readonly networkThreadBytes: ReadonlyMap<string, number>;
   readonly fetchSessions: number;
   readonly fetchSessionPartitions: number;
   readonly waitingFetches: number;

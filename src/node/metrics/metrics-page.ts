@@ -75,6 +75,13 @@ export const METRICS: readonly Metric[] = [
   },
   {
     kind: 'counter',
+    name: 'network_thread_bytes_total',
+    help: 'Bytes that network threads transferred instead of the main thread, by direction: received or sent.',
+    label: 'direction',
+    value: (_, gauges) => gauges.networkThreadBytes,
+  },
+  {
+    kind: 'counter',
     name: 'malformed_frames_total',
     help: 'Frames that could not be parsed as a request. Each closes its connection.',
     value: (counters) => counters.malformedFrames,

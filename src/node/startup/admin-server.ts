@@ -35,6 +35,7 @@ function sampleGauges(
   return brokerGauges({
     nodeId: config.nodeId,
     wallMs: ports.clock.wallMs(),
+    network: ports.network,
     maxTransactionTimeoutMs: config.get('transaction.max.timeout.ms'),
     metadataCache,
     replicaCounter,

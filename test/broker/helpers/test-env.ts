@@ -20,6 +20,7 @@ import type { HttpHandler, HttpResponse, HttpServer } from '../../../src/io/http
 import { createPorts } from '../../../src/io/node/ports.ts';
 import { providerSources } from '../../../src/io/process/provider-sources.ts';
 import { reportLog } from '../../harness/error-guard.ts';
+import { THREAD_SETTINGS } from '../../harness/system/threads.ts';
 import { TestClient } from './test-client.ts';
 
 export interface LoggedLine {
@@ -163,6 +164,15 @@ function virtualConfig(settings: Readonly<Record<string, string>>): BrokerConfig
   );
 }
 
+function realConfig(directory: string, settings: Readonly<Record<string, string>>): BrokerConfig {
+  const defaults = { listeners: 'PLAINTEXT://127.0.0.1:0', 'log.dir': join(directory, 'data') };
+  return developmentConfig(
+    { ...defaults, ...THREAD_SETTINGS, ...settings },
+    { hostName: 'localhost', workingDirectory: directory },
+    providerSources(),
+  );
+}
+
 /** Creates an environment with virtual time, disk and network. */
 export function createVirtualEnv(seed = 1, latency = SSD_LATENCY): VirtualTestEnv {
   const random = new Random(seed);
@@ -258,11 +268,7 @@ export function createRealEnv(prefer: 'portable' | 'addon'): TestEnv {
     async start(settings = {}) {
       const ports = createPorts({ prefer, debugPoison: true });
       assert.equal(ports.implementation, prefer, `the ${prefer} ports must be available`);
-      const config = developmentConfig(
-        { listeners: 'PLAINTEXT://127.0.0.1:0', 'log.dir': join(directory, 'data'), ...settings },
-        { hostName: 'localhost', workingDirectory: directory },
-        providerSources(),
-      );
+      const config = realConfig(directory, settings);
       const random = new Random(Date.now() | 0);
       const starting = Broker.start({ config, ports: { ...ports, random }, logger: recordingLogger(lines) });
       const broker = await starting.catch(async (error: unknown) => {

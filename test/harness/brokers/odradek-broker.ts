@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { BrokerProcess } from './broker-process.ts';
 import { ROOT_DIRECTORY } from '../environment.ts';
+import { THREAD_SETTINGS } from '../system/threads.ts';
 import { freePort } from '../temporary.ts';
 
 /** The bundle that users run. `ODRADEK_PROGRAM` overrides it, for example with `src/cli/main.ts`. */
@@ -31,7 +32,8 @@ export async function prepareOdradek(
   const port = listenerPort ?? (await freePort());
   const args = [ODRADEK_PROGRAM, 'start', '--data-dir', dataDirectory];
   if (listenerPort === undefined) args.push('--port', String(port));
-  for (const [name, value] of Object.entries(settings)) args.push('--set', `${name}=${value}`);
+  for (const [name, value] of Object.entries({ ...THREAD_SETTINGS, ...settings }))
+    args.push('--set', `${name}=${value}`);
   return {
     process: new BrokerProcess({
       name: 'Odradek',

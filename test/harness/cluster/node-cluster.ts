@@ -3,10 +3,11 @@ import { join } from 'node:path';
 import { randomBytes } from 'node:crypto';
 import { Random } from '../../../src/base/random.ts';
 import { randomUuid } from '../../../src/base/uuid.ts';
+import { THREAD_SETTINGS, THREADS_OFF } from '../system/threads.ts';
 import { freePort, temporaryDirectory } from '../temporary.ts';
 import { ClusterNode, type NodeSpec, type Roles } from './cluster-node.ts';
 import { waitUntilBrokersVisible } from './membership.ts';
-import type { FormatOptions, NodeProgram } from './node-program.ts';
+import { type FormatOptions, type NodeProgram, ODRADEK_NODE } from './node-program.ts';
 
 /** How the voters of the metadata quorum are defined. */
 export type Voters =
@@ -109,7 +110,10 @@ export class NodeCluster {
     }
     const nodes = plan.nodes.map(({ program, settings }, i) => {
       const spec = layouts[i] as NodeSpec;
-      const properties = { ...propertiesOf(spec, layouts, plan), ...settings };
+      // Apache Kafka and earlier releases require at least one thread of each kind.
+      const threads =
+        THREAD_SETTINGS === THREADS_OFF && program.name !== ODRADEK_NODE.name ? {} : THREAD_SETTINGS;
+      const properties = { ...threads, ...propertiesOf(spec, layouts, plan), ...settings };
       return new ClusterNode({ ...spec, properties }, program);
     });
     const cluster = new NodeCluster(randomUuid(random), nodes, formatOptionsFor(layouts, plan, random));

@@ -15,13 +15,15 @@ import { KafkaTools } from '../../harness/brokers/kafka-tools.ts';
 import { prepareOdradek } from '../../harness/brokers/odradek-broker.ts';
 import { realPorts } from '../../harness/clients/real-ports.ts';
 import { RawConnection } from '../../harness/clients/raw-connection.ts';
+import { THREADS_ON } from '../../harness/system/threads.ts';
 import { waitForGroupCoordinator } from '../../harness/tables/table-member.ts';
 import { temporaryDirectory } from '../../harness/temporary.ts';
 
 /** Maximum number of independent cases that run concurrently. */
 const CONCURRENCY = 10;
 
-const SETTINGS = { 'offsets.topic.num.partitions': '1' };
+/** The valid updates of a thread count depend on its value, and Odradek's default depends on the host. */
+const SETTINGS = { 'offsets.topic.num.partitions': '1', ...THREADS_ON };
 
 /** Known differences from Kafka and their reasons, keyed by case name. */
 const DEVIATIONS: Readonly<Record<string, string>> = {

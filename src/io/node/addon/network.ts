@@ -11,6 +11,7 @@ import type {
   SendPart,
 } from '../../network.ts';
 import type { TlsClient, TlsServer } from '../../tls.ts';
+import { registerExitHooks } from '../../process/exit-hooks.ts';
 import { resolveHost } from '../host-address.ts';
 import { ADDRESS_ATTEMPT_MS, HostResolver } from '../host-resolver.ts';
 import type { NativeHandle, NetworkBinding } from './binding.ts';
@@ -95,6 +96,7 @@ export class AddonNetwork implements Network {
    */
   #lastHost = '';
   #isShutDown = false;
+  #removeExitHooks: (() => void) | null = null;
 
   constructor(options: AddonNetworkOptions) {
     this.#binding = options.binding;
@@ -224,7 +226,11 @@ export class AddonNetwork implements Network {
   }
 
   setThreads(count: number): void {
-    if (!this.#isShutDown) this.#binding.networkSetThreads(this.#handle, count);
+    if (this.#isShutDown) return;
+    this.#binding.networkSetThreads(this.#handle, count);
+    if (count === 0) return;
+    // `process.exit` frees OpenSSL's global state, which the threads may be using.
+    this.#removeExitHooks ??= registerExitHooks({ idle: () => undefined, exit: () => this.setThreads(0) });
   }
 
   threadBytes(direction: 'received' | 'sent'): number {
@@ -290,6 +296,7 @@ export class AddonNetwork implements Network {
     for (const listener of this.#listeners) listener?.close();
     const open = [...this.#connections.values()];
     this.#isShutDown = true;
+    this.#removeExitHooks?.();
     this.#sender.shutdown();
     this.#binding.networkClose(this.#handle);
     for (const connection of open) this.#discard(connection);
