@@ -2,19 +2,24 @@ import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs';
-import { tmpdir } from 'node:os';
+import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { SubdirectoryListing } from '../../disk.ts';
+import { PRIORITY_QUEUE_ID } from '../disk/file-operations.ts';
+import type { FilesBinding } from './binding.ts';
 import { AddonFileOperations } from './file-operations.ts';
 import { addonOrSkip, pattern, waitUntil } from '../../testing/network-fixture.ts';
 
 const { binding, skip } = addonOrSkip();
 
 /** Creates file operations and a temporary directory, both cleaned up after the test. */
-function setUp(t: TestContext): { operations: AddonFileOperations; root: string } {
+function setUp(
+  t: TestContext,
+  overrides: Partial<FilesBinding> = {},
+): { operations: AddonFileOperations; root: string } {
   assert.ok(binding);
-  const operations = new AddonFileOperations(binding);
+  const operations = new AddonFileOperations({ ...binding, ...overrides });
   const root = fs.mkdtempSync(join(tmpdir(), 'odradek-files-'));
   t.after(() => {
     operations.shutdown();
@@ -29,10 +34,11 @@ function write(
   descriptor: number,
   parts: readonly Buffer[],
   position: number,
+  queueId = 0,
 ): Promise<{ code: string | null; writtenBytes: number; inline: boolean }> {
   let returned = false;
   const outcome = new Promise<{ code: string | null; writtenBytes: number; inline: boolean }>((done) => {
-    operations.write(descriptor, parts, position, 0, (code, writtenBytes) =>
+    operations.write(descriptor, parts, position, queueId, (code, writtenBytes) =>
       done({ code, writtenBytes, inline: !returned }),
     );
   });
@@ -99,6 +105,46 @@ test('inline and threaded operations report errors by errno name', { skip }, asy
   assert.equal((await write(operations, readOnly, [pattern(2_000_000)], 0)).code, 'EBADF');
   assert.equal(await new Promise((done) => operations.sync(9999, 0, done)), 'EBADF');
   operations.close(readOnly);
+});
+
+test('with I/O threads, large writes are spread over the threads of their queue', { skip }, async (t) => {
+  assert.ok(binding);
+  const real = binding;
+  const threads: number[] = [];
+  const { operations, root } = setUp(t, {
+    fileWriteLater: (handle, thread, ...rest) => {
+      threads.push(thread);
+      return real.fileWriteLater(handle, thread, ...rest);
+    },
+  });
+  const data = pattern(500_000);
+  let files = 0;
+  const isInline = async (bytes: Buffer, queueId: number): Promise<boolean> => {
+    const path = `${root}/${files++}`;
+    const descriptor = operations.open(path, 'create');
+    const { inline } = await write(operations, descriptor, [bytes], 0, queueId);
+    operations.close(descriptor);
+    assert.ok(fs.readFileSync(path).equals(bytes));
+    return inline;
+  };
+  assert.equal(await isInline(data, 1), true);
+  operations.setThreads(2);
+  assert.equal(await isInline(data.subarray(0, 20_000), 2), true);
+  assert.equal(await isInline(data, PRIORITY_QUEUE_ID), true);
+  await Promise.all([1, 1, 1, 2].map((queueId) => isInline(data, queueId)));
+  await isInline(data, 1);
+  await isInline(data, 1);
+  const [a, b, , other] = threads;
+  assert.deepEqual(threads, [a, b, a, other, a, a]);
+  assert.equal(new Set(threads).size, 3);
+});
+
+test('a large write runs inline if no thread can be started', { skip }, async (t) => {
+  const { operations, root } = setUp(t, { fileWriteLater: () => -constants.errno.EAGAIN });
+  const descriptor = operations.open(`${root}/file`, 'create');
+  const outcome = await write(operations, descriptor, [pattern(2_000_000)], 0);
+  operations.close(descriptor);
+  assert.deepEqual(outcome, { code: null, writtenBytes: 2_000_000, inline: true });
 });
 
 test('a queue with slow writes switches to its thread without affecting other queues', { skip }, async () => {

@@ -6,6 +6,7 @@ import { JobQueue } from '../disk/job-queue.ts';
 import type { FilesBinding, NativeHandle, SchedulingBinding } from './binding.ts';
 import { parseSubdirectoryListing, parseDirectoryListing } from './directory-listing.ts';
 import { errorName, systemError } from './system-error.ts';
+import { WriteThreads } from './write-threads.ts';
 
 /** Values of `enum file_mode` in the native code. */
 const MODES: Readonly<Record<OpenMode, number>> = {
@@ -17,11 +18,6 @@ const MODES: Readonly<Record<OpenMode, number>> = {
 /** Maximum results per wakeup. Each row holds the job ID, the result and the write duration. */
 const RESULT_ROWS = 256;
 const RESULT_FIELDS = 3;
-/**
- * Larger writes always go to the queue's thread, because copying them would block the event loop for over a
- * millisecond.
- */
-const MAX_INLINE_WRITE_BYTES = 1 << 20;
 /**
  * Two writes this slow within `SLOW_QUEUE_MS` indicate that the kernel is throttling writers, provided that
  * the second one blocked. On a busy host, a write is also slow when its thread is preempted.
@@ -69,6 +65,7 @@ export class AddonFileOperations implements FileOperations {
   readonly #lastSlowMs: number[] = [];
   /** Indexed by queue. */
   readonly #syncs: JobQueue[] = [];
+  readonly #writeThreads = new WriteThreads();
   #threads: NativeHandle | null = null;
 
   constructor(binding: FilesBinding & SchedulingBinding) {
@@ -91,19 +88,9 @@ export class AddonFileOperations implements FileOperations {
     done: (code: string | null, writtenBytes: number) => void,
   ): void {
     const startedMs = monotonicMs();
-    if (startedMs < (this.#slowUntilMs[queueId] ?? 0) || totalBytes(parts) > MAX_INLINE_WRITE_BYTES) {
-      const id = this.#addPending({ parts, done, queueId });
-      const error = this.#binding.fileWriteLater(
-        this.#threadPool(),
-        queueId,
-        descriptor,
-        parts,
-        position,
-        id,
-      );
-      if (error < 0) this.#complete(id, error, 0);
-      return;
-    }
+    const isThrottled = startedMs < (this.#slowUntilMs[queueId] ?? 0);
+    const needsThread = isThrottled || totalBytes(parts) > this.#writeThreads.maxInlineBytes(queueId);
+    if (needsThread && this.#writeOnThread(descriptor, position, { parts, done, queueId })) return;
     // Counting takes a system call, so only the writes that follow a slow one are checked for blocking.
     const sleepCount = this.#hasRecentSlowWrite(queueId, startedMs) ? this.#binding.threadSleepCount() : -1;
     const singlePart = parts.length === 1 ? parts[0] : undefined;
@@ -115,6 +102,30 @@ export class AddonFileOperations implements FileOperations {
       this.#onSlowWrite(queueId);
     if (written < 0) done(errorName(written), 0);
     else done(null, written);
+  }
+
+  /** Returns false if no thread can be started. */
+  #writeOnThread(
+    descriptor: number,
+    position: number,
+    write: PendingJob & { readonly parts: readonly Buffer[] },
+  ): boolean {
+    const handle = this.#threadPool();
+    const thread = this.#writeThreads.acquire(write.queueId);
+    const done: PendingJob['done'] = (code, writtenBytes) => {
+      this.#writeThreads.release(thread);
+      write.done(code, writtenBytes);
+    };
+    const id = this.#addPending({ parts: write.parts, done, queueId: write.queueId });
+    if (this.#binding.fileWriteLater(handle, thread, descriptor, write.parts, position, id) === 0)
+      return true;
+    this.#writeThreads.release(thread);
+    this.#removePending(id);
+    return false;
+  }
+
+  setThreads(count: number): void {
+    this.#writeThreads.count = count;
   }
 
   writeSync(descriptor: number, data: Buffer, position: number): void {
@@ -227,6 +238,13 @@ export class AddonFileOperations implements FileOperations {
     return id;
   }
 
+  #removePending(id: number): PendingJob {
+    const pending = this.#pending[id] as PendingJob;
+    this.#pending[id] = null;
+    this.#freeIds.push(id);
+    return pending;
+  }
+
   /** Called by the native side with finished jobs, in completion order. */
   readonly #onJobsCompleted = (rows: number): void => {
     // The native side reuses the result table only after this function returns, so callbacks may safely
@@ -239,9 +257,7 @@ export class AddonFileOperations implements FileOperations {
   };
 
   #complete(id: number, result: number, durationMs: number): void {
-    const { done, queueId } = this.#pending[id] as PendingJob;
-    this.#pending[id] = null;
-    this.#freeIds.push(id);
+    const { done, queueId } = this.#removePending(id);
     if (durationMs >= SLOW_WRITE_MS) this.#onSlowWrite(queueId);
     if (result < 0) done(errorName(result), 0);
     else done(null, result);
