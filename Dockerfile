@@ -7,6 +7,8 @@ COPY . .
 RUN npm ci && npm pack --ignore-scripts --pack-destination /tmp
 
 FROM node:24-bookworm-slim
+# Optional; the addon uses them to validate LZ4 and Snappy batches.
+RUN apt-get update && apt-get install -y --no-install-recommends liblz4-1 libsnappy1v5 && rm -rf /var/lib/apt/lists/*
 COPY --from=build /tmp/odradek-*.tgz /tmp/odradek.tgz
 RUN npm install --global --ignore-scripts /tmp/odradek.tgz && rm /tmp/odradek.tgz
 RUN mkdir --parents /var/lib/odradek && chown node:node /var/lib/odradek

@@ -89,7 +89,7 @@ export const BENCHES: readonly Bench[] = [
   },
   { name: 'many', title: 'Ten thousand connections', run: manyRows },
   { name: 'cold', title: 'Produce latency while a consumer reads from disk', run: coldRows },
-  { name: 'codec', title: 'Compression', run: codecRows },
+  { name: 'codec', title: 'Compression and batch validation', run: codecRows },
   { name: 'groups', title: 'Large consumer groups and many offsets', run: groupsRows },
   { name: 'offsets', title: 'A million committed offsets and ten thousand groups', run: offsetsRows },
   { name: 'compaction', title: 'Compaction of a million offset commits', run: compactionRows },
