@@ -1,7 +1,6 @@
 import { type CompressionCodec, emptyRecordWalk, type ValidationCallback } from '../../compute.ts';
 import { INLINE_INPUT_BYTES, INLINE_OUTPUT_BYTES } from '../compression.ts';
-import type { NativeHandle } from './binding.ts';
-import type { IoPoolBinding, ValidatorBinding } from './validation-binding.ts';
+import type { IoPoolBinding, NativeHandle, ValidatorBinding } from './binding.ts';
 import { IoPool } from './io-pool.ts';
 import { readWalk, Verdict, WALK_FIELDS } from './walk-result.ts';
 

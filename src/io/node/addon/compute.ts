@@ -9,8 +9,7 @@ import { compress, decompress } from '../compression.ts';
 import { crc32c } from '../portable/crc32c.ts';
 import { RecordWalker } from '../portable/record-walk.ts';
 import { BatchValidator } from './batch-validator.ts';
-import type { ChecksumBinding, RecordsBinding } from './binding.ts';
-import type { IoPoolBinding, ValidatorBinding } from './validation-binding.ts';
+import type { ChecksumBinding, IoPoolBinding, RecordsBinding, ValidatorBinding } from './binding.ts';
 import { readWalk, WALK_FIELDS } from './walk-result.ts';
 
 type ComputeBinding = ChecksumBinding & RecordsBinding & ValidatorBinding & IoPoolBinding;

@@ -1,5 +1,4 @@
-import type { NativeHandle } from './binding.ts';
-import type { IoPoolBinding } from './validation-binding.ts';
+import type { IoPoolBinding, NativeHandle } from './binding.ts';
 
 /** The threads and their decompression contexts are released after one to two such periods without a job. */
 const IDLE_CHECK_MS = 1000;
