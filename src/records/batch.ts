@@ -1,4 +1,5 @@
 import type { Compute, CompressionCodec } from '../io/compute.ts';
+import { shiftCrcDifference } from './crc-shift.ts';
 import { fromHalves, readInt64, writeInt64 } from './int64.ts';
 
 /**
@@ -211,8 +212,12 @@ export function assignOffsetAndEpoch(buffer: Buffer, start: number, baseOffset: 
   buffer.writeInt32BE(epoch, start + BatchField.partitionLeaderEpoch);
 }
 
+/** Above this size, deriving a new CRC from the old one, in about 2 µs, is faster than reading the batch. */
+const MAX_RECOMPUTED_CRC_BYTES = 64 * 1024;
+
 /**
- * Sets the timestamp type and max timestamp in place and recomputes the CRC, unless they already match.
+ * Sets the timestamp type and max timestamp in place and updates the CRC, unless they already match. The CRC
+ * must be valid.
  * @returns Whether the batch was modified.
  */
 export function assignMaxTimestamp(
@@ -231,10 +236,18 @@ export function assignMaxTimestamp(
   const attributes = timestamp.logAppendTime
     ? view.attributes | BatchAttribute.logAppendTime
     : view.attributes & ~BatchAttribute.logAppendTime;
+  const { sizeBytes } = view;
+  const prefixBytes = sizeBytes > MAX_RECOMPUTED_CRC_BYTES ? BATCH_HEADER_BYTES : sizeBytes;
+  const oldPrefixCrc =
+    prefixBytes === sizeBytes ? view.crc : computeBatchCrc(compute, buffer, start, prefixBytes);
   buffer.writeInt16BE(attributes, start + BatchField.attributes);
   buffer.writeInt32BE(timestamp.high, start + BatchField.maxTimestamp);
   buffer.writeUInt32BE(timestamp.low, start + BatchField.maxTimestamp + 4);
-  buffer.writeUInt32BE(computeBatchCrc(compute, buffer, start, view.sizeBytes), start + BatchField.crc);
+  const difference = oldPrefixCrc ^ computeBatchCrc(compute, buffer, start, prefixBytes);
+  buffer.writeInt32BE(
+    view.crc ^ shiftCrcDifference(difference, sizeBytes - prefixBytes),
+    start + BatchField.crc,
+  );
   return true;
 }
 

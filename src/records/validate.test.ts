@@ -387,3 +387,13 @@ test('a batch with one corrupted byte is either rejected or still readable', () 
     { numRuns: 2000 },
   );
 });
+
+test('the CRC of a batch of any size is valid after the broker assigns the timestamp', () => {
+  for (const sizeBytes of [10, 65_000, 65_536, 77_777, 131_071, 1_000_000]) {
+    const records = [{ key: null, value: Buffer.alloc(sizeBytes, 'odd'), timestampMs: NOW - 5 }];
+    const bytes = Buffer.concat([Buffer.alloc(7), batch({ records })]);
+    assert.equal(validate(bytes, { logAppendTime: true }, 13, 7).errorCode, ErrorCode.NONE);
+    assert.equal(new BatchView().moveTo(bytes, 7).maxTimestamp, NOW);
+    assert.ok(isCrcValid(compute, bytes, 7, bytes.length - 7), `${sizeBytes} bytes`);
+  }
+});
