@@ -7,9 +7,9 @@ import { servingCpuSeconds, warmUpBoth } from './warm-up.ts';
 
 const ROUNDS = Number(process.env['ODRADEK_BENCH_TURNS'] ?? 5);
 const RECORD_BYTES = 1024;
-const MAX_SMALL_WARM_UP_SECONDS = 60;
-/** Also bounds the disk space: a producer writes about 200 MB per second. */
-const MAX_WARM_UP_SECONDS = 30;
+const MAX_SMALL_WARM_UP_SECONDS = 90;
+/** The limit for producing also bounds the disk space, at about 200 MB per second. */
+const MAX_WARM_UP_SECONDS = { produce: 30, consume: 120 } as const;
 
 const PRODUCE_ARGS = ['-P', '-p', '0', '-s', String(RECORD_BYTES), '-t'] as const;
 const CONSUME_ARGS = ['-C', '-p', '0', '-o', 'beginning', '-t'] as const;
@@ -86,7 +86,7 @@ export class PerformanceClient {
     const note = await warmUpBoth(
       title,
       brokers,
-      MAX_WARM_UP_SECONDS,
+      MAX_WARM_UP_SECONDS[workload],
       async (broker) => (await this.#runClient(broker, LOADS[workload])).cost,
     );
     // Write back the data of the warm-up now, not during the measurement.

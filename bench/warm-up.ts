@@ -3,8 +3,10 @@ import { readdirSync, readFileSync } from 'node:fs';
 
 /** A round that is this much cheaper than all earlier ones shows that the server is still getting faster. */
 const MAX_IMPROVEMENT = 0.05;
-/** Maximum share of a warm JVM's CPU time that goes to its JIT compiler threads. */
-const MAX_COMPILER_SHARE = 0.05;
+/** Maximum share of a warm JVM's CPU time that goes to HotSpot's compiler threads. */
+const MAX_HOTSPOT_SHARE = 0.05;
+/** The same for V8's worker threads. The limit is higher because they also collect garbage. */
+const MAX_V8_SHARE = 0.1;
 /** Number of consecutive rounds that must meet both conditions. */
 const STABLE_ROUNDS = 2;
 /** A shorter load is repeated to fill a round, because compilation comes in bursts. */
@@ -16,8 +18,9 @@ const SHOWN_ROUNDS = 6;
 export interface WarmUpRound {
   /** CPU time per unit of work. */
   readonly cost: number;
-  /** Share of the CPU time used by a JVM's compiler threads; 0 for other servers. */
-  readonly compilerShare: number;
+  /** Shares of the CPU time used by HotSpot's compiler threads and by V8's worker threads. */
+  readonly hotSpotShare: number;
+  readonly v8Share: number;
 }
 
 export interface WarmUpOptions {
@@ -42,11 +45,16 @@ export async function warmUp({ name, pids, maxSeconds, round }: WarmUpOptions): 
     while (performance.now() < endMs) costs.push(await round());
     const cost = costs.reduce((sum, value) => sum + value) / costs.length;
     const after = threadTimes(pids);
-    rounds.push({ cost, compilerShare: (after.compiler - before.compiler) / (after.total - before.total) });
+    const shareOf = (threads: 'hotSpot' | 'v8'): number =>
+      (after[threads] - before[threads]) / (after.total - before.total);
+    rounds.push({ cost, hotSpotShare: shareOf('hotSpot'), v8Share: shareOf('v8') });
   } while (!isStable(rounds) && elapsedSeconds() < maxSeconds);
   const outcome = isStable(rounds) ? 'warm' : 'NOT WARM';
   const history = rounds
-    .map(({ cost, compilerShare }) => `${cost.toPrecision(3)}/${(compilerShare * 100).toFixed(0)}`)
+    .map(
+      ({ cost, hotSpotShare, v8Share }) =>
+        `${cost.toPrecision(3)}/${((hotSpotShare + v8Share) * 100).toFixed(0)}`,
+    )
     .slice(-SHOWN_ROUNDS)
     .join(' ');
   console.error(`${name}: ${outcome} after ${elapsedSeconds().toFixed(0)} s (cost/JIT %: ${history})`);
@@ -63,8 +71,10 @@ export function isStable(rounds: readonly WarmUpRound[]): boolean {
   return rounds
     .slice(-STABLE_ROUNDS)
     .every(
-      ({ cost, compilerShare }) =>
-        cost >= bestEarlier * (1 - MAX_IMPROVEMENT) && compilerShare <= MAX_COMPILER_SHARE,
+      ({ cost, hotSpotShare, v8Share }) =>
+        cost >= bestEarlier * (1 - MAX_IMPROVEMENT) &&
+        hotSpotShare <= MAX_HOTSPOT_SHARE &&
+        v8Share <= MAX_V8_SHARE,
     );
 }
 
@@ -75,7 +85,8 @@ export function warmUpNote(isWarmByName: Readonly<Record<string, boolean>>): str
 }
 
 /**
- * Warms up Odradek and then Apache Kafka under the same load, and returns the `warmUpNote`.
+ * Warms up both brokers under the same load, and returns the `warmUpNote`. Kafka goes first, so that Odradek
+ * does not sit idle for minutes before it is measured.
  * @param round runs the load once and returns the CPU time per unit of work
  */
 export async function warmUpBoth<T extends { readonly pid: number }>(
@@ -85,7 +96,7 @@ export async function warmUpBoth<T extends { readonly pid: number }>(
   round: (broker: T) => Promise<number>,
 ): Promise<string> {
   const isWarmByName: Record<string, boolean> = {};
-  for (const [brokerName, broker] of Object.entries({ Odradek: odradek, 'Apache Kafka': kafka }))
+  for (const [brokerName, broker] of Object.entries({ 'Apache Kafka': kafka, Odradek: odradek }))
     isWarmByName[brokerName] = await warmUp({
       name: `${name}, ${brokerName}`,
       pids: [broker.pid],
@@ -100,19 +111,21 @@ export async function warmUpBoth<T extends { readonly pid: number }>(
  * occasional bursts, which a long-running broker would amortize.
  */
 export function servingCpuSeconds(...pids: readonly number[]): number {
-  const { total, compiler } = threadTimes(pids);
-  return (total - compiler) / 1e9;
+  const { total, hotSpot } = threadTimes(pids);
+  return (total - hotSpot) / 1e9;
 }
 
-/** Returns the CPU time of all threads and of HotSpot's compiler threads, in nanoseconds. Linux only. */
-function threadTimes(pids: readonly number[]): { readonly total: number; readonly compiler: number } {
-  const times = { total: 0, compiler: 0 };
+/** Returns the CPU time in ns of all threads, HotSpot's compiler threads and V8's workers. Linux only. */
+function threadTimes(pids: readonly number[]): Readonly<Record<'total' | 'hotSpot' | 'v8', number>> {
+  const times = { total: 0, hotSpot: 0, v8: 0 };
   for (const pid of pids)
     for (const thread of readdirSync(`/proc/${pid}/task`)) {
       const read = (file: string): string => readFileSync(`/proc/${pid}/task/${thread}/${file}`, 'utf8');
       try {
         const nanoseconds = Number(read('schedstat').split(' ')[0]);
-        if (/^C[12] Compiler/.test(read('comm'))) times.compiler += nanoseconds;
+        const name = read('comm');
+        if (/^C[12] Compiler/.test(name)) times.hotSpot += nanoseconds;
+        if (name.includes('V8Worker')) times.v8 += nanoseconds;
         times.total += nanoseconds;
       } catch {
         // The thread exited after the directory was listed.

@@ -1,4 +1,5 @@
 /** Measures one workload on each of several running clusters, in alternating rounds. */
+import { execFileSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BenchCluster } from '../cluster-pair.ts';
 import { prefaultMemory } from '../harness.ts';
@@ -35,7 +36,10 @@ export interface Measurement {
   readonly rounds: readonly RoundResult[];
 }
 
-/** Returns a measurement for each cluster. The topic is deleted afterwards, so that it burdens no later one. */
+/**
+ * Returns a measurement for each cluster. The topic is deleted afterwards, so that it burdens no later one.
+ * @param clusters Odradek first
+ */
 export async function measureWorkload(
   client: JavaClient,
   clusters: readonly BenchCluster[],
@@ -43,7 +47,8 @@ export async function measureWorkload(
   schedule: Schedule,
 ): Promise<Measurement[]> {
   const sides = [];
-  for (const cluster of clusters) {
+  // Odradek's warm-up is the shortest. It comes last, so that Odradek does not sit idle before its rounds.
+  for (const cluster of clusters.toReversed()) {
     const load = new Load(client, cluster, workload, await openSession(client, cluster, workload));
     const isWarm = await warmUp({
       name: `${workload.name}, ${cluster.name} × ${cluster.nodes.length}`,
@@ -51,8 +56,10 @@ export async function measureWorkload(
       maxSeconds: schedule.maxWarmUpSeconds,
       round: async () => (await load.run(WARM_UP_ROUND_SECONDS)).cpuUs,
     });
-    sides.push({ load, isWarm, rounds: [] as RoundResult[] });
+    sides.unshift({ load, isWarm, rounds: [] as RoundResult[] });
   }
+  // Write back the data of the warm-up now, not during the measurement.
+  execFileSync('sync');
   for (const pid of clusters[0]?.pids ?? []) recordNative(pid);
   for (let round = 0; round < schedule.rounds; round++)
     for (const { load, rounds } of round % 2 === 0 ? sides.toReversed() : sides) {

@@ -34,7 +34,7 @@ export function workloadReport(results: readonly Result[], referenceName: string
   ];
   return {
     cells: comparisonCells(comparisons, referenceName),
-    caption: `Each pair of figures is Odradek / ${referenceName}.`,
+    caption: `Each pair of figures is Odradek / ${referenceName}. A range spans the lowest and highest round.`,
     chart: {
       description: `CPU time per record and p99 latency relative to ${referenceName}`,
       svg: ratioChart(panels, referenceName),
@@ -102,7 +102,7 @@ function panelOf(
 ): ChartPanel {
   const bars = comparisons.map((comparison) => ({
     group: comparison.workload.label,
-    series: comparison.nodes === 1 ? 'one node' : `${comparison.nodes} nodes, RF ${comparison.nodes}`,
+    series: comparison.nodes === 1 ? '1 node' : `${comparison.nodes} nodes, RF ${comparison.nodes}`,
     ratio: ratioOf(comparison, metric),
   }));
   return { title, target, bars };

@@ -23,16 +23,16 @@ export const WORKLOAD_OPTIONS = {
   [`--workloads=${NAMES.join(',')}`]: new RegExp(`^--workloads=((${NAMES.join('|')})(,(?!$)|$))+$`),
   '--nodes=1|3': /^--nodes=[13]$/,
   '--odradek-only': /^--odradek-only$/,
-  '--seconds=4': /^--seconds=[1-9]\d?$/,
+  '--seconds=3': /^--seconds=[1-9]\d?$/,
   '--max-warm-up=SECONDS': /^--max-warm-up=\d+$/,
   '--set=NAME=VALUE': /^--set=[^=]+=/,
 };
 
 const ROUNDS = Number(process.env['ODRADEK_BENCH_TURNS'] ?? 3);
-const ROUND_SECONDS = 4;
+const ROUND_SECONDS = 3;
 /** The first workload pays for most of the JIT compilation. */
 const MAX_FIRST_WARM_UP_SECONDS = 240;
-const MAX_WARM_UP_SECONDS = 30;
+const MAX_WARM_UP_SECONDS = 45;
 
 /**
  * Runs the selected workloads. The clusters of a topology and the client stay up across all of them.
