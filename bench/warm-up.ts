@@ -1,5 +1,6 @@
 /** Warms a server up until its CPU time per unit of work is stable. */
 import { readdirSync, readFileSync } from 'node:fs';
+import { cpuSeconds } from './harness.ts';
 
 /** A round that is this much cheaper than all earlier ones shows that the server is still getting faster. */
 const MAX_IMPROVEMENT = 0.05;
@@ -112,24 +113,30 @@ export async function warmUpBoth<T extends { readonly pid: number }>(
  */
 export function servingCpuSeconds(...pids: readonly number[]): number {
   const { total, hotSpot } = threadTimes(pids);
-  return (total - hotSpot) / 1e9;
+  return total - hotSpot;
 }
 
-/** Returns the CPU time in ns of all threads, HotSpot's compiler threads and V8's workers. Linux only. */
+/** The last CPU time seen for each compiler thread. It is kept because HotSpot ends idle threads. */
+const compilerThreads = new Map<string, { pid: number; kind: 'hotSpot' | 'v8'; seconds: number }>();
+
+/** Returns the CPU seconds of all threads, of HotSpot's compiler threads and of V8's workers. Linux only. */
 function threadTimes(pids: readonly number[]): Readonly<Record<'total' | 'hotSpot' | 'v8', number>> {
   const times = { total: 0, hotSpot: 0, v8: 0 };
-  for (const pid of pids)
+  for (const pid of pids) {
+    times.total += cpuSeconds(pid);
     for (const thread of readdirSync(`/proc/${pid}/task`)) {
-      const read = (file: string): string => readFileSync(`/proc/${pid}/task/${thread}/${file}`, 'utf8');
+      const path = `/proc/${pid}/task/${thread}`;
       try {
-        const nanoseconds = Number(read('schedstat').split(' ')[0]);
-        const name = read('comm');
-        if (/^C[12] Compiler/.test(name)) times.hotSpot += nanoseconds;
-        if (name.includes('V8Worker')) times.v8 += nanoseconds;
-        times.total += nanoseconds;
+        const name = readFileSync(`${path}/comm`, 'utf8');
+        if (!/^C[12] Compiler|V8Worker/.test(name)) continue;
+        const seconds = Number(readFileSync(`${path}/schedstat`, 'utf8').split(' ')[0]) / 1e9;
+        compilerThreads.set(path, { pid, kind: name.includes('V8Worker') ? 'v8' : 'hotSpot', seconds });
       } catch {
         // The thread exited after the directory was listed.
       }
     }
+  }
+  for (const { pid, kind, seconds } of compilerThreads.values())
+    if (pids.includes(pid)) times[kind] += seconds;
   return times;
 }
