@@ -19,6 +19,7 @@ import { crc32 } from 'node:zlib';
 import { ODRADEK_PROGRAM, prepareOdradek } from '../harness/brokers/odradek-broker.ts';
 import { run } from '../harness/run.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
+import { eventually } from '../harness/wait.ts';
 
 const directory = temporaryDirectory('compiled-code');
 process.once('exit', directory.remove);
@@ -62,6 +63,18 @@ test('the CLI and the broker each write a separate code cache, which later runs 
   await runVersion();
   assert.equal(cacheFiles().length, 2);
   assert.ok(readFileSync(brokerCache).equals(contents), 'the cache is not rewritten');
+});
+
+test('a cache saved while the broker runs is accepted by the next run, although V8 flags change', async () => {
+  const { process: broker } = await prepareOdradek(join(directory.path, 'data'));
+  await broker.start();
+  const isSaved = (): boolean => cacheFiles().some((path) => /odradek-\w+$/.test(path));
+  await eventually('the cache is saved', isSaved, { timeoutMs: 5000 });
+  await broker.stop();
+  const [path = ''] = cacheFiles();
+  const { ino } = statSync(path);
+  await runBroker();
+  assert.equal(statSync(path).ino, ino, 'the cache is not replaced');
 });
 
 test('a corrupt, truncated or empty cache is ignored, and the broker replaces it', async () => {

@@ -6,6 +6,7 @@ import type { BrokerConfig } from '../../config/broker-config.ts';
 import { checkMembership } from '../../config/validation/quorum-rules.ts';
 import { saveCodeCache } from '../../io/process/code-cache.ts';
 import { entropy } from '../../io/node/entropy.ts';
+import { tuneV8 } from '../../io/process/v8-flags.ts';
 import { deprioritizeV8Threads } from '../../io/process/v8-threads.ts';
 import { trimMemoryWhenIdle } from '../../io/process/idle-memory.ts';
 import { hasSoleVoter, isFormatted, isLocalHost } from '../../io/process/host-info.ts';
@@ -93,7 +94,7 @@ async function startWithPorts(
   const onStorageLost = storageFailure.resolve;
   const broker = await Broker.start({ config, ports: { ...ports, random }, logger, onStorageLost, signal });
   trimMemoryWhenIdle();
-  saveCodeCache();
+  saveCodeCache(tuneV8);
   return {
     addresses: broker.addresses,
     controllerAddresses: broker.controllerAddresses,

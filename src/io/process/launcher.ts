@@ -67,11 +67,15 @@ function run(path: string): void {
     target = null;
   };
   process.once('exit', save);
-  const scheduleSave = (): void => {
+  const scheduleSave = (done: () => void): void => {
     // This process started from the full cache, so there is nothing to add.
-    if (loadedPath === brokerCachePath) return;
+    if (loadedPath === brokerCachePath) return done();
     target = brokerCachePath;
-    setTimeout(save, SAVE_DELAY_MS).unref();
+    setTimeout(() => {
+      save();
+      done();
+    }, SAVE_DELAY_MS).unref();
+    return undefined;
   };
   const module = { exports: {} };
   const builtinOrPackage = (name: string): unknown =>

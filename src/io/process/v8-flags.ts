@@ -1,0 +1,21 @@
+/** V8 prints an error for a flag that it does not know, so later versions keep their defaults. */
+const LAST_KNOWN_V8_MAJOR = 13;
+
+const FLAGS = [
+  // A minor GC has little to copy here and takes under a millisecond. A parallel one waits for its helper
+  // threads to be scheduled, which takes several milliseconds when the cores are busy.
+  '--no-parallel-scavenge',
+  // With the default of 3,000, the request path takes a minute to be optimized at 300 requests per second,
+  // and uses a third more CPU time until then. With this value it takes about 10 seconds.
+  '--invocation-count-for-turbofan=300',
+];
+
+/**
+ * Tunes V8 for a server. The flags affect the whole process, so an embedded broker must not call this. V8
+ * rejects a code cache that was saved with other flags, so call it only after `saveCodeCache` completes.
+ */
+export function tuneV8(): void {
+  if (Number.parseInt(process.versions.v8, 10) > LAST_KNOWN_V8_MAJOR) return;
+  const { setFlagsFromString } = process.getBuiltinModule('node:v8');
+  for (const flag of FLAGS) setFlagsFromString(flag);
+}
