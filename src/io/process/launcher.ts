@@ -126,7 +126,8 @@ function writeCodeCache(fs: typeof Fs, path: string, script: Vm.Script): void {
     fs.writeFileSync(tempPath, Buffer.concat([bytes, trailer]), { mode: 0o600 });
     fs.renameSync(tempPath, path);
   } catch {
-    fs.rmSync(tempPath, { force: true });
+    // `rmSync` would throw if the cache directory is unusable.
+    if (fs.existsSync(tempPath)) fs.rmSync(tempPath, { force: true });
   }
 }
 
