@@ -41,6 +41,11 @@ export class ReadAhead {
     return this.#state === 'idle' && this.#start === this.#end;
   }
 
+  /** Whether a later `load` may overwrite the current window. Only a window of the maximum size is reused. */
+  get reusesWindow(): boolean {
+    return this.#window.length === READ_AHEAD_BYTES;
+  }
+
   /**
    * Reads as many slices as fit in the window. The caller must hold the ranges until it takes their bytes or
    * cancels.
@@ -55,7 +60,8 @@ export class ReadAhead {
       totalBytes += lengthBytes;
       if (totalBytes === READ_AHEAD_BYTES) break;
     }
-    if (this.#window.length < totalBytes) this.#window = Buffer.allocUnsafeSlow(totalBytes);
+    if (!this.reusesWindow || totalBytes < READ_AHEAD_BYTES)
+      this.#window = Buffer.allocUnsafeSlow(totalBytes);
     this.#start = 0;
     this.#end = 0;
     this.#state = 'loading';
@@ -63,8 +69,8 @@ export class ReadAhead {
   }
 
   /**
-   * Returns up to `maxBytes` from the window, or null while it is loading. The view is valid until the next
-   * `load`.
+   * Returns up to `maxBytes` from the window, or null while it is loading. If `reusesWindow`, the view is
+   * valid only until the next `load`.
    * @throws DiskError if a read failed
    */
   take(maxBytes: number): Buffer | null {

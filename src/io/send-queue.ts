@@ -58,8 +58,8 @@ export class SendQueue {
   }
 
   /**
-   * Returns up to `maxBytes` from the head of the queue: a view for a buffer part, or file data read into a
-   * buffer from `scratch`. Returns null if the queue is empty or the data is still loading.
+   * Returns up to `maxBytes` from the head of the queue: a view for a buffer part, or file data in a new
+   * buffer or one from `scratch`. Returns null if the queue is empty or the data is still loading.
    * @throws DiskError if a range cannot be read
    */
   take(maxBytes: number, scratch: (lengthBytes: number) => Buffer): Buffer | null {
@@ -76,8 +76,8 @@ export class SendQueue {
       const prefetched = readAhead.take(count);
       if (prefetched === null) return null;
       count = prefetched.length;
-      bytes = scratch(count).subarray(0, count);
-      prefetched.copy(bytes);
+      bytes = readAhead.reusesWindow ? scratch(count).subarray(0, count) : prefetched;
+      if (bytes !== prefetched) prefetched.copy(bytes);
     } else {
       bytes = scratch(count).subarray(0, count);
       if (!this.#read(part, bytes)) return null;
