@@ -1,10 +1,12 @@
 // The addon's TLS against Node's TLS client, whose ciphertext the tests can hold back, split and corrupt.
 import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import net from 'node:net';
 import { Duplex } from 'node:stream';
 import { type TestContext, test } from 'node:test';
 import tls from 'node:tls';
+import { inspect } from 'node:util';
 import {
   certificateFor,
   keyStoreOf,
@@ -146,6 +148,19 @@ test('a rejected client receives an alert, even if it keeps sending', { skip }, 
   assert.deepEqual(server.opened, []);
 });
 
+test('after a failed handshake, input is discarded so that no reset can destroy the alert', {
+  skip,
+}, async (t) => {
+  const { port, problems } = listen(t);
+  const socket = net.connect({ port, host: HOST, allowHalfOpen: true }).resume();
+  socket.write(framed('plaintext'));
+  await once(socket, 'end');
+  socket.end(Buffer.alloc(16 << 20));
+  // This rejects if the socket reports an error.
+  await once(socket, 'close');
+  assert.equal(problems().length, 1);
+});
+
 test('an outgoing connection explains the alert that rejects its certificate', { skip }, async (t) => {
   const { network, port } = listen(t, { clientAuth: 'required' });
   const keyStore = keyStoreOf(testCa);
@@ -232,18 +247,23 @@ test('a request followed by close_notify gets its response and a close_notify', 
   assert.equal(server.closed[0]?.reason, 'peer');
 });
 
-test("a corrupt record closes the connection and does not affect Node's own sockets", { skip }, async (t) => {
+test("a corrupt record closes the connection and leaves no error for Node's OpenSSL calls", {
+  skip,
+}, async (t) => {
   const { server, port } = listen(t);
-  const [victim, bystander] = [await connectTapped(t, port), await connectTapped(t, port)];
-  victim.socket.on('error', () => undefined);
-  const ciphertext = await victim.encrypt(framed('request'));
+  const { wire, encrypt } = await connectTapped(t, port);
+  const ciphertext = await encrypt(framed('request'));
   ciphertext.writeUInt8(ciphertext.readUInt8(8) ^ 1, 8);
-  victim.wire.write(ciphertext);
+  // The client would clear the error queue when it reads the alert.
+  wire.pause().write(ciphertext);
   await waitUntil(() => server.closed.length === 1, 'the close');
   assert.equal(server.closed[0]?.reason, 'reset');
   assert.match(server.closed[0]?.detail ?? '', /bad record mac/);
-  bystander.wire.write(await bystander.encrypt(framed('request')));
-  await waitUntil(() => bystander.received().equals(framed('request')), 'the response');
+  // Node attaches the contents of the error queue to this error.
+  assert.throws(
+    () => createHash('unknown'),
+    (error) => !/bad.record.mac/i.test(inspect(error)),
+  );
 });
 
 test('sessions are resumed only if the listener does not request certificates', { skip }, async (t) => {
