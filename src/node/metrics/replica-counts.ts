@@ -66,7 +66,7 @@ export class ReplicaCounter {
     const isCurrent = previous?.image.topics === image.topics && previous.image.configs === image.configs;
     if (isCurrent && partitions.isStarted) return previous.counts;
     const counts = { ...NO_REPLICAS };
-    let isSteady = partitions.hasAppliedDeltas;
+    let isSteady = partitions.isStarted && partitions.hasAppliedDeltas;
     for (const topic of partitions.topics()) {
       const topicCounts = this.#countsOf(topic, partitions, image);
       for (const name of COUNT_NAMES) counts[name] += topicCounts.counts[name];
