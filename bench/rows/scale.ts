@@ -62,7 +62,14 @@ export async function scaleRows(_baseline?: string, flags: readonly string[] = [
 /** Kills one node and restarts another. Neither is the active controller, and both lead partitions. */
 async function measure(cluster: LargeCluster): Promise<Figures> {
   const written = cluster.sample(WRITTEN_PARTITIONS);
-  const creationSeconds = await timed(async () => {
+  const timed = async (title: string, action: () => Promise<void>): Promise<number> => {
+    const startedMs = performance.now();
+    await action();
+    const seconds = (performance.now() - startedMs) / 1000;
+    console.log(`${cluster.nodes[0]?.program.name}: ${title} took ${seconds.toFixed(1)} s`);
+    return seconds;
+  };
+  const creationSeconds = await timed('creation', async () => {
     await cluster.createTopics();
     await cluster.writeTo(written);
   });
@@ -74,14 +81,14 @@ async function measure(cluster: LargeCluster): Promise<Figures> {
   const idleCorePercent = (100 * (perNode(cpuSeconds) - cpuBefore)) / (IDLE_SAMPLE_MS / 1000);
   const idleMegabytes = perNode(residentBytes) / 1e6;
   const [killed, restarted] = cluster.others(await cluster.controller());
-  const failoverSeconds = await timed(async () => {
+  const failoverSeconds = await timed('failover', async () => {
     await killed.process.kill();
     await cluster.waitUntilServed(cluster.others(killed));
     await cluster.writeTo(written, cluster.others(killed));
   });
   await cluster.waitUntilOutOfIsrs(killed);
-  const recoverySeconds = await timed(() => cluster.rejoin(killed));
-  const restartSeconds = await timed(() => restart(cluster, restarted));
+  const recoverySeconds = await timed('restart after the kill', () => cluster.rejoin(killed));
+  const restartSeconds = await timed('clean restart', () => restart(cluster, restarted));
   return {
     creationSeconds,
     idleCorePercent,
@@ -95,12 +102,6 @@ async function measure(cluster: LargeCluster): Promise<Figures> {
 async function restart(cluster: LargeCluster, node: ClusterNode): Promise<void> {
   await cluster.stop(node);
   await cluster.rejoin(node);
-}
-
-async function timed(action: () => Promise<void>): Promise<number> {
-  const startedMs = performance.now();
-  await action();
-  return (performance.now() - startedMs) / 1000;
 }
 
 /** Returns the hard limit, to which both brokers raise their soft limit. Linux only. */
