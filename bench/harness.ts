@@ -56,7 +56,7 @@ export interface Server {
   stop(): Promise<void>;
 }
 
-/** Returns the user and system CPU time of all live threads of a process. Linux only. */
+/** Returns the user and system CPU time of a process. Linux only. */
 export function cpuSeconds(pid: number): number {
   let nanoseconds = 0;
   for (const thread of readdirSync(`/proc/${pid}/task`)) {
@@ -66,7 +66,13 @@ export function cpuSeconds(pid: number): number {
       // The thread exited after the directory was listed.
     }
   }
-  return nanoseconds / 1e9;
+  // The process total includes the threads that have exited, but only has a resolution of 10 ms.
+  const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
+  const [userTicks, systemTicks] = stat
+    .slice(stat.lastIndexOf(')') + 2)
+    .split(' ')
+    .slice(11);
+  return Math.max(nanoseconds / 1e9, (Number(userTicks) + Number(systemTicks)) / 100);
 }
 
 /** Returns the CPU steal time of this virtual machine since boot. Linux only. */

@@ -3,9 +3,10 @@
 #include "network-threads.h"
 
 enum {
-  // A handoff costs two thread wakeups. See docs/adr/0039-network-threads.md for the measurements.
-  MIN_TRANSFER_BYTES = 256 << 10,
-  MIN_TLS_TRANSFER_BYTES = 128 << 10,
+  // A handoff takes about 30 microseconds of CPU time, mostly for two thread wakeups. That adds a third to
+  // the cost of a 280 KB fetch. With TLS, each byte costs about four times as much, so the limit is lower.
+  MIN_TRANSFER_BYTES = 512 << 10,
+  MIN_TLS_TRANSFER_BYTES = 256 << 10,
   // Progress is reported, and sent ranges are released, only at the end of a transfer.
   MAX_SEND_TRANSFER_BYTES = 4 << 20,
 };

@@ -50,7 +50,7 @@ const FETCH_PASSES: Readonly<Record<Variant, number>> = { plain: 10, zstd: 40, t
  * The rounds send too few requests to warm up the JIT. Small batches do that cheaply, and the larger size is
  * the smallest that takes the same paths as the measured batches.
  */
-const WARM_UP_BATCH_BYTES = [8 * 1024, 320 * 1024];
+const WARM_UP_BATCH_BYTES = [8 * 1024, 600 * 1024];
 const MAX_MAIN_THREAD_RATIO = 0.25;
 const MAX_TOTAL_RATIO = 1.15;
 

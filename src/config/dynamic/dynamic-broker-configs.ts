@@ -7,7 +7,7 @@ import { printable } from '../../base/printable.ts';
 import type { BrokerConfig } from '../broker-config.ts';
 import { type BrokerConfigName, brokerConfigByName } from '../tables/broker.ts';
 import { parseConfigValue, type ConfigDefinition } from '../definition.ts';
-import { type IoThreadConfigName, KAFKA_THREAD_COUNTS } from '../thread-counts.ts';
+import { type IoThreadConfigName, isIoThreadConfig, KAFKA_THREAD_COUNTS } from '../thread-counts.ts';
 import { RESTART_REQUIRED_CONFIGS } from '../validation/ignored-configs.ts';
 import type { Setting, Settings } from '../settings.ts';
 import { isStoreLocationConfig, storePathProblem } from './keystore-paths.ts';
@@ -194,7 +194,11 @@ function restartRequiredMessage(name: string): string {
 function valueProblem(name: string, definition: ConfigDefinition, text: string): string | null {
   // Only a listener-prefixed name gets here with a read-only config. `toOverrides` drops its value.
   if (definition.updateMode === 'read-only') return null;
-  const { problem } = parseConfigValue(definition, text);
+  const parsed = parseConfigValue(definition, text);
+  // Apache Kafka and earlier releases in the same cluster could not apply a count of 0.
+  const isZeroThreads =
+    parsed.typed?.value === 0 && isIoThreadConfig(LISTENER_CONFIG.exec(name)?.[1] ?? name);
+  const problem = isZeroThreads ? 'a dynamic value should be at least 1' : parsed.problem;
   if (problem === null) return null;
   const printed = definition.type === 'PASSWORD' ? '[hidden]' : printable(text, MAX_SHOWN_LENGTH);
   return `Invalid value ${printed} for configuration ${name}; ${problem}`;
@@ -304,12 +308,13 @@ function ioThreadProblem(
     listener === null ? config.get(name) : config.getForListener(listener, name);
   const isSet = (config: BrokerConfig): boolean =>
     config.isSet(name) || (listener !== null && config.isSetForListener(listener, name));
-  if (!isSet(next)) return null;
   const count = countOf(next);
+  // Only the static configuration can supply 0.
+  if (!isSet(next) || count === 0) return null;
   // Doubling zero would never enable the threads.
-  const problem = threadCountProblem(name, count === 0 ? countOf(current) : countOf(current) || 1, count);
-  if (isSet(current)) return problem;
-  return problem === null && count > 0 ? null : threadCountProblem(name, KAFKA_THREAD_COUNTS[name], count);
+  const problem = threadCountProblem(name, countOf(current) || 1, count);
+  if (problem === null || isSet(current)) return problem;
+  return threadCountProblem(name, KAFKA_THREAD_COUNTS[name], count);
 }
 
 /**
