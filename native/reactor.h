@@ -203,6 +203,7 @@ enum part_kind { PART_ARENA, PART_BUFFER, PART_RANGE };
 struct part {
   struct part *next;
   enum part_kind kind;
+  bool holds_lease;     // whether JS releases a lease once this part is sent
   const uint8_t *data;  // arena or buffer: next byte to send
   void *block;
   napi_ref reference;
@@ -271,7 +272,8 @@ struct connection {
   struct part *borrowed;  // first part queued in the current flush
   bool reported_unsent;   // whether the last unsent count reported to JS was nonzero
   uint64_t unsent;
-  uint32_t ranges_done;
+  uint32_t queued_leases;  // parts with `holds_lease`
+  uint32_t ranges_done;    // leases that JS has yet to release, oldest first
   // The file window most recently read ahead for this connection. A misprediction costs one read.
   struct file_window readahead;
   bool readahead_in_flight;

@@ -59,7 +59,10 @@ static void part_append(struct connection *connection, struct part *part) {
 // Removes and frees the part at the head of the send queue.
 static void queue_pop(struct reactor *reactor, struct connection *connection) {
   struct part *part = connection->first;
-  if (part->kind == PART_RANGE) connection->ranges_done++;
+  if (part->holds_lease) {
+    connection->queued_leases--;
+    connection->ranges_done++;
+  }
   if (connection->borrowed == part) connection->borrowed = part->next;
   connection->first = part->next;
   part_free(reactor, part);
@@ -421,6 +424,14 @@ static bool read_part(struct reactor *reactor, const double *fields, struct part
   return part->kind == PART_RANGE;
 }
 
+// A copied range no longer needs its file, so its lease can end before the bytes are sent. JS releases leases
+// in order, however, so that must wait while an earlier range is queued.
+static void queue_range(struct reactor *reactor, struct connection *connection, struct part *part) {
+  part->holds_lease = !copy_range(reactor, part) || connection->queued_leases > 0;
+  if (part->holds_lease) connection->queued_leases++;
+  else connection->ranges_done++;
+}
+
 // Queues the parts of one send. Returns false if they are invalid or memory runs out.
 static bool queue_parts(struct reactor *reactor, struct connection *connection, const double *fields,
                         uint32_t count) {
@@ -431,8 +442,7 @@ static bool queue_parts(struct reactor *reactor, struct connection *connection, 
       part_free(reactor, part);
       return false;
     }
-    // A copied range no longer needs its file, so JS can release the lease before the bytes are sent.
-    if (part->kind == PART_RANGE && copy_range(reactor, part)) connection->ranges_done++;
+    if (part->kind == PART_RANGE) queue_range(reactor, connection, part);
     part_append(connection, part);
   }
   if (link_empty(&connection->touched)) link_append(&reactor->touched, &connection->touched);

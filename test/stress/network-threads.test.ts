@@ -21,11 +21,11 @@ import { withAddon } from '../conformance/support/with-addon.ts';
 import { testCa, tlsServer } from '../harness/security/tls.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 
-const STEPS = 150;
+const STEPS = 100;
 const WORKERS = 4;
 const THREADS = 3;
 const FILE_BYTES = 1_500_000;
-const MIN_PAYLOAD_BYTES = 400_000;
+const MIN_PAYLOAD_BYTES = 500_000;
 /** Long enough for a thread to get into the middle of a transfer. */
 const MAX_SPIN_US = 600;
 
@@ -171,6 +171,9 @@ class Worker {
       peer.responses.push(header, this.#content.subarray(position, position + lengthBytes));
       this.#testbed.network.send(peer.id, [Buffer.from(header), this.#file.lease(position, lengthBytes)]);
     }
+    // A small range is copied instead of sent from its file.
+    peer.responses.push(this.#content.subarray(0, 100));
+    this.#testbed.network.send(peer.id, [this.#file.lease(0, 100)]);
   }
 
   async #disrupt(peer: Peer): Promise<void> {

@@ -20,6 +20,7 @@ export function networkSendSuite(name: string, factory: NetworkFactory): void {
   trailingZerosSuite(name, factory);
   rangeSuite(name, factory);
   revocationSuite(name, factory);
+  releaseOrderSuite(name, factory);
 }
 
 /** Exceeds the combined capacity of all buffers between two sockets. */
@@ -179,6 +180,22 @@ function rangeSuite(name: string, factory: NetworkFactory): void {
       assert.equal(env.server.send(serverId, [sizePrefix(10), late]), 0);
       assert.ok(isReleased(late));
       assert.equal(env.server.unsentBytes(serverId), 0);
+    }));
+}
+
+function releaseOrderSuite(name: string, factory: NetworkFactory): void {
+  test(`${name} network: a queued range stays leased when small ranges are queued behind it`, (context) =>
+    withNetwork(context, factory, async (env) => {
+      const { client, serverId, clientId } = await connectPair(env, { clientCredits: 0 });
+      const file = await createFile(env, 'f', 2_000_000);
+      const large = Array.from({ length: 12 }, () => file.lease(0, 2_000_000));
+      const ranges = [...large, ...large.map(() => file.lease(0, 100))];
+      for (const range of ranges) env.server.send(serverId, [sizePrefix(range.lengthBytes), range]);
+      await env.advance(10);
+      assert.ok(!large.every(isReleased));
+      client.setCredits(clientId, 100);
+      await env.waitUntil(() => client.frames.length === ranges.length, 'all frames');
+      await env.waitUntil(() => ranges.every(isReleased), 'the ranges to be released');
     }));
 }
 
