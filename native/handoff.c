@@ -13,7 +13,7 @@ enum {
 
 bool handoff_is_worthwhile(const struct reactor *reactor, const struct connection *connection,
                            enum direction direction, uint64_t bytes) {
-  if (reactor->handoffs.max_threads == 0 || connection->transfer || connection->prioritized) return false;
+  if (reactor->handoffs.max_threads == 0 || connection->transfer) return false;
   if (!connection->transport.tls) return bytes >= MIN_TRANSFER_BYTES;
   if (bytes < MIN_TLS_TRANSFER_BYTES) return false;
   // Two directions that need the TLS session would keep recalling each other's transfers.
@@ -29,6 +29,7 @@ static bool start(struct reactor *reactor, struct connection *connection, struct
   *transfer = request;
   transfer->connection = connection;
   transfer->transport = &connection->transport;
+  transfer->urgent = connection->prioritized || connection->limits.budget->cell[BUDGET_PRIORITY] != 0;
   if (!network_threads_submit(handoffs->pool, transfer, handoffs->max_threads)) {
     free(transfer);
     return false;

@@ -185,7 +185,9 @@ bool network_threads_submit(struct network_threads *pool, struct transfer *trans
   if (!thread) return false;
   thread->load++;
   pthread_mutex_lock(&pool->mutex);
-  make_runnable(transfer);
+  transfer->state = TRANSFER_RUNNABLE;
+  if (transfer->urgent) link_prepend(&thread->runnable, &transfer->link);
+  else link_append(&thread->runnable, &transfer->link);
   bool was_sleeping = thread->sleeping;
   thread->sleeping = false;
   pthread_mutex_unlock(&pool->mutex);

@@ -32,6 +32,7 @@ struct transfer {
   struct connection *connection;  // only for the main thread
   struct transport *transport;
   enum direction direction;
+  bool urgent;  // starts before the thread's other transfers
   uint64_t length;
   uint8_t *buffer;            // receive
   struct cache_policy cache;  // send
