@@ -31,7 +31,9 @@ const SANITIZERS = {
     checks: 'thread',
     runtime: 'libtsan.so',
     options: {
-      TSAN_OPTIONS: `halt_on_error=1:abort_on_error=1:suppressions=${join(import.meta.dirname, 'tsan.supp')}`,
+      // Node is not instrumented, so its calls to malloc and memcpy would appear to race. Only the addon's
+      // own loads and stores are checked, not those that libc makes on its behalf.
+      TSAN_OPTIONS: 'halt_on_error=1:abort_on_error=1:ignore_interceptors_accesses=1',
     },
   },
 } as const;
