@@ -68,15 +68,16 @@ export class FetchReader {
       this.#leader.onFollowerFetch(follower, log.logEndOffset);
     else if (this.#abandonedReads?.shouldVerify(fetchOffset))
       log.corruption.verifyInBackground(fetchOffset, options.maxBytes);
-    // The fetch has used up its byte limit, so return only the offsets.
-    if (options.maxBytes <= 0 && !options.minOneBatch) {
+    const upperBoundOffset = Math.min(this.#bounds.upperBound(options.isolation), this.#withheldFrom);
+    // There are no records to read, or the fetch has used up its byte limit, so return only the offsets.
+    if (fetchOffset >= upperBoundOffset || (options.maxBytes <= 0 && !options.minOneBatch)) {
       if (isInRange(log, fetchOffset)) this.#fillOffsets(log, result);
       else failRead(result, ErrorCode.OFFSET_OUT_OF_RANGE);
       return;
     }
     const read = log.read(fetchOffset, {
       maxBytes: Math.max(1, options.maxBytes),
-      upperBoundOffset: Math.min(this.#bounds.upperBound(options.isolation), this.#withheldFrom),
+      upperBoundOffset,
       minOneBatch: options.minOneBatch,
       skipEmptyLastBatch: options.isolation !== 'log-end',
       nonBlocking: options.nonBlocking === true,

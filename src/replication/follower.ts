@@ -98,6 +98,11 @@ export class Follower {
     };
   }
 
+  /** Equals `position.fetchOffset`. */
+  get fetchOffset(): number {
+    return this.#repair === null ? this.#log.logEndOffset : this.position.fetchOffset;
+  }
+
   /** Ends the epoch. Calls `done`, possibly synchronously, when no operation is in progress. */
   end(done: () => void): void {
     if (!this.#ended) {
@@ -112,6 +117,19 @@ export class Follower {
     };
     if (this.#busy) this.#idleCallbacks.push(finish);
     else finish();
+  }
+
+  /**
+   * A synchronous alternative to `processResponse` for a response without records or a diverging epoch, which
+   * follows nearly every append. Returns false, and does nothing, if more than the high watermark may change.
+   */
+  tryAdoptHighWatermark(highWatermark: number, logStartOffset: number): boolean {
+    const log = this.#log;
+    if (this.#isRepairing || this.#ended || log.offline) return false;
+    if (logStartOffset > Math.min(this.#durableLogStartOffset, log.logStartOffset)) return false;
+    this.#adoptHighWatermark(highWatermark);
+    this.#onProgress();
+    return true;
   }
 
   /** Processes the leader's response to a fetch at `position`. */
@@ -240,7 +258,7 @@ export class Follower {
   #applyLeaderOffsets({ highWatermark, logStartOffset }: FetchedRecords, done: () => void): void {
     const log = this.#log;
     if (this.#ended || log.offline) return done();
-    log.highWatermark = Math.max(log.highWatermark, Math.min(highWatermark, log.logEndOffset));
+    this.#adoptHighWatermark(highWatermark);
     log.advanceLogStart(Math.min(logStartOffset, log.highWatermark));
     this.#onProgress();
     // Checkpoint a new log start offset before reporting it, so that deleted records do not reappear after a
@@ -252,6 +270,11 @@ export class Follower {
       if (error === null) this.#durableLogStartOffset = startOffset;
       done();
     });
+  }
+
+  #adoptHighWatermark(highWatermark: number): void {
+    const log = this.#log;
+    log.highWatermark = Math.max(log.highWatermark, Math.min(highWatermark, log.logEndOffset));
   }
 }
 

@@ -58,7 +58,7 @@ export class FollowerSession {
    * a previous leader epoch.
    */
   isPositionSent(follower: Follower): boolean {
-    return this.#sent.get(follower)?.fetchOffset === follower.position.fetchOffset;
+    return this.#sent.get(follower)?.fetchOffset === follower.fetchOffset;
   }
 
   /** Stops fetching the partition until `include` is called again. */

@@ -105,5 +105,5 @@ export class FollowerThrottle {
  * replica's ISR membership at the time it started following.
  */
 function isInSync({ follower, highWatermark }: ThrottleableState): boolean {
-  return highWatermark < 0 ? follower.beganInSync : follower.position.fetchOffset >= highWatermark;
+  return highWatermark < 0 ? follower.beganInSync : follower.fetchOffset >= highWatermark;
 }

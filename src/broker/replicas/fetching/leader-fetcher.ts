@@ -414,6 +414,9 @@ export class LeaderFetcher {
     fetchState.highWatermark = data.highWatermark;
     if (lagOf(fetchState) > 0) this.#lagging.add(fetchState);
     const bytes = data.records?.length ?? 0;
+    const isOffsetsOnly = bytes === 0 && divergingEpoch.endOffset < 0;
+    if (isOffsetsOnly && fetchState.follower.tryAdoptHighWatermark(data.highWatermark, data.logStartOffset))
+      return this.#onWriteSucceeded(fetchState);
     if (bytes > 0) round.records ??= data.records;
     this.#options.counters.replicationBytesIn += bytes;
     this.#throttle.record(fetchState, bytes, round.nowMs);
@@ -530,5 +533,5 @@ function backoffMs(failures: number, maxMs: number): number {
 }
 
 function lagOf({ follower, highWatermark }: PartitionFetchState): number {
-  return highWatermark - follower.position.fetchOffset;
+  return highWatermark - follower.fetchOffset;
 }
