@@ -18,6 +18,7 @@ const SYSTEM = [
   'test/conformance/addon-{network-threads,validation}.test.ts',
   'src/io/node/addon/network-threads.test.ts',
   'test/embedded/{cluster,manual,types}.test.ts',
+  'test/broker/fetch-sessions.test.ts',
   'test/broker/replica-moves.test.ts',
   'src/io/node/tls/{network,portable-handshakes}.test.ts',
   'src/io/node/addon/tls/network.test.ts',
