@@ -51,7 +51,7 @@ class TwoTopics {
 
   isrOf(topic: string): number[] {
     const leader = this.cluster.machines.nodes.find(({ id }) => id === 1)?.machine.broker;
-    return [...(leader?.partition(topic, 0)?.isr ?? [])].sort();
+    return [...(leader?.partition(topic, 0)?.isr ?? [])].sort((a, b) => a - b);
   }
 
   async waitForIsr(topic: string, isr: readonly number[]): Promise<void> {
