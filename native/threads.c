@@ -50,9 +50,9 @@ void completions_add(struct job *job) {
   // If the list is not empty, a wakeup is already pending.
   bool wake = completions->first == NULL;
   job_append(&completions->first, &completions->last, job);
-  // Wake under the lock, so that a thread that later finds the list empty can safely close the hub.
-  if (wake) hub_wake(completions->hub);
   pthread_mutex_unlock(&completions->mutex);
+  // A thread that is woken under the lock may preempt its holder, only to block on it.
+  if (wake) hub_wake(completions->hub);
 }
 
 // Waits on the condition variable. Unless `forever` is set, returns false after a one-second timeout.
@@ -109,8 +109,8 @@ struct worker *worker_start_with_idle_hook(int niceness, void (*idle)(void *data
 void worker_submit(struct worker *worker, struct job *job) {
   pthread_mutex_lock(&worker->mutex);
   job_append(&worker->first, &worker->last, job);
-  pthread_cond_signal(&worker->changed);
   pthread_mutex_unlock(&worker->mutex);
+  pthread_cond_signal(&worker->changed);
 }
 
 void worker_stop(struct worker *worker) {

@@ -41,7 +41,8 @@ void job_append(struct job **first, struct job **last, struct job *job);
 bool thread_start(pthread_t *thread, void *(*run)(void *data), void *data);
 
 void completions_open(struct completions *completions, struct hub *hub);
-// Hands a finished job to the JS thread through `job->completions`.
+// Hands a finished job to the JS thread through `job->completions`. The calling thread must be joined
+// before the hub is closed.
 void completions_add(struct job *job);
 // Removes and returns all finished jobs, linked by `next` in completion order. Returns NULL if there are
 // none.
