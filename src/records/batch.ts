@@ -212,7 +212,7 @@ export function assignOffsetAndEpoch(buffer: Buffer, start: number, baseOffset: 
   buffer.writeInt32BE(epoch, start + BatchField.partitionLeaderEpoch);
 }
 
-/** Above this size, deriving a new CRC from the old one, in about 2 µs, is faster than reading the batch. */
+/** Reading this many bytes takes about 4 µs. The new CRC of a larger batch is derived from the old one. */
 const MAX_RECOMPUTED_CRC_BYTES = 64 * 1024;
 
 /**

@@ -6,6 +6,7 @@ import { readWalk, Verdict, WALK_FIELDS } from './walk-result.ts';
 
 /** Bytes of records that the main thread validates per event loop iteration; 1 to 3 ms if compressed. */
 const STEP_BYTES = 1024 * 1024;
+
 /** The largest batches that are validated inline, and the work after which an attempt is abandoned. */
 interface InlineLimits {
   readonly uncompressedBytes: number;
@@ -17,11 +18,16 @@ const WITHOUT_THREADS: InlineLimits = {
   compressedBytes: INLINE_INPUT_BYTES,
   workBytes: STEP_BYTES,
 };
+/**
+ * A job costs two thread wakeups, so short work stays inline. In the `codec` benchmark, validation takes 16 µs
+ * per 256 KiB if uncompressed, and 15 to 20 µs per 16 KiB of zstd or gzip output.
+ */
 const WITH_THREADS: InlineLimits = {
   uncompressedBytes: 256 * 1024,
   compressedBytes: 32 * 1024,
   workBytes: 384 * 1024,
 };
+
 /** Position of the attributes byte that holds a batch's codec. */
 const CODEC_POSITION = 22;
 const CODEC_MASK = 0x07;
