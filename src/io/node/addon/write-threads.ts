@@ -2,7 +2,10 @@ import { PRIORITY_QUEUE_ID } from '../disk/file-operations.ts';
 
 /** Larger writes always go to a thread, because copying them would block the event loop for a millisecond. */
 const MAX_INLINE_BYTES = 1 << 20;
-/** With `num.io.threads`, larger writes do too. */
+/**
+ * With `num.io.threads`, larger writes do too. In the `threads` benchmark with batches of 300 KB, the threads
+ * together halve the main thread's CPU time and add a third to the total.
+ */
 const MAX_INLINE_BYTES_WITH_THREADS = 256 * 1024;
 const MAX_THREADS_PER_QUEUE = 8;
 
