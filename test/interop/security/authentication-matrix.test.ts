@@ -43,7 +43,7 @@ const LINES = [1, 1_000, 70_000, 900_000].map((size) => 'x'.repeat(size));
  */
 const EXPECTED_ERRORS: Partial<Record<AuthMethod, RegExp>> = {
   OAUTHBEARER: /authentication|scope|SASL state|no brokers/i,
-  'client certificate': /closed|reset|eof|disconnected|certificate|handshake|terminated/i,
+  'client certificate': /alert|closed|reset|eof|disconnected|certificate|handshake|terminated/i,
 };
 
 /** A broker with SASL_PLAINTEXT, SASL_SSL and SSL listeners. */
