@@ -200,3 +200,13 @@ test('repeated fetches of the same records trigger verification with exponential
   assert.deepEqual(verifiedAt, [4, 8, 16, 32]);
   for (let offset = 6; offset < 16; offset++) assert.equal(state.onRecordsSent(2, offset), false);
 });
+
+test('a follower that could join the ISR does not become idle', () => {
+  const host = new FakeReplicaHost();
+  const state = createLeaderState({ isr: [1], replicas: [1, 2], host });
+  followerFetch(state, 2, 0);
+  const request = { replicaId: 2, brokerEpoch: 12, fetchOffset: 0, logStartOffset: 0 };
+  assert.equal(state.markIdle(request, { lastFetchMs: 0 }), false);
+  host.epochs.delete(2);
+  assert.equal(state.markIdle(request, { lastFetchMs: 0 }), true, 'a fenced broker cannot join');
+});
