@@ -240,8 +240,10 @@ export class PartitionLeader implements IsrCheck {
   }
 
   checkIsr(): boolean {
+    // A joining follower's time can run out during the check, after it has held back the high watermark.
+    const hadLaggingFollower = this.#state?.hasLaggingFollower === true;
     this.maybeShrinkIsr();
-    this.#isIsrCheckScheduled = this.#state?.hasLaggingFollower === true;
+    this.#isIsrCheckScheduled = hadLaggingFollower || this.#state?.hasLaggingFollower === true;
     return this.#isIsrCheckScheduled;
   }
 

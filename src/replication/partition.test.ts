@@ -93,13 +93,14 @@ class Waiter extends AcknowledgementWaiter {
 
 function createLeader(options: { isr?: number[]; replicas?: number[]; minInsyncReplicas?: number } = {}) {
   const log = new FakeLog();
+  const host = new FakeReplicaHost();
   const partition = new Partition({
     topic: 't',
     partition: 0,
     topicId: log.topicId,
     localId: 1,
     minInsyncReplicas: options.minInsyncReplicas ?? 1,
-    host: new FakeReplicaHost(),
+    host,
   });
   // PartitionLog has private fields, which a fake cannot declare.
   partition.attach(log as unknown as PartitionLog);
@@ -114,7 +115,7 @@ function createLeader(options: { isr?: number[]; replicas?: number[]; minInsyncR
       ...fields,
     });
   assign();
-  return { log, partition, assign };
+  return { log, host, partition, assign };
 }
 
 const batch = Buffer.alloc(10);
@@ -252,6 +253,24 @@ test('an ISR below min.insync.replicas rejects acks=all but accepts acks=1', () 
   );
   log.publish();
   assert.equal(wait(partition, 1).result, null);
+});
+
+test('the high watermark stops waiting for a joining follower whose time runs out during an ISR check', (t) => {
+  for (let remainingMs = 0; remainingMs < 5; remainingMs++) {
+    const { log, host, partition } = createLeader({ isr: [1], replicas: [1, 2] });
+    const follower = { replicaId: 2, brokerEpoch: 12, fetchOffset: 0, logStartOffset: 0 };
+    partition.read(0, { ...readOptions, isolation: 'log-end', follower }, newRead());
+    host.proposals[0]?.onResult({ kind: 'rejected' });
+    log.publish();
+    assert.equal(partition.highWatermark, 0);
+    host.timeMs = host.maxLagMs - remainingMs;
+    // Like a real clock, this one advances between any two readings.
+    t.mock.method(host, 'nowMs', () => host.timeMs++);
+    host.checkIsrs();
+    host.timeMs += host.maxLagMs;
+    host.checkIsrs();
+    assert.equal(partition.highWatermark, 1, `${remainingMs} ms remaining`);
+  }
 });
 
 test('reads are rejected if the leader epoch is wrong or the replica is not the leader', () => {
