@@ -7,7 +7,7 @@ import { FollowerSession } from '../../src/broker/replicas/fetching/follower-ses
 import type { Follower } from '../../src/replication/follower.ts';
 import { PartitionLeader } from '../../src/replication/partition-leader.ts';
 import { Partition } from '../../src/replication/partition.ts';
-import { Fetch, Produce } from '../broker/helpers/apis.ts';
+import { DeleteRecords, Fetch, Produce } from '../broker/helpers/apis.ts';
 import { batchOf } from '../broker/helpers/broker-harness.ts';
 import type { TestClient } from '../broker/helpers/test-client.ts';
 import { Cluster, CONTROLLER } from '../broker/helpers/virtual-cluster.ts';
@@ -142,4 +142,15 @@ test('a follower that the controller removes from the ISR rejoins on an idle par
   await cluster.advance(2000);
   cluster.machines.internet.heal();
   await topics.waitForIsr('a', [1, 2]);
+});
+
+test('the high watermark and the log start offset of an idle partition reach the follower', async () => {
+  const { cluster, client } = await TwoTopics.start();
+  const follower = cluster.machines.nodes.find(({ id }) => id === 2)?.machine.broker?.partition('a', 0);
+  assert.equal(follower?.highWatermark, 1);
+  const topics = [{ name: 'a', partitions: [{ partitionIndex: 0, offset: 1 }] }];
+  const response = await cluster.wait(client.call(DeleteRecords, 2, { topics, timeoutMs: 2000 }));
+  const result = response.topics[0]?.partitions[0];
+  assert.deepEqual([result?.errorCode, result?.lowWatermark], [ErrorCode.NONE, 1]);
+  assert.equal(follower?.log?.logStartOffset, 1);
 });
