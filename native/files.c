@@ -37,10 +37,11 @@ static napi_value file_open(napi_env env, napi_callback_info info) {
   if (napi_get_value_string_utf8(env, arguments[0], NULL, 0, &length) == napi_ok && length >= sizeof path)
     return addon_make_number(env, -ENAMETOOLONG);
   if (!addon_string(env, arguments[0], path, sizeof path)) return NULL;
-  // A read that follows a write would otherwise update the access time, which costs a journal entry. Only the
-  // file's owner may disable that.
-  int fd = open_retrying(path, mode_flags[mode] | O_NOATIME);
-  return addon_make_number(env, fd == -EPERM ? open_retrying(path, mode_flags[mode]) : fd);
+  int fd = open_retrying(path, mode_flags[mode]);
+  // A read that follows a write would otherwise update the access time, which costs a journal entry. This
+  // fails for a file of another owner. `open` would fail too, even after it has created the file.
+  if (fd >= 0) (void)fcntl(fd, F_SETFL, O_NOATIME);
+  return addon_make_number(env, fd);
 }
 
 // fileClose(descriptor)

@@ -9,7 +9,7 @@ import type { SubdirectoryListing } from '../../disk.ts';
 import { PRIORITY_QUEUE_ID } from '../disk/file-operations.ts';
 import type { FilesBinding } from './binding.ts';
 import { AddonFileOperations } from './file-operations.ts';
-import { addonOrSkip, pattern, waitUntil } from '../../testing/network-fixture.ts';
+import { addonOrSkip, hasStrace, pattern, runUnderStrace, waitUntil } from '../../testing/network-fixture.ts';
 
 const { binding, skip } = addonOrSkip();
 
@@ -220,6 +220,15 @@ test('concurrent syncs of many files each complete once', {
     submitted,
   );
   for (const descriptor of descriptors) operations.close(descriptor);
+});
+
+// Where new files get another owner, as with NFS user squashing, `open` with O_NOATIME creates the file and
+// then fails.
+test('access times are disabled only after a file has been opened', { skip }, (t) => {
+  if (!hasStrace(t)) return;
+  const trace = runUnderStrace('file-open.strace.ts', '-e', 'trace=openat,fcntl');
+  assert.match(trace, /\/file", O_RDWR\|O_CREAT\|O_EXCL\|O_CLOEXEC, /);
+  assert.match(trace, /F_SETFL, .*O_NOATIME/);
 });
 
 test('supports arbitrary characters in paths', { skip }, (t) => {
