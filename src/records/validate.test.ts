@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate as nextIteration } from 'node:timers/promises';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { ErrorCode, errorName } from '../base/errors.ts';
 import { BATCH_HEADER_BYTES, BatchField, BatchView, computeBatchCrc, isCrcValid } from './batch.ts';
@@ -396,4 +399,23 @@ test('the CRC of a batch of any size is valid after the broker assigns the times
     assert.equal(new BatchView().moveTo(bytes, 7).maxTimestamp, NOW);
     assert.ok(isCrcValid(compute, bytes, 7, bytes.length - 7), `${sizeBytes} bytes`);
   }
+});
+
+test('a released validator does not retain the batch, even through its callback', async () => {
+  setFlagsFromString('--expose-gc');
+  const collectGarbage = runInNewContext('gc') as () => void;
+  const validator = new ProduceValidator({ compute, budget, defer: (callback) => callback() });
+  const validateOnce = (buffer: Buffer): WeakRef<Buffer> => {
+    const bytes = { buffer, start: 0, end: buffer.length, produceVersion: 13, nowMs: NOW };
+    validator.validate(bytes, RULES, () => assert.equal(validator.buffer, buffer));
+    validator.release();
+    return new WeakRef(buffer);
+  };
+  const batchRef = validateOnce(batch());
+  // Replaces the references that the shared `compute` keeps to its latest input.
+  validate(batch());
+  await nextIteration();
+  collectGarbage();
+  assert.equal(batchRef.deref(), undefined);
+  assert.equal(validator.errorCode, ErrorCode.NONE);
 });

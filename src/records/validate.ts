@@ -76,8 +76,8 @@ export interface ValidationResources {
 const NO_RECORD_ERRORS: readonly RecordError[] = [];
 
 /**
- * Validates one batch at a time and keeps the result in its fields until the next call. Each append pipeline
- * reuses one instance, so a valid uncompressed batch normally needs no new buffers.
+ * Validates one batch at a time and keeps the result in its fields until the next call. The append pipelines
+ * reuse instances, so a valid uncompressed batch normally needs no new buffers.
  */
 export class ProduceValidator {
   /** `NONE` if the batch is valid, otherwise the reason for rejecting it. */
@@ -145,7 +145,7 @@ export class ProduceValidator {
   }
 
   /**
-   * Drops the references to the batch.
+   * Drops the references to the batch and to the callback, which may hold the entire request.
    * @returns The bytes still reserved for a rebuilt batch. The caller must release them to the budget when it
    * is done with the batch.
    */
@@ -154,6 +154,7 @@ export class ProduceValidator {
     this.#reservedBytes = 0;
     this.buffer = EMPTY;
     this.#block = EMPTY;
+    this.#done = noop;
     this.#view.release();
     return reservedBytes;
   }
