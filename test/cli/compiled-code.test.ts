@@ -142,3 +142,13 @@ test('the program runs even if the cache directory cannot be created', async () 
   await runVersion();
   await runBroker();
 });
+
+test('the program runs and exits normally if the cache cannot be written', async () => {
+  await runVersion();
+  // Node enables its compile cache if anything exists at this path.
+  const versionDirectory = dirname(cacheFiles()[0] ?? '');
+  rmSync(versionDirectory, { recursive: true });
+  writeFileSync(versionDirectory, 'a file where the directory should be');
+  await runVersion();
+  await runBroker();
+});
