@@ -132,6 +132,7 @@ enum {
   LZ4_MIN_HEADER_BYTES = 7,
   LZ4_INDEPENDENT = 0x20,
   LZ4_BLOCK_CHECKSUM = 0x10,
+  LZ4_CONTENT_CHECKSUM = 0x04,
   LZ4_DICTIONARY = 0x01,
   LZ4_CONTENT_CHECKSUM_BYTES = 4,
   LZ4_MAX_EXPANSION = 255,
@@ -148,6 +149,7 @@ static bool start_lz4(struct decompressor *d) {
   uint64_t frame_info[8];  // room for an `LZ4F_frameInfo_t`
   if (lz4.is_error(lz4.read_header(d->lz4_context, frame_info, header, &header_bytes))) return false;
   d->lz4_max_block_bytes = (size_t)1 << (8 + 2 * (header[5] >> 4 & 7));
+  d->lz4_has_content_checksum = header[4] & LZ4_CONTENT_CHECKSUM;
   d->position += header_bytes;
   return true;
 }
@@ -172,10 +174,13 @@ static enum stream_status next_lz4(struct decompressor *d, struct bytes *chunk) 
   if (remaining(d) < sizeof(uint32_t)) return STREAM_DECLINED;
   uint32_t field = read_u32_le(d->position);
   d->position += sizeof field;
-  // As in Apache Kafka, the content checksum is ignored.
-  if (field == 0) return remaining(d) <= LZ4_CONTENT_CHECKSUM_BYTES ? STREAM_END : STREAM_DECLINED;
   const uint8_t *block = d->position;
   size_t size = field & ~LZ4_STORED;
+  // As in Apache Kafka, an empty stored block also ends the frame, and the content checksum is not verified.
+  if (size == 0) {
+    if (d->lz4_has_content_checksum && remaining(d) < LZ4_CONTENT_CHECKSUM_BYTES) return STREAM_DECLINED;
+    return remaining(d) <= LZ4_CONTENT_CHECKSUM_BYTES ? STREAM_END : STREAM_DECLINED;
+  }
   if (size > d->lz4_max_block_bytes || size > remaining(d)) return STREAM_DECLINED;
   d->position += size;
   if (field & LZ4_STORED) {

@@ -33,6 +33,7 @@ struct decompressor {
 
   void *lz4_context;
   size_t lz4_max_block_bytes;
+  bool lz4_has_content_checksum;
 
   bool snappy_raw;
 };

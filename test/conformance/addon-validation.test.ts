@@ -172,6 +172,26 @@ test('invalid blocks that liblz4 and libsnappy accept are rejected', { skip }, a
   }
 });
 
+test('an LZ4 frame ends where the Java consumer stops reading it', { skip }, async () => {
+  const [first, second] = [recordOf(0, Buffer.alloc(30)), recordOf(1, Buffer.alloc(30))];
+  const stored = (bytes: Buffer): Buffer => Buffer.concat([uint32LE(2 ** 31 + bytes.length), bytes]);
+  const [empty, endMark, checksum] = [stored(Buffer.alloc(0)), uint32LE(0), uint32LE(7)];
+  const withChecksum = lz4Header(0x64);
+  const cases = [
+    [[lz4Header(), stored(first), empty, stored(second), endMark], ErrorCode.INVALID_RECORD],
+    [[lz4Header(), stored(first), stored(second), empty, endMark], ErrorCode.NONE],
+    [[withChecksum, stored(first), stored(second), endMark], ErrorCode.CORRUPT_MESSAGE],
+    [[withChecksum, stored(first), stored(second), endMark, checksum], ErrorCode.NONE],
+  ] as const;
+  for (const compute of [portable, addonCompute(0)]) {
+    const outcomes = cases.map(([frame]) => outcomeOf(compute, batchOf(LZ4, Buffer.concat(frame), 2)));
+    assert.deepEqual(
+      (await Promise.all(outcomes)).map(({ errorCode }) => errorCode),
+      cases.map(([, errorCode]) => errorCode),
+    );
+  }
+});
+
 test('a zstd match beyond the window is rejected even after a frame with a larger window', {
   skip,
 }, async () => {

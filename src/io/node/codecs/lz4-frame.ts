@@ -19,6 +19,7 @@ const FLG_VERSION = 0x40;
 const FLG_INDEPENDENT = 0x20;
 const FLG_BLOCK_CHECKSUM = 0x10;
 const FLG_CONTENT_SIZE = 0x08;
+const FLG_CONTENT_CHECKSUM = 0x04;
 const FLG_RESERVED = 0x02;
 const FLG_DICTIONARY = 0x01;
 const STORED = 0x8000_0000;
@@ -32,7 +33,7 @@ const MAX_EXPANSION = 255;
 
 /**
  * Decompresses a frame. As in Apache Kafka, dependent blocks and dictionaries are rejected, header and block
- * checksums are verified, and the content checksum is ignored because the batch has a CRC.
+ * checksums are verified, and the content checksum is skipped because the batch has a CRC.
  * @throws ComputeError while the steps run
  */
 export function* decompressLz4(input: Buffer, maxOutputBytes: number): CodecSteps {
@@ -41,10 +42,13 @@ export function* decompressLz4(input: Buffer, maxOutputBytes: number): CodecStep
   let position = header.endPosition;
   for (;;) {
     const sizeField = uint32At(input, position);
-    // A zero size is the end mark.
-    if (sizeField === 0) return output.toBuffer();
     const sizeBytes = sizeField & ~STORED;
     const start = position + 4;
+    // A zero size is the end mark. The Java client stops there even if the block is marked as stored.
+    if (sizeBytes === 0) {
+      if (header.contentChecksum && start + 4 > input.length) throw corrupt('content checksum is missing');
+      return output.toBuffer();
+    }
     position = start + sizeBytes;
     if (sizeBytes > header.maxBlockBytes || position > input.length)
       throw corrupt('block is truncated or too large');
@@ -84,6 +88,7 @@ interface FrameHeader {
   readonly endPosition: number;
   readonly maxBlockBytes: number;
   readonly blockChecksum: boolean;
+  readonly contentChecksum: boolean;
 }
 
 function readHeader(input: Buffer): FrameHeader {
@@ -110,6 +115,7 @@ function readHeader(input: Buffer): FrameHeader {
     endPosition: checksumPosition + 1,
     maxBlockBytes: 2 ** (8 + 2 * sizeId),
     blockChecksum: (flags & FLG_BLOCK_CHECKSUM) !== 0,
+    contentChecksum: (flags & FLG_CONTENT_CHECKSUM) !== 0,
   };
 }
 
