@@ -234,6 +234,8 @@ static uint32_t receive_bytes(struct reactor *reactor, struct connection *connec
   ssize_t bytes_read = transport_receive(&connection->transport, vectors, count);
   if (bytes_read > 0) {
     connection->last_active_ms = reactor->now_ms;
+    // The socket event may date from an earlier iteration, which can be long ago on a busy host.
+    if (!connection->was_bulk) reactor->last_interactive_ms = reactor->now_ms;
     connection->progress_bytes += (uint32_t)bytes_read;
     if (connection->progress_bytes >= PROGRESS_BYTES) progress_restart(reactor, connection);
     // After a short read the socket is empty, and new data triggers a new epoll edge. An EOF that was already
