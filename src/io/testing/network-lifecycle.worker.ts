@@ -14,6 +14,7 @@ import { framed, limits, pattern, Recorder } from './network-fixture.ts';
 const { binding } = loadAddon();
 if (binding === null) throw new Error('addon unavailable');
 const network = new AddonNetwork({ binding });
+network.setThreads(1);
 const handler = new Recorder();
 handler.onOpenHook = (connection) => network.setCredits(connection, 10);
 handler.onFrameHook = (connection) => {

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
+import { networkThreadCount } from '../../../../test/harness/system/threads.ts';
 import type { BrokerError } from '../../../base/broker-error.ts';
 import { AddonNetwork } from './network.ts';
 import {
@@ -306,9 +307,14 @@ test('a worker thread can exit with an open network without crashing the process
     socket.on('error', () => {});
     await once(socket, 'connect');
     socket.write(framed('request'));
+    const exited = once(worker, 'exit');
     await once(socket, 'data');
-    if (exitMode === 'terminate') await worker.terminate();
-    else await once(worker, 'exit');
+    if (exitMode === 'terminate') {
+      assert.equal(networkThreadCount(), 1);
+      await worker.terminate();
+    }
+    await exited;
+    await waitUntil(() => networkThreadCount() === 0, 'the network thread to exit');
     socket.destroy();
   }
 });
