@@ -15,6 +15,7 @@ import {
   runUnderStrace,
   startServer,
   pattern,
+  Recorder,
   waitUntil,
 } from '../../testing/network-fixture.ts';
 
@@ -120,6 +121,30 @@ test('a slow reader receives everything, with unsent bytes reported and onDrain 
   await waitUntil(() => client.receivedBytes === expected.length + 5, 'the last bytes');
   await sleep(5);
   assert.equal(recorder.drained.length, 1, 'a send that completes immediately does not trigger onDrain');
+});
+
+test('a progress event does not override a newer result from a handler in the same wakeup', {
+  skip,
+}, async (t) => {
+  assert.ok(binding);
+  const { network, recorder, port, limits } = startServer(t, binding);
+  const [range, trailer] = [pattern(200_000), pattern(70_000)];
+  const file = await createFile(t, range);
+  const client = await connectClient(t, port);
+  await waitUntil(() => recorder.opened.length === 1, 'the connection to open');
+  const [connection] = recorder.opened as [number];
+  network.prioritize(connection);
+  network.setCredits(connection, 1);
+  // The range takes three chunks. The second is sent in the wakeup that accepts the new connection, whose
+  // handler then flushes the rest.
+  recorder.onFrameHook = () => {
+    network.send(connection, [file.lease(0, range.length)]);
+    network.connect({ host: '127.0.0.1', port, limits, handler: new Recorder() });
+  };
+  recorder.onOpenHook = () => network.send(connection, [trailer]);
+  client.socket.write(framed('request'));
+  await waitUntil(() => client.receivedBytes === range.length + trailer.length, 'all bytes');
+  assert.equal(network.unsentBytes(connection), 0);
 });
 
 test('sending a long range does not delay responses on other connections', { skip }, async (t) => {

@@ -319,6 +319,7 @@ export class AddonNetwork implements Network {
   readonly #onWakeup = (frames: number, events: number, receivedBytes: number): void => {
     this.#sender.beginWakeup();
     try {
+      this.#recordProgress(events);
       this.#processEvents(events);
       this.#deliverFrames(frames);
       if (this.#poison) this.#poisonFrames(frames, receivedBytes);
@@ -329,6 +330,16 @@ export class AddonNetwork implements Network {
     }
   };
 
+  /** Must run before any handler, because a handler may flush and thereby get newer progress reports. */
+  #recordProgress(events: number): void {
+    const rows = this.#memory.events;
+    for (let offset = 0; offset < events * EVENT_FIELDS; offset += EVENT_FIELDS) {
+      if (rows[offset] !== Event.PROGRESS) continue;
+      const connection = this.#slots[rows[offset + 1] as number];
+      this.#sender.recordProgress(connection, rows[offset + 2] as number, rows[offset + 3] as number);
+    }
+  }
+
   #processEvents(events: number): void {
     const rows = this.#memory.events;
     for (let offset = 0; offset < events * EVENT_FIELDS; offset += EVENT_FIELDS) {
@@ -338,8 +349,7 @@ export class AddonNetwork implements Network {
       if (kind === Event.ACCEPTED) this.#onAccepted(slot, value, rows[offset + 3] as number);
       else if (kind === Event.CONNECTED) this.#onEstablished(this.#slots[slot] as Connection);
       else if (kind === Event.HANDSHAKE) this.#slots[slot]?.tls?.onSocketReady();
-      else if (kind === Event.PROGRESS)
-        this.#sender.onProgress(this.#slots[slot], value, rows[offset + 3] as number);
+      else if (kind === Event.PROGRESS) this.#sender.onProgress(this.#slots[slot]);
       else if (kind === Event.ACCEPT_FAILED)
         this.#listeners[slot]?.handler.onAcceptFailed?.(
           describeAcceptError(value, rows[offset + 3] as number),

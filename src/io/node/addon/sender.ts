@@ -101,11 +101,16 @@ export class Sender {
     this.#scheduleFlush();
   }
 
-  /** Applies a send progress report from the native side. */
-  onProgress(connection: Connection | undefined, unsentBytes: number, sentRanges: number): void {
+  /** Stores a send progress report from the native side. Calls no handler; `onProgress` must follow. */
+  recordProgress(connection: Connection | undefined, unsentBytes: number, sentRanges: number): void {
     if (connection === undefined) return;
     connection.releaseSentRanges(sentRanges);
     connection.unsentBytes = unsentBytes;
+  }
+
+  /** Continues a feed, or tells the handler that everything has been sent. */
+  onProgress(connection: Connection | undefined): void {
+    if (connection === undefined) return;
     if (connection.queue !== null) this.#scheduleFeed(connection);
     else this.#notifyIfDrained(connection);
   }
@@ -122,11 +127,9 @@ export class Sender {
       const rows = memory.results;
       this.#isFlushing = true;
       for (let offset = 0; offset < results * EVENT_FIELDS; offset += EVENT_FIELDS) {
-        this.onProgress(
-          slots[rows[offset + 1] as number],
-          rows[offset + 2] as number,
-          rows[offset + 3] as number,
-        );
+        const connection = slots[rows[offset + 1] as number];
+        this.recordProgress(connection, rows[offset + 2] as number, rows[offset + 3] as number);
+        this.onProgress(connection);
       }
       this.#isFlushing = false;
     }
