@@ -41,10 +41,11 @@ export class PriorityQueue<T> {
     this.#siftDown(last);
   }
 
-  /** Removes and returns the items with a priority of at most `limit`, lowest first. */
-  takeUpTo(limit: number): T[] {
+  /** Removes and returns up to `maxCount` items with a priority of at most `limit`, lowest first. */
+  takeUpTo(limit: number, maxCount = Number.POSITIVE_INFINITY): T[] {
     const items: T[] = [];
     for (let first = this.#heap[0]; first !== undefined && first.priority <= limit; first = this.#heap[0]) {
+      if (items.length === maxCount) break;
       items.push(first.item);
       this.delete(first.item);
     }

@@ -139,11 +139,11 @@ export class ReplicaDeltaApplier {
       const resource = parseConfigResourceKey(key);
       if (resource.type === ConfigResourceType.TOPIC) {
         const topic = this.#registry.topicByName(resource.name);
-        if (topic !== undefined) this.#applyTopicConfig(topic, image);
+        if (topic !== undefined) yield* this.#applyTopicConfig(topic, image);
       } else if (resource.type === ConfigResourceType.BROKER) {
         // Broker configs provide the defaults of every topic.
         for (const topic of this.#registry.topics()) {
-          this.#applyTopicConfig(topic, image);
+          yield* this.#applyTopicConfig(topic, image);
           yield;
         }
       }
@@ -151,9 +151,11 @@ export class ReplicaDeltaApplier {
     }
   }
 
-  #applyTopicConfig(topic: TopicPartitions, image: MetadataImage): void {
+  *#applyTopicConfig(topic: TopicPartitions, image: MetadataImage): Steps<void> {
     const settings = this.#options.settingsOf(topic.name, image);
+    let count = 0;
     for (const partition of topic.partitions.values()) {
+      if (++count % PARTITIONS_PER_STEP === 0) yield;
       partition.log?.updateConfig(settings.log);
       partition.updateMinInsyncReplicas(settings.minInsyncReplicas);
       const registration = settings.isTiered
@@ -192,6 +194,9 @@ export class ReplicaDeltaApplier {
 /** Whether the delta can be applied without yielding to the event loop. */
 export function isSmallDelta({ topics, configs }: MetadataDelta): boolean {
   if ((configs?.changedResources.size ?? 0) > MAX_SMALL_DELTA_ENTRIES) return false;
+  // A broker config applies to every replica.
+  for (const key of configs?.changedResources ?? [])
+    if (parseConfigResourceKey(key).type === ConfigResourceType.BROKER) return false;
   if (topics === null) return true;
   const { changedTopics, deletedTopics } = topics;
   if (changedTopics.size + deletedTopics.size > MAX_SMALL_DELTA_ENTRIES) return false;

@@ -276,7 +276,7 @@ export class LogCleaner {
     // A log that has been repaired since its failure may be cleanable again.
     for (const [log, repairCount] of this.#uncleanable)
       if (log.offline || log.corruption.repairCount > repairCount) this.#uncleanable.delete(log);
-    for (const log of this.#logs.schedule.takeDue(nowMs)) this.#candidates.add(log);
+    for (const log of yield* this.#logs.schedule.takeDue(nowMs)) this.#candidates.add(log);
     for (const log of this.#candidates) {
       if (++examined % LOGS_PER_STEP === 0) yield;
       if (this.#isStopped) return null;

@@ -236,7 +236,7 @@ export class DirectoryCheckpoints {
   }
 
   *#writeFile({ file, field }: CheckpointKind): Steps<DiskError | null> {
-    this.#changes.publish();
+    yield* this.#changes.publish();
     const { hasChanged, onSaved, onFailed } = yield* this.#entries.refresh(field);
     const isSaved = !hasChanged && this.#savedFiles.has(file);
     const error = isSaved ? null : yield* this.#replace(file, this.#entries.format(field));

@@ -1,13 +1,16 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
+import { HostClock } from '../../../sim/virtual/clock.ts';
+import { STEP_BUDGET_MS } from '../../base/steps.ts';
 import { DEFAULT_CLEANER_SETTINGS } from '../cleaner/log-cleaner.ts';
-import { CHUNK_LOGS } from '../directory/checkpoint-entries.ts';
+import { CheckpointEntries, CHUNK_LOGS } from '../directory/checkpoint-entries.ts';
 import { parseOffsetCheckpoint } from '../directory/checkpoint-file.ts';
 import { HIGH_WATERMARK_FILE, LOG_START_FILE, RECOVERY_POINT_FILE } from '../directory/file-names.ts';
 import type { LogConfig } from '../log-config.ts';
 import { LogOffsets } from '../log-offsets.ts';
 import { PartitionLog } from '../partition-log.ts';
 import { LogHarness } from '../testing/log-harness.ts';
+import { LOGS_PER_STEP } from './log-changes.ts';
 
 /** The interval of every periodic task. */
 const INTERVAL_MS = 10_000;
@@ -206,4 +209,21 @@ test('an idle log below the dirty ratio counts in the gauge, and is compacted af
   pass(harness);
   assert.equal(log.offsets.cleaned, 2);
   assert.equal(harness.manager?.cleaner?.gauges.maxDirtyPercent, 0);
+});
+
+test('a config change of all logs is spread over event loop iterations, and reaches every log', (t) => {
+  const harness = openHarness({ retentionMs: -1 });
+  const logs = Array.from({ length: 3 * LOGS_PER_STEP }, (_, partition) => harness.log('t', partition));
+  const last = logs.at(-1) as PartitionLog;
+  write(harness, last);
+  pass(harness);
+  for (const log of logs) log.updateConfig({ ...log.config, retentionMs: 1 });
+  const published = t.mock.method(CheckpointEntries.prototype, 'markChanged').mock;
+  // The virtual clock stands still while code runs, so charge a time slice for each step's worth of logs.
+  const busyMs = (): number => Math.floor(published.callCount() / LOGS_PER_STEP) * (STEP_BUDGET_MS + 1);
+  t.mock.method(HostClock.prototype, 'monotonicMs', () => harness.clock.monotonicMs() + busyMs());
+  assert.ok(harness.clock.runUntilTrue(() => published.callCount() > 0));
+  assert.equal(published.callCount(), LOGS_PER_STEP);
+  pass(harness);
+  assert.equal(last.logStartOffset, 1);
 });

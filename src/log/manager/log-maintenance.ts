@@ -121,9 +121,8 @@ export class LogMaintenance {
     task: (log: PartitionLog, nowMs: number) => Steps<void> | undefined | void,
   ): void {
     const { clock } = this.#environment;
-    const logs = schedule.takeDue(clock.wallMs() - delayMs);
     function* visit(): Steps<void> {
-      for (const log of logs) {
+      for (const log of yield* schedule.takeDue(clock.wallMs() - delayMs)) {
         const steps = task(log, clock.wallMs());
         if (steps !== undefined) yield* steps;
         yield;

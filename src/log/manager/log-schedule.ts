@@ -1,5 +1,7 @@
 import { PriorityQueue } from '../../base/priority-queue.ts';
+import type { Steps } from '../../base/steps.ts';
 import type { PartitionLog } from '../partition-log.ts';
+import { LOGS_PER_STEP } from './log-changes.ts';
 import type { LogRegistry } from './log-registry.ts';
 
 /**
@@ -23,9 +25,17 @@ export class LogSchedule {
   }
 
   /** Returns the logs to visit. None of them is due again until it changes or is passed to `revisitAt`. */
-  takeDue(nowMs: number): PartitionLog[] {
-    this.#registry.changes.publish();
-    return this.#deadlines.takeUpTo(nowMs);
+  *takeDue(nowMs: number): Steps<PartitionLog[]> {
+    yield* this.#registry.changes.publish();
+    const due: PartitionLog[] = [];
+    // Limited to the current size, because logs may become due again between steps.
+    for (let remaining = this.#deadlines.size; remaining > 0; remaining -= LOGS_PER_STEP) {
+      const logs = this.#deadlines.takeUpTo(nowMs, LOGS_PER_STEP);
+      due.push(...logs);
+      if (logs.length < LOGS_PER_STEP) break;
+      yield;
+    }
+    return due;
   }
 
   /** Makes `log` due at `deadlineMs` even if it does not change. Infinity means never. */

@@ -1,3 +1,4 @@
+import { finishSteps } from '../../base/steps.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import type { LogRegistry } from './log-registry.ts';
 
@@ -26,7 +27,7 @@ export class LogTotals {
   }
 
   sample(): LogSummary {
-    this.#registry.changes.publish();
+    finishSteps(this.#registry.changes.publish());
     return {
       sizeBytes: this.#sizeBytes,
       failureCount: this.#failureCount,
