@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { LogManager } from '../../src/log/log-manager.ts';
 import type { PartitionLog } from '../../src/log/partition-log.ts';
 import { ReadableLog } from '../../src/log/read/readable-log.ts';
+import { ReplicaCounter } from '../../src/node/metrics/replica-counts.ts';
 import { Partition } from '../../src/replication/partition.ts';
 import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 import { expectErrors } from '../harness/error-guard.ts';
@@ -75,4 +76,16 @@ test('the gauges follow writes, log failures and deletions', async (t) => {
 
   await cluster.wait(cluster.admin.deleteTopics(['single']));
   assert.deepEqual(await scrape(cluster), HEALTHY);
+});
+
+test('a follower counts as offline in a scrape that immediately follows the failure of its log', async (t) => {
+  expectErrors('log.offline');
+  const counted = t.mock.method(ReplicaCounter.prototype, 'count').mock;
+  const cluster = await startCluster();
+  await scrape(cluster);
+  const call = counted.calls.at(-1) ?? assert.fail();
+  const [partitions, image, failureCount] = call.arguments;
+  partitions.get('c', 0)?.log?.takeOffline(new Error('the test took the log offline'));
+  // The result is cached, and the replica itself is marked offline only in the next event loop iteration.
+  assert.equal((call.this as ReplicaCounter).count(partitions, image, failureCount + 1).offlineReplicas, 1);
 });

@@ -86,8 +86,9 @@ export class ReplicaCounter {
     for (const partition of topic.partitions.values()) {
       const registration = image?.partition(partition.partition);
       const isAssignedLeader = registration?.leader === this.#brokerId;
-      // -1 skips the leader epoch check.
-      const isOffline = partition.checkLeader(-1) === ErrorCode.KAFKA_STORAGE_ERROR;
+      // A follower is marked offline only after its log. -1 skips the leader epoch check.
+      const isOffline =
+        partition.log?.offline === true || partition.checkLeader(-1) === ErrorCode.KAFKA_STORAGE_ERROR;
       if (isOffline) counts.offlineReplicas++;
       if (partitions.willLead(partition)) counts.leaders++;
       isSteady &&=
