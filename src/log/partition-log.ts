@@ -72,6 +72,16 @@ export class PartitionLog extends ReadableLog {
     this.#topicIdBarrier.assignTopicId(topicId);
   }
 
+  /** Whether the write of `partition.metadata` is still deferred, because the log has had no append. */
+  get hasUnsavedTopicId(): boolean {
+    return this.#topicIdBarrier.needsMetadataWrite;
+  }
+
+  /** See `TopicIdBarrier.saveInBackground`. */
+  saveTopicId(): Steps<void> {
+    return this.#topicIdBarrier.saveInBackground();
+  }
+
   /** Blocks all writes until stale checkpoint entries are reset. Call at most once, before any append. */
   awaitCheckpointReset(reset: CheckpointReset): void {
     this.#topicIdBarrier.awaitCheckpointReset(reset);

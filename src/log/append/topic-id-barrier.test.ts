@@ -13,6 +13,7 @@ const SLOW_LATENCY = {
   inlineAppends: 0,
 } as const;
 const METADATA_PATH = '/data/t-0/partition.metadata';
+const SAVE_LIMIT_MS = 301_000;
 
 /** Starts `count` appends. The returned array receives their error codes as they complete. */
 function startAppends(harness: LogHarness, log: PartitionLog, count: number): number[] {
@@ -54,6 +55,34 @@ suite('topic ID barrier', () => {
     harness.open();
     assert.equal(harness.log().topicId, topicId);
   });
+
+  test('partition.metadata of empty logs is written one at a time, and not again by an append or the shutdown', (t) => {
+    const harness = new LogHarness({ disk: { latency: SLOW_LATENCY } }).open();
+    for (const partition of [0, 1, 2]) harness.log('t', partition);
+    const { mock } = t.mock.method(harness.disk, 'replaceFile');
+    const writeCount = (): number =>
+      mock.calls.filter(({ arguments: [path] }) => path.endsWith('partition.metadata')).length;
+    assert.ok(harness.clock.runUntilTrue(() => writeCount() > 0, SAVE_LIMIT_MS));
+    assert.equal(writeCount(), 1);
+    harness.clock.runFor(1_000);
+    assert.equal(writeCount(), 3);
+    harness.produce(harness.log(), harness.batch(1));
+    harness.close();
+    assert.equal(writeCount(), 3);
+  });
+
+  for (const isFull of [false, true])
+    test(`an append waits for a background write of partition.metadata that ${isFull ? 'fails' : 'succeeds'}`, () => {
+      const harness = new LogHarness({ disk: { latency: SLOW_LATENCY } }).open();
+      const log = harness.log();
+      if (isFull)
+        harness.disk.faults.add({ operation: 'append', code: 'ENOSPC', pathPrefix: METADATA_PATH, times: 1 });
+      assert.ok(harness.clock.runUntilTrue(() => harness.disk.exists(`${METADATA_PATH}.tmp`), SAVE_LIMIT_MS));
+      assert.equal(harness.append(log, harness.batch(1)).errorCode, isFull ? KAFKA_STORAGE_ERROR : 0);
+      if (isFull) harness.produce(log, harness.batch(1));
+      harness.crash('power');
+      assert.equal(harness.disk.exists(METADATA_PATH), true);
+    });
 
   test('appends are rejected while there is no space for partition.metadata', () => {
     const harness = new LogHarness({ disk: { latency: SLOW_LATENCY } }).open();

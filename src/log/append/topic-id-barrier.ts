@@ -1,6 +1,8 @@
 import { assert } from '../../base/assert.ts';
+import type { Steps } from '../../base/steps.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
 import type { DiskError } from '../../io/disk.ts';
+import { awaitDisk } from '../../io/disk-steps.ts';
 import type { AppendPipeline } from './append-pipeline.ts';
 import type { LogCore } from '../log-core.ts';
 import type { LogFlusher } from '../flush/log-flusher.ts';
@@ -22,8 +24,8 @@ export class TopicIdBarrier {
   readonly #flusher: LogFlusher;
   readonly #pipeline: AppendPipeline;
   /**
-   * Whether `partition.metadata` still has to be written. The write is deferred to the first append, so that
-   * creating many partitions needs no fsync for each.
+   * Whether `partition.metadata` still has to be written. The write is deferred to the first append or to
+   * `saveInBackground`, so that creating many partitions does not wait for an fsync for each.
    */
   #needsMetadataWrite: boolean;
   #isResettingCheckpoints = false;
@@ -40,6 +42,24 @@ export class TopicIdBarrier {
     this.#core.topicId = topicId;
     this.#flusher.markMetadataDirty();
     this.#needsMetadataWrite = true;
+    this.#core.offsets.markChanged();
+  }
+
+  get needsMetadataWrite(): boolean {
+    return this.#needsMetadataWrite;
+  }
+
+  /**
+   * Writes `partition.metadata` unless that is done or already scheduled. An append waits for the same write.
+   * After a failure, the first append or the close retries it and reports the error.
+   */
+  *saveInBackground(): Steps<void> {
+    const { background, offline } = this.#core;
+    if (!this.#needsMetadataWrite || this.#isResettingCheckpoints || offline) return;
+    background.begin();
+    const error = yield* awaitDisk((done) => this.#flusher.whenMetadataSaved(done));
+    if (error === null) this.#needsMetadataWrite = false;
+    background.end();
   }
 
   /** Blocks appends and `partition.metadata` until `reset` succeeds. Each failure rejects waiting appends. */

@@ -24,8 +24,8 @@ export interface LogMaintenanceOptions {
 }
 
 /**
- * The periodic tasks of the logs: checkpoints, retention, producer expiration and directory checks. Each visits
- * only the logs that have changed or reached a deadline.
+ * The periodic tasks of the logs: checkpoints, retention, producer expiration, directory checks and deferred
+ * topic ID writes. Each visits only the logs that have changed or reached a deadline.
  */
 export class LogMaintenance {
   readonly #environment: LogEnvironment;
@@ -36,6 +36,8 @@ export class LogMaintenance {
   readonly #retention: LogSchedule;
   /** A deadline is the time of the oldest producer's last write, so it survives a change of the expiration. */
   readonly #idleProducers: LogSchedule;
+  /** Logs without appends. Their `partition.metadata` is written one at a time, to spare the shutdown. */
+  readonly #unsavedTopicIds: LogSchedule;
 
   constructor(resources: LogResources, registry: LogRegistry, options: LogMaintenanceOptions) {
     const { environment } = resources;
@@ -45,6 +47,7 @@ export class LogMaintenance {
     this.#directoryChecks = new LogSchedule(registry, (log) => log.logEndOffset > 0);
     this.#retention = new LogSchedule(registry, (log) => log.logEndOffset > 0 || log.isDeletingSegments);
     this.#idleProducers = new LogSchedule(registry, (log) => log.producerCount > 0);
+    this.#unsavedTopicIds = new LogSchedule(registry, (log) => log.hasUnsavedTopicId);
     // The defaults are Kafka's.
     this.#scheduler = new MaintenanceScheduler(environment.clock, {
       initialDelayMs: options.initialTaskDelayMs ?? 30_000,
@@ -64,6 +67,7 @@ export class LogMaintenance {
       checkDirectoriesExist: () => this.#checkDirectoriesExist(),
       expireProducers: () => this.#expireProducers(),
       applyRetention: () => this.#visit(this.#retention, 0, (log, nowMs) => this.#applyRetention(log, nowMs)),
+      saveTopicIds: () => this.#visit(this.#unsavedTopicIds, 0, (log) => log.saveTopicId()),
     });
   }
 

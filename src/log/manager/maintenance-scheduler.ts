@@ -1,6 +1,7 @@
 import type { Clock, TimerHandle } from '../../io/clock.ts';
 
 const DIRECTORY_CHECK_INTERVAL_MS = 2_000;
+const TOPIC_ID_SAVE_INTERVAL_MS = 300_000;
 
 export interface MaintenanceTasks {
   checkpointRecoveryPoints(): void;
@@ -9,6 +10,7 @@ export interface MaintenanceTasks {
   checkDirectoriesExist(): void;
   expireProducers(): void;
   applyRetention(): void;
+  saveTopicIds(): void;
 }
 
 export interface MaintenanceIntervals {
@@ -41,6 +43,7 @@ export class MaintenanceScheduler {
     this.#schedulePeriodic(DIRECTORY_CHECK_INTERVAL_MS, () => tasks.checkDirectoriesExist());
     this.#schedulePeriodic(this.#intervals.expireProducersMs, () => tasks.expireProducers());
     this.#schedulePeriodic(retentionMs, () => tasks.applyRetention(), initialDelayMs);
+    this.#schedulePeriodic(TOPIC_ID_SAVE_INTERVAL_MS, () => tasks.saveTopicIds());
   }
 
   stop(): void {
