@@ -18,9 +18,9 @@ import {
 import { NodeDisk } from './node-disk.ts';
 
 /** Creates a file that contains `0`, which a reader has leased. */
-async function tailedFile(t: TestContext): Promise<DiskFile> {
+async function tailedFile(t: TestContext, operations = new PortableFileOperations()): Promise<DiskFile> {
   const root = fs.mkdtempSync(join(tmpdir(), 'odradek-append-cache-'));
-  const disk = new NodeDisk({ clock: new NodeClock(), operations: new PortableFileOperations() });
+  const disk = new NodeDisk({ clock: new NodeClock(), operations });
   t.after(async () => {
     await new Promise<void>((done) => disk.close(done));
     fs.rmSync(root, { recursive: true });
@@ -70,6 +70,15 @@ test('an append that is too large to cache is not mistaken for a part of its nei
   await append(file, 'b');
   assert.equal(cached(file, 1, 2), null);
   assert.equal(cached(file, file.sizeBytes - 2, 2), null);
+});
+
+test('the unwritten rest of a short write is not copied to the cache', async (t) => {
+  const operations = new PortableFileOperations();
+  const write = operations.write.bind(operations);
+  operations.write = (descriptor, parts, ...rest) => write(descriptor, parts.slice(0, 1), ...rest);
+  const file = await tailedFile(t, operations);
+  await append(file, 'a', 'x'.repeat(APPEND_CACHE_BYTES), 'b');
+  assert.equal(cached(file, file.sizeBytes - 1, 1), 'b');
 });
 
 test('overwriting or truncating a file invalidates its cached appends', async (t) => {
