@@ -50,18 +50,20 @@ function countIoThreads(): number {
 }
 
 test('threads start for large batches, up to the limit, and exit when idle', { skip }, async (t) => {
-  t.mock.timers.enable({ apis: ['setInterval'] });
   const compute = withThreads(2);
   assert.deepEqual(await validate(compute, batchOf(compute, 3, 100)), { value: 3, inline: true });
   assert.equal(countIoThreads(), 0);
   const large = batchOf(compute, 1, LARGE_BYTES);
   for (let use = 0; use < 2; use++) {
+    t.mock.timers.enable({ apis: ['setInterval'] });
     const results = Promise.all(Array.from({ length: 50 }, () => validate(compute, large)));
     // Pending jobs keep the pool open, however long they take.
     t.mock.timers.tick(10_000);
     for (const result of await results) assert.deepEqual(result, { value: 1, inline: false });
     assert.ok([1, 2].includes(countIoThreads()));
-    t.mock.timers.tick(2000);
+    t.mock.timers.tick(1000);
+    // The mock timers of Node 22 keep firing an interval that cleared itself.
+    t.mock.timers.reset();
     await waitUntil(() => countIoThreads() === 0, 'the threads to exit');
   }
 });
