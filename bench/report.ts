@@ -64,8 +64,8 @@ export function markdownTable([header = [], ...body]: Report['cells']): string {
 }
 
 /**
- * Writes the table between the benchmark's markers in docs/performance.md, the chart to `docs/NAME.svg` and the
- * summary to the README. A benchmark that has no markers on the page is not published.
+ * Writes the table between the benchmark's markers in docs/performance.md, the chart to `docs/NAME.svg` and
+ * the summary to the README. A benchmark that has no markers on the page is not published.
  * @param flags the options of the run, which are shown with the results
  */
 export function writeReport(

@@ -1,6 +1,6 @@
 /**
- * Measures what idle partitions add to the CPU time of a replicated write. Two clusters of three nodes take the
- * same writes in alternating rounds, and only one of them also hosts the idle partitions.
+ * Measures what idle partitions add to the CPU time of a replicated write. Two clusters of three nodes take
+ * the same writes in alternating rounds, and only one of them also hosts the idle partitions.
  */
 import { ErrorCode } from '../../src/base/errors.ts';
 import type { ClusterNode } from '../../test/harness/cluster/cluster-node.ts';
@@ -38,7 +38,8 @@ export async function idlePartitionRows(_baseline?: string, flags: readonly stri
         const numPartitions = Math.min(PARTITIONS_PER_TOPIC, count - created);
         await crowded.createTopic({ name: `idle-${created}`, numPartitions });
       }
-      // Replicas are created in metadata order, so the idle ones exist once this topic accepts acks=all writes.
+      // Replicas are created in metadata order, so the idle ones exist once this topic accepts acks=all
+      // writes.
       const [writeAlone, writeCrowded] = [await prepareWrites(empty), await prepareWrites(crowded)];
       const rounds: { readonly alone: Cost; readonly crowded: Cost }[] = [];
       for (let round = 0; round < WARM_UP_ROUNDS + ROUNDS; round++)

@@ -34,7 +34,9 @@ const ROUNDS = Number(process.env.ODRADEK_BENCH_TURNS ?? 3);
  * throttled client's rate varies within it.
  */
 const WINDOW_SECONDS = 11;
-/** An idle client may use a window's quota in one burst. The measurement starts once that has left the window. */
+/**
+ * An idle client may use a window's quota in one burst. The measurement starts once that has left the window.
+ */
 const BURST_SECONDS = WINDOW_SECONDS + 2;
 const WARM_UP_SECONDS = 5;
 /** Maximum factor by which the other clients' p99 may increase. */

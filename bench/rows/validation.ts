@@ -1,4 +1,6 @@
-/** Measures the CPU time that it takes to validate one produced batch, natively and on the TypeScript path. */
+/**
+ * Measures the CPU time that it takes to validate one produced batch, natively and on the TypeScript path.
+ */
 import process from 'node:process';
 import type { CompressionCodec, Compute } from '../../src/io/compute.ts';
 import { AddonCompute } from '../../src/io/node/addon/compute.ts';

@@ -95,8 +95,9 @@ public class WorkloadClient {
       consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
       List<TopicPartition> partitions = new ArrayList<>();
       for (int i = 0; i < Integer.parseInt(words[3]); i++) partitions.add(new TopicPartition(topic, i));
-      // A leader that is still creating a partition may reject a producer's first batch and accept its second.
-      // The first would then be out of order forever, so send one record to each partition and wait for it.
+      // A leader that is still creating a partition may reject a producer's first batch and accept its
+      // second. The first would then be out of order forever, so send one record to each partition and wait
+      // for it.
       for (TopicPartition partition : partitions)
         producer.send(new ProducerRecord<>(topic, partition.partition(), null, VALUES[0]), FAIL_ON_ERROR);
       producer.flush();

@@ -7,7 +7,9 @@ import type { KafkaTools } from '../../test/harness/brokers/kafka-tools.ts';
 
 /** The client would warn about every retry while a topic is being created. */
 const LOG_LEVEL_FLAG = '-Dodradek.level=error';
-/** A young generation this large is rarely collected during a round, which keeps pauses out of the latency. */
+/**
+ * A young generation this large is rarely collected during a round, which keeps pauses out of the latency.
+ */
 const JVM_FLAGS = ['-Xms2g', '-Xmx2g', '-Xmn1600m', '-XX:+UseSerialGC', '-XX:+AlwaysPreTouch'];
 
 export interface SessionOptions {

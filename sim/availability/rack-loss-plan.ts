@@ -1,5 +1,6 @@
 /**
- * How a rack is lost. Neither a power loss nor a partition closes any connection, so only timeouts reveal them.
+ * How a rack is lost. Neither a power loss nor a partition closes any connection, so only timeouts reveal
+ * them.
  * - `power`: its machines lose power, and with it their unflushed data.
  * - `partition`: it is partitioned from all other nodes and from the clients.
  * - `isolation`: it is partitioned from all other nodes, but clients can still reach its stale leaders.

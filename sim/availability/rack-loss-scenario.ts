@@ -25,8 +25,8 @@ const EXTRA_DOWN_MS = [3_000, 30_000] as const;
 const BROKERS_PER_CHECK_STRIDE = 5;
 
 /**
- * Generates a cluster with dedicated controllers in different racks. One topic has a partition per broker, and
- * a smaller one is also read by a consumer group.
+ * Generates a cluster with dedicated controllers in different racks. One topic has a partition per broker,
+ * and a smaller one is also read by a consumer group.
  * @param brokers at least `REPLICATION_FACTOR`; `RACK_LOSS_BROKERS` if undefined
  */
 export function drawRackLossScenario(brokers: number | undefined, random: Random): ReplicationScenario {

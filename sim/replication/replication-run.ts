@@ -88,8 +88,8 @@ export class ReplicationRun {
   }
 
   /**
-   * Simulates `events` events or the scenario's rack loss, then heals the cluster. Any violation is recorded in
-   * `world.failure`.
+   * Simulates `events` events or the scenario's rack loss, then heals the cluster. Any violation is recorded
+   * in `world.failure`.
    */
   async run(events: number): Promise<void> {
     const { episodes, rackLoss, topics } = this.#scenario;

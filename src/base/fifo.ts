@@ -3,7 +3,9 @@ interface Link<T> {
   next: Link<T> | null;
 }
 
-/** A first-in, first-out queue. Unlike with an array or a set, taking the first item is O(1) at any length. */
+/**
+ * A first-in, first-out queue. Unlike with an array or a set, taking the first item is O(1) at any length.
+ */
 export class Fifo<T> {
   #head: Link<T> | null = null;
   #tail: Link<T> | null = null;

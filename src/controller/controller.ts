@@ -250,8 +250,8 @@ export class Controller {
   }
 
   /**
-   * Returns false only if `tick` is not due before `timeMs`. Unlike `nextDeadlineMs`, takes constant time, so it
-   * can be called after every heartbeat.
+   * Returns false only if `tick` is not due before `timeMs`. Unlike `nextDeadlineMs`, takes constant time, so
+   * it can be called after every heartbeat.
    */
   mayBeDueBefore(timeMs: number): boolean {
     const heartbeatMs = this.#context.heartbeats.earliestPossibleDeadlineMs(this.#state.image);

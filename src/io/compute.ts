@@ -59,7 +59,9 @@ export function emptyRecordWalk(): RecordWalk {
   };
 }
 
-/** Called exactly once, synchronously or asynchronously. `walk` is valid only until the port is used again. */
+/**
+ * Called exactly once, synchronously or asynchronously. `walk` is valid only until the port is used again.
+ */
 export type ValidationCallback = (walk: RecordWalk | null) => void;
 
 export interface Compute {
@@ -83,9 +85,9 @@ export interface Compute {
   ): RecordWalk;
   /**
    * The fast path for a produced batch (magic 2) that is exactly `[start, end)`. Reports the walk of its
-   * records if the CRC matches, compressed records expand to at most `maxOutputBytes`, and `walkRecords` would
-   * not find them corrupt. Otherwise it reports null, which it may also do for any valid batch, so the caller
-   * must then validate the batch itself. The caller must not modify the input until `done` is called.
+   * records if the CRC matches, compressed records expand to at most `maxOutputBytes`, and `walkRecords`
+   * would not find them corrupt. Otherwise it reports null, which it may also do for any valid batch, so the
+   * caller must then validate the batch itself. The caller must not modify the input until `done` is called.
    * Omitted by implementations that have no fast path.
    */
   validateBatch?(
@@ -97,9 +99,9 @@ export interface Compute {
   ): void;
   /**
    * Verifies the CRCs of the consecutive batches in `[start, end)` on an I/O thread, if there is one and the
-   * range is large. Reports the position up to which they are complete, have magic 2 and match; the caller must
-   * check the rest itself. `done` is called once, synchronously or asynchronously, and the caller must not
-   * modify the input until then. Omitted by implementations that have no I/O threads.
+   * range is large. Reports the position up to which they are complete, have magic 2 and match; the caller
+   * must check the rest itself. `done` is called once, synchronously or asynchronously, and the caller must
+   * not modify the input until then. Omitted by implementations that have no I/O threads.
    */
   verifyChecksums?(buffer: Buffer, start: number, end: number, done: (verifiedEnd: number) => void): void;
   /**

@@ -206,8 +206,9 @@ export interface Disk {
    */
   prioritize?(directory: string): void;
   /**
-   * Sets the maximum number of threads per device that copy large appends to the page cache (`num.io.threads`);
-   * initially 0. May be called at any time. Omitted by implementations that have no such threads.
+   * Sets the maximum number of threads per device that copy large appends to the page cache
+   * (`num.io.threads`); initially 0. May be called at any time. Omitted by implementations that have no such
+   * threads.
    */
   setThreads?(count: number): void;
   /** Whether a file or directory exists at the path. */

@@ -21,8 +21,8 @@ export function isResourceExhausted(error: DiskError): boolean {
 }
 
 /**
- * Combines the outcomes of concurrent operations. Returns the first error, unless it is transient and `next` is
- * not: a retry because of the transient error could succeed and so hide a failing disk.
+ * Combines the outcomes of concurrent operations. Returns the first error, unless it is transient and `next`
+ * is not: a retry because of the transient error could succeed and so hide a failing disk.
  */
 export function mostSevereError(first: DiskError | null, next: DiskError | null): DiskError | null {
   if (first === null || next === null) return first ?? next;

@@ -92,7 +92,9 @@ export class LogOffsets {
     return this.#pendingTruncationOffset ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Counts as a change even if the value stays, because the end of a truncation replaces the producer state. */
+  /**
+   * Counts as a change even if the value stays, because the end of a truncation replaces the producer state.
+   */
   set pendingTruncationOffset(offset: number) {
     this.markChanged();
     this.#pendingTruncationOffset = offset < Number.POSITIVE_INFINITY ? offset : null;

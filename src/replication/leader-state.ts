@@ -89,8 +89,8 @@ interface FollowerState {
   /** Whether the controller removed the follower from the ISR and it has not caught up since. */
   mustCatchUp: boolean;
   /**
-   * Set while the follower is at the log end and its fetches are not reported individually. The session's last
-   * fetch then supersedes `lastCaughtUpMs` and `lastFetchMs`.
+   * Set while the follower is at the log end and its fetches are not reported individually. The session's
+   * last fetch then supersedes `lastCaughtUpMs` and `lastFetchMs`.
    */
   idleSession: FollowerSessionClock | null;
 }
@@ -286,8 +286,8 @@ export class LeaderState {
   }
 
   /**
-   * Lets `session` stand in for the follower's fetches until `markActive`. Returns false, and changes nothing,
-   * unless repeating `request` would only update the follower's caught-up time.
+   * Lets `session` stand in for the follower's fetches until `markActive`. Returns false, and changes
+   * nothing, unless repeating `request` would only update the follower's caught-up time.
    */
   markIdle(request: FollowerFetch, session: FollowerSessionClock): boolean {
     const { replicaId, brokerEpoch } = request;

@@ -369,7 +369,9 @@ export class Partition {
     else this.#reader.read(this.#log as PartitionLog, fetchOffset, options, result);
   }
 
-  /** See `LeaderState.markIdle`. The session must call `markFollowerActive` when it is notified of progress. */
+  /**
+   * See `LeaderState.markIdle`. The session must call `markFollowerActive` when it is notified of progress.
+   */
   markFollowerIdle(request: FollowerFetch, session: FollowerSessionClock): boolean {
     return this.#leader.state?.markIdle(request, session) === true;
   }

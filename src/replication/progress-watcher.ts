@@ -1,6 +1,7 @@
 /**
  * Notified whenever a read of a watched partition may have a different result: an offset has moved, or the
- * role, the assignment or the state of the log has changed. Fetch sessions rely on this to skip idle partitions.
+ * role, the assignment or the state of the log has changed. Fetch sessions rely on this to skip idle
+ * partitions.
  */
 export interface ProgressWatcher {
   /** May unlink `link`, but must not link or unlink anything else during the call. */

@@ -7,7 +7,9 @@ import { SpuriousElectionChecker } from './spurious-election.ts';
 import { SpuriousFencingChecker } from './spurious-fencing.ts';
 import { WriteAvailabilityChecker } from './write-availability.ts';
 
-/** Returns the availability checkers that apply to a scenario. Overlapping random faults rule out all of them. */
+/**
+ * Returns the availability checkers that apply to a scenario. Overlapping random faults rule out all of them.
+ */
 export function availabilityCheckers({ nodes, episodes, rackLoss }: ReplicationScenario): Checker[] {
   if (episodes === undefined && rackLoss === undefined) return [];
   const brokers = nodes.filter(({ isBroker }) => isBroker).map(({ id }) => id);

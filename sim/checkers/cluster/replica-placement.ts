@@ -6,8 +6,8 @@ type Assignment = readonly (readonly number[])[];
 
 /**
  * A new topic has each partition's replicas in different racks, and its replicas and preferred leaders are
- * spread evenly over the racks and over the brokers of each rack. Requires at least as many racks as replicas,
- * and that no broker is fenced when a topic is created.
+ * spread evenly over the racks and over the brokers of each rack. Requires at least as many racks as
+ * replicas, and that no broker is fenced when a topic is created.
  */
 export class ReplicaPlacementChecker implements Checker {
   readonly invariant = 'replica placement is rack-aware and balanced';
@@ -60,7 +60,9 @@ export class ReplicaPlacementChecker implements Checker {
   }
 }
 
-/** Describes two groups of brokers whose shares of `placed` differ by more than `tolerance`, or returns null. */
+/**
+ * Describes two groups of brokers whose shares of `placed` differ by more than `tolerance`, or returns null.
+ */
 function findImbalance(
   what: string,
   placed: readonly number[],

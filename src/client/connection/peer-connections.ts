@@ -31,8 +31,8 @@ export interface PeerConnectionsOptions {
   /** Defaults to 32 MiB. */
   readonly maxResponseBytes?: number;
   /**
-   * Whether responses are delivered from within the network's callback, which saves an event loop iteration per
-   * request. Errors are deferred regardless.
+   * Whether responses are delivered from within the network's callback, which saves an event loop iteration
+   * per request. Errors are deferred regardless.
    */
   readonly deliversResponsesDirectly?: boolean;
 }

@@ -113,8 +113,9 @@ class Rack {
     this.#unfenced = brokers.filter(({ fenced }) => !fenced).map(({ id }) => id);
     this.#fenced = brokers.filter(({ fenced }) => fenced).map(({ id }) => id);
     this.#rotation = random.below(brokers.length);
-    // Successive leaders are `racksPerPartition` brokers apart. If that distance shares a factor with the rack's
-    // size, they return to the first leader early, and without a skip the other brokers would lead nothing.
+    // Successive leaders are `racksPerPartition` brokers apart. If that distance shares a factor with the
+    // rack's size, they return to the first leader early, and without a skip the other brokers would lead
+    // nothing.
     const size = this.#unfenced.length;
     const divisor = greatestCommonDivisor(size, racksPerPartition);
     this.#skipInterval = size > 0 && divisor > 1 ? (size * racksPerPartition) / divisor : Infinity;

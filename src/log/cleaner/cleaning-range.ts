@@ -74,8 +74,8 @@ function largestTimestamp(segment: Segment): number {
 }
 
 /**
- * Returns a time before which no dirty sealed segment exceeds `max.compaction.lag.ms`; it is exact once it has
- * passed. A segment's age is that of its first batch.
+ * Returns a time before which no dirty sealed segment exceeds `max.compaction.lag.ms`; it is exact once it
+ * has passed. A segment's age is that of its first batch.
  */
 function compactionDeadlineMs(core: LogCore, firstDirtyIndex: number, nowMs: number): number {
   const { segments, config, scanner } = core;

@@ -37,8 +37,8 @@ export interface Refresh {
 const NO_LINES: Lines = { text: '', count: 0 };
 
 /**
- * The contents of the checkpoint files of one log directory. Kafka's format requires rewriting a whole file, so
- * its lines are cached in chunks, and only the chunks with a changed log are formatted again.
+ * The contents of the checkpoint files of one log directory. Kafka's format requires rewriting a whole file,
+ * so its lines are cached in chunks, and only the chunks with a changed log are formatted again.
  */
 export class CheckpointEntries {
   readonly #chunks: Chunk[] = [];

@@ -34,7 +34,9 @@ export class LogMaintenance {
   readonly #producerExpiration: ProducerExpiration;
   readonly #directoryChecks: LogSchedule;
   readonly #retention: LogSchedule;
-  /** A deadline is the time of the oldest producer's last write, so it survives a change of the expiration. */
+  /**
+   * A deadline is the time of the oldest producer's last write, so it survives a change of the expiration.
+   */
   readonly #idleProducers: LogSchedule;
   /** Logs without appends. Their `partition.metadata` is written one at a time, to spare the shutdown. */
   readonly #unsavedTopicIds: LogSchedule;

@@ -78,7 +78,9 @@ export function brokerGauges(sources: GaugeSources): Gauges {
   };
 }
 
-/** Counts the logs that this broker leads and whose earliest open transaction has had no write for too long. */
+/**
+ * Counts the logs that this broker leads and whose earliest open transaction has had no write for too long.
+ */
 function countLateTransactions(sources: GaugeSources, logs: Iterable<PartitionLog>): number {
   const { topics } = sources.metadataCache.image;
   const lateBeforeMs = sources.wallMs - sources.maxTransactionTimeoutMs - LATE_TRANSACTION_MARGIN_MS;

@@ -34,7 +34,9 @@ interface TopicCounts {
   readonly image: TopicImage | undefined;
   readonly settings: TopicSettings;
   readonly counts: ReplicaCounts;
-  /** Whether every replica is online and in its assigned role. Only metadata or a failure can then change it. */
+  /**
+   * Whether every replica is online and in its assigned role. Only metadata or a failure can then change it.
+   */
   readonly isSteady: boolean;
 }
 

@@ -52,7 +52,9 @@ export class ActivePartitions implements ProgressWatcher, FollowerSessionClock {
     return this.#isClosed;
   }
 
-  /** Returns the active partitions in read order. The array is reused, and grows as partitions are activated. */
+  /**
+   * Returns the active partitions in read order. The array is reused, and grows as partitions are activated.
+   */
   inReadOrder(): readonly FetchPartition[] {
     if (!this.#isSorted) this.#partitions.sort(byReadOrder);
     this.#isSorted = true;

@@ -49,7 +49,9 @@ export class FetchPartition extends ProgressLink implements PartitionRead {
   sentLogStartOffset = -1;
   sentErrorCode: ErrorCode = ErrorCode.NONE;
 
-  /** Partitions are read in ascending order of this number. Managed by `ActivePartitions`, like `activity`. */
+  /**
+   * Partitions are read in ascending order of this number. Managed by `ActivePartitions`, like `activity`.
+   */
   readOrder = 0;
   activity: 'active' | 'idle' | 'removed' = 'active';
   /** Whether the delayed fetch has been notified of progress and has yet to check the partition. */

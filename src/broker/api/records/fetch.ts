@@ -307,10 +307,10 @@ class FetchCall extends Timer implements FetchWaiter, DelayedOperation {
   }
 
   /**
-   * Reads all active partitions within the size limits. Returns true if the fetch must complete now because of
-   * an error outside `DEFERRED_ERRORS`, a diverging epoch, a redirect, a new high watermark for a follower, a
-   * closed or superseded session, or no partition to wait for. If `nonBlocking` is false, reads may block on
-   * the disk until one of them returns records.
+   * Reads all active partitions within the size limits. Returns true if the fetch must complete now because
+   * of an error outside `DEFERRED_ERRORS`, a diverging epoch, a redirect, a new high watermark for a
+   * follower, a closed or superseded session, or no partition to wait for. If `nonBlocking` is false, reads
+   * may block on the disk until one of them returns records.
    */
   #readAll(nonBlocking: boolean): boolean {
     const plan = this.#plan;

@@ -1,8 +1,9 @@
 import type { ReadIsolation } from '../../../replication/partition-read.ts';
 
 /**
- * Everything that the result of reading a partition depends on, other than the replica and the partition's own
- * fetch parameters. If any of it differs between two requests of a session, all partitions are read again.
+ * Everything that the result of reading a partition depends on, other than the replica and the partition's
+ * own fetch parameters. If any of it differs between two requests of a session, all partitions are read
+ * again.
  */
 export interface Fetcher {
   /** Stands for the peer address and the listener, which ACLs and redirects depend on. */

@@ -24,8 +24,8 @@ export class FollowerThrottle {
   /** All partitions of the fetcher. */
   readonly #fetchStates: { values(): Iterable<ThrottleableState> };
   /**
-   * Partitions that are subject to the quota, not excluded, and possibly out of sync. One that is found in sync
-   * is dropped until its next `onIncluded`.
+   * Partitions that are subject to the quota, not excluded, and possibly out of sync. One that is found in
+   * sync is dropped until its next `onIncluded`.
    */
   readonly #throttleable = new Set<ThrottleableState>();
   readonly #excluded = new Set<ThrottleableState>();

@@ -116,8 +116,8 @@ export class ClassicJoin {
   }
 
   /**
-   * Rejects a member because the group is full or its metadata is too large. Removes the member, or discards its
-   * issued id, so that no rebalance waits for it and its partitions are reassigned.
+   * Rejects a member because the group is full or its metadata is too large. Removes the member, or discards
+   * its issued id, so that no rebalance waits for it and its partitions are reassigned.
    */
   #evict(group: ClassicGroup, { request, respond }: JoinContext): ClassicResult {
     const member = group.members.get(request.memberId);

@@ -19,8 +19,8 @@ const WITHOUT_THREADS: InlineLimits = {
   workBytes: STEP_BYTES,
 };
 /**
- * A job costs two thread wakeups, so short work stays inline. In the `codec` benchmark, validation takes 16 µs
- * per 256 KiB if uncompressed, and 15 to 20 µs per 16 KiB of zstd or gzip output.
+ * A job costs two thread wakeups, so short work stays inline. In the `codec` benchmark, validation takes 16
+ * µs per 256 KiB if uncompressed, and 15 to 20 µs per 16 KiB of zstd or gzip output.
  */
 const WITH_THREADS: InlineLimits = {
   uncompressedBytes: 256 * 1024,
@@ -109,7 +109,9 @@ export class BatchValidator {
     if (!pool?.verifyChecksums(buffer, start, end, (sizeBytes) => done(start + sizeBytes))) done(start);
   }
 
-  /** Decompresses a small input with the reused contexts. Returns null if it is declined or expands too much. */
+  /**
+   * Decompresses a small input with the reused contexts. Returns null if it is declined or expands too much.
+   */
   decompress(
     codec: CompressionCodec,
     buffer: Buffer,

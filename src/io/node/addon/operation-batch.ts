@@ -68,7 +68,9 @@ export class OperationBatch {
     this.#addArenaPart(length);
   }
 
-  /** Adds a copy of the range if the disk has it in memory and the arena has space. Returns whether it did. */
+  /**
+   * Adds a copy of the range if the disk has it in memory and the arena has space. Returns whether it did.
+   */
   sendCachedRange(connection: Connection, range: FileRange): boolean {
     // This may flush, which resets the arena, so it must precede the copy.
     this.#prepareSend(connection);

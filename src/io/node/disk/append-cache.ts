@@ -1,8 +1,8 @@
 /** Size of the ring. It holds 100 ms of appends at 10 MB/s; a tailing reader follows within milliseconds. */
 export const APPEND_CACHE_BYTES = 1 << 20;
 /**
- * Larger appends and ranges are left to `sendfile`. Compared with that, appending and sending one range through
- * the cache takes 16% less CPU time at 16 KiB and 7% more at 32 KiB.
+ * Larger appends and ranges are left to `sendfile`. Compared with that, appending and sending one range
+ * through the cache takes 16% less CPU time at 16 KiB and 7% more at 32 KiB.
  */
 export const MAX_CACHED_BYTES = 24 * 1024;
 /** Maximum appends that a lookup visits, starting at the file's newest. */
