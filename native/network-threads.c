@@ -12,7 +12,8 @@ struct network_thread {
   int epoll_fd, event_fd;
   uint32_t load;  // transfers that the main thread has not taken back; only for the main thread
   // Guarded by the pool's mutex.
-  struct link runnable;
+  struct link urgent, normal;  // runnable transfers
+  bool ran_urgent;             // whether the last quantum went to an urgent transfer
   uint32_t waiting_count;
   uint64_t recall_count;
   bool sleeping, stopping;
@@ -45,8 +46,21 @@ static void unwatch(struct transfer *transfer) {
 }
 
 static void make_runnable(struct transfer *transfer) {
+  struct network_thread *thread = transfer->thread;
   transfer->state = TRANSFER_RUNNABLE;
-  link_append(&transfer->thread->runnable, &transfer->link);
+  link_append(transfer->urgent ? &thread->urgent : &thread->normal, &transfer->link);
+}
+
+static bool has_runnable(const struct network_thread *thread) {
+  return !link_empty(&thread->urgent) || !link_empty(&thread->normal);
+}
+
+// The two queues take turns, so that neither starves, and an urgent transfer does not wait for all others.
+static struct transfer *take_runnable(struct network_thread *thread) {
+  thread->ran_urgent = !link_empty(&thread->urgent) && (!thread->ran_urgent || link_empty(&thread->normal));
+  struct link *first = thread->ran_urgent ? thread->urgent.next : thread->normal.next;
+  link_remove(first);
+  return CONTAINER_OF(first, struct transfer, link);
 }
 
 // Makes the transfers whose sockets are ready runnable, and sleeps if there is nothing to run. Releases the
@@ -54,7 +68,7 @@ static void make_runnable(struct transfer *transfer) {
 static void poll_sockets(struct network_thread *thread) {
   struct epoll_event events[EVENTS_PER_WAIT];
   uint64_t recall_count = thread->recall_count;
-  bool sleep = thread->sleeping = link_empty(&thread->runnable);
+  bool sleep = thread->sleeping = !has_runnable(thread);
   pthread_mutex_unlock(&thread->pool->mutex);
   int count = epoll_wait(thread->epoll_fd, events, EVENTS_PER_WAIT, sleep ? -1 : 0);
   pthread_mutex_lock(&thread->pool->mutex);
@@ -84,11 +98,10 @@ static void finish(struct network_threads *pool, struct transfer *transfer) {
   pthread_mutex_lock(&pool->mutex);
 }
 
-// Runs one quantum of the first runnable transfer. Releases the mutex meanwhile.
+// Runs one quantum of the next runnable transfer. Releases the mutex meanwhile.
 static void run_next(struct network_thread *thread) {
   struct network_threads *pool = thread->pool;
-  struct transfer *transfer = CONTAINER_OF(thread->runnable.next, struct transfer, link);
-  link_remove(&transfer->link);
+  struct transfer *transfer = take_runnable(thread);
   transfer->state = TRANSFER_RUNNING;
   pthread_mutex_unlock(&pool->mutex);
   uint64_t transferred = transfer->transferred;
@@ -112,8 +125,8 @@ static void *thread_main(void *data) {
   pthread_setname_np(pthread_self(), "odradek-network");
   pthread_mutex_lock(&thread->pool->mutex);
   while (!thread->stopping) {
-    if (link_empty(&thread->runnable) || thread->waiting_count > 0) poll_sockets(thread);
-    if (!link_empty(&thread->runnable)) run_next(thread);
+    if (!has_runnable(thread) || thread->waiting_count > 0) poll_sockets(thread);
+    if (has_runnable(thread)) run_next(thread);
   }
   pthread_mutex_unlock(&thread->pool->mutex);
   return NULL;
@@ -134,7 +147,8 @@ static struct network_thread *add_thread(struct network_threads *pool) {
   *thread = (struct network_thread){.pool = pool,
                                     .epoll_fd = epoll_create1(EPOLL_CLOEXEC),
                                     .event_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
-  link_init(&thread->runnable);
+  link_init(&thread->urgent);
+  link_init(&thread->normal);
   // Edge-triggered, so the eventfd never needs to be read.
   struct epoll_event event = {.events = EPOLLIN | EPOLLET, .data.ptr = NULL};
   if (epoll_ctl(thread->epoll_fd, EPOLL_CTL_ADD, thread->event_fd, &event) < 0 ||
@@ -185,9 +199,7 @@ bool network_threads_submit(struct network_threads *pool, struct transfer *trans
   if (!thread) return false;
   thread->load++;
   pthread_mutex_lock(&pool->mutex);
-  transfer->state = TRANSFER_RUNNABLE;
-  if (transfer->urgent) link_prepend(&thread->runnable, &transfer->link);
-  else link_append(&thread->runnable, &transfer->link);
+  make_runnable(transfer);
   bool was_sleeping = thread->sleeping;
   thread->sleeping = false;
   pthread_mutex_unlock(&pool->mutex);

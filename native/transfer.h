@@ -32,7 +32,7 @@ struct transfer {
   struct connection *connection;  // only for the main thread
   struct transport *transport;
   enum direction direction;
-  bool urgent;  // starts before the thread's other transfers
+  bool urgent;  // urgent transfers share every other turn of a busy thread
   uint64_t length;
   uint8_t *buffer;            // receive
   struct cache_policy cache;  // send

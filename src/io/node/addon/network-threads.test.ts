@@ -87,6 +87,19 @@ test('stalled peers do not delay the other transfers of their thread', { skip },
   assert.equal(networkThreadCount(), 1);
 });
 
+test('prioritized connections do not starve the other transfers of their thread', { skip }, async (t) => {
+  const { network, recorder, connect } = startThreaded(t, 1);
+  const ids: ConnectionId[] = [];
+  for (let i = 0; i < 24; i++) ids.push((await connect()).id);
+  const prioritized = ids.slice(8);
+  for (const id of prioritized) network.prioritize(id);
+  // This fits in a socket's buffer, so each transfer takes one turn.
+  const response = LARGE.subarray(0, 600_000);
+  for (const id of ids) network.send(id, [response]);
+  await waitUntil(() => recorder.drained.length === ids.length, 'the responses');
+  assert.ok(prioritized.includes(recorder.drained.at(-1) as ConnectionId), recorder.drained.join(' '));
+});
+
 test('transfers continue on the main thread when the threads are disabled', { skip }, async (t) => {
   const { network, recorder, limits, connect } = startThreaded(t);
   const [writer, reader] = [await connect(), await connect()];
