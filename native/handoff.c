@@ -16,6 +16,8 @@ bool handoff_is_worthwhile(const struct reactor *reactor, const struct connectio
   if (reactor->handoffs.max_threads == 0 || connection->transfer) return false;
   if (!connection->transport.tls) return bytes >= MIN_TRANSFER_BYTES;
   if (bytes < MIN_TLS_TRANSFER_BYTES) return false;
+  // A thread that sends does not poll for input.
+  if (direction == DIRECTION_SEND && transport_send_needs_input(&connection->transport)) return false;
   // Two directions that need the TLS session would keep recalling each other's transfers.
   if (direction == DIRECTION_SEND) return connection->assembly.large < 0;
   return !connection->first && !transport_has_output(&connection->transport);

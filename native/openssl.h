@@ -96,6 +96,7 @@ enum {
   F(int, SSL_get_error, const SSL *, int)                                                         \
   F(void *, SSL_get_ex_data, const SSL *, int)                                                    \
   F(int, SSL_get_ex_data_X509_STORE_CTX_idx, void)                                                \
+  F(int, SSL_in_init, const SSL *)                                                                \
   F(int, SSL_is_server, const SSL *)                                                              \
   F(SSL *, SSL_new, SSL_CTX *)                                                                    \
   F(int, SSL_read_ex, SSL *, void *, size_t, size_t *)                                            \

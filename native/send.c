@@ -123,6 +123,7 @@ static void queue_advance(struct reactor *reactor, struct connection *connection
 static bool handle_send_error(struct reactor *reactor, struct connection *connection, int error,
                               bool is_range) {
   if (error == EAGAIN) {
+    // This also suits a TLS send that waits for input, because an input event reports a writable socket too.
     connection->writable = false;
     connection_watch(reactor, connection);
     return true;
@@ -351,6 +352,7 @@ static bool flush_transport(struct reactor *reactor, struct connection *connecti
 // Returns false if the connection was closed.
 static bool finish_sending(struct reactor *reactor, struct connection *connection, bool sent_range) {
   if (!flush_transport(reactor, connection)) return false;
+  if (!connection->transfer && transport_has_input(&connection->transport)) connection->readable = true;
   if (connection_has_output(connection)) return true;
   transport_push(&connection->transport, sent_range);
   if (connection->state != CONNECTION_DRAINING) return true;

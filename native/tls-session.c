@@ -191,10 +191,13 @@ int tls_flush(struct transport *transport) {
   return write_output(transport);
 }
 
-// Returns how much more plaintext the current batch takes, after flushing it if it is full. Returns -1 if the
-// flush does not complete.
+static int finish_message(struct transport *transport);
+
+// Returns how much more plaintext the current batch takes, after flushing it if it is full. Returns -1 if it
+// cannot take any yet.
 static ssize_t batch_room(struct transport *transport) {
   const struct tls_session *session = transport->tls;
+  if (transport->send_needs_input && finish_message(transport) < 0) return -1;
   update_output(transport);
   bool full = session->failed || session->output_blocked || transport->output_bytes >= BATCH_BYTES;
   if (full && tls_flush(transport) < 0) return -1;
@@ -308,12 +311,30 @@ ssize_t tls_receive(struct transport *transport, const struct iovec *vectors, in
     if (decrypted < vectors[i].iov_len) break;
   }
   end_input(transport);
+  transport->send_needs_input = !session->failed && openssl.SSL_in_init(session->ssl);
   transport->has_input = total == capacity || !session->socket_drained || session->input_ended ||
                          session->read_errno != 0 || session->failed;
   if (total > 0) return (ssize_t)total;
   if (session->failed) return fail_with(EPROTO);
   if (session->read_errno != 0) return fail_with(session->read_errno);
   return session->input_ended ? 0 : fail_with(EAGAIN);
+}
+
+// Reads the rest of a post-handshake message, such as a session ticket that spans several records. OpenSSL
+// encrypts nothing until then, and a muted connection would not receive it. Returns 0 once it is complete.
+static int finish_message(struct transport *transport) {
+  struct tls_session *session = transport->tls;
+  begin_input(session, BATCH_BYTES);
+  int result = openssl.SSL_do_handshake(session->ssl);
+  if (result != 1) note_interruption(session, result);
+  end_input(transport);
+  transport->has_input = true;
+  transport->send_needs_input = result != 1 && !session->failed;
+  if (result == 1) return 0;
+  if (session->failed) return fail_with(EPROTO);
+  if (session->read_errno != 0) return fail_with(session->read_errno);
+  // No message is longer than a full read.
+  return fail_with(session->input_ended || !session->socket_drained ? EPIPE : EAGAIN);
 }
 
 size_t tls_buffered_input_bytes(const struct transport *transport) { return transport->tls->partial_bytes; }

@@ -9,6 +9,8 @@
 // - Input: wait for epoll only if `transport_has_input` is false, even after EAGAIN or a short read.
 // - Output: call `transport_flush` after a series of sends, and whenever `transport_has_output` is true and
 //   the socket is writable. A receive can produce output too, such as the reply to a key update.
+// While `transport_send_needs_input` is true, a send also reads from the socket, so the input rule applies to
+// it too, and its EAGAIN means that it waits for input.
 #ifndef ODRADEK_TRANSPORT_H
 #define ODRADEK_TRANSPORT_H
 
@@ -25,7 +27,7 @@ struct transport {
   int low_water;  // current SO_RCVLOWAT of the socket
   bool corked;
   // Maintained by the TLS session; see the accessors below.
-  bool has_input;
+  bool has_input, send_needs_input;
   uint32_t output_bytes;    // accepted by a send, but not yet written to the socket
   struct tls_session *tls;  // NULL for plaintext
 };
@@ -34,6 +36,10 @@ static inline struct transport transport_of(int fd) { return (struct transport){
 
 // Whether the next receive may return data, EOF or an error that epoll will not report.
 static inline bool transport_has_input(const struct transport *transport) { return transport->has_input; }
+// Whether the last receive ended within a post-handshake message, which must be complete before TLS can send.
+static inline bool transport_send_needs_input(const struct transport *transport) {
+  return transport->send_needs_input;
+}
 // Whether data is waiting to be written to the socket. A graceful close must wait for it.
 static inline bool transport_has_output(const struct transport *transport) {
   return transport->output_bytes > 0;

@@ -2,9 +2,12 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
+import fs from 'node:fs';
 import net from 'node:net';
+import process from 'node:process';
 import { Duplex } from 'node:stream';
 import { type TestContext, test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import tls from 'node:tls';
 import { inspect } from 'node:util';
 import {
@@ -14,8 +17,10 @@ import {
   type TlsReport,
   tlsClient,
 } from '../../../../../test/harness/security/tls.ts';
+import { threadsOf } from '../../../../../test/harness/system/threads.ts';
 import {
   addonOrSkip,
+  createFile,
   framed,
   limits,
   pattern,
@@ -281,3 +286,111 @@ test('a list of only TLS 1.3 suites disables the older versions', { skip }, asyn
   assert.equal((await connectTapped(t, port)).socket.getCipher().name, 'TLS_CHACHA20_POLY1305_SHA256');
   await assert.rejects(connectTapped(t, port, { maxVersion: 'TLSv1.2' }), { code: /PROTOCOL_VERSION/ });
 });
+
+/** Lets the reactor handle what was written to a loopback socket, if that has no effect to wait for. */
+async function settle(): Promise<void> {
+  for (let i = 0; i < 5; i++) await nextTurn();
+}
+
+/** Connects to a server that sends only the first record of a session ticket until `finishTicket` is called. */
+async function connectWithPartialTicket(t: TestContext, threads: number) {
+  const { network } = listen(t);
+  network.setThreads(threads);
+  const listener = net.createServer({ noDelay: true }).listen(0, HOST);
+  t.after(() => listener.close());
+  await once(listener, 'listening');
+  const handler = new Recorder();
+  // A ticket contains the client's certificate.
+  const hosts = Array.from({ length: 50 }, (_, i) => `host-${i}.example`);
+  const client = tlsClient({ keyStore: keyStoreOf(certificateFor('client', hosts)) });
+  const { port } = listener.address() as net.AddressInfo;
+  const id = network.connect({ host: HOST, port, limits: limits(), handler, tls: client });
+  network.setCredits(id, 1);
+  const [wire] = (await once(listener, 'connection')) as [net.Socket];
+  t.after(() => wire.destroy());
+  const [held, plaintext]: [Buffer[], Buffer[]] = [[], []];
+  const tap = new Duplex({
+    read: () => undefined,
+    write: (chunk: Buffer, _encoding, done) => {
+      if (handler.opened.length > 0) held.push(chunk);
+      else wire.write(chunk);
+      done();
+    },
+  });
+  wire.on('data', (chunk: Buffer) => tap.push(chunk));
+  const secureContext = tls.createSecureContext({ key: node.key, cert: node.certificate });
+  const socket = new tls.TLSSocket(tap, { isServer: true, requestCert: true, secureContext });
+  socket.setMaxSendFragment(512);
+  socket.on('data', (chunk: Buffer) => plaintext.push(chunk));
+  await new Promise((written) => socket.write(framed('after the tickets'), written));
+  await settle();
+  const records = Buffer.concat(held);
+  const firstRecordBytes = 5 + records.readUInt16BE(3);
+  wire.write(records.subarray(0, firstRecordBytes));
+  await settle();
+  const finishTicket = () => wire.write(records.subarray(firstRecordBytes));
+  return { network, id, handler, wire, finishTicket, received: () => Buffer.concat(plaintext) };
+}
+
+test('a send waits for the rest of a post-handshake message', { skip }, async (t) => {
+  for (const [threads, credits, size] of [
+    [0, 1, 10],
+    [0, 0, 10],
+    [1, 1, 300_000],
+  ] as const) {
+    const { network, id, handler, finishTicket, received } = await connectWithPartialTicket(t, threads);
+    network.setCredits(id, credits);
+    network.send(id, [pattern(size)]);
+    await settle();
+    assert.deepEqual(handler.closed, []);
+    assert.equal(network.unsentBytes(id), size);
+    finishTicket();
+    await waitUntil(() => received().equals(pattern(size)), 'the request');
+    network.setCredits(id, 1);
+    await waitUntil(() => handler.frames.length === 1, 'the frame that arrived with the ticket');
+  }
+});
+
+test('a send that reads the rest of a post-handshake message delivers the frame behind it', {
+  skip,
+}, async (t) => {
+  const { network, id, handler, finishTicket } = await connectWithPartialTicket(t, 0);
+  // The send empties the socket before epoll can report the input.
+  finishTicket();
+  network.send(id, [pattern(10)]);
+  await waitUntil(() => handler.frames.length === 1, 'the frame');
+});
+
+test('a send fails if the peer closes within a post-handshake message', { skip }, async (t) => {
+  const { network, id, handler, wire } = await connectWithPartialTicket(t, 0);
+  network.setCredits(id, 0);
+  network.send(id, [pattern(10)]);
+  wire.end();
+  await waitUntil(() => handler.closed.length === 1, 'the close');
+  assert.equal(handler.closed[0]?.reason, 'reset');
+});
+
+for (const threads of [0, 1])
+  test(`a range outside the page cache is prefetched, with ${threads} network threads`, {
+    skip,
+  }, async (t) => {
+    const { network, server, port } = listen(t);
+    network.setThreads(threads);
+    const { received } = await connectTapped(t, port);
+    const content = pattern(600_000);
+    const [cached, cold] = [await createFile(t, content), await createFile(t, content)];
+    // The pages of a hole are not cached until they are read.
+    fs.truncateSync(cold.path, 0);
+    fs.truncateSync(cold.path, content.length);
+    const ownNiceness = threadsOf(process.pid)[0]?.niceness;
+    const prefetchThreads = () => threadsOf(process.pid).filter(({ niceness }) => niceness !== ownNiceness);
+    await waitUntil(() => prefetchThreads().length === 0, 'earlier prefetch threads to exit');
+    const [id = assert.fail()] = server.opened;
+    const trailer = Buffer.from('trailer');
+    network.send(id, [cached.lease(0, content.length), cold.lease(0, content.length), trailer]);
+    const expected = Buffer.concat([content, Buffer.alloc(content.length), trailer]);
+    await waitUntil(() => received().length === expected.length, 'the response');
+    assert.ok(received().equals(expected));
+    assert.equal(prefetchThreads().length, 1);
+    assert.equal(network.threadBytes('sent') > 0, threads > 0);
+  });
