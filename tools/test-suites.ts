@@ -21,7 +21,7 @@ const SYSTEM = [
   'test/broker/fetch-sessions.test.ts',
   'test/broker/replica-moves.test.ts',
   'src/io/node/tls/{network,portable-handshakes}.test.ts',
-  'src/io/node/addon/tls/network.test.ts',
+  'src/io/node/addon/tls/{default-cas,network}.test.ts',
   'sim/**/{coverage,determinism,regressions}.test.ts',
 ];
 const INTEROP = ['test/interop/**/*.test.ts'];

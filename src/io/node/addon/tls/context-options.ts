@@ -42,6 +42,10 @@ export function contextOptions({ settings, options, trust }: LoadedEndpoint): Na
 /** With `--use-openssl-ca`, Node leaves the CAs to OpenSSL and lists only those of `NODE_EXTRA_CA_CERTS`. */
 function usesOpenSslCas(): boolean {
   const tls = process.getBuiltinModule('node:tls');
+  // The lists are also equal after `tls.setDefaultCACertificates([])`, which must not widen the trust.
+  const options = [...process.execArgv, process.env['NODE_OPTIONS']].join(' ');
+  const isBuiltIn = JSON.stringify(process.config).includes('NODE_OPENSSL_CERT_STORE');
+  if (!isBuiltIn && !/--use[-_]openssl[-_]ca\b/.test(options)) return false;
   return tls.getCACertificates('default').join() === tls.getCACertificates('extra').join();
 }
 
