@@ -7,6 +7,8 @@ import type { ClusterNode } from '../../test/harness/cluster/cluster-node.ts';
 import { kafkaProgram, ODRADEK_NODE } from '../../test/harness/cluster/node-program.ts';
 import { LargeCluster } from '../../test/scale/large-cluster.ts';
 import { cpuSeconds, residentBytes, type Row } from '../harness.ts';
+import { formatTarget } from '../ratios.ts';
+import { type Report, reportOf } from '../report.ts';
 
 const PARTITIONS = 30_000;
 /** Descriptors left for Kafka's jars, sockets and metadata log. It also keeps every segment open. */
@@ -31,25 +33,39 @@ interface Figures {
   readonly restartSeconds: number;
 }
 
+/** Maximum ratios to Apache Kafka. */
+const TARGETS: Figures = {
+  creationSeconds: 0.5,
+  idleCorePercent: 0.1,
+  idleMegabytes: 0.3,
+  failoverSeconds: 0.5,
+  recoverySeconds: 0.5,
+  restartSeconds: 0.5,
+};
+
 /** Uses 30,000 partitions, or fewer if Kafka could not open that many segments. */
-export async function scaleRows(_baseline?: string, flags: readonly string[] = []): Promise<Row[]> {
+export async function scaleRows(_baseline?: string, flags: readonly string[] = []): Promise<Report> {
   const requested = flags.map((flag) => PARTITIONS_FLAG.exec(flag)?.[1]).find((text) => text !== undefined);
   const limit = openFileLimit();
   const fitting = Math.floor((limit - RESERVED_DESCRIPTORS) / 1_000) * 1_000;
   const partitions = requested === undefined ? Math.min(PARTITIONS, fitting) : Number(requested);
   const count = partitions.toLocaleString('en');
   const reason = partitions === fitting ? `, the most that Kafka can host with ${limit} descriptors` : '';
-  console.log(`scale: ${count} partitions with replication factor 3${reason}`);
+  const size = `${count} partitions with replication factor 3${reason}`;
+  console.log(`scale: ${size}`);
   const kafkaNode = kafkaProgram(await KafkaTools.provide(), PRODUCTION_JVM_FLAGS);
   const odradek = await LargeCluster.run(ODRADEK_NODE, partitions, measure);
   const kafka = await LargeCluster.run(kafkaNode, partitions, measure);
-  const row = (label: string, figure: keyof Figures, unit: string, digits: number): Row => ({
-    label,
-    measured: `${odradek[figure].toFixed(digits)} ${unit}`,
-    reference: `Apache Kafka ${kafka[figure].toFixed(digits)} ${unit}`,
-    ratio: `${(odradek[figure] / kafka[figure]).toFixed(2)}×`,
-  });
-  return [
+  const row = (label: string, figure: keyof Figures, unit: string, digits: number): Row => {
+    const [ratio, target] = [odradek[figure] / kafka[figure], TARGETS[figure]];
+    return {
+      label: `${label}, ${formatTarget({ atMost: target })}`,
+      measured: `${odradek[figure].toFixed(digits)} ${unit}`,
+      reference: `Apache Kafka ${kafka[figure].toFixed(digits)} ${unit}`,
+      ratio: `${ratio.toFixed(2)}×${ratio > target ? ' MISSED' : ''}`,
+    };
+  };
+  const rows = [
     row(`creating ${count} partitions with RF 3, until they accept writes`, 'creationSeconds', 's', 1),
     row('idle CPU per node', 'idleCorePercent', '% of a core', 2),
     row('idle RSS per node', 'idleMegabytes', 'MB', 0),
@@ -57,6 +73,7 @@ export async function scaleRows(_baseline?: string, flags: readonly string[] = [
     row('restart after kill -9, until back in every ISR', 'recoverySeconds', 's', 1),
     row('clean shutdown and restart, until back in every ISR', 'restartSeconds', 's', 1),
   ];
+  return { ...reportOf(rows), caption: `One run of each cluster, with ${size}.` };
 }
 
 /** Kills one node and restarts another. Neither is the active controller, and both lead partitions. */
@@ -80,6 +97,9 @@ async function measure(cluster: LargeCluster): Promise<Figures> {
   await sleep(IDLE_SAMPLE_MS);
   const idleCorePercent = (100 * (perNode(cpuSeconds) - cpuBefore)) / (IDLE_SAMPLE_MS / 1000);
   const idleMegabytes = perNode(residentBytes) / 1e6;
+  console.log(
+    `${cluster.nodes[0]?.program.name}: an idle node uses ${idleCorePercent.toFixed(2)} % of a core and ${idleMegabytes.toFixed(0)} MB`,
+  );
   const [killed, restarted] = cluster.others(await cluster.controller());
   const failoverSeconds = await timed('failover', async () => {
     await killed.process.kill();

@@ -16,6 +16,8 @@ const TOPIC = 'orders';
 const PARTITIONS = 8;
 const DEFAULT_ROUNDS = 5;
 const MAX_WARM_UP_SECONDS = 90;
+/** Bounds the disk space: the loads with many records write about 200 MB per second, and none is deleted. */
+const MAX_LARGE_WARM_UP_SECONDS = 20;
 const WARM_UP_ROUND_MS = 2_000;
 const ROUND_MS = 4_000;
 const RECORD = Buffer.alloc(1_000, 'odradek ');
@@ -110,7 +112,7 @@ async function compareBrokers(
     const note = await warmUpBoth(
       load.label,
       clients,
-      MAX_WARM_UP_SECONDS,
+      load.records === 1 ? MAX_WARM_UP_SECONDS : MAX_LARGE_WARM_UP_SECONDS,
       async (client) => (await client.run(WARM_UP_ROUND_MS)).cpuMs,
     );
     const results: RoundResult[][] = [[], []];
@@ -215,6 +217,7 @@ function overheadRow(resultsByLoad: ResultsByLoad): Row {
     label: `transaction overhead for 1,000 records of 1 KB${large.note || plain.note}`,
     measured: `${odradek.toFixed(2)} ms CPU`,
     reference: `Apache Kafka ${kafka.toFixed(2)} ms CPU`,
-    ratio: `${(odradek / kafka).toFixed(2)}×`,
+    // The overhead is a difference of two measurements, which noise can make negative.
+    ratio: odradek > 0 && kafka > 0 ? `${(odradek / kafka).toFixed(2)}×` : 'within the noise',
   };
 }

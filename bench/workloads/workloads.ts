@@ -30,7 +30,7 @@ export const WORKLOAD_OPTIONS = {
 
 const ROUNDS = Number(process.env['ODRADEK_BENCH_TURNS'] ?? 3);
 const ROUND_SECONDS = 3;
-/** The first workload pays for most of the JIT compilation. */
+/** The first workload pays for most of the JIT compilation. At an unlimited rate, it would fill the disk. */
 const MAX_FIRST_WARM_UP_SECONDS = 240;
 const MAX_WARM_UP_SECONDS = 45;
 
@@ -60,13 +60,17 @@ export async function workloadRows(baseline?: string, flags: readonly string[] =
       const options = { nodes, settings, hasTlsListener: workloads.some(({ usesTls }) => usesTls) };
       await withEach(programs, options, async (clusters) => {
         for (const [i, workload] of workloads.entries()) {
-          const maxWarmUpSeconds = i === 0 ? MAX_FIRST_WARM_UP_SECONDS : MAX_WARM_UP_SECONDS;
+          const maxWarmUpSeconds =
+            i === 0 && workload.recordsPerSecond > 0 ? MAX_FIRST_WARM_UP_SECONDS : MAX_WARM_UP_SECONDS;
           const [odradek, other] = await measureWorkload(client, clusters, workload, {
             rounds: ROUNDS,
             roundSeconds: Number(valuesOf('seconds')[0] ?? ROUND_SECONDS),
             maxWarmUpSeconds: Number(valuesOf('max-warm-up')[0] ?? maxWarmUpSeconds),
           });
-          results.push({ workload, nodes, odradek: odradek as Measurement, reference: other });
+          const result = { workload, nodes, odradek: odradek as Measurement, reference: other };
+          results.push(result);
+          // Printed now, so that a later failure does not lose it.
+          console.error(workloadReport([result], reference.name).cells[1]?.join(' | '));
         }
       });
     }
