@@ -7,7 +7,7 @@
 #include "openssl.h"
 #include "transport.h"
 
-// Has the last word on the peer's certificate. `error` is OpenSSL's verdict, an X509_V_* code.
+// Accepts or rejects the peer's certificate. `error` is OpenSSL's result, an X509_V_* code.
 struct tls_verifier {
   bool (*accepts)(struct tls_verifier *verifier, const X509 *certificate, int error);
 };

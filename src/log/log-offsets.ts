@@ -93,7 +93,7 @@ export class LogOffsets {
   }
 
   /**
-   * Counts as a change even if the value stays, because the end of a truncation replaces the producer state.
+   * Counts as a change even if the value is the same, because a truncation replaces the producer state.
    */
   set pendingTruncationOffset(offset: number) {
     this.markChanged();

@@ -38,7 +38,7 @@ export class LogMaintenance {
    * A deadline is the time of the oldest producer's last write, so it survives a change of the expiration.
    */
   readonly #idleProducers: LogSchedule;
-  /** Logs without appends. Their `partition.metadata` is written one at a time, to spare the shutdown. */
+  /** Logs without appends. Their `partition.metadata` is written one at a time, to shorten the shutdown. */
   readonly #unsavedTopicIds: LogSchedule;
 
   constructor(resources: LogResources, registry: LogRegistry, options: LogMaintenanceOptions) {

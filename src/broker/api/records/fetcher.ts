@@ -6,7 +6,7 @@ import type { ReadIsolation } from '../../../replication/partition-read.ts';
  * again.
  */
 export interface Fetcher {
-  /** Stands for the peer address and the listener, which ACLs and redirects depend on. */
+  /** Identifies the peer address and the listener, which ACLs and redirects depend on. */
   readonly connectionId: number;
   /** Can change with reauthentication. */
   readonly principal: string;
