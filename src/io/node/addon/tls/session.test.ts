@@ -17,7 +17,7 @@ import {
   type TlsReport,
   tlsClient,
 } from '../../../../../test/harness/security/tls.ts';
-import { threadsOf } from '../../../../../test/harness/system/threads.ts';
+import { networkThreadCount, threadsOf } from '../../../../../test/harness/system/threads.ts';
 import {
   addonOrSkip,
   createFile,
@@ -344,6 +344,7 @@ test('a send waits for the rest of a post-handshake message', { skip }, async (t
     await settle();
     assert.deepEqual(handler.closed, []);
     assert.equal(network.unsentBytes(id), size);
+    assert.equal(networkThreadCount(), 0);
     finishTicket();
     await waitUntil(() => received().equals(pattern(size)), 'the request');
     network.setCredits(id, 1);
