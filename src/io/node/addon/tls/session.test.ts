@@ -292,7 +292,9 @@ async function settle(): Promise<void> {
   for (let i = 0; i < 5; i++) await nextTurn();
 }
 
-/** Connects to a server that sends only the first record of a session ticket until `finishTicket` is called. */
+/**
+ * Connects to a server that sends only the first record of a session ticket until `finishTicket` is called.
+ */
 async function connectWithPartialTicket(t: TestContext, threads: number) {
   const { network } = listen(t);
   network.setThreads(threads);
