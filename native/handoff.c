@@ -90,7 +90,7 @@ static void apply_receive(struct connection *connection, const struct transfer *
     connection->progress_bytes = 0;
   }
   connection->expects_large_frame = true;
-  // Possibly not, but the next read also lowers the socket's low-water mark.
+  // Read again even if no input is pending, because that read lowers the socket's low-water mark.
   connection->readable = true;
 }
 

@@ -8,7 +8,7 @@ export const KAFKA_THREAD_COUNTS: Readonly<Record<IoThreadConfigName, number>> =
   'num.io.threads': 8,
 };
 
-/** The main thread limits throughput before more threads than this are busy. */
+/** An estimate of how many threads one main thread can keep busy. */
 const MAX_DEFAULT_THREADS = 8;
 
 export function isIoThreadConfig(name: string): name is IoThreadConfigName {

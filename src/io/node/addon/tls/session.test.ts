@@ -90,7 +90,7 @@ async function connectTapped(t: TestContext, port: number, options: tls.Connecti
   const socket = tls.connect({ socket: tap, host: HOST, ca: testCa.certificate, ...options });
   socket.on('data', (chunk: Buffer) => plaintext.push(chunk));
   await once(socket, 'secureConnect');
-  // With TLS 1.3, the client's last handshake message is still on its way to the tap.
+  // With TLS 1.3, `secureConnect` precedes the client's Finished message. A round trip waits for it.
   socket.write(framed(''));
   await waitUntil(() => plaintext.length > 0, 'the first response');
   plaintext.length = 0;
