@@ -46,6 +46,19 @@ suite('topic ID barrier', () => {
     assert.equal(readAll(harness.log('t', 1)).length, 1);
   });
 
+  test('a crash before the old checkpoint entries are removed is not reported as data loss', () => {
+    const harness = new LogHarness({ disk: { latency: SLOW_LATENCY } }).open();
+    harness.produce(harness.log(), harness.batch(5));
+    harness.close();
+    harness.open();
+    harness.manager?.delete('t', 0);
+    harness.log();
+    harness.crash('process');
+    assert.match(harness.disk.readFile('/data/recovery-point-offset-checkpoint').toString(), /^t 0 5$/m);
+    harness.open();
+    assert.equal(harness.log().logEndOffset, 0);
+  });
+
   test('an empty log has partition.metadata after a clean shutdown, as Apache Kafka requires', () => {
     const harness = new LogHarness({ disk: { latency: SLOW_LATENCY } }).open();
     const { topicId } = harness.log();

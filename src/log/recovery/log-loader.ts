@@ -79,7 +79,9 @@ function* load(context: LoadContext): Steps<PartitionLog> {
     isStartOffsetStale ? 0 : context.logStartOffset,
     segments[0]?.baseOffset ?? 0,
   );
-  const hasLostRecords = reportMissingTail(context, logEndOffset);
+  // A crash right after a topic was recreated leaves its empty log with the checkpoints of the deleted one.
+  const isRecreated = !request.trusted && topicId === ZERO_UUID && logEndOffset === 0;
+  const hasLostRecords = !isRecreated && reportMissingTail(context, logEndOffset);
   // No readable record is left, so restart with an empty segment at the log start offset.
   if (segments.length === 0 || logEndOffset < logStartOffset) {
     for (const segment of segments.toReversed()) segment.discard();
