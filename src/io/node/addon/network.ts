@@ -13,7 +13,7 @@ import type {
 import type { TlsClient, TlsServer } from '../../tls.ts';
 import { registerExitHooks } from '../../process/exit-hooks.ts';
 import { resolveHost } from '../host-address.ts';
-import { ADDRESS_ATTEMPT_MS, HostResolver } from '../host-resolver.ts';
+import { HostResolver } from '../host-resolver.ts';
 import type { NativeHandle, NetworkBinding } from './binding.ts';
 import { BudgetTable } from './budget-table.ts';
 import { releaseParts } from '../../send-queue.ts';
@@ -21,6 +21,7 @@ import { Connection } from './connection.ts';
 import { FrameCopyPool } from './frame-copy-pool.ts';
 import { FrameWindow } from './frame-window.ts';
 import { DeferredQueue } from './deferred-queue.ts';
+import { Dialer } from './dialer.ts';
 import {
   CLOSE_REASONS,
   CloseMode,
@@ -76,7 +77,6 @@ export interface AddonNetworkOptions {
 export class AddonNetwork implements Network {
   readonly #binding: NetworkBinding;
   readonly #poison: boolean;
-  readonly #resolver: HostResolver;
   readonly #memory: SharedMemory = createSharedMemory();
   readonly #handle: NativeHandle;
   readonly #sender: Sender;
@@ -87,6 +87,7 @@ export class AddonNetwork implements Network {
   readonly #copies = new FrameCopyPool();
   readonly #window: FrameWindow;
   readonly #listeners: (AddonListener | undefined)[] = [];
+  readonly #dialer: Dialer;
   readonly #tls: AddonTls;
   readonly #createTlsNetwork: AddonNetworkOptions['createTlsNetwork'];
   #tlsNetwork: Network | null = null;
@@ -101,7 +102,6 @@ export class AddonNetwork implements Network {
   constructor(options: AddonNetworkOptions) {
     this.#binding = options.binding;
     this.#poison = options.poison ?? false;
-    this.#resolver = options.resolver ?? new HostResolver();
     this.#createTlsNetwork = options.createTlsNetwork;
     this.#budgets = new BudgetTable(this.#memory, (cell) =>
       this.#binding.networkAddBudget(this.#handle, cell),
@@ -117,6 +117,14 @@ export class AddonNetwork implements Network {
       slots: this.#slots,
       deferred: this.#deferred,
       onFlushed: () => this.#budgets.update(),
+    });
+    this.#dialer = new Dialer(options.resolver ?? new HostResolver(), {
+      connect: (connection, address, port) => this.#connectSocket(connection, address, port),
+      abort: (connection) => this.#sender.close(connection, CloseMode.NOW),
+      onFailed: (connection, code) => {
+        connection.state = 'closed';
+        this.#deferred.defer(() => this.#notifyClosed(connection, 'connect', code));
+      },
     });
     this.#tls = new AddonTls(
       {
@@ -180,15 +188,7 @@ export class AddonNetwork implements Network {
     this.#connections.set(connection.id, connection);
     this.#budgets.acquire(limits.budget);
     if (options.tls && !this.#tls.secure(connection, options.tls, host)) return connection.id;
-    if (process.getBuiltinModule('node:net').isIP(host) !== 0) {
-      this.#tryConnect(connection, { host, port }, [host]);
-      return connection.id;
-    }
-    this.#resolver.resolve(host, (error, resolved) => {
-      if (connection.state === 'closed') return;
-      const addresses = resolved.map((entry) => entry.address);
-      this.#tryConnect(connection, { host, port }, addresses, error?.code ?? 'ENOTFOUND');
-    });
+    this.#dialer.dial(connection, { host, port });
     return connection.id;
   }
 
@@ -478,46 +478,21 @@ export class AddonNetwork implements Network {
     this.#slots[slot] = connection;
   }
 
-  /** Tries the addresses of an outgoing connection in order. */
-  #tryConnect(connection: Connection, peer: Peer, addresses: readonly string[], lastError = ''): void {
-    const [address, ...others] = addresses;
-    if (address === undefined) {
-      connection.state = 'closed';
-      this.#deferred.defer(() => this.#notifyClosed(connection, 'connect', lastError));
-      return;
-    }
+  /** Starts connecting a native socket. Returns an error code if that fails immediately. */
+  #connectSocket(connection: Connection, address: string, port: number): string | null {
     const { limits } = connection;
     const error = this.#binding.networkConnect(
       this.#handle,
       address,
-      peer.port,
+      port,
       limits.maxFrameBytes,
       limits.sendBufferBytes ?? 0,
       limits.receiveBufferBytes ?? 0,
       this.#budgets.indexOf(limits.budget),
     );
-    if (error < 0) {
-      this.#tryConnect(connection, peer, others, errorName(error));
-      return;
-    }
+    if (error < 0) return errorName(error);
     this.#assignSlot(connection, this.#memory.results[0] as number, this.#memory.results[1] as number);
-    connection.nextAttempt = (code) => this.#tryConnect(connection, peer, others, code);
-    // An IP literal has no alternative addresses, so its attempt needs no tracking.
-    if (address !== peer.host) this.#watchAttempt(connection, peer.host, address, others.length > 0);
-  }
-
-  /**
-   * Demotes the address if the attempt fails. If other addresses remain, also times out the attempt, so that
-   * an address that drops packets does not block them.
-   */
-  #watchAttempt(connection: Connection, host: string, address: string, hasOthers: boolean): void {
-    const abandon = (): void => this.#sender.close(connection, CloseMode.NOW);
-    const timer = hasOthers ? setTimeout(abandon, ADDRESS_ATTEMPT_MS).unref() : undefined;
-    connection.endAttempt = (isConnected) => {
-      connection.endAttempt = null;
-      clearTimeout(timer);
-      if (!isConnected) this.#resolver.demote(host, address);
-    };
+    return null;
   }
 
   /** Called when the native side has closed the connection in this slot. */
