@@ -23,6 +23,12 @@ enum cache_state { CACHE_MISS, CACHE_HIT, CACHE_UNKNOWN };
 // Checks whether a file range is in the page cache. Uses cachestat(2), or reads sample bytes without blocking
 // if `probe` is set or cachestat fails.
 enum cache_state file_cache_state(int fd, int64_t position, int64_t length, bool probe);
+// Whether reading a range will not block. cachestat also counts pages that are still being read, so set
+// `confirm` shortly after a prefetch to probe the data as well.
+static inline bool file_is_cached(int fd, int64_t position, int64_t length, bool probe, bool confirm) {
+  return file_cache_state(fd, position, length, probe) == CACHE_HIT &&
+         (!confirm || file_cache_state(fd, position, length, true) == CACHE_HIT);
+}
 // Starts asynchronous read-ahead for a range.
 void file_advise(int fd, int64_t position, int64_t length);
 // Reads a range into the page cache. May block. Returns 0 or a negative errno.

@@ -185,6 +185,8 @@ static inline bool file_window_contains(const struct file_window *window, int fd
   return fd == window->fd && position >= window->start && position < window->end;
 }
 
+static inline uint64_t min_of(uint64_t a, uint64_t b) { return a < b ? a : b; }
+
 // The size of the next window of a range that has `remaining` bytes left to send.
 static inline int64_t window_bytes(uint64_t remaining) {
   return remaining <= WINDOW_BYTES + WINDOW_SLACK_BYTES ? (int64_t)remaining : WINDOW_BYTES;
@@ -455,6 +457,10 @@ void frames_recycle(struct reactor *reactor);
 
 // --- send.c ---
 
+// Sends consecutive in-memory parts, starting at `offset` in `part`, and returns like send(2). `max_bytes`
+// must not exceed the queued bytes. Reads no `next` pointer beyond them, so network threads may call it too.
+ssize_t parts_send_bytes(struct transport *transport, const struct part *part, uint64_t offset,
+                         uint64_t max_bytes);
 // Sends as much as the socket accepts, up to the quantum. Returns false if the connection was closed.
 bool connection_send(struct reactor *reactor, struct connection *connection);
 // Continues after a network thread has sent the first `bytes` of the queue. May close the connection.

@@ -132,22 +132,23 @@ static bool handle_send_error(struct reactor *reactor, struct connection *connec
   return false;
 }
 
+ssize_t parts_send_bytes(struct transport *transport, const struct part *part, uint64_t offset,
+                         uint64_t max_bytes) {
+  struct iovec vectors[MAX_GATHER_PARTS];
+  int count = 0;
+  for (; part->kind != PART_RANGE && count < MAX_GATHER_PARTS; part = part->next, offset = 0) {
+    uint64_t length = min_of(part->length - offset, max_bytes);
+    vectors[count++] = (struct iovec){(void *)(uintptr_t)(part->data + offset), (size_t)length};
+    max_bytes -= length;
+    if (max_bytes == 0) break;
+  }
+  return transport_send(transport, vectors, count, max_bytes > 0);
+}
+
 // Sends the in-memory parts at the head of the queue. Returns false if the connection was closed.
 static bool send_bytes(struct reactor *reactor, struct connection *connection, int64_t *quantum) {
-  struct iovec vectors[MAX_GATHER_PARTS];
-  int vector_count = 0;
-  int64_t remaining = *quantum < MAX_GATHER_BYTES ? *quantum : MAX_GATHER_BYTES;
-  const struct part *part = connection->first;
-  for (; part && part->kind != PART_RANGE && vector_count < MAX_GATHER_PARTS && remaining > 0;
-       part = part->next) {
-    size_t length = part->length < (uint64_t)remaining ? part->length : (size_t)remaining;
-    vectors[vector_count++] = (struct iovec){(void *)(uintptr_t)part->data, length};
-    remaining -= (int64_t)length;
-  }
-  // Announce more only if a range follows immediately. Bytes beyond the quantum may have to wait for other
-  // connections.
-  bool more = part && part->kind == PART_RANGE && remaining > 0;
-  ssize_t count = transport_send(&connection->transport, vectors, vector_count, more);
+  uint64_t max_bytes = min_of(min_of((uint64_t)*quantum, MAX_GATHER_BYTES), connection->unsent);
+  ssize_t count = parts_send_bytes(&connection->transport, connection->first, 0, max_bytes);
   if (count < 0) return handle_send_error(reactor, connection, errno, false);
   *quantum -= count;
   queue_advance(reactor, connection, (uint64_t)count);
@@ -250,17 +251,6 @@ void connection_prefetch_done(struct reactor *reactor, struct job *job) {
   free(prefetch);
 }
 
-// Whether a window is in the page cache, so that sending it will not block. cachestat also counts pages that
-// are still being read, so shortly after a prefetch the data is probed as well. `prefetched` skips the probe
-// for a window that a thread has read completely.
-static bool is_cached(const struct reactor *reactor, const struct part *part, int64_t window,
-                      bool prefetched) {
-  if (file_cache_state(part->fd, part->position, window, reactor->cachestat_unreliable) != CACHE_HIT)
-    return false;
-  if (prefetched || !reactor_must_probe(reactor)) return true;
-  return file_cache_state(part->fd, part->position, window, true) == CACHE_HIT;
-}
-
 // Whether the next window of the range can be sent. If it is not cached, starts a prefetch and suspends the
 // connection. If the prefetch cannot be started, returns true and the send may block.
 static bool window_ready(struct reactor *reactor, struct connection *connection, struct part *part) {
@@ -271,8 +261,9 @@ static bool window_ready(struct reactor *reactor, struct connection *connection,
     connection->awaiting_readahead = connection->awaiting_prefetch = true;
     return false;
   }
-  bool cached = is_cached(reactor, part, window, in_readahead && end <= connection->readahead.end);
-  if (!cached &&
+  // A window that a thread has read completely has no I/O in flight.
+  bool probe = reactor_must_probe(reactor) && !(in_readahead && end <= connection->readahead.end);
+  if (!file_is_cached(part->fd, part->position, window, reactor->cachestat_unreliable, probe) &&
       submit_prefetch(reactor, connection,
                       (struct prefetch_job){.fd = part->fd, .position = part->position, .length = window})) {
     connection->awaiting_prefetch = true;

@@ -10,8 +10,6 @@ enum transfer_outcome transfer_fail(struct transfer *transfer, enum close_reason
   return TRANSFER_ENDED;
 }
 
-static uint64_t min_of(uint64_t a, uint64_t b) { return a < b ? a : b; }
-
 // --- receiving ---
 
 static enum transfer_outcome await_input(struct transfer *transfer) {
@@ -54,21 +52,6 @@ static void advance(struct transfer *transfer, uint64_t bytes) {
   }
 }
 
-// Sends up to `max_bytes` of the consecutive in-memory parts.
-static ssize_t send_bytes(struct transfer *transfer, uint64_t max_bytes) {
-  struct iovec vectors[MAX_GATHER_PARTS];
-  int count = 0;
-  uint64_t offset = transfer->part_offset;
-  const struct part *part = transfer->part;
-  for (; part->kind != PART_RANGE && count < MAX_GATHER_PARTS; part = part->next, offset = 0) {
-    uint64_t length = min_of(part->length - offset, max_bytes);
-    vectors[count++] = (struct iovec){(void *)(uintptr_t)(part->data + offset), (size_t)length};
-    max_bytes -= length;
-    if (max_bytes == 0) break;
-  }
-  return transport_send(transfer->transport, vectors, count, max_bytes > 0);
-}
-
 // Whether the next bytes of the current range can be sent without waiting for the disk.
 static bool window_ready(struct transfer *transfer) {
   const struct part *part = transfer->part;
@@ -77,8 +60,7 @@ static bool window_ready(struct transfer *transfer) {
   if (position < transfer->cached_end) return true;
   if (file_window_contains(&cache->readahead, part->fd, position)) return false;
   int64_t window = window_bytes(part->length - transfer->part_offset);
-  if (file_cache_state(part->fd, position, window, cache->cachestat_unreliable) != CACHE_HIT) return false;
-  if (cache->probe && file_cache_state(part->fd, position, window, true) != CACHE_HIT) return false;
+  if (!file_is_cached(part->fd, position, window, cache->cachestat_unreliable, cache->probe)) return false;
   transfer->cached_end = position + window;
   return true;
 }
@@ -104,7 +86,9 @@ static enum transfer_outcome run_send(struct transfer *transfer) {
     bool is_range = transfer->part->kind == PART_RANGE;
     if (is_range && !window_ready(transfer)) return TRANSFER_ENDED;
     uint64_t max_bytes = end - transfer->transferred;
-    ssize_t count = is_range ? send_range(transfer, max_bytes) : send_bytes(transfer, max_bytes);
+    ssize_t count = is_range ? send_range(transfer, max_bytes)
+                             : parts_send_bytes(transfer->transport, transfer->part, transfer->part_offset,
+                                                max_bytes);
     if (count < 0) return on_send_error(transfer, is_range);
     if (count == 0) return transfer_fail(transfer, CLOSE_RANGE, 0);  // unexpected EOF
     advance(transfer, (uint64_t)count);
