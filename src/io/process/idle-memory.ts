@@ -1,3 +1,4 @@
+import type { EventLoopUtilization } from 'node:perf_hooks';
 import { loadAddon } from '../node/addon/loader.ts';
 
 const PERIOD_MS = 1000;
@@ -29,7 +30,8 @@ export function trimMemoryWhenIdle(): void {
   const { binding } = loadAddon();
   if (binding === null) return;
   const detector = new IdleDetector();
-  let last = performance.eventLoopUtilization();
+  // Not sampled yet, because the first use of `performance` loads modules and would delay startup by 2 ms.
+  let last: EventLoopUtilization | undefined;
   const check = (): void => {
     const now = performance.eventLoopUtilization();
     if (detector.becameIdle(performance.eventLoopUtilization(now, last).utilization)) binding.memoryTrim();
