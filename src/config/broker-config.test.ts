@@ -258,7 +258,8 @@ test('the default thread counts follow the number of cores', () => {
     return [config.get('num.network.threads'), config.get('num.io.threads')];
   };
   assert.deepEqual(counts(1), [0, 0]);
-  assert.deepEqual(counts(2), [1, 1]);
+  assert.deepEqual(counts(3), [0, 1]);
+  assert.deepEqual(counts(4), [2, 2]);
   assert.deepEqual(counts(96), [8, 8]);
   assert.deepEqual(counts(1, { 'num.network.threads': '3', 'num.io.threads': '8' }), [3, 8]);
   assert.deepEqual(counts(96, { 'num.network.threads': '0', 'num.io.threads': '0' }), [0, 0]);

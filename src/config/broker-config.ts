@@ -163,7 +163,7 @@ export class BrokerConfig implements ConfigReader {
   /** Returns the default value if it depends on the host, and undefined otherwise. */
   hostDefault(name: string): TypedValue | undefined {
     if (!isIoThreadConfig(name)) return undefined;
-    const value = defaultThreadCount(this.#hostInfo.cores ?? 1);
+    const value = defaultThreadCount(name, this.#hostInfo.cores ?? 1);
     return { value, text: String(value) };
   }
 

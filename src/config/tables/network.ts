@@ -67,8 +67,8 @@ export const networkConfigs = {
     updateMode: 'cluster-wide',
     doc:
       'Maximum number of threads, shared by all listeners, that receive large requests and send large ' +
-      'responses; with 0, the main thread does. Defaults to ' +
-      'half of the available cores, at most 8, and to 0 in an embedded broker.',
+      'responses; with 0, the main thread does. Defaults to half of the available cores, at most 8, and to ' +
+      '0 with fewer than four cores or in an embedded broker.',
   }),
   'queued.max.request.bytes': long({
     default: -1,
