@@ -115,6 +115,7 @@ static void add_frame(struct reactor *reactor, struct connection *connection, in
   row[2] = (int32_t)start;
   row[3] = (int32_t)end;
   connection->credits--;
+  connection->delivery_round = reactor->round;
   struct budget *budget = connection->limits.budget;
   budget->frames = budget->round == reactor->round ? budget->frames + 1 : 1;
   budget->round = reactor->round;
@@ -214,7 +215,11 @@ static bool deliver_buffered(struct reactor *reactor, struct connection *connect
 
 // --- receiving ---
 
-void connection_reached_eof(struct reactor *reactor, struct connection *connection) {
+// Closes the connection, after sending what is queued. If it has delivered frames in this round, EOF is read
+// again later instead, because JS may still respond to them or mute the connection until they can start.
+static void on_eof(struct reactor *reactor, struct connection *connection) {
+  connection->hung_up = true;
+  if (connection->delivery_round == reactor->round) return;
   if (!connection_has_output(connection)) {
     connection_close(reactor, connection, CLOSE_PEER, 0);
     return;
@@ -245,9 +250,7 @@ static uint32_t receive_bytes(struct reactor *reactor, struct connection *connec
     return (uint32_t)bytes_read;
   }
   if (bytes_read == 0) {
-    // epoll does not announce a close_notify. Treat it like an announced EOF, which waits for the responses.
-    if (connection->hung_up || !connection->transport.tls) connection_reached_eof(reactor, connection);
-    connection->hung_up = true;
+    on_eof(reactor, connection);
   } else if (errno != EAGAIN) {
     connection_close(reactor, connection, CLOSE_RESET, errno);
   } else if (!transport_has_input(&connection->transport)) {
@@ -331,12 +334,9 @@ void connection_receive(struct reactor *reactor, struct connection *connection) 
     return;
   int64_t quantum =
       reactor->receive_left < RECEIVE_QUANTUM_BYTES ? reactor->receive_left : RECEIVE_QUANTUM_BYTES;
-  uint32_t frames = reactor->frame_count;
   while (connection->state == CONNECTION_OPEN && deliver_buffered(reactor, connection)) {
     if (connection->credits <= 0 || handoff_receive(reactor, connection)) break;
     if (!connection->readable || quantum <= 0) break;
-    // Defer EOF to a later iteration so that the responses to these frames are sent first.
-    if (connection->hung_up && reactor->frame_count > frames) break;
     if (!budget_admits(reactor, connection)) break;
     bool large = connection->assembly.large >= 0;
     uint32_t bytes_read =

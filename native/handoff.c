@@ -47,7 +47,8 @@ static bool start(struct reactor *reactor, struct connection *connection, struct
 bool handoff_receive(struct reactor *reactor, struct connection *connection) {
   const struct assembly *assembly = &connection->assembly;
   uint32_t space = assembly->capacity - assembly->received;
-  if (!handoff_is_worthwhile(reactor, connection, DIRECTION_RECEIVE, space)) return false;
+  if (connection->hung_up || !handoff_is_worthwhile(reactor, connection, DIRECTION_RECEIVE, space))
+    return false;
   return start(reactor, connection,
                (struct transfer){.direction = DIRECTION_RECEIVE,
                                  .buffer = assembly->data + assembly->received,
@@ -92,6 +93,8 @@ static void apply_receive(struct connection *connection, const struct transfer *
   connection->expects_large_frame = true;
   // Read again even if no input is pending, because that read lowers the socket's low-water mark.
   connection->readable = true;
+  // The connection may have been muted since the handoff, so EOF must wait for the main thread's next read.
+  connection->hung_up |= result->reached_eof;
 }
 
 // Applies the result of a transfer that the pool has given back. May close the connection.
@@ -103,7 +106,6 @@ static void complete(struct reactor *reactor, struct connection *connection) {
   }
   if (result.direction == DIRECTION_SEND) connection_sent(reactor, connection, result.transferred);
   else apply_receive(connection, &result);
-  if (result.reached_eof) connection_reached_eof(reactor, connection);
   if (connection->state != CONNECTION_CLOSED) connection_wake(reactor, connection);
 }
 
@@ -137,7 +139,10 @@ void handoff_cancel(struct reactor *reactor, struct connection *connection) {
 double connection_last_active_ms(const struct reactor *reactor, const struct connection *connection) {
   double transfer_ms =
       connection->transfer ? network_threads_last_active_ms(reactor->handoffs.pool, connection->transfer) : 0;
-  return transfer_ms > connection->last_active_ms ? transfer_ms : connection->last_active_ms;
+  double input_ms =
+      connection->assembly.large >= 0 ? hub_now_ms() - transport_input_age_ms(&connection->transport) : 0;
+  double last_ms = transfer_ms > input_ms ? transfer_ms : input_ms;
+  return last_ms > connection->last_active_ms ? last_ms : connection->last_active_ms;
 }
 
 void handoffs_set_threads(struct reactor *reactor, uint32_t max_threads) {

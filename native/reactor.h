@@ -261,6 +261,7 @@ struct connection {
   int error;
   // Number of frames that may still be delivered to JS.
   int32_t credits;
+  uint32_t delivery_round;  // the last round in which a frame was delivered
   struct limits limits;
   double deadline_ms;
   double last_active_ms;    // time of the last read or write
@@ -436,8 +437,6 @@ void socket_close(int fd, enum close_reason reason);
 // --- frames.c, budget.c and frame-pool.c ---
 
 void connection_receive(struct reactor *reactor, struct connection *connection);
-// Closes the connection, after sending what is queued.
-void connection_reached_eof(struct reactor *reactor, struct connection *connection);
 void connection_set_credits(struct reactor *reactor, struct connection *connection, int32_t credits);
 // Changes the maximum frame size and moves the connection's charged bytes to the new budget.
 void connection_set_limits(struct reactor *reactor, struct connection *connection, uint32_t max_frame_bytes,
@@ -486,7 +485,7 @@ bool handoff_is_worthwhile(const struct reactor *reactor, const struct connectio
 bool handoff_receive(struct reactor *reactor, struct connection *connection);
 // Has a thread send the queue, which must not contain borrowed parts. Returns false if none is available.
 bool handoff_send(struct reactor *reactor, struct connection *connection);
-// Like `last_active_ms`, but includes a transfer in progress.
+// Like `last_active_ms`, but includes a transfer in progress and input below the low-water mark.
 double connection_last_active_ms(const struct reactor *reactor, const struct connection *connection);
 
 // The following functions require a connection that has a transfer.

@@ -75,3 +75,10 @@ uint32_t transport_unread_bytes(const struct transport *transport) {
   int unread = 0;
   return ioctl(transport->fd, FIONREAD, &unread) < 0 ? 0 : (uint32_t)unread;
 }
+
+uint32_t transport_input_age_ms(const struct transport *transport) {
+  struct tcp_info info;
+  socklen_t length = sizeof info;
+  return getsockopt(transport->fd, IPPROTO_TCP, TCP_INFO, &info, &length) < 0 ? UINT32_MAX
+                                                                              : info.tcpi_last_data_recv;
+}

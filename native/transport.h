@@ -70,5 +70,8 @@ void transport_set_low_water(struct transport *transport, int bytes);
 
 // Returns the number of bytes in the socket's receive queue, or 0 if it is unknown.
 uint32_t transport_unread_bytes(const struct transport *transport);
+// Returns the time since data last arrived, read or not, or UINT32_MAX if it is unknown. Uses only the
+// socket, so it may be called while another thread uses the transport.
+uint32_t transport_input_age_ms(const struct transport *transport);
 
 #endif

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import process from 'node:process';
 import { type TestContext, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { networkThreadCount, threadsOf } from '../../../../test/harness/system/threads.ts';
 import type { ConnectionId, ConnectionLimits } from '../../network.ts';
 import {
@@ -153,3 +154,35 @@ test('a thread leaves a range that is not in the page cache to a prefetch thread
   assert.equal(prefetchThreads(), before + 1);
   assert.equal(network.threadBytes('sent'), 2 * LARGE.length);
 });
+
+for (const threads of [0, 2]) {
+  for (const isEofLate of [false, true])
+    test(`with ${threads} threads, ${isEofLate ? 'a late' : 'an early'} EOF inside a large frame waits until the connection is unmuted`, {
+      skip,
+    }, async (t) => {
+      const { network, recorder, connect } = startThreaded(t, threads);
+      const { client, id } = await connect();
+      network.setCredits(id, 8);
+      recorder.onFrameHook = () => network.setCredits(id, 0);
+      client.socket.write(Buffer.concat([framed('complete'), framed(LARGE).subarray(0, 40_000)]));
+      // Without a turn of the event loop, the server sees the data and EOF together.
+      if (isEofLate) await waitUntil(() => recorder.frames.length === 1, 'the complete frame');
+      client.socket.end();
+      await waitUntil(() => client.socket.writableFinished, 'the EOF to be sent');
+      await sleep(100);
+      assert.deepEqual([recorder.frames.length, recorder.closed.length], [1, 0]);
+      network.setCredits(id, 1);
+      await waitUntil(() => recorder.closed.length === 1, 'the close');
+      assert.equal(recorder.closed[0]?.reason, 'peer');
+    });
+
+  test(`with ${threads} threads, input below the low-water mark counts as activity`, { skip }, async (t) => {
+    const { network, limits, connect } = startThreaded(t, threads);
+    const { client, id } = await connect();
+    client.socket.write(framed(LARGE).subarray(0, 40_000));
+    await waitUntil(() => limits.budget.usedBytes >= LARGE.length, 'the partial frame');
+    await waitUntil(() => network.idleMs(id) >= 1000, 'the connection to be idle');
+    client.socket.write(LARGE.subarray(0, 100));
+    await waitUntil(() => network.idleMs(id) < 1000, 'the activity');
+  });
+}
