@@ -69,7 +69,10 @@ test('an update can at most double or halve the effective thread count', () => {
   assert.equal(validate('one-broker', { 'num.io.threads': '32' }, {}, {}, perBrokerConfigs), null);
   assert.match(validate('one-broker', {}, { 'num.io.threads': '40' }, {}, perBrokerConfigs) ?? '', /double/);
   const listenerConfig = { 'listener.name.plaintext.num.network.threads': '7' };
-  assert.match(validate('all-brokers', listenerConfig) ?? '', /double the current value 3/);
+  assert.match(
+    validate('all-brokers', listenerConfig) ?? '',
+    /double the current value 3 .*this broker's is 0/,
+  );
   assert.match(validate('one-broker', { 'num.io.threads': '0' }) ?? '', /at least 1/);
   // Relative to the actual default, which is 0 here.
   assert.equal(validate('one-broker', { 'num.io.threads': '2' }), null);

@@ -314,7 +314,10 @@ function ioThreadProblem(
   // Doubling zero would never enable the threads.
   const problem = threadCountProblem(name, countOf(current) || 1, count);
   if (problem === null || isSet(current)) return problem;
-  return threadCountProblem(name, KAFKA_THREAD_COUNTS[name], count);
+  const kafkaProblem = threadCountProblem(name, KAFKA_THREAD_COUNTS[name], count);
+  return kafkaProblem === null
+    ? null
+    : `${kafkaProblem} (Apache Kafka's default; this broker's is ${countOf(current)})`;
 }
 
 /**
