@@ -101,6 +101,7 @@ export type LogEvent =
   | 'log.retention_failed'
   | 'log.segment_below_start_deleted'
   | 'log.segment_delete_failed'
+  | 'log.stale_checkpoints_ignored'
   | 'log.start_offset_checkpoint_ignored'
   | 'log.stray_renamed'
   | 'log.transactional_batch_corrupt'

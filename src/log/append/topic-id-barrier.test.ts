@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { ErrorCode } from '../../base/errors.ts';
+import { nullLogger } from '../../base/logger.ts';
 import { LogHarness, readAll } from '../testing/log-harness.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import { expectErrors } from '../../../test/harness/error-guard.ts';
@@ -58,6 +59,22 @@ suite('topic ID barrier', () => {
     harness.open();
     assert.equal(harness.log().logEndOffset, 0);
   });
+
+  for (const remaining of ['partition.metadata', 'leader-epoch-checkpoint'])
+    test(`a log that has lost all files but ${remaining} is not mistaken for a recreated one`, (t) => {
+      expectErrors('log.records_missing_at_end');
+      const harness = new LogHarness().open();
+      harness.produce(harness.log(), harness.batch(5));
+      harness.close();
+      harness.open();
+      harness.crash('process');
+      for (const { name } of harness.disk.list('/data/t-0'))
+        if (name !== remaining) harness.disk.remove(`/data/t-0/${name}`);
+      const { mock } = t.mock.method(nullLogger, 'error');
+      harness.open().log();
+      const events = mock.calls.map(({ arguments: [, fields] }) => fields?.['event']);
+      assert.deepEqual(events, ['log.records_missing_at_end']);
+    });
 
   test('an empty log has partition.metadata after a clean shutdown, as Apache Kafka requires', () => {
     const harness = new LogHarness({ disk: { latency: SLOW_LATENCY } }).open();

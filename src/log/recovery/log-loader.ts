@@ -79,9 +79,7 @@ function* load(context: LoadContext): Steps<PartitionLog> {
     isStartOffsetStale ? 0 : context.logStartOffset,
     segments[0]?.baseOffset ?? 0,
   );
-  // A crash right after a topic was recreated leaves its empty log with the checkpoints of the deleted one.
-  const isRecreated = !request.trusted && topicId === ZERO_UUID && logEndOffset === 0;
-  const hasLostRecords = !isRecreated && reportMissingTail(context, logEndOffset);
+  const hasLostRecords = reportMissingTail(context, logEndOffset);
   // No readable record is left, so restart with an empty segment at the log start offset.
   if (segments.length === 0 || logEndOffset < logStartOffset) {
     for (const segment of segments.toReversed()) segment.discard();
@@ -129,14 +127,28 @@ function* load(context: LoadContext): Steps<PartitionLog> {
   });
 }
 
-/** Logs an error and returns true if the log ends below an offset that its checkpoints record. */
+/** Logs an error and returns true if the log ends below an offset that its own checkpoints record. */
 function reportMissingTail(context: LoadContext, logEndOffset: number): boolean {
   const { recoveryPoint, highWatermark } = context.request.checkpointed;
   const expectedEndOffset = Math.max(recoveryPoint, highWatermark, context.logStartOffset);
   if (logEndOffset >= expectedEndOffset) return false;
-  context.logger.error('Records are missing at the end of the log; check the disk', {
+  // A crash right after a topic was recreated leaves the new log with the checkpoints of the deleted one.
+  const { request, files, logger, path } = context;
+  const wasWritten = logEndOffset > 0 || files.has(PARTITION_METADATA_FILE) || files.has(LEADER_EPOCH_FILE);
+  if (!wasWritten && !request.trusted && request.defaultTopicId === undefined) {
+    logger.warn(
+      'Ignoring the checkpoints of an empty log; its topic was recreated or its files were removed',
+      {
+        event: 'log.stale_checkpoints_ignored',
+        path,
+        checkpointedOffset: expectedEndOffset,
+      },
+    );
+    return false;
+  }
+  logger.error('Records are missing at the end of the log; check the disk', {
     event: 'log.records_missing_at_end',
-    path: context.path,
+    path,
     logEndOffset,
     promised: expectedEndOffset,
   });
