@@ -65,9 +65,15 @@ test('Odradek and Kafka nodes form a cluster over SASL_SSL', async (t) => {
   const config = ['--command-config', pathOf('anna.properties')];
   const clis = cluster.nodes.map(({ process: node }) => new Cli(node.bootstrap));
   const [first, second] = clis as [Cli, Cli];
-  const create = ['topics', 'create', 'lines', '--partitions', '3', ...config];
-  const canCreateTopic = async () => (await first.call(create)).code === 0;
-  await eventually('all three brokers are available', canCreateTopic, WAIT);
+  // A broker that is registered but still fenced would get replicas, but lead none of them.
+  const areAllUnfenced = async (): Promise<boolean> => {
+    const { code, stdout } = await first.call(['cluster', '--json', ...config]);
+    if (code !== 0) return false;
+    const { brokers } = JSON.parse(stdout) as { readonly brokers: readonly { readonly isFenced: boolean }[] };
+    return brokers.filter(({ isFenced }) => !isFenced).length === 3;
+  };
+  await eventually('all three brokers are unfenced', areAllUnfenced, WAIT);
+  await first.text(['topics', 'create', 'lines', '--partitions', '3', ...config]);
   // Each broker leads one partition, and min.insync.replicas=3 requires both followers to replicate every
   // write.
   for (const [i, cli] of clis.entries())
