@@ -17,11 +17,10 @@ const SYSTEM = [
   'test/{cli,cluster,corruption,released,stress}/**/*.test.ts',
   'test/conformance/addon-{network-threads,validation}.test.ts',
   'src/io/node/addon/network-threads.test.ts',
-  'test/embedded/{cluster,manual,types}.test.ts',
-  'test/broker/fetch-sessions.test.ts',
-  'test/broker/replica-moves.test.ts',
+  'test/embedded/{cluster,manual,tls-limits,types}.test.ts',
+  'test/broker/{fetch-sessions,replica-moves,threads}.test.ts',
   'src/io/node/tls/{network,portable-handshakes}.test.ts',
-  'src/io/node/addon/tls/{default-cas,network}.test.ts',
+  'src/io/node/addon/tls/*.test.ts',
   'sim/**/{coverage,determinism,regressions}.test.ts',
 ];
 const INTEROP = ['test/interop/**/*.test.ts'];
