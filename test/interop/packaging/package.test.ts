@@ -142,6 +142,7 @@ suite('npm package', () => {
     const versions = NPM_VERSIONS.map((version) => `npm${version}@npm:npm@${version}`);
     await runIn(workDirectory.path, 'npm', ['install', '--no-audit', '--no-fund', ...versions]);
     repository = await createRepository();
+    // The npm scripts made a release build, so packing does not replace the dist/ that other tests are using.
     const args = [
       npmScript('11'),
       'pack',
