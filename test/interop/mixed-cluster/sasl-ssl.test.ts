@@ -18,6 +18,14 @@ const LINES = [1, 1_000, 70_000, 900_000].map((size) => 'x'.repeat(size));
 const LOGIN_MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
 const NODE_CREDENTIALS = 'username="node" password="node-secret" user_node="node-secret"';
 
+/** A broker that is registered but still fenced would get replicas of a new topic, but lead none of them. */
+async function areAllUnfenced(cli: Cli, config: readonly string[]): Promise<boolean> {
+  const { code, stdout } = await cli.call(['cluster', '--json', ...config]);
+  if (code !== 0) return false;
+  const { brokers } = JSON.parse(stdout) as { readonly brokers: readonly { readonly isFenced: boolean }[] };
+  return brokers.filter(({ isFenced }) => !isFenced).length === 3;
+}
+
 test('Odradek and Kafka nodes form a cluster over SASL_SSL', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
@@ -65,14 +73,7 @@ test('Odradek and Kafka nodes form a cluster over SASL_SSL', async (t) => {
   const config = ['--command-config', pathOf('anna.properties')];
   const clis = cluster.nodes.map(({ process: node }) => new Cli(node.bootstrap));
   const [first, second] = clis as [Cli, Cli];
-  // A broker that is registered but still fenced would get replicas, but lead none of them.
-  const areAllUnfenced = async (): Promise<boolean> => {
-    const { code, stdout } = await first.call(['cluster', '--json', ...config]);
-    if (code !== 0) return false;
-    const { brokers } = JSON.parse(stdout) as { readonly brokers: readonly { readonly isFenced: boolean }[] };
-    return brokers.filter(({ isFenced }) => !isFenced).length === 3;
-  };
-  await eventually('all three brokers are unfenced', areAllUnfenced, WAIT);
+  await eventually('all three brokers are unfenced', () => areAllUnfenced(first, config), WAIT);
   await first.text(['topics', 'create', 'lines', '--partitions', '3', ...config]);
   // Each broker leads one partition, and min.insync.replicas=3 requires both followers to replicate every
   // write.
