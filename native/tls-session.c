@@ -353,7 +353,9 @@ static int verify_chain(X509_STORE_CTX *chain, void *unused) {
   openssl.ERR_clear_error();
   bool accepted = verifier && verifier->accepts(verifier, openssl.X509_STORE_CTX_get0_cert(chain), error);
   openssl.ERR_clear_error();
-  // The error code selects the alert.
+  // The error code selects the alert. A certificate from another CA with a trusted CA's name should get
+  // `unknown_ca`, not the misleading `decrypt_error`.
+  if (error == X509_V_ERR_CERT_SIGNATURE_FAILURE) error = X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY;
   openssl.X509_STORE_CTX_set_error(chain, accepted ? X509_V_OK : valid ? X509_V_ERR_CERT_REJECTED : error);
   return accepted;
 }

@@ -26,7 +26,7 @@ const IDENTITIES = {
 };
 /** The alert for each kind of rejection, as Java and OpenSSL name it. */
 const ALERTS = {
-  untrusted: /unknown.ca|decrypt.error/,
+  untrusted: /unknown.ca/,
   expired: /certificate.expired/,
   missing: /certificate.required|handshake.failure/,
 };

@@ -31,7 +31,7 @@ import type { TlsServer, TlsServerSettings } from '../../../tls.ts';
 import { NodeClock } from '../../clock.ts';
 import { PortableNetwork } from '../../portable/network.ts';
 import { createPorts } from '../../ports.ts';
-import { createCa } from '../../tls/certificate-generator.ts';
+import { createCa, issueCertificate } from '../../tls/certificate-generator.ts';
 import { AddonNetwork, type AddonNetworkOptions } from '../network.ts';
 
 const { binding, skip } = addonOrSkip();
@@ -134,8 +134,10 @@ test("a listener falls back to Node's TLS if the process exports another OpenSSL
 
 test('a rejected client receives an alert, even if it keeps sending', { skip }, async (t) => {
   const { port, server, problems } = listen(t, { clientAuth: 'required' });
+  const sameNameCa = createCa('authority of tests', 1);
   const cases = [
     [createCa('stranger', 1), /ALERT_UNKNOWN_CA/],
+    [issueCertificate({ name: 'anna', days: 1, hosts: [] }, sameNameCa), /ALERT_UNKNOWN_CA/],
     [certificateFor('old', [], -0.01), /ALERT_CERTIFICATE_EXPIRED/],
     [null, /ALERT_(CERTIFICATE_REQUIRED|HANDSHAKE_FAILURE)/],
   ] as const;
