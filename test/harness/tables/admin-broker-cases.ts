@@ -1,4 +1,5 @@
 /** Comparison cases for broker configs and feature updates. */
+import { isIoThreadConfig, KAFKA_THREAD_COUNTS } from '../../../src/config/thread-counts.ts';
 import { kafkaBrokerConfigs } from '../../../src/config/tables/broker.ts';
 import {
   UPDATE_FEATURES,
@@ -264,9 +265,12 @@ export const CLUSTER_CASES: Readonly<Record<string, AdminCase>> = {
     describe(
       BROKER,
       '1',
-      Object.keys(kafkaBrokerConfigs).filter((name) => !INSTANCE_SPECIFIC_CONFIGS.has(name)),
+      Object.keys(kafkaBrokerConfigs).filter(
+        (name) => !INSTANCE_SPECIFIC_CONFIGS.has(name) && !isIoThreadConfig(name),
+      ),
     ),
   ],
+  'one broker: thread counts after startup': () => [describe(BROKER, '1', Object.keys(KAFKA_THREAD_COUNTS))],
   'UpdateFeatures: one feature twice': () => [
     [
       UPDATE_FEATURES,

@@ -34,6 +34,7 @@ const DEVIATIONS: Readonly<Record<string, string>> = {
   'Fetch: one partition twice': 'Kafka uses only the last entry; Odradek responds to each',
   'UpdateFeatures: one feature twice': 'Kafka uses the last level; Odradek rejects conflicting levels',
   'a broker ID with a sign or a leading zero': 'Kafka stores the config under a name that no broker reads',
+  'one broker: thread counts after startup': 'the defaults depend on the number of cores',
   'all brokers: config.providers=x': 'providers are loaded at startup, so a change would have no effect',
   'one broker: config.providers=x': 'providers are loaded at startup, so a change would have no effect',
   'one broker: sasl.enabled.mechanisms=PLAIN':
