@@ -1,3 +1,4 @@
+import './kafkajs-stop.ts';
 import { Kafka, logLevel } from 'kafkajs';
 import { retryUntilPasses } from '../wait.ts';
 
