@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { Kafka, logLevel } from 'kafkajs';
+import '../harness/clients/kafkajs-stop.ts';
 import { Producer } from '../../src/client/producer/producer.ts';
 import type { NodeCluster } from '../harness/cluster/node-cluster.ts';
 import { MemberProcess } from '../harness/clients/member-process.ts';

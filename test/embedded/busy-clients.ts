@@ -2,6 +2,7 @@
 // once the load is established and runs until it is killed.
 import process from 'node:process';
 import { Kafka, logLevel } from 'kafkajs';
+import '../harness/clients/kafkajs-stop.ts';
 
 const kafka = new Kafka({
   brokers: [process.argv[2] ?? ''],

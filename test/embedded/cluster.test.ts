@@ -7,6 +7,7 @@ import process from 'node:process';
 import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { Kafka, logLevel } from 'kafkajs';
+import '../harness/clients/kafkajs-stop.ts';
 import {
   Broker,
   type BrokerError,

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, test } from 'node:test';
 import { Kafka, logLevel } from 'kafkajs';
+import '../harness/clients/kafkajs-stop.ts';
 import { Admin } from '../../src/client/admin/admin.ts';
 import type { ClientPorts } from '../../src/client/cluster.ts';
 import { Consumer } from '../../src/client/consumer/consumer.ts';

@@ -47,7 +47,7 @@ suite('topic ID barrier', () => {
     assert.equal(readAll(harness.log('t', 1)).length, 1);
   });
 
-  test('a crash before the old checkpoint entries are removed is not reported as data loss', () => {
+  test('a crash before the old checkpoint entries are removed is not reported as data loss', (t) => {
     const harness = new LogHarness({ disk: { latency: SLOW_LATENCY } }).open();
     harness.produce(harness.log(), harness.batch(5));
     harness.close();
@@ -56,8 +56,11 @@ suite('topic ID barrier', () => {
     harness.log();
     harness.crash('process');
     assert.match(harness.disk.readFile('/data/recovery-point-offset-checkpoint').toString(), /^t 0 5$/m);
+    const { mock } = t.mock.method(nullLogger, 'warn');
     harness.open();
     assert.equal(harness.log().logEndOffset, 0);
+    const events = mock.calls.map(({ arguments: [, fields] }) => fields?.['event']);
+    assert.deepEqual(events, ['log.stale_checkpoints_ignored']);
   });
 
   for (const remaining of ['partition.metadata', 'leader-epoch-checkpoint'])

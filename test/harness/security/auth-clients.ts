@@ -11,6 +11,7 @@ import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import process from 'node:process';
 import { Kafka, logLevel, type SASLOptions } from 'kafkajs';
+import '../clients/kafkajs-stop.ts';
 import { provideFranzGo } from './franz-go-build.ts';
 import type { KafkaTools } from '../brokers/kafka-tools.ts';
 import { run, type RunOptions, type RunResult } from '../run.ts';

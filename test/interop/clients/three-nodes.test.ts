@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { type TestContext, test } from 'node:test';
 import { Kafka, logLevel } from 'kafkajs';
+import '../../harness/clients/kafkajs-stop.ts';
 import { Metadata } from '../../broker/helpers/apis.ts';
 import { BrokerProcess } from '../../harness/brokers/broker-process.ts';
 import { ROOT_DIRECTORY, toolOrSkip } from '../../harness/environment.ts';

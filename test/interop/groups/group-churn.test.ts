@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { AssignerProtocol, Kafka, logLevel, type PartitionAssigner } from 'kafkajs';
+import '../../harness/clients/kafkajs-stop.ts';
 import { assignRange } from '../../../src/client/consumer/range-assignor.ts';
 import { toolOrSkip } from '../../harness/environment.ts';
 import { GroupMonitor } from '../../harness/clients/group-monitor.ts';

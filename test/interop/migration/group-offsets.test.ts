@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import process from 'node:process';
 import { test } from 'node:test';
 import { Kafka, logLevel } from 'kafkajs';
+import '../../harness/clients/kafkajs-stop.ts';
 import { BrokerProcess } from '../../harness/brokers/broker-process.ts';
 import { type KafkaBroker, prepareKafka } from '../../harness/brokers/kafka-broker.ts';
 import { KafkaTools } from '../../harness/brokers/kafka-tools.ts';

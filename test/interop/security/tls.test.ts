@@ -7,6 +7,7 @@ import process from 'node:process';
 import { test, type TestContext } from 'node:test';
 import tls from 'node:tls';
 import { Kafka, logLevel } from 'kafkajs';
+import '../../harness/clients/kafkajs-stop.ts';
 import type { KeyPair } from '../../../src/io/node/tls/certificate-generator.ts';
 import { BrokerProcess } from '../../harness/brokers/broker-process.ts';
 import { Cli } from '../../harness/clients/cli.ts';

@@ -1,5 +1,6 @@
 import type { Peer } from '../../network.ts';
 import { ADDRESS_ATTEMPT_MS, type HostResolver } from '../host-resolver.ts';
+import { isIpAddress } from '../ip-address.ts';
 import type { Connection } from './connection.ts';
 
 /** The operations that a `Dialer` needs from its network. */
@@ -26,7 +27,7 @@ export class Dialer {
   }
 
   dial(connection: Connection, peer: Peer): void {
-    if (process.getBuiltinModule('node:net').isIP(peer.host) !== 0) {
+    if (isIpAddress(peer.host)) {
       this.#tryAddresses(connection, peer, [peer.host], '');
       return;
     }
