@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
+import type { DiskFault } from '../../../sim/virtual/disk-faults.ts';
+import { expectErrors } from '../../../test/harness/error-guard.ts';
 import { LogHarness, readAll, TOPIC_ID } from '../testing/log-harness.ts';
 import type { PartitionLog } from '../partition-log.ts';
 
@@ -108,4 +110,50 @@ suite('promoting a future log', () => {
       [false, false],
     );
   });
+});
+
+suite('a promotion that fails', () => {
+  const isFuture = (path: string): boolean => path.endsWith('-future');
+  const isDeleted = (path: string): boolean => path.endsWith('-delete');
+  const futureIsFull: DiskFault = { operation: 'rename', matches: isFuture, code: 'ENOSPC' };
+  const cases: readonly { title: string; faults: readonly DiskFault[]; isOffline: boolean }[] = [
+    {
+      title: 'to flush the source directory',
+      faults: [{ operation: 'flushDirectory', matches: (path) => path === '/a' }],
+      isOffline: true,
+    },
+    { title: 'to rename the future log', faults: [futureIsFull], isOffline: false },
+    {
+      title: 'to rename the future log and then to roll back',
+      faults: [futureIsFull, { operation: 'rename', matches: isDeleted, code: 'ENOSPC' }],
+      isOffline: true,
+    },
+  ];
+  for (const { title, faults, isOffline } of cases)
+    for (const stop of ['close', 'process', 'power'] as const)
+      test(`${title} keeps a complete log (${stop})`, () => {
+        if (isOffline) expectErrors('log_dir.failed', 'log.offline');
+        const harness = new LogHarness({ paths: ['/a', '/b'], disk: { latency: SLOW_LATENCY } }).open();
+        const { manager, directories, disk, clock } = harness;
+        assert.ok(manager !== null);
+        const log = manager.create('t', 0, TOPIC_ID, { directoryId: directories[0]?.directoryId });
+        harness.produce(log, harness.batch(2));
+        harness.flush(log);
+        const future = createFutureLog(harness, log);
+        for (const fault of faults) disk.faults.add(fault);
+        let hasFailed = false;
+        manager.futures.replaceCurrent(log, future, (error) => {
+          hasFailed = error !== null;
+          manager.futures.drop(future, true);
+        });
+        clock.runFor(1_000);
+        assert.deepEqual({ hasFailed, isOffline: log.offline }, { hasFailed: true, isOffline });
+        assert.equal(disk.exists(future.path), isOffline, 'the future log is kept only if it may be needed');
+
+        disk.faults.clear();
+        if (stop === 'close') harness.close();
+        else harness.crash(stop);
+        harness.open();
+        assert.equal(readAll(harness.log()).length, 2);
+      });
 });

@@ -38,6 +38,8 @@ export class FutureLogs {
   readonly #options: FutureLogsOptions;
   /** Keyed by the directory name of the current log. */
   readonly #byName = new Map<string, PartitionLog>();
+  /** Future logs whose current log is, or after a crash may be, named `-delete`. Startup promotes them. */
+  readonly #successors = new WeakSet<PartitionLog>();
   /** Moves interrupted by the last shutdown, for the caller to restart. */
   unfinishedMoves: readonly UnfinishedMove[] = [];
 
@@ -72,11 +74,13 @@ export class FutureLogs {
 
   /**
    * Closes a future log. Its files are deleted if `remove` is set, and otherwise left for the next startup.
+   * They are never deleted if a failed promotion may have made them the replica's only copy.
    */
   drop(future: PartitionLog, remove: boolean): void {
     this.#byName.delete(partitionDirectoryName(future.topic, future.partition));
+    const shouldDelete = remove && !this.#successors.has(future);
     future.abandon(() => {
-      if (remove && !future.directory.offline) this.#options.deleter.schedule(future.path, 0);
+      if (shouldDelete && !future.directory.offline) this.#options.deleter.schedule(future.path, 0);
     });
   }
 
@@ -120,19 +124,12 @@ export class FutureLogs {
     const error = tryFileOperation(log.directory, () => disk.rename(originalPath, deletedPath));
     if (error !== null) return done(error);
     log.onDirectoryRenamed(deletedPath);
+    this.#successors.add(future);
     return this.#flushRename(log, (flushError) => {
       if (flushError !== null) return done(flushError);
       const promotedPath = `${future.directory.path}/${partitionDirectoryName(topic, partition)}`;
       const moveError = tryFileOperation(future.directory, () => disk.rename(future.path, promotedPath));
-      if (moveError !== null) {
-        // Roll back the first rename, so that `log` remains the current log.
-        if (tryFileOperation(log.directory, () => disk.rename(deletedPath, originalPath)) !== null)
-          return done(moveError);
-        log.onDirectoryRenamed(originalPath);
-        // Make the rollback durable: the future log is about to be deleted, and startup would also delete a
-        // `-delete` directory.
-        return this.#flushRename(log, () => done(moveError));
-      }
+      if (moveError !== null) return this.#rollBack(log, future, originalPath, () => done(moveError));
       future.onDirectoryRenamed(promotedPath);
       this.#promote(log, future);
       return this.#flushRename(future, (syncError) => {
@@ -142,6 +139,22 @@ export class FutureLogs {
         log.abandon(syncError === null ? remove : () => undefined);
         done(syncError);
       });
+    });
+  }
+
+  /** Renames `log` back from `-delete`. If that fails, `log` goes offline and startup promotes `future`. */
+  #rollBack(log: PartitionLog, future: PartitionLog, originalPath: string, done: () => void): void {
+    const { disk } = this.#options.environment;
+    const error = tryFileOperation(log.directory, () => disk.rename(log.path, originalPath));
+    if (error !== null) {
+      // Startup deletes a `-delete` directory, so any record appended to it would be lost.
+      log.takeOffline(error);
+      return done();
+    }
+    log.onDirectoryRenamed(originalPath);
+    return this.#flushRename(log, (flushError) => {
+      if (flushError === null) this.#successors.delete(future);
+      done();
     });
   }
 
