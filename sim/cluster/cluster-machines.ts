@@ -230,7 +230,9 @@ export class ClusterMachines {
     const random = this.#random;
     if (machine.state !== 'up' || !plan.isBroker || machine.disk.faults.hasActiveFaults) return;
     const isLost = this.#plan.faults.powerShare > 0 && random.chance(0.5);
-    if (isLost && this.#hooks.canCrash?.(node, 'disk') === false) return;
+    // The restart is unclean even if the directory is intact.
+    const stopKind = isLost ? 'disk' : 'kill';
+    if (this.#hooks.canCrash?.(node, stopKind) === false) return;
     this.#world.note(`${node.host}: ${SECOND_DIRECTORY} fails`);
     machine.hadDiskFault = true;
     machine.logCheck.recordFault('storage');
@@ -241,7 +243,7 @@ export class ClusterMachines {
     clock.schedule(clock.monotonicMs() + random.below(MAX_DEGRADED_MS), () => {
       lift();
       if (this.#isHealing || machine.state === 'down') return;
-      this.#hooks.onCrash?.(node, isLost ? 'disk' : 'kill');
+      this.#hooks.onCrash?.(node, stopKind);
       machine.crash('kill');
       if (isLost) this.#replaceDisk(node, 'directory');
       else this.#startLater(node);

@@ -244,7 +244,10 @@ export class ReplicatedCluster {
   }
 
   #inspect(): void {
-    for (const node of this.monitor.refresh()) this.#budget.onReregistered(node);
+    const reregistered = this.monitor.refresh();
+    // A node that restarted on a failed disk stays charged, because it will be killed again.
+    for (const { id, machine } of this.machines.nodes)
+      if (reregistered.includes(id) && !machine.hadDiskFault) this.#budget.onReregistered(id);
     if (this.#plan.losses === 'losses') this.#budget.renew(this.#budgetedPartitions());
   }
 }
