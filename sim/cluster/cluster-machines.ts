@@ -242,8 +242,10 @@ export class ClusterMachines {
     const { clock } = this.#world;
     clock.schedule(clock.monotonicMs() + random.below(MAX_DEGRADED_MS), () => {
       lift();
-      if (this.#isHealing || machine.state === 'down') return;
-      this.#hooks.onCrash?.(node, stopKind);
+      if (this.#isHealing) return;
+      // Also reported if the node is already down, because its next registration releases the fault budget.
+      this.#hooks.onCrash?.(node, machine.state === 'down' ? 'kill' : stopKind);
+      if (machine.state === 'down') return;
       machine.crash('kill');
       if (isLost) this.#replaceDisk(node, 'directory');
       else this.#startLater(node);
