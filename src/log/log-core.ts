@@ -108,6 +108,8 @@ export class LogCore implements IndexOwner {
   unreadableSegments: WeakSet<Segment> | null = null;
   /** See `PartitionLog.onReadableRangeChanged`. */
   onReadableRangeChanged: (() => void) | null = null;
+  /** Set by `LogLifecycle`, which stops the writes. */
+  onTakenOffline: (() => void) | null = null;
 
   constructor(resources: LogResources, parts: LogParts) {
     this.resources = resources;
@@ -225,7 +227,8 @@ export class LogCore implements IndexOwner {
   }
 
   /** Takes this log offline until the next startup, which recovers it. */
-  markBroken(cause: Error): void {
+  takeOffline(cause: Error): void {
+    if (this.broken) return;
     this.broken = true;
     this.offsets.markChanged();
     this.directory.hasFailedLog = true;
@@ -236,6 +239,7 @@ export class LogCore implements IndexOwner {
     });
     this.onReadableRangeChanged?.();
     this.reportFailure(cause);
+    this.onTakenOffline?.();
   }
 
   // Callbacks for the read path.

@@ -14,7 +14,8 @@ export class LogLifecycle {
     this.#core = core;
     this.#flusher = flusher;
     this.#pipeline = pipeline;
-    this.#removeOfflineListener = core.directory.onOffline(() => this.#stopWrites());
+    core.onTakenOffline = () => this.#stopWrites();
+    this.#removeOfflineListener = core.directory.onOffline(core.onTakenOffline);
   }
 
   /** Calls `done`, possibly synchronously, once no append or background write is queued or in flight. */
@@ -67,12 +68,6 @@ export class LogLifecycle {
       this.#core.closeDeleter();
       done(error);
     });
-  }
-
-  takeOffline(cause: Error): void {
-    if (this.#core.broken) return;
-    this.#core.markBroken(cause);
-    this.#stopWrites();
   }
 
   #stopWrites(): void {

@@ -356,7 +356,7 @@ export class PartitionLog extends ReadableLog {
 
   /** Takes only this log offline, not its log directory. */
   takeOffline(cause: Error): void {
-    this.#lifecycle.takeOffline(cause);
+    this.#core.takeOffline(cause);
   }
 
   checkInvariants(): void {

@@ -7,6 +7,10 @@ import { isResourceExhausted } from '../disk-errors.ts';
 import { awaitDisk } from '../../io/disk-steps.ts';
 import { type Steps } from '../../base/steps.ts';
 
+/** Delay and limit for retrying a step that failed for lack of disk space or file descriptors. */
+const RETRY_MS = 1000;
+const MAX_RETRIES = 30;
+
 /**
  * Replaces the source segments with a flushed, cleaned segment. Each step is durable before the next starts:
  *
@@ -47,17 +51,37 @@ export function* swapSegments(
 }
 
 function* completeSwap(core: LogCore, deleter: SegmentDeleter, cleaned: Segment): Steps<void> {
+  const steps = [
+    () => deleter.renameQueued({ mustSucceed: true }),
+    () => flushPartitionDirectory(core),
+    () => renameDurably(core, () => cleaned.renameLog(SWAP_SUFFIX, '')),
+    () => renameDurably(core, () => cleaned.indexes.rename(SWAP_SUFFIX, '')),
+  ];
   try {
-    yield* deleter.renameQueued();
-    yield* flushPartitionDirectory(core);
-    yield* renameDurably(core, () => cleaned.renameLog(SWAP_SUFFIX, ''));
-    yield* renameDurably(core, () => cleaned.indexes.rename(SWAP_SUFFIX, ''));
+    for (const step of steps) yield* retryWhileExhausted(core, step);
     core.snapshots.removeStrays(new Set(core.segments.all().map(({ baseOffset }) => baseOffset)));
   } catch (error) {
-    // The next startup completes the swap. Until then the directory is taken offline, unless the log is
-    // closed or the error is only a lack of resources.
-    if (error instanceof DiskError && !core.closed && !isResourceExhausted(error)) core.directory.fail(error);
+    // Only the next startup can complete the swap. The log must not stay online until then: a second swap or
+    // a truncation would use the names of the files that are left.
+    if (error instanceof DiskError && !core.closed) {
+      if (isResourceExhausted(error)) core.takeOffline(error);
+      else core.directory.fail(error);
+    }
     throw error;
+  }
+}
+
+/** Retries are limited because the swap blocks retention, truncation and shutdown. */
+function* retryWhileExhausted(core: LogCore, step: () => Steps<void>): Steps<void> {
+  const { clock } = core.resources.environment;
+  for (let retries = 0; ; retries++) {
+    try {
+      return yield* step();
+    } catch (error) {
+      const isTransient = error instanceof DiskError && isResourceExhausted(error);
+      if (!isTransient || core.offline || retries === MAX_RETRIES) throw error;
+    }
+    yield (resume) => void clock.schedule(clock.monotonicMs() + RETRY_MS, resume);
   }
 }
 

@@ -118,7 +118,8 @@ export class SegmentIndexes {
    * @throws DiskError
    */
   rename(from: string, to: string): void {
-    for (const index of this.#files()) index.renameTo(replaceSuffix(index.path, from, to));
+    for (const index of this.#files())
+      if (index.path.endsWith(from)) index.renameTo(replaceSuffix(index.path, from, to));
     // A transaction index without a file was skipped above, but still needs the new path.
     this.#transactions.path = replaceSuffix(this.#transactions.path, from, to);
   }

@@ -47,24 +47,29 @@ export class SegmentDeleter {
    * Renames the files of the queued segments, one segment per step, and schedules their unlinking. Waits for
    * in-flight flushes; no other I/O may be in flight. An index file that cannot be renamed is left for the
    * next startup.
+   * @param options.mustSucceed whether to throw if a log file cannot be renamed. Its segment stays queued.
+   * @throws DiskError
    */
-  *renameQueued(): Steps<void> {
+  *renameQueued({ mustSucceed = false } = {}): Steps<void> {
     const renamedSegments: RenamedSegment[] = [];
     this.#renamed ??= new Set();
-    for (;;) {
-      const segment = this.#queued[0];
-      if (segment === undefined) break;
-      if (segment.isFlushing) {
-        yield (resume) => segment.whenFlushed(resume);
-        continue;
+    try {
+      for (;;) {
+        const segment = this.#queued[0];
+        if (segment === undefined) break;
+        if (segment.isFlushing) {
+          yield (resume) => segment.whenFlushed(resume);
+          continue;
+        }
+        const renamed = this.#rename(segment, mustSucceed);
+        this.#queued.shift();
+        renamedSegments.push(renamed);
+        this.#renamed.add(renamed);
+        yield;
       }
-      this.#queued.shift();
-      const renamed = this.#rename(segment);
-      renamedSegments.push(renamed);
-      this.#renamed.add(renamed);
-      yield;
+    } finally {
+      if (renamedSegments.length > 0) this.#unlinkLater(renamedSegments);
     }
-    if (renamedSegments.length > 0) this.#unlinkLater(renamedSegments);
   }
 
   /** Unlinks the oldest queued segment without the usual delay. */
@@ -73,7 +78,7 @@ export class SegmentDeleter {
     while (segment?.isFlushing === true) yield (resume) => segment.whenFlushed(resume);
     if (segment === undefined || this.#queued[0] !== segment) return;
     this.#queued.shift();
-    this.#unlink(this.#rename(segment));
+    this.#unlink(this.#rename(segment, false));
   }
 
   /** Closes all files. Those not yet unlinked are left for the next startup. */
@@ -106,12 +111,12 @@ export class SegmentDeleter {
     }
   }
 
-  #rename(segment: Segment): RenamedSegment {
+  #rename(segment: Segment, mustSucceed: boolean): RenamedSegment {
     const { disk } = this.#environment;
     const { file, offsetIndex, timeIndex, txnIndex } = segment;
     const indexPaths: string[] = [];
+    this.#tryFileOperation(() => file.renameTo(file.path + DELETED_SUFFIX), mustSucceed);
     segment.indexes.close();
-    this.#tryFileOperation(() => file.renameTo(file.path + DELETED_SUFFIX));
     for (const index of [offsetIndex.table, timeIndex.table, txnIndex]) {
       this.#tryFileOperation(() => {
         const { path } = index;
@@ -132,7 +137,7 @@ export class SegmentDeleter {
     for (const path of renamed.indexPaths) this.#tryFileOperation(() => disk.remove(path));
   }
 
-  #tryFileOperation(action: () => void): void {
+  #tryFileOperation(action: () => void, mustSucceed = false): void {
     try {
       action();
     } catch (error) {
@@ -140,6 +145,7 @@ export class SegmentDeleter {
       // Expected if a segment was cleaned twice within the delay: the second `.deleted` file replaced the
       // first.
       if (error.code === 'ENOENT') return;
+      if (mustSucceed) throw error;
       this.#environment.logger.warn('Failed to delete segment file', {
         event: 'log.segment_delete_failed',
         error,

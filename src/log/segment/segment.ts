@@ -412,11 +412,11 @@ export class Segment {
   }
 
   /**
-   * Replaces the suffix of the batch file's name.
+   * Replaces the suffix of the batch file's name. Does nothing if the name does not end with `from`.
    * @throws DiskError
    */
   renameLog(from: string, to: string): void {
-    this.file.renameTo(replaceSuffix(this.file.path, from, to));
+    if (this.file.path.endsWith(from)) this.file.renameTo(replaceSuffix(this.file.path, from, to));
   }
 
   /** Closes the files. No I/O may be in flight. */

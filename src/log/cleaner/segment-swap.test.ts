@@ -1,0 +1,88 @@
+import assert from 'node:assert/strict';
+import { suite, test } from 'node:test';
+import type { DiskFault } from '../../../sim/virtual/disk-faults.ts';
+import { expectErrors } from '../../../test/harness/error-guard.ts';
+import { LogHarness, readAll } from '../testing/log-harness.ts';
+import { DEFAULT_CLEANER_SETTINGS } from './log-cleaner.ts';
+
+const RECORDS = 16;
+const ALL_OFFSETS = Array.from({ length: RECORDS }, (_, offset) => offset);
+
+/** Opens a log with distinct keys in segments of three records, which the cleaner merges into one. */
+function openLog(): LogHarness {
+  const harness = new LogHarness({
+    config: { cleanupPolicy: ['compact'], segmentBytes: 400, minCleanableDirtyRatio: 0.01 },
+  });
+  harness.managerOptions = { cleaner: { ...DEFAULT_CLEANER_SETTINGS, backoffMs: 10 } };
+  const log = harness.open().log();
+  for (const offset of ALL_OFFSETS) {
+    const record = { key: Buffer.from(`k${offset}`), value: Buffer.alloc(40), timestampMs: 1 };
+    harness.produce(log, harness.batch([record]));
+  }
+  harness.flush(log);
+  log.updateConfig({ ...harness.config, segmentBytes: 4000 });
+  return harness;
+}
+
+const offsetsOf = (harness: LogHarness): number[] => readAll(harness.log()).map(({ offset }) => offset);
+
+/** Faults that hit a swap after the cleaned segment has replaced its sources in memory. */
+const FAULTS: Readonly<Record<string, (harness: LogHarness) => DiskFault>> = {
+  'renaming a source': () => ({ operation: 'rename', matches: (path) => path.endsWith('0003.log') }),
+  'flushing the renamed sources': (harness) => {
+    const [first] = harness.log().segments;
+    return { operation: 'flushDirectory', matches: () => first?.file.path.endsWith('.deleted') === true };
+  },
+  'renaming the cleaned log file': () => ({ operation: 'rename', matches: (p) => p.endsWith('.log.swap') }),
+  'flushing the renamed log file': (harness) => {
+    const [first] = harness.log().segments;
+    const current = () => harness.log().segments[0];
+    const matches = (): boolean => current() !== first && current()?.file.path.endsWith('.log') === true;
+    return { operation: 'flushDirectory', matches };
+  },
+  'renaming a cleaned index': () => ({ operation: 'rename', matches: (p) => p.endsWith('.timeindex.swap') }),
+};
+
+for (const [step, faultOf] of Object.entries(FAULTS))
+  suite(`a segment swap that fails while ${step}`, () => {
+    /** Runs the cleaner with the fault, then checks the records after a restart. */
+    function run(fault: Partial<DiskFault>, check: (harness: LogHarness) => void): void {
+      const harness = openLog();
+      harness.disk.faults.add({ ...faultOf(harness), ...fault });
+      harness.log().highWatermark = RECORDS;
+      harness.clock.runFor(120_000);
+      check(harness);
+      harness.disk.faults.clear();
+      harness.close();
+      harness.managerOptions = {};
+      assert.deepEqual(offsetsOf(harness.open()), ALL_OFFSETS);
+      assert.deepEqual(
+        harness.log().segments.map(({ baseOffset }) => baseOffset),
+        [0, 15],
+      );
+    }
+
+    test('completes once resources are available again', () => {
+      run({ code: 'EMFILE', times: 3 }, (harness) => {
+        assert.equal(harness.log().offline, false);
+        assert.deepEqual(offsetsOf(harness), ALL_OFFSETS);
+        const names = harness.disk.list(harness.log().path).map(({ name }) => name);
+        assert.deepEqual(
+          names.filter((name) => name.endsWith('.swap')),
+          [],
+        );
+      });
+    });
+
+    test('takes only the log offline if resources stay exhausted', () => {
+      expectErrors('log.offline');
+      run({ code: 'ENOSPC' }, (harness) => {
+        assert.deepEqual([harness.log().offline, harness.log().directory.offline], [true, false]);
+      });
+    });
+
+    test('takes the directory offline after an I/O error', () => {
+      expectErrors('log_dir.failed');
+      run({ code: 'EIO', times: 1 }, (harness) => assert.equal(harness.log().directory.offline, true));
+    });
+  });
