@@ -102,8 +102,9 @@ export class LogManager {
   ): void {
     const manager = new LogManager(environment, options);
     assert(options.directories.length > 0, 'a log manager must have at least one directory');
-    manager.futures.recover(options.directories);
-    new LogStartup(manager.#resources, manager.#registry, manager.#directoryDeleter, options).run((error) => {
+    // A `-delete` directory may be the only sign that a future log is complete.
+    const deleter = manager.futures.recover(options.directories) ? manager.#directoryDeleter : null;
+    new LogStartup(manager.#resources, manager.#registry, deleter, options).run((error) => {
       // The registry holds only one copy of a duplicate log, so new checkpoints would omit the other.
       if (error !== null) return manager.#closeLogs(() => done(error, null));
       manager.#maintenance.start();
@@ -221,6 +222,7 @@ export class LogManager {
   delete(topic: string, partition: number): void {
     const log = this.get(topic, partition);
     assert(log !== null, 'the log to delete must exist');
+    this.futures.onLogDeleted(log);
     const target = `${log.directory.path}/${deletedDirectoryName(topic, partition, this.#environment.random)}`;
     this.#closeAndRename(log, target, () =>
       this.#directoryDeleter.schedule(target, log.config.fileDeleteDelayMs),

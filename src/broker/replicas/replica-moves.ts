@@ -91,12 +91,17 @@ export class ReplicaMoves {
     }
     const { log } = partition;
     if (log === null || log.offline) return ErrorCode.KAFKA_STORAGE_ERROR;
-    const existing = [...this.#moves].find((move) => move.partition === partition && !move.ended);
+    const existing = [...this.#moves].find(
+      (move) => !move.ended && move.log.topic === topic && move.log.partition === index,
+    );
+    // The move may be that of an earlier replica with the same name, and not have noticed its removal yet.
+    const isSameReplica = existing?.partition === partition;
     if (existing?.isFinishing === true) {
+      if (!isSameReplica) return ErrorCode.REPLICA_NOT_AVAILABLE;
       existing.nextPath = path;
       return ErrorCode.NONE;
     }
-    if (existing !== undefined && existing.future.directory === directory) return ErrorCode.NONE;
+    if (isSameReplica && existing.future.directory === directory) return ErrorCode.NONE;
     if (existing !== undefined) this.#cancel(existing);
     if (log.directory === directory) return ErrorCode.NONE;
     // An offline directory may contain another future log of the same partition.
@@ -266,10 +271,9 @@ export class ReplicaMoves {
       if (this.#hasEnded(move)) return done(null);
       if (error !== null) return this.#abortFinish(move, error.message, done);
       const from = log.path;
-      return logs.futures.replaceCurrent(log, future, (failure) => {
+      return logs.futures.replaceCurrent(log, future, (failure, isPromoted) => {
         // Once the directories have been renamed, the move cannot be undone, even after an I/O error.
-        if (failure !== null && logs.get(log.topic, log.partition) !== future)
-          return this.#abortFinish(move, failure.message, done);
+        if (failure !== null && !isPromoted) return this.#abortFinish(move, failure.message, done);
         this.#moves.delete(move);
         move.ended = true;
         logger.info('Moved replica to another log directory', {
@@ -278,10 +282,7 @@ export class ReplicaMoves {
           to: future.path,
         });
         done(future);
-        // If the replica was removed during the swap, its new log must be deleted. At shutdown, the log is
-        // kept.
         if (!partition.stopped) onMoved(partition, future.directoryId);
-        else if (!this.#closed) logs.delete(log.topic, log.partition);
         return this.#runNext();
       });
     });

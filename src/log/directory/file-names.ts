@@ -94,6 +94,14 @@ export function futureDirectoryName(topic: string, partition: number, random: Ra
   return `${topic}-${partition}.${random.bytes(16).toString('hex')}-future`;
 }
 
+/**
+ * Returns the name that the current log gets when the future log replaces it. Both have the same unique ID,
+ * which tells startup which future log is complete.
+ */
+export function replacedDirectoryName(futureName: string): string {
+  return futureName.replace(/-future$/, '-delete');
+}
+
 /** Returns null if `name` is not a partition directory name. */
 export function parsePartitionDirectory(name: string): PartitionDirectory | null {
   // Fast path: most names end with the partition number.

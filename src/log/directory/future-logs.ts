@@ -1,7 +1,7 @@
 import { assert } from '../../base/assert.ts';
 import { type DiskCallback, DiskError } from '../../io/disk.ts';
 import type { DirectoryCheckpoints } from './directory-checkpoints.ts';
-import { deletedDirectoryName, partitionDirectoryName } from './file-names.ts';
+import { partitionDirectoryName, replacedDirectoryName } from './file-names.ts';
 import { recoverInterruptedMoves, type UnfinishedMove } from './interrupted-moves.ts';
 import type { LogDirectory } from './log-directory.ts';
 import type { LogEnvironment } from '../log-environment.ts';
@@ -15,9 +15,12 @@ export interface CurrentLogs {
   /** Returns the partition's current log, or null if there is none. */
   get(topic: string, partition: number): PartitionLog | null;
   checkpointsOf(directory: LogDirectory): DirectoryCheckpoints;
-  /** Unregisters `log`, if it is still registered, and makes `future` the partition's current log. */
+  /** Unregisters `log` and makes `future` the partition's current log. */
   replace(log: PartitionLog, future: PartitionLog): void;
 }
+
+/** A promotion can take effect and still report an error, if only its final directory flush fails. */
+export type PromotionCallback = (error: DiskError | null, isPromoted: boolean) => void;
 
 /** Delay before retrying a directory flush that failed for lack of resources. */
 const RETRY_MS = 1000;
@@ -38,8 +41,11 @@ export class FutureLogs {
   readonly #options: FutureLogsOptions;
   /** Keyed by the directory name of the current log. */
   readonly #byName = new Map<string, PartitionLog>();
-  /** Future logs whose current log is, or after a crash may be, named `-delete`. Startup promotes them. */
-  readonly #successors = new WeakSet<PartitionLog>();
+  /**
+   * Maps each current log that is, or after a crash may be, named `-delete` to its future log. That future
+   * log may be the replica's only copy, so its files and checkpoint entries are kept for startup to promote.
+   */
+  readonly #successors = new Map<PartitionLog, PartitionLog>();
   /** Moves interrupted by the last shutdown, for the caller to restart. */
   unfinishedMoves: readonly UnfinishedMove[] = [];
 
@@ -47,9 +53,14 @@ export class FutureLogs {
     this.#options = options;
   }
 
-  /** Resolves the future logs left by the previous run. Call before loading logs. */
-  recover(directories: readonly LogDirectory[]): void {
-    this.unfinishedMoves = recoverInterruptedMoves(this.#options.environment, directories);
+  /**
+   * Resolves the future logs left by the previous run. Call before loading logs.
+   * @returns false if a promotion may still be incomplete
+   */
+  recover(directories: readonly LogDirectory[]): boolean {
+    const { unfinished, isComplete } = recoverInterruptedMoves(this.#options.environment, directories);
+    this.unfinishedMoves = unfinished;
+    return isComplete;
   }
 
   /** Returns the partition's future log, or null if there is none. */
@@ -78,72 +89,103 @@ export class FutureLogs {
    */
   drop(future: PartitionLog, remove: boolean): void {
     this.#byName.delete(partitionDirectoryName(future.topic, future.partition));
-    const shouldDelete = remove && !this.#successors.has(future);
+    const shouldDelete = remove && ![...this.#successors.values()].includes(future);
     future.abandon(() => {
-      if (shouldDelete && !future.directory.offline) this.#options.deleter.schedule(future.path, 0);
+      if (shouldDelete) this.#deleteFiles(future);
     });
+  }
+
+  /** Call when a current log is deleted. Releases the future log that a promotion was keeping for it. */
+  onLogDeleted(log: PartitionLog): void {
+    const future = this.#successors.get(log);
+    if (future === undefined) return;
+    this.#successors.delete(log);
+    this.#removeCheckpoints(future);
+    // Otherwise the promotion is still in progress. It will fail, and its caller will drop the future log.
+    if (this.get(log.topic, log.partition) !== future) this.#deleteFiles(future);
+  }
+
+  #deleteFiles(future: PartitionLog): void {
+    if (!future.directory.offline) this.#options.deleter.schedule(future.path, 0);
+  }
+
+  #removeCheckpoints(future: PartitionLog): void {
+    const name = partitionDirectoryName(future.topic, future.partition);
+    this.#options.current.checkpointsOf(future.directory).remove(name, future);
   }
 
   /**
    * Replaces `log` with `future`. Both must be flushed, idle and identical, and must receive no appends
-   * meanwhile. On failure, `log` remains the current log, unless only the final directory flush fails:
-   * `future` has then already been promoted.
+   * meanwhile. If `future` is not promoted, the caller must drop it.
+   *
    * The destination's checkpoints are updated first, since they may describe an earlier log with this name.
    * Then `log` is durably renamed to `-delete`, from which point `recoverInterruptedMoves` completes the
    * promotion after a crash.
    */
-  replaceCurrent(log: PartitionLog, future: PartitionLog, done: DiskCallback): void {
+  replaceCurrent(log: PartitionLog, future: PartitionLog, done: PromotionCallback): void {
     const { current } = this.#options;
     const { topic, partition } = log;
     const checkpoints = current.checkpointsOf(future.directory);
-    const name = partitionDirectoryName(topic, partition);
-    const finish = (error: DiskError | null): void => {
-      // The destination's checkpoints may already list the log that was not promoted.
-      if (error !== null && current.get(topic, partition) !== future) checkpoints.remove(name, future);
-      done(error);
+    const fail: DiskCallback = (error) => {
+      if (!this.#successors.has(log)) this.#removeCheckpoints(future);
+      done(error, false);
     };
-    checkpoints.add(name, future);
+    checkpoints.add(partitionDirectoryName(topic, partition), future);
     checkpoints.reset(future, (error) => {
-      if (error !== null) return finish(error);
+      if (error !== null) return fail(error);
       return checkpoints.saveLogStarts((startError) => {
-        if (startError !== null) return finish(startError);
+        if (startError !== null) return fail(startError);
         const isCurrent = current.get(topic, partition) === log && this.get(topic, partition) === future;
         // Either log may have been deleted or gone offline while the checkpoints were written.
-        if (!isCurrent || log.offline || future.offline)
-          return finish(new DiskError('ENOENT', future.path, 'move'));
-        return this.#rename(log, future, finish);
+        if (!isCurrent || log.offline || future.offline) return fail(abandonedError(future));
+        return this.#rename(log, future, (renameError) =>
+          renameError === null ? this.#promote(log, future, done) : fail(renameError),
+        );
       });
     });
   }
 
+  /** Durably renames `log` to `-delete`, then gives its name to `future`. */
   #rename(log: PartitionLog, future: PartitionLog, done: DiskCallback): void {
     const { topic, partition } = log;
-    const { disk, random } = this.#options.environment;
+    const { disk } = this.#options.environment;
     const originalPath = log.path;
-    const deletedPath = `${log.directory.path}/${deletedDirectoryName(topic, partition, random)}`;
+    const futureName = future.path.slice(future.path.lastIndexOf('/') + 1);
+    const deletedPath = `${log.directory.path}/${replacedDirectoryName(futureName)}`;
     const error = tryFileOperation(log.directory, () => disk.rename(originalPath, deletedPath));
     if (error !== null) return done(error);
     log.onDirectoryRenamed(deletedPath);
-    this.#successors.add(future);
+    this.#successors.set(log, future);
     return this.#flushRename(log, (flushError) => {
       if (flushError !== null) return done(flushError);
+      // The log was deleted during the flush, and its name may already belong to a new topic.
+      if (!this.#successors.has(log)) return done(abandonedError(future));
       const promotedPath = `${future.directory.path}/${partitionDirectoryName(topic, partition)}`;
       const moveError = tryFileOperation(future.directory, () => disk.rename(future.path, promotedPath));
-      if (moveError !== null) return this.#rollBack(log, future, originalPath, () => done(moveError));
+      if (moveError !== null) return this.#rollBack(log, originalPath, () => done(moveError));
       future.onDirectoryRenamed(promotedPath);
-      this.#promote(log, future);
-      return this.#flushRename(future, (syncError) => {
-        const { deleter } = this.#options;
-        // Until the rename is durable, startup needs the `-delete` directory to recognize the promotion.
-        const remove = (): void => deleter.schedule(deletedPath, log.config.fileDeleteDelayMs);
-        log.abandon(syncError === null ? remove : () => undefined);
-        done(syncError);
-      });
+      return done(null);
     });
   }
 
-  /** Renames `log` back from `-delete`. If that fails, `log` goes offline and startup promotes `future`. */
-  #rollBack(log: PartitionLog, future: PartitionLog, originalPath: string, done: () => void): void {
+  /** Makes the renamed `future` the current log, and deletes `log` once that rename is durable. */
+  #promote(log: PartitionLog, future: PartitionLog, done: PromotionCallback): void {
+    const { current, deleter } = this.#options;
+    this.#byName.delete(partitionDirectoryName(log.topic, log.partition));
+    this.#successors.delete(log);
+    future.offsets.cleaned = Math.min(log.offsets.cleaned, future.logEndOffset);
+    current.replace(log, future);
+    this.#flushRename(future, (error) => {
+      // Until the rename is durable, startup needs the `-delete` directory to recognize the promotion.
+      log.abandon(() => {
+        if (error === null) deleter.schedule(log.path, log.config.fileDeleteDelayMs);
+      });
+      done(error, true);
+    });
+  }
+
+  /** Renames `log` back from `-delete`. If that fails, it goes offline and startup promotes its successor. */
+  #rollBack(log: PartitionLog, originalPath: string, done: () => void): void {
     const { disk } = this.#options.environment;
     const error = tryFileOperation(log.directory, () => disk.rename(log.path, originalPath));
     if (error !== null) {
@@ -153,7 +195,7 @@ export class FutureLogs {
     }
     log.onDirectoryRenamed(originalPath);
     return this.#flushRename(log, (flushError) => {
-      if (flushError === null) this.#successors.delete(future);
+      if (flushError === null) this.#successors.delete(log);
       done();
     });
   }
@@ -179,12 +221,10 @@ export class FutureLogs {
       done(error);
     });
   }
+}
 
-  #promote(log: PartitionLog, future: PartitionLog): void {
-    this.#byName.delete(partitionDirectoryName(log.topic, log.partition));
-    future.offsets.cleaned = Math.min(log.offsets.cleaned, future.logEndOffset);
-    this.#options.current.replace(log, future);
-  }
+function abandonedError(future: PartitionLog): DiskError {
+  return new DiskError('ENOENT', future.path, 'move');
 }
 
 /**

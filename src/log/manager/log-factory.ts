@@ -129,7 +129,12 @@ export class LogFactory {
     const name = futureDirectoryName(topic, partition, this.#resources.environment.random);
     const location = { path: `${directory.path}/${name}` };
     this.#createDirectory(directory, location.path);
-    return this.#createAt({ topic, partition, topicId }, directory, config, { location, baseOffset });
+    try {
+      return this.#createAt({ topic, partition, topicId }, directory, config, { location, baseOffset });
+    } catch (error) {
+      if (error instanceof DiskError) this.#resources.environment.disk.removeTree(location.path);
+      throw error;
+    }
   }
 
   /**

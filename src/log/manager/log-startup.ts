@@ -39,14 +39,15 @@ export interface LogStartupOptions {
 export class LogStartup {
   readonly #resources: LogResources;
   readonly #registry: LogRegistry;
-  readonly #directoryDeleter: DirectoryDeleter;
+  readonly #directoryDeleter: DirectoryDeleter | null;
   readonly #options: LogStartupOptions;
   #duplicateError: BrokerError | null = null;
 
+  /** @param directoryDeleter null to leave `-delete` directories in place */
   constructor(
     resources: LogResources,
     registry: LogRegistry,
-    directoryDeleter: DirectoryDeleter,
+    directoryDeleter: DirectoryDeleter | null,
     options: LogStartupOptions,
   ) {
     this.#resources = resources;
@@ -103,7 +104,7 @@ export class LogStartup {
 
   #register(directory: LogDirectory, loaded: LoadedDirectory): void {
     for (const path of loaded.deleted)
-      this.#directoryDeleter.schedule(path, this.#options.fileDeleteDelayMs ?? 60_000);
+      this.#directoryDeleter?.schedule(path, this.#options.fileDeleteDelayMs ?? 60_000);
     for (const name of loaded.orphans) this.#registry.checkpointsOf(directory).addOrphan(name);
     // Registration continues after a duplicate, so that the failed startup closes the remaining logs.
     const errors = [
