@@ -300,8 +300,8 @@ export class LeaderState {
     if (!isRecorded || follower.endOffset < follower.lastFetchLeaderEndOffset) return false;
     const eligibleEpoch = this.#rules.eligibleEpoch(replicaId);
     if (brokerEpoch >= 0 && eligibleEpoch > brokerEpoch) return false;
-    // Only a reported fetch expands the ISR.
-    if (eligibleEpoch >= 0 && !this.#isr.includes(replicaId)) return false;
+    // Only a reported fetch expands the ISR, and none does before the pending change has been decided.
+    if (eligibleEpoch >= 0 && !this.#isr.includes(replicaId) && !this.hasPendingIsrChange) return false;
     follower.idleSession = session;
     return true;
   }

@@ -278,6 +278,8 @@ export class PartitionLeader implements IsrCheck {
         if (this.#state !== state || !state.isProposed(proposed)) return;
         if (result.kind === 'changed') this.#onIsrCommitted(result);
         else if (state.onProposalRejected()) this.#publishHighWatermark();
+        // A follower that became idle while the proposal was pending must report its position again.
+        else this.#onProgress();
       },
     });
   }

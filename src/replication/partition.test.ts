@@ -273,6 +273,19 @@ test('the high watermark stops waiting for a joining follower whose time runs ou
   }
 });
 
+test('a follower is idle while its ISR expansion is pending, and is notified of the outcome', () => {
+  for (const result of [{ kind: 'rejected' }, { kind: 'changed', isr: [1, 2], partitionEpoch: 1 }] as const) {
+    const { host, partition } = createLeader({ isr: [1], replicas: [1, 2] });
+    const follower = { replicaId: 2, brokerEpoch: 12, fetchOffset: 0, logStartOffset: 0 };
+    partition.read(0, { ...readOptions, isolation: 'log-end', follower }, newRead());
+    assert.equal(partition.markFollowerIdle(follower, { lastFetchMs: 0 }), true);
+    let notifications = 0;
+    partition.watch(new ProgressLink({ onProgress: () => void notifications++ }, 0));
+    host.proposals[0]?.onResult(result);
+    assert.equal(notifications, 1, result.kind);
+  }
+});
+
 test('reads are rejected if the leader epoch is wrong or the replica is not the leader', () => {
   const { partition, assign } = createLeader();
   const read = newRead();

@@ -104,6 +104,20 @@ test('writes to one partition cause no fetch work or ISR check for an idle one',
   assert.equal(new Set(checks.mock.calls.map((call) => call.this)).size, 1);
 });
 
+test("another node's registration causes no fetch work for an idle partition", async (t) => {
+  const { cluster } = await TwoTopics.start();
+  const { machines } = cluster;
+  const [leader, , controller] = machines.nodes;
+  assert.ok(leader !== undefined && controller !== undefined);
+  const registrations = leader.image?.cluster;
+  const reads = t.mock.method(Partition.prototype, 'read');
+  machines.takeDown(controller, 'kill')();
+  await machines.expectEventually(() => (leader.image?.cluster === registrations ? 'unchanged' : null));
+  assert.notEqual(leader.image?.cluster, registrations);
+  await cluster.advance(LAG_MS);
+  assert.equal(reads.mock.callCount(), 0);
+});
+
 test('a follower that stops fetching leaves the ISR on time, counted from the last fetch of its session', async () => {
   const topics = await TwoTopics.start();
   const { cluster } = topics;

@@ -25,6 +25,7 @@ export class ClusterEvents {
     const lines = this.#readNewLines();
     const activations = lines.filter(isEvent('controller.activated'));
     const fencings = lines.filter(isEvent('controller.broker_fenced'));
+    const shutdowns = lines.filter(isEvent('controller.broker_shut_down'));
     const isExpected = (line: string): boolean => line.includes(`"brokerId":${fencedBrokerId},`);
     const spuriousFencings = [
       ...fencings.filter((line) => !isExpected(line)),
@@ -35,6 +36,10 @@ export class ClusterEvents {
       ...(activations.length === elections
         ? []
         : [`${activations.length} controller elections instead of ${elections}: ${activations.join(' ')}`]),
+      // A controller that shuts down resigns last. An earlier election would otherwise pass for that one.
+      ...activations
+        .filter((line) => shutdowns.some((shutdown) => timeOf(line) < timeOf(shutdown)))
+        .map((line) => `election during a controlled shutdown: ${line}`),
       ...spuriousFencings.map((line) => `spurious fencing: ${line}`),
       ...lines
         .filter(isEvent('controller.unclean_leader_elected'))
@@ -51,4 +56,8 @@ export class ClusterEvents {
       return text.slice(position, end).split('\n');
     });
   }
+}
+
+function timeOf(line: string): number {
+  return Date.parse((JSON.parse(line) as { time: string }).time);
 }

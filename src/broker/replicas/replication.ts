@@ -1,4 +1,5 @@
 import type { Logger } from '../../base/logger.ts';
+import { runSteps, type Steps } from '../../base/steps.ts';
 import type { PeerSecurity } from '../../security/peer-security.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { DynamicBrokerConfigs } from '../../config/dynamic/dynamic-broker-configs.ts';
@@ -20,6 +21,8 @@ import { ReplicaFetchers } from './fetching/replica-fetchers.ts';
 import { AlterPartitionSender } from './alter-partition-sender.ts';
 import { ReplicaHealth } from './health/replica-health.ts';
 import { ReplicationQuotas } from './replication-quotas.ts';
+
+const PARTITIONS_PER_STEP = 256;
 
 export interface ReplicationOptions {
   readonly config: BrokerConfig;
@@ -129,7 +132,9 @@ export class Replication implements MetadataPublisher {
     this.quotas.onMetadata(delta, image);
     if (delta.configs !== null) this.#resizeFetchers(image);
     if (delta.cluster !== null && delta.cluster.changedBrokers.size > 0)
-      for (const partition of this.#partitions()) partition.checkReplicas();
+      runSteps(this.#options.clock, checkReplicas(this.#partitions()), (error) => {
+        if (error !== null) throw error;
+      });
     if (delta.features !== null && hasDirectoryAssignment(image.features.metadataVersion))
       this.#reportDirectories();
   }
@@ -176,5 +181,13 @@ export class Replication implements MetadataPublisher {
       for (const check of this.#isrChecks) if (!check.checkIsr()) this.#isrChecks.delete(check);
       this.#scheduleIsrCheck();
     });
+  }
+}
+
+function* checkReplicas(partitions: Iterable<Partition>): Steps<void> {
+  let count = 0;
+  for (const partition of partitions) {
+    partition.checkReplicas();
+    if (++count % PARTITIONS_PER_STEP === 0) yield;
   }
 }

@@ -425,7 +425,7 @@ function fetcherOf(services: Services, context: Context, request: FetchRequest):
     anyReplica: !isReplica && apiVersion >= FIRST_VERSION_WITH_READ_REPLICAS,
     rack,
     acls,
-    brokers: isReplica || rack !== '' ? cluster : null,
+    brokers: rack === '' ? (cluster.broker(replicaId) ?? null) : cluster,
   };
 }
 

@@ -24,7 +24,10 @@ export interface Fetcher {
   readonly rack: string;
   /** The ACLs in the metadata image. Compared by identity. */
   readonly acls: object;
-  /** The broker registrations in the metadata image, or null if they do not matter. Compared by identity. */
+  /**
+   * The broker registrations that matter: a follower's own, all of them for a consumer that may be
+   * redirected, and otherwise none. Compared by identity.
+   */
   readonly brokers: object | null;
 }
 
