@@ -31,11 +31,6 @@ export interface PartitionLeaderOptions {
   readonly onIsrCommitted: (result: Extract<IsrProposalResult, { kind: 'changed' }>) => void;
 }
 
-interface PausedAppend {
-  readonly append: LeaderAppend;
-  readonly done: (result: AppendResult) => void;
-}
-
 /**
  * The leader role of a partition. Accepts writes, carries out the decisions of `LeaderState` on the high
  * watermark and the ISR, and completes the operations that wait for followers. One instance serves all leader
@@ -49,8 +44,8 @@ export class PartitionLeader implements IsrCheck {
   #minInsyncReplicas: number;
   #state: LeaderState | null = null;
   #isIsrCheckScheduled = false;
-  /** Null unless appends are paused. */
-  #pausedAppends: PausedAppend[] | null = null;
+  /** The appends and deletions to retry after a pause. Null unless appends are paused. */
+  #pausedWrites: (() => void)[] | null = null;
   /** Operations waiting for the high watermark. */
   readonly #delayedProduces = new WaiterQueue();
   /** Operations waiting for the low watermark. */
@@ -118,8 +113,11 @@ export class PartitionLeader implements IsrCheck {
     if (errorCode !== ErrorCode.NONE) return errorCode;
     const state = this.#state as LeaderState;
     if (append.acks === -1 && !state.hasMinIsr) return ErrorCode.NOT_ENOUGH_REPLICAS;
-    if (this.#pausedAppends !== null) {
-      this.#pausedAppends.push({ append, done });
+    if (this.#pausedWrites !== null) {
+      this.#pausedWrites.push(() => {
+        const retryCode = this.append(append, done);
+        if (retryCode !== ErrorCode.NONE) done(rejectedAppend(retryCode));
+      });
       return ErrorCode.NONE;
     }
     (this.#partition.log as PartitionLog).append(
@@ -140,23 +138,20 @@ export class PartitionLeader implements IsrCheck {
   }
 
   get areAppendsPaused(): boolean {
-    return this.#pausedAppends !== null;
+    return this.#pausedWrites !== null;
   }
 
-  /** Queues appends until `resumeAppends`. */
+  /** Queues appends and `deleteRecords` calls until `resumeAppends`. */
   pauseAppends(): void {
-    this.#pausedAppends = [];
+    this.#pausedWrites = [];
   }
 
-  /** Ends the pause, calls `beforeRetry`, and then retries the queued appends in order. */
+  /** Ends the pause, calls `beforeRetry`, and then retries the queued calls in order. */
   resumeAppends(beforeRetry: () => void): void {
-    const paused = this.#pausedAppends ?? [];
-    this.#pausedAppends = null;
+    const paused = this.#pausedWrites ?? [];
+    this.#pausedWrites = null;
     beforeRetry();
-    for (const { append, done } of paused) {
-      const errorCode = this.append(append, done);
-      if (errorCode !== ErrorCode.NONE) done(rejectedAppend(errorCode));
-    }
+    for (const retry of paused) retry();
   }
 
   /**
@@ -186,6 +181,9 @@ export class PartitionLeader implements IsrCheck {
   deleteRecords(offset: number, done: (errorCode: ErrorCode, lowWatermark: number) => void): void {
     const errorCode = this.#partition.checkLeader(-1);
     if (errorCode !== ErrorCode.NONE) return done(errorCode, -1);
+    // The future log has already copied the log start offset.
+    if (this.#pausedWrites !== null)
+      return void this.#pausedWrites.push(() => this.deleteRecords(offset, done));
     const log = this.#partition.log as PartitionLog;
     const { cleanupPolicy } = log.config;
     if (cleanupPolicy.includes('compact') && !cleanupPolicy.includes('delete'))

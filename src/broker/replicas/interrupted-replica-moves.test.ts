@@ -193,3 +193,17 @@ test("a recreated topic can be moved before the deleted topic's move has noticed
   assert.deepEqual(replica.directories(), ['/b/t-0']);
   assert.equal(replica.manager.get('t', 0)?.topicId, NEW_TOPIC_ID);
 });
+
+test('DeleteRecords takes effect at any stage of a move', () => {
+  for (let delayMs = 0; delayMs <= 40; delayMs++) {
+    const replica = new LeaderFixture();
+    const { clock } = replica.harness;
+    assert.equal(replica.moves.move('t', 0, '/b'), ErrorCode.NONE);
+    clock.runFor(delayMs);
+    const results: number[][] = [];
+    replica.partition.deleteRecords(3, (...result) => void results.push(result));
+    clock.runFor(1_000);
+    assert.deepEqual(results, [[ErrorCode.NONE, 3]], `after ${delayMs} ms`);
+    replica.assertLog('/b/t-0', 3);
+  }
+});
