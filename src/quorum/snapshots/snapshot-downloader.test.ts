@@ -49,3 +49,22 @@ test('a snapshot that is discarded while freezing can be downloaded again', () =
     assert.equal([...disk.list('/log')].length, 1, `seed ${seed}: no other files may remain`);
   }
 });
+
+test('a snapshot that cannot be deleted is reported and is no longer in the store', () => {
+  const clock = new VirtualClock();
+  const random = new Random(1);
+  const disk = new VirtualDisk({ clock, random: random.fork(), latency: SSD_LATENCY });
+  disk.makeDirectory('/log');
+  const store = MetadataSnapshotStore.open(disk, '/log', random.fork());
+  const codes: string[] = [];
+  const environment = { clock, disk, compute, logger: nullLogger, random };
+  const downloader = new SnapshotDownloader(environment, store, assert.ok, ({ code }) => codes.push(code));
+  downloader.begin(ID);
+  downloader.write(BYTES);
+  downloader.freeze();
+  clock.runUntilIdle();
+  assert.ok(store.has(ID));
+  disk.faults.add({ operation: ['rename', 'remove'] });
+  downloader.discard(ID);
+  assert.deepEqual([codes, store.has(ID)], [['EIO'], false]);
+});

@@ -92,7 +92,16 @@ export class SnapshotDownloader {
     if (download !== null) {
       download.isDiscarded = true;
       this.#advance(download);
-    } else if (this.#store.has(id)) this.#store.markForDeletion(id)();
+    } else this.#delete(id);
+  }
+
+  #delete(id: SnapshotId): void {
+    try {
+      if (this.#store.has(id)) this.#store.delete(id);
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      this.#onError(error);
+    }
   }
 
   /** Starts the next operation unless one is in flight: abort, write the next chunk, or freeze. */
@@ -129,7 +138,7 @@ export class SnapshotDownloader {
         this.#onError(error);
       }
       if (!download.isDiscarded) return this.#onFrozen(frozen ?? null);
-      if (this.#store.has(download.id)) this.#store.markForDeletion(download.id)();
+      this.#delete(download.id);
       return this.#advance(this.#download);
     });
   }
@@ -156,8 +165,7 @@ export class SnapshotDownloader {
     } catch (cause) {
       // Freezing added the snapshot to the store. Unless a newer snapshot supersedes it, remove it so that it
       // is not loaded or served.
-      if (compareSnapshotIds(this.#store.latest ?? id, id) === 0 && this.#store.has(id))
-        this.#store.markForDeletion(id)();
+      if (compareSnapshotIds(this.#store.latest ?? id, id) === 0) this.#delete(id);
       throw cause;
     } finally {
       reader.close();

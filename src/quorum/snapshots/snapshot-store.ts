@@ -162,6 +162,15 @@ export class MetadataSnapshotStore {
   }
 
   /**
+   * Removes a snapshot from the store, even if its file cannot be unlinked. Works on a full disk.
+   * @throws DiskError
+   */
+  delete(id: SnapshotId): void {
+    this.#ids = this.#ids.filter((existing) => compareSnapshotIds(existing, id) !== 0);
+    this.#disk.remove(this.pathOf(id));
+  }
+
+  /**
    * Removes a snapshot from the store and adds the `.deleted` suffix to its file. Returns a function that
    * unlinks the file.
    * @throws DiskError
