@@ -18,6 +18,8 @@ import { TransactionIndex } from '../index/transaction-index.ts';
 /** The output segment for one group of source segments, written to files with the `.cleaned` suffix. */
 export class CleanedSegment {
   readonly segment: Segment;
+  /** Whether the segment has replaced its sources. Its files then belong to the log. */
+  isSwappedIn = false;
   readonly #indexIntervalBytes: number;
   readonly #view = new BatchView();
   #parts: Buffer[] = [];

@@ -129,7 +129,7 @@ export class CleaningPass {
       try {
         yield* this.#cleanGroup(group, output, transactions);
       } catch (error) {
-        this.#discard(output.segment);
+        this.#discard(output);
         throw error;
       }
     }
@@ -281,7 +281,8 @@ export class CleaningPass {
     yield* output.finish();
     yield* swapSegments(this.#core, this.#deleter, {
       sources: group,
-      cleaned: output.segment,
+      output,
+      isStopped: this.#context.isStopped,
       check: () => this.#checkNotAborted(),
     });
     this.#sources = [];
@@ -371,8 +372,8 @@ export class CleaningPass {
    * Deletes an output segment unless it was swapped in. Files that cannot be deleted are cleaned up at the
    * next startup.
    */
-  #discard(segment: Segment): void {
-    if (this.#core.segments.all().includes(segment)) return;
+  #discard({ segment, isSwappedIn }: CleanedSegment): void {
+    if (isSwappedIn) return;
     try {
       segment.onDirectoryRenamed(this.#core.location.path);
       segment.removeFiles();

@@ -27,7 +27,7 @@ function openLog(): LogHarness {
 const offsetsOf = (harness: LogHarness): number[] => readAll(harness.log()).map(({ offset }) => offset);
 
 /** Faults that hit a swap after the cleaned segment has replaced its sources in memory. */
-const FAULTS: Readonly<Record<string, (harness: LogHarness) => DiskFault>> = {
+const FAULTS = {
   'renaming a source': () => ({ operation: 'rename', matches: (path) => path.endsWith('0003.log') }),
   'flushing the renamed sources': (harness) => {
     const [first] = harness.log().segments;
@@ -41,7 +41,7 @@ const FAULTS: Readonly<Record<string, (harness: LogHarness) => DiskFault>> = {
     return { operation: 'flushDirectory', matches };
   },
   'renaming a cleaned index': () => ({ operation: 'rename', matches: (p) => p.endsWith('.timeindex.swap') }),
-};
+} satisfies Record<string, (harness: LogHarness) => DiskFault>;
 
 for (const [step, faultOf] of Object.entries(FAULTS))
   suite(`a segment swap that fails while ${step}`, () => {
@@ -86,3 +86,40 @@ for (const [step, faultOf] of Object.entries(FAULTS))
       run({ code: 'EIO', times: 1 }, (harness) => assert.equal(harness.log().directory.offline, true));
     });
   });
+
+test('a swap that fails after retention has removed the cleaned segment leaves its files to the log', () => {
+  expectErrors('log.offline');
+  const harness = openLog();
+  const log = harness.log();
+  const [first] = log.segments;
+  const lift = harness.disk.faults.add({
+    ...FAULTS['flushing the renamed sources'](harness),
+    code: 'EMFILE',
+  });
+  log.highWatermark = RECORDS;
+  assert.ok(harness.clock.runUntilTrue(() => log.segments[0] !== first));
+  harness.clock.runFor(2_000);
+  log.advanceLogStart(15);
+  harness.clock.runFor(180_000);
+  lift();
+  harness.close();
+  assert.deepEqual(offsetsOf(harness.open()), [15]);
+});
+
+test('a shutdown does not wait for the retries of a swap', () => {
+  expectErrors('log.offline');
+  const harness = openLog();
+  const log = harness.log();
+  const [first] = log.segments;
+  const lift = harness.disk.faults.add({
+    ...FAULTS['renaming the cleaned log file'](harness),
+    code: 'ENOSPC',
+  });
+  log.highWatermark = RECORDS;
+  assert.ok(harness.clock.runUntilTrue(() => log.segments[0] !== first));
+  const startMs = harness.clock.wallMs();
+  harness.close();
+  assert.ok(harness.clock.wallMs() - startMs < 2_000);
+  lift();
+  assert.deepEqual(offsetsOf(harness.open()), ALL_OFFSETS);
+});

@@ -1,5 +1,6 @@
 import { DiskError } from '../../io/disk.ts';
 import { CLEANED_SUFFIX, SWAP_SUFFIX } from '../directory/file-names.ts';
+import type { CleanedSegment } from './cleaned-segment.ts';
 import type { LogCore } from '../log-core.ts';
 import type { Segment } from '../segment/segment.ts';
 import type { SegmentDeleter } from '../segment/segment-deleter.ts';
@@ -10,6 +11,15 @@ import { type Steps } from '../../base/steps.ts';
 /** Delay and limit for retrying a step that failed for lack of disk space or file descriptors. */
 const RETRY_MS = 1000;
 const MAX_RETRIES = 30;
+
+export interface SegmentSwap {
+  readonly sources: readonly Segment[];
+  readonly output: CleanedSegment;
+  /** Throws if the sources have changed. */
+  readonly check: () => void;
+  /** Whether to stop retrying, for example at shutdown. */
+  readonly isStopped: () => boolean;
+}
 
 /**
  * Replaces the source segments with a flushed, cleaned segment. Each step is durable before the next starts:
@@ -23,16 +33,12 @@ const MAX_RETRIES = 30;
  * A `.log.swap` file is therefore always complete and indexed, and while it exists, files with the final
  * names belong to the sources. `completeInterruptedOperations` finishes the swap after a crash. Reads use the
  * cleaned segment from step 3 on, and leases on the sources stay valid.
- * @param swap.check throws if the sources have changed
  * @throws DiskError
  */
-export function* swapSegments(
-  core: LogCore,
-  deleter: SegmentDeleter,
-  swap: { readonly sources: readonly Segment[]; readonly cleaned: Segment; readonly check: () => void },
-): Steps<void> {
+export function* swapSegments(core: LogCore, deleter: SegmentDeleter, swap: SegmentSwap): Steps<void> {
   const { background } = core;
-  const { sources, cleaned, check } = swap;
+  const { sources, output, check } = swap;
+  const cleaned = output.segment;
   // The swap needs exclusive access to the log's files: truncation, close and index rebuilds wait for it.
   while (!background.isIdle) yield (resume) => background.whenIdle(resume);
   background.begin();
@@ -42,23 +48,25 @@ export function* swapSegments(
     yield* renameDurably(core, () => cleaned.renameLog(CLEANED_SUFFIX, SWAP_SUFFIX));
     check();
     core.segments.replace(sources, cleaned);
+    output.isSwappedIn = true;
     core.attachSegment(cleaned);
     deleter.enqueue(sources);
-    yield* completeSwap(core, deleter, cleaned);
+    yield* completeSwap(core, deleter, swap);
   } finally {
     background.end();
   }
 }
 
-function* completeSwap(core: LogCore, deleter: SegmentDeleter, cleaned: Segment): Steps<void> {
+function* completeSwap(core: LogCore, deleter: SegmentDeleter, swap: SegmentSwap): Steps<void> {
+  const cleaned = swap.output.segment;
   const steps = [
-    () => deleter.renameQueued({ mustSucceed: true }),
+    () => deleter.renameQueued({ mayUnlink: false }),
     () => flushPartitionDirectory(core),
     () => renameDurably(core, () => cleaned.renameLog(SWAP_SUFFIX, '')),
     () => renameDurably(core, () => cleaned.indexes.rename(SWAP_SUFFIX, '')),
   ];
   try {
-    for (const step of steps) yield* retryWhileExhausted(core, step);
+    for (const step of steps) yield* retryWhileExhausted(core, swap, step);
     core.snapshots.removeStrays(new Set(core.segments.all().map(({ baseOffset }) => baseOffset)));
   } catch (error) {
     // Only the next startup can complete the swap. The log must not stay online until then: a second swap or
@@ -71,15 +79,15 @@ function* completeSwap(core: LogCore, deleter: SegmentDeleter, cleaned: Segment)
   }
 }
 
-/** Retries are limited because the swap blocks retention, truncation and shutdown. */
-function* retryWhileExhausted(core: LogCore, step: () => Steps<void>): Steps<void> {
+/** Retries are limited because the swap blocks retention and truncation. */
+function* retryWhileExhausted(core: LogCore, swap: SegmentSwap, step: () => Steps<void>): Steps<void> {
   const { clock } = core.resources.environment;
   for (let retries = 0; ; retries++) {
     try {
       return yield* step();
     } catch (error) {
       const isTransient = error instanceof DiskError && isResourceExhausted(error);
-      if (!isTransient || core.offline || retries === MAX_RETRIES) throw error;
+      if (!isTransient || core.offline || swap.isStopped() || retries === MAX_RETRIES) throw error;
     }
     yield (resume) => void clock.schedule(clock.monotonicMs() + RETRY_MS, resume);
   }

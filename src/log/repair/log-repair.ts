@@ -142,7 +142,7 @@ export class LogRepair {
     this.#rewrite = null;
     this.fetchOffset = -1;
     this.#core.isRepairing = false;
-    if (rewrite === null || this.#core.segments.all().includes(rewrite.output.segment)) return;
+    if (rewrite === null || rewrite.output.isSwappedIn) return;
     try {
       rewrite.output.segment.onDirectoryRenamed(this.#core.location.path);
       rewrite.output.segment.removeFiles();
@@ -413,7 +413,8 @@ export class LogRepair {
     yield* output.finish();
     yield* swapSegments(this.#core, this.#core.deleter, {
       sources: [source],
-      cleaned: output.segment,
+      output,
+      isStopped: () => this.#isStopped,
       check: () => this.#checkNotAborted(),
     });
     this.verifiedOffset = rewrite.endOffset;

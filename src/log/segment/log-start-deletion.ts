@@ -15,7 +15,7 @@ export class LogStartDeletion {
   readonly #deleter: SegmentDeleter;
   /** Writes the log start offset checkpoint. */
   readonly #saveLogStart: (done: (error: DiskError | null) => void) => void;
-  /** Whether the last checkpoint write failed. */
+  /** Whether the last checkpoint write or deletion failed. */
   #needsRetry = false;
   #isFreeingSpace = false;
   /** Number of deletions since the renames were last known to be durable. */
@@ -44,7 +44,7 @@ export class LogStartDeletion {
     this.#checkpointThenDelete();
   }
 
-  /** Retries the deletion if the checkpoint could not be written. */
+  /** Retries a deletion that failed or whose checkpoint could not be written. */
   retry(): void {
     if (!this.#needsRetry) return;
     this.#needsRetry = false;
@@ -71,7 +71,7 @@ export class LogStartDeletion {
     background.whenIdle(() => {
       background.begin();
       runSteps(resources.environment.clock, this.#unlinkOldest(), (error, isUnlinked) => {
-        if (error !== null) throw error;
+        if (error !== null) this.#onDeletionFailed(error);
         this.#isFreeingSpace = false;
         background.end();
         if (isUnlinked === true) this.retry();
@@ -101,9 +101,15 @@ export class LogStartDeletion {
     const { background, resources } = this.#core;
     background.begin();
     runSteps(resources.environment.clock, this.#deleteSegments(), (error) => {
-      if (error !== null) throw error;
+      if (error !== null) this.#onDeletionFailed(error);
       background.end();
     });
+  }
+
+  #onDeletionFailed(error: unknown): void {
+    if (!(error instanceof DiskError)) throw error;
+    this.#needsRetry = true;
+    this.#core.logger.warn('Failed to delete segment file', { event: 'log.segment_delete_failed', error });
   }
 
   *#deleteSegments(): Steps<void> {

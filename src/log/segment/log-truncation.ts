@@ -106,9 +106,9 @@ export class LogTruncation {
     core.tail.clear();
     core.truncationCount++;
     core.directoryDirty = true;
-    // Rename deleted segments first, so that their file names cannot collide with a new segment's.
-    if (!deleter.isQueueEmpty) finishSteps(deleter.renameQueued());
     try {
+      // Rename deleted segments first, so that their file names cannot collide with a new segment's.
+      if (!deleter.isQueueEmpty) finishSteps(deleter.renameQueued());
       action();
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;

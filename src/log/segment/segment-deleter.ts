@@ -6,7 +6,8 @@ import type { Segment } from './segment.ts';
 import { runSteps, type Steps } from '../../base/steps.ts';
 
 interface RenamedSegment {
-  readonly file: DiskFile;
+  /** Null if the file could not be renamed and has already been unlinked. */
+  readonly file: DiskFile | null;
   /** The renamed index files. */
   readonly indexPaths: readonly string[];
 }
@@ -47,10 +48,10 @@ export class SegmentDeleter {
    * Renames the files of the queued segments, one segment per step, and schedules their unlinking. Waits for
    * in-flight flushes; no other I/O may be in flight. An index file that cannot be renamed is left for the
    * next startup.
-   * @param options.mustSucceed whether to throw if a log file cannot be renamed. Its segment stays queued.
-   * @throws DiskError
+   * @param options.mayUnlink whether a log file that cannot be renamed is unlinked without the delay
+   * @throws DiskError if a log file keeps its name. Its segment stays queued.
    */
-  *renameQueued({ mustSucceed = false } = {}): Steps<void> {
+  *renameQueued({ mayUnlink = true } = {}): Steps<void> {
     const renamedSegments: RenamedSegment[] = [];
     this.#renamed ??= new Set();
     try {
@@ -61,7 +62,7 @@ export class SegmentDeleter {
           yield (resume) => segment.whenFlushed(resume);
           continue;
         }
-        const renamed = this.#rename(segment, mustSucceed);
+        const renamed = this.#rename(segment, mayUnlink);
         this.#queued.shift();
         renamedSegments.push(renamed);
         this.#renamed.add(renamed);
@@ -72,20 +73,23 @@ export class SegmentDeleter {
     }
   }
 
-  /** Unlinks the oldest queued segment without the usual delay. */
+  /**
+   * Unlinks the oldest queued segment without the usual delay.
+   * @throws DiskError, leaving the segment queued
+   */
   *unlinkOldest(): Steps<void> {
     const [segment] = this.#queued;
     while (segment?.isFlushing === true) yield (resume) => segment.whenFlushed(resume);
     if (segment === undefined || this.#queued[0] !== segment) return;
+    this.#unlink(this.#rename(segment, true));
     this.#queued.shift();
-    this.#unlink(this.#rename(segment, false));
   }
 
   /** Closes all files. Those not yet unlinked are left for the next startup. */
   close(): void {
     for (const segment of this.#queued.splice(0)) segment.close();
     for (const timer of this.#timers ?? []) this.#environment.clock.cancel(timer);
-    for (const renamed of this.#renamed ?? []) renamed.file.close();
+    for (const renamed of this.#renamed ?? []) renamed.file?.close();
     this.#timers = null;
     this.#renamed = null;
   }
@@ -111,11 +115,11 @@ export class SegmentDeleter {
     }
   }
 
-  #rename(segment: Segment, mustSucceed: boolean): RenamedSegment {
+  #rename(segment: Segment, mayUnlink: boolean): RenamedSegment {
     const { disk } = this.#environment;
-    const { file, offsetIndex, timeIndex, txnIndex } = segment;
+    const { offsetIndex, timeIndex, txnIndex } = segment;
     const indexPaths: string[] = [];
-    this.#tryFileOperation(() => file.renameTo(file.path + DELETED_SUFFIX), mustSucceed);
+    const file = releaseName(segment.file, mayUnlink);
     segment.indexes.close();
     for (const index of [offsetIndex.table, timeIndex.table, txnIndex]) {
       this.#tryFileOperation(() => {
@@ -133,11 +137,11 @@ export class SegmentDeleter {
 
   #unlink(renamed: RenamedSegment): void {
     const { disk } = this.#environment;
-    this.#tryFileOperation(() => renamed.file.unlink());
+    this.#tryFileOperation(() => renamed.file?.unlink());
     for (const path of renamed.indexPaths) this.#tryFileOperation(() => disk.remove(path));
   }
 
-  #tryFileOperation(action: () => void, mustSucceed = false): void {
+  #tryFileOperation(action: () => void): void {
     try {
       action();
     } catch (error) {
@@ -145,11 +149,28 @@ export class SegmentDeleter {
       // Expected if a segment was cleaned twice within the delay: the second `.deleted` file replaced the
       // first.
       if (error.code === 'ENOENT') return;
-      if (mustSucceed) throw error;
       this.#environment.logger.warn('Failed to delete segment file', {
         event: 'log.segment_delete_failed',
         error,
       });
     }
+  }
+}
+
+/**
+ * Renames a log file to `.deleted`, or unlinks it and returns null. It must not keep its name: startup would
+ * load it, and a new segment could reopen it before it is unlinked.
+ * @throws DiskError
+ */
+function releaseName(file: DiskFile, mayUnlink: boolean): DiskFile | null {
+  try {
+    file.renameTo(file.path + DELETED_SUFFIX);
+    return file;
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    if (error.code === 'ENOENT') return file;
+    if (!mayUnlink) throw error;
+    file.unlink();
+    return null;
   }
 }

@@ -438,7 +438,7 @@ function updateMaxTimestamp(
 }
 
 /**
- * Creates an empty segment, overwriting any existing files. The batch file is created last, so a failure
+ * Creates an empty segment, overwriting any existing files. The batch file is created last, so a crash
  * leaves only orphaned indexes. The transaction index file is created with the first aborted transaction.
  * @throws DiskError
  */
@@ -458,6 +458,8 @@ export function createSegment(disk: Disk, directory: string, baseOffset: number,
   } catch (error) {
     offsetIndex.table.close();
     timeIndex?.table.close();
+    // If the log later rolls at another offset, startup would take this index for that of a lost segment.
+    if (timeIndex !== null) disk.remove(pathOf(TIME_INDEX_SUFFIX));
     throw error;
   }
 }
