@@ -10,6 +10,10 @@ export class Fifo<T> {
   #head: Link<T> | null = null;
   #tail: Link<T> | null = null;
 
+  get isEmpty(): boolean {
+    return this.#head === null;
+  }
+
   push(item: T): void {
     const link = { item, next: null };
     if (this.#tail === null) this.#head = link;

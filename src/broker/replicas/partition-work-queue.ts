@@ -1,11 +1,17 @@
+import { Fifo } from '../../base/fifo.ts';
 import type { Steps } from '../../base/steps.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Assignment, Work } from './partition-work.ts';
 
 /** Maximum number of partition directories that background threads create concurrently. */
 const MAX_PREPARED = 64;
-/** How long the queue may run before it yields to the event loop. */
-const TIME_SLICE_MS = 4;
+/**
+ * How long the queue may run before it yields to the event loop. Within these limits, it runs for as long as
+ * the rest of the last iteration took. Requests for partitions that are still queued fail and are retried, so
+ * a fixed slice would let those retries starve the work that ends them.
+ */
+const MIN_SLICE_MS = 4;
+const MAX_SLICE_MS = 50;
 
 export interface WorkHandler {
   /** Creates the partition directory in the background, if needed. May call `done` synchronously. */
@@ -16,13 +22,15 @@ export interface WorkHandler {
 }
 
 /**
- * Runs metadata deltas and the resulting disk work in metadata order, in short time slices. Deltas take
- * priority and enqueue further work. Disk work runs only after `start`.
+ * Runs metadata deltas and the resulting work in short time slices. Deltas take priority and enqueue further
+ * work. Assignments of replicas that have their log come next, so that a leader change does not wait for other
+ * logs to be loaded or created. Disk work runs last, in metadata order, and only after `start`.
  */
 export class PartitionWorkQueue {
   readonly #clock: Clock;
   readonly #handler: WorkHandler;
   readonly #deltas: Steps<void>[] = [];
+  #roleChanges = new Fifo<Assignment>();
   readonly #work: Work[] = [];
   #nextIndex = 0;
   /** Work below this index has been prepared. */
@@ -45,7 +53,11 @@ export class PartitionWorkQueue {
   }
 
   get isDrained(): boolean {
-    return !this.hasPendingDeltas && this.#nextIndex >= this.#work.length;
+    return !this.#hasUrgentWork && this.#nextIndex >= this.#work.length;
+  }
+
+  get #hasUrgentWork(): boolean {
+    return this.hasPendingDeltas || !this.#roleChanges.isEmpty;
   }
 
   /** Enqueues the steps that apply a delta. The caller must then call `run`. */
@@ -53,9 +65,10 @@ export class PartitionWorkQueue {
     this.#deltas.push(steps);
   }
 
-  /** Enqueues disk work. The caller must then call `run`. */
+  /** Enqueues work. The caller must then call `run`. */
   add(work: Work): void {
-    this.#work.push(work);
+    if (work.kind === 'assign' && work.partition.log !== null) this.#roleChanges.push(work);
+    else this.#work.push(work);
   }
 
   start(): void {
@@ -68,26 +81,35 @@ export class PartitionWorkQueue {
     this.#isStarted = false;
     this.#clearWork();
     this.#deltas.length = 0;
+    this.#roleChanges = new Fifo();
   }
 
   /** Runs one time slice now, unless suspended, and the rest in later event loop iterations. */
-  run(): void {
+  run(sliceMs = MIN_SLICE_MS): void {
     if (this.#isSuspended) return;
-    const deadlineMs = this.#clock.monotonicMs() + TIME_SLICE_MS;
-    while (this.hasPendingDeltas || (this.#isStarted && this.#nextIndex < this.#work.length)) {
+    const deadlineMs = this.#clock.monotonicMs() + sliceMs;
+    while (this.#hasUrgentWork || (this.#isStarted && this.#nextIndex < this.#work.length)) {
       if (!this.#step()) return this.#handler.onPause();
       if (this.#clock.monotonicMs() < deadlineMs) continue;
-      this.#isSuspended = true;
-      this.#clock.defer(() => this.#resume());
+      this.#yield();
       return this.#handler.onPause();
     }
     if (this.isDrained) this.#clearWork();
     this.#handler.onPause();
   }
 
-  #resume(): void {
+  #yield(): void {
+    const clock = this.#clock;
+    const yieldedMs = clock.monotonicMs();
+    this.#isSuspended = true;
+    clock.defer(() =>
+      this.#resume(Math.min(Math.max(clock.monotonicMs() - yieldedMs, MIN_SLICE_MS), MAX_SLICE_MS)),
+    );
+  }
+
+  #resume(sliceMs?: number): void {
     this.#isSuspended = false;
-    this.run();
+    this.run(sliceMs);
   }
 
   /** Returns false if the queue is suspended to wait for the disk. */
@@ -95,6 +117,11 @@ export class PartitionWorkQueue {
     const [delta] = this.#deltas;
     if (delta !== undefined) {
       if (delta.next().done === true) this.#deltas.shift();
+      return true;
+    }
+    const roleChange = this.#roleChanges.shift();
+    if (roleChange !== undefined) {
+      this.#handler.execute(roleChange);
       return true;
     }
     const work = this.#work[this.#nextIndex] as Work;
