@@ -53,8 +53,9 @@ class LeaderFixture {
   }
 
   create(topicId: string, path: string): PartitionLog {
-    const directoryId = this.harness.directories.find((directory) => directory.path === path)?.directoryId;
-    return this.manager.create('t', 0, topicId, { directoryId });
+    const directory = this.harness.directories.find((candidate) => candidate.path === path);
+    assert.ok(directory !== undefined);
+    return this.manager.create('t', 0, topicId, { directoryId: directory.directoryId });
   }
 
   /** Returns the partition's directories, without the unique IDs in their names. */

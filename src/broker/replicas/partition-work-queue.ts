@@ -23,8 +23,8 @@ export interface WorkHandler {
 
 /**
  * Runs metadata deltas and the resulting work in short time slices. Deltas take priority and enqueue further
- * work. Assignments of replicas that have their log come next, so that a leader change does not wait for other
- * logs to be loaded or created. Disk work runs last, in metadata order, and only after `start`.
+ * work. Assignments of replicas that have their log come next, so that a leader change does not wait for
+ * other logs to be loaded or created. Disk work runs last, in metadata order, and only after `start`.
  */
 export class PartitionWorkQueue {
   readonly #clock: Clock;

@@ -112,7 +112,7 @@ test('a shutdown does not wait for the retries of a swap', () => {
   const log = harness.log();
   const [first] = log.segments;
   const lift = harness.disk.faults.add({
-    ...FAULTS['renaming the cleaned log file'](harness),
+    ...FAULTS['renaming the cleaned log file'](),
     code: 'ENOSPC',
   });
   log.highWatermark = RECORDS;

@@ -135,8 +135,9 @@ suite('a promotion that fails', () => {
         if (isOffline) expectErrors('log_dir.failed', 'log.offline');
         const harness = new LogHarness({ paths: ['/a', '/b'], disk: { latency: SLOW_LATENCY } }).open();
         const { manager, directories, disk, clock } = harness;
-        assert.ok(manager !== null);
-        const log = manager.create('t', 0, TOPIC_ID, { directoryId: directories[0]?.directoryId });
+        const [a] = directories;
+        assert.ok(manager !== null && a !== undefined);
+        const log = manager.create('t', 0, TOPIC_ID, { directoryId: a.directoryId });
         harness.produce(log, harness.batch(2));
         harness.flush(log);
         const future = createFutureLog(harness, log);
