@@ -5,6 +5,11 @@ import type { FollowerPosition } from '../../../replication/fetched-records.ts';
 import type { Follower } from '../../../replication/follower.ts';
 
 const MAX_EPOCH = 0x7fffffff;
+/**
+ * Maximum partitions that one request adds to the session. Both brokers process a fetch without yielding, and
+ * one that lists 50,000 partitions blocks them long enough for a controller to lose its quorum.
+ */
+export const MAX_ADDED_PARTITIONS = 2048;
 
 type Request = InputOf<typeof FetchRequest>;
 type TopicEntry = Request['topics'][number];
@@ -28,6 +33,8 @@ export class FollowerSession {
   #id = 0;
   /** 0 if the next request must be a full fetch. */
   #epoch = 0;
+  /** Whether the leader declined to create a session, so that every request must list all partitions. */
+  #isDeclined = false;
   /** The positions cached by the leader. */
   readonly #sent = new Map<Follower, FollowerPosition>();
   /** New or changed partitions to list in the next request. */
@@ -43,6 +50,11 @@ export class FollowerSession {
   /** Whether the next request would fetch no partitions. */
   get isEmpty(): boolean {
     return this.#sent.size - this.#toForget.size + this.#toSend.size === 0;
+  }
+
+  /** After `nextRequest`, whether partitions are left for a later request to add. */
+  get hasBacklog(): boolean {
+    return this.#toSend.size > 0;
   }
 
   /** Fetches the partition from its current position. Does nothing while that position is unknown. */
@@ -71,12 +83,12 @@ export class FollowerSession {
   nextRequest(): SessionRequestFields {
     const forgotten = this.#takeForgotten();
     if (this.#epoch === 0) this.#includeAll();
-    const forgottenTopicsData = this.#epoch === 0 ? [] : this.#buildForgottenTopics(forgotten);
+    const listed = this.#takeListed();
     return {
       sessionId: this.#id,
       sessionEpoch: this.#epoch,
-      topics: this.#buildTopics(),
-      forgottenTopicsData,
+      topics: this.#buildTopics(listed),
+      forgottenTopicsData: this.#epoch === 0 ? [] : buildForgottenTopics(forgotten, listed),
     };
   }
 
@@ -97,20 +109,22 @@ export class FollowerSession {
     this.#toSend.clear();
     for (const follower of changed) this.#sent.delete(follower);
     for (const follower of [...this.#sent.keys(), ...changed]) this.#toSend.add(follower);
+    this.#sent.clear();
   }
 
-  /** Builds the list of forgotten partitions, except those that are re-added with a new leader epoch. */
-  #buildForgottenTopics(forgotten: readonly Follower[]): SessionRequestFields['forgottenTopicsData'] {
-    if (forgotten.length === 0) return [];
-    const readded = new Set([...this.#toSend].map(keyOf));
-    return forgotten
-      .filter((follower) => !readded.has(keyOf(follower)))
-      .map(({ topic, topicId, partition }) => ({ topic, topicId, partitions: [partition] }));
+  /** Takes all changed partitions, and as many new ones as one request may add. */
+  #takeListed(): readonly Follower[] {
+    let room = this.#isDeclined ? Number.POSITIVE_INFINITY : MAX_ADDED_PARTITIONS;
+    const listed: Follower[] = [];
+    for (const follower of this.#toSend) if (this.#sent.has(follower) || room-- > 0) listed.push(follower);
+    if (room >= 0) this.#toSend.clear();
+    else for (const follower of listed) this.#toSend.delete(follower);
+    return listed;
   }
 
-  #buildTopics(): TopicEntry[] {
+  #buildTopics(listed: readonly Follower[]): TopicEntry[] {
     const topics: (TopicEntry & { readonly partitions: PartitionEntries })[] = [];
-    for (const follower of this.#toSend) {
+    for (const follower of listed) {
       const { topic, topicId, position } = follower;
       this.#sent.set(follower, position);
       // Only consecutive partitions share a topic entry, which preserves the order.
@@ -125,7 +139,6 @@ export class FollowerSession {
         logStartOffset: position.logStartOffset,
       });
     }
-    this.#toSend.clear();
     return topics;
   }
 
@@ -141,6 +154,7 @@ export class FollowerSession {
       return false;
     }
     // The leader did not create a session, or has closed it.
+    this.#isDeclined = sessionId === 0;
     if (sessionId === 0) {
       this.#id = 0;
       this.#epoch = 0;
@@ -160,6 +174,18 @@ export class FollowerSession {
   reset(): void {
     this.#epoch = 0;
   }
+}
+
+/** Builds the list of forgotten partitions, except those that are re-added with a new leader epoch. */
+function buildForgottenTopics(
+  forgotten: readonly Follower[],
+  listed: readonly Follower[],
+): SessionRequestFields['forgottenTopicsData'] {
+  if (forgotten.length === 0) return [];
+  const readded = new Set(listed.map(keyOf));
+  return forgotten
+    .filter((follower) => !readded.has(keyOf(follower)))
+    .map(({ topic, topicId, partition }) => ({ topic, topicId, partitions: [partition] }));
 }
 
 function isSamePosition(a: FollowerPosition, b: FollowerPosition): boolean {

@@ -316,6 +316,7 @@ export class LeaderFetcher {
   /** Shortens the wait while partitions are excluded, so that they are fetched again soon. */
   #maxWaitMs(throttleMs: number): number {
     const { maxWaitMs } = this.#options.limits;
+    if (this.#session.hasBacklog) return 0;
     if (this.#slowWrites > 0) return Math.min(WRITE_WAIT_MS, maxWaitMs);
     return throttleMs > 0 ? Math.min(Math.max(WRITE_WAIT_MS, throttleMs), maxWaitMs) : maxWaitMs;
   }

@@ -1,0 +1,70 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ErrorCode } from '../../../base/errors.ts';
+import type { Follower } from '../../../replication/follower.ts';
+import { FollowerSession, MAX_ADDED_PARTITIONS } from './follower-session.ts';
+
+const COUNT = 2 * MAX_ADDED_PARTITIONS + 5;
+const SESSION_ID = 7;
+
+function follower(partition: number, leaderEpoch = 0): Follower {
+  const position = { fetchOffset: 0, lastFetchedEpoch: -1, logStartOffset: 0 };
+  return { topic: 't', topicId: 'id', partition, leaderEpoch, isReady: true, position } as Follower;
+}
+
+function createSession() {
+  const session = new FollowerSession(1000);
+  const followers = Array.from({ length: COUNT }, (_, partition) => follower(partition));
+  for (const added of followers) session.include(added);
+  /** Completes one request, and returns the partitions that it lists and forgets. */
+  const fetch = (sessionId = SESSION_ID) => {
+    const { topics, forgottenTopicsData } = session.nextRequest();
+    session.onResponse(ErrorCode.NONE, sessionId);
+    return {
+      listed: topics.flatMap(({ partitions }) => partitions.map(({ partition }) => partition)),
+      forgotten: forgottenTopicsData?.flatMap(({ partitions }) => partitions),
+    };
+  };
+  return { session, followers, fetch };
+}
+
+test('many partitions are added over several requests, also after a reset', () => {
+  const { session, fetch } = createSession();
+  for (let round = 0; round < 2; round++) {
+    const requests = Array.from({ length: 3 }, () => ({ ...fetch(), hasBacklog: session.hasBacklog }));
+    assert.deepEqual(
+      requests.map(({ listed, hasBacklog }) => [listed.length, hasBacklog]),
+      [
+        [MAX_ADDED_PARTITIONS, true],
+        [MAX_ADDED_PARTITIONS, true],
+        [5, false],
+      ],
+    );
+    assert.equal(new Set(requests.flatMap(({ listed }) => listed)).size, COUNT);
+    session.reset();
+  }
+});
+
+test('a partition that is already in the session does not wait for the backlog', () => {
+  const { session, followers, fetch } = createSession();
+  const [first] = followers as [Follower];
+  fetch();
+  Object.assign(first, { position: { ...first.position, fetchOffset: 1 } });
+  session.include(first);
+  assert.equal(fetch().listed.at(-1), 0);
+});
+
+test('a partition whose new leader epoch is still in the backlog is forgotten', () => {
+  const { session, followers, fetch } = createSession();
+  fetch();
+  session.exclude(followers[0] as Follower);
+  session.include(follower(0, 1));
+  assert.deepEqual(fetch().forgotten, [0]);
+  assert.equal(fetch().listed.at(-1), 0);
+});
+
+test('every request lists all partitions if the leader creates no session', () => {
+  const { fetch } = createSession();
+  fetch(0);
+  assert.deepEqual([fetch(0).listed.length, fetch(0).listed.length], [COUNT, COUNT]);
+});
