@@ -72,6 +72,12 @@ interface WrittenRecord {
  */
 const RESTART_BACKOFF_MS = 150;
 const MAX_DOUBLINGS = 5;
+/**
+ * After this many consecutive failures, the application uses a long transaction timeout. On slow disks, every
+ * transaction can take longer than a short one.
+ */
+const FAILURES_BEFORE_LONG_TIMEOUT = 10;
+const LONG_TIMEOUT_MS = 6_000;
 const POLL_MS = 200;
 const MAX_BATCHES = 4;
 /** Fraction of transactions that are followed by a delayed batch or marker. */
@@ -182,7 +188,8 @@ export class Transactor {
     const session = new ProducerSession(this.#client, this.plan);
     const previousIdentity = this.#previousIdentity;
     this.#previousIdentity = null;
-    await session.initialize(timeoutMs, previousIdentity);
+    const minTimeoutMs = this.#failures < FAILURES_BEFORE_LONG_TIMEOUT ? 0 : LONG_TIMEOUT_MS;
+    await session.initialize(Math.max(timeoutMs, minTimeoutMs), previousIdentity);
     const { producerId, producerEpoch } = session.identity;
     this.#host.world.note(
       `${this.name} is producer ${producerId}, epoch ${producerEpoch}, of ${transactionalId}`,
