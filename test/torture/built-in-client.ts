@@ -58,7 +58,7 @@ const PLANS: readonly WriterPlan[] = [
 ];
 
 /**
- * Kills the broker `kills` times while built-in producers write continuously, and verifies the acknowledged
+ * Kills the broker `kills` times while built-in producers write, and verifies the acknowledged
  * records after each restart. Returns a summary.
  */
 export async function killUnderBuiltInClient(
@@ -79,10 +79,12 @@ export async function killUnderBuiltInClient(
     }
   };
   const total = (): number => writers.reduce((sum, { acknowledgedCount }) => sum + acknowledgedCount, 0);
-  for (const writer of writers) writer.start();
   for (let kill = 1; kill <= kills; kill++) {
+    for (const writer of writers) writer.start();
     // Vary the upper bound, so that short uptimes are more frequent than long ones.
     await broker.killAfter(random.between(20, random.pick([100, 400, 1500])));
+    // Writing is faster than verifying, so the logs would otherwise grow exponentially.
+    for (const writer of writers) writer.pause();
     await verifyAll();
     if (kill % 20 === 0) console.log(`${kill} kills, ${total()} acknowledged records verified`);
   }

@@ -47,9 +47,15 @@ export class Writer {
     });
   }
 
-  /** Starts producing until `stop` is called. */
+  /** Starts or resumes producing, until `pause` or `stop` is called. */
   start(): void {
+    this.#stopped = false;
     this.#fillWindow();
+  }
+
+  /** Produces no new records. Those in flight are still delivered. */
+  pause(): void {
+    this.#stopped = true;
   }
 
   #fillWindow(): void {
