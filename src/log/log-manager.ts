@@ -55,7 +55,6 @@ export class LogManager {
   readonly cleaner: LogCleaner | null;
   /** Created lazily, because only the metrics need it. */
   #totals: LogTotals | null = null;
-  #closing = false;
 
   private constructor(environment: LogEnvironment, options: LogManagerOptions) {
     this.directories = options.directories;
@@ -301,8 +300,8 @@ export class LogManager {
 
   /** Closes all logs without writing checkpoints, and reports the directories that will need recovery. */
   #closeLogs(done: (uncleanDirectories: ReadonlySet<LogDirectory>) => void): void {
-    assert(!this.#closing, 'a log manager must be closed only once');
-    this.#closing = true;
+    assert(!this.#resources.isShuttingDown, 'a log manager must be closed only once');
+    this.#resources.isShuttingDown = true;
     this.#maintenance.stop();
     this.#resources.failureLimiter.flush();
     this.#directoryDeleter.close();

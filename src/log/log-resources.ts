@@ -30,6 +30,8 @@ export interface LogResources {
    * tombstones and transaction markers.
    */
   isFullyReplicated: (topic: string, partition: number) => boolean;
+  /** Whether the log manager has begun to close the logs. */
+  isShuttingDown: boolean;
   /** Notified when corruption is found in any log. */
   readonly corruption: { listener: CorruptionListener | null };
   readonly verifications: VerificationQueue;
@@ -68,6 +70,7 @@ export function createLogResources(
     }),
     producerExpiration: { afterMs: producerIdExpirationMs },
     isFullyReplicated: () => true,
+    isShuttingDown: false,
     corruption: { listener: null },
     verifications: new VerificationQueue(environment.clock),
     logFailure: { listener: null },

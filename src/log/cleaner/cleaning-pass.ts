@@ -282,7 +282,6 @@ export class CleaningPass {
     yield* swapSegments(this.#core, this.#deleter, {
       sources: group,
       output,
-      isStopped: this.#context.isStopped,
       check: () => this.#checkNotAborted(),
     });
     this.#sources = [];

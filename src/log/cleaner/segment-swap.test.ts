@@ -11,6 +11,7 @@ const ALL_OFFSETS = Array.from({ length: RECORDS }, (_, offset) => offset);
 /** Opens a log with distinct keys in segments of three records, which the cleaner merges into one. */
 function openLog(): LogHarness {
   const harness = new LogHarness({
+    paths: ['/a', '/b'],
     config: { cleanupPolicy: ['compact'], segmentBytes: 400, minCleanableDirtyRatio: 0.01 },
   });
   harness.managerOptions = { cleaner: { ...DEFAULT_CLEANER_SETTINGS, backoffMs: 10 } };
@@ -122,4 +123,19 @@ test('a shutdown does not wait for the retries of a swap', () => {
   assert.ok(harness.clock.wallMs() - startMs < 2_000);
   lift();
   assert.deepEqual(offsetsOf(harness.open()), ALL_OFFSETS);
+});
+
+test('a swap keeps retrying when a move of its replica starts', () => {
+  const harness = openLog();
+  const log = harness.log();
+  const [first] = log.segments;
+  harness.disk.faults.add({ ...FAULTS['renaming the cleaned log file'](), code: 'ENOSPC', times: 5 });
+  log.highWatermark = RECORDS;
+  assert.ok(harness.clock.runUntilTrue(() => log.segments[0] !== first));
+  const destination = harness.directories.find((directory) => directory !== log.directory);
+  assert.ok(harness.manager !== null && destination !== undefined);
+  harness.manager.futures.create(log, destination, 0);
+  harness.clock.runFor(10_000);
+  assert.equal(log.offline, false);
+  assert.ok(log.segments[0]?.file.path.endsWith('.log'));
 });

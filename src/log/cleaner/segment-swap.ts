@@ -17,8 +17,6 @@ export interface SegmentSwap {
   readonly output: CleanedSegment;
   /** Throws if the sources have changed. */
   readonly check: () => void;
-  /** Whether to stop retrying, for example at shutdown. */
-  readonly isStopped: () => boolean;
 }
 
 /**
@@ -51,14 +49,13 @@ export function* swapSegments(core: LogCore, deleter: SegmentDeleter, swap: Segm
     output.isSwappedIn = true;
     core.attachSegment(cleaned);
     deleter.enqueue(sources);
-    yield* completeSwap(core, deleter, swap);
+    yield* completeSwap(core, deleter, cleaned);
   } finally {
     background.end();
   }
 }
 
-function* completeSwap(core: LogCore, deleter: SegmentDeleter, swap: SegmentSwap): Steps<void> {
-  const cleaned = swap.output.segment;
+function* completeSwap(core: LogCore, deleter: SegmentDeleter, cleaned: Segment): Steps<void> {
   const steps = [
     () => deleter.renameQueued({ mayUnlink: false }),
     () => flushPartitionDirectory(core),
@@ -66,7 +63,7 @@ function* completeSwap(core: LogCore, deleter: SegmentDeleter, swap: SegmentSwap
     () => renameDurably(core, () => cleaned.indexes.rename(SWAP_SUFFIX, '')),
   ];
   try {
-    for (const step of steps) yield* retryWhileExhausted(core, swap, step);
+    for (const step of steps) yield* retryWhileExhausted(core, step);
     core.snapshots.removeStrays(new Set(core.segments.all().map(({ baseOffset }) => baseOffset)));
   } catch (error) {
     // Only the next startup can complete the swap. The log must not stay online until then: a second swap or
@@ -80,14 +77,15 @@ function* completeSwap(core: LogCore, deleter: SegmentDeleter, swap: SegmentSwap
 }
 
 /** Retries are limited because the swap blocks retention and truncation. */
-function* retryWhileExhausted(core: LogCore, swap: SegmentSwap, step: () => Steps<void>): Steps<void> {
+function* retryWhileExhausted(core: LogCore, step: () => Steps<void>): Steps<void> {
   const { clock } = core.resources.environment;
   for (let retries = 0; ; retries++) {
     try {
       return yield* step();
     } catch (error) {
       const isTransient = error instanceof DiskError && isResourceExhausted(error);
-      if (!isTransient || core.offline || swap.isStopped() || retries === MAX_RETRIES) throw error;
+      if (!isTransient || core.offline || core.resources.isShuttingDown || retries === MAX_RETRIES)
+        throw error;
     }
     yield (resume) => void clock.schedule(clock.monotonicMs() + RETRY_MS, resume);
   }

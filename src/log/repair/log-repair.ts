@@ -414,7 +414,6 @@ export class LogRepair {
     yield* swapSegments(this.#core, this.#core.deleter, {
       sources: [source],
       output,
-      isStopped: () => this.#isStopped,
       check: () => this.#checkNotAborted(),
     });
     this.verifiedOffset = rewrite.endOffset;
