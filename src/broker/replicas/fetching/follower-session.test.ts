@@ -68,3 +68,13 @@ test('every request lists all partitions if the leader creates no session', () =
   fetch(0);
   assert.deepEqual([fetch(0).listed.length, fetch(0).listed.length], [COUNT, COUNT]);
 });
+
+test('every partition is listed even if the session is reset after each request', () => {
+  const { session, fetch } = createSession();
+  const listed = new Set<number>();
+  for (let i = 0; i < 3; i++) {
+    for (const partition of fetch().listed) listed.add(partition);
+    session.reset();
+  }
+  assert.equal(listed.size, COUNT);
+});

@@ -101,20 +101,28 @@ export class FollowerSession {
   }
 
   /**
-   * A full request lists every partition. The leader fills the response in request order, so partitions that
-   * just received records go last.
+   * Starts the session over with every partition. The leader fills the response in request order, so
+   * partitions that just received records go last. If several requests are needed, they and the backlog go
+   * first instead, so that repeated resets starve no partition.
    */
   #includeAll(): void {
     const changed = [...this.#toSend];
     this.#toSend.clear();
     for (const follower of changed) this.#sent.delete(follower);
-    for (const follower of [...this.#sent.keys(), ...changed]) this.#toSend.add(follower);
+    const unchanged = [...this.#sent.keys()];
     this.#sent.clear();
+    const fitsOneRequest = changed.length + unchanged.length <= this.#maxAddedPartitions;
+    for (const follower of fitsOneRequest ? [...unchanged, ...changed] : [...changed, ...unchanged])
+      this.#toSend.add(follower);
+  }
+
+  get #maxAddedPartitions(): number {
+    return this.#isDeclined ? Number.POSITIVE_INFINITY : MAX_ADDED_PARTITIONS;
   }
 
   /** Takes all changed partitions, and as many new ones as one request may add. */
   #takeListed(): readonly Follower[] {
-    let room = this.#isDeclined ? Number.POSITIVE_INFINITY : MAX_ADDED_PARTITIONS;
+    let room = this.#maxAddedPartitions;
     const listed: Follower[] = [];
     for (const follower of this.#toSend) if (this.#sent.has(follower) || room-- > 0) listed.push(follower);
     if (room >= 0) this.#toSend.clear();
