@@ -120,20 +120,20 @@ function progressSuite(name: string, factory: NetworkFactory): void {
         await connectAnother(env, server, client, listener.port),
         await connectAnother(env, server, client, listener.port),
       ] as const;
-      for (const { clientId: id } of others) {
-        env.client.send(id, [frame.subarray(0, 200_000)]);
-        await env.advance(30);
-      }
-      env.client.send(others[0].clientId, [frame.subarray(200_000, 300_000)]);
-      await env.advance(30);
-      env.client.send(others[1].clientId, [frame.subarray(200_000)]);
-      await env.waitUntil(
-        () => server.frames.length === 1,
-        'the frame from the connection that made progress',
-      );
-      assert.equal(server.frames[0]?.connection, others[1].serverId);
+      for (const part of [frame.subarray(0, 200_000), frame.subarray(200_000, 300_000)])
+        for (const { clientId: id } of others) {
+          env.client.send(id, [part]);
+          await env.advance(30);
+        }
+      await env.waitUntil(() => server.closed.has(serverId), 'the stalled connection to be closed');
       assert.equal(server.closed.get(serverId)?.reason, 'frame-timeout');
-      assert.ok(!server.closed.has(others[1].serverId));
+      // Whichever was read first may exceed the budget, and then stalls too. A waiting one is never closed.
+      const waiter = others.findLast((other) => !server.closed.has(other.serverId));
+      assert.ok(waiter !== undefined);
+      env.client.send(waiter.clientId, [frame.subarray(300_000)]);
+      await env.waitUntil(() => server.frames.length === 1, 'the frame from the connection that waited');
+      assert.equal(server.frames[0]?.connection, waiter.serverId);
+      assert.ok(!server.closed.has(waiter.serverId));
     }));
 }
 
