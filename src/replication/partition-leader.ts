@@ -114,10 +114,7 @@ export class PartitionLeader implements IsrCheck {
     const state = this.#state as LeaderState;
     if (append.acks === -1 && !state.hasMinIsr) return ErrorCode.NOT_ENOUGH_REPLICAS;
     if (this.#pausedWrites !== null) {
-      this.#pausedWrites.push(() => {
-        const retryCode = this.append(append, done);
-        if (retryCode !== ErrorCode.NONE) done(rejectedAppend(retryCode));
-      });
+      this.#pausedWrites.push(this.#retryOf(append, done));
       return ErrorCode.NONE;
     }
     (this.#partition.log as PartitionLog).append(
@@ -135,6 +132,14 @@ export class PartitionLeader implements IsrCheck {
       done,
     );
     return ErrorCode.NONE;
+  }
+
+  /** A closure inside `append` would make every call allocate a context for its arguments. */
+  #retryOf(append: LeaderAppend, done: (result: AppendResult) => void): () => void {
+    return () => {
+      const errorCode = this.append(append, done);
+      if (errorCode !== ErrorCode.NONE) done(rejectedAppend(errorCode));
+    };
   }
 
   get areAppendsPaused(): boolean {
@@ -181,7 +186,7 @@ export class PartitionLeader implements IsrCheck {
   deleteRecords(offset: number, done: (errorCode: ErrorCode, lowWatermark: number) => void): void {
     const errorCode = this.#partition.checkLeader(-1);
     if (errorCode !== ErrorCode.NONE) return done(errorCode, -1);
-    // The future log has already copied the log start offset.
+    // A future log is replacing the log, and may already have copied its log start offset.
     if (this.#pausedWrites !== null)
       return void this.#pausedWrites.push(() => this.deleteRecords(offset, done));
     const log = this.#partition.log as PartitionLog;

@@ -58,8 +58,8 @@ const PLANS: readonly WriterPlan[] = [
 ];
 
 /**
- * Kills the broker `kills` times while built-in producers write, and verifies the acknowledged
- * records after each restart. Returns a summary.
+ * Kills the broker `kills` times while built-in producers write, and verifies the acknowledged records
+ * after each restart. Returns a summary.
  */
 export async function killUnderBuiltInClient(
   broker: CrashingBroker,

@@ -7,7 +7,7 @@ import type { Follower } from '../../../replication/follower.ts';
 const MAX_EPOCH = 0x7fffffff;
 /**
  * Maximum partitions that one request adds to the session. Both brokers process a fetch without yielding, and
- * one that lists 50,000 partitions blocks them long enough for a controller to lose its quorum.
+ * one that lists tens of thousands of partitions can delay a controller in the same process.
  */
 export const MAX_ADDED_PARTITIONS = 2048;
 

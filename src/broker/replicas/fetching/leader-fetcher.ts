@@ -313,7 +313,7 @@ export class LeaderFetcher {
     });
   }
 
-  /** Shortens the wait while partitions are excluded, so that they are fetched again soon. */
+  /** Shortens the wait while partitions are excluded or not yet added, so that they are fetched soon. */
   #maxWaitMs(throttleMs: number): number {
     const { maxWaitMs } = this.#options.limits;
     if (this.#session.hasBacklog) return 0;
