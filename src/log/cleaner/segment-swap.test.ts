@@ -95,6 +95,8 @@ test('a swap that fails after retention has removed the cleaned segment leaves i
   const [first] = log.segments;
   const lift = harness.disk.faults.add({
     ...FAULTS['flushing the renamed sources'](harness),
+    // The deletion starts only if the log start offset checkpoint can be written.
+    pathPrefix: log.path,
     code: 'EMFILE',
   });
   log.highWatermark = RECORDS;
