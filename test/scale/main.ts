@@ -109,7 +109,8 @@ console.log(`${partitions} partitions on three nodes, ${Math.min(active, partiti
 const violationCount = await LargeCluster.run(ODRADEK_NODE, partitions, async (cluster) => {
   const test = new ScaleTest(cluster);
   await test.run(active);
+  // Printed before the cleanup, because deleting the files can take longer than the test.
+  console.log(test.violationCount === 0 ? 'passed' : `failed with ${test.violationCount} violations`);
   return test.violationCount;
 });
-console.log(violationCount === 0 ? 'passed' : `failed with ${violationCount} violations`);
 process.exitCode = violationCount === 0 ? 0 : 1;
