@@ -12,9 +12,9 @@ function follower(partition: number, leaderEpoch = 0): Follower {
   return { topic: 't', topicId: 'id', partition, leaderEpoch, isReady: true, position } as Follower;
 }
 
-function createSession() {
+function createSession(count = COUNT) {
   const session = new FollowerSession(1000);
-  const followers = Array.from({ length: COUNT }, (_, partition) => follower(partition));
+  const followers = Array.from({ length: count }, (_, partition) => follower(partition));
   for (const added of followers) session.include(added);
   /** Completes one request, and returns the partitions that it lists and forgets. */
   const fetch = (sessionId = SESSION_ID) => {
@@ -78,3 +78,20 @@ test('every partition is listed even if the session is reset after each request'
   }
   assert.equal(listed.size, COUNT);
 });
+
+for (const isBusy of [false, true])
+  test(`all ${isBusy ? 'busy' : 'idle'} partitions are fetched even if every incremental fetch fails`, () => {
+    const { session, followers, fetch } = createSession(2 * MAX_ADDED_PARTITIONS + (isBusy ? 5 : 0));
+    const fetched = new Set<number>();
+    for (let i = 1; i <= 3; i++) {
+      for (const partition of fetch().listed) {
+        fetched.add(partition);
+        if (!isBusy) continue;
+        const busy = followers[partition] as Follower;
+        session.include(Object.assign(busy, { position: { ...busy.position, fetchOffset: i } }));
+      }
+      session.nextRequest();
+      session.reset();
+    }
+    assert.equal(fetched.size, followers.length);
+  });

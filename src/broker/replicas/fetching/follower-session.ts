@@ -41,6 +41,8 @@ export class FollowerSession {
   readonly #toSend = new Set<Follower>();
   /** Partitions to remove from the session in the next request. */
   readonly #toForget = new Set<Follower>();
+  /** Partitions that the last request added, until it succeeds. */
+  #unconfirmed: Follower[] | null = null;
 
   /** @param maxBytes per-partition response size limit */
   constructor(maxBytes: number) {
@@ -102,18 +104,19 @@ export class FollowerSession {
 
   /**
    * Starts the session over with every partition. The leader fills the response in request order, so
-   * partitions that just received records go last. If several requests are needed, they and the backlog go
-   * first instead, so that repeated resets starve no partition.
+   * partitions that just received records go last. If several requests are needed, the partitions that are
+   * still waiting for their first response go first instead, so that repeated resets starve none of them.
    */
   #includeAll(): void {
+    const unconfirmed = this.#unconfirmed?.filter((follower) => this.#sent.has(follower)) ?? [];
     const changed = [...this.#toSend];
     this.#toSend.clear();
     for (const follower of changed) this.#sent.delete(follower);
     const unchanged = [...this.#sent.keys()];
     this.#sent.clear();
     const fitsOneRequest = changed.length + unchanged.length <= this.#maxAddedPartitions;
-    for (const follower of fitsOneRequest ? [...unchanged, ...changed] : [...changed, ...unchanged])
-      this.#toSend.add(follower);
+    const ordered = fitsOneRequest ? [...unchanged, ...changed] : [...unconfirmed, ...changed, ...unchanged];
+    for (const follower of ordered) this.#toSend.add(follower);
   }
 
   get #maxAddedPartitions(): number {
@@ -124,7 +127,14 @@ export class FollowerSession {
   #takeListed(): readonly Follower[] {
     let room = this.#maxAddedPartitions;
     const listed: Follower[] = [];
-    for (const follower of this.#toSend) if (this.#sent.has(follower) || room-- > 0) listed.push(follower);
+    this.#unconfirmed = null;
+    for (const follower of this.#toSend) {
+      if (!this.#sent.has(follower)) {
+        if (room-- <= 0) continue;
+        (this.#unconfirmed ??= []).push(follower);
+      }
+      listed.push(follower);
+    }
     if (room >= 0) this.#toSend.clear();
     else for (const follower of listed) this.#toSend.delete(follower);
     return listed;
@@ -161,6 +171,7 @@ export class FollowerSession {
       this.#epoch = 0;
       return false;
     }
+    this.#unconfirmed = null;
     // The leader did not create a session, or has closed it.
     this.#isDeclined = sessionId === 0;
     if (sessionId === 0) {
