@@ -97,6 +97,7 @@ export class LogCore implements IndexOwner {
   /** The cleaner and a repair both rewrite segments, and must never do so at the same time. */
   isBeingCleaned = false;
   isRepairing = false;
+  isSwappingSegments = false;
   /**
    * Whether records are missing from the end of the log despite a clean shutdown. Cleared by
    * `LogCorruption.acceptLogEnd`.

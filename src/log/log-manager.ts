@@ -55,6 +55,7 @@ export class LogManager {
   readonly cleaner: LogCleaner | null;
   /** Created lazily, because only the metrics need it. */
   #totals: LogTotals | null = null;
+  #isClosed = false;
 
   private constructor(environment: LogEnvironment, options: LogManagerOptions) {
     this.directories = options.directories;
@@ -289,6 +290,11 @@ export class LogManager {
     this.#options.onDirectoryOffline?.(directory, cause);
   }
 
+  /** Stops retrying disk operations, so that work that is waiting for a log does not delay the shutdown. */
+  beginShutdown(): void {
+    this.#resources.isShuttingDown = true;
+  }
+
   /**
    * Flushes and closes all logs and writes the checkpoints. If `clean` is set, each directory whose logs all
    * closed without error gets a clean shutdown marker. The directories stay locked. Calls `done` once, even
@@ -300,8 +306,9 @@ export class LogManager {
 
   /** Closes all logs without writing checkpoints, and reports the directories that will need recovery. */
   #closeLogs(done: (uncleanDirectories: ReadonlySet<LogDirectory>) => void): void {
-    assert(!this.#resources.isShuttingDown, 'a log manager must be closed only once');
-    this.#resources.isShuttingDown = true;
+    assert(!this.#isClosed, 'a log manager must be closed only once');
+    this.#isClosed = true;
+    this.beginShutdown();
     this.#maintenance.stop();
     this.#resources.failureLimiter.flush();
     this.#directoryDeleter.close();

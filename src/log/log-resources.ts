@@ -30,7 +30,7 @@ export interface LogResources {
    * tombstones and transaction markers.
    */
   isFullyReplicated: (topic: string, partition: number) => boolean;
-  /** Whether the log manager has begun to close the logs. */
+  /** See `LogManager.beginShutdown`. */
   isShuttingDown: boolean;
   /** Notified when corruption is found in any log. */
   readonly corruption: { listener: CorruptionListener | null };

@@ -155,6 +155,11 @@ export class PartitionLog extends ReadableLog {
     this.#core.onReadableRangeChanged = listener;
   }
 
+  /** Whether the cleaner or a repair is replacing segments. `whenIdle` waits for any retries. */
+  get isSwappingSegments(): boolean {
+    return this.#core.isSwappingSegments;
+  }
+
   /** Calls `done`, possibly synchronously, once no append or background write is queued or in flight. */
   whenIdle(done: () => void): void {
     this.#lifecycle.whenIdle(done);

@@ -147,6 +147,8 @@ export class NodeShutdown {
 
   async #closeStorage(clean: boolean): Promise<void> {
     const brokerEpoch = this.#parts.lifecycle?.brokerEpoch ?? -1;
+    // Stopping a follower waits for its truncation or repair, which may be waiting for a retry.
+    this.#parts.logs?.beginShutdown();
     this.#parts.moves?.close();
     this.#parts.replication?.close();
     await new Promise<void>((resolve) =>

@@ -3,6 +3,7 @@ import { suite, test } from 'node:test';
 import { expectErrors } from '../../../test/harness/error-guard.ts';
 import { ErrorCode } from '../../base/errors.ts';
 import { nullLogger } from '../../base/logger.ts';
+import { DEFAULT_CLEANER_SETTINGS } from '../../log/cleaner/log-cleaner.ts';
 import type { LogManager } from '../../log/log-manager.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import { LogHarness, readAll, TOPIC_ID } from '../../log/testing/log-harness.ts';
@@ -18,7 +19,12 @@ const DELETION_MS = 120_000;
 
 /** The only replica of a partition with five records, in `/a` on a broker that also has `/b` and `/c`. */
 class LeaderFixture {
-  readonly harness = new LogHarness({ paths: ['/a', '/b', '/c'], disk: { latency: LATENCY } }).open();
+  readonly harness = Object.assign(
+    new LogHarness({ paths: ['/a', '/b', '/c'], disk: { latency: LATENCY } }),
+    {
+      managerOptions: { cleaner: { ...DEFAULT_CLEANER_SETTINGS, backoffMs: 10 } },
+    },
+  ).open();
   readonly log = this.create(TOPIC_ID, '/a');
   partition: Partition;
   readonly moves = new ReplicaMoves({
@@ -207,4 +213,35 @@ test('DeleteRecords takes effect at any stage of a move', () => {
     assert.deepEqual(results, [[ErrorCode.NONE, 3]], `after ${delayMs} ms`);
     replica.assertLog('/b/t-0', 3);
   }
+});
+
+test('a move does not pause appends while a segment swap is being retried', () => {
+  const replica = new LeaderFixture();
+  const { harness, log, partition } = replica;
+  const { clock, disk } = harness;
+  const write = (): ErrorCode | null => {
+    const buffer = harness.batch([{ key: Buffer.from('k'), value: Buffer.alloc(200), timestampMs: 1 }]);
+    const append = { buffer, start: 0, end: buffer.length, produceVersion: 9, nowMs: 1, acks: 1 };
+    let result: ErrorCode | null = null;
+    partition.append({ ...append, origin: 'client' }, ({ errorCode }) => (result = errorCode));
+    clock.runFor(100);
+    return result;
+  };
+  const lift = disk.faults.add({
+    operation: 'rename',
+    matches: (path) => path.endsWith('.log.swap'),
+    code: 'ENOSPC',
+  });
+  log.updateConfig({ ...log.config, segmentBytes: 400 });
+  for (let i = 0; i < 3; i++) write();
+  log.updateConfig({ ...log.config, segmentBytes: 4000, cleanupPolicy: ['compact'] });
+  clock.runFor(2_000);
+  assert.ok(log.isSwappingSegments);
+
+  assert.equal(replica.moves.move('t', 0, '/b'), ErrorCode.NONE);
+  clock.runFor(1_000);
+  assert.equal(write(), ErrorCode.NONE);
+  lift();
+  clock.runFor(5_000);
+  assert.deepEqual([partition.log?.path, partition.log?.logEndOffset], ['/b/t-0', 9]);
 });

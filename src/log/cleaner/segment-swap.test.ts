@@ -127,6 +127,23 @@ test('a shutdown does not wait for the retries of a swap', () => {
   assert.deepEqual(offsetsOf(harness.open()), ALL_OFFSETS);
 });
 
+test('a truncation does not wait for the retries of a swap once the shutdown has begun', () => {
+  expectErrors('log.offline');
+  const harness = openLog();
+  const log = harness.log();
+  const [first] = log.segments;
+  harness.disk.faults.add({ ...FAULTS['renaming the cleaned log file'](), code: 'ENOSPC' });
+  log.highWatermark = RECORDS - 1;
+  assert.ok(harness.clock.runUntilTrue(() => log.segments[0] !== first));
+  let isDone = false;
+  log.truncateTo(RECORDS - 1, () => (isDone = true));
+  harness.clock.runFor(2_000);
+  assert.equal(isDone, false);
+  harness.manager?.beginShutdown();
+  harness.clock.runFor(2_000);
+  assert.equal(isDone, true);
+});
+
 test('a swap keeps retrying when a move of its replica starts', () => {
   const harness = openLog();
   const log = harness.log();

@@ -40,6 +40,7 @@ export function* swapSegments(core: LogCore, deleter: SegmentDeleter, swap: Segm
   // The swap needs exclusive access to the log's files: truncation, close and index rebuilds wait for it.
   while (!background.isIdle) yield (resume) => background.whenIdle(resume);
   background.begin();
+  core.isSwappingSegments = true;
   try {
     check();
     yield* renameDurably(core, () => cleaned.indexes.rename(CLEANED_SUFFIX, SWAP_SUFFIX));
@@ -51,6 +52,7 @@ export function* swapSegments(core: LogCore, deleter: SegmentDeleter, swap: Segm
     deleter.enqueue(sources);
     yield* completeSwap(core, deleter, cleaned);
   } finally {
+    core.isSwappingSegments = false;
     background.end();
   }
 }
@@ -86,6 +88,11 @@ function* retryWhileExhausted(core: LogCore, step: () => Steps<void>): Steps<voi
       const isTransient = error instanceof DiskError && isResourceExhausted(error);
       if (!isTransient || core.offline || core.resources.isShuttingDown || retries === MAX_RETRIES)
         throw error;
+      if (retries === 0)
+        core.logger.warn('Segment swap ran out of disk space or file descriptors; retrying', {
+          event: 'log.swap_delayed',
+          error,
+        });
     }
     yield (resume) => void clock.schedule(clock.monotonicMs() + RETRY_MS, resume);
   }
