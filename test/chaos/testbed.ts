@@ -214,10 +214,8 @@ export class Testbed {
    * not respond. Queries every broker, because a broker that was cut off from the others may still have stale
    * metadata.
    */
-  async unhealthyPartitions(): Promise<string[] | null> {
-    const reports = await Promise.all(
-      this.cluster.bootstrap.split(',').map((address) => this.#unhealthyPartitionsAt(address)),
-    );
+  async #unhealthyPartitions(addresses: readonly string[]): Promise<string[] | null> {
+    const reports = await Promise.all(addresses.map((address) => this.#unhealthyPartitionsAt(address)));
     return reports.includes(null) ? null : [...new Set(reports.flatMap((report) => report ?? []))];
   }
 
@@ -243,11 +241,13 @@ export class Testbed {
 
   /**
    * Waits until all brokers are present and every ISR is full.
+   * @param addresses the brokers that must respond; all of them by default
    * @throws Error listing the unhealthy partitions on timeout
    */
-  async waitUntilInSync(timeoutMs: number): Promise<void> {
+  async waitUntilInSync(timeoutMs: number, addresses = this.cluster.bootstrap.split(',')): Promise<void> {
     let last: string[] | null = null;
-    const isInSync = async (): Promise<boolean> => (last = await this.unhealthyPartitions())?.length === 0;
+    const isInSync = async (): Promise<boolean> =>
+      (last = await this.#unhealthyPartitions(addresses))?.length === 0;
     await eventually('all replicas are in sync', isInSync, { timeoutMs, intervalMs: 250 }).catch(() => {
       const details = (last as string[] | null)?.slice(0, 20).join(', ') ?? 'a broker does not respond';
       const seconds = (timeoutMs * TIMEOUT_FACTOR) / 1000;

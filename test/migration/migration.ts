@@ -175,9 +175,13 @@ export class Migration {
     await this.#accounts.finish();
     await this.#load.finish();
     this.#assertNoViolations();
-    await this.testbed.waitUntilInSync(IN_SYNC_TIMEOUT_MS);
-    this.logProgress('all records verified');
+    // Nodes that the spares have replaced stay down. Any other missing broker fails the wait.
     const nodes = this.testbed.cluster.nodes.filter(({ process }) => process.running);
+    await this.testbed.waitUntilInSync(
+      IN_SYNC_TIMEOUT_MS,
+      nodes.map(({ process }) => process.bootstrap),
+    );
+    this.logProgress('all records verified');
     // Kafka's controlled shutdown waits for minutes once the quorum is gone, so ignore timeouts.
     await Promise.all(nodes.map(({ process }) => process.stop(STOP_TIMEOUT_MS).catch(() => undefined)));
     // Kafka adds this suffix to logs that it believes do not belong on the node.
