@@ -104,6 +104,7 @@ export type LogEvent =
   | 'log.stale_checkpoints_ignored'
   | 'log.start_offset_checkpoint_ignored'
   | 'log.stray_renamed'
+  | 'log.swap_delayed'
   | 'log.transactional_batch_corrupt'
   | 'log.truncated'
   | 'log_dir.boot_id_delete_failed'
