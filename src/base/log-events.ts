@@ -119,6 +119,7 @@ export type LogEvent =
   | 'log_dir.open_failed'
   | 'log_dir.shutdown_marker_write_failed'
   | 'log_dir.stray_directory_ignored'
+  | 'logger.level_changed'
   | 'logger.repeats_suppressed'
   | 'metadata.log_close_failed'
   | 'metadata.log_failed'

@@ -1,11 +1,8 @@
 import type { LogEvent } from './log-events.ts';
+import { type LogLevel, LogLevels } from './log-levels.ts';
 import { describeError, isOperationalError, printable } from './printable.ts';
 
-/** Log severity. A logger drops messages below its configured level. */
-export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
-
-/** In order of increasing severity. */
-const LOG_LEVELS: readonly LogLevel[] = ['debug', 'info', 'warn', 'error'];
+export type { LogLevel };
 
 /**
  * Structured fields of a log line. Values may come from clients, so the logger escapes and truncates them.
@@ -53,12 +50,18 @@ export const MAX_FIELD_LENGTH = 400;
 export const MAX_FIELDS = 32;
 
 export function createLogger(options: LoggerOptions): Logger {
-  const threshold = LOG_LEVELS.indexOf(options.level ?? 'info');
+  const levels = new LogLevels(options.level ?? 'info');
   const format = options.format === 'json' ? jsonLine : options.color ? coloredLine : humanLine;
-  return new LineLogger({}, (level, message, inherited, fields) => {
-    if (LOG_LEVELS.indexOf(level) < threshold) return;
+  const write: WriteLine = (level, message, inherited, fields) => {
+    if (!levels.isEnabled(level, fields?.['event'])) return;
     options.sink(format(isoTime(options.wallMs()), level, message, flatten({ ...inherited, ...fields })));
-  });
+  };
+  return new LineLogger({}, write, levels);
+}
+
+/** Returns the levels of a logger from `createLogger` or one of its children, and null for any other. */
+export function levelsOf(logger: Logger): LogLevels | null {
+  return logger instanceof LineLogger ? logger.levels : null;
 }
 
 /** A logger that discards all messages. */
@@ -83,11 +86,14 @@ export type WriteLine = (
 
 /** Adapts a `WriteLine` function to the `Logger` interface. */
 export class LineLogger implements Logger {
+  /** The levels that `write` applies, if any. */
+  readonly levels: LogLevels | null;
   readonly #inherited: LogFields;
   readonly #write: WriteLine;
 
   /** @param inherited fields added to every line */
-  constructor(inherited: LogFields, write: WriteLine) {
+  constructor(inherited: LogFields, write: WriteLine, levels: LogLevels | null = null) {
+    this.levels = levels;
     this.#inherited = inherited;
     this.#write = write;
   }
@@ -109,7 +115,7 @@ export class LineLogger implements Logger {
   }
 
   child(fields: LogFields): Logger {
-    return new LineLogger({ ...this.#inherited, ...fields }, this.#write);
+    return new LineLogger({ ...this.#inherited, ...fields }, this.#write, this.levels);
   }
 }
 

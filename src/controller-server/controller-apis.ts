@@ -75,7 +75,7 @@ export function addControllerApis(table: DispatchTable, options: ControllerApisO
     ...createTopicsApis(services),
     ...reassignmentApis(services),
     ...securityApis(services),
-    ...alterConfigsApis(services, null),
+    ...alterConfigsApis({ ...options, ...services }, null),
   ])
     table.add(handler);
 }

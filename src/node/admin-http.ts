@@ -18,17 +18,20 @@ export interface AdminSources {
 const TEXT_CONTENT_TYPE = 'text/plain; charset=utf-8';
 
 /**
- * Serves `/metrics` for Prometheus, and the `/healthz` and `/readyz` probes (200, or 503 with the reason).
- * All endpoints are read-only and expose no record data.
+ * Serves `/metrics` for Prometheus, and the `/livez`, `/healthz` and `/readyz` probes (200, or 503 with the
+ * reason). All endpoints are read-only and expose no record data.
  */
 export function adminHandler(sources: AdminSources): HttpHandler {
   return ({ method, path }, respond) => {
     if (method !== 'GET' && method !== 'HEAD')
       return respond(textResponse(405, 'method not allowed; use GET or HEAD\n'));
+    // A response shows that the event loop runs. A restart would not help a node that is recovering its logs
+    // or has lost the quorum, so those states must not fail this probe.
+    if (path === '/livez') return respond(probeResponse(null));
     if (path === '/healthz') return respond(probeResponse(sources.unhealthyReason()));
     if (path === '/readyz') return respond(probeResponse(sources.notReadyReason()));
     if (path === '/metrics') return metrics(sources, respond);
-    return respond(textResponse(404, 'not found; use /metrics, /healthz or /readyz\n'));
+    return respond(textResponse(404, 'not found; use /metrics, /livez, /healthz or /readyz\n'));
   };
 }
 

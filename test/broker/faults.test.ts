@@ -93,6 +93,7 @@ testInVirtualEnv(
       ErrorCode.KAFKA_STORAGE_ERROR,
     );
     assert.equal((await env.http(harness.broker, '/healthz')).status, 503);
+    assert.equal((await env.http(harness.broker, '/livez')).status, 200);
     env.disk.faults.clear();
     env.kill();
     await harness.startNewBroker({ 'metadata.log.dir': '/metadata' });

@@ -21,6 +21,7 @@ test('losing the quorum is logged and fails /readyz until the quorum recovers', 
     assert.equal(status, 503);
     assert.match(String(body), /no contact with the metadata quorum leader: .*n[89]:9093/);
     assert.equal((await node.http('/healthz')).status, 200);
+    assert.equal((await node.http('/livez')).status, 200);
     assert.deepEqual(node.loggedEvents('error'), ['quorum.unavailable']);
   }
   for (const id of [8, 9]) cluster.node(id).thaw();

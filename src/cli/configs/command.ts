@@ -11,7 +11,7 @@ Resource types:
   topic NAME           topic configs
   broker ID            configs of one broker; use "broker default" for
                        cluster-wide defaults
-  broker-logger ID     log levels of one broker (Apache Kafka brokers only)
+  broker-logger ID     log levels of one broker
   group NAME           consumer group configs
   client-metrics NAME  a client metrics subscription
   client ENTITY        client quotas. ENTITY is user=NAME and/or

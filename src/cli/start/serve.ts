@@ -25,7 +25,7 @@ export interface RunningBroker {
   }[];
   /** Controller listener addresses. Empty on a broker-only node. */
   readonly controllerAddresses: readonly { readonly host: string; readonly port: number }[];
-  /** Address of /metrics, /healthz and /readyz, or null if the admin server is disabled. */
+  /** Address of /metrics, /livez, /healthz and /readyz, or null if the admin server is disabled. */
   readonly adminAddress: { readonly host: string; readonly port: number } | null;
   /** Resolves when a storage failure prevents the broker from continuing. */
   readonly storageLost: Promise<Error>;

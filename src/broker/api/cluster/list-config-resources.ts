@@ -1,9 +1,6 @@
 /**
  * ListConfigResources, versions 0–1 (KIP-1142): lists the resources that have configs. Version 0 lists only
  * client metrics subscriptions.
- *
- * Broker loggers (resource type 8) are not supported: the type is accepted, but no resources are listed for
- * it.
  */
 import { ErrorCode } from '../../../base/errors.ts';
 import {
@@ -66,7 +63,7 @@ export function listConfigResourcesApi({ authorizer, metadataCache }: Services):
  */
 function resourceNames({ topics, cluster, configs }: MetadataImage, type: number): string[] {
   if (type === TOPIC) return [...topics.all()].map(({ name }) => name);
-  if (type === BROKER) return [...cluster.brokers.keys()].map(String);
+  if (type === BROKER || type === BROKER_LOGGER) return [...cluster.brokers.keys()].map(String);
   return [...configs.resources.keys()]
     .map(parseConfigResourceKey)
     .filter((resource) => resource.type === type)

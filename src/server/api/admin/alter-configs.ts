@@ -1,8 +1,7 @@
 /**
  * AlterConfigs, versions 0–2, and IncrementalAlterConfigs, versions 0–1. The active controller applies the
  * changes, but only a broker can validate its own configs, so it rejects invalid resources and forwards the
- * rest.
- * Not supported: broker loggers (resource type 8).
+ * rest. Log levels are changed locally.
  */
 import { ErrorCode } from '../../../base/errors.ts';
 import type { ControllerApis } from '../../../metadata/channel/controller-apis.ts';
@@ -27,17 +26,20 @@ import { nodeTls } from '../../../security/tls/node-tls.ts';
 import type { RequestContext } from '../../request-context.ts';
 import type { AdminServices } from './admin-services.ts';
 import { forwardAdminRequest } from './admin-forwarding.ts';
+import { alterLogLevels, type LoggerServices } from './broker-loggers.ts';
 
 type ResourceResults = ControllerApis[typeof ApiKey.INCREMENTAL_ALTER_CONFIGS]['response']['responses'];
-/** The error for a resource that this node rejects, or null if the resource is accepted. */
-type Rejection = { readonly errorCode: ErrorCode; readonly errorMessage: string | null } | null;
+/** The result for a resource that this node rejects or handles itself, or null if it is to be forwarded. */
+type LocalResult = { readonly errorCode: ErrorCode; readonly errorMessage: string | null } | null;
+
+const SUCCESS = { errorCode: ErrorCode.NONE, errorMessage: null } as const;
 
 /**
  * @param configs this broker's dynamic configs. Null on a controller, which skips the broker-specific
  * validation.
  */
 export function alterConfigsApis(
-  services: AdminServices,
+  services: AdminServices & LoggerServices,
   configs: DynamicBrokerConfigs | null,
 ): ApiHandler[] {
   const validator = new AlterationValidator(services, configs);
@@ -59,9 +61,9 @@ function alterConfigsApi(services: AdminServices, validator: AlterationValidator
         resourceName,
         operations: replacementOperations(currentConfigs.of(resourceType, resourceName), configs),
       }));
-      const rejections = validator.validate(context, alterations);
+      const localResults = validator.validate(context, alterations);
       const respond = (responses: ResourceResults) => context.respond({ throttleTimeMs: 0, responses });
-      forwardAndRespond(resources, rejections, respond, (accepted, done) =>
+      forwardAndRespond(resources, localResults, respond, (accepted, done) =>
         forwardAdminRequest(
           services,
           ApiKey.ALTER_CONFIGS,
@@ -74,7 +76,10 @@ function alterConfigsApi(services: AdminServices, validator: AlterationValidator
   });
 }
 
-function incrementalAlterConfigsApi(services: AdminServices, validator: AlterationValidator): ApiHandler {
+function incrementalAlterConfigsApi(
+  services: AdminServices & LoggerServices,
+  validator: AlterationValidator,
+): ApiHandler {
   return api({
     apiKey: ApiKey.INCREMENTAL_ALTER_CONFIGS,
     minVersion: 0,
@@ -84,9 +89,12 @@ function incrementalAlterConfigsApi(services: AdminServices, validator: Alterati
     handle(context, request) {
       const { resources } = request;
       const alterations = resources.map(({ configs, ...resource }) => ({ ...resource, operations: configs }));
-      const rejections = validator.validate(context, alterations);
+      const localResults = validator.validate(context, alterations);
+      for (const [i, alteration] of alterations.entries())
+        if (alteration.resourceType === ConfigResourceType.BROKER_LOGGER)
+          localResults[i] ??= alterLogLevels(services, alteration, request.validateOnly) ?? SUCCESS;
       const respond = (responses: ResourceResults) => context.respond({ throttleTimeMs: 0, responses });
-      forwardAndRespond(resources, rejections, respond, (accepted, done) =>
+      forwardAndRespond(resources, localResults, respond, (accepted, done) =>
         forwardAdminRequest(
           services,
           ApiKey.INCREMENTAL_ALTER_CONFIGS,
@@ -110,7 +118,7 @@ class AlterationValidator {
   }
 
   /** Returns a rejection for each alteration, or null for those to forward to the controller. */
-  validate(context: RequestContext, alterations: readonly ConfigAlteration[]): Rejection[] {
+  validate(context: RequestContext, alterations: readonly ConfigAlteration[]): LocalResult[] {
     const invalid = validateAlterations(alterations);
     return alterations.map((alteration, i) => {
       const rejection = invalid[i] ?? this.#authorize(context, alteration);
@@ -121,10 +129,13 @@ class AlterationValidator {
   }
 
   /** Topic and group configs are authorized on the resource itself, all others on the cluster. */
-  #authorize(context: RequestContext, { resourceType, resourceName }: ConfigAlteration): Rejection {
+  #authorize(context: RequestContext, { resourceType, resourceName }: ConfigAlteration): LocalResult {
+    // As in Kafka, a controller's log levels require ClusterAction.
+    const isControllerLogger = this.#configs === null && resourceType === ConfigResourceType.BROKER_LOGGER;
+    const operation = isControllerLogger ? AclOperation.CLUSTER_ACTION : AclOperation.ALTER_CONFIGS;
     const isAuthorized = (type: number, name: string): boolean =>
-      this.#services.authorizer.authorize(context, AclOperation.ALTER_CONFIGS, type, name);
-    const reject = (errorCode: ErrorCode): Rejection => ({ errorCode, errorMessage: null });
+      this.#services.authorizer.authorize(context, operation, type, name);
+    const reject = (errorCode: ErrorCode): LocalResult => ({ errorCode, errorMessage: null });
     if (resourceType === ConfigResourceType.TOPIC)
       return isAuthorized(ResourceType.TOPIC, resourceName)
         ? null
@@ -166,38 +177,38 @@ class AlterationValidator {
 }
 
 /**
- * Responds for all resources of a request, using `forwardAccepted` for those that were not rejected locally.
+ * Responds for all resources of a request, using `forwardAccepted` for those that have no local result.
  */
 function forwardAndRespond<R extends { readonly resourceType: number; readonly resourceName: string }>(
   resources: readonly R[],
-  rejections: readonly Rejection[],
+  localResults: readonly LocalResult[],
   respond: (results: ResourceResults) => void,
   forwardAccepted: (
     accepted: R[],
     done: (errorCode: ErrorCode, results: ResourceResults | undefined) => void,
   ) => void,
 ): void {
-  const accepted = resources.filter((_, i) => rejections[i] === null);
-  if (accepted.length === 0) respond(merge(resources, rejections, ErrorCode.NONE, []));
+  const accepted = resources.filter((_, i) => localResults[i] === null);
+  if (accepted.length === 0) respond(merge(resources, localResults, ErrorCode.NONE, []));
   else {
     forwardAccepted(accepted, (errorCode, results) =>
-      respond(merge(resources, rejections, errorCode, results)),
+      respond(merge(resources, localResults, errorCode, results)),
     );
   }
 }
 
-/** Combines the local rejections and the controller's results, in request order. */
+/** Combines the local results and the controller's results, in request order. */
 function merge(
   resources: readonly { readonly resourceType: number; readonly resourceName: string }[],
-  rejections: readonly Rejection[],
+  localResults: readonly LocalResult[],
   errorCode: ErrorCode,
   results: ResourceResults | undefined,
 ): ResourceResults {
   const keyOf = (type: number, name: string): string => `${type}:${name}`;
   const byKey = new Map(results?.map((result) => [keyOf(result.resourceType, result.resourceName), result]));
   return resources.map(({ resourceType, resourceName }, i) => {
-    const rejection = rejections[i];
-    if (rejection) return { ...rejection, resourceType, resourceName };
+    const local = localResults[i];
+    if (local) return { ...local, resourceType, resourceName };
     // Used if forwarding failed or the controller's response omits the resource.
     const failure = results === undefined ? errorCode : ErrorCode.UNKNOWN_SERVER_ERROR;
     return (

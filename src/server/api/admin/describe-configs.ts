@@ -1,9 +1,9 @@
 /**
  * DescribeConfigs, versions 1–4, for topics (resource type 2), this node and the cluster-wide broker defaults
- * (4), client metrics (16) and groups (32).
- * Not supported: broker loggers (8).
+ * (4), this node's loggers (8), client metrics (16) and groups (32).
  */
 import { ErrorCode } from '../../../base/errors.ts';
+import { LOGGER_NAMES } from '../../../base/log-levels.ts';
 import type { BrokerConfig } from '../../../config/broker-config.ts';
 import {
   type BrokerConfigName,
@@ -35,6 +35,7 @@ import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/
 import { isValidTopicName } from '../../../metadata/topics/topic-names.ts';
 import type { RequestContext } from '../../request-context.ts';
 import type { AdminServices } from './admin-services.ts';
+import { type LoggerServices, resolveLogLevels } from './broker-loggers.ts';
 
 /** The wire type of a config that has no definition. */
 const UNKNOWN_TYPE = 0;
@@ -55,9 +56,7 @@ type Result = Response['results'][number];
 type Entry = Result['configs'][number];
 type Resource = DescribeConfigsRequest['resources'][number];
 
-interface Services extends Pick<AdminServices, 'authorizer' | 'metadataCache'> {
-  readonly nodeId: number;
-}
+type Services = Pick<AdminServices, 'authorizer' | 'metadataCache'> & LoggerServices;
 
 /** @param configs the dynamic configs of this broker or controller. */
 export function describeConfigsApi(services: Services, configs: DynamicBrokerConfigs): ApiHandler {
@@ -105,6 +104,8 @@ class ConfigDescriber {
         return resource.resourceName === ''
           ? this.#describeClusterDefaults(resource)
           : this.#describeBroker(resource);
+      case ConfigResourceType.BROKER_LOGGER:
+        return this.#describeLoggers(resource);
       case ConfigResourceType.CLIENT_METRICS:
         return this.#describeClientMetrics(resource);
       case ConfigResourceType.GROUP:
@@ -180,6 +181,22 @@ class ConfigDescriber {
     });
   }
 
+  #describeLoggers(resource: Resource): Result {
+    const levels = resolveLogLevels(this.#services, resource.resourceName);
+    if (typeof levels === 'string') return errorResult(resource, ErrorCode.INVALID_REQUEST, levels);
+    const configs = requestedNames(resource, LOGGER_NAMES).map((name) => ({
+      name,
+      value: levels.levelOf(name),
+      readOnly: false,
+      configSource: ConfigSource.DYNAMIC_BROKER_LOGGER,
+      isSensitive: false,
+      synonyms: [],
+      configType: UNKNOWN_TYPE,
+      documentation: null,
+    }));
+    return { errorCode: ErrorCode.NONE, errorMessage: null, ...resourceKey(resource), configs };
+  }
+
   #describeClientMetrics(resource: Resource): Result {
     const { resourceType, resourceName } = resource;
     if (resourceName === '') {
@@ -220,11 +237,9 @@ class ConfigDescriber {
     names: Iterable<string>,
     describe: (name: string) => DescribedConfig | null,
   ): Result {
-    const { configurationKeys: keys } = resource;
-    const requestedKeys = keys === null || keys.length === 0 ? null : new Set(keys);
     const configs: Entry[] = [];
-    for (const name of names) {
-      const config = requestedKeys === null || requestedKeys.has(name) ? describe(name) : null;
+    for (const name of requestedNames(resource, names)) {
+      const config = describe(name);
       if (config !== null) configs.push(this.#buildEntry(config));
     }
     return { errorCode: ErrorCode.NONE, errorMessage: null, ...resourceKey(resource), configs };
@@ -245,6 +260,11 @@ class ConfigDescriber {
       documentation: includeDocumentation ? (definition?.doc ?? null) : null,
     };
   }
+}
+
+function requestedNames({ configurationKeys: keys }: Resource, names: Iterable<string>): string[] {
+  const requested = keys === null || keys.length === 0 ? null : new Set(keys);
+  return [...names].filter((name) => requested?.has(name) ?? true);
 }
 
 /** A config before the request's options are applied. */
