@@ -426,7 +426,8 @@ export class Connection {
 
   #onNetworkClose(reason: CloseReason, detail: string): void {
     if (this.#state === 'closed') return;
-    const explanation = detail === '' ? reason : `${reason}, ${detail}`;
+    const cause = reason === 'peer' ? 'disconnected by the peer' : reason;
+    const explanation = detail === '' ? cause : `${cause}, ${detail}`;
     this.#finish(
       this.#state === 'connecting'
         ? new ClientError('CONNECT_FAILED', `cannot connect to ${this.address}: ${explanation}`)

@@ -61,6 +61,8 @@ export interface QueueLimits {
 export class PartitionQueue<E> {
   readonly topic: string;
   readonly partition: number;
+  /** Why the latest attempt failed, for the error of a batch that expires. Null after a success. */
+  lastFailure: string | null = null;
   readonly #limits: QueueLimits;
   /** In creation order. Only the last batch may be open. */
   #queued: ProducerBatch<E>[] = [];

@@ -133,7 +133,12 @@ export class ProducerSender {
       if (batch === undefined || nowMs < batch.createdMs + this.#settings.deliveryTimeoutMs) return;
       const { topic, partition } = queue;
       const message = `records for ${topic}-${partition} were not acknowledged within ${this.#settings.deliveryTimeoutMs} ms`;
-      this.#fail({ queue, batch }, new ClientError('DELIVERY_TIMEOUT', message));
+      const cause =
+        this.#cluster.metadata.leader(topic, partition) < 0
+          ? 'the partition has no leader'
+          : queue.lastFailure;
+      const error = new ClientError('DELIVERY_TIMEOUT', cause === null ? message : `${message}: ${cause}`);
+      this.#fail({ queue, batch }, error);
     }
   }
 
@@ -273,6 +278,10 @@ export class ProducerSender {
 
   #onFailedRequest(entry: QueuedBatch, error: ClientError): void {
     this.#callbacks.requestMetadataRefresh(entry.queue.topic);
+    entry.queue.lastFailure =
+      error.reason === 'CONNECT_FAILED'
+        ? `${error.message} (the leader is down, or its advertised.listeners is not reachable from here)`
+        : error.message;
     // Unless the connection was never established, the broker may have appended the batch.
     if (error.retriable) this.#retry(entry, error.reason !== 'CONNECT_FAILED');
     else this.#fail(entry, error);
@@ -295,6 +304,11 @@ export class ProducerSender {
     // about to be replaced. In both cases a later attempt will have the expected sequence.
     const isKnownGap = queue.hasGapBefore(batch) || this.#identity.invalidated;
     if ((errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER && isKnownGap) || isRetriable(errorCode)) {
+      queue.lastFailure =
+        errorCode === ErrorCode.NOT_ENOUGH_REPLICAS ||
+        errorCode === ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND
+          ? `${errorName(errorCode)} (fewer replicas are in sync than min.insync.replicas requires)`
+          : errorName(errorCode);
       this.#retry(entry, !REJECTED_BEFORE_APPEND.has(errorCode));
       return;
     }
@@ -316,6 +330,7 @@ export class ProducerSender {
 
   #complete({ queue, batch }: QueuedBatch, offset: number, logAppendTimeMs: number): void {
     queue.complete(batch);
+    queue.lastFailure = null;
     this.#callbacks.onBatchComplete(batch, null, offset, logAppendTimeMs);
   }
 
