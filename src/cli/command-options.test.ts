@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
+  expandUnits,
+  parseBytes,
   parseDurationMs,
   parseAddresses,
   parseKeyValuePairs,
@@ -30,4 +32,19 @@ test('integers must be in range and key-value pairs must contain "="', () => {
     assert.throws(() => parseInteger('--n', bad, 1, 20), UsageError);
   assert.deepEqual(parseKeyValuePairs('--config', ['a=b=c', 'd=']), { a: 'b=c', d: '' });
   assert.throws(() => parseKeyValuePairs('--config', ['a']), /invalid --config "a": expected name=value/);
+});
+
+test('sizes take decimal and binary units', () => {
+  const sizes = ['7', '7b', '10MB', '10 mb', '1.5k', '2MiB', '1Gi'].map((text) => parseBytes('-s', text, 1));
+  assert.deepEqual(sizes, [7, 7, 10_000_000, 10_000_000, 1500, 2_097_152, 1_073_741_824]);
+  for (const text of ['0', '0MB', '-1', '1.5', 'MB', '10XB', '99999TB'])
+    assert.throws(() => parseBytes('-s', text, 1), /invalid -s/);
+});
+
+test('units are expanded only in configs that hold a duration or a size', () => {
+  assert.equal(expandUnits('retention.ms', '7d'), '604800000');
+  assert.equal(expandUnits('segment.bytes', '10MB'), '10000000');
+  assert.equal(expandUnits('retention.bytes', '-1'), '-1');
+  assert.equal(expandUnits('retention.ms', '10MB'), '10MB');
+  assert.equal(expandUnits('ssl.key.password', '10m'), '10m');
 });

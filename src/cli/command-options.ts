@@ -9,6 +9,8 @@ export interface ConnectionFlags {
   readonly profile?: string;
   /** Path of a Kafka client properties file. */
   readonly commandConfig?: string;
+  /** The `name=value` pairs of `-X`. */
+  readonly property?: readonly string[];
   /** Unparsed duration, such as `30s`. */
   readonly timeout: string;
   readonly json?: boolean;
@@ -40,6 +42,11 @@ export function withConnectionOptions(command: Command, jsonHelp = 'print output
       'connection profile to use instead of the current one (see "odradek profile")',
     )
     .option('--command-config <file>', 'Kafka client properties file to use instead of a profile')
+    .option(
+      '-X, --property <name=value>',
+      'set a client property, e.g. security.protocol=SSL (repeatable)',
+      collectValues,
+    )
     .option(
       '--timeout <duration>',
       'maximum time to wait for an operation, including retries, e.g. 500ms, 30s or 2m',
@@ -111,6 +118,7 @@ export function parseAddresses(
     });
 }
 
+const DURATION = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)$/;
 const UNITS_MS: Readonly<Record<string, number>> = {
   ms: 1,
   s: 1000,
@@ -124,10 +132,44 @@ const UNITS_MS: Readonly<Record<string, number>> = {
  * @throws UsageError
  */
 export function parseDurationMs(option: string, text: string): number {
-  const match = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)$/.exec(text);
+  const match = DURATION.exec(text);
   const value = Math.round(Number(match?.[1]) * (UNITS_MS[match?.[2] ?? ''] ?? Number.NaN));
   if (Number.isSafeInteger(value)) return value;
   throw new UsageError(`invalid ${option} "${text}": expected a duration such as 500ms, 30s, 2m, 1h or 7d`);
+}
+
+/**
+ * Converts a size such as `10MB` (powers of 1000) or `1.5GiB` (powers of 1024) to bytes.
+ * @returns null if `text` is not a number followed by a unit
+ */
+function sizeToBytes(text: string): number | null {
+  const match = /^(\d+(?:\.\d+)?) ?(?:([kmgt])(i?)b?|b)$/i.exec(text);
+  if (match === null) return null;
+  const [, number, prefix = ' ', binary] = match;
+  const bytes = Math.round(Number(number) * (binary ? 1024 : 1000) ** ' kmgt'.indexOf(prefix.toLowerCase()));
+  return Number.isSafeInteger(bytes) ? bytes : null;
+}
+
+/**
+ * Parses a number of bytes, with an optional unit.
+ * @throws UsageError
+ */
+export function parseBytes(option: string, text: string, min: number): number {
+  const bytes = /^\d+$/.test(text) ? Number(text) : sizeToBytes(text);
+  if (bytes !== null && Number.isSafeInteger(bytes) && bytes >= min) return bytes;
+  throw new UsageError(
+    `invalid ${option} "${text}": expected an integer from ${min}, or a size such as 10MB or 1GiB`,
+  );
+}
+
+/**
+ * Converts a config value with a unit, such as `retention.ms=7d` or `segment.bytes=10MB`, to a plain number.
+ * Returns any other value unchanged.
+ */
+export function expandUnits(name: string, value: string): string {
+  if (name.endsWith('.ms') && DURATION.test(value)) return String(parseDurationMs(name, value));
+  const isSize = /\.bytes$|_byte_rate$|\.throttled\.rate$|\.bytes\.per\.second$/.test(name);
+  return isSize ? String(sizeToBytes(value) ?? value) : value;
 }
 
 /**

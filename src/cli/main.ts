@@ -10,6 +10,7 @@ import { nearestName } from '../config/validation/nearest-name.ts';
 import { commandArguments, exit, lineSink } from '../io/process/process.ts';
 import { EXIT_FAILURE, EXIT_USAGE } from './exit-codes.ts';
 import { formatError } from './output/format-error.ts';
+import { addAliases, normalizeArguments } from './aliases.ts';
 import { COMMANDS } from './commands.ts';
 import { rejectRepeatedOptions } from './repeated-options.ts';
 import { startCommand } from './start/command.ts';
@@ -62,7 +63,7 @@ async function main(): Promise<void> {
     .helpCommand(false)
     .addCommand(start, { isDefault: true, hidden: true })
     .addHelpText('after', () => `\n${formatCommandList()}\n\n${formatStartOptions(start)}\n${EXAMPLES}`);
-  const args = commandArguments();
+  const args = normalizeArguments(commandArguments());
   const [commandName = ''] = args;
   const lazyCommand = COMMANDS.find(({ name }) => name === commandName);
   if (lazyCommand !== undefined) program.addCommand(await lazyCommand.load());
@@ -75,6 +76,11 @@ async function main(): Promise<void> {
     );
     exit(EXIT_USAGE);
   }
+  addAliases(program);
+  program.hook('preAction', async (_program, command) => {
+    if (command.getOptionValue('property') !== undefined)
+      (await import('./profile/inline-properties.ts')).applyOptionProperties(command);
+  });
   configureOutput(program, out, err);
   unquoteDefaults(program);
   rejectRepeatedOptions(program);

@@ -60,7 +60,7 @@ export async function withSession(
   let failed = false;
   try {
     await admin.probe().catch((error: unknown) => {
-      throw withConnectionHint(error, origin);
+      throw withConnectionHint(error, origin, security);
     });
     await action({
       ports,
@@ -85,14 +85,24 @@ export async function withSession(
 }
 
 /**
- * Adds hints to an initial connection error: where the address came from, or that it may refer to a
- * controller instead of a broker, or vice versa.
+ * Adds hints to an initial connection error: where the address came from, that the listener may use another
+ * security protocol, or that the address may refer to a controller instead of a broker, or vice versa.
  */
-function withConnectionHint(error: unknown, origin: string): unknown {
+function withConnectionHint(error: unknown, origin: string, security: PeerSecurity): unknown {
   if (!(error instanceof ClientError)) return error;
   const { reason, errorCode, message } = error;
   if (reason === 'CONNECT_FAILED' && origin !== '')
     return new ClientError(reason, `${message} (address taken from ${origin})`);
+  const missing = [
+    ...(security.tls === null ? ['TLS'] : []),
+    ...(security.createSaslClient === null ? ['SASL'] : []),
+  ];
+  if ((reason === 'CONNECTION_CLOSED' || reason === 'MALFORMED_RESPONSE') && missing.length > 0)
+    return new ClientError(
+      reason,
+      `${message} (the listener probably requires ${missing.join(' or ')}; set security.protocol with -X, ` +
+        '--command-config or a profile)',
+    );
   if (reason === 'VERSION_UNSUPPORTED')
     return new ClientError(
       reason,

@@ -116,6 +116,14 @@ test('an invalid command line or config exits with status 2 and writes nothing',
   assert.equal(existsSync(data), false);
 });
 
+test('--standalone warns if the config lists several controllers', async (t) => {
+  const { format } = await prepare(t);
+  const servers = 'controller.quorum.bootstrap.servers=127.0.0.1:9093,127.0.0.1:9094';
+  const { code, stderr } = await format('-t', CLUSTER_ID, '--standalone', '--set', servers);
+  assert.equal(code, 0);
+  assert.match(stderr, /^odradek: --standalone makes node 7 the only voter, .* lists 2 controllers/);
+});
+
 test('a voter takes its directory ID from --initial-controllers and the cluster ID from the environment', async (t) => {
   const { data, file, call } = await prepare(t);
   const ids: string[] = [];

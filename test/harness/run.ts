@@ -15,6 +15,8 @@ export interface RunOptions {
   readonly stdinFile?: string;
   /** Redirects standard output to this file instead of capturing it. */
   readonly stdoutFile?: string;
+  /** Receives standard error while the command is running. */
+  readonly onStderr?: (text: string) => void;
   readonly cwd?: string;
   /** Merged into this process's environment. An undefined value unsets the variable. */
   readonly env?: Readonly<Record<string, string | undefined>>;
@@ -57,6 +59,7 @@ export async function run(command: string, args: readonly string[], options: Run
 
   const stdout = capture(child, 'stdout');
   const stderr = capture(child, 'stderr');
+  child.stderr?.on('data', (chunk: Buffer) => options.onStderr?.(chunk.toString()));
   if (child.stdin !== null) {
     // Ignore EPIPE if the process exits early; its exit code is more informative.
     child.stdin.on('error', () => undefined);

@@ -5,8 +5,13 @@ import {
   collectValues,
   type ConnectionFlags,
   UsageError,
+  withConfirmationOption,
+  withConnectionOptions,
   withControllerOptions,
 } from '../command-options.ts';
+import { THROTTLE_HELP } from '../reassignment/throttle.ts';
+import { decommission, rebalance } from './balancing.ts';
+import { checkHealth } from './health.ts';
 import { describeCluster } from './describe.ts';
 import { unregisterBrokers } from './unregister.ts';
 import { upgradeFeatures } from './upgrade.ts';
@@ -19,6 +24,9 @@ const EXAMPLES: readonly Example[] = [
     'Query the controllers directly when no broker is available',
     'odradek cluster --bootstrap-controller localhost:9093',
   ],
+  ['List what is wrong with the cluster', 'odradek cluster health'],
+  ['Spread the partitions over new brokers at up to 50 MB/s', 'odradek cluster rebalance --throttle 50MB'],
+  ['Move all replicas off broker 4', 'odradek cluster decommission 4'],
   ['Promote controller 4 from observer to voter', 'odradek cluster add-controller 4'],
   ['Remove controller 1 from the quorum', 'odradek cluster remove-controller 1'],
   ['Unregister a decommissioned broker', 'odradek cluster unregister 5'],
@@ -43,6 +51,11 @@ export function clusterCommand(): Command {
       await describeCluster(flags);
     })
     .hook('preSubcommand', inheritOptions);
+  withConnectionOptions(cluster.command('health'))
+    .description(
+      'Check the quorum, brokers, disks and partitions. Exits with status 1 if there is a problem.',
+    )
+    .action(checkHealth);
   withControllerOptions(cluster.command('add-controller <node-id...>'))
     .description('Add running controllers to the quorum as voters.')
     .option(
@@ -74,7 +87,30 @@ export function clusterCommand(): Command {
     .option('--downgrade', 'allow downgrades that do not lose metadata')
     .option('--dry-run', 'validate the change without applying it')
     .action(upgradeFeatures);
+  addBalancingCommands(cluster);
   return withExamples(cluster, EXAMPLES);
+}
+
+function addBalancingCommands(cluster: Command): void {
+  const withBalancingOptions = (command: Command): Command =>
+    withConfirmationOption(
+      withConnectionOptions(command, "print the plan in Kafka's reassignment JSON format"),
+    )
+      .option('--throttle <bytes-per-second>', THROTTLE_HELP)
+      .option('--dry-run', 'show the plan, with every partition, without executing it')
+      .option('--no-wait', 'start the reassignment and exit without waiting');
+  withBalancingOptions(cluster.command('rebalance'))
+    .description(
+      'Balance the replicas and leaders of every topic across all brokers. Run it again to resume after an ' +
+        'interruption.',
+    )
+    .action(rebalance);
+  withBalancingOptions(cluster.command('decommission <broker-id...>'))
+    .description(
+      'Move all replicas off brokers, and unregister those that are stopped. Run it again to resume after an ' +
+        'interruption.',
+    )
+    .action(decommission);
 }
 
 function unknownSubcommandError(cluster: Command, subcommand: string): UsageError {
@@ -92,7 +128,9 @@ function unknownSubcommandError(cluster: Command, subcommand: string): UsageErro
 function inheritOptions(cluster: Command, subcommand: Command): void {
   for (const option of cluster.options) {
     const name = option.attributeName();
-    if (cluster.getOptionValueSource(name) === 'cli')
-      subcommand.setOptionValueWithSource(name, cluster.getOptionValue(name), 'cli');
+    if (cluster.getOptionValueSource(name) !== 'cli') continue;
+    if (!subcommand.options.some(({ long }) => long === option.long))
+      throw new UsageError(`"odradek cluster ${subcommand.name()}" does not support ${option.long}`);
+    subcommand.setOptionValueWithSource(name, cluster.getOptionValue(name), 'cli');
   }
 }

@@ -2,7 +2,7 @@ import { isOperationalError } from '../../base/printable.ts';
 import { type BrokerDescription, describeBrokers } from '../../client/admin/cluster-description.ts';
 import { describeQuorum, unregisterBroker } from '../../client/admin/quorum-admin.ts';
 import { type ConnectionFlags, parseInteger } from '../command-options.ts';
-import { formatPartitions } from '../groups/topic-argument.ts';
+import { formatSomePartitions } from '../groups/topic-argument.ts';
 import { withSession, type Session } from '../session.ts';
 import { isSilent } from './nodes.ts';
 import { PreconditionError } from './precondition-error.ts';
@@ -23,8 +23,6 @@ const POLL_INTERVAL_MS = 1_000;
 const POLL_COUNT = 2;
 /** The reported timestamp of a single fetch can vary slightly between responses. */
 const CLOCK_JITTER_MS = 100;
-/** Maximum number of partitions listed in an error message. */
-const MAX_LISTED_PARTITIONS = 10;
 
 /** Implements `odradek cluster unregister`. */
 export async function unregisterBrokers(brokers: readonly string[], flags: UnregisterFlags): Promise<void> {
@@ -57,12 +55,10 @@ async function checkNoPartitionsAtRisk(session: Session, ids: readonly number[])
     ids,
   );
   if (atRisk.length === 0) return;
-  const more =
-    atRisk.length > MAX_LISTED_PARTITIONS ? ` and ${atRisk.length - MAX_LISTED_PARTITIONS} more` : '';
   throw new PreconditionError(
     `broker ${ids.join(', ')} may have the only complete replica of ` +
-      `${formatPartitions(atRisk.slice(0, MAX_LISTED_PARTITIONS))}${more}; start the broker and run "odradek topics ` +
-      `reassign --all --away-from ${ids.join()}", or use --force to leave these partitions offline`,
+      `${formatSomePartitions(atRisk)}; start the broker and run "odradek cluster ` +
+      `decommission ${ids.join(' ')}", or use --force to leave these partitions offline`,
   );
 }
 
@@ -125,7 +121,7 @@ async function checkBrokerStopped(
  * Whether the node is still fetching metadata. A stopped node's last fetch can complete shortly after it
  * exits, so the fetch time must advance on every poll.
  */
-async function isFetching(session: Session, id: number): Promise<boolean> {
+export async function isFetching(session: Session, id: number): Promise<boolean> {
   const { clock } = session.ports;
   let previous = await lastFetchTimeMs(session, id);
   for (let poll = 0; poll < POLL_COUNT; poll++) {

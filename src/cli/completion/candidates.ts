@@ -1,4 +1,5 @@
 import type { Command, Option } from 'commander';
+import { canonicalCommandName } from '../aliases.ts';
 import { splitCommandLine } from './split-command-line.ts';
 
 /** A possible completion of the word at the cursor. */
@@ -33,7 +34,8 @@ export async function completeLine(
   const prefix = words.pop() ?? '';
   const [name] = words;
   // A line that does not begin with a command name runs the default command, `start`.
-  const namedCommand = name === undefined || name.startsWith('-') ? null : await load(name);
+  const namedCommand =
+    name === undefined || name.startsWith('-') ? null : await load(canonicalCommandName(name));
   if (namedCommand === null && name !== undefined && !name.startsWith('-')) return [];
   const parser = new PartialCommandParser(namedCommand ?? start);
   for (const word of namedCommand === null ? words : words.slice(1)) parser.consume(word);

@@ -15,7 +15,7 @@ import { brokerConfigNames } from '../../config/tables/broker.ts';
 import { clientMetricsConfigs } from '../../config/tables/client-metrics.ts';
 import { dynamicGroupConfigs } from '../../config/tables/group.ts';
 import { topicConfigs } from '../../config/tables/topic.ts';
-import { collectValues, parseKeyValuePairs, UsageError } from '../command-options.ts';
+import { collectValues, expandUnits, parseKeyValuePairs, UsageError } from '../command-options.ts';
 import { withSuggestion } from '../output/suggestion.ts';
 
 export interface ConfigChangeFlags {
@@ -52,7 +52,7 @@ export function parseConfigChanges(flags: ConfigChangeFlags): ConfigChange[] {
     Object.entries(parseKeyValuePairs(option, values ?? [])).map(([name, value]) => ({
       name,
       operation,
-      value,
+      value: expandUnits(name, value),
     }));
   const deleted = (flags.deleteConfig ?? [])
     .flatMap((text) => text.split(','))

@@ -30,7 +30,11 @@ export function consumeCommand(): Command {
     )
     .argument('<topic...>', 'topics to consume')
     .option('-p, --partition <partition,...>', 'consume only these partitions', joinValues)
-    .option('-o, --offset <position>', 'where to start: earliest, latest or an offset (default: earliest)')
+    .option(
+      '-o, --offset <position>',
+      'where to start: earliest, latest, an offset, or -N for N records before the end (default: earliest)',
+    )
+    .option('--from-beginning', 'same as --offset earliest')
     .option('--newest <count>', 'start this many records before the end of each partition')
     .option(
       '--since <time>',

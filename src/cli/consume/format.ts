@@ -9,6 +9,7 @@ Format specifiers (compatible with kcat):
   %t  topic                        %p  partition
   %o  offset                       %T  timestamp in milliseconds
   %h  headers (name=value,...)     %%  literal percent sign
+  rpk's %v, %V and %d are the same as %s, %S and %T.
   The escape sequences \\n, \\t, \\r and \\xNN are also supported.`;
 
 export interface ConsumedRecord {
@@ -34,6 +35,8 @@ const FIELDS: Readonly<Record<string, (consumed: ConsumedRecord) => Buffer | str
     record.headers.map(({ key, value }) => `${key}=${value?.toString('utf8') ?? 'NULL'}`).join(','),
 };
 
+const RPK_SPECIFIERS: Readonly<Record<string, string>> = { v: 's', V: 'S', d: 'T' };
+
 /**
  * Compiles a `--format` string into a function that formats a record.
  * @throws UsageError
@@ -56,7 +59,7 @@ export function compileFormat(format: string): (consumed: ConsumedRecord) => Buf
 
 function parseSpecifier(name: string): FormatToken {
   if (name === '%') return Buffer.from('%');
-  const field = FIELDS[name];
+  const field = FIELDS[RPK_SPECIFIERS[name] ?? name];
   if (field !== undefined) return field;
   throw new UsageError(
     `unknown specifier %${name} in --format; expected one of %${Object.keys(FIELDS).join(', %')}, %%`,

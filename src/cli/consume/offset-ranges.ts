@@ -10,6 +10,7 @@ import type { Session } from '../session.ts';
 /** Mutually exclusive options that select the start position. */
 export interface StartPositionFlags {
   readonly offset?: string;
+  readonly fromBeginning?: boolean;
   readonly newest?: string;
   readonly since?: string;
 }
@@ -28,7 +29,11 @@ export type StartPosition =
  * Returns null if no start option is set.
  * @throws UsageError
  */
-export function parseStartPosition({ offset, newest, since }: StartPositionFlags): StartPosition | null {
+export function parseStartPosition(flags: StartPositionFlags): StartPosition | null {
+  const { offset, newest, since, fromBeginning = false } = flags;
+  if (fromBeginning && (offset ?? newest ?? since) !== undefined)
+    throw new UsageError('--from-beginning cannot be combined with --offset, --newest or --since');
+  if (fromBeginning) return { kind: 'earliest' };
   const optionCount = [offset, newest, since].filter((text) => text !== undefined).length;
   if (optionCount > 1)
     throw new UsageError('--offset, --newest and --since are mutually exclusive; specify only one');
@@ -39,10 +44,13 @@ export function parseStartPosition({ offset, newest, since }: StartPositionFlags
       : { kind: 'time', timeMs: parseTimestampMs('--since', since) };
   }
   if (offset === undefined) return null;
-  if (offset === 'earliest' || offset === 'latest') return { kind: offset };
+  // The synonyms are those of rpk and kcat.
+  if (['earliest', 'start', 'beginning', 'oldest'].includes(offset)) return { kind: 'earliest' };
+  if (['latest', 'end', 'newest'].includes(offset)) return { kind: 'latest' };
+  if (/^-\d+$/.test(offset)) return { kind: 'newest', count: parseInteger('--offset', offset.slice(1)) };
   if (/^\d+$/.test(offset))
     return { kind: 'offset', offset: parseInteger('--offset', offset, 0, Number.MAX_SAFE_INTEGER) };
-  throw new UsageError(`invalid --offset "${offset}": expected earliest, latest or a non-negative integer`);
+  throw new UsageError(`invalid --offset "${offset}": expected earliest, latest or an integer`);
 }
 
 /** The range of offsets to consume from a partition. */

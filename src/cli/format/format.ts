@@ -50,6 +50,12 @@ export async function format(flags: FormatFlags): Promise<void> {
   const warning =
     flags.initialControllers === undefined ? null : initialVotersWarning(config, voters ?? [], result);
   if (warning !== null) err(`odradek: ${warning}`);
+  if (flags.standalone === true && config.quorumServers.length > 1)
+    err(
+      `odradek: --standalone makes node ${config.nodeId} the only voter, but controller.quorum.bootstrap.servers ` +
+        `lists ${config.quorumServers.length} controllers. Format the others with --no-initial-controllers; ` +
+        'each node formatted with --standalone forms a separate cluster',
+    );
   const out = lineSink('stdout');
   for (const line of formatReport(config, { clusterId, voters, levels }, result)) out(line);
   await new Promise<void>((done) => ports.disk.close(done));

@@ -5,6 +5,8 @@ import { UsageError, parseInteger } from '../command-options.ts';
 import type { Session } from '../session.ts';
 import { withTopicSuggestion } from '../output/suggestion.ts';
 
+const MAX_LISTED_PARTITIONS = 10;
+
 /**
  * Resolves arguments of the form `topic` (all partitions) or `topic:0,2` to distinct partitions.
  * @throws UsageError for an invalid partition
@@ -40,6 +42,12 @@ export function formatPartitions(topicPartitions: readonly TopicPartition[]): st
   return [...Map.groupBy(topicPartitions.toSorted(compareTopicPartitions), ({ topic }) => topic)]
     .map(([topic, partitions]) => `${topic}:${partitions.map(({ partition }) => partition).join(',')}`)
     .join(' ');
+}
+
+/** Like `formatPartitions`, but lists only the first few partitions and counts the rest. */
+export function formatSomePartitions(topicPartitions: readonly TopicPartition[]): string {
+  const more = topicPartitions.length - MAX_LISTED_PARTITIONS;
+  return `${formatPartitions(topicPartitions.slice(0, MAX_LISTED_PARTITIONS))}${more > 0 ? ` and ${more} more` : ''}`;
 }
 
 function parseTopicArgument(text: string): {

@@ -12,7 +12,7 @@ export type Cell = string | number | null;
 export function formatTable(header: readonly string[], rows: readonly (readonly Cell[])[]): string[] {
   const formattedRows = rows.map((row) => row.map(formatCell));
   const widths = header.map((title, i) =>
-    Math.max(title.length, ...formattedRows.map((row) => row[i]?.length ?? 0)),
+    formattedRows.reduce((width, row) => Math.max(width, row[i]?.length ?? 0), title.length),
   );
   const isRightAligned = header.map(
     (_, i) => rows.length > 0 && rows.every((row) => typeof row[i] !== 'string'),

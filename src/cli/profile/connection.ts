@@ -15,6 +15,7 @@ import {
   readClientProperties,
   createSecurity,
 } from './client-properties.ts';
+import { resolveInlineProperties } from './inline-properties.ts';
 import { ProfileStore } from './profile-store.ts';
 
 const BOOTSTRAP_ENV_VAR = 'ODRADEK_BOOTSTRAP_SERVERS';
@@ -31,8 +32,8 @@ export interface ConnectionSettings {
 
 /**
  * Resolves the bootstrap addresses from the first source that has any: `--bootstrap-server` or
- * `--bootstrap-controller`, `--profile` or `--command-config`, the environment, the current profile, and
- * finally the default address.
+ * `--bootstrap-controller`, `-X`, `--profile` or `--command-config`, the environment, the current profile,
+ * and finally the default address.
  *
  * The current profile is ignored if `--profile` or `--command-config` is set. Its credentials are used only
  * with its own addresses, so they are never sent to another cluster.
@@ -43,29 +44,39 @@ export function resolveConnection(flags: ConnectionFlags): ConnectionSettings {
   const { bootstrapServer = [], commandConfig, profile } = flags;
   if (commandConfig !== undefined && profile !== undefined)
     throw new UsageError('--profile and --command-config are mutually exclusive; specify only one');
-  const explicit = readExplicitProperties(flags);
-  const security = explicit === null ? UNSECURED : createSecurity(explicit.properties, explicit.origin);
+  const inline = flags.property ?? [];
+  const withInline = (source: PropertiesSource | null): PropertiesSource | null =>
+    inline.length === 0
+      ? source
+      : {
+          properties: resolveInlineProperties(source?.properties ?? new Map(), inline),
+          origin: source === null ? '-X' : `${source.origin} with -X`,
+        };
+  const explicit = withInline(readExplicitProperties(flags));
+  // Lazy, because `-X` may be valid only together with the current profile.
+  const security = (): PeerSecurity =>
+    explicit === null ? UNSECURED : createSecurity(explicit.properties, explicit.origin);
   const fromFlag = parseAddresses('--bootstrap-server', bootstrapServer);
   const controllers = parseControllerAddresses(flags.bootstrapController ?? []);
   if (controllers.length > 0) {
     if (fromFlag.length === 0)
-      return { bootstrap: controllers, origin: '', bootstrapsFromControllers: true, security };
+      return { bootstrap: controllers, origin: '', bootstrapsFromControllers: true, security: security() };
     throw new UsageError(
       '--bootstrap-server and --bootstrap-controller are mutually exclusive; specify only one',
     );
   }
-  if (fromFlag.length > 0) return { bootstrap: fromFlag, origin: '', security };
+  if (fromFlag.length > 0) return { bootstrap: fromFlag, origin: '', security: security() };
   const fromProperties = explicit === null ? null : bootstrapFromProperties(explicit);
-  if (fromProperties !== null) return { ...fromProperties, security };
+  if (fromProperties !== null) return { ...fromProperties, security: security() };
   const fromEnv = parseAddresses(BOOTSTRAP_ENV_VAR, [environment()[BOOTSTRAP_ENV_VAR] ?? '']);
-  if (fromEnv.length > 0) return { bootstrap: fromEnv, origin: BOOTSTRAP_ENV_VAR, security };
-  const current = explicit === null ? readCurrentProfile() : null;
+  if (fromEnv.length > 0) return { bootstrap: fromEnv, origin: BOOTSTRAP_ENV_VAR, security: security() };
+  const current = (commandConfig ?? profile) === undefined ? withInline(readCurrentProfile()) : null;
   if (current !== null) {
     const fromProfile = bootstrapFromProperties(current);
     if (fromProfile !== null)
       return { ...fromProfile, security: createSecurity(current.properties, current.origin) };
   }
-  return { bootstrap: [DEFAULT_ADDRESS], origin: '', security };
+  return { bootstrap: [DEFAULT_ADDRESS], origin: '', security: security() };
 }
 
 interface PropertiesSource {

@@ -1,7 +1,7 @@
 /** Defines `odradek quotas` and its subcommands. */
 import { Command } from 'commander';
 import { ConfigOperation } from '../../client/admin/configs.ts';
-import { type ConnectionFlags, UsageError, withConnectionOptions } from '../command-options.ts';
+import { expandUnits, type ConnectionFlags, UsageError, withConnectionOptions } from '../command-options.ts';
 import { alterQuotas, describeQuotas, isQuotaArgument, removeAllQuotas } from '../configs/quotas.ts';
 import { type Example, withExamples } from '../help-examples.ts';
 
@@ -73,7 +73,8 @@ async function setQuotas(args: readonly string[], flags: QuotaChangeFlags): Prom
     const separator = arg.indexOf('=');
     if (separator < 0)
       throw new UsageError(`missing value for quota ${arg}; for example, use ${arg}=1000000`);
-    return { name: arg.slice(0, separator), operation: ConfigOperation.SET, value: arg.slice(separator + 1) };
+    const name = arg.slice(0, separator);
+    return { name, operation: ConfigOperation.SET, value: expandUnits(name, arg.slice(separator + 1)) };
   });
   await alterQuotas(entityArgs, flags, changes);
 }

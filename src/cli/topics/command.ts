@@ -7,6 +7,7 @@ import {
   withConnectionOptions,
 } from '../command-options.ts';
 import { withConfigChangeOptions } from '../configs/changes.ts';
+import { THROTTLE_HELP } from '../reassignment/throttle.ts';
 import { alterTopics } from './alter.ts';
 import { createTopics } from './create.ts';
 import { deleteTopics } from './delete.ts';
@@ -29,7 +30,7 @@ const EXAMPLES: readonly Example[] = [
   ['Restore the preferred leaders after a broker restart', 'odradek topics elect-leaders --all'],
   [
     'Move all replicas off broker 3 at up to 10 MB/s',
-    'odradek topics reassign --all --away-from 3 --throttle 10000000',
+    'odradek topics reassign --all --away-from 3 --throttle 10MB',
   ],
   ['Find the offsets as of one hour ago', 'odradek topics offsets orders --at 1h'],
   ['Add partitions and enable compaction', 'odradek topics alter orders -p 12 -c cleanup.policy=compact'],
@@ -134,7 +135,7 @@ function addReassignCommand(topics: Command): void {
   withConnectionOptions(topics.command('reassign [topic...]'))
     .description(
       'Balance replicas across brokers with minimal data movement, and wait for the reassignment to ' +
-        `complete. Specify topics, --all or --internal. ${PARTITIONS_HELP}`,
+        `complete. Specify topics, --all, --internal or --from-file. ${PARTITIONS_HELP}`,
     )
     .option('--all', 'reassign all topics, including internal topics')
     .option(
@@ -142,10 +143,14 @@ function addReassignCommand(topics: Command): void {
       'increase the replication factor of internal topics to the value in the broker config, e.g. ' +
         'offsets.topic.replication.factor',
     )
+    .option(
+      '--from-file <file>',
+      'read the replicas, or the topics to move, from a kafka-reassign-partitions.sh JSON file',
+    )
     .option('--brokers <ids>', 'target brokers, e.g. 1,2,3 (default: all live brokers)', joinValues)
     .option('--away-from <ids>', 'move all replicas off these brokers', joinValues)
     .option('-r, --replication-factor <count>', 'new replication factor (default: unchanged)')
-    .option('--throttle <bytes-per-second>', 'limit replication traffic to and from each broker to this rate')
+    .option('--throttle <bytes-per-second>', THROTTLE_HELP)
     .option('--dry-run', 'show the plan without executing it')
     .option('--no-wait', 'start the reassignment and exit without waiting')
     .option('--status', 'show reassignments in progress')

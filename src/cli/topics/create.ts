@@ -1,6 +1,6 @@
 import { ErrorCode } from '../../base/errors.ts';
 import { ResourceType } from '../../client/admin/configs.ts';
-import { type ConnectionFlags, parseKeyValuePairs, parseInteger } from '../command-options.ts';
+import { type ConnectionFlags, expandUnits, parseKeyValuePairs, parseInteger } from '../command-options.ts';
 import { withConfigSuggestion } from '../configs/changes.ts';
 import { withSession } from '../session.ts';
 
@@ -31,7 +31,12 @@ export async function createTopics(names: readonly string[], flags: CreateTopics
             MAX_REPLICATION_FACTOR,
           ),
         }),
-    configs: parseKeyValuePairs('--config', flags.config ?? []),
+    configs: Object.fromEntries(
+      Object.entries(parseKeyValuePairs('--config', flags.config ?? [])).map(([name, value]) => [
+        name,
+        expandUnits(name, value),
+      ]),
+    ),
   };
   const validateOnly = flags.dryRun ?? false;
   await withSession(flags, async (session) => {

@@ -1,6 +1,6 @@
 import type { Admin } from '../../client/admin/admin.ts';
 import { describeConfigs, ResourceType } from '../../client/admin/configs.ts';
-import type { PartitionPlacement } from '../../client/admin/placement-plan.ts';
+import type { PartitionPlacement } from '../../client/placement/placement.ts';
 import { INTERNAL_REPLICATION_FACTORS } from '../../metadata/topics/internal-topics.ts';
 
 /** An internal topic whose replication factor is lower than the brokers' config requires. */

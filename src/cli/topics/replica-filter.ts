@@ -57,7 +57,7 @@ export async function describeFilteredPartitions(
 }
 
 /** Applies the filter options with the same semantics as kafka-topics.sh. */
-async function filterPartitions(
+export async function filterPartitions(
   session: Session,
   topics: readonly TopicInfo[],
   configs: readonly TopicConfigs[],

@@ -44,11 +44,13 @@ export interface OngoingReassignment extends TopicPartition {
 
 /**
  * Starts or cancels partition reassignments (KIP-455).
+ * @param allowReplicationFactorChange has no effect on brokers that predate KIP-860
  * @throws ClientError if an entire request is rejected.
  */
 export async function alterReassignments(
   admin: Admin,
   reassignments: readonly PartitionReassignment[],
+  allowReplicationFactorChange = true,
 ): Promise<ReassignmentResult[]> {
   const results: ReassignmentResult[] = [];
   for (let start = 0; start < reassignments.length; start += MAX_REQUEST_PARTITIONS) {
@@ -57,7 +59,6 @@ export async function alterReassignments(
     ];
     const request = {
       timeoutMs: TIMEOUT_MS,
-      allowReplicationFactorChange: true,
       topics: topics.map(([name, partitions]) => ({
         name,
         partitions: partitions.map(({ partition, replicas }) => ({
@@ -68,7 +69,10 @@ export async function alterReassignments(
     };
     const { responses } = await admin.requestController(
       ALTER_REASSIGNMENTS,
-      () => request,
+      (version) => ({
+        ...request,
+        allowReplicationFactorChange: allowReplicationFactorChange || version < 1,
+      }),
       ({ errorCode, errorMessage }) =>
         errorCode === ErrorCode.NONE ? null : responseError('reassign partitions', errorCode, errorMessage),
     );

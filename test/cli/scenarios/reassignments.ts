@@ -1,13 +1,11 @@
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import type { TestContext } from 'node:test';
-import { Producer } from '../../../src/client/producer/producer.ts';
 import { Cli } from '../../harness/clients/cli.ts';
 import { NodeCluster } from '../../harness/cluster/node-cluster.ts';
 import type { NodeProgram } from '../../harness/cluster/node-program.ts';
-import { realPorts } from '../../harness/clients/real-ports.ts';
-import { MIXED, sizedValue } from '../../harness/data/sized-records.ts';
-import { eventually, retryUntilPasses, sleep } from '../../harness/wait.ts';
+import { eventually, retryUntilPasses } from '../../harness/wait.ts';
+import { BackgroundProducer } from './background-producer.ts';
 
 const SETTINGS = {
   'auto.leader.rebalance.enable': 'false',
@@ -161,50 +159,4 @@ async function waitForReplicas(cli: Cli, ids: readonly number[], count = PARTITI
 
 function sortedIds(ids: readonly number[]): number[] {
   return ids.toSorted((a, b) => a - b);
-}
-
-const SLOWDOWN_AFTER_RECORDS = 500;
-const SLOWDOWN_DELAY_MS = 20;
-
-/** Sequentially produces records of mixed sizes in the background. */
-class BackgroundProducer {
-  readonly #producer: Producer;
-  readonly #close: () => Promise<void>;
-  readonly #written: string[] = [];
-  readonly #running: Promise<void>;
-  #isFinishing = false;
-
-  constructor(bootstrap: string) {
-    const { ports, close } = realPorts();
-    this.#close = close;
-    this.#producer = new Producer(ports, { bootstrap: bootstrap.split(','), lingerMs: 0 });
-    this.#running = this.#run();
-  }
-
-  async #run(): Promise<void> {
-    for (let number = 0; !this.#isFinishing; number++) {
-      const value = sizedValue(number, MIXED).toString('latin1');
-      await this.#producer.send({ topic: 'orders', value: Buffer.from(value, 'latin1') });
-      this.#written.push(value);
-      // Limit the data volume, because the test reads everything back however long the reassignments take.
-      if (number > SLOWDOWN_AFTER_RECORDS) await sleep(SLOWDOWN_DELAY_MS);
-    }
-  }
-
-  async waitForRecords(count: number): Promise<void> {
-    await eventually(`${count} records are written`, () => this.#written.length >= count, WAIT);
-  }
-
-  async finish(): Promise<readonly string[]> {
-    this.#isFinishing = true;
-    await this.#running;
-    return this.#written;
-  }
-
-  async close(): Promise<void> {
-    this.#isFinishing = true;
-    this.#producer.close();
-    await this.#running.catch(() => undefined);
-    await this.#close();
-  }
 }

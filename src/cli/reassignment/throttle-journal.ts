@@ -1,5 +1,5 @@
 /**
- * Records the throttle configs set by `topics reassign --throttle` in a per-cluster file, so that a later
+ * Records the throttle configs set by `--throttle` in a per-cluster file, so that a later
  * command can revert exactly those. The cluster does not track who set a config.
  */
 import type { ThrottleConfig } from '../../client/admin/replication-throttles.ts';

@@ -1,5 +1,5 @@
-/** Sets and removes the replication throttle of `topics reassign`. */
-import type { PartitionPlacement } from '../../client/admin/placement-plan.ts';
+/** Sets and removes the replication throttle of a reassignment. */
+import type { PartitionPlacement } from '../../client/placement/placement.ts';
 import { listOngoingReassignments } from '../../client/admin/reassignments.ts';
 import {
   applyThrottle,
@@ -11,6 +11,8 @@ import {
 } from '../../client/admin/replication-throttles.ts';
 import type { Session } from '../session.ts';
 import { ThrottleJournal } from './throttle-journal.ts';
+
+export const THROTTLE_HELP = 'limit replication traffic to and from each broker to this rate, e.g. 10MB';
 
 /** Throttles the planned reassignments and those in progress. */
 export async function startThrottle(
@@ -53,6 +55,12 @@ export async function revertThrottleIfIdle(session: Session, openJournal?: Throt
     journal.save(await revertThrottle(admin, journal.configs));
     session.note('No reassignments in progress; removed the throttle.');
   }
+}
+
+/** Reverts a throttle that an interrupted command left behind, if there is one. */
+export async function revertLeftoverThrottle(session: Session): Promise<void> {
+  const journal = await ThrottleJournal.open(session);
+  if (journal.configs.length > 0) await revertThrottleIfIdle(session, journal);
 }
 
 /** Implements `--remove-throttle`, which deletes the throttle configs of all topics and live brokers. */

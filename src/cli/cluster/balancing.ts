@@ -1,0 +1,192 @@
+/**
+ * Implements `odradek cluster rebalance` and `odradek cluster decommission`. Neither saves its plan: a second
+ * run plans from the targets of the reassignments in progress, and so continues where the first one stopped.
+ */
+import { type BrokerDescription, describeBrokers } from '../../client/admin/cluster-description.ts';
+import { describeQuorum, unregisterBroker } from '../../client/admin/quorum-admin.ts';
+import type { PartitionPlacement } from '../../client/placement/placement.ts';
+import { type ConfirmationFlags, type ConnectionFlags, parseBytes } from '../command-options.ts';
+import { formatSomePartitions } from '../groups/topic-argument.ts';
+import { pluralize } from '../output/table.ts';
+import { fetchAssignments, partitionKey, selectedReassignments } from '../reassignment/assignments.ts';
+import type { DiskUsage } from '../reassignment/disk-usage.ts';
+import { electPreferredLeaders, executePlan } from '../reassignment/execution.ts';
+import { PlanReport } from '../reassignment/plan-report.ts';
+import {
+  fetchUsageForPlan,
+  maxReplicationFactor,
+  parseBrokerIds,
+  planForBrokers,
+} from '../reassignment/planning.ts';
+import { formatReassignmentFile } from '../reassignment/reassignment-file.ts';
+import { revertLeftoverThrottle } from '../reassignment/throttle.ts';
+import { confirm, type Session, withSession } from '../session.ts';
+import { PreconditionError } from './precondition-error.ts';
+import { isFetching } from './unregister.ts';
+
+export interface BalancingFlags extends ConnectionFlags, ConfirmationFlags {
+  readonly throttle?: string;
+  readonly dryRun?: boolean;
+  /** False with `--no-wait`. */
+  readonly wait?: boolean;
+}
+
+export async function rebalance(flags: BalancingFlags): Promise<void> {
+  await withSession(flags, async (session) => {
+    const moved = await balance(session, flags, await describeBrokers(session.admin), []);
+    if (moved !== null) session.note('The rebalance is complete.');
+  });
+}
+
+export async function decommission(args: readonly string[], flags: BalancingFlags): Promise<void> {
+  await withSession(flags, async (session) => {
+    const registered = await describeBrokers(session.admin);
+    const leaving = parseBrokerIds('broker', args.join(), registered);
+    const moved = await balance(session, flags, registered, leaving);
+    if (moved === null) return;
+    // The moved partitions have been verified, and a lagging broker may still report their old replicas.
+    const movedKeys = new Set(moved.map(partitionKey));
+    const others = (await fetchAssignments(session, null)).filter(
+      (entry) => !movedKeys.has(partitionKey(entry)),
+    );
+    const ongoing = await selectedReassignments(session, null);
+    for (const id of leaving) {
+      const count =
+        others.filter(({ replicas }) => replicas.includes(id)).length +
+        ongoing.filter(({ removing }) => removing.includes(id)).length;
+      if (count > 0)
+        throw new PreconditionError(
+          `broker ${id} still has ${pluralize(count, 'replica')} that the plan did not cover; run this command again`,
+        );
+      await finishDecommission(session, id);
+    }
+  });
+}
+
+/**
+ * Plans, confirms and executes a placement on all brokers except `leaving`.
+ * @returns the reassigned partitions once all are complete, otherwise null
+ */
+async function balance(
+  session: Session,
+  flags: BalancingFlags,
+  registered: readonly BrokerDescription[],
+  leaving: readonly number[],
+): Promise<readonly PartitionPlacement[] | null> {
+  const bytesPerSecond = flags.throttle === undefined ? null : parseBytes('--throttle', flags.throttle, 1);
+  const earlier = await selectedReassignments(session, null);
+  const current = await fetchAssignments(session, null);
+  const targets = checkTargets(registered, leaving, current);
+  const usage = await fetchUsageForPlan(session);
+  if (leaving.length > 0) await checkDrainable(session, leaving, usage);
+  const plan = planForBrokers(current, targets, usage, null);
+  const report = new PlanReport(current, plan, usage);
+  if (session.json) session.out(formatReassignmentFile(plan));
+  else if (plan.length > 0) {
+    const details = flags.dryRun === true ? [...report.formatPartitions(), ''] : [];
+    for (const line of [...details, ...report.formatBrokers(registered)]) session.out(line);
+  }
+  if (earlier.length > 0) session.note(`Already in progress: ${pluralize(earlier.length, 'partition')}.`);
+  else if (plan.length === 0) session.note('No reassignment needed.');
+  if (flags.dryRun === true) return null;
+  const question = `Reassign ${pluralize(plan.length, 'partition')} and copy ${report.formatCopies()}`;
+  if (plan.length > 0 && !(await confirm(flags, question))) return null;
+  const outcome = await executePlan(session, plan, {
+    bytesPerSecond,
+    wait: flags.wait !== false,
+    earlier,
+    allowReplicationFactorChange: false,
+    onPoll: (remaining) => report.reportProgress(session, remaining),
+  });
+  if (outcome === 'started' || outcome === 'interrupted')
+    session.note('Run this command again to wait for the reassignment and finish.');
+  if (outcome !== 'complete') return null;
+  if (bytesPerSecond === null) await revertLeftoverThrottle(session);
+  const moved = [...earlier, ...plan];
+  await electRemainingLeaders(session, moved);
+  return moved;
+}
+
+/**
+ * Returns the brokers that will host the replicas.
+ * @throws PreconditionError if they are too few, or a broker that is meant to stay is down
+ */
+function checkTargets(
+  registered: readonly BrokerDescription[],
+  leaving: readonly number[],
+  partitions: readonly PartitionPlacement[],
+): BrokerDescription[] {
+  const staying = registered.filter(({ nodeId }) => !leaving.includes(nodeId));
+  // Planning without such a broker would copy all its replicas, although it may only be restarting.
+  const down = staying.find(
+    ({ nodeId, isFenced }) => isFenced && partitions.some(({ replicas }) => replicas.includes(nodeId)),
+  );
+  if (down !== undefined)
+    throw new PreconditionError(
+      `broker ${down.nodeId} hosts replicas but is not running; start it, or remove it with "odradek cluster ` +
+        `decommission ${[...leaving, down.nodeId].join(' ')}"`,
+    );
+  const targets = staying.filter(({ isFenced }) => !isFenced);
+  const factor = maxReplicationFactor(partitions);
+  if (factor <= targets.length) return targets;
+  const topic = partitions.find(({ replicas }) => replicas.length === factor)?.topic;
+  throw new PreconditionError(
+    `topic ${topic} has ${pluralize(factor, 'replica')} per partition, but only ` +
+      `${pluralize(targets.length, 'broker')} would remain; add a broker, or lower the replication factor ` +
+      'with "odradek topics reassign"',
+  );
+}
+
+/** @throws PreconditionError if a replica on the brokers cannot be copied, or might be overlooked */
+async function checkDrainable(session: Session, leaving: readonly number[], usage: DiskUsage): Promise<void> {
+  const topics = await session.admin.describeTopics(null);
+  // Metadata omits the topics that the principal may not describe, but DescribeLogDirs lists them.
+  const visible = new Set(topics.map(({ name }) => name));
+  const hiddenCount = [...usage.topics].filter((name) => !visible.has(name)).length;
+  if (hiddenCount > 0)
+    throw new PreconditionError(
+      `the brokers host ${pluralize(hiddenCount, 'topic')} that cannot be described; use a principal with ` +
+        'Describe on all topics, or retry if a topic was just deleted',
+    );
+  const offline = topics.flatMap(({ name: topic, partitions }) =>
+    partitions
+      .filter(({ leader, replicas }) => leader < 0 && replicas.some((id) => leaving.includes(id)))
+      .map(({ partition }) => ({ topic, partition })),
+  );
+  if (offline.length > 0)
+    throw new PreconditionError(
+      `cannot copy ${formatSomePartitions(offline)} without a leader; start a broker that was in sync, or give up ` +
+        'the missing records with "odradek topics elect-leaders --unclean" or by deleting the topic',
+    );
+}
+
+/** Covers the partitions whose reassignment completed while no command was waiting for it. */
+async function electRemainingLeaders(session: Session, moved: readonly PartitionPlacement[]): Promise<void> {
+  const movedKeys = new Set(moved.map(partitionKey));
+  const partitions = (await session.admin.describeTopics(null)).flatMap(({ name: topic, partitions: all }) =>
+    all
+      .filter(({ leader, replicas }) => leader !== replicas[0])
+      .map(({ partition }) => ({ topic, partition })),
+  );
+  await electPreferredLeaders(
+    session,
+    partitions.filter((entry) => !movedKeys.has(partitionKey(entry))),
+  );
+}
+
+/** Unregisters a broker that has no replicas, or says what has to happen first. */
+async function finishDecommission(session: Session, id: number): Promise<void> {
+  const { admin } = session;
+  const { replicas } = await describeQuorum(admin);
+  const isActive = (await describeBrokers(admin)).some(({ nodeId, isFenced }) => nodeId === id && !isFenced);
+  if (isActive || (await isFetching(session, id)))
+    session.note(`Broker ${id} has no replicas. Stop it, then run this command again to unregister it.`);
+  else {
+    await unregisterBroker(admin, id);
+    session.note(`Unregistered broker ${id}.`);
+  }
+  if (replicas.some(({ nodeId, role }) => nodeId === id && role !== 'observer'))
+    session.note(
+      `Node ${id} is also a voter. If the node is leaving, run "odradek cluster remove-controller ${id}".`,
+    );
+}

@@ -1,0 +1,70 @@
+import { describeLogDirs, type LogDirDescription } from '../../client/admin/cluster-description.ts';
+import { ClientError } from '../../client/client-error.ts';
+import type { TopicPartition } from '../../client/consumer-protocol.ts';
+import type { Session } from '../session.ts';
+import { partitionKey } from './assignments.ts';
+
+/** A broker that has just failed is still listed as live, and must not delay a reassignment for long. */
+const MAX_WAIT_MS = 5_000;
+
+/** The replica sizes and free disk space that the live brokers report. */
+export class DiskUsage {
+  /** The brokers whose usage is unknown, with the reason. */
+  readonly failures = new Map<number, string>();
+  /** The topics that have a replica on a broker that responded. */
+  readonly topics = new Set<string>();
+  readonly #freeBytes = new Map<number, number>();
+  /** By partition key and broker. */
+  readonly #sizes = new Map<string, Map<number, number>>();
+
+  static async fetch(session: Session): Promise<DiskUsage> {
+    const usage = new DiskUsage();
+    const { clock } = session.ports;
+    const { brokers } = await session.admin.describeCluster();
+    const timeout = Promise.withResolvers<string>();
+    const timer = clock.schedule(clock.monotonicMs() + MAX_WAIT_MS, () => timeout.resolve('no response'));
+    const describe = async ({ nodeId }: { readonly nodeId: number }): Promise<void> => {
+      const response = describeLogDirs(session.admin, nodeId).catch((error: unknown) => {
+        if (error instanceof ClientError) return error.message;
+        throw error;
+      });
+      const result = await Promise.race([response, timeout.promise]);
+      if (typeof result === 'string') usage.failures.set(nodeId, result);
+      else usage.#add(nodeId, result);
+    };
+    await Promise.all(brokers.map(describe));
+    clock.cancel(timer);
+    return usage;
+  }
+
+  freeBytes(broker: number): number | null {
+    return this.#freeBytes.get(broker) ?? null;
+  }
+
+  /** Returns the size of the partition's largest replica. */
+  sizeBytes(partition: TopicPartition): number {
+    return Math.max(0, ...(this.#sizes.get(partitionKey(partition))?.values() ?? []));
+  }
+
+  replicaBytes(partition: TopicPartition, broker: number): number {
+    return this.#sizes.get(partitionKey(partition))?.get(broker) ?? 0;
+  }
+
+  #add(broker: number, directories: readonly LogDirDescription[]): void {
+    // Directories that report the same figures share a volume, whose space must be counted once.
+    const volumes = new Map<string, number>();
+    for (const { totalBytes, usableBytes, replicas } of directories) {
+      if (usableBytes !== null) volumes.set(`${totalBytes}/${usableBytes}`, usableBytes);
+      for (const replica of replicas.filter(({ isFuture }) => !isFuture)) {
+        const key = partitionKey(replica);
+        this.topics.add(replica.topic);
+        this.#sizes.set(
+          key,
+          (this.#sizes.get(key) ?? new Map<number, number>()).set(broker, replica.sizeBytes),
+        );
+      }
+    }
+    // A broker spreads new replicas over its directories by count, so the fullest volume sets the limit.
+    if (volumes.size > 0) this.#freeBytes.set(broker, Math.min(...volumes.values()) * volumes.size);
+  }
+}

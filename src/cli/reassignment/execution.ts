@@ -1,0 +1,160 @@
+/** Starts reassignments and follows them until they complete. */
+import { BrokerError } from '../../base/broker-error.ts';
+import { electLeaders } from '../../client/admin/elections.ts';
+import {
+  alterReassignments,
+  type OngoingReassignment,
+  type PartitionReassignment,
+} from '../../client/admin/reassignments.ts';
+import type { TopicPartition } from '../../client/consumer-protocol.ts';
+import type { PartitionPlacement } from '../../client/placement/placement.ts';
+import { formatPartitions } from '../groups/topic-argument.ts';
+import { showProgress } from '../output/progress.ts';
+import { pluralize } from '../output/table.ts';
+import type { Session } from '../session.ts';
+import { ShutdownSignal } from '../shutdown-signal.ts';
+import { fetchAssignments, partitionKey, selectedReassignments } from './assignments.ts';
+import { revertThrottleIfIdle, startThrottle } from './throttle.ts';
+
+const POLL_INTERVAL_MS = 500;
+/** The controller commits the elections of one request as one batch of limited size. */
+const MAX_ELECTIONS_PER_REQUEST = 1_000;
+
+export interface ExecutionOptions {
+  /** Null for no throttle. */
+  readonly bytesPerSecond: number | null;
+  readonly wait: boolean;
+  /**
+   * False unless the user asked for it. A lagging broker lists both the old and the new replicas of a partition
+   * that has just been reassigned, and a plan based on that would keep them all.
+   */
+  readonly allowReplicationFactorChange: boolean;
+  /** Reassignments in progress that the plan assumes will complete. They are awaited too. */
+  readonly earlier: readonly OngoingReassignment[];
+  /** Called on each poll with the number of partitions that are still being reassigned. */
+  readonly onPoll?: (remaining: number) => Promise<void>;
+}
+
+/** `rejected` means that the controller rejected some partitions, which has been reported. */
+export type Outcome = 'started' | 'interrupted' | 'rejected' | 'complete';
+
+/**
+ * Executes a plan. With `wait`, also elects the preferred leaders of the reassigned partitions.
+ * @throws BrokerError `REASSIGNMENT_CANCELLED` if a reassignment was canceled while waiting for it
+ */
+export async function executePlan(
+  session: Session,
+  plan: readonly PartitionPlacement[],
+  options: ExecutionOptions,
+): Promise<Outcome> {
+  const { bytesPerSecond, wait, earlier, allowReplicationFactorChange } = options;
+  const journal = bytesPerSecond === null ? undefined : await startThrottle(session, plan, bytesPerSecond);
+  const accepted = new Set(
+    (await submitReassignments(session, plan, allowReplicationFactorChange)).map(partitionKey),
+  );
+  const inProgress = [
+    ...earlier.filter((entry) => !accepted.has(partitionKey(entry))),
+    ...plan.filter((entry) => accepted.has(partitionKey(entry))),
+  ];
+  const isComplete = wait && (await waitForReassignments(session, inProgress, options));
+  if (journal !== undefined) await revertThrottleIfIdle(session, journal);
+  if (!isComplete) return wait ? 'interrupted' : 'started';
+  await verifyReassignments(session, inProgress);
+  await electPreferredLeaders(session, inProgress);
+  return accepted.size === plan.length ? 'complete' : 'rejected';
+}
+
+/**
+ * Submits reassignments or cancellations and reports the rejected ones.
+ * @returns the accepted partitions
+ */
+export async function submitReassignments(
+  session: Session,
+  reassignments: readonly PartitionReassignment[],
+  allowReplicationFactorChange = true,
+): Promise<TopicPartition[]> {
+  const results = await alterReassignments(session.admin, reassignments, allowReplicationFactorChange);
+  for (const { error } of results) if (error !== null) session.fail(error);
+  return results.filter(({ error }) => error === null).map(({ topic, partition }) => ({ topic, partition }));
+}
+
+/** A failed election is not an error, because the controller's periodic leader rebalance retries it. */
+export async function electPreferredLeaders(
+  session: Session,
+  partitions: readonly TopicPartition[],
+): Promise<void> {
+  let failedCount = 0;
+  for (let start = 0; start < partitions.length; start += MAX_ELECTIONS_PER_REQUEST) {
+    const batch = partitions.slice(start, start + MAX_ELECTIONS_PER_REQUEST);
+    const results = await electLeaders(session.admin, 'preferred', batch);
+    failedCount += results.filter(({ error }) => error !== null).length;
+  }
+  if (failedCount > 0)
+    session.note(
+      `Could not elect the preferred leader of ${pluralize(failedCount, 'partition')}. Run "odradek topics ` +
+        'elect-leaders --all" once all replicas are in sync.',
+    );
+}
+
+/**
+ * Polls until none of the partitions is being reassigned.
+ * @returns false if a signal interrupted the wait
+ */
+async function waitForReassignments(
+  session: Session,
+  inProgress: readonly TopicPartition[],
+  { onPoll }: ExecutionOptions,
+): Promise<boolean> {
+  const shutdown = new ShutdownSignal();
+  for (;;) {
+    const remaining = (await selectedReassignments(session, inProgress)).length;
+    if (remaining === 0) return true;
+    showProgress(
+      `${inProgress.length - remaining} of ${pluralize(inProgress.length, 'partition')} reassigned`,
+    );
+    if (shutdown.isRequested) {
+      session.note(
+        `Stopped waiting with ${pluralize(remaining, 'partition')} remaining. The reassignment continues on the ` +
+          'brokers.',
+      );
+      return false;
+    }
+    await onPoll?.(remaining);
+    await sleep(session);
+  }
+}
+
+/**
+ * Checks that the partitions reached their targets, since a canceled reassignment also stops being listed.
+ * Polls because the broker's metadata may lag behind the controller's.
+ * @throws BrokerError `REASSIGNMENT_CANCELLED` if they have not done so within `--timeout`
+ */
+async function verifyReassignments(
+  session: Session,
+  reassignments: readonly PartitionPlacement[],
+): Promise<void> {
+  if (reassignments.length === 0) return;
+  const replicaSetKey = ({ replicas }: PartitionPlacement): string =>
+    replicas.toSorted((a, b) => a - b).join();
+  const targets = new Map(reassignments.map((entry) => [partitionKey(entry), replicaSetKey(entry)]));
+  const { clock } = session.ports;
+  const deadlineMs = clock.monotonicMs() + session.timeoutMs;
+  for (;;) {
+    const mismatched = (await fetchAssignments(session, reassignments)).filter(
+      (entry) => targets.get(partitionKey(entry)) !== replicaSetKey(entry),
+    );
+    if (mismatched.length === 0) return;
+    if (clock.monotonicMs() >= deadlineMs)
+      throw new BrokerError(
+        'REASSIGNMENT_CANCELLED',
+        `the reassignment of ${formatPartitions(mismatched)} was canceled or replaced by another reassignment`,
+      );
+    await sleep(session);
+  }
+}
+
+function sleep({ ports: { clock } }: Session): Promise<void> {
+  return new Promise((resolve) => {
+    clock.schedule(clock.monotonicMs() + POLL_INTERVAL_MS, resolve);
+  });
+}

@@ -1,0 +1,94 @@
+import type { BrokerDescription } from '../../client/admin/cluster-description.ts';
+import type { PartitionPlacement, PartitionState } from '../../client/placement/placement.ts';
+import { formatBytes, formatTable, pluralize } from '../output/table.ts';
+import type { Session } from '../session.ts';
+import { partitionKey } from './assignments.ts';
+import { DiskUsage } from './disk-usage.ts';
+
+const FIRST_PROGRESS_MS = 2_000;
+const PROGRESS_INTERVAL_MS = 10_000;
+
+/** A replica that has to be copied to a broker. */
+interface Copy {
+  readonly partition: PartitionPlacement;
+  readonly broker: number;
+  readonly sizeBytes: number;
+}
+
+/** Describes a plan for a whole cluster, and its progress. Includes the reassignments in progress. */
+export class PlanReport {
+  readonly #before: readonly PartitionState[];
+  /** In the same order as `#before`. */
+  readonly #after: readonly PartitionPlacement[];
+  readonly #usage: DiskUsage;
+  readonly #copies: readonly Copy[];
+  #nextProgressMs: number | null = null;
+
+  constructor(before: readonly PartitionState[], plan: readonly PartitionPlacement[], usage: DiskUsage) {
+    const planned = new Map(plan.map((entry) => [partitionKey(entry), entry]));
+    this.#before = before;
+    this.#after = before.map((entry) => planned.get(partitionKey(entry)) ?? entry);
+    this.#usage = usage;
+    this.#copies = before.flatMap((partition, i) =>
+      (this.#after[i]?.replicas ?? [])
+        .filter((id) => !partition.replicas.includes(id) || partition.adding?.includes(id))
+        .map((broker) => ({ partition, broker, sizeBytes: usage.sizeBytes(partition) })),
+    );
+  }
+
+  formatPartitions(): string[] {
+    const rows = this.#before.flatMap((before, i) => {
+      const after = this.#after[i] ?? before;
+      const size = formatBytes(this.#usage.sizeBytes(before));
+      return after === before
+        ? []
+        : [[before.topic, before.partition, size, before.replicas.join(), after.replicas.join()]];
+    });
+    return formatTable(['TOPIC', 'PARTITION', 'SIZE', 'FROM', 'TO'], rows);
+  }
+
+  formatBrokers(brokers: readonly BrokerDescription[]): string[] {
+    const change = (isCounted: (partition: PartitionPlacement) => boolean): string =>
+      `${this.#before.filter(isCounted).length} -> ${this.#after.filter(isCounted).length}`;
+    const rows = brokers.map(({ nodeId, rack }) => {
+      const freeBytes = this.#usage.freeBytes(nodeId);
+      return [
+        nodeId,
+        rack,
+        change(({ replicas }) => replicas.includes(nodeId)),
+        change(({ replicas }) => replicas[0] === nodeId),
+        formatBytes(totalBytes(this.#copies.filter(({ broker }) => broker === nodeId))),
+        freeBytes === null ? null : formatBytes(freeBytes),
+      ];
+    });
+    return formatTable(['BROKER', 'RACK', 'REPLICAS', 'LEADERS', 'INCOMING', 'FREE'], rows);
+  }
+
+  /** Such as `3 replicas (1.5 GiB)`. */
+  formatCopies(): string {
+    return `${pluralize(this.#copies.length, 'replica')} (${formatBytes(totalBytes(this.#copies))})`;
+  }
+
+  /** Prints a progress line if one is due. */
+  async reportProgress(session: Session, remainingPartitions: number): Promise<void> {
+    const nowMs = session.ports.clock.monotonicMs();
+    this.#nextProgressMs ??= nowMs + FIRST_PROGRESS_MS;
+    if (nowMs < this.#nextProgressMs) return;
+    this.#nextProgressMs = nowMs + PROGRESS_INTERVAL_MS;
+    const usage = await DiskUsage.fetch(session);
+    // The partitions keep growing, so measure both sides again.
+    const copies = this.#copies.map((copy) => ({ ...copy, sizeBytes: usage.sizeBytes(copy.partition) }));
+    const copiedBytes = copies.reduce(
+      (sum, copy) => sum + usage.replicaBytes(copy.partition, copy.broker),
+      0,
+    );
+    session.note(
+      `Copied ${formatBytes(copiedBytes)} of ${formatBytes(totalBytes(copies))}; ` +
+        `${pluralize(remainingPartitions, 'partition')} remaining.`,
+    );
+  }
+}
+
+function totalBytes(copies: readonly Copy[]): number {
+  return copies.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+}

@@ -1,0 +1,60 @@
+/** Feeds the placement planner with the state of a cluster. */
+import type { BrokerDescription } from '../../client/admin/cluster-description.ts';
+import { planPlacement } from '../../client/placement/placement-plan.ts';
+import type { PartitionPlacement, PartitionState } from '../../client/placement/placement.ts';
+import { parseInteger, UsageError } from '../command-options.ts';
+import { pluralize } from '../output/table.ts';
+import type { Session } from '../session.ts';
+import { DiskUsage } from './disk-usage.ts';
+
+/**
+ * Parses a comma-separated list of broker IDs.
+ * @throws UsageError if one of them is not registered
+ */
+export function parseBrokerIds(
+  option: string,
+  text: string,
+  registered: readonly BrokerDescription[],
+): number[] {
+  const registeredIds = registered.map(({ nodeId }) => nodeId);
+  const ids = text.split(',').map((value) => parseInteger(option, value.trim()));
+  const unknown = ids.find((id) => !registeredIds.includes(id));
+  if (unknown === undefined) return [...new Set(ids)];
+  throw new UsageError(`broker ${unknown} not found; registered brokers: ${registeredIds.join(', ')}`);
+}
+
+/** Fetches the disk usage, and prints a note for each broker that did not report it. */
+export async function fetchUsageForPlan(session: Session): Promise<DiskUsage> {
+  const usage = await DiskUsage.fetch(session);
+  for (const [id, reason] of usage.failures)
+    session.note(`Planning without the disk usage of broker ${id}: ${reason}`);
+  return usage;
+}
+
+export function maxReplicationFactor(partitions: readonly PartitionPlacement[]): number {
+  return partitions.reduce((count, { replicas }) => Math.max(count, replicas.length), 0);
+}
+
+/**
+ * @param replicationFactor null to keep each partition's current one
+ * @throws BrokerError if there are too few brokers, or they lack the disk space
+ */
+export function planForBrokers(
+  current: readonly PartitionState[],
+  targets: readonly BrokerDescription[],
+  usage: DiskUsage,
+  replicationFactor: number | null,
+): PartitionPlacement[] {
+  const maxReplicas = replicationFactor ?? maxReplicationFactor(current);
+  if (maxReplicas > targets.length)
+    throw new UsageError(
+      `cannot place ${pluralize(maxReplicas, 'replica')} per partition on ${pluralize(targets.length, 'broker')}; ` +
+        'add target brokers or lower --replication-factor',
+    );
+  const brokers = targets.map(({ nodeId: id, rack }) => {
+    const freeBytes = usage.freeBytes(id);
+    return freeBytes === null ? { id, rack } : { id, rack, freeBytes };
+  });
+  const partitions = current.map((entry) => ({ ...entry, sizeBytes: usage.sizeBytes(entry) }));
+  return planPlacement(partitions, { brokers, replicationFactor });
+}
