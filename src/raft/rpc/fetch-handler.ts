@@ -4,6 +4,7 @@ import { ApiKey } from '../../protocol/api-keys.ts';
 import {
   validateLeaderOnlyRequest,
   hasValidClusterId,
+  isPlausibleEpoch,
   leaderNodeEndpoints,
   METADATA_TOPIC_NAME,
   singlePartition,
@@ -62,7 +63,12 @@ export function handleFetch(quorum: Quorum, request: RaftRequest<typeof ApiKey.F
     respond(quorum, requestId, buildFetchResponse(quorum, errorCode));
     const hasNewerEpoch = errorCode === ErrorCode.UNKNOWN_LEADER_EPOCH && state !== null;
     // Trust the epoch only if it comes from a replica that has identified itself as part of this cluster.
-    if (hasNewerEpoch && replicaId >= 0 && body.clusterId !== null)
+    if (
+      hasNewerEpoch &&
+      replicaId >= 0 &&
+      body.clusterId !== null &&
+      isPlausibleEpoch(quorum, currentLeaderEpoch)
+    )
       stepDownToEpoch(quorum, currentLeaderEpoch);
     return;
   }

@@ -7,6 +7,10 @@ import type { Endpoint } from '../voter-set.ts';
 /** The metadata topic, which has the single partition 0. */
 export const METADATA_TOPIC_NAME = '__cluster_metadata';
 
+/** Above this epoch, a request may increase the local epoch only by a limited amount. */
+const HIGH_EPOCH = 2 ** 30;
+const MAX_HIGH_EPOCH_INCREASE = 1_000;
+
 /** Returns the message's only partition if it is the metadata partition, and null otherwise. */
 export function singlePartition<P>(
   topics: readonly { readonly partitions: readonly P[] }[],
@@ -60,7 +64,15 @@ export function validateLeaderOnlyRequest(quorum: Quorum, requestEpoch: number):
 /** Validates a request sent between voters. */
 export function validateVoterOnlyRequest(quorum: Quorum, senderId: number, requestEpoch: number): ErrorCode {
   if (requestEpoch < quorum.epoch) return ErrorCode.FENCED_LEADER_EPOCH;
-  return senderId < 0 ? ErrorCode.INVALID_REQUEST : ErrorCode.NONE;
+  return senderId < 0 || !isPlausibleEpoch(quorum, requestEpoch) ? ErrorCode.INVALID_REQUEST : ErrorCode.NONE;
+}
+
+/**
+ * Whether a request may move this node to its epoch. Epochs are int32 and never decrease, so one request with
+ * an epoch near the maximum would leave the quorum permanently unable to elect a leader.
+ */
+export function isPlausibleEpoch(quorum: Quorum, epoch: number): boolean {
+  return epoch <= Math.max(quorum.epoch, HIGH_EPOCH) + MAX_HIGH_EPOCH_INCREASE;
 }
 
 /** Returns the leader's address for the node endpoints field of a response, or an empty list if unknown. */
