@@ -83,9 +83,12 @@ for (const [name, factory] of Object.entries(FACTORIES)) {
         () => tightLimits.budget.usedBytes >= 200_000,
         'the first connection to hold memory',
       );
+      const firstBytes = tightLimits.budget.usedBytes;
       fixture.client.send(fixture.client.connect(target), partialFrame);
-      await fixture.waitUntil(() => server.opened.size === 2, 'the second connection');
-      await fixture.advance(20);
+      await fixture.waitUntil(
+        () => server.opened.size === 2 && tightLimits.budget.usedBytes >= firstBytes + 200_000,
+        'the second connection to hold memory',
+      );
       fixture.client.send(fixture.client.connect(target), [framed(frame)]);
       await fixture.waitUntil(() => server.opened.size === 3, 'the third connection');
       await fixture.advance(20);
