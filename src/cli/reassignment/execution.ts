@@ -25,8 +25,8 @@ export interface ExecutionOptions {
   readonly bytesPerSecond: number | null;
   readonly wait: boolean;
   /**
-   * False unless the user asked for it. A lagging broker lists both the old and the new replicas of a partition
-   * that has just been reassigned, and a plan based on that would keep them all.
+   * False unless the user asked for it. A lagging broker lists both the old and the new replicas of a
+   * partition that has just been reassigned, and a plan based on that would keep them all.
    */
   readonly allowReplicationFactorChange: boolean;
   /** Reassignments in progress that the plan assumes will complete. They are awaited too. */
