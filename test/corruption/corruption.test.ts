@@ -84,6 +84,13 @@ const TARGETED_CASES: readonly {
     outcome: 'complete',
   },
   {
+    title: 'an emptied segment of a compacted log is reported only at the first startup',
+    mode: 'clean stop',
+    corrupt: (image) => ({ path: firstFileOf(image, 'compacted', '.log'), kind: 'cut', position: 0, bit: 0 }),
+    // Later records have superseded those in the segment.
+    outcome: 'complete',
+  },
+  {
     title: 'a corrupt abort marker below the recovery point leaves its transaction aborted',
     mode: 'late crash',
     corrupt: (image) => corruptBatchField(image, 'transactional', 10, 'producerId', { byte: 1 }),

@@ -320,7 +320,7 @@ function* loadSegments(context: LoadContext): Steps<LoadedSegments> {
     const needsScan = segment === null || segment.sizeBytes === 0 || needsEpochRebuild;
     const indexedOffset =
       needsScan && !isLast ? lastOffsetInIndexFiles(context, baseOffsets[i] as number) : -1;
-    const end = needsScan || isLast ? yield* scanSegment(context, i, segment, endOffset) : null;
+    let end = needsScan || isLast ? yield* scanSegment(context, i, segment, endOffset) : null;
     if (end !== null && end.isTorn) {
       // A clean shutdown never leaves a segment in this state.
       context.logger.warn('Found invalid data in a flushed segment; truncating it to the last valid batch', {
@@ -334,6 +334,11 @@ function* loadSegments(context: LoadContext): Steps<LoadedSegments> {
           segments,
           logEndOffset: baseOffsets[i] as number,
         });
+      }
+      if (end.segment === segment) {
+        // An emptied segment still has its old index entries, which would be reported at every startup.
+        segment.close();
+        end = { ...(yield* scanSegment(context, i, null, endOffset)), isTorn: true };
       }
       end.segment.file.truncate(end.segment.sizeBytes);
       end.segment.markDirty();
