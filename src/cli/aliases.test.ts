@@ -5,7 +5,7 @@ import { normalizeArguments } from './aliases.ts';
 const normalize = (line: string): string => normalizeArguments(line.split(' ')).join(' ');
 
 test('connection options before the command move behind its arguments', () => {
-  assert.equal(normalize('-b h:1 topic ls'), 'topics ls -b h:1');
+  assert.equal(normalize('-b h:1 topic ls'), 'topics list -b h:1');
   assert.equal(normalize('-bh:1 -Xa=b --timeout=5s group list'), 'groups list -b h:1 -X a=b --timeout 5s');
   assert.equal(normalize('--timeout 5s topics list --timeout 1m'), 'topics list --timeout 1m');
   assert.equal(normalize('-b h topics create -- -t'), 'topics create -b h -- -t');
@@ -23,6 +23,7 @@ test('command lines without a command, and arguments that look like an alias, ar
     '-b h --help',
     '--data-dir topic',
     'consume topic',
+    'consume ls',
     'toString',
   ])
     assert.equal(normalize(line), line);

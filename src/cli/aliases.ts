@@ -51,13 +51,14 @@ export function normalizeArguments(args: readonly string[]): string[] {
   const [name] = rest;
   if (name === undefined || name.startsWith('-')) return [...args];
   rest[0] = canonicalCommandName(name);
+  // For these two commands, the first argument is a topic.
+  if (rest[1] === 'ls' && name !== 'produce' && name !== 'consume') rest[1] = 'list';
   const terminator = rest.indexOf('--');
   return rest.toSpliced(terminator < 0 ? rest.length : terminator, 0, ...leading);
 }
 
-/** Adds `ls` and the aliases of `--bootstrap-server` to a command and its subcommands. */
+/** Adds the aliases of `--bootstrap-server` to a command and its subcommands. */
 export function addAliases(command: Command): void {
-  if (command.name() === 'list') command.alias('ls');
   const hasOption = (name: string): boolean => command.options.some(({ long }) => long === name);
   const addBootstrapServer = (value: string): string => {
     const previous = (command.getOptionValue('bootstrapServer') ?? []) as readonly string[];

@@ -87,7 +87,7 @@ test('fish completes commands, options, topics, groups, configs and files', asyn
   ]);
   assert.deepEqual(await complete('odradek groups describe '), ['readers']);
   assert.deepEqual(await complete('odradek produce completed --file lin'), ['lines.txt']);
-  assert.deepEqual(await complete('odradek cluster re'), ['remove-controller']);
+  assert.deepEqual(await complete('odradek cluster re'), ['rebalance', 'remove-controller']);
   assert.deepEqual(await complete('odradek cluster remove-controller '), ['1']);
   assert.deepEqual(await complete('odradek cluster unregister '), ['1']);
 });
