@@ -191,11 +191,15 @@ function manyConnectionsSuite(name: string, factory: NetworkFactory): void {
       const count = 300;
       const large = { frameCount: 0, peakBytes: 0 };
       const connectOptions = { host: env.host, port: listener.port, limits: limits(), handler: client };
-      const slow = Array.from({ length: count }, () => env.client.connect(connectOptions));
-      await env.waitUntil(
-        () => server.opened.size === count + 1 && client.opened.size === count + 1,
-        'all connections',
-      );
+      const slow: ConnectionId[] = [];
+      // Connect in groups. If all TLS handshakes share this thread at once, they can exceed their timeout.
+      while (slow.length < count) {
+        slow.push(...Array.from({ length: 20 }, () => env.client.connect(connectOptions)));
+        await env.waitUntil(
+          () => server.opened.size === slow.length + 1 && client.opened.size === slow.length + 1,
+          `${slow.length} connections`,
+        );
+      }
       server.onTable = (table) => {
         for (let i = 0; i < table.count; i++) if (table.end(i) - table.start(i) > 10) large.frameCount++;
       };

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { NodeClock } from '../../../src/io/node/clock.ts';
-import { TIMEOUT_FACTOR } from '../../harness/wait.ts';
 import type { ConformanceEnv } from './conformance-env.ts';
 
 /** Returns an environment that runs in real time. */
@@ -10,7 +9,7 @@ export function createRealEnv(): ConformanceEnv {
   return {
     clock,
     waitUntil: async (condition, description) => {
-      const endMs = clock.monotonicMs() + 10_000 * TIMEOUT_FACTOR;
+      const endMs = clock.monotonicMs() + 10_000;
       while (!condition()) {
         assert.ok(clock.monotonicMs() < endMs, `timed out waiting for ${description}`);
         await sleep(1);
