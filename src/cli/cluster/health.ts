@@ -26,7 +26,7 @@ interface Finding {
   readonly action: string;
 }
 
-/** From worst to least bad. A partition is reported only under the first that applies. */
+/** Most severe first. A partition is reported only under the first that applies. */
 const PARTITION_CHECKS = [
   {
     filter: { unavailable: true },
@@ -95,7 +95,7 @@ async function checkQuorum({ admin }: Session): Promise<Finding[]> {
       severity: 'error',
       code: 'voter_down',
       message: `Controller ${nodeId} is not fetching from the quorum leader.`,
-      action: `Start it, or run "odradek cluster remove-controller ${nodeId}" if it is gone for good.`,
+      action: `Start it, or run "odradek cluster remove-controller ${nodeId}" if it is permanently lost.`,
     }));
 }
 
@@ -105,7 +105,7 @@ async function checkBroker(
 ): Promise<Finding[]> {
   const name = `Broker ${nodeId} at ${host}:${port}`;
   if (isFenced) {
-    const action = `Start it, or run "odradek cluster decommission ${nodeId}" if it is gone for good.`;
+    const action = `Start it, or run "odradek cluster decommission ${nodeId}" if it is permanently lost.`;
     return [{ severity: 'error', code: 'broker_fenced', message: `${name} is fenced.`, action }];
   }
   return await checkLogDirs(session, nodeId).catch(
