@@ -2,6 +2,7 @@
  * Implements `odradek cluster rebalance` and `odradek cluster decommission`. Neither saves its plan: a second
  * run plans from the targets of the reassignments in progress, and so continues where the first one stopped.
  */
+import { BrokerError } from '../../base/broker-error.ts';
 import { type BrokerDescription, describeBrokers } from '../../client/admin/cluster-description.ts';
 import { describeQuorum, unregisterBroker } from '../../client/admin/quorum-admin.ts';
 import type { PartitionPlacement } from '../../client/placement/placement.ts';
@@ -98,8 +99,9 @@ async function balance(
     allowReplicationFactorChange: false,
     onPoll: (remaining) => report.reportProgress(session, remaining),
   });
-  if (outcome === 'started' || outcome === 'interrupted')
-    session.note('Run this command again to wait for the reassignment and finish.');
+  if (outcome === 'interrupted')
+    session.fail(new BrokerError('INTERRUPTED', 'interrupted; run this command again to resume'));
+  if (outcome === 'started') session.note('Run this command again to wait for the reassignment and finish.');
   if (outcome !== 'complete') return null;
   if (bytesPerSecond === null) await revertLeftoverThrottle(session);
   const moved = [...earlier, ...plan];
@@ -139,6 +141,9 @@ function checkTargets(
 
 /** @throws PreconditionError if a replica on the brokers cannot be copied, or might be overlooked */
 async function checkDrainable(session: Session, leaving: readonly number[], usage: DiskUsage): Promise<void> {
+  const [failure] = usage.failures;
+  if (failure !== undefined)
+    throw new PreconditionError(`cannot list the replicas of broker ${failure[0]}: ${failure[1]}`);
   const topics = await session.admin.describeTopics(null);
   // Metadata omits the topics that the principal may not describe, but DescribeLogDirs lists them.
   const visible = new Set(topics.map(({ name }) => name));
