@@ -1,13 +1,12 @@
-// Generates the metrics table in docs/operations.md. `--check` only verifies that it is up to date.
-import { METRICS } from '../src/node/metrics/metrics-page.ts';
+// Generates the tables in docs/metrics.md. `--check` only verifies that they are up to date.
+import { FAMILIES } from '../src/node/metrics/families.ts';
 import { writeGeneratedSection } from './generated-section.ts';
 
-const rows = METRICS.map(({ name, alias, kind, label, help }) => {
-  const labelSuffix = label === undefined ? '' : `{${label}}`;
-  const aliasNote = alias === undefined ? '' : ` Also exported as \`odradek_${alias}\`.`;
-  return `| \`odradek_${name}${labelSuffix}\` | ${kind} | ${help}${aliasNote} |`;
+const sections = Object.entries(FAMILIES).map(([title, families]) => {
+  const rows = families.map(({ name, kind, labels, help }) => {
+    const labelSuffix = labels.length === 0 ? '' : `{${labels.join(',')}}`;
+    return `| \`${name}${labelSuffix}\` | ${kind} | ${help} |`;
+  });
+  return `### ${title}\n\n| metric | kind | meaning |\n| --- | --- | --- |\n${rows.join('\n')}\n`;
 });
-writeGeneratedSection(
-  'docs/operations.md',
-  `| metric | kind | meaning |\n| --- | --- | --- |\n${rows.join('\n')}\n`,
-);
+writeGeneratedSection('docs/metrics.md', sections.join('\n'));

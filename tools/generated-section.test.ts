@@ -14,4 +14,4 @@ function check(generator: string): void {
 test('docs/compatibility.md lists the APIs that the broker advertises', () =>
   check('generate-compatibility.ts'));
 
-test('docs/operations.md lists the metrics', () => check('generate-metrics.ts'));
+test('docs/metrics.md lists the metrics', () => check('generate-metrics.ts'));

@@ -1,6 +1,7 @@
 /** Measures one workload on each of several running clusters, in alternating rounds. */
 import { execFileSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { fetchMetrics } from '../../test/harness/metrics-page.ts';
 import type { BenchCluster } from '../cluster-pair.ts';
 import { prefaultMemory } from '../harness.ts';
 import { recordNative } from '../profiling.ts';
@@ -20,6 +21,8 @@ export interface Schedule {
   readonly roundSeconds: number;
   /** Limit for each cluster. */
   readonly maxWarmUpSeconds: number;
+  /** If set, the metrics of Odradek's nodes are scraped at this interval during its rounds. */
+  readonly scrapeSeconds: number | undefined;
 }
 
 export interface RoundResult {
@@ -50,6 +53,7 @@ export async function measureWorkload(
   // Odradek's warm-up is the shortest. It comes last, so that Odradek does not sit idle before its rounds.
   for (const cluster of clusters.toReversed()) {
     const load = new Load(client, cluster, workload, await openSession(client, cluster, workload));
+    if (cluster === clusters[0]) load.scrapeSeconds = schedule.scrapeSeconds;
     const isWarm = await warmUp({
       name: `${workload.name}, ${cluster.name} × ${cluster.nodes.length}`,
       pids: cluster.pids,
@@ -85,6 +89,7 @@ async function openSession(client: JavaClient, cluster: BenchCluster, workload: 
 class Load {
   readonly cluster: BenchCluster;
   readonly session: Session;
+  scrapeSeconds: number | undefined;
   readonly #client: JavaClient;
   readonly #workload: Workload;
   /** Throughput of the previous round. */
@@ -104,10 +109,22 @@ class Load {
     const replicaBytes = Math.max(1, this.#recordsPerSecond) * seconds * RECORD_BYTES;
     prefaultMemory(1.5 * replicaBytes * this.cluster.nodes.length);
     const before = servingCpuSeconds(...this.cluster.pids);
-    const report = await this.session.run(this.#workload.recordsPerSecond, seconds);
+    const [report] = await Promise.all([
+      this.session.run(this.#workload.recordsPerSecond, seconds),
+      this.#scrapeFor(seconds),
+    ]);
     const cpuUs = ((servingCpuSeconds(...this.cluster.pids) - before) * 1e6) / report.records;
     this.#recordsPerSecond = report.records / report.seconds;
     return { cpuUs, recordsPerSecond: this.#recordsPerSecond, p50Ms: report.p50Ms, p99Ms: report.p99Ms };
+  }
+
+  async #scrapeFor(seconds: number): Promise<void> {
+    const { scrapeSeconds } = this;
+    if (scrapeSeconds === undefined) return;
+    for (let elapsed = 0; elapsed < seconds; elapsed += scrapeSeconds) {
+      if (elapsed > 0) await sleep(scrapeSeconds * 1000);
+      await Promise.all(this.cluster.nodes.map((node) => fetchMetrics(node.process)));
+    }
   }
 }
 

@@ -23,6 +23,7 @@ export const WORKLOAD_OPTIONS = {
   [`--workloads=${NAMES.join(',')}`]: new RegExp(`^--workloads=((${NAMES.join('|')})(,(?!$)|$))+$`),
   '--nodes=1|3': /^--nodes=[13]$/,
   '--odradek-only': /^--odradek-only$/,
+  '--scrape=SECONDS': /^--scrape=[1-9]\d*$/,
   '--seconds=3': /^--seconds=[1-9]\d?$/,
   '--max-warm-up=SECONDS': /^--max-warm-up=\d+$/,
   '--set=NAME=VALUE': /^--set=[^=]+=/,
@@ -47,6 +48,8 @@ export async function workloadRows(baseline?: string, flags: readonly string[] =
   const settings = Object.fromEntries(
     valuesOf('set').map((pair) => pair.split(/=(.*)/, 2) as [string, string]),
   );
+  const scrapeSeconds = valuesOf('scrape').map(Number)[0];
+  if (scrapeSeconds !== undefined) settings['odradek.admin.port'] = '0';
   const tools = await KafkaTools.provide();
   const reference =
     baseline === undefined
@@ -65,6 +68,7 @@ export async function workloadRows(baseline?: string, flags: readonly string[] =
           const [odradek, other] = await measureWorkload(client, clusters, workload, {
             rounds: ROUNDS,
             roundSeconds: Number(valuesOf('seconds')[0] ?? ROUND_SECONDS),
+            scrapeSeconds,
             maxWarmUpSeconds: Number(valuesOf('max-warm-up')[0] ?? maxWarmUpSeconds),
           });
           const result = { workload, nodes, odradek: odradek as Measurement, reference: other };

@@ -1,6 +1,6 @@
 import { BrokerError } from '../../src/base/broker-error.ts';
 import type { Clock } from '../../src/io/clock.ts';
-import type { HttpHandler, HttpListener, HttpResponse, HttpServer } from '../../src/io/http.ts';
+import type { HttpBody, HttpHandler, HttpListener, HttpResponse, HttpServer } from '../../src/io/http.ts';
 
 /** The HTTP server of a simulated host. Requests are plain function calls. */
 export class VirtualHttpServer implements HttpServer {
@@ -40,7 +40,12 @@ export class VirtualHttpServer implements HttpServer {
     this.#clock.defer(() => {
       const handler = this.#handlers.get(port);
       if (handler === undefined) done(null);
-      else handler({ method, path }, (response) => this.#clock.defer(() => done(response)));
+      else handler({ method, path }, (response) => this.#clock.defer(() => done(withTextBody(response))));
     });
   }
+}
+
+/** Returns the response as a client would receive it. */
+export function withTextBody({ body, ...head }: HttpResponse<HttpBody>): HttpResponse {
+  return { ...head, body: typeof body === 'string' ? body : Buffer.concat(body).toString() };
 }

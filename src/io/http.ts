@@ -10,14 +10,19 @@ export interface HttpRequest {
   readonly path: string;
 }
 
-export interface HttpResponse {
+/** A large body is passed in UTF-8 chunks, because encoding it in one piece would block the event loop. */
+export type HttpBody = string | readonly Buffer[];
+
+export interface HttpResponse<Body extends HttpBody = string> {
   readonly status: number;
   readonly contentType: string;
-  readonly body: string;
+  readonly body: Body;
 }
 
+export type HttpResponder = (response: HttpResponse<HttpBody>) => void;
+
 /** Handles one request. Must call `respond` exactly once, synchronously or asynchronously. */
-export type HttpHandler = (request: HttpRequest, respond: (response: HttpResponse) => void) => void;
+export type HttpHandler = (request: HttpRequest, respond: HttpResponder) => void;
 
 /** A listening HTTP server. */
 export interface HttpListener {

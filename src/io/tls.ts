@@ -67,8 +67,12 @@ export interface TlsEndpoint<Settings extends TlsSettings> {
   readonly report: TlsReport;
   /** Settings to try, in order, if the initial `settings()` cannot be loaded. */
   fallbacks?(): readonly Settings[];
-  /** Called once the stores are loaded, with a validator for later changes. */
-  onLoaded?(validate: TlsValidator<Settings>): void;
+  /**
+   * Called once the stores are loaded.
+   * @param validate checks later changes
+   * @param expiresAtMs returns when the current certificate chain expires, or null if there is no keystore
+   */
+  onLoaded?(validate: TlsValidator<Settings>, expiresAtMs: () => number | null): void;
 }
 
 /** TLS configuration of a listener. */

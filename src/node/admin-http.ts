@@ -1,5 +1,6 @@
 import type { Logger } from '../base/logger.ts';
-import type { HttpHandler, HttpResponse } from '../io/http.ts';
+import type { HttpHandler, HttpResponder, HttpResponse } from '../io/http.ts';
+import { METRICS_CONTENT_TYPE } from './metrics/exposition.ts';
 import type { MetricsPage } from './metrics/metrics-page.ts';
 
 /** Data sources of the admin HTTP server. */
@@ -39,14 +40,12 @@ function probeResponse(reason: string | null): HttpResponse {
   return reason === null ? textResponse(200, 'ok\n') : textResponse(503, `${reason}\n`);
 }
 
-function metrics({ metrics: page, logger }: AdminSources, respond: (response: HttpResponse) => void): void {
-  page.render().then(
-    ({ contentType, body }) => respond({ status: 200, contentType, body }),
-    (error: unknown) => {
-      logger.error('Failed to render metrics', { event: 'metrics.render_failed', error });
-      respond(textResponse(500, 'failed to collect metrics\n'));
-    },
-  );
+function metrics({ metrics: page, logger }: AdminSources, respond: HttpResponder): void {
+  page.render((error, body) => {
+    if (body !== undefined) return respond({ status: 200, contentType: METRICS_CONTENT_TYPE, body });
+    logger.error('Failed to render metrics', { event: 'metrics.render_failed', error });
+    return respond(textResponse(500, 'failed to collect metrics\n'));
+  });
 }
 
 function textResponse(status: number, body: string): HttpResponse {

@@ -4,6 +4,7 @@ import type { Compute } from '../io/compute.ts';
 import type { Disk } from '../io/disk.ts';
 import type { HttpServer } from '../io/http.ts';
 import type { Network } from '../io/network.ts';
+import type { SampleProcessUsage } from '../io/process-usage.ts';
 import type { Resources } from '../io/resources.ts';
 import type { Secrets } from '../io/secrets.ts';
 
@@ -16,5 +17,7 @@ export interface BrokerPorts {
   readonly http: HttpServer;
   readonly secrets: Secrets;
   readonly resources: Resources;
+  /** Without it, the node exports no process metrics. */
+  readonly processUsage?: SampleProcessUsage;
   readonly random: Random;
 }

@@ -6,6 +6,7 @@ import { ControllerLink } from '../broker/cluster/controller-link.ts';
 import type { ControllerLocation } from '../broker/cluster/controller-request-sender.ts';
 import type { MetadataCache } from '../broker/cluster/metadata-cache.ts';
 import { QuorumLink } from '../broker/cluster/quorum-link.ts';
+import { ConnectionTraffic } from '../client/connection/connection.ts';
 import { PeerConnections } from '../client/connection/peer-connections.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { QuorumController } from '../controller-server/quorum-controller.ts';
@@ -54,6 +55,7 @@ export class QuorumMember {
   readonly #options: QuorumMemberOptions;
   readonly #listeners: ControllerListeners | null;
   readonly #raftConnections: PeerConnections;
+  readonly #raftTraffic = new ConnectionTraffic();
   readonly #controllerConnections: ControllerConnections;
   readonly #peers: PeerMonitor;
   readonly #transport: NetworkTransport | null;
@@ -75,6 +77,7 @@ export class QuorumMember {
     this.#raftConnections = this.#createPeerConnections(
       'raft',
       config.get('controller.quorum.request.timeout.ms'),
+      this.#raftTraffic,
     );
     this.#controllerConnections = new ControllerConnections({
       config,
@@ -172,6 +175,8 @@ export class QuorumMember {
     const counts = this.#counts;
     return {
       ...raft,
+      traffic: this.#raftTraffic,
+      hasLeaderContact: this.hasLeaderContact,
       isActiveController: controller?.state === 'leading',
       activeBrokers: counts.brokers(false),
       fencedBrokers: counts.brokers(true),
@@ -335,12 +340,16 @@ export class QuorumMember {
     return quorum.leaderId === this.#options.config.nodeId ? 'local' : quorum.leaderAddress;
   }
 
-  #createPeerConnections(purpose: string, requestTimeoutMs: number): PeerConnections {
+  #createPeerConnections(
+    purpose: string,
+    requestTimeoutMs: number,
+    traffic?: ConnectionTraffic,
+  ): PeerConnections {
     const { config, ports } = this.#options;
     const { clock, network } = ports;
     const clientId = `${purpose}-${config.nodeId}`;
     const security = createPeerSecurity(ports, config, config.controllerListenerNames[0] ?? '');
-    return new PeerConnections({ clock, network, security, clientId, requestTimeoutMs });
+    return new PeerConnections({ clock, network, security, clientId, requestTimeoutMs, traffic });
   }
 
   #quorumMembership(): QuorumMembership | null {

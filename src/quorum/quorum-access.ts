@@ -18,6 +18,10 @@ export interface RaftState {
   /** -1 if unknown. */
   readonly highWatermark: number;
   readonly logEndOffset: number;
+  /** -1 if this node has not voted in the current epoch. */
+  readonly votedId: number;
+  readonly appendedRecords: number;
+  readonly fetchedRecords: number;
 }
 
 /** A `QuorumChannel` backed by the Raft client in this process. */
@@ -42,11 +46,12 @@ export class QuorumAccess implements QuorumChannel {
 
   /** Null if this node is not participating in the quorum. */
   get state(): RaftState | null {
-    const machine = this.#raftClient()?.machine;
-    if (machine === undefined) return null;
-    const { role, isVoter, epoch, highWatermark, logEndOffset } = machine;
+    const client = this.#raftClient();
+    if (client === null) return null;
+    const { appendedRecords, fetchedRecords } = client;
+    const { role, isVoter, epoch, highWatermark, logEndOffset, votedId } = client.machine;
     const name = role === 'follower' && !isVoter ? 'observer' : role;
-    return { role: name, epoch, highWatermark, logEndOffset };
+    return { role: name, epoch, highWatermark, logEndOffset, votedId, appendedRecords, fetchedRecords };
   }
 
   /** Whether this node is the leader, or has fetched from the leader within the fetch timeout. */

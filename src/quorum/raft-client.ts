@@ -66,6 +66,9 @@ const HAND_OVER_TIMEOUT_MS = 2_000;
 /** Drives the Raft machine, connecting it to the log, the `quorum-state` file, the clock and the network. */
 export class RaftClient {
   readonly machine: RaftMachine;
+  /** Records that this node has appended as the leader, and fetched as a follower or observer. */
+  appendedRecords = 0;
+  fetchedRecords = 0;
   readonly #environment: LogEnvironment;
   readonly #logger: Logger;
   readonly #log: PartitionLog;
@@ -195,6 +198,7 @@ export class RaftClient {
   /** Appends a batch at the offsets reserved by `reserve`. */
   write(buffer: Buffer, position: BatchPosition): void {
     const { baseOffset, endOffset, epoch, timestampMs } = position;
+    this.appendedRecords += endOffset - baseOffset;
     this.#listener.onLeaderAppend(buffer, position);
     this.#raftLog.append({ buffer, baseOffset, endOffset, epoch, origin: 'raft', nowMs: timestampMs });
     this.#drain();
@@ -289,6 +293,7 @@ export class RaftClient {
       }
       case 'append-fetched': {
         const { baseOffset, endOffset } = effect;
+        this.fetchedRecords += endOffset - baseOffset;
         const buffer = sliceBatches(this.#responsePayload(effect.correlationId), baseOffset, endOffset);
         const { epoch } = this.machine;
         const nowMs = this.#environment.clock.wallMs();

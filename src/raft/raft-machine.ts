@@ -116,6 +116,11 @@ export class RaftMachine {
     return this.#quorum.epoch;
   }
 
+  /** The candidate that this node voted for in the current epoch, or -1. */
+  get votedId(): number {
+    return this.#quorum.vote?.id ?? -1;
+  }
+
   /** The leader of the current epoch, or -1 if unknown. */
   get leaderId(): number {
     return this.#quorum.leaderId;

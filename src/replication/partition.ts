@@ -19,6 +19,7 @@ import type { LeaderAppend } from './leader-append.ts';
 import { type ProgressLink, ProgressList } from './progress-watcher.ts';
 import type { ReadReplica } from './replica-selector.ts';
 import type { ReplicaHost } from './replica-host.ts';
+import { TopicTraffic } from './topic-traffic.ts';
 
 /**
  * The local replica of a partition.
@@ -37,6 +38,11 @@ export class Partition {
   readonly partition: number;
   readonly topicId: Uuid;
   readonly localId: number;
+  /** Shared by the topic's replicas on this broker. */
+  readonly topicTraffic: TopicTraffic;
+  /** Bytes of record batches received from producers and sent to consumers. */
+  bytesIn = 0;
+  bytesOut = 0;
   #log: PartitionLog | null = null;
   readonly #leader: PartitionLeader;
   readonly #reader: FetchReader;
@@ -64,11 +70,13 @@ export class Partition {
     localId: number;
     minInsyncReplicas: number;
     host: ReplicaHost;
+    topicTraffic?: TopicTraffic;
   }) {
     this.topic = init.topic;
     this.partition = init.partition;
     this.topicId = init.topicId;
     this.localId = init.localId;
+    this.topicTraffic = init.topicTraffic ?? new TopicTraffic();
     this.#host = init.host;
     this.#leader = new PartitionLeader(this, {
       host: init.host,

@@ -1,4 +1,5 @@
 import type { CloseReason } from '../io/network.ts';
+import { LatencyHistogram } from './latency-histogram.ts';
 
 /** Greater than every API key. */
 const API_SLOTS = 128;
@@ -13,11 +14,27 @@ export class ApiCounters {
   /** Errors reported by the handler, at any level of a response. Only Produce and Fetch report them. */
   errors = 0;
   durationMsSum = 0;
+  readonly durations = new LatencyHistogram();
+  /** Responses after which a quota muted the connection, and the sum of their throttle times. */
+  throttled = 0;
+  throttleMsSum = 0;
 
   recordResponse(durationMs: number): void {
     this.responses++;
     this.durationMsSum += durationMs;
+    this.durations.record(durationMs);
   }
+
+  recordThrottle(throttleMs: number): void {
+    this.throttled++;
+    this.throttleMsSum += throttleMs;
+  }
+}
+
+export class ListenerCounters {
+  connections = 0;
+  /** Failed SASL exchanges, and client certificates that no principal mapping rule matches. */
+  authenticationFailures = 0;
 }
 
 /** All counters of a broker. They are plain numbers that the metrics endpoint reads on each scrape. */
@@ -25,6 +42,7 @@ export class Counters {
   readonly #apis: (ApiCounters | undefined)[] = Array.from({ length: API_SLOTS }, () => undefined);
   /** The number of closed connections, by reason. */
   readonly closed = new Map<CloseReason, number>();
+  readonly listeners = new Map<string, ListenerCounters>();
   connectionsAccepted = 0;
   connectionsOpen = 0;
   framesReceived = 0;
@@ -88,7 +106,21 @@ export class Counters {
     return keys;
   }
 
-  connectionClosed(reason: CloseReason): void {
+  /** Returns the counters of a listener, creating them on first use. */
+  listener(name: string): ListenerCounters {
+    let counters = this.listeners.get(name);
+    if (counters === undefined) this.listeners.set(name, (counters = new ListenerCounters()));
+    return counters;
+  }
+
+  connectionOpened(listener: string): void {
+    this.connectionsAccepted++;
+    this.connectionsOpen++;
+    this.listener(listener).connections++;
+  }
+
+  connectionClosed(listener: string, reason: CloseReason): void {
+    this.listener(listener).connections--;
     this.connectionsOpen--;
     this.closed.set(reason, (this.closed.get(reason) ?? 0) + 1);
   }

@@ -39,13 +39,17 @@ export class ResponseSender {
     for (;;) {
       const context = connection.shiftCompleted();
       if (context === null) return true;
-      this.#counters.api(context.apiKey).recordResponse(nowMs - context.receivedMs);
+      const counters = this.#counters.api(context.apiKey);
+      counters.recordResponse(nowMs - context.receivedMs);
       if (context.parts !== null) {
         if (connection.outbox === null) connection.outbox = context.parts;
         else for (const part of context.parts) connection.outbox.push(part);
         context.parts = null;
       }
-      if (context.throttleMs > 0) this.#mute(connection, nowMs + context.throttleMs);
+      if (context.throttleMs > 0) {
+        counters.recordThrottle(context.throttleMs);
+        this.#mute(connection, nowMs + context.throttleMs);
+      }
       if (context.outcome === 'close') return false;
     }
   }

@@ -3,6 +3,7 @@ import { Cli } from '../harness/clients/cli.ts';
 import type { Roles } from '../harness/cluster/cluster-node.ts';
 import { NodeCluster, type Voters } from '../harness/cluster/node-cluster.ts';
 import { type NodeProgram, ODRADEK_NODE } from '../harness/cluster/node-program.ts';
+import { fetchMetrics } from '../harness/metrics-page.ts';
 import { eventually } from '../harness/wait.ts';
 
 /** A killed broker can register again only after its session expires, so keep sessions short. */
@@ -90,9 +91,7 @@ export async function metricsOf(
   id: number,
   names: RegExp,
 ): Promise<Record<string, string>> {
-  const ready = cluster.node(id).process.lines.find((line) => line.includes('"Ready"')) ?? '{}';
-  const { admin } = JSON.parse(ready) as { readonly admin: string };
-  const page = await (await fetch(`http://${admin}/metrics`)).text();
+  const page = await fetchMetrics(cluster.node(id).process);
   const lines = page.split('\n').filter((line) => !line.startsWith('#') && names.test(line));
   return Object.fromEntries(lines.map((line) => line.replace('odradek_', '').split(' ')));
 }

@@ -6,6 +6,7 @@ import assert from 'node:assert/strict';
 import { VirtualClock } from '../../sim/virtual/clock.ts';
 import { VirtualCompute } from '../../sim/virtual/compute.ts';
 import { SSD_LATENCY, VirtualDisk } from '../../sim/virtual/disk.ts';
+import { withTextBody } from '../../sim/virtual/http.ts';
 import { MachineClock } from '../../sim/virtual/machine-clock.ts';
 import { VirtualInternet } from '../../sim/virtual/network.ts';
 import { virtualSecurityPorts } from '../../sim/virtual/secrets.ts';
@@ -136,7 +137,9 @@ export class VirtualNode {
 
   /** Sends a GET request to the admin server. */
   http(path: string): Promise<HttpResponse> {
-    return new Promise((resolve) => this.#admin?.({ method: 'GET', path }, resolve));
+    return new Promise((resolve) =>
+      this.#admin?.({ method: 'GET', path }, (response) => resolve(withTextBody(response))),
+    );
   }
 
   /** Returns the event codes logged at this level. */

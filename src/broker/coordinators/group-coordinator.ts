@@ -37,6 +37,13 @@ export interface GroupCoordinatorOptions {
   readonly assignmentStepSize: number | undefined;
 }
 
+export interface CommittedOffset {
+  readonly groupId: string;
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number;
+}
+
 /** Routes group operations to the shard that owns the group. */
 export class GroupCoordinator implements MetadataPublisher {
   readonly #host: CoordinatorHost<GroupShard>;
@@ -181,6 +188,19 @@ export class GroupCoordinator implements MetadataPublisher {
       shards++;
     }
     return { groups, offsets, shards };
+  }
+
+  /**
+   * Yields the committed offsets of the groups that this broker coordinates, one group after another. It
+   * reads a snapshot, so the caller may pause between items.
+   */
+  *committedOffsets(): IterableIterator<CommittedOffset> {
+    const { results } = this.readAll(({ state }) => state.context.committed(state.offsets.byGroup));
+    for (const groups of results)
+      for (const [groupId, topics] of groups)
+        for (const [topic, partitions] of topics)
+          for (const [partition, { committedOffset }] of partitions)
+            yield { groupId, topic, partition, offset: committedOffset };
   }
 
   /** Unloads all shards and fails their pending requests. */

@@ -1,11 +1,14 @@
 import type { Uuid } from '../../base/uuid.ts';
 import type { Partition } from '../../replication/partition.ts';
+import { TopicTraffic } from '../../replication/topic-traffic.ts';
 import type { TopicPartitions } from './partition-work.ts';
 
 /** The partitions hosted by this broker, indexed by topic ID and by topic name. */
 export class PartitionRegistry {
   readonly #byId = new Map<Uuid, TopicPartitions>();
   readonly #byName = new Map<string, TopicPartitions>();
+  /** The traffic of the topics that have been removed. */
+  readonly pastTraffic = new TopicTraffic();
 
   topicById(id: Uuid): TopicPartitions | undefined {
     return this.#byId.get(id);
@@ -26,7 +29,7 @@ export class PartitionRegistry {
   getOrAddTopic(name: string, id: Uuid): TopicPartitions {
     let topic = this.#byId.get(id);
     if (topic === undefined) {
-      topic = { name, id, partitions: new Map() };
+      topic = { name, id, partitions: new Map(), traffic: new TopicTraffic() };
       this.#byId.set(id, topic);
       this.#byName.set(name, topic);
     }
@@ -37,12 +40,13 @@ export class PartitionRegistry {
   remove(topic: TopicPartitions, partition: number): void {
     topic.partitions.delete(partition);
     if (topic.partitions.size > 0) return;
-    this.#byId.delete(topic.id);
+    if (this.#byId.delete(topic.id)) this.pastTraffic.add(topic.traffic);
     // The name may already belong to a re-created topic.
     if (this.#byName.get(topic.name) === topic) this.#byName.delete(topic.name);
   }
 
   clear(): void {
+    for (const { traffic } of this.#byId.values()) this.pastTraffic.add(traffic);
     this.#byId.clear();
     this.#byName.clear();
   }

@@ -1,6 +1,7 @@
 import type { Uuid } from '../../base/uuid.ts';
 import type { PartitionRegistration } from '../../metadata/topics/partition-registration.ts';
 import type { Partition } from '../../replication/partition.ts';
+import type { TopicTraffic } from '../../replication/topic-traffic.ts';
 import type { ReplicaLogSpec } from './replica-logs.ts';
 
 /** This broker's replicas of one topic. */
@@ -8,6 +9,7 @@ export interface TopicPartitions {
   readonly name: string;
   readonly id: Uuid;
   readonly partitions: Map<number, Partition>;
+  readonly traffic: TopicTraffic;
 }
 
 /** A pending metadata change for a replica, whose log may have to be loaded or created first. */

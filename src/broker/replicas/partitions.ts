@@ -6,6 +6,7 @@ import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import type { Partition } from '../../replication/partition.ts';
+import type { TopicTraffic } from '../../replication/topic-traffic.ts';
 import type { MetadataCache } from '../cluster/metadata-cache.ts';
 import { PartitionRegistry } from './partition-registry.ts';
 import type { TopicPartitions } from './partition-work.ts';
@@ -75,6 +76,11 @@ export class Partitions implements MetadataPublisher {
 
   topics(): IterableIterator<TopicPartitions> {
     return this.#registry.topics();
+  }
+
+  /** The traffic of the topics that this broker no longer hosts. */
+  get pastTraffic(): TopicTraffic {
+    return this.#registry.pastTraffic;
   }
 
   /** Whether the replica is the leader once its pending role change, if any, has been applied. */

@@ -115,6 +115,7 @@ export class ReplicaDeltaApplier {
       localId: this.#options.localId,
       minInsyncReplicas,
       host: this.#options.host,
+      topicTraffic: topic.traffic,
     });
     topic.partitions.set(index, partition);
     return partition;

@@ -25,6 +25,7 @@ import type {
   ReceiveBudget,
   SendPart,
 } from '../../io/network.ts';
+import { isBytes } from '../../io/send-queue.ts';
 import type { ApiVersionsResponse } from '../../protocol/messages/api-versions.ts';
 import { ProtocolError } from '../../protocol/protocol-error.ts';
 import { API_VERSIONS } from '../apis.ts';
@@ -33,6 +34,14 @@ import { responseError, ClientError, type Done } from '../client-error.ts';
 import { ApiVersionTable } from './api-version-table.ts';
 import type { PeerSecurity } from '../../security/peer-security.ts';
 import { authenticateWithSasl } from './sasl-exchange.ts';
+
+/** Counters that several connections can share. Byte counts include the size prefix of each frame. */
+export class ConnectionTraffic {
+  requests = 0;
+  responses = 0;
+  sentBytes = 0;
+  receivedBytes = 0;
+}
 
 export interface ConnectionOptions {
   readonly network: Network;
@@ -50,6 +59,7 @@ export interface ConnectionOptions {
   /** Limit on buffered response bytes, shared by all of a client's connections. */
   readonly budget: ReceiveBudget;
   readonly security?: PeerSecurity | undefined;
+  readonly traffic?: ConnectionTraffic | undefined;
   /** Called with the ApiVersions response, before any other response is delivered. */
   readonly onVersions?: (response: ApiVersionsResponse) => void;
 }
@@ -213,6 +223,11 @@ export class Connection {
       // Allow the network layer to deliver one frame per request in flight.
       this.#options.network.setCredits(this.#id, this.#inFlight.length);
     }
+    const { traffic } = this.#options;
+    if (traffic !== undefined) {
+      traffic.requests++;
+      for (const part of parts) traffic.sentBytes += isBytes(part) ? part.length : part.lengthBytes;
+    }
     this.#options.network.send(this.#id, parts);
     return pending.expectsResponse ? undefined : pending.done(NO_RESPONSE);
   }
@@ -336,6 +351,11 @@ export class Connection {
       if (pending === undefined) {
         this.close(this.#malformedResponseError('an unsolicited response'));
         return;
+      }
+      const { traffic } = this.#options;
+      if (traffic !== undefined) {
+        traffic.responses++;
+        traffic.receivedBytes += 4 + frames.end(i) - frames.start(i);
       }
       this.#completeRequest(pending, frames, i);
     }

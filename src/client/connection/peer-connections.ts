@@ -3,7 +3,7 @@ import type { Network, ReceiveBudget } from '../../io/network.ts';
 import { CLIENT_VERSION } from '../apis.ts';
 import type { Call } from '../call.ts';
 import { ClientError, type Done } from '../client-error.ts';
-import { Connection, NO_RESPONSE, type SendOptions } from './connection.ts';
+import { Connection, type ConnectionTraffic, NO_RESPONSE, type SendOptions } from './connection.ts';
 import type { PeerSecurity } from '../../security/peer-security.ts';
 
 /** Receive budget shared by one instance's connections. It is raised if a single response may be larger. */
@@ -28,6 +28,7 @@ export interface PeerConnectionsOptions {
   readonly clientId: string;
   readonly requestTimeoutMs: number;
   readonly security: PeerSecurity;
+  readonly traffic?: ConnectionTraffic | undefined;
   /** Defaults to 32 MiB. */
   readonly maxResponseBytes?: number;
   /**

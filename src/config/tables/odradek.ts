@@ -1,5 +1,5 @@
 import { boolean, int, list, string } from '../definition.ts';
-import { between, nonEmptyString, oneOf, orExactly } from '../validation/value-rules.ts';
+import { atLeast, between, nonEmptyString, oneOf, orExactly } from '../validation/value-rules.ts';
 
 /** Odradek-specific configs. All names start with `odradek.`. */
 export const odradekConfigs = {
@@ -16,6 +16,14 @@ export const odradekConfigs = {
     doc:
       'Port of the admin HTTP server (/metrics, /livez, /healthz and /readyz); -1 disables the server and 0 ' +
       'selects a free port.',
+  }),
+  'odradek.admin.metrics.max.series': int({
+    default: 10_000,
+    rule: atLeast(0),
+    importance: 'LOW',
+    doc:
+      'Maximum number of series of each per-topic, per-partition or per-group metric. The remaining ones are ' +
+      'combined into one series whose labels are "(other)".',
   }),
   'odradek.auto.format': boolean({
     default: false,

@@ -1,6 +1,6 @@
 import type * as http from 'node:http';
 import { BrokerError } from '../../base/broker-error.ts';
-import type { HttpHandler, HttpListener, HttpResponse, HttpServer } from '../http.ts';
+import type { HttpHandler, HttpListener, HttpServer } from '../http.ts';
 
 const HEADERS_TIMEOUT_MS = 5_000;
 const REQUEST_TIMEOUT_MS = 10_000;
@@ -69,15 +69,16 @@ function serve(handler: HttpHandler, request: http.IncomingMessage, response: ht
   request.resume();
   const method = request.method ?? 'GET';
   const path = (request.url ?? '/').replace(/[?#].*$/s, '');
-  handler({ method, path }, (result: HttpResponse) => {
+  handler({ method, path }, (result) => {
     if (response.destroyed) return;
-    const body = Buffer.from(result.body);
+    const chunks = typeof result.body === 'string' ? [Buffer.from(result.body)] : result.body;
     response.writeHead(result.status, {
       'content-type': result.contentType,
-      'content-length': body.length,
+      'content-length': chunks.reduce((sum, chunk) => sum + chunk.length, 0),
       'cache-control': 'no-store',
       'x-content-type-options': 'nosniff',
     });
-    response.end(method === 'HEAD' ? undefined : body);
+    if (method !== 'HEAD') for (const chunk of chunks) response.write(chunk);
+    response.end();
   });
 }

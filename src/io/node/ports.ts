@@ -4,6 +4,7 @@ import type { Compute } from '../compute.ts';
 import type { Disk } from '../disk.ts';
 import type { HttpServer } from '../http.ts';
 import type { Network } from '../network.ts';
+import type { SampleProcessUsage } from '../process-usage.ts';
 import type { Resources } from '../resources.ts';
 import type { Secrets } from '../secrets.ts';
 import { AddonCompute } from './addon/compute.ts';
@@ -19,6 +20,7 @@ import { nodeSecrets } from './node-secrets.ts';
 import { PortableCompute } from './portable/compute.ts';
 import { PortableFileOperations } from './portable/file-operations.ts';
 import { PortableNetwork } from './portable/network.ts';
+import { sampleProcessUsage } from './process-usage.ts';
 import { nodeResources } from './resources.ts';
 
 /** All the I/O interfaces that a broker needs. */
@@ -30,6 +32,7 @@ export interface Ports {
   readonly http: HttpServer;
   readonly secrets: Secrets;
   readonly resources: Resources;
+  readonly processUsage: SampleProcessUsage;
   /** Seeded from system entropy, but not cryptographically secure. */
   readonly random: Random;
   readonly implementation: 'addon' | 'portable';
@@ -69,6 +72,7 @@ export function createPorts(options: PortsOptions = {}): Ports {
       random,
       secrets: nodeSecrets,
       resources: nodeResources,
+      processUsage: sampleProcessUsage,
       disk: new NodeDisk({ clock, operations: new PortableFileOperations(), ...limits }),
       network: new PortableNetwork({ clock, debugPoison, background }),
       compute: new PortableCompute(),
@@ -84,6 +88,7 @@ export function createPorts(options: PortsOptions = {}): Ports {
     random,
     secrets: nodeSecrets,
     resources: nodeResources,
+    processUsage: sampleProcessUsage,
     disk: new NodeDisk({ clock, operations: new AddonFileOperations(binding), ...limits }),
     network: new AddonNetwork({
       binding,

@@ -1,5 +1,6 @@
 import type { CleanerGauges } from '../../log/cleaner/log-cleaner.ts';
 import type { TransactionCounts } from '../../broker/coordinators/transaction-coordinator.ts';
+import type { ConnectionTraffic } from '../../client/connection/connection.ts';
 import type { Counters } from '../../server/counters.ts';
 import type { ReplicaGauges } from './replica-gauges.ts';
 
@@ -20,11 +21,18 @@ export interface QuorumGauges {
   /** For example `leader`, `follower` or `observer`. */
   readonly role: string;
   readonly leaderId: number;
+  /** Whether this node is the leader, or has fetched from it within the fetch timeout. */
+  readonly hasLeaderContact: boolean;
+  readonly votedId: number;
   readonly epoch: number;
   readonly highWatermark: number;
   readonly logEndOffset: number;
   readonly commitLatencyAverageMs: number;
   readonly commitLatencyMaxMs: number;
+  readonly appendedRecords: number;
+  readonly fetchedRecords: number;
+  /** The Raft requests that this node sends. */
+  readonly traffic: Readonly<ConnectionTraffic>;
 }
 
 /** Values that are sampled on each scrape. */
@@ -54,6 +62,7 @@ type MetricKind = 'counter' | 'gauge';
 /** A number for an unlabeled metric, or one number per value of `Metric.label`. */
 export type MetricValue = number | ReadonlyMap<string, number>;
 
+/** A node-level metric. Its name is exported with the prefix `odradek_`. */
 export interface Metric {
   readonly kind: MetricKind;
   readonly name: string;

@@ -48,6 +48,11 @@ export const QUORUM_METRICS: readonly Metric[] = [
     value: (_, { quorum }) => new Map(quorum === null ? [] : [[quorum.role, 1]]),
   },
   gauge('raft_current_leader', 'ID of the quorum leader, or -1 if unknown.', (quorum) => quorum.leaderId),
+  gauge(
+    'raft_has_leader',
+    '1 if this node is the quorum leader or has recently fetched from it, otherwise 0.',
+    (quorum) => Number(quorum.hasLeaderContact),
+  ),
   gauge('raft_current_epoch', 'Current quorum epoch.', (quorum) => quorum.epoch),
   gauge('raft_high_watermark', 'High watermark of the metadata log.', (quorum) => quorum.highWatermark),
   gauge('raft_log_end_offset', 'End offset of the metadata log.', (quorum) => quorum.logEndOffset),

@@ -47,6 +47,9 @@ export class NodeTls implements MetadataPublisher {
   readonly #dynamic: DynamicBrokerConfigs;
   /** Keyed by side and listener name. An entry is added once the stores have been loaded. */
   readonly #validators = new Map<string, (next: BrokerConfig) => string | null>();
+  /** Keyed by listener name. */
+  readonly #certificateExpiries = new Map<string, () => number | null>();
+  readonly #failedHandshakes = new Map<string, number>();
   #dynamicConfigsImage = ConfigurationsImage.EMPTY;
   #logger: Logger | null = null;
 
@@ -64,10 +67,26 @@ export class NodeTls implements MetadataPublisher {
     if (delta.configs !== null) this.#dynamicConfigsImage = image.configs;
   }
 
+  /** The number of failed handshakes on each TLS listener. */
+  get failedHandshakes(): ReadonlyMap<string, number> {
+    return this.#failedHandshakes;
+  }
+
+  /** Returns the wall-clock time at which the certificate chain of each TLS listener expires. */
+  certificateExpiriesMs(): Map<string, number> {
+    const expiries = new Map<string, number>();
+    for (const [listener, read] of this.#certificateExpiries) {
+      const expiresAtMs = read();
+      if (expiresAtMs !== null) expiries.set(listener, expiresAtMs);
+    }
+    return expiries;
+  }
+
   /** Returns the server-side TLS configuration of a listener. */
   server(listenerName: string, protocol: SecurityProtocol): TlsServer {
     const read = (effectiveConfig: BrokerConfig) =>
       serverSettings(effectiveConfig, this.#config, listenerName, protocol);
+    if (!this.#failedHandshakes.has(listenerName)) this.#failedHandshakes.set(listenerName, 0);
     return { side: 'server', ...this.#createSide('server', listenerName, read) };
   }
 
@@ -100,7 +119,11 @@ export class NodeTls implements MetadataPublisher {
     const isInterNode = listener === listeners.interBrokerName || listener === controllerListenerNames[0];
     return {
       settings,
-      report: (level, message, details) => this.#logger?.[level](message, { listener, ...details }),
+      report: (level, message, details) => {
+        if (details.event === 'tls.handshake_failed')
+          this.#failedHandshakes.set(listener, (this.#failedHandshakes.get(listener) ?? 0) + 1);
+        this.#logger?.[level](message, { listener, ...details });
+      },
       // Used if the initial settings cannot be loaded. Only the stores, protocols and cipher suites revert to
       // their static values, so a dynamic ssl.client.auth=required stays in effect.
       fallbacks: () => {
@@ -109,7 +132,8 @@ export class NodeTls implements MetadataPublisher {
           (staticSettings) => ({ ...settings(), ...staticSettings }),
         );
       },
-      onLoaded: (validate) => {
+      onLoaded: (validate, expiresAtMs) => {
+        if (side === 'server') this.#certificateExpiries.set(listener, expiresAtMs);
         this.#validators.set(`${side} ${listener}`, (config) => {
           const next = read(config);
           const problem = isEqual(next, settings()) ? null : validate(next, isInterNode);

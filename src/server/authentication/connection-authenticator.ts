@@ -35,6 +35,8 @@ export class ConnectionAuthenticator {
   addListener(endpoint: ListenerEndpoint): boolean {
     const { config, table, peerLogger, securityPorts } = this.#options;
     const { listenerName, securityProtocol } = endpoint;
+    // Creating the counters now exports them as 0, so that an alert sees the first failure as an increase.
+    const counters = this.#options.counters.listener(listenerName);
     const sasl = createListenerSasl(config, endpoint, {
       ports: securityPorts,
       image: () => table.metadata,
@@ -66,6 +68,7 @@ export class ConnectionAuthenticator {
       this.#byListener.set(listenerName, (connection, { subject }) => {
         const mapped = toPrincipal(subject);
         if (mapped === null) {
+          counters.authenticationFailures++;
           this.#logUnmappedCertificate(connection, subject);
           return false;
         }

@@ -83,6 +83,7 @@ class Client {
       {
         sasl: { mechanisms: new Map(['PLAIN', 'PLAIN2'].map((name) => [name, mechanism])) },
         table,
+        counters: new Counters(),
         timerWheel,
         monotonicMs,
         nowMs: monotonicMs,

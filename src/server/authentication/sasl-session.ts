@@ -261,8 +261,9 @@ export class SaslSession implements Dispatcher, SaslExchange {
    * @param body null to close without a response.
    */
   #reject(context: RequestContext, body: object | null, reason: string): void {
-    const { failureDelayMs, monotonicMs, peerLogger, timerWheel } = this.#services;
+    const { counters, failureDelayMs, monotonicMs, peerLogger, timerWheel } = this.#services;
     const { listener, peerHost, peerPort } = this.#connection;
+    counters.listener(listener).authenticationFailures++;
     peerLogger.warn('SASL authentication failed', {
       event: 'sasl.authentication_failed',
       reason,

@@ -137,8 +137,7 @@ export class ConnectionManager {
     const { dispatcher, authenticate, monotonicMs } = this.#options;
     const connection = new Connection(id, listener, peer, dispatcher, monotonicMs());
     this.#byId.set(id, connection);
-    this.#counters.connectionsAccepted++;
-    this.#counters.connectionsOpen++;
+    this.#counters.connectionOpened(listener);
     if (this.#pipeline.isDraining || authenticate?.(connection, peer) === false) {
       this.#close(connection, 'now');
       return;
@@ -167,7 +166,7 @@ export class ConnectionManager {
   #onClosed(id: ConnectionId, reason: CloseReason, detail: string): void {
     const connection = this.#byId.get(id);
     if (connection === undefined) return;
-    this.#counters.connectionClosed(reason);
+    this.#counters.connectionClosed(connection.listener, reason);
     // Ordinary disconnects are not logged. 'range' means that a file range could not be sent in full.
     if (reason === 'frame-size' || reason === 'frame-timeout' || reason === 'range')
       logClosed(this.#options.peerLogger, connection, { reason, detail });

@@ -7,6 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { VirtualClock } from '../../../sim/virtual/clock.ts';
 import { VirtualCompute } from '../../../sim/virtual/compute.ts';
 import { SSD_LATENCY, VirtualDisk } from '../../../sim/virtual/disk.ts';
+import { withTextBody } from '../../../sim/virtual/http.ts';
 import { VirtualInternet } from '../../../sim/virtual/network.ts';
 import { virtualSecurityPorts } from '../../../sim/virtual/secrets.ts';
 import { type LogFields, type Logger } from '../../../src/base/logger.ts';
@@ -134,7 +135,7 @@ class MemoryHttp implements HttpServer {
   get(path: string): Promise<HttpResponse> {
     return new Promise((resolve, reject) => {
       if (this.handler === null) reject(new Error('the admin port is not enabled'));
-      else this.handler({ method: 'GET', path }, resolve);
+      else this.handler({ method: 'GET', path }, (response) => resolve(withTextBody(response)));
     });
   }
 }

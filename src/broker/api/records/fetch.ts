@@ -391,17 +391,20 @@ class FetchCall extends Timer implements FetchWaiter, DelayedOperation {
   }
 
   /**
-   * Records error metrics and replication quota usage. Throttled replicas use up the quota even when in the
-   * ISR.
+   * Records metrics and replication quota usage. Throttled replicas use up the quota even when in the ISR.
    */
   #recordMetrics(partitions: readonly FetchPartition[]): void {
     const { clock, counters, replicationQuota } = this.#services;
     for (const { topic, partition, errorCode, lengthBytes, replica, fetchOffset } of partitions) {
+      replica?.topicTraffic.recordFetch(errorCode);
       if (errorCode !== ErrorCode.NONE) counters.api(this.#context.apiKey).errors++;
       else if (this.#isReplica && lengthBytes > 0) {
         replica?.onSentToFollower(this.#replicaId, fetchOffset, lengthBytes);
         if (replicationQuota.isThrottled(topic, partition))
           replicationQuota.record(lengthBytes, clock.monotonicMs());
+      } else if (replica !== null) {
+        replica.bytesOut += lengthBytes;
+        replica.topicTraffic.bytesOut += lengthBytes;
       }
     }
   }

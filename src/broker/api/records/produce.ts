@@ -270,6 +270,7 @@ class ProduceCall extends Timer {
       this.#reject(topic, result, this.services.partitions.missingPartitionError(topic, result.index));
       return;
     }
+    partition.topicTraffic.produceRequests++;
     if (records === null || records.length === 0) {
       this.#reject(topic, result, ErrorCode.INVALID_RECORD);
       return;
@@ -299,6 +300,7 @@ class ProduceCall extends Timer {
     );
     if (errorCode === ErrorCode.NONE) return;
     this.#pendingAppends--;
+    partition.topicTraffic.recordProduceError(errorCode);
     if (verification !== null) partition.log?.onAppendRejected(records);
     this.#reject(topic, result, errorCode);
   }
@@ -456,6 +458,7 @@ class PartitionAppend extends AcknowledgementWaiter {
       this.#call.onPartitionError(this, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
       return;
     }
+    this.partition.topicTraffic.recordProduceError(outcome.errorCode);
     this.result.errorMessage = outcome.errorMessage;
     if (outcome.recordErrors.length > 0) {
       this.result.recordErrors = outcome.recordErrors.map(({ batchIndex, message }) => ({
@@ -467,16 +470,22 @@ class PartitionAppend extends AcknowledgementWaiter {
   }
 
   #onAccepted(outcome: AppendResult): void {
-    if (!outcome.duplicate) {
-      const { counters } = this.#call.services;
-      counters.recordsAppended += outcome.endOffset - outcome.baseOffset;
-      counters.recordBytesAppended += this.#recordBytes;
-    }
+    if (!outcome.duplicate) this.#recordTraffic(outcome.endOffset - outcome.baseOffset);
     if (this.#call.acks !== ACKS_ALL) return;
     this.endOffset = outcome.endOffset;
     const immediateResult = this.partition.awaitAcknowledgement(this, this.#leaderEpoch);
     if (immediateResult === null) this.#call.addPendingAck(this);
     else if (immediateResult !== ErrorCode.NONE) this.#call.onPartitionError(this, immediateResult);
+  }
+
+  #recordTraffic(recordCount: number): void {
+    const { partition } = this;
+    const { counters } = this.#call.services;
+    counters.recordsAppended += recordCount;
+    counters.recordBytesAppended += this.#recordBytes;
+    partition.topicTraffic.recordsIn += recordCount;
+    partition.topicTraffic.bytesIn += this.#recordBytes;
+    partition.bytesIn += this.#recordBytes;
   }
 
   override onAcknowledged(errorCode: ErrorCode): void {

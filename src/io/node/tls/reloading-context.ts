@@ -58,7 +58,10 @@ export class ReloadingContext<Settings extends TlsSettings> {
     this.#fingerprint = storeFingerprint(this.#lastSettings);
     this.#lastCheckMs = Date.now();
     this.#loaded = this.#loadInitial();
-    endpoint.onLoaded?.((next, isInterNode) => this.#validate(next, isInterNode));
+    endpoint.onLoaded?.(
+      (next, isInterNode) => this.#validate(next, isInterNode),
+      () => this.#expiresAtMs(),
+    );
     this.#warnIfOutsideValidity();
   }
 
@@ -142,6 +145,11 @@ export class ReloadingContext<Settings extends TlsSettings> {
       validTo: certificate?.validTo ?? '',
     });
     this.#warnIfOutsideValidity();
+  }
+
+  #expiresAtMs(): number | null {
+    const chain = this.current.identity?.chain ?? [];
+    return chain.length === 0 ? null : Math.min(...chain.map(({ validTo }) => Date.parse(validTo)));
   }
 
   #warnIfOutsideValidity(): void {

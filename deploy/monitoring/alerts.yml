@@ -1,0 +1,126 @@
+# Prometheus alert rules for Odradek. They assume one scrape job per cluster.
+groups:
+  - name: odradek
+    rules:
+      - alert: OdradekNodeDown
+        expr: up == 0 and on (job, instance) max_over_time(odradek_raft_current_epoch[24h])
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.instance }} does not respond to scrapes.'
+      - alert: OdradekBrokerFenced
+        expr: max by (job) (odradek_fenced_broker_count) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $value }} registered brokers are not running. Restart or decommission them.'
+      - alert: OdradekQuorumLost
+        expr: max by (job) (odradek_active_controller_count) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'The cluster has no active controller. Restart a majority of the controllers.'
+      - alert: OdradekNodeWithoutQuorumLeader
+        expr: odradek_raft_has_leader == 0 and on (job) max by (job) (odradek_active_controller_count) == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} cannot reach the active controller. Its /readyz gives the cause.'
+      - alert: OdradekOfflinePartitions
+        expr: max by (job) (odradek_offline_partitions_count) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $value }} partitions have no leader. Run odradek topics describe --unavailable.'
+      - alert: OdradekUnderMinIsr
+        expr: sum by (job) (odradek_under_min_isr_partition_count) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $value }} partitions reject writes with acks=all.'
+      - alert: OdradekUnderReplicatedPartitions
+        expr: sum by (job) (odradek_under_replicated_partitions) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $value }} partitions have an out-of-sync replica. Run odradek cluster health.'
+      - alert: OdradekUncleanLeaderElection
+        expr: max by (job) (increase(odradek_unclean_leader_elections_total[10m])) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: 'An out-of-sync replica became leader, so records may be lost.'
+      - alert: OdradekOfflineLogDirectory
+        expr: odradek_offline_log_directories > 0
+        labels: { severity: critical }
+        annotations:
+          summary: 'A log directory of {{ $labels.instance }} has failed. Replace the disk and restart the broker.'
+      - alert: OdradekOfflineReplicas
+        expr: odradek_offline_replica_count > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} has {{ $value }} offline replicas. Its log gives the cause.'
+      - alert: OdradekCorruptReplicas
+        expr: increase(odradek_corrupt_replicas_total[30m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} found corrupt batches. Check its disks.'
+      - alert: OdradekLowDiskSpace
+        expr: odradek_log_directory_free_bytes / odradek_log_directory_capacity_bytes < 0.1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.path }} on {{ $labels.instance }} has {{ $value | humanizePercentage }} free.'
+      - alert: OdradekUncleanablePartitions
+        expr: odradek_log_cleaner_uncleanable_partitions > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} cannot compact {{ $value }} partitions. See its cleaner.uncleanable events.'
+      - alert: OdradekHangingTransaction
+        expr: odradek_partitions_with_late_transactions_count > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'A transaction blocks read_committed consumers. Run odradek transactions find-hanging.'
+      - alert: OdradekCertificateExpiresSoon
+        expr: (odradek_certificate_expiry_timestamp_seconds - time()) / 86400 < 14
+        labels: { severity: warning }
+        annotations:
+          summary: 'The {{ $labels.listener }} certificate of {{ $labels.instance }} expires in {{ $value | humanize }} days.'
+      - alert: OdradekAuthenticationFailures
+        expr: sum by (job, listener) (rate(odradek_authentication_failures_total[5m])) > 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Clients keep failing to authenticate on {{ $labels.listener }}. See the sasl.authentication_failed events.'
+      - alert: OdradekEventLoopSaturated
+        expr: rate(odradek_event_loop_busy_seconds_total[5m]) > 0.9
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The main thread of {{ $labels.instance }} is saturated. Add nodes or rebalance.'
+      - alert: OdradekHeapNearlyFull
+        expr: odradek_heap_used_bytes / odradek_heap_limit_bytes > 0.85
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} is close to its heap limit. Raise --max-old-space-size.'
+      # A transaction marker at the end of a partition can leave a consumer with a permanent lag of 1.
+      - alert: OdradekConsumerStalled
+        expr: |
+          max by (job, consumergroup, topic) (odradek_consumer_group_max_lag_records) > 1
+          and
+          max by (job, consumergroup, topic) (changes(odradek_consumer_group_committed_offsets[5m])) == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Group {{ $labels.consumergroup }} has stopped consuming {{ $labels.topic }}.'
+      - alert: OdradekConsumerFallingBehind
+        expr: |
+          max by (job, consumergroup, topic) (odradek_consumer_group_lag_seconds) > 900
+          and max by (job, consumergroup, topic) (odradek_consumer_group_max_lag_records) > 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind on {{ $labels.topic }}.'

@@ -1,0 +1,93 @@
+/** Prometheus's text format, written in steps so that a large page does not block the event loop (ADR 44). */
+import type { Steps } from '../../base/steps.ts';
+
+export const METRICS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
+/** Every label of the series that combines those over the limit. It is not a legal topic name. */
+export const OVERFLOW_LABEL = '(other)';
+
+const SERIES_PER_STEP = 256;
+const CHUNK_LENGTH = 64 * 1024;
+
+export interface Series {
+  /** In the order of `Family.labels`. Trailing labels may be omitted. */
+  readonly labels: readonly (string | number)[];
+  readonly value: number;
+  /** Appended to the name, for the parts of a histogram. */
+  readonly suffix?: '_bucket' | '_sum' | '_count';
+}
+
+/** A metric name and the series that it has in a `Sample`. */
+export interface Family<Sample> {
+  readonly kind: 'counter' | 'gauge' | 'histogram';
+  readonly name: string;
+  readonly help: string;
+  readonly labels: readonly string[];
+  /** How to combine the labeled series over the limit. Required if users determine the label values. */
+  readonly overflow?: 'sum' | 'max';
+  readonly series: (sample: Sample) => Iterable<Series>;
+}
+
+/** Returns the page in UTF-8 chunks. `maxSeries` limits each family that has an `overflow` rule. */
+export function* renderFamilies<Sample>(
+  families: readonly Family<Sample>[],
+  sample: Sample,
+  maxSeries: number,
+): Steps<Buffer[]> {
+  const page = new ChunkedText();
+  for (const family of families) {
+    const { name, help, kind, overflow } = family;
+    page.append(`# HELP ${name} ${help.replaceAll('\\', '\\\\')}\n# TYPE ${name} ${kind}\n`);
+    let count = 0;
+    let rest: number | null = null;
+    for (const series of family.series(sample)) {
+      const { labels, value } = series;
+      if (labels.length === 0 || ++count <= maxSeries || overflow === undefined)
+        page.append(formatSeries(family, series));
+      else if (rest === null) rest = value;
+      else rest = overflow === 'sum' ? rest + value : Math.max(rest, value);
+      if (count % SERIES_PER_STEP === SERIES_PER_STEP - 1) yield;
+    }
+    if (rest !== null)
+      page.append(formatSeries(family, { labels: family.labels.map(() => OVERFLOW_LABEL), value: rest }));
+    yield;
+  }
+  return page.finish();
+}
+
+function formatSeries(family: Pick<Family<never>, 'name' | 'labels'>, series: Series): string {
+  const { labels, value, suffix = '' } = series;
+  let pairs = '';
+  for (const [i, label] of labels.entries())
+    pairs += `${i === 0 ? '' : ','}${family.labels[i]}="${escapeLabel(label)}"`;
+  const number = Number.isFinite(value)
+    ? value
+    : String(value)
+        .replace(/^Infinity/, '+Inf')
+        .replace('-Infinity', '-Inf');
+  return `${family.name}${suffix}${pairs === '' ? '' : `{${pairs}}`} ${number}\n`;
+}
+
+function escapeLabel(label: string | number): string | number {
+  if (typeof label === 'number' || !/["\\\n]/.test(label)) return label;
+  return label.replaceAll(/["\\]/g, '\\$&').replaceAll('\n', '\\n');
+}
+
+class ChunkedText {
+  readonly #chunks: Buffer[] = [];
+  #text = '';
+
+  append(text: string): void {
+    this.#text += text;
+    if (this.#text.length >= CHUNK_LENGTH) this.#flush();
+  }
+
+  finish(): Buffer[] {
+    this.#flush();
+    return this.#chunks;
+  }
+
+  #flush(): void {
+    this.#chunks.push(Buffer.from(this.#text));
+    this.#text = '';
+  }
+}

@@ -1,0 +1,70 @@
+/** The catalog of all metrics. */
+import { apiName } from '../../protocol/api-keys.ts';
+import { LATENCY_BOUNDS_MS } from '../../server/latency-histogram.ts';
+import type { Series } from './exposition.ts';
+import { KAFKA_FAMILIES } from './kafka-families.ts';
+import { LAG_FAMILIES } from './lag/lag-families.ts';
+import type { Metric } from './metric.ts';
+import { NODE_METRICS } from './node-metrics.ts';
+import { QUORUM_METRICS } from './quorum-metrics.ts';
+import { REPLICA_METRICS } from './replica-metrics.ts';
+import { type Scrape, type ScrapeFamily, seriesByKey } from './scrape.ts';
+import { SYSTEM_FAMILIES } from './system-families.ts';
+import { TOPIC_FAMILIES } from './topic-families.ts';
+
+const REQUEST_DURATION: ScrapeFamily = {
+  kind: 'histogram',
+  name: 'odradek_request_duration_seconds',
+  help: 'Time from receiving a request to sending its response, including the wait of a Fetch for new records.',
+  labels: ['api', 'le'],
+  series: requestDurations,
+};
+
+/** In output order, by the heading under which they are documented. */
+export const FAMILIES: Readonly<Record<string, readonly ScrapeFamily[]>> = {
+  Node: [REQUEST_DURATION, ...NODE_METRICS.flatMap(toFamilies)],
+  Replication: REPLICA_METRICS.flatMap(toFamilies),
+  Quorum: QUORUM_METRICS.flatMap(toFamilies),
+  'Process, disks and TLS': SYSTEM_FAMILIES,
+  "Kafka's names for node metrics": KAFKA_FAMILIES,
+  'Topics and partitions': TOPIC_FAMILIES,
+  'Consumer groups': LAG_FAMILIES,
+};
+
+function toFamilies({ kind, name, alias, help, label, value }: Metric): ScrapeFamily[] {
+  const family: ScrapeFamily = {
+    kind,
+    name: `odradek_${name}`,
+    help,
+    labels: label === undefined ? [] : [label],
+    series({ counters, gauges }) {
+      const sampled = value(counters, gauges);
+      return typeof sampled === 'number' ? [{ labels: [], value: sampled }] : seriesByKey(sampled);
+    },
+  };
+  if (alias === undefined) return [family];
+  return [family, { ...family, name: `odradek_${alias}`, help: `Alias of ${family.name}.` }];
+}
+
+/** Returns an array, so that the buckets and the count of an API are read in one step. */
+function requestDurations({ counters }: Scrape): Series[] {
+  return counters.apiKeys().flatMap((key): Series[] => {
+    const api = apiName(key);
+    const { durations, durationMsSum } = counters.api(key);
+    let count = 0;
+    const buckets = Array.from(durations.counts, (inBucket, i): Series => {
+      const boundMs = LATENCY_BOUNDS_MS[i];
+      count += inBucket;
+      return {
+        suffix: '_bucket',
+        labels: [api, boundMs === undefined ? '+Inf' : boundMs / 1000],
+        value: count,
+      };
+    });
+    return [
+      ...buckets,
+      { suffix: '_sum', labels: [api], value: durationMsSum / 1000 },
+      { suffix: '_count', labels: [api], value: count },
+    ];
+  });
+}

@@ -1,0 +1,140 @@
+import { ErrorCode } from '../../../base/errors.ts';
+import type { Logger } from '../../../base/logger.ts';
+import { limitRepeats } from '../../../base/repeat-limiter.ts';
+import type { Steps } from '../../../base/steps.ts';
+import type { MetadataCache } from '../../../broker/cluster/metadata-cache.ts';
+import { LIST_OFFSETS } from '../../../client/apis.ts';
+import { ClientError } from '../../../client/client-error.ts';
+import type { PeerAddress, PeerConnections } from '../../../client/connection/peer-connections.ts';
+import { OffsetSpec } from '../../../client/list-offsets.ts';
+import type { Clock } from '../../../io/clock.ts';
+import type { ListOffsetsResponse } from '../../../protocol/messages/list-offsets.ts';
+import type { Partition } from '../../../replication/partition.ts';
+
+/** Well below Prometheus's default scrape timeout of 10 s, so an unresponsive peer does not fail a scrape. */
+export const LOOKUP_TIMEOUT_MS = 2000;
+/** Bounds the time to encode a request and decode its response. */
+const MAX_PARTITIONS_PER_REQUEST = 1000;
+const LOCAL_LOOKUPS_PER_STEP = 256;
+const WARNING_LIMIT = { maxPerInterval: 1, intervalMs: 10 * 60_000 };
+const CONSUMER_REPLICA_ID = -1;
+
+export interface OffsetQuery {
+  readonly topic: string;
+  readonly partition: number;
+  /** A timestamp or `OffsetSpec.LATEST`. */
+  readonly timestampMs: number;
+  /** Not called if the lookup fails. Null means that no record has such a timestamp. */
+  readonly onResult: (found: { readonly offset: number; readonly timestampMs: number } | null) => void;
+}
+
+export interface OffsetLookupOptions {
+  readonly nodeId: number;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly metadataCache: MetadataCache;
+  readonly connections: PeerConnections;
+  readonly addressOf: (brokerId: number) => PeerAddress | null;
+  readonly localReplica: (topic: string, partition: number) => Partition | null;
+}
+
+/** Looks up offsets on the partition leaders: directly on this broker, and with ListOffsets on the others. */
+export class OffsetLookup {
+  readonly #options: OffsetLookupOptions;
+  readonly #logger: Logger;
+  #pending = 0;
+  #resume: (() => void) | null = null;
+
+  constructor(options: OffsetLookupOptions) {
+    this.#options = options;
+    const monotonicMs = (): number => options.clock.monotonicMs();
+    this.#logger = limitRepeats(options.logger, { ...WARNING_LIMIT, monotonicMs }).logger;
+  }
+
+  /** Runs at most one query per partition and waits for the results. Calls must not overlap. */
+  *run(queries: Iterable<OffsetQuery>): Steps<void> {
+    const { metadataCache, nodeId } = this.#options;
+    const byLeader = new Map<number, OffsetQuery[]>();
+    let count = 0;
+    for (const query of queries) {
+      const { leaderId } = metadataCache.leader(query.topic, query.partition);
+      if (leaderId === nodeId) this.#lookUpLocally(query);
+      else {
+        const batch = byLeader.get(leaderId) ?? [];
+        byLeader.set(leaderId, batch);
+        if (batch.push(query) === MAX_PARTITIONS_PER_REQUEST) this.#send(leaderId, batch.splice(0));
+      }
+      // A timestamp search reads the log, so it gets a step of its own.
+      if (++count % LOCAL_LOOKUPS_PER_STEP === 0 || query.timestampMs >= 0) yield;
+    }
+    for (const [leaderId, batch] of byLeader) this.#send(leaderId, batch);
+    if (this.#pending === 0) return;
+    yield (resume) => {
+      this.#resume = resume;
+    };
+  }
+
+  #lookUpLocally({ topic, partition, timestampMs, onResult }: OffsetQuery): void {
+    const replica = this.#options.localReplica(topic, partition);
+    // A new leader's high watermark may be behind the previous leader's (KIP-207).
+    if (
+      replica?.isLeader !== true ||
+      replica.log === null ||
+      replica.epochStartOffset > replica.highWatermark
+    )
+      return;
+    if (timestampMs === OffsetSpec.LATEST) {
+      onResult({ offset: replica.highWatermark, timestampMs: -1 });
+      return;
+    }
+    this.#pending++;
+    replica.log.offsetForTimestamp(timestampMs, (errorCode, found) => {
+      if (errorCode === ErrorCode.NONE) onResult(found);
+      this.#onComplete();
+    });
+  }
+
+  #send(leaderId: number, queries: readonly OffsetQuery[]): void {
+    const address = this.#options.addressOf(leaderId);
+    if (address === null || queries.length === 0) return;
+    const topics = [...Map.groupBy(queries, ({ topic }) => topic)].map(([name, partitions]) => ({
+      name,
+      partitions: partitions.map(({ partition, timestampMs }) => ({
+        partitionIndex: partition,
+        timestamp: timestampMs,
+      })),
+    }));
+    const request = { replicaId: CONSUMER_REPLICA_ID, topics, timeoutMs: LOOKUP_TIMEOUT_MS };
+    this.#pending++;
+    this.#options.connections.send(address, LIST_OFFSETS, request, {}, (response) => {
+      if (!(response instanceof ClientError)) this.#deliver(queries, response);
+      this.#onComplete();
+    });
+  }
+
+  #deliver(queries: readonly OffsetQuery[], response: ListOffsetsResponse): void {
+    const byPartition = new Map(queries.map((query) => [`${query.topic}-${query.partition}`, query]));
+    for (const { name, partitions } of response.topics) {
+      for (const { partitionIndex, errorCode, offset, timestamp } of partitions) {
+        if (errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+          this.#logger.warn(
+            'Failed to compute consumer lag: the inter-broker principal needs Describe on the topic',
+            {
+              event: 'metrics.lag_lookup_denied',
+              topic: name,
+            },
+          );
+        if (errorCode !== ErrorCode.NONE) continue;
+        const found = offset < 0 ? null : { offset, timestampMs: Number(timestamp) };
+        byPartition.get(`${name}-${partitionIndex}`)?.onResult(found);
+      }
+    }
+  }
+
+  #onComplete(): void {
+    if (--this.#pending > 0) return;
+    const resume = this.#resume;
+    this.#resume = null;
+    resume?.();
+  }
+}

@@ -1,0 +1,54 @@
+import type { ProcessUsage } from '../../io/process-usage.ts';
+import type { Counters } from '../../server/counters.ts';
+import type { Family, Series } from './exposition.ts';
+import type { LagSample } from './lag/consumer-lag.ts';
+import type { Gauges } from './metric.ts';
+import type { TopicSample } from './topic-sample.ts';
+
+export interface DirectorySpace {
+  readonly path: string;
+  readonly freeBytes: number;
+  readonly totalBytes: number;
+}
+
+/** Everything that one scrape reads. */
+export interface Scrape {
+  readonly nodeId: number;
+  readonly isBroker: boolean;
+  readonly isController: boolean;
+  /** `host:port` of the first advertised listener. Null until the broker is registered. */
+  readonly address: string | null;
+  readonly counters: Counters;
+  readonly gauges: Gauges;
+  readonly topics: TopicSample;
+  readonly lag: LagSample;
+  readonly usage: (ProcessUsage & { readonly eventLoopUtilization: number }) | null;
+  readonly directories: readonly DirectorySpace[];
+  /** Both by listener. */
+  readonly certificateExpiriesMs: ReadonlyMap<string, number>;
+  readonly failedHandshakes: ReadonlyMap<string, number>;
+  /** Metadata records per second. */
+  readonly raftAppendRate: number;
+  readonly raftFetchRate: number;
+}
+
+export type ScrapeFamily = Family<Scrape>;
+
+/** Defines a family with one unlabeled series, which is omitted if `read` returns no value. */
+export function single(
+  kind: ScrapeFamily['kind'],
+  name: string,
+  help: string,
+  read: (scrape: Scrape) => number | null | undefined,
+): ScrapeFamily {
+  const series = (scrape: Scrape): Series[] => {
+    const value = read(scrape) ?? null;
+    return value === null ? [] : [{ labels: [], value }];
+  };
+  return { kind, name, help, labels: [], series };
+}
+
+/** Returns a series for each entry, labeled with its key. */
+export function seriesByKey(values: ReadonlyMap<string, number>, scale = 1): Series[] {
+  return [...values].map(([key, value]) => ({ labels: [key], value: value * scale }));
+}

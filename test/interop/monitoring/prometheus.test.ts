@@ -1,0 +1,195 @@
+// Runs the shipped dashboard and alert rules in Prometheus against three loaded nodes.
+import assert from 'node:assert/strict';
+import { X509Certificate } from 'node:crypto';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { Kafka, logLevel } from 'kafkajs';
+import { FAMILIES } from '../../../src/node/metrics/families.ts';
+import { cliOf, prepareCluster, REPLICATED } from '../../cluster/odradek-cluster.ts';
+import { KafkaTools } from '../../harness/brokers/kafka-tools.ts';
+import '../../harness/clients/kafkajs-stop.ts';
+import { addSaslListeners } from '../../harness/cluster/sasl-listeners.ts';
+import type { NodeCluster } from '../../harness/cluster/node-cluster.ts';
+import { toolOrSkip } from '../../harness/environment.ts';
+import { expectErrors } from '../../harness/error-guard.ts';
+import { run } from '../../harness/run.ts';
+import { certificateFor } from '../../harness/security/tls.ts';
+import { freePort } from '../../harness/temporary.ts';
+import { eventually, retryUntilPasses, sleep } from '../../harness/wait.ts';
+import { JOB, MONITORING_DIRECTORY, Prometheus } from './prometheus.ts';
+
+const WAIT = { timeoutMs: 20_000, intervalMs: 500 };
+const GROUP_COMMAND = 'org.apache.kafka.tools.consumer.group.ConsumerGroupCommand';
+const CERTIFICATE = certificateFor('broker', undefined, 90);
+const VARIABLES = { __rate_interval: '10s', job: JOB, instance: '.*', topic: '.*', group: '.*' };
+/** Depends on the machine that runs the test. */
+const IGNORED_ALERT = 'OdradekLowDiskSpace';
+
+interface Dashboard {
+  readonly templating: { readonly list: readonly { readonly type: string; readonly query: string }[] };
+  readonly panels: readonly { readonly title: string; readonly targets?: readonly { expr: string }[] }[];
+}
+
+test('Prometheus monitors a cluster with the shipped dashboard and alerts', async (t) => {
+  const tools = await KafkaTools.orSkip(t);
+  if (tools === null || toolOrSkip(t, 'prometheus') === null || toolOrSkip(t, 'kcat') === null) return;
+  expectErrors('quorum.unavailable');
+  const { cluster, adminAddresses, saslAddress, tlsAddress } = await startCluster(t);
+  const prometheus = await Prometheus.start(t, adminAddresses);
+  const stopLoad = await startLoad(t, cluster);
+  const valuesOf = async (query: string) =>
+    (await prometheus.query(query)).map(({ value }) => Number(value[1]));
+  const alertFires = (name: string, labels: Record<string, string | undefined> = {}) =>
+    retryUntilPasses(async () => {
+      const alerts = (await prometheus.firing()).filter(({ alertname }) => alertname === name);
+      assert.partialDeepStrictEqual(alerts, [labels], name);
+    }, WAIT);
+
+  await t.test('every panel and variable has data, and no alert fires', async () => {
+    for (const [title, query] of dashboardQueries())
+      await eventually(`${title} has data`, async () => (await valuesOf(query)).some(Number.isFinite), WAIT);
+    assert.deepEqual(
+      await prometheus.query(`max_over_time(ALERTS{alertstate="firing", alertname!="${IGNORED_ALERT}"}[1h])`),
+      [],
+    );
+  });
+
+  await t.test('every metric has a series, including those that the alerts use', async () => {
+    const names = Object.values(FAMILIES)
+      .flat()
+      .map(({ name, kind }) => (kind === 'histogram' ? `${name}_bucket` : name));
+    const rules = readFileSync(join(MONITORING_DIRECTORY, 'alerts.yml'), 'utf8');
+    const exported = new Set(
+      (await prometheus.query('{job="odradek"}')).map(({ metric }) => metric['__name__']),
+    );
+    const missing = [...names, ...(rules.match(/\bodradek_\w+/g) ?? [])].filter(
+      (name) => !exported.has(name),
+    );
+    assert.deepEqual(missing, []);
+  });
+
+  await t.test('security metrics report the certificate and failed authentications', async () => {
+    const expirySeconds = Date.parse(new X509Certificate(CERTIFICATE.certificate).validTo) / 1000;
+    assert.deepEqual(await valuesOf('odradek_certificate_expiry_timestamp_seconds'), [expirySeconds]);
+    const sasl = { mechanism: 'plain', username: 'app', password: 'wrong' } as const;
+    for (const options of [{ brokers: [saslAddress], sasl }, { brokers: [tlsAddress] }])
+      await assert.rejects(
+        new Kafka({ ...options, retry: { retries: 0 }, logLevel: logLevel.NOTHING }).admin().connect(),
+      );
+    await retryUntilPasses(async () => {
+      assert.deepEqual(await valuesOf('sum(odradek_authentication_failures_total{listener="SASL"})'), [1]);
+      assert.equal((await valuesOf('odradek_tls_handshake_failures_total{listener="TLS"} > 0')).length, 1);
+    }, WAIT);
+  });
+
+  await t.test("a stalled consumer fires an alert, and its lag equals ConsumerGroupCommand's", async () => {
+    await stopLoad();
+    const input = Array.from({ length: 1000 }, (_, i) => `key${i}:value\n`).join('');
+    await run('kcat', ['-P', '-b', cluster.bootstrap, '-t', 'orders', '-K:'], { timeoutMs: 30_000, input });
+    const args = ['--bootstrap-server', cluster.bootstrap, '--describe', '--group', 'billing'];
+    const { stdout } = await tools.run(GROUP_COMMAND, args, { timeoutMs: 60_000 });
+    const rows = [...stdout.matchAll(/^billing +orders +(\d+) +(\d+) +(\d+) +(\d+)/gm)];
+    assert.equal(rows.length, 6, stdout);
+    await alertFires('OdradekConsumerStalled', { consumergroup: 'billing', topic: 'orders' });
+    for (const [, partition, ...expected] of rows) {
+      const names = ['consumergroup_current_offset', 'topic_partition_current_offset', 'consumergroup_lag'];
+      const queries = names.map((name) =>
+        valuesOf(`kafka_${name}{topic="orders", partition="${partition}"}`),
+      );
+      assert.deepEqual((await Promise.all(queries)).flat(), expected.map(Number));
+    }
+  });
+
+  await t.test('a killed broker fires alerts', async () => {
+    await cluster.node(3).process.kill();
+    await alertFires('OdradekNodeDown', { instance: adminAddresses[2] });
+    await alertFires('OdradekBrokerFenced');
+    await alertFires('OdradekUnderReplicatedPartitions');
+    assert.ok(!(await prometheus.firing()).some(({ alertname }) => alertname === 'OdradekQuorumLost'));
+  });
+
+  await t.test('a lost quorum fires an alert', async () => {
+    await cluster.node(2).process.kill();
+    await alertFires('OdradekQuorumLost');
+  });
+});
+
+/** Returns the title and query of every panel and variable, with the variables filled in. */
+function dashboardQueries(): [string, string][] {
+  const text = readFileSync(join(MONITORING_DIRECTORY, 'dashboard.json'), 'utf8');
+  const filled = text.replaceAll(
+    /\$(\w+)/g,
+    (match, name) => VARIABLES[name as keyof typeof VARIABLES] ?? match,
+  );
+  const { templating, panels } = JSON.parse(filled) as Dashboard;
+  const variables = templating.list
+    .filter(({ type }) => type === 'query')
+    .map(({ query }): [string, string] => {
+      const [, selector, label] = /^label_values\((.+), (\w+)\)$/.exec(query) ?? assert.fail(query);
+      return [
+        query,
+        `label_replace(${selector}, "found", "yes", "${label}", ".+") and on (found) label_replace(vector(1), "found", "yes", "", "")`,
+      ];
+    });
+  return [
+    ...variables,
+    ...panels.flatMap(({ title, targets = [] }) =>
+      targets.map(({ expr }): [string, string] => [title, expr]),
+    ),
+  ];
+}
+
+/** The nodes authenticate to each other with SASL, and node 1 also has a TLS listener. */
+async function startCluster(t: TestContext) {
+  const cluster = await prepareCluster(
+    t,
+    ['broker,controller', 'broker,controller', 'broker,controller'],
+    REPLICATED,
+  );
+  const [saslAddress = ''] = await addSaslListeners(cluster);
+  const adminAddresses: string[] = [];
+  for (const node of cluster.nodes) {
+    const port = await freePort();
+    node.configure({ 'odradek.admin.port': String(port) });
+    adminAddresses.push(`127.0.0.1:${port}`);
+  }
+  const tlsAddress = `127.0.0.1:${await freePort()}`;
+  const { directory, properties } = cluster.node(1).spec;
+  const keystore = join(directory, 'keystore.pem');
+  writeFileSync(keystore, CERTIFICATE.key + CERTIFICATE.certificate);
+  cluster.node(1).configure({
+    listeners: `${properties['listeners']},TLS://${tlsAddress}`,
+    'listener.security.protocol.map': `${properties['listener.security.protocol.map']},TLS:SSL`,
+    'ssl.keystore.type': 'PEM',
+    'ssl.keystore.location': keystore,
+  });
+  await cluster.format();
+  await cluster.start();
+  await cliOf(cluster, 1).text(['topics', 'create', 'orders', '--partitions', '6']);
+  return { cluster, adminAddresses, saslAddress, tlsAddress };
+}
+
+/** Starts a producer and the group `billing`. Returns a function that stops them. */
+async function startLoad(t: TestContext, cluster: NodeCluster): Promise<() => Promise<void>> {
+  const kafka = new Kafka({ brokers: cluster.bootstrap.split(','), logLevel: logLevel.NOTHING });
+  const producer = kafka.producer();
+  const consumer = kafka.consumer({ groupId: 'billing', maxWaitTimeInMs: 200 });
+  await Promise.all([producer.connect(), consumer.connect()]);
+  await consumer.subscribe({ topic: 'orders', fromBeginning: true });
+  await consumer.run({ eachBatch: async () => undefined });
+  const stopping = new AbortController();
+  const producing = (async () => {
+    const messages = Array.from({ length: 60 }, (_, i) => ({ partition: i % 6, value: 'x'.repeat(1000) }));
+    while (!stopping.signal.aborted)
+      await Promise.all([producer.send({ topic: 'orders', messages }), sleep(100)]);
+  })();
+  const stop = async () => {
+    if (stopping.signal.aborted) return;
+    stopping.abort();
+    await producing;
+    await Promise.all([producer.disconnect(), consumer.disconnect()]);
+  };
+  t.after(stop);
+  return stop;
+}
