@@ -21,7 +21,11 @@ import { type MetaProperties, parseMetaProperties } from './meta-properties.ts';
  */
 export function* createDirectoryDurably(disk: Disk, path: string): Steps<void> {
   const parents: string[] = [];
-  for (let current = path; current !== '/' && !disk.exists(current); current = parentOf(current))
+  for (
+    let current = path;
+    current.includes('/') && current !== '/' && !disk.exists(current);
+    current = parentOf(current)
+  )
     parents.push(parentOf(current));
   disk.makeDirectory(path);
   for (const parent of parents.toReversed()) {

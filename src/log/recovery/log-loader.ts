@@ -18,6 +18,7 @@ import {
 } from '../directory/file-names.ts';
 import { IRREGULARITIES_FILE, Irregularities } from '../segment/irregularities.ts';
 import type { PendingAppend } from '../append/pending-append.ts';
+import { isCompacted } from '../segment/offset-gaps.ts';
 import { LeaderEpochCache } from '../index/leader-epoch-cache.ts';
 import {
   completeInterruptedOperations,
@@ -335,8 +336,10 @@ function* loadSegments(context: LoadContext): Steps<LoadedSegments> {
           logEndOffset: baseOffsets[i] as number,
         });
       }
-      if (end.segment === segment) {
-        // An emptied segment still has its old index entries, which would be reported at every startup.
+      // An emptied segment still has its old index entries, which would be reported at every startup. In a
+      // log that is not compacted, they must stay: they prove the loss until it has been recorded or
+      // repaired.
+      if (end.segment === segment && isCompacted({ config: request.config, offsets: request.checkpointed })) {
         segment.close();
         end = { ...(yield* scanSegment(context, i, null, endOffset)), isTorn: true };
       }

@@ -442,3 +442,24 @@ function legacyMessage(magic: 0 | 1, offset: number): Buffer {
   message.writeUInt32BE(crc32(message.subarray(16)), 12);
   return message;
 }
+
+test('an emptied segment is still reported after a crash that prevented recording the loss', () => {
+  expectErrors('log.records_missing_between_segments', 'log.records_missing_in_segment');
+  const harness = new LogHarness({ config: { segmentBytes: 400 } }).open();
+  for (let i = 0; i < 20; i++) harness.produce(harness.log(), harness.batch(1));
+  const { baseOffset, file } = harness.log().segments[1] ?? assert.fail();
+  const { path } = file;
+  harness.close();
+  harness.disk.replaceFile(path, Buffer.alloc(0), assert.ifError);
+  harness.clock.runFor(100);
+  const matches = (name: string): boolean => name.includes('irregularities');
+  const clearFault = harness.disk.faults.add({ operation: 'rename', matches, code: 'ENOSPC' });
+  harness.open().log();
+  harness.clock.runFor(50);
+  harness.crash('process');
+  clearFault();
+  const log = harness.open().log();
+  const corruptOffsets = watchCorruption(harness);
+  log.read(baseOffset, { maxBytes: 1000, upperBoundOffset: log.logEndOffset, minOneBatch: true });
+  assert.deepEqual(corruptOffsets, [baseOffset]);
+});
