@@ -15,13 +15,13 @@ groups:
         annotations:
           summary: '{{ $value }} registered brokers are not running. Restart or decommission them.'
       - alert: OdradekQuorumLost
-        expr: max by (job) (odradek_active_controller_count) == 0
+        expr: max by (job) (odradek_raft_has_leader) == 0
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: 'The cluster has no active controller. Restart a majority of the controllers.'
       - alert: OdradekNodeWithoutQuorumLeader
-        expr: odradek_raft_has_leader == 0 and on (job) max by (job) (odradek_active_controller_count) == 1
+        expr: odradek_raft_has_leader == 0 and on (job) max by (job) (odradek_raft_has_leader) == 1
         for: 2m
         labels: { severity: warning }
         annotations:
@@ -61,7 +61,7 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has {{ $value }} offline replicas. Its log gives the cause.'
       - alert: OdradekCorruptReplicas
-        expr: increase(odradek_corrupt_replicas_total[30m]) > 0
+        expr: increase(odradek_corrupt_replicas_total[30m]) > 0 or odradek_corrupt_replicas > 0
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} found corrupt batches. Check its disks.'
@@ -117,10 +117,14 @@ groups:
         annotations:
           summary: 'Group {{ $labels.consumergroup }} has stopped consuming {{ $labels.topic }}.'
       - alert: OdradekConsumerFallingBehind
-        expr: |
-          max by (job, consumergroup, topic) (odradek_consumer_group_lag_seconds) > 900
-          and max by (job, consumergroup, topic) (odradek_consumer_group_max_lag_records) > 1
+        expr: max by (job, consumergroup, topic) (odradek_consumer_group_backlog_seconds) > 900
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: 'Group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind on {{ $labels.topic }}.'
+      - alert: OdradekConsumerLagUnknown
+        expr: sum by (job) (odradek_consumer_group_unknown_lag_partitions) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The lag of {{ $value }} partitions is unknown. Check their leaders and the ACLs of the brokers.'

@@ -152,6 +152,13 @@ export class Partition {
     return this.#leader.state?.epochStartOffset ?? -1;
   }
 
+  /**
+   * False on a follower, and on a new leader whose high watermark may be behind its predecessor's (KIP-207).
+   */
+  get hasCurrentHighWatermark(): boolean {
+    return this.isLeader && this.highWatermark >= this.epochStartOffset;
+  }
+
   /** Attaches the partition's log and subscribes to its appends and flushes. May be called only once. */
   attach(log: PartitionLog): void {
     assert(this.#log === null && !this.#stopped, 'the partition must not be stopped or already have a log');

@@ -159,12 +159,13 @@ test('the coordinator reports the lag on local and remote leaders, in records an
     metric = await scrape(cluster);
   }
   assert.equal(Math.round(metric('odradek_consumer_group_lag_seconds')['current/orders'] as number), 60);
+  assert.equal(metric('odradek_consumer_group_backlog_seconds')['current/orders'], 0);
 
   for (const id of [3, 2]) await cluster.stopNode(id);
   await cluster.runFor(SETTLE_MS);
   metric = await scrape(cluster, [1]);
   assert.equal(metric('kafka_consumergroup_lag')[`${quoted}/2`], undefined);
-  assert.equal(metric('odradek_consumer_group_lag_records')[quoted], 0);
+  assert.equal(metric('odradek_consumer_group_lag_records')['local/orders'], 10);
   assert.equal(metric('odradek_consumer_group_unknown_lag_partitions')[quoted], 2);
 });
 
@@ -185,4 +186,28 @@ test('throttled requests and their throttle time are counted', async () => {
   const metric = await scrape(cluster, [1]);
   assert.equal(metric('odradek_throttled_requests_total')['Produce'], 1);
   assert.equal(Math.round(metric('odradek_throttle_seconds_total')['Produce'] as number), 10);
+});
+
+test('a lag that is entirely unknown is omitted', async () => {
+  const cluster = await startCluster();
+  await commit(cluster, 'g', [-1, 0, 0]);
+  for (const id of [3, 2]) await cluster.stopNode(id);
+  const metric = await scrape(cluster, [1]);
+  assert.deepEqual(metric('odradek_consumer_group_lag_records'), {});
+  assert.deepEqual(metric('odradek_consumer_group_unknown_lag_partitions'), { 'g/orders': 2 });
+});
+
+test('a stalled disk read delays one scrape and is not repeated', async (t) => {
+  const cluster = await startCluster();
+  await produce(cluster, [5]);
+  await commit(cluster, 'g', [1]);
+  await cluster.runFor(SETTLE_MS);
+  cluster.disk(1).evict();
+  const reads = t.mock.method(cluster.disk(1), 'prefetch', () => undefined).mock;
+  for (const seconds of [2, 0]) {
+    const startMs = cluster.clock.monotonicMs();
+    assert.deepEqual((await scrape(cluster, [1]))('kafka_consumergroup_lag'), { 'g/orders/0': 4 });
+    assert.equal(Math.floor((cluster.clock.monotonicMs() - startMs) / 1000), seconds);
+  }
+  assert.equal(reads.callCount(), 1);
 });

@@ -22,8 +22,8 @@ export const odradekConfigs = {
     rule: atLeast(0),
     importance: 'LOW',
     doc:
-      'Maximum number of series of each per-topic, per-partition or per-group metric. The remaining ones are ' +
-      'combined into one series whose labels are "(other)".',
+      'Maximum number of series of each per-topic, per-partition or per-group metric. The remaining gauges are ' +
+      'combined into one series whose labels are "(other)", and the remaining counters and offsets are omitted.',
   }),
   'odradek.auto.format': boolean({
     default: false,

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { finishSteps } from '../../base/steps.ts';
 import { type Family, renderFamilies, type Series } from './exposition.ts';
 
-function family(overflow?: 'sum' | 'max'): Family<Series[]> {
+function family(overflow?: 'sum' | 'max' | 'drop'): Family<Series[]> {
   const base = {
     kind: 'gauge',
     name: 'm',
@@ -42,6 +42,9 @@ test('series over the limit are combined, and an unlabeled total does not count'
   const kept = ['m 10', 'm{a="x",b="0"} 0', 'm{a="x",b="1"} 1'];
   assert.deepEqual(render(family('sum'), series).slice(2, -1), [...kept, 'm{a="(other)",b="(other)"} 9']);
   assert.deepEqual(render(family('max'), series).slice(2, -1), [...kept, 'm{a="(other)",b="(other)"} 4']);
+  assert.deepEqual(render(family('drop'), series).slice(2, -1), kept);
+  const long = { labels: ['g'.repeat(256), 0], value: 7 };
+  assert.deepEqual(render(family('sum'), [long]).slice(2, -1), ['m{a="(other)",b="(other)"} 7']);
   assert.equal(render(family(), series).slice(2, -1).length, 6);
 });
 

@@ -5,6 +5,8 @@ export const METRICS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 /** Every label of the series that combines those over the limit. It is not a legal topic name. */
 export const OVERFLOW_LABEL = '(other)';
 
+/** A series with a longer label counts as over the limit. A group id can have 32,767 bytes. */
+const MAX_LABEL_LENGTH = 255;
 const SERIES_PER_STEP = 256;
 const CHUNK_LENGTH = 64 * 1024;
 
@@ -22,8 +24,11 @@ export interface Family<Sample> {
   readonly name: string;
   readonly help: string;
   readonly labels: readonly string[];
-  /** How to combine the labeled series over the limit. Required if users determine the label values. */
-  readonly overflow?: 'sum' | 'max';
+  /**
+   * What to do with the labeled series over the limit. Required if users determine the label values. Counters
+   * and offsets must be dropped: their sum would jump whenever a series crosses the limit.
+   */
+  readonly overflow?: 'sum' | 'max' | 'drop';
   readonly series: (sample: Sample) => Iterable<Series>;
 }
 
@@ -37,21 +42,28 @@ export function* renderFamilies<Sample>(
   for (const family of families) {
     const { name, help, kind, overflow } = family;
     page.append(`# HELP ${name} ${help.replaceAll('\\', '\\\\')}\n# TYPE ${name} ${kind}\n`);
-    let count = 0;
+    let visited = 0;
+    let written = 0;
     let rest: number | null = null;
     for (const series of family.series(sample)) {
       const { labels, value } = series;
-      if (labels.length === 0 || ++count <= maxSeries || overflow === undefined)
+      if (labels.length === 0 || overflow === undefined) page.append(formatSeries(family, series));
+      else if (written < maxSeries && labels.every(isShort)) {
         page.append(formatSeries(family, series));
-      else if (rest === null) rest = value;
+        written++;
+      } else if (rest === null) rest = value;
       else rest = overflow === 'sum' ? rest + value : Math.max(rest, value);
-      if (count % SERIES_PER_STEP === SERIES_PER_STEP - 1) yield;
+      if (++visited % SERIES_PER_STEP === 0) yield;
     }
-    if (rest !== null)
+    if (rest !== null && overflow !== 'drop')
       page.append(formatSeries(family, { labels: family.labels.map(() => OVERFLOW_LABEL), value: rest }));
     yield;
   }
   return page.finish();
+}
+
+function isShort(label: string | number): boolean {
+  return typeof label === 'number' || label.length <= MAX_LABEL_LENGTH;
 }
 
 function formatSeries(family: Pick<Family<never>, 'name' | 'labels'>, series: Series): string {

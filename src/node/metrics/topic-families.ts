@@ -61,10 +61,10 @@ export const TOPIC_FAMILIES: readonly ScrapeFamily[] = [
     'Bytes sent to consumers. Omitted while 0.',
     ({ bytesOut }) => (bytesOut > 0 ? bytesOut : undefined),
   ),
-  perPartition('kafka_topic_partition_current_offset', 'High watermark.', ({ leader }) =>
-    leader?.isLeader === true ? leader.highWatermark : undefined,
+  offset('kafka_topic_partition_current_offset', 'High watermark.', ({ leader }) =>
+    leader?.hasCurrentHighWatermark === true ? leader.highWatermark : undefined,
   ),
-  perPartition(
+  offset(
     'kafka_topic_partition_oldest_offset',
     'Log start offset.',
     ({ leader }) => leader?.log?.logStartOffset,
@@ -115,6 +115,7 @@ function replicationFactor({ registration }: ReportedPartition): number {
 function traffic(name: string, help: string, read: (traffic: TopicTraffic) => number): ScrapeFamily {
   return {
     ...BY_TOPIC,
+    overflow: 'drop',
     kind: 'counter',
     name: `kafka_server_brokertopicmetrics_${name}_total`,
     help,
@@ -135,6 +136,7 @@ function perReplica(
 ): ScrapeFamily {
   return {
     ...BY_PARTITION,
+    overflow: kind === 'counter' ? 'drop' : 'sum',
     kind,
     name,
     help,
@@ -145,6 +147,10 @@ function perReplica(
       }
     },
   };
+}
+
+function offset(...definition: Parameters<typeof perPartition>): ScrapeFamily {
+  return { ...perPartition(...definition), overflow: 'drop' };
 }
 
 function perPartition(

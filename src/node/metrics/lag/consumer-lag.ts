@@ -26,6 +26,9 @@ export interface TopicLag {
   lag: number;
   maxLag: number;
   maxAgeMs: number;
+  /** Like `maxAgeMs`, but only of the partitions with a lag above 1. */
+  maxBacklogAgeMs: number;
+  knownPartitions: number;
   unknownPartitions: number;
 }
 
@@ -149,15 +152,28 @@ function* summarize(commits: readonly Commit[]): Steps<LagSample> {
     const lag = endOffset === null ? null : endOffset - offset;
     let total = topics.at(-1);
     if (total?.groupId !== groupId || total.topic !== topic) {
-      total = { groupId, topic, committedOffsets: 0, lag: 0, maxLag: 0, maxAgeMs: 0, unknownPartitions: 0 };
+      total = {
+        groupId,
+        topic,
+        committedOffsets: 0,
+        lag: 0,
+        maxLag: 0,
+        maxAgeMs: 0,
+        maxBacklogAgeMs: 0,
+        knownPartitions: 0,
+        unknownPartitions: 0,
+      };
       topics.push(total);
     }
     total.committedOffsets += offset;
     if (lag === null) total.unknownPartitions++;
-    else if (lag > 0) {
+    else total.knownPartitions++;
+    if (lag !== null && lag > 0) {
+      const ageMs = history?.ageMs(offset) ?? 0;
       total.lag += lag;
       total.maxLag = Math.max(total.maxLag, lag);
-      total.maxAgeMs = Math.max(total.maxAgeMs, history?.ageMs(offset) ?? 0);
+      total.maxAgeMs = Math.max(total.maxAgeMs, ageMs);
+      if (lag > 1) total.maxBacklogAgeMs = Math.max(total.maxBacklogAgeMs, ageMs);
     }
     if (partitions.push({ groupId, topic, partition, offset, lag }) % OFFSETS_PER_STEP === 0) yield;
   }

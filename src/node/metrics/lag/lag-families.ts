@@ -2,24 +2,33 @@ import type { ScrapeFamily } from '../scrape.ts';
 import type { PartitionLag, TopicLag } from './consumer-lag.ts';
 
 export const LAG_FAMILIES: readonly ScrapeFamily[] = [
-  perPartition('kafka_consumergroup_current_offset', 'Committed offset.', ({ offset }) => offset),
+  {
+    ...perPartition('kafka_consumergroup_current_offset', 'Committed offset.', ({ offset }) => offset),
+    overflow: 'drop',
+  },
   perPartition(
     'kafka_consumergroup_lag',
     'High watermark minus the committed offset. Omitted while the leader is unavailable.',
     ({ lag }) => lag,
   ),
-  perTopic('lag_records', 'Lag, summed over the partitions.', 'sum', ({ lag }) => lag),
-  perTopic('max_lag_records', 'Lag of the partition that is furthest behind.', 'max', ({ maxLag }) => maxLag),
-  perTopic(
+  ifKnown('lag_records', 'Lag, summed over the partitions.', 'sum', ({ lag }) => lag),
+  ifKnown('max_lag_records', 'Lag of the partition that is furthest behind.', 'max', ({ maxLag }) => maxLag),
+  ifKnown(
     'lag_seconds',
     'Estimated age of the oldest record that the group has not committed, or 0 if there is none.',
     'max',
     ({ maxAgeMs }) => Math.round(maxAgeMs) / 1000,
   ),
+  ifKnown(
+    'backlog_seconds',
+    'Like lag_seconds, but ignores partitions with a lag of 1, which a final transaction marker can cause.',
+    'max',
+    ({ maxBacklogAgeMs }) => Math.round(maxBacklogAgeMs) / 1000,
+  ),
   perTopic(
     'committed_offsets',
     'Sum of the committed offsets. Its slope is the rate of consumption.',
-    'sum',
+    'drop',
     ({ committedOffsets }) => committedOffsets,
   ),
   perTopic(
@@ -46,11 +55,16 @@ function perPartition(name: string, help: string, read: (lag: PartitionLag) => n
   };
 }
 
+/** Omits the series if no partition's lag is known, because 0 would look healthy. */
+function ifKnown(...[name, help, overflow, read]: Parameters<typeof perTopic>): ScrapeFamily {
+  return perTopic(name, help, overflow, (lag) => (lag.knownPartitions > 0 ? read(lag) : null));
+}
+
 function perTopic(
   name: string,
   help: string,
-  overflow: 'sum' | 'max',
-  read: (lag: TopicLag) => number,
+  overflow: 'sum' | 'max' | 'drop',
+  read: (lag: TopicLag) => number | null,
 ): ScrapeFamily {
   return {
     kind: 'gauge',
@@ -59,7 +73,10 @@ function perTopic(
     labels: ['consumergroup', 'topic'],
     overflow,
     *series({ lag }) {
-      for (const row of lag.topics) yield { labels: [row.groupId, row.topic], value: read(row) };
+      for (const row of lag.topics) {
+        const value = read(row);
+        if (value !== null) yield { labels: [row.groupId, row.topic], value };
+      }
     },
   };
 }

@@ -63,11 +63,13 @@ test('an offset below the log start gets the age of the oldest remaining record'
   assert.equal(extend(history, [], 0), 0);
 });
 
-test('an empty log and timestamps in the future give no age', () => {
+test('without usable timestamps, the age counts from the first scrape', () => {
   for (const timestamps of [[], [START_MS + 3_600_000]]) {
     const history = new OffsetHistory(START_MS, 1);
     extend(history, timestamps, 0);
     assert.equal(history.ageMs(0), 0);
+    for (const i of [1, 2]) history.record(START_MS + i * SCRAPE_MS, 1, 0);
+    assert.equal(history.ageMs(0), 2 * SCRAPE_MS);
   }
 });
 

@@ -17,9 +17,12 @@ interface Point {
 export class OffsetHistory {
   /** Ordered by time and by offset. Never empty. */
   #points: Point[];
+  /** The first scrape. All records below its offset are older, whatever their timestamps say. */
+  #first: Point;
 
   constructor(timeMs: number, endOffset: number) {
-    this.#points = [{ timeMs, offset: endOffset }];
+    this.#first = { timeMs, offset: endOffset };
+    this.#points = [this.#first];
   }
 
   get #oldest(): Point {
@@ -36,6 +39,7 @@ export class OffsetHistory {
     const newest = this.#newest;
     const hasGap = timeMs - newest.timeMs > MAX_GAP_MS && endOffset > newest.offset;
     if (hasGap || endOffset < newest.offset || timeMs < newest.timeMs) {
+      this.#first = point;
       this.#points = [point];
       return;
     }
@@ -71,6 +75,11 @@ export class OffsetHistory {
    * age of the oldest known record is a lower bound.
    */
   ageMs(offset: number): number {
+    const minAgeMs = offset < this.#first.offset ? this.#newest.timeMs - this.#first.timeMs : 0;
+    return Math.max(minAgeMs, this.#interpolateAgeMs(offset));
+  }
+
+  #interpolateAgeMs(offset: number): number {
     const known = Math.max(offset, this.#oldest.offset);
     const index = this.#points.findIndex((point) => point.offset > known);
     const before = this.#points[index - 1];

@@ -8,6 +8,7 @@ import { ClientError } from '../../../client/client-error.ts';
 import type { PeerAddress, PeerConnections } from '../../../client/connection/peer-connections.ts';
 import { OffsetSpec } from '../../../client/list-offsets.ts';
 import type { Clock } from '../../../io/clock.ts';
+import type { LookupCallback } from '../../../log/read/timestamp-lookup.ts';
 import type { ListOffsetsResponse } from '../../../protocol/messages/list-offsets.ts';
 import type { Partition } from '../../../replication/partition.ts';
 
@@ -38,12 +39,42 @@ export interface OffsetLookupOptions {
   readonly localReplica: (topic: string, partition: number) => Partition | null;
 }
 
+/** The lookups that one call of `OffsetLookup.run` waits for. */
+class Round {
+  #pending = 0;
+  #isOver = false;
+  #onOver: (() => void) | null = null;
+
+  /** Returns the callback for a new lookup. It passes a result to `onResult` unless the round is over. */
+  expect<Args extends unknown[]>(onResult: (...args: Args) => void): (...args: Args) => void {
+    this.#pending++;
+    return (...args) => {
+      if (this.#isOver) return;
+      onResult(...args);
+      if (--this.#pending === 0) this.#onOver?.();
+    };
+  }
+
+  *wait(clock: Clock): Steps<void> {
+    if (this.#pending === 0) return;
+    yield (resume) => {
+      const end = (): void => {
+        this.#isOver = true;
+        clock.cancel(timer);
+        resume();
+      };
+      const timer = clock.schedule(clock.monotonicMs() + LOOKUP_TIMEOUT_MS, end);
+      this.#onOver = end;
+    };
+  }
+}
+
 /** Looks up offsets on the partition leaders: directly on this broker, and with ListOffsets on the others. */
 export class OffsetLookup {
   readonly #options: OffsetLookupOptions;
   readonly #logger: Logger;
-  #pending = 0;
-  #resume: (() => void) | null = null;
+  /** Local searches that have not completed, including those of runs that have timed out. */
+  #localSearches = 0;
 
   constructor(options: OffsetLookupOptions) {
     this.#options = options;
@@ -51,50 +82,47 @@ export class OffsetLookup {
     this.#logger = limitRepeats(options.logger, { ...WARNING_LIMIT, monotonicMs }).logger;
   }
 
-  /** Runs at most one query per partition and waits for the results. Calls must not overlap. */
+  /** Runs at most one query per partition and waits up to `LOOKUP_TIMEOUT_MS` for the results. */
   *run(queries: Iterable<OffsetQuery>): Steps<void> {
-    const { metadataCache, nodeId } = this.#options;
+    const { clock, metadataCache, nodeId } = this.#options;
+    const round = new Round();
+    const isDiskStalled = this.#localSearches > 0;
     const byLeader = new Map<number, OffsetQuery[]>();
     let count = 0;
     for (const query of queries) {
       const { leaderId } = metadataCache.leader(query.topic, query.partition);
-      if (leaderId === nodeId) this.#lookUpLocally(query);
-      else {
+      if (leaderId === nodeId) {
+        if (query.timestampMs === OffsetSpec.LATEST || !isDiskStalled) this.#lookUpLocally(round, query);
+      } else {
         const batch = byLeader.get(leaderId) ?? [];
         byLeader.set(leaderId, batch);
-        if (batch.push(query) === MAX_PARTITIONS_PER_REQUEST) this.#send(leaderId, batch.splice(0));
+        if (batch.push(query) === MAX_PARTITIONS_PER_REQUEST) this.#send(round, leaderId, batch.splice(0));
       }
       // A timestamp search reads the log, so it gets a step of its own.
       if (++count % LOCAL_LOOKUPS_PER_STEP === 0 || query.timestampMs >= 0) yield;
     }
-    for (const [leaderId, batch] of byLeader) this.#send(leaderId, batch);
-    if (this.#pending === 0) return;
-    yield (resume) => {
-      this.#resume = resume;
-    };
+    for (const [leaderId, batch] of byLeader) this.#send(round, leaderId, batch);
+    yield* round.wait(clock);
   }
 
-  #lookUpLocally({ topic, partition, timestampMs, onResult }: OffsetQuery): void {
+  #lookUpLocally(round: Round, { topic, partition, timestampMs, onResult }: OffsetQuery): void {
     const replica = this.#options.localReplica(topic, partition);
-    // A new leader's high watermark may be behind the previous leader's (KIP-207).
-    if (
-      replica?.isLeader !== true ||
-      replica.log === null ||
-      replica.epochStartOffset > replica.highWatermark
-    )
-      return;
+    if (replica?.hasCurrentHighWatermark !== true || replica.log === null) return;
     if (timestampMs === OffsetSpec.LATEST) {
       onResult({ offset: replica.highWatermark, timestampMs: -1 });
       return;
     }
-    this.#pending++;
-    replica.log.offsetForTimestamp(timestampMs, (errorCode, found) => {
+    const onSearched = round.expect<Parameters<LookupCallback>>((errorCode, found) => {
       if (errorCode === ErrorCode.NONE) onResult(found);
-      this.#onComplete();
+    });
+    this.#localSearches++;
+    replica.log.offsetForTimestamp(timestampMs, (errorCode, found) => {
+      this.#localSearches--;
+      onSearched(errorCode, found);
     });
   }
 
-  #send(leaderId: number, queries: readonly OffsetQuery[]): void {
+  #send(round: Round, leaderId: number, queries: readonly OffsetQuery[]): void {
     const address = this.#options.addressOf(leaderId);
     if (address === null || queries.length === 0) return;
     const topics = [...Map.groupBy(queries, ({ topic }) => topic)].map(([name, partitions]) => ({
@@ -105,11 +133,10 @@ export class OffsetLookup {
       })),
     }));
     const request = { replicaId: CONSUMER_REPLICA_ID, topics, timeoutMs: LOOKUP_TIMEOUT_MS };
-    this.#pending++;
-    this.#options.connections.send(address, LIST_OFFSETS, request, {}, (response) => {
+    const onResponse = round.expect((response: ListOffsetsResponse | ClientError) => {
       if (!(response instanceof ClientError)) this.#deliver(queries, response);
-      this.#onComplete();
     });
+    this.#options.connections.send(address, LIST_OFFSETS, request, {}, onResponse);
   }
 
   #deliver(queries: readonly OffsetQuery[], response: ListOffsetsResponse): void {
@@ -129,12 +156,5 @@ export class OffsetLookup {
         byPartition.get(`${name}-${partitionIndex}`)?.onResult(found);
       }
     }
-  }
-
-  #onComplete(): void {
-    if (--this.#pending > 0) return;
-    const resume = this.#resume;
-    this.#resume = null;
-    resume?.();
   }
 }
