@@ -15,8 +15,13 @@ import {
 import { basename, join } from 'node:path';
 import { writeDeclarations } from './declarations.mjs';
 
-/** Packages that are not bundled, because they load native code. They are installed as dependencies. */
-const external = ['snappy', 'lz4-napi'];
+/** Packages that load native code and therefore cannot be bundled. */
+const nativePackages = ['snappy', 'lz4-napi'];
+/**
+ * Only commander is bundled, because every startup needs it. The other packages are loaded from the user's
+ * node_modules, so that `npm audit` reports them and `overrides` can replace them.
+ */
+const external = [...nativePackages, 'jose', 'node-forge', 're2js'];
 
 /**
  * Modules that the bundle loads on first use to speed up startup, with the names imported from each. The
@@ -54,14 +59,20 @@ function sourceHash(root, addons) {
     const isTestCode = entry.endsWith('.test.ts') || entry.split(/[\\/]/).includes('testing');
     if (entry.endsWith('.ts') && !isTestCode) add(path);
   }
-  for (const path of ['package.json', 'tools/bundle.mjs', 'tools/declarations.mjs']) add(join(root, path));
+  for (const path of [
+    'package.json',
+    'tools/bundle.mjs',
+    'tools/declarations.mjs',
+    'tools/package/index.cjs',
+  ])
+    add(join(root, path));
   for (const path of addons) add(path);
   return hash.digest('hex');
 }
 
-/** Writes the license texts of the bundled packages, as their licenses require. */
-function writeLicenses(root, dist, built) {
-  const packages = new Set();
+/** Returns the license texts of the bundled packages and of `others`, which must accompany their code. */
+function licenseTexts(root, built, others = []) {
+  const packages = new Set(others.map((name) => `node_modules/${name}`));
   for (const { metafile } of built)
     for (const input of Object.keys(metafile.inputs)) {
       const match = /^(?:[\w-]+:)?(node_modules\/(?:@[^/]+\/)?[^/]+)\//.exec(input);
@@ -75,7 +86,7 @@ function writeLicenses(root, dist, built) {
       if (file === undefined) throw new Error(`${path} is bundled but has no license file`);
       return `${name} ${version}\n\n${readFileSync(join(root, path, file), 'utf8').trim()}\n`;
     });
-  writeFileSync(join(dist, 'licenses.txt'), texts.join(`\n${'-'.repeat(80)}\n\n`));
+  return texts.join(`\n${'-'.repeat(80)}\n\n`);
 }
 
 /**
@@ -86,6 +97,55 @@ function nodeVersionGuard(minVersion) {
   const [major, minor] = minVersion.split('.').map(Number);
   const message = `odradek requires Node ${minVersion} or newer, but this is `;
   return `{ const [major, minor] = process.versions.node.split('.').map(Number); if (major < ${major} || (major === ${major} && minor < ${minor})) throw new Error('${message}' + process.version + ' (' + process.execPath + ')'); }`;
+}
+
+function commonOptions(root) {
+  const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+  return {
+    bundle: true,
+    metafile: true,
+    absWorkingDir: root,
+    platform: 'node',
+    target: 'node22',
+    external,
+    plugins: [lazyModules],
+    minifySyntax: true,
+    minifyWhitespace: true,
+    logLevel: 'warning',
+    define: { ODRADEK_VERSION: JSON.stringify(version) },
+  };
+}
+
+/** The options for bundling the CLI as a script, which cannot use `import()` or `import.meta`. */
+function programOptions(root, define = {}) {
+  const common = commonOptions(root);
+  return {
+    ...common,
+    entryPoints: [join(root, 'src/cli/main.ts')],
+    format: 'cjs',
+    supported: { 'dynamic-import': false },
+    define: {
+      ...common.define,
+      'import.meta.url': '__filename',
+      'import.meta.dirname': '__dirname',
+      ...define,
+    },
+  };
+}
+
+/**
+ * Bundles the CLI with all of its JavaScript dependencies, for a single executable.
+ * @param {{ root: string, outfile: string, packages: string[] }} options `packages` are embedded separately
+ * @returns the license texts
+ */
+export async function bundleStandalone({ root, outfile, packages }) {
+  const { build } = await import('esbuild');
+  const built = await build({
+    ...programOptions(root, { ODRADEK_EXECUTABLE: 'true' }),
+    external: nativePackages,
+    outfile,
+  });
+  return licenseTexts(root, [built], packages);
 }
 
 /**
@@ -101,27 +161,15 @@ export async function bundle({ root, release = false, addons = [], log = () => {
   const released = `release ${sourceHash(root, addons)}`;
   const stamps = existsSync(dist) && existsSync(stamp) ? readFileSync(stamp, 'utf8').split('\n') : [];
   if (stamps.includes(release ? released : hash)) return;
-  const { version, engines } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+  const { engines } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
   const minVersion = engines.node.replace('>=', '');
   const { build } = await import('esbuild');
   rmSync(dist, { recursive: true, force: true });
   mkdirSync(dist, { recursive: true });
-  const common = {
-    bundle: true,
-    metafile: true,
-    absWorkingDir: root,
-    platform: 'node',
-    target: 'node22',
-    external,
-    plugins: [lazyModules],
-    minifySyntax: true,
-    minifyWhitespace: true,
-    logLevel: 'warning',
-    define: { ODRADEK_VERSION: JSON.stringify(version) },
-  };
   const built = await Promise.all([
     build({
-      ...common,
+      ...commonOptions(root),
+      inject: [join(root, 'src/io/process/real-timers.ts')],
       entryPoints: { index: join(root, 'src/index.ts') },
       outdir: dist,
       outExtension: { '.js': '.mjs' },
@@ -136,20 +184,14 @@ export async function bundle({ root, release = false, addons = [], log = () => {
     // A single script that evaluates to a function, because Node can create a V8 code cache after execution
     // only for scripts.
     build({
-      ...common,
-      entryPoints: [join(root, 'src/cli/main.ts')],
+      ...programOptions(root),
       outfile: join(dist, 'program.js'),
-      format: 'cjs',
-      define: {
-        ...common.define,
-        'import.meta.url': '__filename',
-        'import.meta.dirname': '__dirname',
-      },
       banner: { js: '(function (exports, require, module, __filename, __dirname, odradekSaveCodeCache) {' },
       footer: { js: '})' },
     }),
   ]);
-  writeLicenses(root, dist, built);
+  writeFileSync(join(dist, 'licenses.txt'), licenseTexts(root, built));
+  copyFileSync(join(root, 'tools/package/index.cjs'), join(dist, 'index.cjs'));
   const program = createHash('sha256').update(readFileSync(join(dist, 'program.js')));
   await build({
     entryPoints: [join(root, 'src/io/process/launcher.ts')],

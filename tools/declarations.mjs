@@ -5,6 +5,15 @@ import { spawnSync } from 'node:child_process';
 
 const relativeImport = /(\bfrom |\bimport\()(["'])(\.{1,2}\/[^"']+)\.ts\2/g;
 
+/** A CommonJS declaration file can import an ES module only for its types. */
+const COMMONJS_DECLARATIONS = `import type * as odradek from './index.js' with { 'resolution-mode': 'import' };
+export type * from './index.js' with { 'resolution-mode': 'import' };
+export declare const Broker: typeof odradek.Broker;
+export type Broker = odradek.Broker;
+export declare const BrokerError: typeof odradek.BrokerError;
+export type BrokerError = odradek.BrokerError;
+`;
+
 /** Type errors are logged but do not fail the build; `npm run check` enforces them. */
 export function writeDeclarations({ root, log }) {
   const folder = join(root, 'dist/types');
@@ -20,6 +29,7 @@ export function writeDeclarations({ root, log }) {
     if (path.endsWith('.d.ts') && !reachable.has(path)) rmSync(path);
   }
   removeEmptyFolders(folder);
+  writeFileSync(join(folder, 'index.d.cts'), COMMONJS_DECLARATIONS);
 }
 
 /**

@@ -4,7 +4,7 @@
 //
 // This is plain JavaScript with no static imports of dependencies, so that it can print an error on an old
 // Node.
-import { existsSync, rmSync, symlinkSync } from 'node:fs';
+import { existsSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -19,6 +19,7 @@ if (major < 22 || (major === 22 && minor < 18)) {
   );
   process.exit(1);
 }
+(await import('./global-git-install.mjs')).repairGlobalGitInstall(root);
 if (!existsSync(join(root, 'node_modules'))) {
   console.error('node_modules is missing: run "npm ci" in this checkout first.');
   process.exit(1);
@@ -33,13 +34,23 @@ for (const arch of [process.arch, ...crossArchs]) built.push(await buildAddon({ 
 if (process.argv.includes('--bundle')) {
   const { bundle } = await import('./bundle.mjs');
   await bundle({ root, release, addons: built.flatMap(({ path }) => path ?? []), log });
-  linkCommand();
+  if (process.platform === 'win32') writeCommandShims();
+  else linkCommand();
 }
 
 /** Makes "npx odradek" work in a checkout. npm links only the executables of dependencies. */
 function linkCommand() {
   const link = join(root, 'node_modules/.bin/odradek');
-  if (existsSync(link) || process.platform === 'win32') return;
+  if (existsSync(link)) return;
   rmSync(link, { force: true });
   symlinkSync('../../dist/odradek.mjs', link);
+}
+
+/**
+ * `npm start` uses `exec` so that signals reach the broker instead of the shell. cmd.exe has no such command,
+ * so this adds one that runs its arguments.
+ */
+function writeCommandShims() {
+  writeFileSync(join(root, 'node_modules/.bin/exec.cmd'), '@%*\r\n');
+  writeFileSync(join(root, 'node_modules/.bin/odradek.cmd'), '@node "%~dp0..\\..\\dist\\odradek.mjs" %*\r\n');
 }

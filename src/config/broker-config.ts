@@ -1,4 +1,4 @@
-import { posix } from 'node:path';
+import { resolvePath } from '../base/paths.ts';
 import { type BrokerConfigName, type BrokerConfigValue, brokerConfigs } from './tables/broker.ts';
 import { parseConnectionLimits } from './connection-limits.ts';
 import type { ConfigReader, ReportProblem } from './config-reader.ts';
@@ -86,10 +86,10 @@ export class BrokerConfig implements ConfigReader {
     };
     this.listeners = this.#deriveListeners(hostInfo, report);
     const dirs = this.get('log.dirs') ?? this.get('log.dir');
-    this.logDirs = dirs.map((dir) => posix.resolve(hostInfo.workingDirectory, dir));
+    this.logDirs = dirs.map((dir) => resolvePath(hostInfo.workingDirectory, dir));
     if (new Set(this.logDirs).size < this.logDirs.length)
       report('log.dirs', 'a directory is listed more than once');
-    this.metadataLogDir = posix.resolve(
+    this.metadataLogDir = resolvePath(
       hostInfo.workingDirectory,
       this.get('metadata.log.dir') ?? this.logDirs[0] ?? '',
     );

@@ -15,6 +15,7 @@ import { registerExitHooks } from '../io/process/exit-hooks.ts';
 import { providerSources } from '../io/process/provider-sources.ts';
 import { Broker as Node } from '../node/broker.ts';
 import { adaptLogger } from './logger-adapter.ts';
+import { clientListener } from './client-listener.ts';
 import { Cluster, type ClusterOptions } from './cluster.ts';
 import { addFault, type FaultOptions, type PendingFault } from './faults.ts';
 import { closePorts, removeTree, temporaryDirectory } from './node-ports.ts';
@@ -56,8 +57,11 @@ export class Broker {
     this.dataDirectory = dataDirectory;
     this.bootstrapServers = node.addresses.map(formatAddress).join(',');
     this.port = node.addresses[0]?.port ?? 0;
+    const { name, security } = clientListener(ports, config);
+    const { host = '', port = 0 } = node.addresses.find(({ listenerName }) => listenerName === name) ?? {};
     this.#client = new EmbeddedClient(ports, {
-      addresses: [connectAddress(node.addresses[0]?.host ?? '', this.port)],
+      addresses: [connectAddress(host, port)],
+      security,
       autoCreateTopics: config.get('auto.create.topics.enable'),
     });
     this.failed = resources.storageFailure.then(async (error) => {

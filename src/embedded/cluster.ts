@@ -23,6 +23,7 @@ import { registerExitHooks } from '../io/process/exit-hooks.ts';
 import { providerSources } from '../io/process/provider-sources.ts';
 import { prepareLocalCluster } from '../node/local-cluster.ts';
 import { adaptLogger } from './logger-adapter.ts';
+import { clientListener } from './client-listener.ts';
 import { ClusterNode } from './cluster-node.ts';
 import { closePorts, removeTree, temporaryDirectory } from './node-ports.ts';
 import { EmbeddedClient } from './embedded-client.ts';
@@ -75,8 +76,11 @@ export class Cluster {
     this.nodes = nodes;
     this.dataDirectory = dataDirectory;
     this.bootstrapServers = nodes.map((node) => node.bootstrapServers).join(',');
+    const { name, security } = clientListener(ports, configs[0] as BrokerConfig);
+    const endpoints = configs.flatMap(({ listeners }) => listeners.advertised);
     this.#client = new EmbeddedClient(ports, {
-      addresses: configs.flatMap(({ listeners }) => listeners.advertised.slice(0, 1).map(formatAddress)),
+      addresses: endpoints.filter(({ listenerName }) => listenerName === name).map(formatAddress),
+      security,
       autoCreateTopics: configs[0]?.get('auto.create.topics.enable') ?? false,
     });
     this.#removeExitHooks = registerExitHooks({

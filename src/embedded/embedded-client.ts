@@ -10,6 +10,7 @@ import type { ClientOptions, ClientPorts } from '../client/cluster.ts';
 import { Consumer, type FetchedRecords } from '../client/consumer/consumer.ts';
 import { IsolationLevel, OffsetSpec } from '../client/list-offsets.ts';
 import { Producer, type ProducerRecord } from '../client/producer/producer.ts';
+import type { PeerSecurity } from '../security/peer-security.ts';
 import {
   type ProducedRecord,
   toProducerRecord,
@@ -58,13 +59,18 @@ export class EmbeddedClient {
    */
   constructor(
     ports: ClientPorts,
-    options: { readonly addresses: readonly string[]; readonly autoCreateTopics: boolean },
+    options: {
+      readonly addresses: readonly string[];
+      readonly security: PeerSecurity;
+      readonly autoCreateTopics: boolean;
+    },
   ) {
     this.#ports = ports;
     this.#autoCreateTopics = options.autoCreateTopics;
     this.#timeoutMs = options.addresses.length === 1 ? TIMEOUT_MS : CLUSTER_TIMEOUT_MS;
     this.#options = {
       bootstrap: options.addresses,
+      security: options.security,
       clientId: EMBEDDED_CLIENT_ID,
       ignoreAdvertisedListeners: options.addresses.length === 1,
       requestTimeoutMs: this.#timeoutMs,

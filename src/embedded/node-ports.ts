@@ -3,11 +3,11 @@ import type { Random } from '../base/random.ts';
 import { randomUuid } from '../base/uuid.ts';
 import type { Disk } from '../io/disk.ts';
 import type { Network } from '../io/network.ts';
-import { environment } from '../io/process/process.ts';
+import { systemTemporaryDirectory } from '../io/process/process.ts';
 
 /** Returns a unique temporary path without creating the directory. */
 export function temporaryDirectory(random: Random): string {
-  return `${environment()['TMPDIR'] ?? '/tmp'}/odradek-${randomUuid(random)}`;
+  return `${systemTemporaryDirectory()}/odradek-${randomUuid(random)}`;
 }
 
 /** Shuts down the network and disk interfaces of a stopped node. */

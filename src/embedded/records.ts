@@ -57,8 +57,7 @@ export interface RecordsOptions {
  * @throws BrokerError `RECORD_INVALID`
  */
 export function toProducerRecord(topic: string, input: Producible): ProducerRecord {
-  if (typeof input === 'string' || input instanceof Uint8Array)
-    return { topic, value: toBuffer('value', input) };
+  if (typeof input === 'string' || isBytes(input)) return { topic, value: toBuffer('value', input) };
   if (typeof input !== 'object' || input === null) throw invalidRecordError('record', input);
   const { key = null, value, headers = [], timestamp, partition } = input;
   const pairs = isHeaderArray(headers)
@@ -82,6 +81,11 @@ export function toProducerRecord(topic: string, input: Producible): ProducerReco
   };
 }
 
+/** Unlike `instanceof`, this also recognizes an array from a test runner's sandbox. */
+function isBytes(input: unknown): input is Uint8Array {
+  return ArrayBuffer.isView(input) && Reflect.get(input, Symbol.toStringTag) === 'Uint8Array';
+}
+
 function isHeaderArray(
   headers: NonNullable<RecordToProduce['headers']>,
 ): headers is readonly { readonly key: string; readonly value: Bytes | null }[] {
@@ -91,7 +95,7 @@ function isHeaderArray(
 function toBuffer(field: string, input: Bytes | null): Buffer | null {
   if (input === null) return null;
   if (typeof input === 'string') return Buffer.from(input);
-  if (input instanceof Uint8Array) return Buffer.from(input.buffer, input.byteOffset, input.byteLength);
+  if (isBytes(input)) return Buffer.from(input.buffer, input.byteOffset, input.byteLength);
   throw invalidRecordError(field, input);
 }
 

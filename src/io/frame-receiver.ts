@@ -82,29 +82,6 @@ export class FrameReceiver {
     return this.#invalidSize;
   }
 
-  /**
-   * Fast path that copies bytes straight into the reassembly buffer, provided they fit and do not complete
-   * the frame. Returns false if the caller must use `push` instead.
-   */
-  append(bytes: Buffer, lengthBytes: number): boolean {
-    const frame = this.#frame;
-    const endBytes = this.#receivedBytes + lengthBytes;
-    if (frame === null || endBytes >= this.#frameBytes || endBytes > frame.length) return false;
-    if (this.#credits === 0 || this.#chunks.length > 0) return false;
-    bytes.copy(frame, this.#receivedBytes, 0, lengthBytes);
-    this.#receivedBytes = endBytes;
-    return true;
-  }
-
-  /** Copies the unparsed part of the last chunk so that the caller can reuse its memory. */
-  releaseChunk(): void {
-    const last = this.#chunks.length - 1;
-    const chunk = this.#chunks[last];
-    if (chunk === undefined) return;
-    this.#chunks[last] = Buffer.from(last === 0 ? chunk.subarray(this.#position) : chunk);
-    if (last === 0) this.#position = 0;
-  }
-
   /** Queues received bytes and takes ownership of the chunk. */
   push(chunk: Buffer): void {
     if (chunk.length > 0 && this.#invalidSize === null) this.#chunks.push(chunk);

@@ -144,6 +144,11 @@ export interface Listener {
   /** The bound port, which is chosen by the OS if port 0 was requested. */
   readonly port: number;
   /**
+   * Set if the implementation cannot bind synchronously. `port` is valid only once it has resolved. Rejects
+   * with the error that `Network.listen` would throw.
+   */
+  readonly binding?: Promise<void>;
+  /**
    * While false, new connections wait in the backlog or are closed immediately. Connections that were already
    * being accepted may still be reported.
    */
@@ -155,8 +160,8 @@ export interface Listener {
 /** The broker's interface to sockets. */
 export interface Network {
   /**
-   * Binds and listens synchronously. An empty host means all interfaces. `backlog` is the length of the
-   * kernel's accept queue and defaults to 511.
+   * Binds and listens; see `Listener.binding`. An empty host means all interfaces. `backlog` is the length of
+   * the kernel's accept queue and defaults to 511.
    * @throws BrokerError `LISTEN_FAILED` with the address and the system error
    */
   listen(options: {

@@ -71,21 +71,6 @@ export class ReceiveSide implements BudgetUser {
     this.deliver();
   }
 
-  /**
-   * Like `onData`, but the caller reuses `buffer` after this returns. Bytes in the middle of a frame are
-   * copied straight into its reassembly buffer, which matters for TLS, where a large frame arrives in many
-   * small records.
-   */
-  onBorrowedData(buffer: Buffer, lengthBytes: number): void {
-    if (!this.#closed && !this.#delivering && this.#receiver.append(buffer, lengthBytes)) {
-      this.#progressMs = this.#shared.clock.monotonicMs();
-      if (this.#receiver.needsMemory) this.#update();
-      return;
-    }
-    this.onData(buffer.subarray(0, lengthBytes));
-    if (this.#receiver.hasBacklog) this.#receiver.releaseChunk();
-  }
-
   /** Called at end of stream. The connection closes once all received frames have been delivered. */
   onEnd(): void {
     this.#peerEnded = true;

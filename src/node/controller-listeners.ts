@@ -30,10 +30,8 @@ export interface ServeOptions {
  * advertises their addresses.
  */
 export class ControllerListeners {
-  /** The addresses that were actually bound. */
-  readonly addresses: readonly BoundListener[];
-  /** The advertised endpoints. */
-  readonly endpoints: readonly NodeEndpoint[];
+  /** If not null, it must be awaited before the addresses are read; see `RequestServer.listen`. */
+  readonly binding: Promise<unknown> | null;
   /** Handles requests forwarded by the broker in this process. */
   readonly forwarding: LocalForwarding;
   readonly #options: RequestServerOptions;
@@ -49,11 +47,20 @@ export class ControllerListeners {
     // with both roles, votes and heartbeats must not wait behind client requests.
     this.#options = { ...options, cork() {}, uncork() {}, highPriority: true };
     this.#server = new RequestServer(this.#options);
-    const { controller, advertisedController } = options.config.listeners;
     const listener = options.config.controllerListenerNames[0] ?? '';
     this.forwarding = new LocalForwarding(this.#server.table, listener, options.logger);
-    this.addresses = this.#server.listen(controller);
-    this.endpoints = advertisedController.map(({ listenerName, host, port, securityProtocol }, i) => ({
+    this.binding = this.#server.listen(options.config.listeners.controller);
+  }
+
+  /** The addresses that were actually bound. */
+  get addresses(): readonly BoundListener[] {
+    return this.#server.addresses;
+  }
+
+  /** The advertised endpoints. */
+  get endpoints(): readonly NodeEndpoint[] {
+    const { advertisedController } = this.#options.config.listeners;
+    return advertisedController.map(({ listenerName, host, port, securityProtocol }, i) => ({
       name: listenerName,
       host,
       // Port 0 means that the OS chose the port, so advertise the one that was bound.

@@ -201,6 +201,8 @@ export class QuorumMember {
    */
   async open(): Promise<void> {
     const { config, environment, directory } = this.#options;
+    const binding = this.#listeners?.binding ?? null;
+    if (binding !== null) await binding;
     // A single-node quorum never waits for other controllers, so it ignores the signal.
     const signal = this.#transport === null ? undefined : this.#options.signal;
     if (directory === null)

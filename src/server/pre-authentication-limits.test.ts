@@ -51,7 +51,7 @@ const SETTINGS = {
 };
 
 /** Starts a server with a Metadata handler and captures the connection limits of each listener. */
-function startServer(t: TestContext, prefer: 'addon' | 'portable') {
+async function startServer(t: TestContext, prefer: 'addon' | 'portable') {
   const { clock, network } = createPorts({ prefer, debugPoison: true });
   const listenerSettings = Object.entries(SETTINGS).flatMap(([name, value]) =>
     name === 'plain.sasl.jaas.config'
@@ -88,13 +88,13 @@ function startServer(t: TestContext, prefer: 'addon' | 'portable') {
       handle: (context) => context.respond(response),
     }),
   );
-  const bound = server.listen(config.listeners.broker);
+  await server.listen(config.listeners.broker);
   server.connections.serve();
   t.after(async () => {
     server.abort();
     await new Promise<void>((done) => network.shutdown(done));
   });
-  const [saslPlaintextPort = 0, saslSslPort = 0, sslPort = 0] = bound.map(({ port }) => port);
+  const [saslPlaintextPort = 0, saslSslPort = 0, sslPort = 0] = server.addresses.map(({ port }) => port);
   return {
     server,
     saslPlaintextPort,
@@ -153,7 +153,7 @@ function largeRequest(sizeBytes: number) {
 
 for (const prefer of ['addon', 'portable'] as const)
   test(`${prefer}: before authentication, an oversized size prefix closes the connection without waiting for the body`, async (t) => {
-    const { saslPlaintextPort, saslSslPort } = startServer(t, prefer);
+    const { saslPlaintextPort, saslSslPort } = await startServer(t, prefer);
     for (const [port, security] of [
       [saslPlaintextPort, null],
       [saslSslPort, {}],
@@ -177,7 +177,7 @@ for (const prefer of ['addon', 'portable'] as const)
 
 for (const prefer of ['addon', 'portable'] as const)
   test(`${prefer}: authenticated clients can send large requests while unauthenticated peers exhaust their budget`, async (t) => {
-    const { saslPlaintextPort, saslSslPort, listenerLimits } = startServer(t, prefer);
+    const { saslPlaintextPort, saslSslPort, listenerLimits } = await startServer(t, prefer);
     const peers = Array.from(
       { length: 60 },
       (_, i) => new Client(i % 2 === 0 ? saslPlaintextPort : saslSslPort, i % 2 === 0 ? null : {}),
@@ -217,7 +217,7 @@ for (const prefer of ['addon', 'portable'] as const)
   });
 
 test('a client authenticated by certificate can send large requests immediately', async (t) => {
-  const { sslPort } = startServer(t, 'addon');
+  const { sslPort } = await startServer(t, 'addon');
   const anna = certificateFor('anna');
   const client = new Client(sslPort, { key: anna.key, cert: anna.certificate });
   await client.request(METADATA, largeRequest(1_000_000));

@@ -64,6 +64,8 @@ export class RequestServer {
   readonly #budget: ReceiveBudget;
   readonly #unauthenticatedBudget: ReceiveBudget;
   readonly #listeners = new Map<string, Listener>();
+  /** Unlike `#listeners`, this keeps the closed ones. */
+  #bound: readonly [string, Listener][] = [];
   /** Tracks the connection limit configs. The owner must subscribe it to metadata updates. */
   readonly connectionConfigs: ConnectionConfigs;
 
@@ -121,10 +123,10 @@ export class RequestServer {
 
   /**
    * Binds the listeners. Connections are accepted but not served until `connections.serve()` is called.
+   * @returns null if they are bound, or else a promise that must be awaited before `addresses` is read
    * @throws BrokerError `LISTEN_FAILED`, `CONFIG_INVALID`
    */
-  listen(endpoints: readonly ListenerEndpoint[]): BoundListener[] {
-    const bound: BoundListener[] = [];
+  listen(endpoints: readonly ListenerEndpoint[]): Promise<unknown> | null {
     const { config } = this.#options;
     // Applied only if set explicitly: Kafka's default of 50 would reject bursts of new connections.
     const isBacklogSet = config.isSet('socket.listen.backlog.size');
@@ -144,9 +146,14 @@ export class RequestServer {
         ...backlogOption,
       });
       this.#listeners.set(listenerName, listener);
-      bound.push({ listenerName, host: listener.host, port: listener.port });
     }
-    return bound;
+    this.#bound = [...this.#listeners];
+    const bindings = this.#bound.flatMap(([, { binding }]) => binding ?? []);
+    return bindings.length === 0 ? null : Promise.all(bindings);
+  }
+
+  get addresses(): BoundListener[] {
+    return this.#bound.map(([listenerName, { host, port }]) => ({ listenerName, host, port }));
   }
 
   #limits(listenerName: string): ConnectionLimits {

@@ -95,7 +95,7 @@ export const MODULES: Readonly<Record<string, readonly string[]>> = {
     'broker/coordinators',
     'broker/api',
   ],
-  embedded: ['config', 'io', 'protocol', 'records', 'server', 'client', 'node'],
+  embedded: ['config', 'io', 'protocol', 'records', 'security', 'server', 'client', 'node'],
   cli: ['config', 'io', 'protocol', 'records', 'log', 'metadata', 'security', 'client', 'node'],
 };
 

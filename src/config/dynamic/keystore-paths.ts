@@ -1,5 +1,6 @@
 /** Restricts the keystore and truststore files that a dynamic config can point a listener to. */
 import { posix } from 'node:path';
+import { normalizePath } from '../../base/paths.ts';
 
 const STORE_LOCATION_CONFIGS = ['ssl.keystore.location', 'ssl.truststore.location'] as const;
 
@@ -51,5 +52,5 @@ export function storePathProblem(
 }
 
 function directoryOf(path: string): string {
-  return posix.dirname(posix.normalize(path));
+  return posix.dirname(normalizePath(path));
 }

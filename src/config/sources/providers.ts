@@ -4,6 +4,7 @@
  * variable without a value is left unchanged.
  */
 import { posix } from 'node:path';
+import { isAbsolutePath, normalizePath } from '../../base/paths.ts';
 import { fullMatchRegExp } from '../../base/java-regex.ts';
 import { decodePropertiesFile, parseProperties } from './properties.ts';
 import { formatProblem, configError, type Setting, type Settings, settingsFrom } from '../settings.ts';
@@ -200,7 +201,7 @@ function directoryProvider(...[parameters, sources, fail]: Parameters<ProviderFa
   return (path, key) => {
     // A key with a slash is rejected because it could escape the directory.
     const file = posix.join(path, key);
-    if (path === '' || key.includes('/') || !isAllowed(path) || sources.kindOf(file) !== 'file') return null;
+    if (path === '' || /[\\/]/.test(key) || !isAllowed(path) || sources.kindOf(file) !== 'file') return null;
     return readOrFail(file, sources, fail).toString();
   };
 }
@@ -214,13 +215,13 @@ function createPathFilter(
 ): (path: string) => boolean {
   const text = parameters.get('allowed.paths') ?? '';
   if (text === '') return () => true;
-  const allowed = text.split(',').map((path) => withoutTrailingSlash(posix.normalize(path.trim())));
+  const allowed = text.split(',').map((path) => withoutTrailingSlash(normalizePath(path.trim())));
   for (const path of allowed) {
-    if (!posix.isAbsolute(path)) fail(`allowed.paths contains ${path}, which is not absolute`);
+    if (!isAbsolutePath(path)) fail(`allowed.paths contains ${path}, which is not absolute`);
     if (sources.kindOf(path) === 'missing') fail(`allowed.paths contains ${path}, which does not exist`);
   }
   return (path) => {
-    const requested = withoutTrailingSlash(posix.normalize(path));
+    const requested = withoutTrailingSlash(normalizePath(path));
     return allowed.some(
       (parent) => requested === parent || requested.startsWith(`${parent}/`) || parent === '/',
     );

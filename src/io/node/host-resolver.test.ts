@@ -3,7 +3,7 @@ import net from 'node:net';
 import { suite, type TestContext, test } from 'node:test';
 import { overTls, tlsClient, tlsServer } from '../../../test/harness/security/tls.ts';
 import type { Network } from '../network.ts';
-import { addonOrSkip, limits, Recorder, waitUntil } from '../testing/network-fixture.ts';
+import { listenOn, addonOrSkip, limits, Recorder, waitUntil } from '../testing/network-fixture.ts';
 import { AddonNetwork } from './addon/network.ts';
 import { NodeClock } from './clock.ts';
 import { HostResolver, type ResolveCallback } from './host-resolver.ts';
@@ -45,7 +45,12 @@ suite('connecting by name', { skip, concurrency: true }, () => {
       const addresses = [UNRESPONSIVE, HEALTHY].map((address) => ({ address, family: 4 }));
       const resolver = new HostResolver((_host, done) => setImmediate(done, null, addresses));
       const network = openNetwork(t, name, resolver);
-      const { port } = network.listen({ host: HEALTHY, port: 0, limits: limits(), handler: new Recorder() });
+      const { port } = await listenOn(network, {
+        host: HEALTHY,
+        port: 0,
+        limits: limits(),
+        handler: new Recorder(),
+      });
       await listenWithFullBacklog(t, port);
       const handler = new Recorder();
       network.connect({ host: 'localhost', port, limits: limits(), handler });

@@ -2,7 +2,7 @@
  * Cached because `process` is a getter on the global object and `monotonicMs` runs hundreds of thousands of
  * times per second.
  */
-const { hrtime } = process;
+const hrtime = process.hrtime;
 
 /**
  * Monotonic time in milliseconds from an arbitrary origin. Avoids `performance`, whose lazy loading slows

@@ -4,6 +4,7 @@
  */
 import childProcess, { type ChildProcess } from 'node:child_process';
 import process from 'node:process';
+import { IS_SINGLE_EXECUTABLE } from '../node/single-executable.ts';
 
 /** Exit code or terminating signal of a process. Both are null if it failed to start. */
 export interface ExitStatus {
@@ -28,7 +29,7 @@ export class ChildProgram {
    * reaches only the parent, which then instructs the child.
    */
   constructor({ args, environment, onMessage, onExit }: ChildOptions) {
-    const program = [...process.execArgv, process.argv[1] ?? '', ...args];
+    const program = IS_SINGLE_EXECUTABLE ? args : [...process.execArgv, process.argv[1] ?? '', ...args];
     this.#child = childProcess.spawn(process.execPath, program, {
       env: environment,
       stdio: ['ignore', 'inherit', 'inherit', 'ipc'],

@@ -1,6 +1,6 @@
 /** The CLI's interface to the current process: output, environment, signals and exit. */
 import { readFileSync } from 'node:fs';
-import { hostname } from 'node:os';
+import { hostname, tmpdir } from 'node:os';
 import { isatty } from 'node:tty';
 import { clearStatus } from './status-line.ts';
 
@@ -50,6 +50,10 @@ export function commandArguments(): string[] {
 
 export function workingDirectory(): string {
   return process.cwd();
+}
+
+export function systemTemporaryDirectory(): string {
+  return tmpdir();
 }
 
 export function hostName(): string {

@@ -1,7 +1,7 @@
 /** Small per-user files, readable only by their owner. */
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { dirname, isAbsolute, join } from 'node:path';
 
 const OWNER_ONLY = { directory: 0o700, file: 0o600 } as const;
 
@@ -11,7 +11,7 @@ const OWNER_ONLY = { directory: 0o700, file: 0o600 } as const;
 export function userDirectory(program: string): string {
   const configured = process.env['XDG_CONFIG_HOME'];
   // The XDG specification requires a relative path to be ignored.
-  const isSet = configured !== undefined && configured.startsWith('/');
+  const isSet = configured !== undefined && isAbsolute(configured);
   return join(isSet ? configured : join(homedir(), '.config'), program);
 }
 

@@ -7,7 +7,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { TestContext } from 'node:test';
-import type { ConnectionId, ConnectionLimits, FrameTable, Listener, NetworkHandler } from '../network.ts';
+import type {
+  ConnectionId,
+  ConnectionLimits,
+  FrameTable,
+  Listener,
+  Network,
+  NetworkHandler,
+} from '../network.ts';
 import { NodeClock } from '../node/clock.ts';
 import { NodeDisk } from '../node/disk/node-disk.ts';
 import type { NodeFile } from '../node/disk/node-file.ts';
@@ -194,4 +201,14 @@ export function runUnderStrace(script: string, ...options: readonly string[]): s
   const { stderr, status, stdout } = spawnSync('strace', args, { encoding: 'utf8', timeout: 30_000 });
   assert.equal(status, 0, stderr + stdout);
   return stderr;
+}
+
+/** Listens on a network of any implementation, and waits until the port is bound. */
+export async function listenOn(
+  network: Network,
+  options: Parameters<Network['listen']>[0],
+): Promise<Listener> {
+  const listener = network.listen(options);
+  await listener.binding;
+  return listener;
 }

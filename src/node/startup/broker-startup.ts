@@ -55,7 +55,9 @@ export class BrokerStartup {
       partitions.start();
     }
     const server = this.#createServer(logs, replicas);
-    parts.listeners = server.listen(config.listeners.broker);
+    const binding = server.listen(config.listeners.broker);
+    if (binding !== null) await binding;
+    parts.listeners = server.addresses;
     // Defer becoming leader or follower until the metadata contains this registration. Older metadata may
     // still name this broker as the leader of partitions that have since moved.
     void this.#waitForMetadata(() => this.#isRegistered()).then(() => partitions.enableRoles());

@@ -9,6 +9,7 @@ import {
   withNetwork,
 } from '../support/network-helpers.ts';
 import { awaitCallback, pattern } from '../support/conformance-env.ts';
+import { listenOn } from '../../../src/io/testing/network-fixture.ts';
 
 /** Conformance tests for listening, connecting and closing. */
 export function networkLifecycleSuite(name: string, factory: NetworkFactory): void {
@@ -23,14 +24,13 @@ function listenSuite(name: string, factory: NetworkFactory): void {
     withNetwork(context, factory, async (env) => {
       const { listener } = await connectPair(env);
       assert.ok(listener.port > 0);
-      assert.throws(
-        () =>
-          env.server.listen({
-            host: env.host,
-            port: listener.port,
-            limits: limits(),
-            handler: new Recorder(env.server),
-          }),
+      await assert.rejects(
+        listenOn(env.server, {
+          host: env.host,
+          port: listener.port,
+          limits: limits(),
+          handler: new Recorder(env.server),
+        }),
         (error: Error & { code?: string }) =>
           error.name === 'BrokerError' &&
           error.code === 'LISTEN_FAILED' &&
@@ -57,7 +57,7 @@ function listenSuite(name: string, factory: NetworkFactory): void {
       env.client.send(clientId, [framed(pattern(5))]);
       await env.waitUntil(() => server.frames.length === 1, 'a frame');
       const sameAddress = { host: env.host, port: listener.port, limits: limits(), handler: server };
-      assert.equal(env.server.listen(sameAddress).port, listener.port, 'the port is free again');
+      assert.equal((await listenOn(env.server, sameAddress)).port, listener.port, 'the port is free again');
     }));
 
   test(`${name} network: a paused listener closes or queues new connections`, (context) =>

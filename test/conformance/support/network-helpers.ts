@@ -173,6 +173,7 @@ export async function connectPair(
     limits: options.serverLimits ?? limits(),
     handler: server,
   });
+  await listener.binding;
   const clientId = env.client.connect({
     host: env.host,
     port: listener.port,

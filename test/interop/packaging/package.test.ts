@@ -1,62 +1,34 @@
 // Installs the package into an empty project as a user would: from a tarball with install scripts disabled
 // and from git, with each supported npm version.
 import assert from 'node:assert/strict';
-import { cpSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { cpSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import process from 'node:process';
 import { after, before, suite, test } from 'node:test';
-import { copyCheckout } from '../../harness/system/checkout-copy.ts';
 import { BrokerProcess } from '../../harness/brokers/broker-process.ts';
 import { IN_CI, ROOT_DIRECTORY } from '../../harness/environment.ts';
 import { isEvent } from '../../harness/logged-events.ts';
-import { run, type RunResult } from '../../harness/run.ts';
-import { freePort, temporaryDirectory } from '../../harness/temporary.ts';
+import { run } from '../../harness/run.ts';
+import { freePort } from '../../harness/temporary.ts';
+import {
+  createProject,
+  createRepository,
+  createTarball,
+  runIn,
+  TIMEOUT_MS,
+  userEnvironment,
+  workDirectory,
+} from './user-project.ts';
 
-const TIMEOUT_MS = 300_000;
 const NPM_VERSIONS = ['10', '11'];
 /** Other dependencies of the test project. */
 const OTHER_PACKAGES = ['kafkajs@2', 'typescript@5', '@types/node@22'];
 /** Sample programs that use the package. */
 const PROGRAMS = join(ROOT_DIRECTORY, 'testdata/package');
 
-const workDirectory = temporaryDirectory('package');
-/** Prepended to `PATH` so that commands use the pinned Node version. */
-const bin = join(workDirectory.path, 'bin');
-
-/** Returns an environment without the variables that npm and the test runner pass to child processes. */
-function userEnvironment(
-  extraEnv: Readonly<Record<string, string>> = {},
-): Record<string, string | undefined> {
-  const inherited = Object.keys(process.env).filter((name) =>
-    /^(npm_|NODE_TEST_CONTEXT|INIT_CWD)/i.test(name),
-  );
-  const path = [bin, process.env['PATH']].join(delimiter);
-  return { ...Object.fromEntries(inherited.map((name) => [name, undefined])), PATH: path, ...extraEnv };
-}
-
-function runIn(
-  directory: string,
-  command: string,
-  args: readonly string[],
-  extraEnv?: Readonly<Record<string, string>>,
-): Promise<RunResult> {
-  return run(command, args, { timeoutMs: TIMEOUT_MS, cwd: directory, env: userEnvironment(extraEnv) });
-}
-
 /** Returns the entry point of an npm version installed by the `before` hook. */
 function npmScript(version: string): string {
   return join(workDirectory.path, `node_modules/npm${version}/bin/npm-cli.js`);
-}
-
-/** Commits a copy of the working tree to a new repository that npm can clone. */
-async function createRepository(): Promise<string> {
-  const repository = join(workDirectory.path, 'repository');
-  await copyCheckout(repository);
-  const author = ['-c', 'user.name=test', '-c', 'user.email=test@localhost'];
-  await runIn(repository, 'git', ['init', '-q']);
-  await runIn(repository, 'git', ['add', '-A']);
-  await runIn(repository, 'git', [...author, 'commit', '-q', '-m', 'Snapshot under test']);
-  return repository;
 }
 
 /** Creates an empty project and installs `source` and OTHER_PACKAGES into it. */
@@ -66,9 +38,7 @@ async function install(
   source: string,
   extraEnv: Readonly<Record<string, string>>,
 ): Promise<string> {
-  const directory = join(workDirectory.path, name);
-  mkdirSync(directory);
-  writeFileSync(join(directory, 'package.json'), '{ "type": "module", "private": true }');
+  const directory = createProject(name, { type: 'module' });
   const args = [npmScript(npm), 'install', '--no-audit', '--no-fund', source, ...OTHER_PACKAGES];
   await runIn(directory, 'node', args, extraEnv);
   return directory;
@@ -107,7 +77,7 @@ async function checkBrokerAndCli(
 
 /** Runs the sample program and the sample tests. */
 async function checkPrograms(directory: string): Promise<void> {
-  for (const name of readdirSync(PROGRAMS)) cpSync(join(PROGRAMS, name), join(directory, name));
+  for (const name of ['program.ts', 'orders.test.mjs']) cpSync(join(PROGRAMS, name), join(directory, name));
   const program = await runIn(directory, 'node', ['program.ts']);
   assert.match(program.stdout, /^listens on 127\.0\.0\.1:(\d+), port \1$/m);
   const tests = await runIn(directory, 'node', ['--test', 'orders.test.mjs']);
@@ -136,26 +106,11 @@ suite('npm package', () => {
   let repository = '';
 
   before(async () => {
-    mkdirSync(bin);
-    symlinkSync(process.execPath, join(bin, 'node'));
     writeFileSync(join(workDirectory.path, 'package.json'), '{ "private": true }');
     const versions = NPM_VERSIONS.map((version) => `npm${version}@npm:npm@${version}`);
     await runIn(workDirectory.path, 'npm', ['install', '--no-audit', '--no-fund', ...versions]);
     repository = await createRepository();
-    // The npm scripts made a release build, so packing does not replace the dist/ that other tests are using.
-    const args = [
-      npmScript('11'),
-      'pack',
-      '--json',
-      '--pack-destination',
-      workDirectory.path,
-      ROOT_DIRECTORY,
-    ];
-    await runIn(workDirectory.path, 'node', args);
-    tarball = join(
-      workDirectory.path,
-      readdirSync(workDirectory.path).find((name) => name.endsWith('.tgz')) ?? '',
-    );
+    tarball = await createTarball();
   });
   after(workDirectory.remove);
 
@@ -168,7 +123,7 @@ suite('npm package', () => {
     for (const name of names)
       assert.match(
         name,
-        /^(dist\/.*\.(mjs|js|node|d\.ts)|dist\/licenses\.txt|package\.json|README\.md|CHANGELOG\.md|LICENSE)$/,
+        /^(dist\/.*\.([cm]?js|node|d\.c?ts)|dist\/licenses\.txt|package\.json|README\.md|CHANGELOG\.md|LICENSE)$/,
       );
     const arches = IN_CI ? ['x64', 'arm64'] : [process.arch];
     const binaries = arches.map((arch) => `dist/odradek-linux-${arch}.node`);
@@ -185,10 +140,20 @@ suite('npm package', () => {
     });
 
     test(`works when npm ${npm} installs it from git without a C compiler`, async () => {
-      const source = `git+file://${repository}`;
-      const directory = await install(`git-${npm}`, npm, source, { CC: '/nowhere/cc' });
+      const directory = await install(`git-${npm}`, npm, repository, { CC: '/nowhere/cc' });
       await checkBrokerAndCli(directory, npm, 'portable');
       await checkPrograms(directory);
+    });
+  }
+
+  for (const npm of NPM_VERSIONS) {
+    test(`works when npm ${npm} installs it globally from git`, async () => {
+      const prefix = join(workDirectory.path, `global-${npm}`);
+      const args = [npmScript(npm), 'install', '--global', '--prefix', prefix, repository];
+      await runIn(workDirectory.path, 'node', args, { CC: '/nowhere/cc' });
+      // This command needs one of the package's dependencies.
+      const { stdout } = await runIn(prefix, join(prefix, 'bin/odradek'), ['certificates']);
+      assert.match(stdout, /ca\.crt/);
     });
   }
 });

@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { constants } from 'node:os';
+import { IS_SINGLE_EXECUTABLE, loadNativeAsset } from '../single-executable.ts';
 import type { AddonBinding } from './binding.ts';
 
 /** The loaded addon, or the reason it is unavailable. */
@@ -29,7 +30,12 @@ export function loadAddon(): LoadedAddon {
 
 function load(setting: string): LoadedAddon {
   if (setting === 'off') return unavailable('disabled by ODRADEK_ADDON=off');
-  const path = setting === 'on' || setting === '' ? findBinary() : setting;
+  // Their Node-API has no libuv event loop, and Bun aborts the process when the addon tries to use one.
+  if ('bun' in process.versions || 'deno' in process.versions)
+    return unavailable('the addon requires Node.js');
+  const isDefault = setting === 'on' || setting === '';
+  if (isDefault && IS_SINGLE_EXECUTABLE) return loadFromExecutable();
+  const path = isDefault ? findBinary() : setting;
   if (path === null) return unavailable(`${BINARY} was not found in or above ${import.meta.dirname}`);
   const module = { exports: {} };
   try {
@@ -38,6 +44,14 @@ function load(setting: string): LoadedAddon {
     return unavailable(`cannot load ${path}: ${(error as Error).message}`);
   }
   return { binding: module.exports as AddonBinding, path, reason: null };
+}
+
+function loadFromExecutable(): LoadedAddon {
+  try {
+    return { binding: loadNativeAsset(BINARY) as AddonBinding, path: process.execPath, reason: null };
+  } catch (error) {
+    return unavailable(`cannot load ${BINARY} from the executable: ${(error as Error).message}`);
+  }
 }
 
 function unavailable(reason: string): LoadedAddon {

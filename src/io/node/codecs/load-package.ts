@@ -1,5 +1,6 @@
 import { createRequire } from 'node:module';
 import { ComputeError } from '../../compute.ts';
+import { IS_SINGLE_EXECUTABLE, loadNativeAsset } from '../single-executable.ts';
 
 /**
  * Loads a native package. Called lazily, for the first batch that needs it.
@@ -7,7 +8,7 @@ import { ComputeError } from '../../compute.ts';
  */
 export function loadPackage(name: string): unknown {
   try {
-    return createRequire(import.meta.url)(name);
+    return IS_SINGLE_EXECUTABLE ? loadNativeAsset(`${name}.node`) : createRequire(import.meta.url)(name);
   } catch (error) {
     throw new ComputeError('unsupported', `cannot load package ${name}`, { cause: error });
   }

@@ -82,6 +82,10 @@ export class DescriptorCache {
     if (file.descriptor >= 0) this.#close(file);
   }
 
+  closeUnpinned(): void {
+    this.#evict(0);
+  }
+
   /**
    * Calls `open`, evicting cached files and retrying while it fails for lack of descriptors. Rethrows other
    * errors, and the last one if nothing is left to evict.

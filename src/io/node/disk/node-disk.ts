@@ -22,6 +22,8 @@ import { OpenPaths } from './open-paths.ts';
 import { processLocks } from './process-locks.ts';
 import { systemCode } from '../system-code.ts';
 
+const IS_WINDOWS = process.platform === 'win32';
+
 /**
  * By default the disk keeps at most this many files open, or this fraction of the process's descriptor limit
  * if that is lower.
@@ -108,6 +110,8 @@ export class NodeDisk implements Disk, NodeFileOwner {
   }
 
   rename(from: string, to: string): void {
+    // Windows cannot rename a directory that contains an open file, or replace an open file.
+    if (IS_WINDOWS) this.descriptors.closeUnpinned();
     wrapErrors(from, 'rename', () => fs.renameSync(from, to));
     for (const file of this.paths.rename(from, to)) file.markUnlinked();
   }
@@ -259,6 +263,11 @@ export class NodeDisk implements Disk, NodeFileOwner {
 
   /** Syncs a file or directory through a temporary descriptor. */
   #syncPath(path: string, operation: string, done: DiskCallback): void {
+    // As in Kafka, directories are not synced on Windows, which cannot do that.
+    if (IS_WINDOWS && fs.statSync(path, { throwIfNoEntry: false })?.isDirectory() === true) {
+      setImmediate(done, null);
+      return;
+    }
     const retry = (): void => this.#syncPath(path, operation, done);
     if (!this.#isPrioritized(path) && !this.descriptors.admitIo(retry)) return;
     let descriptor: number;

@@ -49,3 +49,12 @@ test('matches a plain list of paths under arbitrary renames and removals', () =>
     }),
   );
 });
+
+test('a path keeps its drive letter or UNC prefix across a rename', () => {
+  for (const root of ['C:', '//server/share']) {
+    const paths = new OpenPaths<number>();
+    const node = paths.add(`${root}/data/t-0/0.log`, 1);
+    paths.rename(`${root}/data/t-0`, `${root}/data/t-0-delete`);
+    assert.equal(paths.pathOf(node), `${root}/data/t-0-delete/0.log`);
+  }
+});

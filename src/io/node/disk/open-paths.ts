@@ -73,8 +73,7 @@ export class OpenPaths<F> {
   /** Returns the absolute path of a node. */
   pathOf(node: PathNode<F>): string {
     const names: string[] = [];
-    for (let current: PathNode<F> | null = node; current !== null; current = current.parent)
-      names.push(current.name);
+    for (let current = node; current.parent !== null; current = current.parent) names.push(current.name);
     return names.reverse().join('/');
   }
 
@@ -87,9 +86,8 @@ export class OpenPaths<F> {
     const oldParent = node.parent;
     assert(oldParent !== null, 'cannot rename the root');
     oldParent.removeChild(node);
-    const slash = to.lastIndexOf('/');
-    const parent = this.#findOrCreate(to.slice(0, slash));
-    node.name = to.slice(slash + 1);
+    const parent = this.#findOrCreate(to.slice(0, to.lastIndexOf('/')));
+    node.name = splitPath(to).at(-1) ?? '';
     node.parent = parent;
     parent.addChild(node);
     prune(oldParent);
@@ -142,6 +140,9 @@ function* filesBelow<F>(node: PathNode<F>): Generator<F> {
   for (const child of node.children()) yield* filesBelow(child);
 }
 
+/**
+ * The first name keeps the leading slashes, of which a path has none with a drive letter and two on a share.
+ */
 function splitPath(path: string): string[] {
-  return path.split('/').filter((name) => name !== '');
+  return path.match(/^\/*[^/]+|[^/]+/g) ?? [];
 }

@@ -9,7 +9,7 @@ import { overTls, tlsClient, tlsServer } from '../../../../test/harness/security
 import type { DiskFile } from '../../disk.ts';
 import type { ConnectionId, Network, SendPart } from '../../network.ts';
 import { READ_AHEAD_BYTES } from '../../read-ahead.ts';
-import { framed, limits, pattern, Recorder, waitUntil } from '../../testing/network-fixture.ts';
+import { listenOn, framed, limits, pattern, Recorder, waitUntil } from '../../testing/network-fixture.ts';
 import { NodeClock } from '../clock.ts';
 import { NodeDisk } from '../disk/node-disk.ts';
 import { PortableFileOperations } from './file-operations.ts';
@@ -84,7 +84,12 @@ function setUp(t: TestContext, transport: 'plaintext' | 'TLS'): Fixture {
   });
   const send = async (...parts: SendPart[]): Promise<TestConnection> => {
     const [server, client] = [new Recorder(), new Recorder()];
-    const { port } = network.listen({ host: '127.0.0.1', port: 0, limits: limits(), handler: server });
+    const { port } = await listenOn(network, {
+      host: '127.0.0.1',
+      port: 0,
+      limits: limits(),
+      handler: server,
+    });
     client.onOpenHook = (connection) => network.setCredits(connection, 10);
     network.connect({ host: '127.0.0.1', port, limits: limits(), handler: client });
     await waitUntil(() => server.opened.length === 1, 'the connection to open');

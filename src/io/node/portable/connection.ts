@@ -10,7 +10,6 @@ import type {
 import type { BudgetGate } from '../../receive-budget.ts';
 import { type SharedReceiveState, ReceiveSide, type ReceiveSource } from '../../receive-side.ts';
 import { SendQueue } from '../../send-queue.ts';
-import { readDirectly } from '../tls/direct-reads.ts';
 import type { ChunkPool } from './chunk-pool.ts';
 
 /** Once the socket has buffered this many bytes, further data stays in the send queue. */
@@ -24,8 +23,6 @@ const MAX_BYTES_PER_ITERATION = 1024 * 1024;
 /** State shared by the connections of one `PortableNetwork`. */
 export interface SharedConnectionState extends SharedReceiveState {
   readonly chunks: ChunkPool;
-  /** Reused buffer into which TLS records are decrypted; see `readDirectly`. */
-  readonly tlsRecordBuffer: Buffer;
   gateFor(limits: ConnectionLimits): BudgetGate;
   /** Called when a connection has closed. */
   unregister(id: ConnectionId): void;
@@ -87,16 +84,10 @@ export class PortableConnection implements ReceiveSource {
     this.#established = true;
     socket.setNoDelay(true);
     socket.setKeepAlive(true, 60_000);
-    const { tlsRecordBuffer } = this.#shared;
-    const isDirect = readDirectly(socket, tlsRecordBuffer, (lengthBytes) => {
+    socket.on('data', (chunk: Buffer) => {
       this.#lastActiveMs = this.#shared.clock.monotonicMs();
-      this.#receive.onBorrowedData(tlsRecordBuffer, lengthBytes);
+      this.#receive.onData(chunk);
     });
-    if (!isDirect)
-      socket.on('data', (chunk: Buffer) => {
-        this.#lastActiveMs = this.#shared.clock.monotonicMs();
-        this.#receive.onData(chunk);
-      });
     socket.pause();
     socket.on('end', () => this.#receive.onEnd());
     if (this.#queue.unsentBytes > 0) this.#pump();

@@ -11,7 +11,8 @@ const FLAGS: Record<OpenMode, number> = {
   create: O_RDWR | O_CREAT | O_EXCL,
   'open-or-create': O_RDWR | O_CREAT,
   'read-write': O_RDWR,
-  read: O_RDONLY,
+  // Windows cannot sync a read-only handle.
+  read: process.platform === 'win32' ? O_RDWR : O_RDONLY,
 };
 
 /** Size of libuv's thread pool unless `UV_THREADPOOL_SIZE` is set. */

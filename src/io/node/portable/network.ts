@@ -19,14 +19,11 @@ import { HostResolver } from '../host-resolver.ts';
 import { TlsConnector } from '../tls/connector.ts';
 import { ChunkPool } from './chunk-pool.ts';
 import { type SharedConnectionState, PortableConnection } from './connection.ts';
-import { listenSync } from './listen-sync.ts';
 import { TlsListener } from './tls-listener.ts';
+import { bind } from './bind.ts';
 
 /** In tests, this byte overwrites recycled frames. */
 const POISON = 0xdb;
-
-/** Maximum plaintext size of a TLS record. */
-const MAX_TLS_RECORD_BYTES = 16 * 1024;
 
 export interface PortableNetworkOptions {
   readonly clock: Clock;
@@ -73,7 +70,6 @@ export class PortableNetwork implements Network {
       clock: options.clock,
       allocator: this.#framePool,
       chunks: new ChunkPool(),
-      tlsRecordBuffer: Buffer.allocUnsafeSlow(MAX_TLS_RECORD_BYTES),
       gateFor: (limits) => this.#gateFor(limits.budget),
       unregister: (id) => this.#unregister(id),
     };
@@ -101,9 +97,6 @@ export class PortableNetwork implements Network {
         if (acceptor === null) this.#add(socket, options).onEstablished();
         else acceptor.accept(socket);
       });
-    const port = listenSync(server, options.host, options.port, options.backlog);
-    // Later errors only affect a single accept, and the client sees that failure.
-    server.on('error', () => {});
     if (this.#background) server.unref();
     const close = (): void => {
       if (!this.#listenerClosers.delete(close)) return;
@@ -115,7 +108,12 @@ export class PortableNetwork implements Network {
     const setAccepting = (accepting: boolean): void => {
       server.maxConnections = accepting ? Number.POSITIVE_INFINITY : 0;
     };
-    return { host: options.host, port, setAccepting, close };
+    const listener = { host: options.host, port: options.port, setAccepting, close };
+    const binding = bind(server, options).then((port) => {
+      listener.port = port;
+    });
+    binding.catch(close);
+    return Object.assign(listener, { binding });
   }
 
   connect(options: {

@@ -5,7 +5,15 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { overTls, tlsClient, tlsServer } from '../../../../test/harness/security/tls.ts';
 import { AddonFileOperations } from '../addon/file-operations.ts';
-import { addonOrSkip, framed, limits, pattern, Recorder, waitUntil } from '../../testing/network-fixture.ts';
+import {
+  listenOn,
+  addonOrSkip,
+  framed,
+  limits,
+  pattern,
+  Recorder,
+  waitUntil,
+} from '../../testing/network-fixture.ts';
 import { NodeClock } from '../clock.ts';
 import { NodeDisk } from '../disk/node-disk.ts';
 import { PortableNetwork } from '../portable/network.ts';
@@ -66,7 +74,7 @@ test('a range outside the page cache is sent over TLS without a blocking read', 
     network.send(connection, [framed(content).subarray(0, 4), range, framed('next')]);
     network.close(connection, 'drain');
   };
-  const { port } = network.listen({ host: '127.0.0.1', port: 0, limits: limits(), handler: server });
+  const { port } = await listenOn(network, { host: '127.0.0.1', port: 0, limits: limits(), handler: server });
   const client = new Recorder();
   client.onOpenHook = (connection) => network.setCredits(connection, 2);
   network.connect({ host: '127.0.0.1', port, limits: limits(), handler: client });

@@ -18,16 +18,17 @@ import type { TlsClientSettings, TlsServerSettings } from '../../tls.ts';
 import { createPorts } from '../ports.ts';
 import { TlsAcceptor } from './acceptor.ts';
 import { createCa, issueCertificate } from './certificate-generator.ts';
+import { listenOn } from '../../testing/network-fixture.ts';
 
 const HOST = '127.0.0.1';
 
 /** Starts a TLS listener and returns helpers to connect to it and inspect its events. */
-function listen(t: TestContext, settings: Partial<TlsServerSettings> = {}) {
+async function listen(t: TestContext, settings: Partial<TlsServerSettings> = {}) {
   const { network } = createPorts();
   t.after(() => new Promise<void>((done) => network.shutdown(done)));
   const reported: TlsReport[] = [];
   const server = new Recorder(network);
-  const { port } = network.listen({
+  const { port } = await listenOn(network, {
     host: HOST,
     port: 0,
     limits: limits(),
@@ -58,19 +59,19 @@ async function rejectionDetail(client: Recorder): Promise<string> {
 }
 
 test("a client certificate's subject is formatted as in Java", async (t) => {
-  const { connect, peers } = listen(t, { clientAuth: 'required' });
+  const { connect, peers } = await listen(t, { clientAuth: 'required' });
   connect({ keyStore: keyStoreOf(certificateFor('anna, of the lab')) });
   await waitUntil(() => peers().length === 1);
   assert.equal(peers()[0]?.subject, 'CN=anna\\, of the lab');
 });
 
 test('a client without a certificate is accepted only if none is required', async (t) => {
-  const requested = listen(t, { clientAuth: 'requested' });
+  const requested = await listen(t, { clientAuth: 'requested' });
   requested.connect();
   await waitUntil(() => requested.peers().length === 1);
   assert.equal(requested.peers()[0]?.subject, undefined);
 
-  const required = listen(t, { clientAuth: 'required' });
+  const required = await listen(t, { clientAuth: 'required' });
   assert.match(await rejectionDetail(required.connect()), /the server requires a client certificate/);
   await waitUntil(() => required.problems().length === 1);
   assert.match(required.problems()[0] ?? '', /presented no certificate, but ssl\.client\.auth=required/);
@@ -80,7 +81,7 @@ test('a client without a certificate is accepted only if none is required', asyn
 test('a certificate from an untrusted CA is rejected even if none is required', async (t) => {
   const untrusted = issueCertificate({ name: 'anna', days: 1, hosts: [] }, createCa('stranger', 1));
   for (const clientAuth of ['requested', 'required'] as const) {
-    const { connect, peers, problems } = listen(t, { clientAuth });
+    const { connect, peers, problems } = await listen(t, { clientAuth });
     await rejectionDetail(connect({ keyStore: keyStoreOf(untrusted) }));
     await waitUntil(() => problems().length === 1);
     assert.match(problems()[0] ?? '', /not signed by any CA in ssl\.truststore\.location/);
@@ -90,31 +91,34 @@ test('a certificate from an untrusted CA is rejected even if none is required', 
 
 test('both sides reject an expired certificate', async (t) => {
   const expired = keyStoreOf(certificateFor('old', [HOST], -0.01));
-  const required = listen(t, { clientAuth: 'required' });
+  const required = await listen(t, { clientAuth: 'required' });
   await rejectionDetail(required.connect({ keyStore: expired }));
   await waitUntil(() => required.problems().length === 1);
   assert.match(required.problems()[0] ?? '', /certificate has expired/);
-  assert.match(await rejectionDetail(listen(t, { keyStore: expired }).connect()), /certificate has expired/);
+  assert.match(
+    await rejectionDetail((await listen(t, { keyStore: expired })).connect()),
+    /certificate has expired/,
+  );
 });
 
 test('both sides reject a revoked certificate, but accept others from the same CA', async (t) => {
   const [revoked, good] = [certificateFor('lost'), certificateFor('anna')];
   const certificates = testCa.certificate + revocationList(testCa, [revoked]);
   const withCrl = { trustStore: { ...trustStore, certificates } };
-  const required = listen(t, { ...withCrl, clientAuth: 'required' });
+  const required = await listen(t, { ...withCrl, clientAuth: 'required' });
   await rejectionDetail(required.connect({ keyStore: keyStoreOf(revoked) }));
   await waitUntil(() => required.problems().length === 1);
   assert.deepEqual(required.problems(), ["the peer's certificate has been revoked"]);
   required.connect({ keyStore: keyStoreOf(good) });
   await waitUntil(() => required.peers().length === 1);
-  const server = listen(t, { keyStore: keyStoreOf(revoked) });
+  const server = await listen(t, { keyStore: keyStoreOf(revoked) });
   assert.match(await rejectionDetail(server.connect(withCrl)), /certificate has been revoked/);
 });
 
 test('all clients are rejected if the revocation list has expired', async (t) => {
   const certificates = testCa.certificate + revocationList(testCa, [], -1);
   const withCrl = { trustStore: { ...trustStore, certificates } };
-  const { connect, peers, problems } = listen(t, { ...withCrl, clientAuth: 'required' });
+  const { connect, peers, problems } = await listen(t, { ...withCrl, clientAuth: 'required' });
   await rejectionDetail(connect({ keyStore: keyStoreOf(certificateFor('anna')) }));
   await waitUntil(() => problems().length === 1);
   assert.match(problems()[0] ?? '', /revocation list for the peer's CA .* has expired/);
@@ -122,14 +126,16 @@ test('all clients are rejected if the revocation list has expired', async (t) =>
 });
 
 test('a certificate for another host is rejected unless host name verification is disabled', async (t) => {
-  const { connect, peers } = listen(t, { keyStore: keyStoreOf(certificateFor('node', ['other.example'])) });
+  const { connect, peers } = await listen(t, {
+    keyStore: keyStoreOf(certificateFor('node', ['other.example'])),
+  });
   assert.match(await rejectionDetail(connect()), /does not match certificate's altnames/);
   assert.equal(connect({ checksHostName: false }).closed.size, 0);
   await waitUntil(() => peers().length === 1);
 });
 
 test('a plaintext client is disconnected immediately, with one log message', async (t) => {
-  const { port, problems } = listen(t);
+  const { port, problems } = await listen(t);
   const socket = net.connect(port, HOST);
   socket.on('error', () => undefined);
   // The first bytes of a plaintext ApiVersions request.
@@ -139,7 +145,7 @@ test('a plaintext client is disconnected immediately, with one log message', asy
 });
 
 test('a port probe is not logged', async (t) => {
-  const { port, connect, peers, problems } = listen(t);
+  const { port, connect, peers, problems } = await listen(t);
   await new Promise((closed) =>
     net.connect(port, HOST).on('connect', function end(this: net.Socket) {
       this.destroy();
@@ -152,7 +158,7 @@ test('a port probe is not logged', async (t) => {
 });
 
 test('negotiates only versions and cipher suites that both sides allow', async (t) => {
-  const { port, connect, peers } = listen(t, {
+  const { port, connect, peers } = await listen(t, {
     protocols: ['TLSv1.2'],
     cipherSuites: ['TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384', 'TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256'],
   });
@@ -166,7 +172,7 @@ test('negotiates only versions and cipher suites that both sides allow', async (
 });
 
 test('rejects renegotiation', async (t) => {
-  const { port } = listen(t, { protocols: ['TLSv1.2'] });
+  const { port } = await listen(t, { protocols: ['TLSv1.2'] });
   const socket = tls.connect({ port, host: HOST, rejectUnauthorized: false });
   await new Promise((resolve) => socket.on('secureConnect', resolve));
   const renegotiated = await new Promise((resolve) => {

@@ -17,6 +17,7 @@ import type { TlsClientSettings, TlsServerSettings, TlsStore } from '../../tls.t
 import { createPorts } from '../ports.ts';
 import type { KeyPair } from './certificate-generator.ts';
 import { hasStrongKey } from './trust-anchors.ts';
+import { listenOn } from '../../testing/network-fixture.ts';
 
 const HOST = '127.0.0.1';
 const DAY_MS = 86_400_000;
@@ -73,7 +74,13 @@ async function isAccepted(
   t.after(() => new Promise<void>((done) => network.shutdown(done)));
   const sides = { server: new Recorder(network), client: new Recorder(network) };
   const tls = tlsServer({ keyStore: keyStoreOf(node), ...settings.server });
-  const { port } = network.listen({ host: HOST, port: 0, limits: limits(), handler: sides.server, tls });
+  const { port } = await listenOn(network, {
+    host: HOST,
+    port: 0,
+    limits: limits(),
+    handler: sides.server,
+    tls,
+  });
   network.connect({
     host: HOST,
     port,

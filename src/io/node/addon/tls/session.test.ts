@@ -19,6 +19,7 @@ import {
 } from '../../../../../test/harness/security/tls.ts';
 import { networkThreadCount, threadsOf } from '../../../../../test/harness/system/threads.ts';
 import {
+  listenOn,
   addonOrSkip,
   createFile,
   framed,
@@ -56,7 +57,7 @@ function serverWith(overrides: Partial<TlsServerSettings>, reports: TlsReport[])
 }
 
 /** Starts a listener that echoes every frame. */
-function listen(
+async function listen(
   t: TestContext,
   settings: Partial<TlsServerSettings> = {},
   options: Partial<AddonNetworkOptions> = {},
@@ -68,7 +69,13 @@ function listen(
   server.onFrameHook = (connection, frames, i) => network.send(connection, [framed(frames.retain(i))]);
   const reports: TlsReport[] = [];
   const tlsServer = serverWith(settings, reports);
-  const { port } = network.listen({ host: HOST, port: 0, limits: limits(), handler: server, tls: tlsServer });
+  const { port } = await listenOn(network, {
+    host: HOST,
+    port: 0,
+    limits: limits(),
+    handler: server,
+    tls: tlsServer,
+  });
   return { network, server, port, reports, problems: () => reports.map(({ details }) => details['problem']) };
 }
 
@@ -109,7 +116,7 @@ test("the default network performs TLS in the addon, without Node's TLS sockets"
     t.after(() => new Promise<void>((done) => network.shutdown(done)));
     const handler = new Recorder();
     const endpoint = { host: HOST, limits: limits(), handler };
-    const { port } = network.listen({ ...endpoint, port: 0, tls: serverWith({}, []) });
+    const { port } = await listenOn(network, { ...endpoint, port: 0, tls: serverWith({}, []) });
     network.connect({ ...endpoint, port, tls: tlsClient() });
     await waitUntil(() => handler.opened.length === 2, 'both ends');
     for (const spy of spies) assert.equal(spy.mock.callCount(), nodeTls ? 1 : 0);
@@ -117,7 +124,7 @@ test("the default network performs TLS in the addon, without Node's TLS sockets"
 });
 
 test("a listener falls back to Node's TLS if the process exports another OpenSSL", { skip }, async (t) => {
-  const { port, reports } = listen(
+  const { port, reports } = await listen(
     t,
     {},
     {
@@ -133,7 +140,7 @@ test("a listener falls back to Node's TLS if the process exports another OpenSSL
 });
 
 test('a rejected client receives an alert, even if it keeps sending', { skip }, async (t) => {
-  const { port, server, problems } = listen(t, { clientAuth: 'required' });
+  const { port, server, problems } = await listen(t, { clientAuth: 'required' });
   const sameNameCa = createCa('authority of tests', 1);
   const cases = [
     [createCa('stranger', 1), /ALERT_UNKNOWN_CA/],
@@ -158,7 +165,7 @@ test('a rejected client receives an alert, even if it keeps sending', { skip }, 
 test('after a failed handshake, input is discarded so that no reset can destroy the alert', {
   skip,
 }, async (t) => {
-  const { port, problems } = listen(t);
+  const { port, problems } = await listen(t);
   const socket = net.connect({ port, host: HOST, allowHalfOpen: true }).resume();
   socket.write(framed('plaintext'));
   await once(socket, 'end');
@@ -169,7 +176,7 @@ test('after a failed handshake, input is discarded so that no reset can destroy 
 });
 
 test('an outgoing connection explains the alert that rejects its certificate', { skip }, async (t) => {
-  const { network, port } = listen(t, { clientAuth: 'required' });
+  const { network, port } = await listen(t, { clientAuth: 'required' });
   const keyStore = keyStoreOf(testCa);
   for (const protocol of VERSIONS) {
     const handler = new Recorder();
@@ -191,7 +198,11 @@ test('stalled handshakes time out, and the oldest is dropped when too many are p
   skip,
 }, async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
-  const { port, problems } = listen(t, {}, { tls: { handshakeLimits: { timeoutMs: 1000, maxCount: 2 } } });
+  const { port, problems } = await listen(
+    t,
+    {},
+    { tls: { handshakeLimits: { timeoutMs: 1000, maxCount: 2 } } },
+  );
   const closed: Promise<unknown>[] = [];
   for (let i = 0; i < 3; i++) {
     const socket = net.connect(port, HOST).resume();
@@ -206,7 +217,7 @@ test('stalled handshakes time out, and the oldest is dropped when too many are p
 });
 
 test('a large frame is delivered wherever its records are split', { skip }, async (t) => {
-  const { network, server, port } = listen(t);
+  const { network, server, port } = await listen(t);
   const { wire, encrypt, received } = await connectTapped(t, port);
   const frame = framed(pattern(100_000));
   const connection = server.opened[0] ?? assert.fail();
@@ -224,7 +235,7 @@ test('a large frame is delivered wherever its records are split', { skip }, asyn
 });
 
 test('thousands of tiny records that arrive together are all delivered', { skip }, async (t) => {
-  const { port } = listen(t);
+  const { port } = await listen(t);
   const { wire, socket, encrypt, received } = await connectTapped(t, port);
   socket.setMaxSendFragment(512);
   const frames = Buffer.concat([300, 70_000, 0, 900_000, 5].map((size) => framed(pattern(size, size))));
@@ -234,7 +245,7 @@ test('thousands of tiny records that arrive together are all delivered', { skip 
 });
 
 test('a request followed by close_notify gets its response and a close_notify', { skip }, async (t) => {
-  const { server, port } = listen(t);
+  const { server, port } = await listen(t);
   // TLS 1.2 does not encrypt the record type.
   const { wire, socket, held, incoming, encrypt, received } = await connectTapped(t, port, {
     maxVersion: 'TLSv1.2',
@@ -257,7 +268,7 @@ test('a request followed by close_notify gets its response and a close_notify', 
 test("a corrupt record closes the connection and leaves no error for Node's OpenSSL calls", {
   skip,
 }, async (t) => {
-  const { server, port } = listen(t);
+  const { server, port } = await listen(t);
   const { wire, encrypt } = await connectTapped(t, port);
   const ciphertext = await encrypt(framed('request'));
   ciphertext.writeUInt8(ciphertext.readUInt8(8) ^ 1, 8);
@@ -276,7 +287,7 @@ test("a corrupt record closes the connection and leaves no error for Node's Open
 test('sessions are resumed only if the listener does not request certificates', { skip }, async (t) => {
   for (const clientAuth of ['none', 'requested'] as const)
     for (const maxVersion of VERSIONS) {
-      const { port } = listen(t, { clientAuth });
+      const { port } = await listen(t, { clientAuth });
       const session = (await connectTapped(t, port, { maxVersion })).socket.getSession();
       const { socket } = await connectTapped(t, port, { maxVersion, session });
       assert.equal(socket.isSessionReused(), clientAuth === 'none', `${clientAuth}, ${maxVersion}`);
@@ -284,7 +295,7 @@ test('sessions are resumed only if the listener does not request certificates', 
 });
 
 test('a list of only TLS 1.3 suites disables the older versions', { skip }, async (t) => {
-  const { port } = listen(t, { cipherSuites: ['TLS_CHACHA20_POLY1305_SHA256'] });
+  const { port } = await listen(t, { cipherSuites: ['TLS_CHACHA20_POLY1305_SHA256'] });
   assert.equal((await connectTapped(t, port)).socket.getCipher().name, 'TLS_CHACHA20_POLY1305_SHA256');
   await assert.rejects(connectTapped(t, port, { maxVersion: 'TLSv1.2' }), { code: /PROTOCOL_VERSION/ });
 });
@@ -298,7 +309,7 @@ async function settle(): Promise<void> {
  * Connects to a server that sends only the first record of a session ticket until `finishTicket` is called.
  */
 async function connectWithPartialTicket(t: TestContext, threads: number) {
-  const { network } = listen(t);
+  const { network } = await listen(t);
   network.setThreads(threads);
   const listener = net.createServer({ noDelay: true }).listen(0, HOST);
   t.after(() => listener.close());
@@ -379,7 +390,7 @@ for (const threads of [0, 1])
   test(`a range outside the page cache is prefetched, with ${threads} network threads`, {
     skip,
   }, async (t) => {
-    const { network, server, port } = listen(t);
+    const { network, server, port } = await listen(t);
     network.setThreads(threads);
     const { received } = await connectTapped(t, port);
     const content = pattern(600_000);

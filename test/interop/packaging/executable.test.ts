@@ -1,0 +1,86 @@
+// Builds the single executable and uses it, without Node on the PATH, from the examples for other languages.
+import assert from 'node:assert/strict';
+import { cpSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import process from 'node:process';
+import { after, before, type TestContext, test } from 'node:test';
+import { BrokerProcess } from '../../harness/brokers/broker-process.ts';
+import { ROOT_DIRECTORY, toolOrSkip } from '../../harness/environment.ts';
+import { isEvent } from '../../harness/logged-events.ts';
+import { run } from '../../harness/run.ts';
+import { reservePorts } from '../../harness/system/port-reservation.ts';
+import { temporaryDirectory } from '../../harness/temporary.ts';
+
+const TIMEOUT = { timeoutMs: 120_000 };
+const work = temporaryDirectory('executable');
+const executable = join(work.path, 'odradek');
+
+before(() => run(process.execPath, [join(ROOT_DIRECTORY, 'tools/build-executable.ts'), work.path], TIMEOUT));
+after(work.remove);
+
+test('a three-node cluster serves every codec with the addon, and leaves no temporary files', async (t) => {
+  if (toolOrSkip(t, 'kcat') === null) return;
+  const [port = 0] = await reservePorts(3);
+  const env = { PATH: '/nowhere', TMPDIR: join(work.path, 'tmp') };
+  mkdirSync(env.TMPDIR);
+  const cluster = new BrokerProcess({
+    name: 'the executable',
+    command: executable,
+    args: ['start', '--nodes', '3', '--port', String(port), '--data-dir', join(work.path, 'cluster')],
+    env,
+    port,
+    startTimeoutMs: 30_000,
+  });
+  await cluster.start();
+  t.after(() => cluster.dispose());
+  const input = `${'x'.repeat(200_000)}\n`;
+  for (const codec of ['gzip', 'snappy', 'lz4', 'zstd']) {
+    const odradek = (...args: string[]) =>
+      run(executable, [...args, '-b', cluster.bootstrap], { ...TIMEOUT, env });
+    const kcat = ['-b', cluster.bootstrap, '-t', codec];
+    // The broker compresses what kcat sends, and the built-in client decompresses it.
+    await odradek('topics', 'create', codec, '-r', '3', '-c', `compression.type=${codec}`);
+    await run('kcat', ['-P', ...kcat], { ...TIMEOUT, input });
+    assert.equal((await odradek('consume', codec)).stdout, input);
+    assert.equal((await run('kcat', ['-C', '-e', '-q', ...kcat], TIMEOUT)).stdout, input);
+  }
+  assert.ok(!cluster.lines.some(isEvent('node.native_addon_unavailable')));
+  assert.equal((await cluster.stop()).code, 0);
+  assert.deepEqual(readdirSync(env.TMPDIR), []);
+});
+
+test('the bundled libraries work and come with their licenses', async () => {
+  await run(executable, ['certificates'], { ...TIMEOUT, cwd: work.path, env: { PATH: '/nowhere' } });
+  const licenses = readFileSync(join(work.path, 'licenses.txt'), 'utf8');
+  for (const name of ['Node.js', 'commander', 'jose', 'node-forge', 're2js', 'snappy', 'lz4-napi'])
+    assert.match(licenses, new RegExp(`^${name} \\d`, 'm'));
+});
+
+/** Runs a shell command in a copy of an example. Returns null if the test is skipped. */
+async function runExample(
+  t: TestContext,
+  name: string,
+  tool: string,
+  command: string,
+): Promise<string | null> {
+  if (toolOrSkip(t, tool) === null) return null;
+  const cwd = join(work.path, name);
+  cpSync(join(ROOT_DIRECTORY, 'examples', name), cwd, { recursive: true });
+  return (await run('sh', ['-ec', command], { ...TIMEOUT, cwd, env: { ODRADEK: executable } })).stdout;
+}
+
+for (const [name, tool, command, success] of [
+  [
+    'pytest',
+    'python3',
+    'python3 -m venv .venv; .venv/bin/pip install -qr requirements.txt; .venv/bin/pytest',
+    /1 passed/,
+  ],
+  ['go', 'go', 'go test -count=1 -v', /--- PASS/],
+  ['junit', 'mvn', 'mvn --batch-mode test', /Tests run: 1, Failures: 0, Errors: 0, Skipped: 0/],
+] as const) {
+  test(`the ${name} example passes`, async (t) => {
+    const output = await runExample(t, name, tool, command);
+    if (output !== null) assert.match(output, success);
+  });
+}
