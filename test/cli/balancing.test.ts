@@ -4,6 +4,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Broker } from '../../src/index.ts';
+import { REPLICATED } from '../cluster/odradek-cluster.ts';
 import { Cli } from '../harness/clients/cli.ts';
 import { NodeCluster } from '../harness/cluster/node-cluster.ts';
 import { ODRADEK_NODE } from '../harness/cluster/node-program.ts';
@@ -45,9 +46,21 @@ test('a cluster grows from one node to four and shrinks to three under load', as
       program: ODRADEK_NODE,
     })),
   });
-  await cluster.format();
+  // The steps follow "From one node to three" and "Adding and removing brokers" in docs/operations.md.
+  const first = cluster.node(1);
+  first.configure({
+    listeners: `PLAINTEXT://${first.process.bootstrap}`,
+    'controller.quorum.bootstrap.servers': null,
+    'odradek.auto.format': 'true',
+    'odradek.cluster.id': cluster.clusterId,
+  });
   await cluster.start([1]);
-  const cli = new Cli(cluster.node(1).process.bootstrap);
+  const cli = new Cli(first.process.bootstrap);
+  const restart = async (id: number, settings: Record<string, string>): Promise<void> => {
+    await cluster.node(id).process.stop();
+    cluster.node(id).configure(settings);
+    await cluster.start([id]);
+  };
   await cli.text(['topics', 'create', 'orders', '-p', '12']);
   await cli.text(['topics', 'create', 'payments', '-p', '5']);
   const load = new BackgroundProducer(cli.bootstrap);
@@ -55,11 +68,20 @@ test('a cluster grows from one node to four and shrinks to three under load', as
   await load.waitForRecords(100);
   await cli.text(['consume', 'orders', '--group', 'billing', '-n', '10']);
 
+  await restart(1, {});
+  await cli.text(['cluster', 'upgrade', 'kraft.version=1']);
+  await cluster.format([2, 3, 4]);
   await cluster.start([2, 3]);
   await cli.text(['cluster', 'add-controller', '2', '3']);
   await cli.text(['topics', 'reassign', '--all', '-r', '3']);
   await cli.text(['configs', 'alter', 'broker', 'default', '-c', 'min.insync.replicas=2']);
   await assertBalanced(cli, [1, 2, 3]);
+  for (const id of [1, 2, 3]) {
+    await restart(id, REPLICATED);
+    await retryUntilPasses(async () =>
+      assert.deepEqual(await cli.json(['topics', 'describe', '--under-replicated']), []),
+    );
+  }
 
   await cluster.start([4]);
   const plan = await cli.text(['cluster', 'rebalance', '--dry-run']);

@@ -65,9 +65,9 @@ export async function checkHealth(flags: ConnectionFlags): Promise<void> {
         asFinding('check_failed', 'Cannot check the partitions', 'Try another broker.'),
       ),
       checkInternalTopics(session).catch((error: unknown) => {
-        // The check of the broker that was asked reports the cause.
-        if (error instanceof ClientError) return [];
-        throw error;
+        if (!(error instanceof ClientError)) throw error;
+        // The check of the broker that was asked reports a timeout or a failed connection.
+        return error.retriable ? [] : [skippedInternalTopics(error)];
       }),
     ]);
     const findings = results.flat();
@@ -162,6 +162,15 @@ async function checkInternalTopics({ admin }: Session): Promise<Finding[]> {
     message: `${topic} has ${pluralize(replicas, 'replica')}, but ${setting} is ${configured}.`,
     action: 'Run "odradek topics reassign --internal".',
   }));
+}
+
+function skippedInternalTopics({ message }: ClientError): Finding {
+  return {
+    severity: 'warning',
+    code: 'check_failed',
+    message: `Cannot check the replication factor of the internal topics (${message}).`,
+    action: 'This check needs DescribeConfigs on the cluster.',
+  };
 }
 
 /** Reports a request that timed out or failed to connect as `code`, and a rejected one as `check_failed`. */

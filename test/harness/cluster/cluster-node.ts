@@ -77,11 +77,11 @@ export class ClusterNode {
 
   /**
    * Writes the configuration for the next start: `spec.properties`, overridden by `changes`. Changes from
-   * earlier calls are discarded.
+   * earlier calls are discarded. Null removes a setting.
    */
-  configure(changes: Readonly<Record<string, string>>): void {
-    const lines = Object.entries({ ...this.spec.properties, ...changes }).map(
-      ([name, value]) => `${name}=${value}\n`,
+  configure(changes: Readonly<Record<string, string | null>>): void {
+    const lines = Object.entries({ ...this.spec.properties, ...changes }).flatMap(([name, value]) =>
+      value === null ? [] : `${name}=${value}\n`,
     );
     writeFileSync(this.propertiesFile, lines.join(''));
   }
