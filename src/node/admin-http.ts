@@ -13,13 +13,17 @@ export interface AdminSources {
    * the reason.
    */
   readonly notReadyReason: () => string | null;
+  /**
+   * Returns null if the node is serving and its replicas have caught up since startup, otherwise the reason.
+   */
+  readonly notInSyncReason: () => string | null;
   readonly logger: Logger;
 }
 
 const TEXT_CONTENT_TYPE = 'text/plain; charset=utf-8';
 
 /**
- * Serves `/metrics` for Prometheus, and the `/livez`, `/healthz` and `/readyz` probes (200, or 503 with the
+ * Serves `/metrics` for Prometheus, and the probes (200, or 503 with the
  * reason). All endpoints are read-only and expose no record data.
  */
 export function adminHandler(sources: AdminSources): HttpHandler {
@@ -31,8 +35,9 @@ export function adminHandler(sources: AdminSources): HttpHandler {
     if (path === '/livez') return respond(probeResponse(null));
     if (path === '/healthz') return respond(probeResponse(sources.unhealthyReason()));
     if (path === '/readyz') return respond(probeResponse(sources.notReadyReason()));
+    if (path === '/insyncz') return respond(probeResponse(sources.notInSyncReason()));
     if (path === '/metrics') return metrics(sources, respond);
-    return respond(textResponse(404, 'not found; use /metrics, /livez, /healthz or /readyz\n'));
+    return respond(textResponse(404, 'not found; use /metrics, /livez, /healthz, /readyz or /insyncz\n'));
   };
 }
 

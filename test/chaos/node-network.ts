@@ -28,18 +28,24 @@ export interface DropRules {
  * and with the clients.
  */
 export class NodeNetwork {
+  readonly hostNameOf: (id: number) => string;
   readonly #ids: readonly number[];
   readonly #directory: string;
   readonly #unresolvable = new Set<number>();
 
-  private constructor(ids: readonly number[], directory: string) {
+  private constructor(ids: readonly number[], directory: string, hostNameOf: (id: number) => string) {
+    this.hostNameOf = hostNameOf;
     this.#ids = ids;
     this.#directory = directory;
   }
 
   /** Creates the network in this process's network and mount namespaces, which must be private. */
-  static create(ids: readonly number[], directory: string): NodeNetwork {
-    const network = new NodeNetwork(ids, directory);
+  static create(
+    ids: readonly number[],
+    directory: string,
+    hostNameOf = (id: number) => `node${id}.chaos.test`,
+  ): NodeNetwork {
+    const network = new NodeNetwork(ids, directory, hostNameOf);
     mkdirSync(NETNS_DIRECTORY, { recursive: true });
     runSystemCommand('mount', ['-t', 'tmpfs', 'tmpfs', NETNS_DIRECTORY]);
     ip('link set lo up');
@@ -65,10 +71,6 @@ export class NodeNetwork {
 
   addressOf(id: number): string {
     return `${SUBNET}.${id}`;
-  }
-
-  hostNameOf(id: number): string {
-    return `node${id}.chaos.test`;
   }
 
   /**

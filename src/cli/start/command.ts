@@ -32,7 +32,7 @@ export function startCommand(): Command {
       'override a broker config, e.g. log.retention.hours=24 (repeatable)',
       collect,
     )
-    .option('--admin-port <port>', 'serve /metrics, /livez, /healthz and /readyz over HTTP on this port')
+    .option('--admin-port <port>', 'serve /metrics and the health probes over HTTP on this port')
     .option(
       '--nodes <count>',
       'start a development cluster of this many nodes on consecutive ports starting at --port (default ' +

@@ -14,7 +14,7 @@ export const odradekConfigs = {
     rule: orExactly(-1, between(0, 65535)),
     importance: 'MEDIUM',
     doc:
-      'Port of the admin HTTP server (/metrics, /livez, /healthz and /readyz); -1 disables the server and 0 ' +
+      'Port of the admin HTTP server (/metrics and the health probes); -1 disables the server and 0 ' +
       'selects a free port.',
   }),
   'odradek.admin.metrics.max.series': int({

@@ -5,6 +5,7 @@ import { ScrapeSampler } from '../metrics/scrape-sampler.ts';
 import type { NodeContext } from '../node-context.ts';
 import { notReadyReason, unhealthyReason } from '../node-health.ts';
 import type { NodeParts } from '../node-parts.ts';
+import { ReplicaCatchUp } from '../replica-catch-up.ts';
 
 /** Binds the HTTP server for metrics and health checks. Resolves to null if none is configured. */
 export function openAdminServer(context: NodeContext, parts: NodeParts): Promise<HttpListener | null> {
@@ -12,10 +13,12 @@ export function openAdminServer(context: NodeContext, parts: NodeParts): Promise
   const { admin } = config;
   if (admin === null) return Promise.resolve(null);
   const sampler = new ScrapeSampler(context, parts);
+  const catchUp = new ReplicaCatchUp(parts, context.metadataCache);
   const handler = adminHandler({
     metrics: new MetricsPage(sampler, ports.clock, config.get('odradek.admin.metrics.max.series')),
     unhealthyReason: () => unhealthyReason(parts),
     notReadyReason: () => notReadyReason(parts),
+    notInSyncReason: () => catchUp.problem(),
     logger,
   });
   return new Promise((resolve, reject) => {

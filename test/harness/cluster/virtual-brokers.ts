@@ -81,11 +81,16 @@ export class VirtualBrokers {
 
   /** Returns the metrics page of a node. Requires `odradek.admin.port`. */
   async metrics(id: number): Promise<string> {
+    return (await this.get(id, '/metrics')).body;
+  }
+
+  /** Sends a request to a node's admin port. */
+  async get(id: number, path: string): Promise<HttpResponse> {
     const port = this.broker(id).adminAddress?.port ?? assert.fail(`node ${id} has no admin port`);
     const response = new Promise<HttpResponse | null>((resolve) => {
-      this.#httpServers.get(id)?.request(port, 'GET', '/metrics', resolve);
+      this.#httpServers.get(id)?.request(port, 'GET', path, resolve);
     });
-    return (await this.wait(response))?.body ?? assert.fail(`node ${id} did not respond`);
+    return (await this.wait(response)) ?? assert.fail(`node ${id} did not respond`);
   }
 
   /** The controller's view of a partition. */

@@ -1,0 +1,28 @@
+# The bootstrap address of clients.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "odradek.name" . }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "odradek.labels" . | nindent 4 }}
+spec:
+  selector: {{- include "odradek.selector" . | nindent 4 }}
+  ports:
+    - { name: client, port: 9092, targetPort: client }
+---
+# Gives each pod a DNS name. Nodes must resolve each other before they can become ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "odradek.name" . }}-nodes
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "odradek.labels" . | nindent 4 }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {{- include "odradek.selector" . | nindent 4 }}
+  ports:
+    - { name: client, port: 9092, targetPort: client }
+    - { name: controller, port: 9093, targetPort: controller }
+    - { name: internal, port: 9094, targetPort: internal }
+    - { name: admin, port: 9644, targetPort: admin }

@@ -1,0 +1,133 @@
+{{- if or (lt (int .Values.controllers) 1) (gt (int .Values.controllers) (int .Values.replicas)) }}
+{{- fail "controllers must be between 1 and replicas" }}
+{{- end }}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ include "odradek.name" . }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "odradek.labels" . | nindent 4 }}
+spec:
+  serviceName: {{ include "odradek.name" . }}-nodes
+  replicas: {{ .Values.replicas }}
+  # No pod becomes ready until a majority of the controllers is running. Updates still go one pod at a time.
+  podManagementPolicy: Parallel
+  updateStrategy:
+    type: RollingUpdate
+  selector:
+    matchLabels: {{- include "odradek.selector" . | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- include "odradek.labels" . | nindent 8 }}
+      annotations: {{- toYaml .Values.podAnnotations | nindent 8 }}
+    spec:
+      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      imagePullSecrets: {{- toYaml .Values.imagePullSecrets | nindent 8 }}
+      nodeSelector: {{- toYaml .Values.nodeSelector | nindent 8 }}
+      tolerations: {{- toYaml .Values.tolerations | nindent 8 }}
+      affinity:
+        {{- if .Values.affinity }}
+        {{- toYaml .Values.affinity | nindent 8 }}
+        {{- else }}
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: {{- include "odradek.selector" . | nindent 20 }}
+        {{- end }}
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        runAsGroup: 1000
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile:
+          type: RuntimeDefault
+      containers:
+        - name: odradek
+          image: {{ printf "%s:%v" .Values.image.repository .Values.image.tag | quote }}
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          # The node ID is the ordinal of the pod.
+          command:
+            - sh
+            - -c
+            - |
+              id=${POD_NAME##*-}
+              host=$POD_NAME.{{ include "odradek.podDomain" . }}
+              export KAFKA_NODE_ID="$id"
+              export KAFKA_PROCESS_ROLES=broker
+              export KAFKA_LISTENERS=CLIENT://:9092,INTERNAL://:9094
+              export KAFKA_ADVERTISED_LISTENERS="CLIENT://$host:9092,INTERNAL://$host:9094"
+              if [ "$id" -lt {{ int .Values.controllers }} ]; then
+                KAFKA_PROCESS_ROLES=broker,controller
+                KAFKA_LISTENERS="$KAFKA_LISTENERS,CONTROLLER://:9093"
+                KAFKA_ADVERTISED_LISTENERS="$KAFKA_ADVERTISED_LISTENERS,CONTROLLER://$host:9093"
+              fi
+              exec odradek start "$@"
+            - odradek
+          args:
+            {{- range $name, $value := include "odradek.config" . | fromJson }}
+            {{- /* toJson prints a large number without an exponent. */}}
+            - {{ printf "--set=%s=%s" $name (ternary $value (toJson $value) (kindIs "string" $value)) | quote }}
+            {{- end }}
+          env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.name
+            - name: CLUSTER_ID
+              value: {{ include "odradek.clusterId" . | quote }}
+            {{- with .Values.env }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+          ports:
+            - { name: client, containerPort: 9092 }
+            - { name: controller, containerPort: 9093 }
+            - { name: internal, containerPort: 9094 }
+            - { name: admin, containerPort: 9644 }
+          # /livez responds during log recovery, so no startup probe is needed.
+          livenessProbe:
+            httpGet: { path: /livez, port: admin }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          # A rolling update and the disruption budget wait until the replicas are back in sync.
+          readinessProbe:
+            httpGet: { path: /insyncz, port: admin }
+            periodSeconds: 5
+            timeoutSeconds: 5
+          resources: {{- toYaml .Values.resources | nindent 12 }}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/odradek }
+            - { name: tmp, mountPath: /tmp }
+            {{- if .Values.tls.secretName }}
+            - { name: tls, mountPath: /mnt/tls, readOnly: true }
+            {{- end }}
+      volumes:
+        - name: tmp
+          emptyDir: {}
+        {{- if .Values.tls.secretName }}
+        - name: tls
+          secret:
+            secretName: {{ .Values.tls.secretName | quote }}
+        {{- end }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ . | quote }}
+        {{- end }}
+        resources:
+          requests:
+            storage: {{ .Values.storage.size }}
