@@ -2,7 +2,7 @@
  * Paths inside the broker always use `/`, which Windows accepts too. These functions convert the paths that
  * users supply. A path is in Windows syntax if it starts with a drive letter or a UNC prefix.
  */
-import { posix, win32 } from 'node:path';
+import { normalize, posix, sep, win32 } from 'node:path';
 
 const WINDOWS_ROOT = /^(?:[a-z]:[\\/]|\\\\)/i;
 
@@ -12,14 +12,7 @@ export function resolvePath(workingDirectory: string, path: string): string {
   return win32.resolve(workingDirectory, path).replaceAll('\\', '/');
 }
 
-/**
- * Resolves `.` and `..` for an access check. Backslashes count as separators on every platform, so that
- * `allowed/..\secret` is not mistaken for a file in `allowed`.
- */
+/** Resolves `.` and `..` as this platform does. A backslash is a separator only on Windows. */
 export function normalizePath(path: string): string {
-  return posix.normalize(path.replaceAll('\\', '/'));
-}
-
-export function isAbsolutePath(path: string): boolean {
-  return path.startsWith('/') || WINDOWS_ROOT.test(path);
+  return normalize(path).replaceAll(sep, '/');
 }

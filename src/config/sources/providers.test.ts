@@ -62,6 +62,10 @@ test('allowlist.pattern and allowed.paths are enforced', () => {
   assert.equal(resolveText('${file:/etc/kafka/common.properties:partitions}', paths), '12');
   for (const path of ['/etc/other/file', '/etc/kafka/../other/file', '/etc/kafka-2/file'])
     assert.equal(resolveText(`\${file:${path}:x}`, paths), `\${file:${path}:x}`);
+  // A backslash is not a separator here, so these parent references leave the allowed directory.
+  const escaping = '${dir:/etc/kafka/a\\b/../../secrets:password}';
+  assert.equal(resolveText(escaping), 'hunter2');
+  assert.equal(resolveText(escaping, { 'config.providers.dir.param.allowed.paths': '/etc/kafka' }), escaping);
 });
 
 test('a misconfigured provider fails startup', () => {

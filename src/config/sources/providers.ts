@@ -3,8 +3,8 @@
  * the environment, a properties file or a directory. Class names, parameters and behavior match Kafka's. A
  * variable without a value is left unchanged.
  */
-import { posix } from 'node:path';
-import { isAbsolutePath, normalizePath } from '../../base/paths.ts';
+import { isAbsolute, posix } from 'node:path';
+import { normalizePath } from '../../base/paths.ts';
 import { fullMatchRegExp } from '../../base/java-regex.ts';
 import { decodePropertiesFile, parseProperties } from './properties.ts';
 import { formatProblem, configError, type Setting, type Settings, settingsFrom } from '../settings.ts';
@@ -200,7 +200,7 @@ function directoryProvider(...[parameters, sources, fail]: Parameters<ProviderFa
   const isAllowed = createPathFilter(parameters, sources, fail);
   return (path, key) => {
     // A key with a slash is rejected because it could escape the directory.
-    const file = posix.join(path, key);
+    const file = posix.join(normalizePath(path), key);
     if (path === '' || /[\\/]/.test(key) || !isAllowed(path) || sources.kindOf(file) !== 'file') return null;
     return readOrFail(file, sources, fail).toString();
   };
@@ -217,7 +217,7 @@ function createPathFilter(
   if (text === '') return () => true;
   const allowed = text.split(',').map((path) => withoutTrailingSlash(normalizePath(path.trim())));
   for (const path of allowed) {
-    if (!isAbsolutePath(path)) fail(`allowed.paths contains ${path}, which is not absolute`);
+    if (!isAbsolute(path)) fail(`allowed.paths contains ${path}, which is not absolute`);
     if (sources.kindOf(path) === 'missing') fail(`allowed.paths contains ${path}, which does not exist`);
   }
   return (path) => {
