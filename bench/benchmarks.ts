@@ -11,6 +11,7 @@ import { ingestRows } from './rows/ingest.ts';
 import { kafkaRows } from './rows/kafka.ts';
 import { manyRows } from './rows/many.ts';
 import { metadataRows } from './rows/metadata.ts';
+import { metricsRows } from './rows/metrics.ts';
 import { outageRows } from './rows/outages.ts';
 import { partitionRows } from './rows/partitions.ts';
 import { groupsRows } from './rows/groups.ts';
@@ -88,6 +89,12 @@ export const BENCHES: readonly Bench[] = [
     run: quotasRows,
   },
   { name: 'many', title: 'Ten thousand connections', run: manyRows },
+  {
+    name: 'metrics',
+    title: 'Scraping the metrics of 30,000 partitions',
+    measuresWallClock: true,
+    run: metricsRows,
+  },
   { name: 'cold', title: 'Produce latency while a consumer reads from disk', run: coldRows },
   { name: 'codec', title: 'Compression and batch validation', run: codecRows },
   { name: 'groups', title: 'Large consumer groups and many offsets', run: groupsRows },
