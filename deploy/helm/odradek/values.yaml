@@ -14,8 +14,10 @@ clusterId: ''
 clusterDomain: cluster.local
 
 # Broker configs by their Kafka names, such as `log.retention.hours: 24`. They override the chart's defaults.
+# They are visible in the pod spec, so pass passwords through `env` instead.
 config: {}
-# Additional container variables, such as KAFKA_* settings from a secret.
+# Additional container variables, such as KAFKA_* settings from a secret. They cannot override the configs
+# that the chart sets; `config` can.
 env: []
 
 tls:
@@ -36,6 +38,9 @@ resources:
   requests:
     cpu: 500m
     memory: 1Gi
+
+# With OnDelete, a pod is updated only when you delete it.
+updateStrategy: RollingUpdate
 
 # Covers a controlled shutdown, which can take 5 minutes, and flushing the logs.
 terminationGracePeriodSeconds: 360

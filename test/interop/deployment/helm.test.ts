@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type TestContext, test } from 'node:test';
+import type { TestContext } from 'node:test';
 import { parseAllDocuments } from 'yaml';
 import { Cli } from '../../harness/clients/cli.ts';
 import { AcknowledgedLoad } from '../../harness/cluster/acknowledged-load.ts';
-import { ROOT_DIRECTORY, toolOrSkip } from '../../harness/environment.ts';
+import { ROOT_DIRECTORY } from '../../harness/environment.ts';
 import { run } from '../../harness/run.ts';
 import { certificateFor, testCa } from '../../harness/security/tls.ts';
 import { type Container, isolatedTest, startContainers, volume } from './containers.ts';
@@ -52,15 +52,15 @@ async function install(t: TestContext, values: object): Promise<Container[]> {
   const [{ command, args, env, volumeMounts, readinessProbe, livenessProbe }] = spec.template.spec.containers;
   const pods = Array.from({ length: spec.replicas }, (_, ordinal) => {
     const pod = `${metadata.name}-${ordinal}`;
+    const fields: Record<string, string> = { POD_NAME: pod, POD_IP: `10.77.0.${ordinal + 1}` };
     // The volumes themselves are under /tmp, so that mount is left out.
     const mounts = volumeMounts
       .filter(({ mountPath }) => mountPath !== '/tmp')
       .map(({ name, mountPath }) => [mountPath, volume(name === 'data' ? pod : name)]);
     return {
       hostName: `${pod}.${spec.serviceName}.${metadata.namespace}.svc.cluster.local`,
-      command: [...command, ...args],
-      // The only variable without a value is the pod's name.
-      env: Object.fromEntries(env.map(({ name, value = pod }) => [name, value])),
+      command: [...command, ...args].map((word) => word.replaceAll('$$', '$')),
+      env: Object.fromEntries(env.map(({ name, value }) => [name, value ?? fields[name]])),
       mounts: Object.fromEntries(mounts),
       readinessPath: readinessProbe.httpGet.path,
     };
@@ -86,10 +86,11 @@ isolatedTest(
     t.after(() => load.close());
     for (const pod of pods.toReversed()) {
       assert.equal(await pod.stop(), 0);
-      // This needs two in-sync replicas of every partition, so the previous pod must have caught up.
       await load.waitForMore(3);
       pod.start();
       await pod.waitUntilReady();
+      const described = ['topics', 'describe', '--under-replicated'];
+      assert.deepEqual(await new Cli(`${pod.spec.hostName}:9092`).json(described), []);
     }
     await load.finish();
   },
@@ -133,8 +134,7 @@ for (const [tls, replicas] of [
   );
 }
 
-test('the chart passes lint, selects its pods, and adds a broker without restarting the others', async (t) => {
-  if (toolOrSkip(t, 'helm') === null) return;
+isolatedTest('the chart passes lint, selects its pods, and renders unusual values', ['helm'], async () => {
   await run('helm', ['lint', '--strict', CHART], TIMEOUT);
   const { resources, statefulSet } = await render({});
   const kinds = resources.map(({ kind }) => kind).sort();
@@ -144,7 +144,17 @@ test('the chart passes lint, selects its pods, and adds a broker without restart
       statefulSet.spec.template.metadata.labels,
       spec.selector.matchLabels ?? spec.selector,
     );
+  // A changed template would restart the existing pods.
   assert.deepEqual((await render({ replicas: 5 })).statefulSet.spec.template, statefulSet.spec.template);
+  const config = { password: 'pa$$word$(POD_NAME)', sizes: [1_000_000, 2], 'min.insync.replicas': null };
+  const [container] = (await render({ config, image: { tag: 20261226 } })).statefulSet.spec.template.spec
+    .containers;
+  assert.partialDeepStrictEqual(container, {
+    image: 'odradek:20261226',
+    args: ['--set=password=pa$$$$word$$(POD_NAME)', '--set=sizes=1000000,2'],
+    readinessProbe: { httpGet: { path: '/insyncz' } },
+  });
+  assert.ok(!container.args.some((argument) => argument.includes('null')));
   await assert.rejects(render({ replicas: 2 }), /controllers must be between 1 and replicas/);
   await assert.rejects(render({ config: { num: { partitions: 3 } } }), /escape the dots/);
 });

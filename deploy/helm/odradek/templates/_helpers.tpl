@@ -1,6 +1,9 @@
 {{/* Short enough for the suffixes that Kubernetes adds to the names and labels of pods. */}}
 {{- define "odradek.name" -}}
 {{- $name := ternary .Release.Name (printf "%s-odradek" .Release.Name) (contains "odradek" .Release.Name) -}}
+{{- if not (regexMatch "^[a-z][-a-z0-9]*$" $name) -}}
+{{- fail "the release name must start with a letter and contain no dots, because it names a Service" -}}
+{{- end -}}
 {{- $name | trunc 52 | trimSuffix "-" -}}
 {{- end -}}
 
@@ -45,7 +48,6 @@ restart the others.
   "inter.broker.listener.name" "INTERNAL"
   "listener.security.protocol.map" (printf "CLIENT:%s,INTERNAL:%s,CONTROLLER:%s" $protocol $protocol $protocol)
   "log.dirs" "/var/lib/odradek/data"
-  "odradek.admin.host" "0.0.0.0"
   "default.replication.factor" $factor
   "offsets.topic.replication.factor" $factor
   "transaction.state.log.replication.factor" $factor
@@ -76,7 +78,22 @@ restart the others.
 {{- if kindIs "map" $value -}}
 {{- fail (printf "config.%s is a map; with --set, escape the dots in a config name as \\." $name) -}}
 {{- end -}}
-{{- $_ := set $config $name (ternary (join "," $value) $value (kindIs "slice" $value)) -}}
+{{- if kindIs "invalid" $value -}}
+{{- $_ := unset $config $name -}}
+{{- else -}}
+{{- $_ := set $config $name $value -}}
+{{- end -}}
 {{- end -}}
 {{- toJson $config -}}
+{{- end -}}
+
+{{/* Formats a value as text: a list with commas, and a large number without an exponent. */}}
+{{- define "odradek.text" -}}
+{{- if kindIs "slice" . -}}
+{{- range $i, $item := . }}{{ if $i }},{{ end }}{{ include "odradek.text" $item }}{{ end -}}
+{{- else if kindIs "string" . -}}
+{{- . -}}
+{{- else -}}
+{{- toJson . -}}
+{{- end -}}
 {{- end -}}

@@ -13,7 +13,7 @@ spec:
   # No pod becomes ready until a majority of the controllers is running. Updates still go one pod at a time.
   podManagementPolicy: Parallel
   updateStrategy:
-    type: RollingUpdate
+    type: {{ .Values.updateStrategy }}
   selector:
     matchLabels: {{- include "odradek.selector" . | nindent 6 }}
   template:
@@ -49,7 +49,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: odradek
-          image: {{ printf "%s:%v" .Values.image.repository .Values.image.tag | quote }}
+          image: {{ printf "%s:%s" .Values.image.repository (include "odradek.text" .Values.image.tag) | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           # The node ID is the ordinal of the pod.
           command:
@@ -60,6 +60,8 @@ spec:
               host=$POD_NAME.{{ include "odradek.podDomain" . }}
               export KAFKA_NODE_ID="$id"
               export KAFKA_PROCESS_ROLES=broker
+              case $POD_IP in *:*) any=:: ;; *) any=0.0.0.0 ;; esac
+              export KAFKA_ODRADEK_ADMIN_HOST=$any
               export KAFKA_LISTENERS=CLIENT://:9092,INTERNAL://:9094
               export KAFKA_ADVERTISED_LISTENERS="CLIENT://$host:9092,INTERNAL://$host:9094"
               if [ "$id" -lt {{ int .Values.controllers }} ]; then
@@ -71,14 +73,18 @@ spec:
             - odradek
           args:
             {{- range $name, $value := include "odradek.config" . | fromJson }}
-            {{- /* toJson prints a large number without an exponent. */}}
-            - {{ printf "--set=%s=%s" $name (ternary $value (toJson $value) (kindIs "string" $value)) | quote }}
+            {{- /* Kubernetes expands $(NAME) in arguments, and $$ escapes that. */}}
+            - {{ printf "--set=%s=%s" $name (include "odradek.text" $value) | replace "$" "$$" | quote }}
             {{- end }}
           env:
             - name: POD_NAME
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
+            - name: POD_IP
+              valueFrom:
+                fieldRef:
+                  fieldPath: status.podIP
             - name: CLUSTER_ID
               value: {{ include "odradek.clusterId" . | quote }}
             {{- with .Values.env }}
