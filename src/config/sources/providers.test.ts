@@ -64,7 +64,7 @@ test('allowlist.pattern and allowed.paths are enforced', () => {
     assert.equal(resolveText(`\${file:${path}:x}`, paths), `\${file:${path}:x}`);
   // A backslash is not a separator here, so these parent references leave the allowed directory.
   const escaping = '${dir:/etc/kafka/a\\b/../../secrets:password}';
-  assert.equal(resolveText(escaping), 'hunter2');
+  assert.equal(resolveText(escaping), 'hunter2\n');
   assert.equal(resolveText(escaping, { 'config.providers.dir.param.allowed.paths': '/etc/kafka' }), escaping);
 });
 

@@ -60,7 +60,9 @@ async function install(t: TestContext, values: object): Promise<Container[]> {
     return {
       hostName: `${pod}.${spec.serviceName}.${metadata.namespace}.svc.cluster.local`,
       command: [...command, ...args].map((word) => word.replaceAll('$$', '$')),
-      env: Object.fromEntries(env.map(({ name, value }) => [name, value ?? fields[name]])),
+      env: Object.fromEntries(
+        env.map(({ name, value }) => [name, value ?? fields[name] ?? assert.fail(name)]),
+      ),
       mounts: Object.fromEntries(mounts),
       readinessPath: readinessProbe.httpGet.path,
     };
