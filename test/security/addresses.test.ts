@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import tls from 'node:tls';
 import { BrokerError } from '../../src/base/broker-error.ts';
 import { createPorts } from '../../src/io/node/ports.ts';
+import { listenOn } from '../../src/io/testing/network-fixture.ts';
 import { limits, Recorder } from '../conformance/support/network-helpers.ts';
 import { tlsServer } from '../harness/security/tls.ts';
 import { eventually } from '../harness/wait.ts';
@@ -18,7 +19,7 @@ for (const prefer of ['addon', 'portable'] as const)
       const secured = isEncrypted ? { tls: tlsServer() } : {};
       let port: number;
       try {
-        ({ port } = network.listen({ host: '::', port: 0, limits: limits(), handler, ...secured }));
+        ({ port } = await listenOn(network, { host: '::', port: 0, limits: limits(), handler, ...secured }));
       } catch (error) {
         assert.ok(error instanceof BrokerError);
         return t.skip('this machine has no IPv6');

@@ -8,6 +8,7 @@ import type { AppendResult } from '../../../log/append/append-request.ts';
 import type { ProduceRequest } from '../../../protocol/messages/produce.ts';
 import type { AcknowledgementWaiter } from '../../../replication/acknowledgement.ts';
 import type { LeaderAppend } from '../../../replication/leader-append.ts';
+import { TopicTraffic } from '../../../replication/topic-traffic.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
 import type { Services } from '../services.ts';
 import type { ProduceVerification } from './produce-verification.ts';
@@ -37,6 +38,7 @@ function startProduce() {
   const partition = {
     topic: 't',
     leaderEpoch: 0,
+    topicTraffic: new TopicTraffic(),
     append(_append: LeaderAppend, done: (outcome: AppendResult) => void) {
       state.appended = done;
       return ErrorCode.NONE;
