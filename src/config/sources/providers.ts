@@ -3,7 +3,7 @@
  * the environment, a properties file or a directory. Class names, parameters and behavior match Kafka's. A
  * variable without a value is left unchanged.
  */
-import { isAbsolute, posix } from 'node:path';
+import { isAbsolute, posix, sep } from 'node:path';
 import { normalizePath } from '../../base/paths.ts';
 import { fullMatchRegExp } from '../../base/java-regex.ts';
 import { decodePropertiesFile, parseProperties } from './properties.ts';
@@ -201,7 +201,14 @@ function directoryProvider(...[parameters, sources, fail]: Parameters<ProviderFa
   return (path, key) => {
     // A key with a slash is rejected because it could escape the directory.
     const file = posix.join(normalizePath(path), key);
-    if (path === '' || /[\\/]/.test(key) || !isAllowed(path) || sources.kindOf(file) !== 'file') return null;
+    if (
+      path === '' ||
+      key.includes('/') ||
+      key.includes(sep) ||
+      !isAllowed(path) ||
+      sources.kindOf(file) !== 'file'
+    )
+      return null;
     return readOrFail(file, sources, fail).toString();
   };
 }

@@ -4,6 +4,8 @@ import type { SampleProcessUsage } from '../process-usage.ts';
 export const sampleProcessUsage: SampleProcessUsage = (done) => {
   // Listing the descriptors of many connections would block the event loop.
   readdir('/proc/self/fd', (error, descriptors) => {
+    // The global may be a fake if the broker is embedded in a test.
+    const { performance } = process.getBuiltinModule('node:perf_hooks');
     const { user, system } = process.cpuUsage();
     const { active, idle } = performance.eventLoopUtilization();
     const heap = process.getBuiltinModule('node:v8').getHeapStatistics();

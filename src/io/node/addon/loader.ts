@@ -30,9 +30,8 @@ export function loadAddon(): LoadedAddon {
 
 function load(setting: string): LoadedAddon {
   if (setting === 'off') return unavailable('disabled by ODRADEK_ADDON=off');
-  // Their Node-API has no libuv event loop, and Bun aborts the process when the addon tries to use one.
-  if ('bun' in process.versions || 'deno' in process.versions)
-    return unavailable('the addon requires Node.js');
+  // Bun aborts the process when the addon calls into libuv.
+  if ('bun' in process.versions) return unavailable('the addon does not support Bun');
   const isDefault = setting === 'on' || setting === '';
   if (isDefault && IS_SINGLE_EXECUTABLE) return loadFromExecutable();
   const path = isDefault ? findBinary() : setting;

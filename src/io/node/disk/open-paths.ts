@@ -141,7 +141,7 @@ function* filesBelow<F>(node: PathNode<F>): Generator<F> {
 }
 
 /**
- * The first name keeps the leading slashes, of which a path has none with a drive letter and two on a share.
+ * The first name includes the leading slashes: none with a drive letter, and two for a UNC path.
  */
 function splitPath(path: string): string[] {
   return path.match(/^\/*[^/]+|[^/]+/g) ?? [];
