@@ -34,6 +34,7 @@ export class ClusterNode {
   readonly propertiesFile: string;
   #program: NodeProgram;
   #process: BrokerProcess;
+  #changes: Readonly<Record<string, string | null>> = {};
 
   constructor(spec: NodeSpec, program: NodeProgram) {
     this.spec = spec;
@@ -80,10 +81,21 @@ export class ClusterNode {
    * earlier calls are discarded. Null removes a setting.
    */
   configure(changes: Readonly<Record<string, string | null>>): void {
+    this.#changes = changes;
     const lines = Object.entries({ ...this.spec.properties, ...changes }).flatMap(([name, value]) =>
       value === null ? [] : `${name}=${value}\n`,
     );
     writeFileSync(this.propertiesFile, lines.join(''));
+  }
+
+  /** Overrides settings on top of the configuration that was last written. */
+  amend(changes: Readonly<Record<string, string>>): void {
+    this.configure({ ...this.#changes, ...changes });
+  }
+
+  /** Returns a setting of the configuration that was last written. */
+  setting(name: string): string | null {
+    return { ...this.spec.properties, ...this.#changes }[name] ?? null;
   }
 
   async format(clusterId: string, formatOptions: FormatOptions): Promise<void> {

@@ -151,16 +151,16 @@ async function startCluster(t: TestContext) {
   const adminAddresses: string[] = [];
   for (const node of cluster.nodes) {
     const port = await freePort();
-    node.configure({ 'odradek.admin.port': String(port) });
+    node.amend({ 'odradek.admin.port': String(port) });
     adminAddresses.push(`127.0.0.1:${port}`);
   }
   const tlsAddress = `127.0.0.1:${await freePort()}`;
-  const { directory, properties } = cluster.node(1).spec;
-  const keystore = join(directory, 'keystore.pem');
+  const first = cluster.node(1);
+  const keystore = join(first.spec.directory, 'keystore.pem');
   writeFileSync(keystore, CERTIFICATE.key + CERTIFICATE.certificate);
-  cluster.node(1).configure({
-    listeners: `${properties['listeners']},TLS://${tlsAddress}`,
-    'listener.security.protocol.map': `${properties['listener.security.protocol.map']},TLS:SSL`,
+  first.amend({
+    listeners: `${first.setting('listeners')},TLS://${tlsAddress}`,
+    'listener.security.protocol.map': `${first.setting('listener.security.protocol.map')},TLS:SSL`,
     'ssl.keystore.type': 'PEM',
     'ssl.keystore.location': keystore,
   });
