@@ -44,7 +44,6 @@ export class Counters {
   readonly closed = new Map<CloseReason, number>();
   readonly listeners = new Map<string, ListenerCounters>();
   connectionsAccepted = 0;
-  connectionsOpen = 0;
   framesReceived = 0;
   bytesReceived = 0;
   bytesSent = 0;
@@ -115,13 +114,11 @@ export class Counters {
 
   connectionOpened(listener: string): void {
     this.connectionsAccepted++;
-    this.connectionsOpen++;
     this.listener(listener).connections++;
   }
 
   connectionClosed(listener: string, reason: CloseReason): void {
     this.listener(listener).connections--;
-    this.connectionsOpen--;
     this.closed.set(reason, (this.closed.get(reason) ?? 0) + 1);
   }
 
