@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { API_KEYS, ApiKey, apiByKey } from './api-keys.ts';
 import { FetchRequest, FetchResponse } from './messages/fetch.ts';
 
-test('all 89 APIs are sorted by key and can be looked up by key', () => {
-  assert.equal(API_KEYS.length, 89);
+test('all 91 APIs are sorted by key and can be looked up by key', () => {
+  assert.equal(API_KEYS.length, 91);
   const keys = API_KEYS.map((api) => api.key);
   assert.deepEqual(
     keys,
@@ -19,7 +19,7 @@ test('ApiKey has a constant for every API that matches its schema', () => {
 });
 
 test('removed and unassigned keys have no API', () => {
-  for (const key of [-1, 4, 5, 6, 7, 93, 40000]) assert.equal(apiByKey(key), null);
+  for (const key of [-1, 4, 5, 6, 7, 95, 40000]) assert.equal(apiByKey(key), null);
 });
 
 test('an API description combines its schemas and flags', () => {

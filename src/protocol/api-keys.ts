@@ -164,9 +164,17 @@ import {
   StreamsGroupHeartbeatRequest,
   StreamsGroupHeartbeatResponse,
 } from './messages/streams-group-heartbeat.ts';
+import {
+  StreamsGroupTopologyDescriptionUpdateRequest,
+  StreamsGroupTopologyDescriptionUpdateResponse,
+} from './messages/streams-group-topology-description-update.ts';
 import { SyncGroupRequest, SyncGroupResponse } from './messages/sync-group.ts';
 import { TxnOffsetCommitRequest, TxnOffsetCommitResponse } from './messages/txn-offset-commit.ts';
 import { UnregisterBrokerRequest, UnregisterBrokerResponse } from './messages/unregister-broker.ts';
+import {
+  UnregisterControllerRequest,
+  UnregisterControllerResponse,
+} from './messages/unregister-controller.ts';
 import { UpdateFeaturesRequest, UpdateFeaturesResponse } from './messages/update-features.ts';
 import { UpdateRaftVoterRequest, UpdateRaftVoterResponse } from './messages/update-raft-voter.ts';
 import { VoteRequest, VoteResponse } from './messages/vote.ts';
@@ -274,6 +282,8 @@ export const ApiKey = {
   DESCRIBE_SHARE_GROUP_OFFSETS: 90,
   ALTER_SHARE_GROUP_OFFSETS: 91,
   DELETE_SHARE_GROUP_OFFSETS: 92,
+  STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE: 93,
+  UNREGISTER_CONTROLLER: 94,
 } as const;
 
 export interface ApiDescription<
@@ -429,6 +439,8 @@ export const API_KEYS: readonly ApiDescription[] = [
   api(DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse),
   api(AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse),
   api(DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse),
+  api(StreamsGroupTopologyDescriptionUpdateRequest, StreamsGroupTopologyDescriptionUpdateResponse),
+  api(UnregisterControllerRequest, UnregisterControllerResponse, FORWARDED),
 ];
 
 const BY_KEY: readonly (ApiDescription | undefined)[] = indexByKey();

@@ -7,18 +7,20 @@ export const ApiVersionsRequest = message(
     kind: 'request',
     apiKey: 18,
     listeners: ['broker', 'controller'],
-    versions: '0-4',
+    versions: '0-5',
     flexible: '3+',
   },
   () => ({
     clientSoftwareName: string('3+', { ignorable: true }),
     clientSoftwareVersion: string('3+', { ignorable: true }),
+    clusterId: string('5+', { nullable: '5+', default: null, ignorable: true }),
+    nodeId: int32('5+', { default: -1, ignorable: true }),
   }),
 );
 export type ApiVersionsRequest = MessageOf<typeof ApiVersionsRequest>;
 
 export const ApiVersionsResponse = message(
-  { name: 'ApiVersionsResponse', kind: 'response', apiKey: 18, versions: '0-4', flexible: '3+' },
+  { name: 'ApiVersionsResponse', kind: 'response', apiKey: 18, versions: '0-5', flexible: '3+' },
   () => ({
     errorCode: int16('0+'),
     apiKeys: structs('0+', 'ApiVersion', {

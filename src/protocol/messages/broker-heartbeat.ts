@@ -7,7 +7,7 @@ export const BrokerHeartbeatRequest = message(
     kind: 'request',
     apiKey: 63,
     listeners: ['controller'],
-    versions: '0-1',
+    versions: '0-2',
     flexible: '0+',
   },
   () => ({
@@ -17,12 +17,13 @@ export const BrokerHeartbeatRequest = message(
     wantFence: bool('0+'),
     wantShutDown: bool('0+'),
     offlineLogDirs: array('1+', 'uuid', { tag: 0 }),
+    cordonedLogDirs: array('2+', 'uuid', { tag: 1, nullable: '2+', default: null }),
   }),
 );
 export type BrokerHeartbeatRequest = MessageOf<typeof BrokerHeartbeatRequest>;
 
 export const BrokerHeartbeatResponse = message(
-  { name: 'BrokerHeartbeatResponse', kind: 'response', apiKey: 63, versions: '0-1', flexible: '0+' },
+  { name: 'BrokerHeartbeatResponse', kind: 'response', apiKey: 63, versions: '0-2', flexible: '0+' },
   () => ({
     throttleTimeMs: int32('0+'),
     errorCode: int16('0+'),

@@ -7,7 +7,7 @@ export const DeleteGroupsRequest = message(
     kind: 'request',
     apiKey: 42,
     listeners: ['broker'],
-    versions: '0-2',
+    versions: '0-3',
     flexible: '2+',
   },
   () => ({
@@ -17,12 +17,13 @@ export const DeleteGroupsRequest = message(
 export type DeleteGroupsRequest = MessageOf<typeof DeleteGroupsRequest>;
 
 export const DeleteGroupsResponse = message(
-  { name: 'DeleteGroupsResponse', kind: 'response', apiKey: 42, versions: '0-2', flexible: '2+' },
+  { name: 'DeleteGroupsResponse', kind: 'response', apiKey: 42, versions: '0-3', flexible: '2+' },
   () => ({
     throttleTimeMs: int32('0+'),
     results: structs('0+', 'DeletableGroupResult', {
       groupId: string('0+', { mapKey: true, entityType: 'groupId' }),
       errorCode: int16('0+'),
+      errorMessage: string('3+', { nullable: '3+', default: null, ignorable: true }),
     }),
   }),
 );

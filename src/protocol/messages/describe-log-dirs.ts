@@ -7,7 +7,7 @@ export const DescribeLogDirsRequest = message(
     kind: 'request',
     apiKey: 35,
     listeners: ['broker'],
-    versions: '1-4',
+    versions: '1-5',
     flexible: '2+',
   },
   () => ({
@@ -25,7 +25,7 @@ export const DescribeLogDirsRequest = message(
 export type DescribeLogDirsRequest = MessageOf<typeof DescribeLogDirsRequest>;
 
 export const DescribeLogDirsResponse = message(
-  { name: 'DescribeLogDirsResponse', kind: 'response', apiKey: 35, versions: '1-4', flexible: '2+' },
+  { name: 'DescribeLogDirsResponse', kind: 'response', apiKey: 35, versions: '1-5', flexible: '2+' },
   () => ({
     throttleTimeMs: int32('0+'),
     errorCode: int16('3+', { ignorable: true }),
@@ -43,6 +43,7 @@ export const DescribeLogDirsResponse = message(
       }),
       totalBytes: int64('4+', { default: -1, ignorable: true }),
       usableBytes: int64('4+', { default: -1, ignorable: true }),
+      isCordoned: bool('5+', { default: false, ignorable: true }),
     }),
   }),
 );

@@ -22,7 +22,7 @@ export const DescribeProducersRequest = message(
   },
   () => ({
     topics: structs('0+', 'TopicRequest', {
-      name: string('0+', { entityType: 'topicName' }),
+      name: string('0+', { mapKey: true, entityType: 'topicName' }),
       partitionIndexes: array('0+', 'int32'),
     }),
   }),

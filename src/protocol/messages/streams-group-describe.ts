@@ -5,6 +5,7 @@ import {
   int16,
   int32,
   int64,
+  int8,
   message,
   nested,
   single,
@@ -21,12 +22,13 @@ export const StreamsGroupDescribeRequest = message(
     kind: 'request',
     apiKey: 89,
     listeners: ['broker'],
-    versions: '0',
+    versions: '0-1',
     flexible: '0+',
   },
   () => ({
     groupIds: array('0+', 'string', { entityType: 'groupId' }),
     includeAuthorizedOperations: bool('0+'),
+    includeTopologyDescription: bool('1+', { default: false }),
   }),
 );
 export type StreamsGroupDescribeRequest = MessageOf<typeof StreamsGroupDescribeRequest>;
@@ -65,8 +67,32 @@ const TopicInfo = commonStruct('TopicInfo', '0+', {
   topicConfigs: array('0+', KeyValue),
 });
 
+const TopologyDescriptionNode = commonStruct('TopologyDescriptionNode', '1+', {
+  name: string('1+'),
+  nodeType: int8('1+'),
+  sourceTopics: array('1+', 'string', { entityType: 'topicName' }),
+  sinkTopic: string('1+', { entityType: 'topicName', nullable: '1+', default: null }),
+  stores: array('1+', 'string'),
+  successors: array('1+', 'string'),
+});
+
+const TopologyDescriptionSubtopology = commonStruct('TopologyDescriptionSubtopology', '1+', {
+  subtopologyId: string('1+'),
+  nodes: array('1+', TopologyDescriptionNode),
+});
+
+const TopologyDescriptionGlobalStore = commonStruct('TopologyDescriptionGlobalStore', '1+', {
+  source: single('1+', TopologyDescriptionNode),
+  processor: single('1+', TopologyDescriptionNode),
+});
+
+const TopologyDescription = commonStruct('TopologyDescription', '1+', {
+  subtopologies: array('1+', TopologyDescriptionSubtopology),
+  globalStores: array('1+', TopologyDescriptionGlobalStore),
+});
+
 export const StreamsGroupDescribeResponse = message(
-  { name: 'StreamsGroupDescribeResponse', kind: 'response', apiKey: 89, versions: '0', flexible: '0+' },
+  { name: 'StreamsGroupDescribeResponse', kind: 'response', apiKey: 89, versions: '0-1', flexible: '0+' },
   () => ({
     throttleTimeMs: int32('0+'),
     groups: structs('0+', 'DescribedGroup', {
@@ -114,6 +140,9 @@ export const StreamsGroupDescribeResponse = message(
         isClassic: bool('0+'),
       }),
       authorizedOperations: int32('0+', { default: -2147483648 }),
+      topologyDescription: single('1+', TopologyDescription, { nullable: '1+', default: null }),
+      topologyDescriptionStatus: int8('1+', { default: 0 }),
+      assignorName: string('1+', { nullable: '1+', default: null, ignorable: true }),
     }),
   }),
 );

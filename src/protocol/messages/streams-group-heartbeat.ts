@@ -50,7 +50,7 @@ export const StreamsGroupHeartbeatRequest = message(
     kind: 'request',
     apiKey: 88,
     listeners: ['broker'],
-    versions: '0',
+    versions: '0-1',
     flexible: '0+',
   },
   () => ({
@@ -106,7 +106,7 @@ const TopicPartition = commonStruct('TopicPartition', '0+', {
 });
 
 export const StreamsGroupHeartbeatResponse = message(
-  { name: 'StreamsGroupHeartbeatResponse', kind: 'response', apiKey: 88, versions: '0', flexible: '0+' },
+  { name: 'StreamsGroupHeartbeatResponse', kind: 'response', apiKey: 88, versions: '0-1', flexible: '0+' },
   () => ({
     throttleTimeMs: int32('0+'),
     errorCode: int16('0+'),
@@ -114,12 +114,14 @@ export const StreamsGroupHeartbeatResponse = message(
     memberId: string('0+'),
     memberEpoch: int32('0+'),
     heartbeatIntervalMs: int32('0+'),
-    acceptableRecoveryLag: int32('0+'),
+    acceptableRecoveryLagLegacy: int32('0'),
     taskOffsetIntervalMs: int32('0+'),
+    acceptableRecoveryLag: int64('1+', { default: -1, ignorable: true }),
     status: array('0+', Status, { nullable: '0+' }),
     activeTasks: array('0+', TaskIds, { nullable: '0+', default: null }),
     standbyTasks: array('0+', TaskIds, { nullable: '0+', default: null }),
     warmupTasks: array('0+', TaskIds, { nullable: '0+', default: null }),
+    topologyDescriptionRequired: bool('1+', { default: false }),
     endpointInformationEpoch: int32('0+'),
     partitionsByUserEndpoint: structs(
       '0+',

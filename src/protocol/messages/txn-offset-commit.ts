@@ -1,4 +1,4 @@
-import { int16, int32, int64, message, string, structs, type MessageOf } from '../schema.ts';
+import { int16, int32, int64, message, string, structs, uuid, type MessageOf } from '../schema.ts';
 
 /** Commits a group's offsets as part of a transaction. */
 export const TxnOffsetCommitRequest = message(
@@ -7,7 +7,7 @@ export const TxnOffsetCommitRequest = message(
     kind: 'request',
     apiKey: 28,
     listeners: ['broker'],
-    versions: '0-5',
+    versions: '0-6',
     flexible: '3+',
   },
   () => ({
@@ -15,11 +15,12 @@ export const TxnOffsetCommitRequest = message(
     groupId: string('0+', { entityType: 'groupId' }),
     producerId: int64('0+', { entityType: 'producerId' }),
     producerEpoch: int16('0+'),
-    generationId: int32('3+', { default: -1 }),
+    generationIdOrMemberEpoch: int32('3+', { default: -1 }),
     memberId: string('3+', { default: '' }),
     groupInstanceId: string('3+', { nullable: '3+', default: null }),
     topics: structs('0+', 'TxnOffsetCommitRequestTopic', {
-      name: string('0+', { entityType: 'topicName' }),
+      name: string('0-5', { entityType: 'topicName', ignorable: true }),
+      topicId: uuid('6+', { ignorable: true }),
       partitions: structs('0+', 'TxnOffsetCommitRequestPartition', {
         partitionIndex: int32('0+'),
         committedOffset: int64('0+'),
@@ -32,11 +33,12 @@ export const TxnOffsetCommitRequest = message(
 export type TxnOffsetCommitRequest = MessageOf<typeof TxnOffsetCommitRequest>;
 
 export const TxnOffsetCommitResponse = message(
-  { name: 'TxnOffsetCommitResponse', kind: 'response', apiKey: 28, versions: '0-5', flexible: '3+' },
+  { name: 'TxnOffsetCommitResponse', kind: 'response', apiKey: 28, versions: '0-6', flexible: '3+' },
   () => ({
     throttleTimeMs: int32('0+'),
     topics: structs('0+', 'TxnOffsetCommitResponseTopic', {
-      name: string('0+', { entityType: 'topicName' }),
+      name: string('0-5', { entityType: 'topicName', ignorable: true }),
+      topicId: uuid('6+', { ignorable: true }),
       partitions: structs('0+', 'TxnOffsetCommitResponsePartition', {
         partitionIndex: int32('0+'),
         errorCode: int16('0+'),

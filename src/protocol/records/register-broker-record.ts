@@ -14,7 +14,7 @@ import {
 
 /** Registers a broker incarnation, which starts out fenced. */
 export const RegisterBrokerRecord = message(
-  { name: 'RegisterBrokerRecord', kind: 'metadata', apiKey: 0, versions: '0-3', flexible: '0+' },
+  { name: 'RegisterBrokerRecord', kind: 'metadata', apiKey: 0, versions: '0-4', flexible: '0+' },
   () => ({
     brokerId: int32('0+', { entityType: 'brokerId' }),
     isMigratingZkBroker: bool('2+', { default: false }),
@@ -35,6 +35,7 @@ export const RegisterBrokerRecord = message(
     fenced: bool('0+', { default: true }),
     inControlledShutdown: bool('1+', { default: false }),
     logDirs: array('3+', 'uuid', { tag: 0 }),
+    cordonedLogDirs: array('4+', 'uuid', { tag: 1, nullable: '4+', default: null }),
   }),
 );
 export type RegisterBrokerRecord = MessageOf<typeof RegisterBrokerRecord>;

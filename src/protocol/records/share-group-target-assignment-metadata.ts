@@ -1,4 +1,4 @@
-import { int32, message, string, type MessageOf } from '../schema.ts';
+import { int32, int64, message, string, type MessageOf } from '../schema.ts';
 
 /** Stores the epoch of a share group's target assignment. Record type 12 in `__consumer_offsets`. */
 export const ShareGroupTargetAssignmentMetadataKey = message(
@@ -25,6 +25,7 @@ export const ShareGroupTargetAssignmentMetadataValue = message(
   },
   () => ({
     assignmentEpoch: int32('0+'),
+    assignmentTimestamp: int64('0+', { tag: 0, default: 0, ignorable: true }),
   }),
 );
 export type ShareGroupTargetAssignmentMetadataValue = MessageOf<

@@ -21,6 +21,8 @@ export const StreamsGroupMetadataValue = message(
     metadataHash: wideInt64('0+'),
     validatedTopologyEpoch: int32('0+', { tag: 0, default: -1 }),
     lastAssignmentConfigs: array('0+', LastAssignmentConfig, { nullable: '0+', tag: 1 }),
+    storedDescriptionTopologyEpoch: int32('0+', { tag: 2, default: -1 }),
+    failedDescriptionTopologyEpoch: int32('0+', { tag: 3, default: -1 }),
   }),
 );
 export type StreamsGroupMetadataValue = MessageOf<typeof StreamsGroupMetadataValue>;

@@ -1,4 +1,4 @@
-import { int32, message, string, type MessageOf } from '../schema.ts';
+import { int32, int64, message, string, type MessageOf } from '../schema.ts';
 
 /** Stores the epoch of a streams group's target assignment. Record type 20 in `__consumer_offsets`. */
 export const StreamsGroupTargetAssignmentMetadataKey = message(
@@ -27,6 +27,7 @@ export const StreamsGroupTargetAssignmentMetadataValue = message(
   },
   () => ({
     assignmentEpoch: int32('0+'),
+    assignmentTimestamp: int64('0+', { tag: 0, default: 0, ignorable: true }),
   }),
 );
 export type StreamsGroupTargetAssignmentMetadataValue = MessageOf<
