@@ -1,8 +1,22 @@
-import { int, list, long, short, string } from '../definition.ts';
+import { boolean, int, javaClass, list, long, short, string } from '../definition.ts';
 import { atLeast, oneOf, oneOfIgnoringCase } from '../validation/value-rules.ts';
 
 /** Group coordinator configs: classic, consumer and streams groups, and committed offsets. */
 export const groupCoordinatorConfigs = {
+  'group.consumer.assignment.interval.ms': int({
+    default: 1000,
+    rule: atLeast(0),
+    importance: 'MEDIUM',
+    updateMode: 'cluster-wide',
+    doc: 'Minimum time between two assignments of a consumer group.',
+  }),
+  'group.consumer.assignor.offload.enable': boolean({
+    default: true,
+    importance: 'MEDIUM',
+    updateMode: 'cluster-wide',
+    internal: true,
+    doc: 'Whether Kafka computes consumer group assignments on background threads.',
+  }),
   'group.consumer.assignors': list({
     default: 'uniform,range',
     nonEmpty: true,
@@ -14,6 +28,12 @@ export const groupCoordinatorConfigs = {
     rule: atLeast(1),
     importance: 'MEDIUM',
     doc: 'Heartbeat interval for members of consumer groups.',
+  }),
+  'group.consumer.max.assignment.interval.ms': int({
+    default: 15_000,
+    rule: atLeast(0),
+    importance: 'MEDIUM',
+    doc: 'Maximum assignment interval that can be configured for a consumer group.',
   }),
   'group.consumer.max.heartbeat.interval.ms': int({
     default: 15_000,
@@ -38,6 +58,12 @@ export const groupCoordinatorConfigs = {
     rule: oneOfIgnoringCase('DISABLED', 'DOWNGRADE', 'UPGRADE', 'BIDIRECTIONAL'),
     importance: 'MEDIUM',
     doc: 'Directions in which a non-empty group may migrate between the classic and consumer protocols.',
+  }),
+  'group.consumer.min.assignment.interval.ms': int({
+    default: 0,
+    rule: atLeast(0),
+    importance: 'MEDIUM',
+    doc: 'Minimum assignment interval that can be configured for a consumer group.',
   }),
   'group.consumer.min.heartbeat.interval.ms': int({
     default: 5000,
@@ -69,6 +95,19 @@ export const groupCoordinatorConfigs = {
     rule: atLeast(-1),
     importance: 'MEDIUM',
     doc: 'Time that the group coordinator accumulates writes into a batch; -1 adapts to the load.',
+  }),
+  'group.coordinator.background.threads': int({
+    default: 2,
+    rule: atLeast(1),
+    importance: 'HIGH',
+    doc: 'Number of background threads of the group coordinator in Kafka.',
+  }),
+  'group.coordinator.cached.buffer.max.bytes': int({
+    default: 1_048_588,
+    rule: atLeast(524288),
+    importance: 'MEDIUM',
+    updateMode: 'cluster-wide',
+    doc: 'Largest write buffer that the group coordinator keeps for reuse in Kafka.',
   }),
   'group.coordinator.rebalance.protocols': list({
     default: 'classic,consumer,streams',
@@ -104,6 +143,33 @@ export const groupCoordinatorConfigs = {
     importance: 'MEDIUM',
     doc: 'Minimum session timeout that a member of a classic group may request.',
   }),
+  'group.streams.acceptable.recovery.lag': long({
+    default: 10_000,
+    rule: atLeast(0),
+    importance: 'MEDIUM',
+    internal: true,
+    doc: 'Changelog lag, in offsets, up to which a task counts as caught up.',
+  }),
+  'group.streams.assignment.interval.ms': int({
+    default: 1000,
+    rule: atLeast(0),
+    importance: 'MEDIUM',
+    updateMode: 'cluster-wide',
+    doc: 'Minimum time between two assignments of a streams group.',
+  }),
+  'group.streams.assignor.offload.enable': boolean({
+    default: true,
+    importance: 'MEDIUM',
+    updateMode: 'cluster-wide',
+    internal: true,
+    doc: 'Whether Kafka computes streams group assignments on background threads.',
+  }),
+  'group.streams.assignors': list({
+    default: 'sticky',
+    nonEmpty: true,
+    importance: 'MEDIUM',
+    doc: 'Task assignors available to streams groups; the first is the default.',
+  }),
   'group.streams.heartbeat.interval.ms': int({
     default: 5000,
     rule: atLeast(1),
@@ -115,6 +181,12 @@ export const groupCoordinatorConfigs = {
     rule: atLeast(0),
     importance: 'MEDIUM',
     doc: 'Time that the first rebalance of an empty streams group waits for more members to join.',
+  }),
+  'group.streams.max.assignment.interval.ms': int({
+    default: 15_000,
+    rule: atLeast(0),
+    importance: 'MEDIUM',
+    doc: 'Maximum assignment interval that can be configured for a streams group.',
   }),
   'group.streams.max.heartbeat.interval.ms': int({
     default: 15_000,
@@ -140,6 +212,19 @@ export const groupCoordinatorConfigs = {
     importance: 'MEDIUM',
     doc: 'Maximum number of standby replicas that can be configured for a streams group.',
   }),
+  'group.streams.max.warmup.replicas': int({
+    default: 20,
+    rule: atLeast(0),
+    importance: 'MEDIUM',
+    internal: true,
+    doc: 'Maximum number of warmup tasks that can be configured for a streams group.',
+  }),
+  'group.streams.min.assignment.interval.ms': int({
+    default: 0,
+    rule: atLeast(0),
+    importance: 'MEDIUM',
+    doc: 'Minimum assignment interval that can be configured for a streams group.',
+  }),
   'group.streams.min.heartbeat.interval.ms': int({
     default: 5000,
     rule: atLeast(1),
@@ -152,17 +237,48 @@ export const groupCoordinatorConfigs = {
     importance: 'MEDIUM',
     doc: 'Minimum session timeout that can be configured for a streams group.',
   }),
+  'group.streams.min.task.offset.interval.ms': int({
+    default: 15_000,
+    rule: atLeast(1),
+    importance: 'MEDIUM',
+    internal: true,
+    doc: 'Minimum task offset interval that can be configured for a streams group.',
+  }),
   'group.streams.num.standby.replicas': int({
     default: 0,
     rule: atLeast(0),
     importance: 'MEDIUM',
     doc: 'Number of standby replicas for each stateful task in a streams group.',
   }),
+  'group.streams.num.warmup.replicas': int({
+    default: 2,
+    rule: atLeast(0),
+    importance: 'MEDIUM',
+    internal: true,
+    doc: 'Maximum number of warmup tasks in a streams group.',
+  }),
+  'group.streams.rack.aware.assignment.tags': list({
+    default: '',
+    importance: 'LOW',
+    doc: 'Client tags across whose values an assignor should spread standby tasks.',
+  }),
   'group.streams.session.timeout.ms': int({
     default: 45_000,
     rule: atLeast(1),
     importance: 'MEDIUM',
     doc: 'Time without a heartbeat after which a member is removed from a streams group.',
+  }),
+  'group.streams.task.offset.interval.ms': int({
+    default: 60_000,
+    rule: atLeast(1),
+    importance: 'MEDIUM',
+    internal: true,
+    doc: 'Interval at which members of streams groups report their changelog offsets.',
+  }),
+  'group.streams.topology.description.plugin.class': javaClass({
+    default: null,
+    importance: 'MEDIUM',
+    doc: 'Java class that stores the topology descriptions of streams groups.',
   }),
   'offset.metadata.max.bytes': int({
     default: 4096,

@@ -3,6 +3,32 @@ import { atLeast, between } from '../validation/value-rules.ts';
 
 /** Configs for share groups and the share coordinator. */
 export const shareGroupConfigs = {
+  'errors.deadletterqueue.auto.create.topics.enable': boolean({
+    default: false,
+    importance: 'MEDIUM',
+    updateMode: 'cluster-wide',
+    doc: "Whether a share group's dead-letter topic is created on first use.",
+  }),
+  'errors.deadletterqueue.topic.name.prefix': string({
+    default: 'dlq.',
+    importance: 'MEDIUM',
+    updateMode: 'cluster-wide',
+    doc: 'Prefix that the name of a dead-letter topic must have; empty allows any name.',
+  }),
+  'group.share.assignment.interval.ms': int({
+    default: 1000,
+    rule: atLeast(0),
+    importance: 'MEDIUM',
+    updateMode: 'cluster-wide',
+    doc: 'Minimum time between two assignments of a share group.',
+  }),
+  'group.share.assignor.offload.enable': boolean({
+    default: true,
+    importance: 'MEDIUM',
+    updateMode: 'cluster-wide',
+    internal: true,
+    doc: 'Whether Kafka computes share group assignments on background threads.',
+  }),
   'group.share.assignors': list({
     default: 'simple',
     nonEmpty: true,
@@ -14,6 +40,12 @@ export const shareGroupConfigs = {
     rule: between(2, 10),
     importance: 'MEDIUM',
     doc: 'Maximum number of delivery attempts for a record in a share group.',
+  }),
+  'group.share.dlq.manager.class.name': string({
+    default: 'org.apache.kafka.server.share.dlq.DefaultShareGroupDLQManager',
+    importance: 'MEDIUM',
+    internal: true,
+    doc: 'Java class that writes to dead-letter topics.',
   }),
   'group.share.enable': boolean({
     default: false,
@@ -34,11 +66,29 @@ export const shareGroupConfigs = {
     internal: true,
     doc: "Backoff before the initialization of a share partition's state is retried.",
   }),
+  'group.share.max.assignment.interval.ms': int({
+    default: 15_000,
+    rule: atLeast(0),
+    importance: 'MEDIUM',
+    doc: 'Maximum assignment interval that can be configured for a share group.',
+  }),
+  'group.share.max.delivery.count.limit': int({
+    default: 10,
+    rule: between(5, 25),
+    importance: 'MEDIUM',
+    doc: 'Maximum delivery limit that can be configured for a share group.',
+  }),
   'group.share.max.heartbeat.interval.ms': int({
     default: 15_000,
     rule: atLeast(1),
     importance: 'MEDIUM',
     doc: 'Maximum heartbeat interval that can be configured for a share group.',
+  }),
+  'group.share.max.partition.max.record.locks': int({
+    default: 4000,
+    rule: between(2000, 10000),
+    importance: 'MEDIUM',
+    doc: 'Maximum number of record locks per partition that can be configured for a share group.',
   }),
   'group.share.max.record.lock.duration.ms': int({
     default: 60_000,
@@ -64,11 +114,29 @@ export const shareGroupConfigs = {
     importance: 'MEDIUM',
     doc: 'Maximum number of members in a share group.',
   }),
+  'group.share.min.assignment.interval.ms': int({
+    default: 0,
+    rule: atLeast(0),
+    importance: 'MEDIUM',
+    doc: 'Minimum assignment interval that can be configured for a share group.',
+  }),
+  'group.share.min.delivery.count.limit': int({
+    default: 2,
+    rule: between(2, 5),
+    importance: 'MEDIUM',
+    doc: 'Minimum delivery limit that can be configured for a share group.',
+  }),
   'group.share.min.heartbeat.interval.ms': int({
     default: 5000,
     rule: atLeast(1),
     importance: 'MEDIUM',
     doc: 'Minimum heartbeat interval that can be configured for a share group.',
+  }),
+  'group.share.min.partition.max.record.locks': int({
+    default: 100,
+    rule: between(100, 2000),
+    importance: 'MEDIUM',
+    doc: 'Minimum number of record locks per partition that can be configured for a share group.',
   }),
   'group.share.min.record.lock.duration.ms': int({
     default: 15_000,
@@ -113,6 +181,13 @@ export const shareGroupConfigs = {
     rule: atLeast(-1),
     importance: 'MEDIUM',
     doc: 'Time that the share coordinator accumulates writes into a batch; -1 adapts to the load.',
+  }),
+  'share.coordinator.cached.buffer.max.bytes': int({
+    default: 1_048_588,
+    rule: atLeast(524288),
+    importance: 'MEDIUM',
+    updateMode: 'cluster-wide',
+    doc: 'Largest write buffer that the share coordinator keeps for reuse in Kafka.',
   }),
   'share.coordinator.cold.partition.snapshot.interval.ms': int({
     default: 300_000,
