@@ -173,7 +173,7 @@ test('a heartbeat queued behind a large request extends the session as soon as i
   clock.schedule(expiryMs, () =>
     machine.send(
       ApiKey.BROKER_HEARTBEAT,
-      { ...heartbeat, wantFence: false, wantShutDown: false },
+      { ...heartbeat, wantFence: false, wantShutDown: false, cordonedLogDirs: null },
       BROKER_HEARTBEAT_VERSION,
     ),
   );

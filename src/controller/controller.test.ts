@@ -166,6 +166,7 @@ test('the next controller completes the elections that its predecessor did not w
       brokerEpoch: epoch,
       fenced: -1,
       inControlledShutdown: 0,
+      cordonedLogDirs: null,
       logDirs: [],
     }),
   );

@@ -151,6 +151,7 @@ class RecordSource {
             fenced: true,
             inControlledShutdown: false,
             logDirs: [randomUuid(random)],
+            cordonedLogDirs: null,
           },
           3,
         ),
@@ -165,7 +166,13 @@ class RecordSource {
     if (random.chance(0.5)) {
       return [metadataRecord(random.pick(['FenceBrokerRecord', 'UnfenceBrokerRecord']), { id, epoch })];
     }
-    const change = { brokerId: id, brokerEpoch: epoch, inControlledShutdown: random.below(2), logDirs: [] };
+    const change = {
+      brokerId: id,
+      brokerEpoch: epoch,
+      inControlledShutdown: random.below(2),
+      logDirs: [],
+      cordonedLogDirs: null,
+    };
     return [
       metadataRecord('BrokerRegistrationChangeRecord', { ...change, fenced: random.between(-1, 1) }, 1),
     ];

@@ -217,7 +217,11 @@ brokerTest(
   async ({ env, client, producer }) => {
     const { memberEpoch } = await env.wait(client.call(ConsumerGroupHeartbeat, 1, JOIN));
     const commit = (generationId: number) =>
-      env.wait(commitOffsets(client, 5, { ...producer, memberId: 'm', generationId }, ['a']));
+      env.wait(
+        commitOffsets(client, 5, { ...producer, memberId: 'm', generationIdOrMemberEpoch: generationId }, [
+          'a',
+        ]),
+      );
     assert.equal(await commit(memberEpoch - 1), 'ILLEGAL_GENERATION');
     assert.equal(await commit(memberEpoch), 'NONE');
   },

@@ -222,7 +222,9 @@ test('only administrators can write an unloadable coordinator record, and it doe
   );
 
   // The negative partition makes the record impossible to load.
-  const topicPartitions = [{ topicId: 'AAAAAAAAAAAAAAAAAAAAAQ', partitions: [-2_000_000_000] }];
+  const topicPartitions = [
+    { topicId: 'AAAAAAAAAAAAAAAAAAAAAQ', partitions: [-2_000_000_000], assignmentEpochs: null },
+  ];
   const record = coordinatorRecord(
     CONSUMER_GROUP_CURRENT_ASSIGNMENT,
     { groupId: 'readers', memberId: 'm' },

@@ -37,6 +37,7 @@ const brokerRecord = (brokerId: number, fenced: boolean): MetadataRecord =>
     rack: null,
     fenced,
     inControlledShutdown: false,
+    cordonedLogDirs: null,
     logDirs: [],
   });
 const partitionLedBy = (leader: number, followers: readonly number[] = [], partitionId = 0): MetadataRecord =>

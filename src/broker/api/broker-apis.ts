@@ -57,6 +57,7 @@ import { initProducerIdApi } from './transactions/init-producer-id.ts';
 import { listTransactionsApi } from './transactions/list-transactions.ts';
 import { txnOffsetCommitApi } from './transactions/txn-offset-commit.ts';
 import { writeTxnMarkersApi } from './transactions/write-txn-markers.ts';
+import { streamsApis } from './streams/streams-apis.ts';
 
 /** Components used by only some handlers. The shared ones are in `Services`. */
 export interface BrokerApisOptions {
@@ -125,6 +126,7 @@ function groupApis(services: Services, { config, coordinators }: BrokerApisOptio
     deleteGroupsApi(services, groups),
     consumerGroupHeartbeatApi(services, groups),
     consumerGroupDescribeApi(services, groups),
+    ...streamsApis(services, groups),
   ];
 }
 

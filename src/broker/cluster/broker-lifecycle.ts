@@ -334,6 +334,7 @@ export class BrokerLifecycle implements MetadataPublisher {
       wantFence: false,
       wantShutDown: this.#state === 'shutting-down',
       offlineLogDirs: [...this.#options.offlineDirectoryIds()],
+      cordonedLogDirs: null,
     };
     const sentMs = this.#options.monotonicMs();
     this.#options.channel.heartbeat(request, (errorCode, response) => {

@@ -16,6 +16,8 @@ import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { GROUP_METADATA_TOPIC } from '../../metadata/topics/internal-topics.ts';
 import type { MetadataCache } from '../cluster/metadata-cache.ts';
 import { CoordinatorHost, type CoordinatorHostOptions } from './coordinator-host.ts';
+import { DynamicBrokerConfigs } from '../../config/dynamic/dynamic-broker-configs.ts';
+import { effectiveBrokerConfig } from '../../metadata/configs/effective-broker-config.ts';
 
 const MINUTE_MS = 60_000;
 /** Record keys encode the group id with an int16 length prefix. */
@@ -57,7 +59,11 @@ export class GroupCoordinator implements MetadataPublisher {
     services: GroupCoordinatorServices,
     { config, compute, random, hasRecentHeartbeat, assignmentStepSize }: GroupCoordinatorOptions,
   ) {
-    const groupConfig = groupConfigOf(config, assignmentStepSize);
+    const configs = new DynamicBrokerConfigs(config);
+    const groupConfig: GroupConfig = {
+      ...groupConfigOf(config, assignmentStepSize),
+      broker: () => effectiveBrokerConfig(configs, services.metadataCache.image.configs),
+    };
     this.assignors = groupConfig.consumer.assignors;
     this.#metadataCache = services.metadataCache;
     this.#hasRecentHeartbeat = hasRecentHeartbeat;
@@ -156,7 +162,13 @@ export class GroupCoordinator implements MetadataPublisher {
     this.#notifyTopicChanges(delta, image);
     const deleted = [...(delta.topics?.deletedTopics.values() ?? [])].map(({ name }) => name);
     if (deleted.length === 0) return;
+    const deletedIds = new Set(delta.topics?.deletedTopics.keys());
     for (const partition of this.#host.ledPartitions()) {
+      this.#host.write(
+        partition,
+        (shard) => shard.share.onTopicsDeleted(deletedIds),
+        () => {},
+      );
       this.#host.write(
         partition,
         (shard) => shard.onTopicsDeleted(deleted),
@@ -213,7 +225,10 @@ export class GroupCoordinator implements MetadataPublisher {
   }
 }
 
-function groupConfigOf(config: BrokerConfig, assignmentStepSize: number | undefined): GroupConfig {
+function groupConfigOf(
+  config: BrokerConfig,
+  assignmentStepSize: number | undefined,
+): Omit<GroupConfig, 'broker'> {
   return {
     offsetMetadataMaxLength: config.get('offset.metadata.max.bytes'),
     offsetsRetentionMs: config.get('offsets.retention.minutes') * MINUTE_MS,
@@ -230,8 +245,6 @@ function consumerConfigOf(config: BrokerConfig): ConsumerGroupConfig {
   const policy = config.get('group.consumer.migration.policy').toLowerCase();
   const assignorNames = SERVER_ASSIGNORS['group.consumer.assignors'];
   return {
-    sessionTimeoutMs: config.get('group.consumer.session.timeout.ms'),
-    heartbeatIntervalMs: config.get('group.consumer.heartbeat.interval.ms'),
     maxSize: config.get('group.consumer.max.size'),
     assignors: config.get('group.consumer.assignors').map((name) => assignorNames.get(name) ?? name),
     upgradeEnabled: policy === 'upgrade' || policy === 'bidirectional',

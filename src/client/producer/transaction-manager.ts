@@ -366,7 +366,7 @@ export class TransactionManager {
         this.#isStarted = true;
       }
       // Version 3 added these fields, which let the group coordinator fence a stale member (KIP-447).
-      const member = { generationId, memberId, groupInstanceId };
+      const member = { generationIdOrMemberEpoch: generationId, memberId, groupInstanceId };
       const response = await this.#groupCoordinators.send(groupId, {
         call: TXN_OFFSET_COMMIT,
         buildRequest: (version) => ({ ...producer, ...(version >= 3 ? member : {}), topics }),

@@ -207,7 +207,11 @@ export class ControllerMachine {
       wantFence: false,
       wantShutDown: false,
     };
-    this.call(ApiKey.BROKER_HEARTBEAT, { ...heartbeat, offlineLogDirs: [] }, BROKER_HEARTBEAT_VERSION);
+    this.call(
+      ApiKey.BROKER_HEARTBEAT,
+      { ...heartbeat, cordonedLogDirs: null, offlineLogDirs: [] },
+      BROKER_HEARTBEAT_VERSION,
+    );
     return brokerEpoch;
   }
 }

@@ -204,6 +204,7 @@ export class QuorumHarness {
       ...heartbeat,
       wantFence: false,
       wantShutDown: false,
+      cordonedLogDirs: null,
       offlineLogDirs: [],
     });
   }

@@ -351,6 +351,7 @@ function registrationChange(
       brokerEpoch: broker.epoch,
       fenced: change.fenced ?? 0,
       inControlledShutdown: change.inControlledShutdown ?? 0,
+      cordonedLogDirs: null,
       logDirs: change.logDirs ?? [],
     },
     version,

@@ -492,7 +492,7 @@ test('fencing, re-registration and leadership release handle 150,000 partitions,
     {
       apiKey: ApiKey.BROKER_HEARTBEAT,
       apiVersion: 1,
-      body: { ...heartbeat, wantFence: true, wantShutDown: false },
+      body: { ...heartbeat, wantFence: true, wantShutDown: false, cordonedLogDirs: null },
     },
     nowMs,
   );
@@ -506,7 +506,14 @@ test('fencing, re-registration and leadership release handle 150,000 partitions,
   assert.ok(reregistration.records.length > 150_000);
   // Simulate a clean shutdown, after which the broker is fenced but remains leader until another broker
   // registers.
-  const change = { brokerId: 1, brokerEpoch, fenced: 1, inControlledShutdown: 0, logDirs: [] };
+  const change = {
+    brokerId: 1,
+    brokerEpoch,
+    fenced: 1,
+    inControlledShutdown: 0,
+    cordonedLogDirs: null,
+    logDirs: [],
+  };
   controller.replay(metadataRecord('BrokerRegistrationChangeRecord', change), ++offset);
   controller.completeBatch({ offset, epoch: 1, timestampMs: 0 });
   const secondBroker = controller.handle(

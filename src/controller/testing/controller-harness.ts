@@ -106,6 +106,7 @@ export class ControllerHarness {
       currentMetadataOffset: this.controller.nextOffset - 1,
       wantFence: false,
       wantShutDown: false,
+      cordonedLogDirs: null,
       offlineLogDirs: [],
       ...options,
     });

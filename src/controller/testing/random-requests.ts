@@ -59,6 +59,7 @@ export class RandomRequests {
       currentMetadataOffset: Math.max(0, image.provenance.offset - random.below(3)),
       wantFence: random.chance(0.1),
       wantShutDown: random.chance(0.1),
+      cordonedLogDirs: null,
       offlineLogDirs: random.chance(0.05) ? registration(brokerId).logDirs : [],
     };
     return { apiKey: ApiKey.BROKER_HEARTBEAT, apiVersion: 1, body };

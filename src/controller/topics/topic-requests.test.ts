@@ -460,7 +460,14 @@ test('AlterPartition from a leader whose directory is offline elects another lea
   const { controller } = harness;
   const brokerEpoch = controller.image.cluster.broker(1)?.epoch as number;
   const logDirs = ['dirNxxxxxxxxxxxxxxxxxA'];
-  const change = { brokerId: 1, brokerEpoch, fenced: 0, inControlledShutdown: 0, logDirs };
+  const change = {
+    brokerId: 1,
+    brokerEpoch,
+    fenced: 0,
+    inControlledShutdown: 0,
+    logDirs,
+    cordonedLogDirs: null,
+  };
   harness.append([metadataRecord('BrokerRegistrationChangeRecord', change, 2)]);
   const proposal = {
     partitionIndex: 0,

@@ -8,7 +8,7 @@ import { ConsumerProtocolAssignment } from '../../protocol/messages/consumer-pro
 import { ConsumerProtocolSubscription } from '../../protocol/messages/consumer-protocol-subscription.ts';
 import type { JoinGroupResponseData, SyncGroupResponseData } from './classic/classic-member.ts';
 import { ConsumerGroup } from './consumer/consumer-group.ts';
-import { LEAVE_GROUP_EPOCH } from './consumer/consumer-member.ts';
+import { LEAVE_GROUP_EPOCH } from './modern/member-epochs.ts';
 import { metadataOf, topicIdOf } from './testing/metadata-fixtures.ts';
 import { type AppendMode, GroupHarness, TEST_CONFIG } from './testing/group-harness.ts';
 

@@ -5,9 +5,9 @@ import { rounds } from '../../../test/harness/rounds.ts';
 import { ErrorCode } from '../../base/errors.ts';
 import type { ConsumerGroupHeartbeatRequest } from '../../protocol/messages/consumer-group-heartbeat.ts';
 import { ConsumerGroup } from './consumer/consumer-group.ts';
-import { LEAVE_GROUP_EPOCH, LEAVE_GROUP_STATIC_EPOCH } from './consumer/consumer-member.ts';
+import { LEAVE_GROUP_EPOCH, LEAVE_GROUP_STATIC_EPOCH } from './modern/member-epochs.ts';
 import type { ConsumerHeartbeatResponseData } from './consumer/requests/consumer-heartbeat.ts';
-import { topicPartitionsOf } from './consumer/partitions.ts';
+import { topicPartitionsOf } from './modern/partitions.ts';
 import { metadataOf, topicIdOf, topicNameOf } from './testing/metadata-fixtures.ts';
 import { type AppendMode, GroupHarness, TEST_CONFIG } from './testing/group-harness.ts';
 

@@ -1,3 +1,5 @@
+import type { ConfigReader } from '../../config/config-reader.ts';
+
 /** Group coordinator settings. */
 export interface GroupConfig {
   /** `offset.metadata.max.bytes`. Despite its name, the limit is in UTF-16 code units, as in Kafka. */
@@ -14,16 +16,12 @@ export interface GroupConfig {
   /** `group.initial.rebalance.delay.ms`. */
   readonly initialRebalanceDelayMs: number;
   readonly consumer: ConsumerGroupConfig;
+  /** Returns the broker's effective configs. Read those that a group can override with `settingsOf`. */
+  readonly broker: () => ConfigReader;
 }
 
-/**
- * Consumer group settings (KIP-848). The session timeout and heartbeat interval can be overridden per group.
- */
+/** Consumer group settings (KIP-848). */
 export interface ConsumerGroupConfig {
-  /** `group.consumer.session.timeout.ms`. */
-  readonly sessionTimeoutMs: number;
-  /** `group.consumer.heartbeat.interval.ms`. */
-  readonly heartbeatIntervalMs: number;
   /** `group.consumer.max.size`. */
   readonly maxSize: number;
   /** `group.consumer.assignors`, by name; the first is the default. */

@@ -13,6 +13,7 @@ import {
 } from '../runtime/coordinator-record.ts';
 import { CONSUMER_RECORD_TYPES } from './consumer/records/consumer-records.ts';
 import type { OffsetAndMetadata } from './offsets/offset-and-metadata.ts';
+import { SHARE_GROUP_RECORD_TYPES } from './share/share-records.ts';
 
 /** Type 0: a legacy offset commit, which is read but never written. */
 export const LEGACY_OFFSET_COMMIT = recordType(LegacyOffsetCommitKey, LegacyOffsetCommitValue, 0);
@@ -30,6 +31,7 @@ export const GROUP_RECORD_TYPES = new RecordTypes([
   OFFSET_COMMIT,
   GROUP_METADATA,
   ...CONSUMER_RECORD_TYPES,
+  ...SHARE_GROUP_RECORD_TYPES,
 ]);
 
 export interface OffsetKey {

@@ -57,6 +57,7 @@ import {
   fetchStableOffsets,
   type OffsetFetchOutcome,
 } from './offsets/offset-fetch.ts';
+import { ShareGroups } from './share/share-groups.ts';
 
 const NO_PRODUCER = -1;
 /** A key that no group ever commits. */
@@ -68,6 +69,7 @@ const UNUSED_OFFSET_KEY = { groupId: '', topic: '', partition: -1 };
  */
 export class GroupShard implements Coordinator {
   readonly state: GroupState;
+  readonly share: ShareGroups;
   readonly #classic: ClassicGroups;
   readonly #consumer: ConsumerGroups;
   readonly #expiry: OffsetExpiry;
@@ -79,6 +81,7 @@ export class GroupShard implements Coordinator {
     this.state = createGroupState(context, config, metadata);
     this.#classic = new ClassicGroups(this.state);
     this.#consumer = new ConsumerGroups(this.state, this.#classic);
+    this.share = new ShareGroups(this.state);
     this.#expiry = new OffsetExpiry(this.state);
     this.#deletedTopicCleaner = new DeletedTopicCleaner(this.state);
     this.#deletion = new GroupDeletion(this.state);
@@ -93,7 +96,10 @@ export class GroupShard implements Coordinator {
     } else if (type === GROUP_METADATA) {
       this.#classic.replay(key as GroupMetadataKey, value as GroupMetadataValue | null);
     } else {
-      assert(this.#consumer.replay(record), 'every record type must have a replay handler');
+      assert(
+        this.#consumer.replay(record) || this.share.replay(record),
+        'every record type must have a replay handler',
+      );
     }
   }
 
@@ -122,6 +128,7 @@ export class GroupShard implements Coordinator {
   onLoaded(): void {
     this.#classic.onLoaded();
     this.#consumer.onLoaded();
+    this.share.onLoaded();
     this.#expiry.start();
   }
 
@@ -166,6 +173,7 @@ export class GroupShard implements Coordinator {
   /** @param createdVersion the metadata image version if topics were created, otherwise null */
   onTopicsChanged(createdVersion: number | null): void {
     this.#consumer.onTopicsChanged(createdVersion);
+    this.share.onTopicsChanged();
   }
 
   // Consumer protocol.
@@ -246,5 +254,6 @@ export class GroupShard implements Coordinator {
     }
     this.#classic.checkInvariants();
     this.#consumer.checkInvariants();
+    this.share.checkInvariants();
   }
 }

@@ -4,6 +4,8 @@ import type { ShardContext } from '../runtime/coordinator.ts';
 import type { GroupConfig } from './group-config.ts';
 import type { Group } from './group.ts';
 import { OffsetStore } from './offsets/offset-store.ts';
+import { GroupSettings } from '../../config/group-settings.ts';
+import { ConfigResourceType } from '../../metadata/configs/configurations-image.ts';
 
 /** State shared by all components of a group coordinator shard. */
 export interface GroupState {
@@ -29,4 +31,9 @@ export function createGroupState(
     groups: timeline.createMap<string, Group>(),
     offsets: new OffsetStore(timeline),
   };
+}
+
+/** Returns the effective configs of a group, which need not exist. */
+export function settingsOf({ config, metadata }: GroupState, groupId: string): GroupSettings {
+  return new GroupSettings(config.broker(), metadata().configs.of(ConfigResourceType.GROUP, groupId));
 }

@@ -1,6 +1,7 @@
 import type { ErrorCode } from '../../base/errors.ts';
 import type { CoordinatorRecord } from '../runtime/coordinator-record.ts';
 import type { OffsetAndMetadata } from './offsets/offset-and-metadata.ts';
+import type { Uuid } from '../../base/uuid.ts';
 
 /** Group types as reported by ListGroups. */
 export type GroupType = 'classic' | 'consumer' | 'share' | 'streams';
@@ -13,6 +14,12 @@ export interface Committer {
   readonly generationIdOrMemberEpoch: number;
   readonly apiVersion: number;
   readonly transactional: boolean;
+  /** The partitions whose offsets are committed. */
+  readonly topics: readonly {
+    readonly name: string;
+    readonly topicId: Uuid;
+    readonly partitions: readonly { readonly partitionIndex: number }[];
+  }[];
 }
 
 /**

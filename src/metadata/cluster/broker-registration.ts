@@ -89,6 +89,7 @@ export function brokerToRecord(
       fenced: broker.fenced,
       inControlledShutdown: broker.inControlledShutdown,
       logDirs: version >= 3 ? [...broker.logDirs] : [],
+      cordonedLogDirs: null,
     },
     version,
   );

@@ -316,7 +316,7 @@ export const TRANSACTION_TABLE_PROBES: Readonly<Record<string, Probe>> = {
   'commit offsets: version 5, an older epoch': commitOffsets(5, olderEpoch),
   'commit offsets: version 5, an unknown member': commitOffsets(5, () => ({
     memberId: 'nobody',
-    generationId: 1,
+    generationIdOrMemberEpoch: 1,
   })),
 };
 

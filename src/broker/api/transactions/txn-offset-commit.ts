@@ -177,7 +177,7 @@ function validatePartitions(
 function toOffsetCommitRequest(request: TxnOffsetCommitRequest, partitionErrorFor: PartitionErrorLookup) {
   return {
     groupId: request.groupId,
-    generationIdOrMemberEpoch: request.generationId,
+    generationIdOrMemberEpoch: request.generationIdOrMemberEpoch,
     memberId: request.memberId,
     groupInstanceId: request.groupInstanceId,
     retentionTimeMs: DEFAULT_RETENTION_TIME,

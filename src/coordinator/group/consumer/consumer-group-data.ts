@@ -1,14 +1,9 @@
 import type { PersistentMap } from '../../../base/timeline/persistent-map.ts';
 import type { ConsumerMember } from './consumer-member.ts';
 import type { PartitionEpochs } from './partition-epochs.ts';
-import type { Partitions } from './partitions.ts';
+import type { Partitions } from '../modern/partitions.ts';
 import type { ResolvedRegex } from './subscription/resolved-regex.ts';
-
-/** How many members subscribe to a topic by name, and how many of the group's regexes match it. */
-export interface SubscriptionCount {
-  readonly byName: number;
-  readonly byRegex: number;
-}
+import type { SubscribedTopicsState } from '../modern/subscription-counts.ts';
 
 /** Reference counts by name. Entries are removed when they reach zero. */
 export type Counts = PersistentMap<string, number>;
@@ -17,7 +12,7 @@ export type Counts = PersistentMap<string, number>;
  * The state of a consumer group. The fields from `staticMembers` on are derived from `members` and
  * `resolvedRegexes`.
  */
-export interface ConsumerGroupData {
+export interface ConsumerGroupData extends SubscribedTopicsState {
   readonly groupId: string;
   readonly groupEpoch: number;
   /**
@@ -27,6 +22,8 @@ export interface ConsumerGroupData {
   readonly metadataHash: bigint;
   /** Epoch of the target assignment: 0 for a new group, and -1 once its record has been deleted. */
   readonly assignmentEpoch: number;
+  /** Wall-clock time at which the target assignment was computed, or 0 if unknown. */
+  readonly assignmentTimestampMs: number;
   /** True while a legacy partition metadata record exists for the group. */
   readonly hasPartitionMetadataRecord: boolean;
   readonly members: PersistentMap<string, ConsumerMember>;
@@ -36,12 +33,6 @@ export interface ConsumerGroupData {
   readonly staticMembers: PersistentMap<string, string>;
   readonly serverAssignors: Counts;
   readonly subscribedRegexes: Counts;
-  readonly subscribedTopics: PersistentMap<string, SubscriptionCount>;
-  /**
-   * Identity token that is replaced whenever a topic is added to or removed from `subscribedTopics`. It
-   * serves as the cache key for values derived from the set of topics.
-   */
-  readonly topicSetToken: object;
   /** For each partition, the epoch of the member that owns it or has yet to revoke it. */
   readonly partitionEpochs: PartitionEpochs;
   readonly classicMemberCount: number;

@@ -3,12 +3,13 @@ import { ErrorCode } from '../../../base/errors.ts';
 import { PersistentMap } from '../../../base/timeline/persistent-map.ts';
 import type { Uuid } from '../../../base/uuid.ts';
 import type { CoordinatorRecord } from '../../runtime/coordinator-record.ts';
-import type { Committer, Group } from '../group.ts';
+import type { Committer } from '../group.ts';
 import type { OffsetAndMetadata } from '../offsets/offset-and-metadata.ts';
 import { type ConsumerMember, isReconciledTo } from './consumer-member.ts';
 import type { ConsumerGroupData } from './consumer-group-data.ts';
 import { groupTombstones } from './records/group-tombstones.ts';
 import { epochOf } from './partition-epochs.ts';
+import type { ModernGroup } from '../modern/modern-group.ts';
 
 /**
  * States of a consumer group, as clients see them; they are derived from its epochs and members.
@@ -24,7 +25,7 @@ export type ConsumerGroupState = 'Empty' | 'Assigning' | 'Reconciling' | 'Stable
 const FIRST_COMMIT_VERSION_WITH_MEMBER_EPOCH = 9;
 
 /** An immutable consumer group (KIP-848). `applyConsumerRecord` derives the next state from a record. */
-export class ConsumerGroup implements Group {
+export class ConsumerGroup implements ModernGroup<ConsumerMember> {
   readonly type = 'consumer';
   readonly protocolTypeName = 'consumer';
   readonly data: ConsumerGroupData;
@@ -40,6 +41,7 @@ export class ConsumerGroup implements Group {
       groupEpoch: 0,
       metadataHash: 0n,
       assignmentEpoch: 0,
+      assignmentTimestampMs: 0,
       hasPartitionMetadataRecord: false,
       members: PersistentMap.empty(),
       targetAssignment: PersistentMap.empty(),
@@ -74,6 +76,10 @@ export class ConsumerGroup implements Group {
 
   get assignmentEpoch(): number {
     return this.data.assignmentEpoch;
+  }
+
+  get assignmentTimestampMs(): number {
+    return this.data.assignmentTimestampMs;
   }
 
   /** Computed on demand: the group changes far more often than its state is read. */
@@ -150,6 +156,7 @@ export class ConsumerGroup implements Group {
     if (member === undefined) return ErrorCode.UNKNOWN_MEMBER_ID;
     const isVersionTooOld = committer.apiVersion < FIRST_COMMIT_VERSION_WITH_MEMBER_EPOCH;
     if (!transactional && member.classic === null && isVersionTooOld) return ErrorCode.UNSUPPORTED_VERSION;
+    if (epoch < member.memberEpoch && ownedAllAt(member, epoch, committer.topics)) return ErrorCode.NONE;
     return validateMemberEpoch(member, epoch);
   }
 
@@ -221,4 +228,12 @@ export class ConsumerGroup implements Group {
 function validateMemberEpoch(member: ConsumerMember, epoch: number): ErrorCode {
   if (epoch === member.memberEpoch) return ErrorCode.NONE;
   return member.classic === null ? ErrorCode.STALE_MEMBER_EPOCH : ErrorCode.ILLEGAL_GENERATION;
+}
+
+/** True if the member has owned all the partitions without interruption since `epoch` (KIP-1251). */
+function ownedAllAt(member: ConsumerMember, epoch: number, topics: Committer['topics']): boolean {
+  return topics.every(({ topicId, partitions }) => {
+    const epochs = member.assignmentEpochs.get(topicId);
+    return partitions.every(({ partitionIndex }) => (epochs?.get(partitionIndex) ?? Infinity) <= epoch);
+  });
 }

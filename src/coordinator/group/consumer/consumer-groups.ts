@@ -19,7 +19,7 @@ import { ConsumerSessions, type FenceMember } from './consumer-sessions.ts';
 import { type DowngradeHandler, downgrade, canDowngrade } from './migration/downgrade.ts';
 import { GroupDraft } from './group-draft.ts';
 import { Membership } from './membership.ts';
-import { Rejection } from './rejection.ts';
+import { Rejection } from '../modern/rejection.ts';
 import { RegexResolver } from './subscription/regex-resolver.ts';
 import { applyConsumerRecord } from './records/apply-consumer-record.ts';
 import { upgrade } from './migration/upgrade.ts';

@@ -1,14 +1,20 @@
 import type { ConsumerGroupCurrentMemberAssignmentValue } from '../../../protocol/records/consumer-group-current-member-assignment.ts';
 import type { ConsumerGroupMemberMetadataValue } from '../../../protocol/records/consumer-group-member-metadata.ts';
-import { NO_PARTITIONS, type Partitions, partitionsFrom, samePartitions } from './partitions.ts';
+import { NO_PARTITIONS, type Partitions, partitionsFrom, samePartitions } from '../modern/partitions.ts';
+import { sameNames, sortedNames } from '../modern/sorted-names.ts';
+import { LEAVE_GROUP_EPOCH } from '../modern/member-epochs.ts';
+import type { Uuid } from '../../../base/uuid.ts';
 
 /**
  * A member's reconciliation state (KIP-848), as stored in records.
  *
  *     state                 meaning                                                 exits when
- *     STABLE                has its assignment for its epoch                        the target assignment has a newer epoch
- *     UNREVOKED_PARTITIONS  has not yet confirmed a revocation                      it confirms the revocation
- *     UNRELEASED_PARTITIONS waits for partitions that other members still own       the partitions are released
+ *     STABLE                has its assignment for its epoch                        the target assignment has
+ * a newer epoch
+ *     UNREVOKED_PARTITIONS  has not yet confirmed a revocation                      it confirms the
+ * revocation
+ *     UNRELEASED_PARTITIONS waits for partitions that other members still own       the partitions are
+ * released
  *     UNKNOWN               written by a newer version                              it rejoins
  */
 export const MemberState = {
@@ -24,11 +30,6 @@ export type MemberState = (typeof MemberState)[keyof typeof MemberState];
  * the consumer protocol.
  */
 export type ClassicMemberMetadata = ConsumerGroupMemberMetadataValue['classicMemberMetadata'];
-
-/** Member epoch that a leaving member sends. */
-export const LEAVE_GROUP_EPOCH = -1;
-/** Member epoch that a static member sends to leave temporarily. */
-export const LEAVE_GROUP_STATIC_EPOCH = -2;
 
 /** An immutable member of a consumer group. */
 export interface ConsumerMember {
@@ -51,8 +52,14 @@ export interface ConsumerMember {
   readonly serverAssignor: string | null;
   readonly assigned: Partitions;
   readonly pendingRevocation: Partitions;
+  /** The member epoch at which each assigned or unrevoked partition was assigned (KIP-1251). */
+  readonly assignmentEpochs: AssignmentEpochs;
   readonly classic: ClassicMemberMetadata;
 }
+
+type AssignmentEpochs = ReadonlyMap<Uuid, ReadonlyMap<number, number>>;
+
+export const NO_ASSIGNMENT_EPOCHS: AssignmentEpochs = new Map();
 
 export function createConsumerMember(memberId: string): ConsumerMember {
   return {
@@ -70,6 +77,7 @@ export function createConsumerMember(memberId: string): ConsumerMember {
     serverAssignor: null,
     assigned: NO_PARTITIONS,
     pendingRevocation: NO_PARTITIONS,
+    assignmentEpochs: NO_ASSIGNMENT_EPOCHS,
     classic: null,
   };
 }
@@ -105,6 +113,7 @@ export function withCurrentAssignment(
       previousMemberEpoch: LEAVE_GROUP_EPOCH,
       assigned: NO_PARTITIONS,
       pendingRevocation: NO_PARTITIONS,
+      assignmentEpochs: NO_ASSIGNMENT_EPOCHS,
     };
   }
   return {
@@ -114,7 +123,22 @@ export function withCurrentAssignment(
     state: STATES.has(value.state) ? (value.state as MemberState) : MemberState.UNKNOWN,
     assigned: partitionsFrom(value.assignedPartitions),
     pendingRevocation: partitionsFrom(value.partitionsPendingRevocation),
+    assignmentEpochs: assignmentEpochsFrom(value),
   };
+}
+
+/** A record without assignment epochs counts as assigning all its partitions at the member epoch. */
+function assignmentEpochsFrom(value: ConsumerGroupCurrentMemberAssignmentValue): AssignmentEpochs {
+  const byTopic = new Map<Uuid, Map<number, number>>();
+  const defaultEpoch = Math.max(value.memberEpoch, 0);
+  for (const topic of [...value.assignedPartitions, ...value.partitionsPendingRevocation]) {
+    const epochs = byTopic.get(topic.topicId) ?? new Map<number, number>();
+    byTopic.set(topic.topicId, epochs);
+    topic.partitions.forEach((partition, i) =>
+      epochs.set(partition, topic.assignmentEpochs?.[i] ?? defaultEpoch),
+    );
+  }
+  return byTopic;
 }
 
 const STATES: ReadonlySet<number> = new Set(Object.values(MemberState));
@@ -152,33 +176,6 @@ export function sameCurrentAssignment(a: ConsumerMember, b: ConsumerMember): boo
     samePartitions(a.assigned, b.assigned) &&
     samePartitions(a.pendingRevocation, b.pendingRevocation)
   );
-}
-
-/** True if two sorted lists are equal. */
-export function sameNames(a: readonly string[], b: readonly string[]): boolean {
-  return a === b || (a.length === b.length && a.every((name, i) => name === b[i]));
-}
-
-/** Sorts and deduplicates the names. Returns the input array if it is already in that form. */
-export function sortedNames(names: readonly string[]): readonly string[] {
-  for (let i = 1; i < names.length; i++) {
-    if ((names[i - 1] as string) >= (names[i] as string)) return [...new Set(names)].sort();
-  }
-  return names;
-}
-
-/** Binary search in a list returned by `sortedNames`. */
-export function hasName(names: readonly string[], name: string): boolean {
-  let start = 0;
-  let end = names.length;
-  while (start < end) {
-    const middle = (start + end) >>> 1;
-    const found = names[middle] as string;
-    if (found === name) return true;
-    if (found < name) start = middle + 1;
-    else end = middle;
-  }
-  return false;
 }
 
 function sameClassicMetadata(a: ClassicMemberMetadata, b: ClassicMemberMetadata): boolean {

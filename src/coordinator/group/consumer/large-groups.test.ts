@@ -6,8 +6,8 @@ import type { MetadataImage } from '../../../metadata/metadata-image.ts';
 import { metadataOf } from '../testing/metadata-fixtures.ts';
 import { GroupHarness } from '../testing/group-harness.ts';
 import { ConsumerGroup } from './consumer-group.ts';
-import type { TopicPartitions } from './partitions.ts';
-import { groupHash, subscriptionHash } from './subscription/topic-hash.ts';
+import type { TopicPartitions } from '../modern/partitions.ts';
+import { groupHash, subscriptionHash } from '../modern/topic-hash.ts';
 
 const TOPICS = 2000;
 const MEMBERS = 100;

@@ -5,9 +5,9 @@ import {
   type ConsumerMember,
   isReconciledTo,
   sameCurrentAssignment,
-  sameNames,
   sameSubscription,
 } from './consumer-member.ts';
+import { sameNames } from '../modern/sorted-names.ts';
 import {
   currentAssignmentRecord,
   groupEpochRecord,
@@ -18,13 +18,14 @@ import {
 import type { ConsumerSessions } from './consumer-sessions.ts';
 import type { GroupDraft } from './group-draft.ts';
 import { memberTombstones } from './records/group-tombstones.ts';
-import { NO_PARTITIONS, type TopicPartitions } from './partitions.ts';
+import { NO_PARTITIONS, type TopicPartitions, type Partitions } from '../modern/partitions.ts';
 import { reconcile } from './assignment/reconcile.ts';
-import { Rejection } from './rejection.ts';
+import { Rejection } from '../modern/rejection.ts';
 import type { RegexResolver, TopicFilter } from './subscription/regex-resolver.ts';
-import { TargetAssigner } from './assignment/target-assigner.ts';
+import { TargetAssigner } from '../modern/target-assigner.ts';
 import { isSubscribedTo } from './assignment/target-changes.ts';
-import { groupHash } from './subscription/topic-hash.ts';
+import { groupHash } from '../modern/topic-hash.ts';
+import { consumerAssignmentPolicy } from './assignment/assignment-policy.ts';
 
 /** How a member's subscription has changed. */
 export interface SubscriptionChange {
@@ -45,7 +46,7 @@ export class Membership {
   readonly #state: GroupState;
   readonly #regexes: RegexResolver;
   readonly #sessions: ConsumerSessions;
-  readonly #assigner: TargetAssigner;
+  readonly #assigner: TargetAssigner<ConsumerGroup, Partitions>;
   /**
    * For each group whose metadata hash was computed after the last topic change, the group epoch at that
    * time.
@@ -56,7 +57,7 @@ export class Membership {
     this.#state = state;
     this.#regexes = regexes;
     this.#sessions = sessions;
-    this.#assigner = new TargetAssigner(state);
+    this.#assigner = new TargetAssigner(state, consumerAssignmentPolicy(state));
   }
 
   /** Makes every group recompute its metadata hash on its next heartbeat. */

@@ -1,6 +1,6 @@
 import type { PersistentMap } from '../../../base/timeline/persistent-map.ts';
 import type { Uuid } from '../../../base/uuid.ts';
-import type { Partitions } from './partitions.ts';
+import type { Partitions } from '../modern/partitions.ts';
 
 /** Marks a partition that has no owner. */
 export const NO_EPOCH = -1;

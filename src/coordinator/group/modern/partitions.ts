@@ -64,3 +64,11 @@ export function partitionCountOf(partitions: Partitions): number {
 function sortedUnique(partitionIds: readonly number[]): number[] {
   return [...new Set(partitionIds)].sort((a, b) => a - b);
 }
+
+/**
+ * Cost of writing a member's target assignment, in `WorkBudget` units: a fixed cost per record plus one per
+ * partition.
+ */
+export function recordCost(target: Partitions): number {
+  return 10 + partitionCountOf(target);
+}

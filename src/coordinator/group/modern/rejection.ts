@@ -1,6 +1,7 @@
 import { ErrorCode } from '../../../base/errors.ts';
+import type { ModernGroupType } from './modern-group.ts';
 
-/** The error for a rejected consumer group operation. The group is left unchanged. */
+/** The error for a rejected group operation. The group is left unchanged. */
 export class Rejection {
   readonly errorCode: ErrorCode;
   /** Appears in the client's log. */
@@ -12,10 +13,11 @@ export class Rejection {
   }
 
   /** The group does not exist or has another type. */
-  static groupNotFound(groupId: string, exists: boolean): Rejection {
+  static groupNotFound(groupId: string, exists: boolean, type: ModernGroupType = 'consumer'): Rejection {
+    const title = type.charAt(0).toUpperCase() + type.slice(1);
     return new Rejection(
       ErrorCode.GROUP_ID_NOT_FOUND,
-      exists ? `Group ${groupId} is not a consumer group.` : `Consumer group ${groupId} not found.`,
+      exists ? `Group ${groupId} is not a ${type} group.` : `${title} group ${groupId} not found.`,
     );
   }
 

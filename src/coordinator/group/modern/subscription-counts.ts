@@ -1,4 +1,10 @@
-import type { ConsumerGroupData } from '../consumer-group-data.ts';
+import type { PersistentMap } from '../../../base/timeline/persistent-map.ts';
+
+/** How many members subscribe to a topic by name, and how many of the group's regexes match it. */
+export interface SubscriptionCount {
+  readonly byName: number;
+  readonly byRegex: number;
+}
 
 /** Topics added to and removed from a group's subscription. */
 export interface SubscriptionDelta {
@@ -9,7 +15,14 @@ export interface SubscriptionDelta {
 }
 
 /** The part of a group's data that describes its subscribed topics. */
-export type SubscribedTopicsState = Pick<ConsumerGroupData, 'subscribedTopics' | 'topicSetToken'>;
+export interface SubscribedTopicsState {
+  readonly subscribedTopics: PersistentMap<string, SubscriptionCount>;
+  /**
+   * Identity token that is replaced whenever a topic is added to or removed from `subscribedTopics`. It
+   * serves as the cache key for values derived from the set of topics.
+   */
+  readonly topicSetToken: object;
+}
 
 /** Updates the subscription counts after a member's topics or a regex's matches have changed. */
 export function withSubscriptions(

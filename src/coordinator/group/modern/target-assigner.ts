@@ -1,37 +1,51 @@
-import { ErrorCode } from '../../../../base/errors.ts';
-import { finishSteps, type Steps } from '../../../../base/steps.ts';
-import { CallbackTimer } from '../../../../base/timer-wheel.ts';
-import type { Uuid } from '../../../../base/uuid.ts';
-import type { CoordinatorRecord } from '../../../runtime/coordinator-record.ts';
-import { type CoordinatorResult, EMPTY_RESULT, writeResult } from '../../../runtime/coordinator-result.ts';
-import { GROUP_LIMITS } from '../../group-config.ts';
-import type { GroupState } from '../../group-state.ts';
-import { WorkBudget } from '../assignors/work-budget.ts';
-import { ConsumerGroup } from '../consumer-group.ts';
-import { targetEpochRecord, targetAssignmentRecord } from '../records/consumer-records.ts';
-import type { GroupDraft } from '../group-draft.ts';
-import { type Partitions, samePartitions } from '../partitions.ts';
-import { changedTargets, recordCost, type TargetChange } from './target-changes.ts';
+import { ErrorCode } from '../../../base/errors.ts';
+import { finishSteps, type Steps } from '../../../base/steps.ts';
+import { CallbackTimer } from '../../../base/timer-wheel.ts';
+import type { CoordinatorRecord } from '../../runtime/coordinator-record.ts';
+import { type CoordinatorResult, EMPTY_RESULT, writeResult } from '../../runtime/coordinator-result.ts';
+import { GROUP_LIMITS } from '../group-config.ts';
+import { type GroupState, settingsOf } from '../group-state.ts';
+import type { Group } from '../group.ts';
+import type { Draft } from './draft.ts';
+import type { ModernGroup } from './modern-group.ts';
+import { WorkBudget } from './work-budget.ts';
 
-/** A target assignment record that has yet to be written. */
-interface TargetWrite {
+/** A member whose target assignment changes. */
+export interface TargetChange<A> {
   readonly memberId: string;
   readonly instanceId: string | null;
-  readonly partitions: Partitions;
+  /** Null if the member had no target assignment. */
+  readonly before: A | null;
+  readonly after: A;
+}
+
+/** What `TargetAssigner` needs to know about a group type whose members' target assignments have type `A`. */
+export interface AssignmentPolicy<G extends ModernGroup, A> {
+  readonly type: G['type'];
+  /** Runs the assignor, yielding whenever `budget` runs out. */
+  computeChanges(group: G, budget: WorkBudget): Steps<readonly TargetChange<A>[]>;
+  /** Reorders or splits the changes so that the target assignment is valid after any prefix of them. */
+  orderWrites(changes: readonly TargetChange<A>[]): readonly TargetChange<A>[];
+  /** Returns the id of the static member that has an instance id. */
+  staticMemberId(group: G, instanceId: string): string | undefined;
+  /** Cost of writing a member's target assignment, in `WorkBudget` units. */
+  recordCost(target: A): number;
+  targetRecord(groupId: string, memberId: string, target: A): CoordinatorRecord;
+  epochRecord(groupId: string, assignmentEpoch: number, timestampMs: number): CoordinatorRecord;
 }
 
 /** An assignment that is computed incrementally between heartbeats. */
-interface Job {
+interface Job<G, A> {
   readonly timer: CallbackTimer;
   /**
    * Snapshot of the group that the assignment is computed for. It is taken from committed state, which is
    * never rolled back, and is null until the group's pending records are committed.
    */
-  group: ConsumerGroup | null;
+  group: G | null;
   /** The running computation; null before it starts and after it finishes. */
-  changes: Steps<readonly TargetChange[]> | null;
+  changes: Steps<readonly TargetChange<A>[]> | null;
   /** The resulting target assignments, once they are computed. */
-  writes: readonly TargetWrite[];
+  writes: readonly TargetChange<A>[];
   writtenCount: number;
 }
 
@@ -44,28 +58,30 @@ const STEP_DELAY_MS = 1;
  * members keep reconciling toward the previous target; changes made in the meantime are picked up by the next
  * assignment. Each group has at most one assignment in progress.
  *
- * The records are also written incrementally. Members that lose partitions are written first, so that no
- * partition is ever in two targets. The assignment epoch is written last, so a partially written assignment
- * is treated as incomplete, even after a crash.
+ * The records are also written incrementally. The assignment epoch is written last, so a partially written
+ * assignment is treated as incomplete, even after a crash.
  */
-export class TargetAssigner {
+export class TargetAssigner<G extends ModernGroup, A> {
   readonly #state: GroupState;
+  readonly #policy: AssignmentPolicy<G, A>;
   readonly #stepSize: number;
-  readonly #jobs = new Map<string, Job>();
+  readonly #jobs = new Map<string, Job<G, A>>();
 
-  constructor(state: GroupState) {
+  constructor(state: GroupState, policy: AssignmentPolicy<G, A>) {
+    this.#policy = policy;
     this.#state = state;
     this.#stepSize = state.config.consumer.assignmentStepSize ?? GROUP_LIMITS.assignmentStepSize;
   }
 
   /**
-   * Computes the target assignment if it is older than the group epoch and none is in progress. The records
-   * are added to `draft` if the assignment finishes right away; otherwise a background job writes them.
+   * Computes the target assignment if it is older than the group epoch, not delayed and not in progress. The
+   * records are added to `draft` if the assignment finishes right away; otherwise a background job writes
+   * them.
    */
-  assign(draft: GroupDraft): void {
+  assign(draft: Draft<G>): void {
     const { group } = draft;
     const { groupId } = group;
-    if (group.groupEpoch <= group.assignmentEpoch || this.#jobs.has(groupId)) return;
+    if (group.groupEpoch <= group.assignmentEpoch || this.#jobs.has(groupId) || this.isDelayed(group)) return;
     const steps = this.#computeChanges(group);
     // A member cannot join without an assignment epoch, so a group's first assignment runs to completion
     // regardless of its size.
@@ -76,8 +92,15 @@ export class TargetAssigner {
       return;
     }
     for (const { memberId, after } of step.value)
-      draft.push(targetAssignmentRecord(groupId, memberId, after));
-    draft.push(targetEpochRecord(groupId, group.groupEpoch));
+      draft.push(this.#policy.targetRecord(groupId, memberId, after));
+    draft.push(this.#epochRecord(group));
+  }
+
+  /** True until the group's assignment interval has passed since its last assignment (KIP-1263). */
+  isDelayed(group: ModernGroup): boolean {
+    const intervalMs = settingsOf(this.#state, group.groupId).get(`${group.type}.assignment.interval.ms`);
+    // The timestamp may come from a broker whose clock is ahead.
+    return Math.abs(this.#state.context.wallMs - group.assignmentTimestampMs) < intervalMs;
   }
 
   /** Cancels a deleted group's assignment, so that it is not written to a new group with the same id. */
@@ -85,16 +108,20 @@ export class TargetAssigner {
     this.#jobs.delete(groupId);
   }
 
-  #computeChanges(group: ConsumerGroup): Steps<readonly TargetChange[]> {
-    const defaultAssignor = this.#state.config.consumer.assignors[0] ?? 'uniform';
-    return changedTargets(group, this.#state.metadata(), {
-      defaultAssignor,
-      budget: new WorkBudget(this.#stepSize),
-    });
+  #computeChanges(group: G): Steps<readonly TargetChange<A>[]> {
+    return this.#policy.computeChanges(group, new WorkBudget(this.#stepSize));
+  }
+
+  #epochRecord({ groupId, groupEpoch }: G): CoordinatorRecord {
+    return this.#policy.epochRecord(groupId, groupEpoch, this.#state.context.wallMs);
+  }
+
+  #ofType(group: Group | undefined): G | null {
+    return group?.type === this.#policy.type ? (group as G) : null;
   }
 
   #startJob(groupId: string): void {
-    const job: Job = {
+    const job: Job<G, A> = {
       timer: new CallbackTimer(() => this.#step(groupId, job)),
       group: null,
       changes: null,
@@ -105,7 +132,7 @@ export class TargetAssigner {
     this.#state.context.schedule(job.timer, STEP_DELAY_MS);
   }
 
-  #step(groupId: string, job: Job): void {
+  #step(groupId: string, job: Job<G, A>): void {
     const { context } = this.#state;
     // The job was canceled, for example because one of its writes failed.
     if (this.#jobs.get(groupId) !== job) return;
@@ -114,12 +141,12 @@ export class TargetAssigner {
       return;
     }
     if (job.changes === null) {
-      context.perform(() => this.#write(groupId, job, job.group as ConsumerGroup));
+      context.perform(() => this.#write(groupId, job, job.group as G));
     } else {
       const step = job.changes.next();
       if (step.done === true) {
         job.changes = null;
-        job.writes = orderWrites(step.value);
+        job.writes = this.#policy.orderWrites(step.value);
       }
     }
     if (this.#jobs.get(groupId) === job) context.schedule(job.timer, STEP_DELAY_MS);
@@ -129,13 +156,13 @@ export class TargetAssigner {
    * Starts the computation once all of the group's records are committed. Cancels the job if they fail or the
    * group no longer needs an assignment.
    */
-  #startWhenCommitted(groupId: string, job: Job): CoordinatorResult<null> {
+  #startWhenCommitted(groupId: string, job: Job<G, A>): CoordinatorResult<null> {
     const { context, groups } = this.#state;
     return {
       ...EMPTY_RESULT,
       onSettled: (errorCode) => {
-        const group = context.committed(groups).get(groupId);
-        const isStale = group instanceof ConsumerGroup && group.groupEpoch > group.assignmentEpoch;
+        const group = this.#ofType(context.committed(groups).get(groupId));
+        const isStale = group !== null && group.groupEpoch > group.assignmentEpoch;
         if (errorCode !== ErrorCode.NONE || !isStale) {
           this.#jobs.delete(groupId);
           return;
@@ -150,11 +177,11 @@ export class TargetAssigner {
   /**
    * Writes one step's worth of target assignment records, and the assignment epoch after the last of them.
    */
-  #write(groupId: string, job: Job, snapshot: ConsumerGroup): CoordinatorResult<null> {
-    const group = this.#state.groups.get(groupId);
+  #write(groupId: string, job: Job<G, A>, snapshot: G): CoordinatorResult<null> {
+    const group = this.#ofType(this.#state.groups.get(groupId));
     // The group was deleted or recreated, or another assignment has been written.
     if (
-      !(group instanceof ConsumerGroup) ||
+      group === null ||
       group.groupEpoch < snapshot.groupEpoch ||
       group.assignmentEpoch !== snapshot.assignmentEpoch
     ) {
@@ -164,14 +191,15 @@ export class TargetAssigner {
     const records: CoordinatorRecord[] = [];
     const budget = new WorkBudget(this.#stepSize);
     for (let isStepFull = false; !isStepFull && job.writtenCount < job.writes.length; job.writtenCount++) {
-      const { memberId, instanceId, partitions } = job.writes[job.writtenCount] as TargetWrite;
+      const { memberId, instanceId, after } = job.writes[job.writtenCount] as TargetChange<A>;
       // A static member may have been replaced in the meantime. Members that have left get no target.
-      const owner = group.members.has(memberId) ? memberId : group.staticMember(instanceId)?.memberId;
-      if (owner !== undefined) records.push(targetAssignmentRecord(groupId, owner, partitions));
-      isStepFull = budget.shouldYield(recordCost(partitions));
+      const replacement = instanceId === null ? undefined : this.#policy.staticMemberId(group, instanceId);
+      const owner = group.members.has(memberId) ? memberId : replacement;
+      if (owner !== undefined) records.push(this.#policy.targetRecord(groupId, owner, after));
+      isStepFull = budget.shouldYield(this.#policy.recordCost(after));
     }
     if (job.writtenCount === job.writes.length) {
-      records.push(targetEpochRecord(groupId, snapshot.groupEpoch));
+      records.push(this.#epochRecord(snapshot));
       this.#jobs.delete(groupId);
     }
     return {
@@ -183,32 +211,4 @@ export class TargetAssigner {
       },
     };
   }
-}
-
-/**
- * Orders the writes so that no member receives a partition that another target still contains. A member that
- * both loses and gains partitions is written twice: first with only the partitions that it keeps.
- */
-function orderWrites(changes: readonly TargetChange[]): readonly TargetWrite[] {
-  const losses: TargetWrite[] = [];
-  const gains: TargetWrite[] = [];
-  for (const { memberId, instanceId, before, after } of changes) {
-    const kept = before === null ? null : intersection(before, after);
-    const losesAny = kept !== null && before !== null && !samePartitions(kept, before);
-    if (losesAny) losses.push({ memberId, instanceId, partitions: kept });
-    if (kept === null || !samePartitions(kept, after)) {
-      gains.push({ memberId, instanceId, partitions: after });
-    }
-  }
-  return [...losses, ...gains];
-}
-
-function intersection(a: Partitions, b: Partitions): Partitions {
-  const result = new Map<Uuid, readonly number[]>();
-  for (const [topicId, partitionIds] of a) {
-    const others = new Set(b.get(topicId));
-    const common = partitionIds.filter((partition) => others.has(partition));
-    if (common.length > 0) result.set(topicId, common);
-  }
-  return result;
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { metadataOf } from '../../testing/metadata-fixtures.ts';
+import { metadataOf } from '../testing/metadata-fixtures.ts';
 import { subscriptionHash, topicHash } from './topic-hash.ts';
 
 // The expected hash depends on this topic id.

@@ -1,7 +1,7 @@
-import { xxh3 } from '../../../../base/xxh3.ts';
-import { type Uuid, writeUuid } from '../../../../base/uuid.ts';
-import type { MetadataImage } from '../../../../metadata/metadata-image.ts';
-import type { TopicImage, TopicsImage } from '../../../../metadata/topics/topics-image.ts';
+import { xxh3 } from '../../../base/xxh3.ts';
+import { type Uuid, writeUuid } from '../../../base/uuid.ts';
+import type { MetadataImage } from '../../../metadata/metadata-image.ts';
+import type { TopicImage, TopicsImage } from '../../../metadata/topics/topics-image.ts';
 import type { SubscribedTopicsState } from './subscription-counts.ts';
 
 /** A growable buffer for hash input. */

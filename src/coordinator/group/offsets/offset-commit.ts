@@ -11,6 +11,7 @@ import {
 import { GROUP_LIMITS } from '../group-config.ts';
 import { offsetCommitRecord } from '../group-records.ts';
 import type { GroupState } from '../group-state.ts';
+import { ZERO_UUID } from '../../../base/uuid.ts';
 
 export type OffsetCommitResponseData = InputOf<typeof OffsetCommitResponse>;
 type TopicResponse = OffsetCommitResponseData['topics'][number];
@@ -92,6 +93,11 @@ function validateCommitRequest(
     generationIdOrMemberEpoch: request.generationIdOrMemberEpoch,
     apiVersion,
     transactional,
+    topics: request.topics.map((topic) =>
+      topic.topicId === ZERO_UUID
+        ? { ...topic, topicId: state.metadata().topics.byName(topic.name)?.id ?? ZERO_UUID }
+        : topic,
+    ),
   });
   // Producers treat STALE_MEMBER_EPOCH as fatal, and ILLEGAL_GENERATION as a reason to abort.
   return transactional && errorCode === ErrorCode.STALE_MEMBER_EPOCH

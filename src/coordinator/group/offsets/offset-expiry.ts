@@ -72,7 +72,8 @@ export class OffsetExpiry {
         group = groups.get(groupId);
       }
     }
-    if (group === undefined || !allOffsetsExpired) return;
+    // A share group's progress is not in committed offsets, so it never expires.
+    if (group === undefined || !allOffsetsExpired || group.type === 'share') return;
     if (group.isEmpty && !offsets.hasPendingOffsets(groupId)) group.delete(this.#records);
   }
 

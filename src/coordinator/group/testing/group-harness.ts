@@ -9,6 +9,23 @@ import type { ShardBatch } from '../../runtime/shard-batch.ts';
 import type { GroupConfig } from '../group-config.ts';
 import { GROUP_RECORD_TYPES } from '../group-records.ts';
 import { GroupShard } from '../group-shard.ts';
+import type { ConfigReader } from '../../../config/config-reader.ts';
+import { type BrokerConfigName, brokerConfigs } from '../../../config/tables/broker.ts';
+
+/** Returns a `GroupConfig.broker` with Kafka's defaults, except that assignments are not delayed. */
+export function brokerConfigWith(overrides: Partial<Record<BrokerConfigName, unknown>>): () => ConfigReader {
+  const values: Partial<Record<BrokerConfigName, unknown>> = {
+    'group.consumer.assignment.interval.ms': 0,
+    'group.share.assignment.interval.ms': 0,
+    'group.streams.assignment.interval.ms': 0,
+    ...overrides,
+  };
+  const reader: ConfigReader = {
+    get: (name) => (values[name] ?? brokerConfigs[name].defaultValue) as never,
+    isSet: (name) => name in values,
+  };
+  return () => reader;
+}
 
 export const TEST_CONFIG: GroupConfig = {
   offsetMetadataMaxLength: 100,
@@ -19,14 +36,13 @@ export const TEST_CONFIG: GroupConfig = {
   maxGroupSize: 1000,
   initialRebalanceDelayMs: 3_000,
   consumer: {
-    sessionTimeoutMs: 45_000,
-    heartbeatIntervalMs: 5_000,
     maxSize: 1_000,
     assignors: ['uniform', 'range'],
     upgradeEnabled: true,
     downgradeEnabled: true,
     regexRefreshIntervalMs: 600_000,
   },
+  broker: brokerConfigWith({}),
 };
 
 /** A batch in the in-memory log. */

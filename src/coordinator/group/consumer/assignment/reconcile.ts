@@ -1,7 +1,7 @@
 import type { Uuid } from '../../../../base/uuid.ts';
 import { type ConsumerMember, MemberState } from '../consumer-member.ts';
 import { NO_EPOCH } from '../partition-epochs.ts';
-import { containsAny, type Partitions, type TopicPartitions } from '../partitions.ts';
+import { containsAny, type Partitions, type TopicPartitions } from '../../modern/partitions.ts';
 
 /** Input for computing a member's next assignment. */
 export interface ReconciliationInput {
@@ -30,7 +30,8 @@ export interface ReconciliationInput {
  * (next) is the first of these cases that applies:
  *
  *     (next)  owns partitions to revoke       UNREVOKED_PARTITIONS at its current epoch
- *             a target partition is not free  UNRELEASED_PARTITIONS at the target epoch, with the free partitions
+ *             a target partition is not free  UNRELEASED_PARTITIONS at the target epoch, with the free
+ * partitions
  *             else                            STABLE at the target epoch
  */
 export function reconcile(member: ConsumerMember, input: ReconciliationInput): ConsumerMember | null {

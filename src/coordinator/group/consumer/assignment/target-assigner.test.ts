@@ -4,8 +4,8 @@ import { ErrorCode } from '../../../../base/errors.ts';
 import { metadataOf } from '../../testing/metadata-fixtures.ts';
 import { GroupHarness, TEST_CONFIG } from '../../testing/group-harness.ts';
 import { ConsumerGroup } from '../consumer-group.ts';
-import { LEAVE_GROUP_EPOCH, LEAVE_GROUP_STATIC_EPOCH } from '../consumer-member.ts';
-import type { TopicPartitions } from '../partitions.ts';
+import { LEAVE_GROUP_EPOCH, LEAVE_GROUP_STATIC_EPOCH } from '../../modern/member-epochs.ts';
+import type { TopicPartitions } from '../../modern/partitions.ts';
 
 const PARTITIONS = 12;
 /** With one work unit per step, an assignment takes a few dozen steps. */

@@ -3,13 +3,15 @@ import type { Steps } from '../../../../base/steps.ts';
 import type { Uuid } from '../../../../base/uuid.ts';
 import type { MetadataImage } from '../../../../metadata/metadata-image.ts';
 import type { TopicImage } from '../../../../metadata/topics/topics-image.ts';
-import type { Assignor, GroupSpec, MemberSpec } from '../assignors/assignor.ts';
-import type { WorkBudget } from '../assignors/work-budget.ts';
+import type { Assignor, GroupSpec, MemberSpec } from '../../modern/assignor.ts';
+import type { WorkBudget } from '../../modern/work-budget.ts';
 import { assignRange } from '../assignors/range.ts';
 import { assignUniform } from '../assignors/uniform.ts';
 import type { ConsumerGroup } from '../consumer-group.ts';
-import { type ConsumerMember, hasName } from '../consumer-member.ts';
-import { NO_PARTITIONS, partitionCountOf, type Partitions, samePartitions } from '../partitions.ts';
+import { type ConsumerMember } from '../consumer-member.ts';
+import { hasName } from '../../modern/sorted-names.ts';
+import { NO_PARTITIONS, recordCost, type Partitions, samePartitions } from '../../modern/partitions.ts';
+import type { TargetChange } from '../../modern/target-assigner.ts';
 
 const ASSIGNORS: ReadonlyMap<string, Assignor> = new Map([
   ['uniform', assignUniform],
@@ -18,34 +20,17 @@ const ASSIGNORS: ReadonlyMap<string, Assignor> = new Map([
 
 export const ASSIGNOR_NAMES: readonly string[] = [...ASSIGNORS.keys()];
 
-/**
- * Cost of writing a member's target assignment, in `WorkBudget` units: a fixed cost per record plus one per
- * partition.
- */
-export function recordCost(target: Partitions): number {
-  return 10 + partitionCountOf(target);
-}
-
-/** A member whose target assignment changes. */
-export interface TargetChange {
-  readonly memberId: string;
-  readonly instanceId: string | null;
-  /** Null if the member had no target assignment. */
-  readonly before: Partitions | null;
-  readonly after: Partitions;
-}
-
 /** Runs the assignor and returns the members whose target assignment has changed. */
 export function* changedTargets(
   group: ConsumerGroup,
   image: MetadataImage,
   { defaultAssignor, budget }: { readonly defaultAssignor: string; readonly budget: WorkBudget },
-): Steps<readonly TargetChange[]> {
+): Steps<readonly TargetChange<Partitions>[]> {
   const assign = ASSIGNORS.get(group.preferredAssignor(defaultAssignor)) ?? ASSIGNORS.get(defaultAssignor);
   assert(assign !== undefined, 'default assignor must exist');
   const spec = yield* buildGroupSpec(group, image, budget);
   const targets = yield* assign(spec, budget);
-  const changes: TargetChange[] = [];
+  const changes: TargetChange<Partitions>[] = [];
   for (const { memberId, instanceId } of spec.members) {
     const before = group.data.targetAssignment.get(memberId) ?? null;
     const after = targets.get(memberId) ?? NO_PARTITIONS;

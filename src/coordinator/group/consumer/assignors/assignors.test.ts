@@ -3,9 +3,9 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { rounds } from '../../../../../test/harness/rounds.ts';
 import { finishSteps } from '../../../../base/steps.ts';
-import { NO_PARTITIONS, type Partitions } from '../partitions.ts';
-import type { Assignor, GroupSpec, MemberSpec } from './assignor.ts';
-import { WorkBudget } from './work-budget.ts';
+import { NO_PARTITIONS, type Partitions } from '../../modern/partitions.ts';
+import type { Assignor, GroupSpec, MemberSpec } from '../../modern/assignor.ts';
+import { WorkBudget } from '../../modern/work-budget.ts';
 import * as range from './range.ts';
 import * as uniform from './uniform.ts';
 

@@ -1,10 +1,10 @@
 import { assert } from '../../../../base/assert.ts';
 import type { Steps } from '../../../../base/steps.ts';
 import type { Uuid } from '../../../../base/uuid.ts';
-import { type Partitions, partitionCountOf } from '../partitions.ts';
-import type { GroupSpec } from './assignor.ts';
+import { type Partitions, partitionCountOf } from '../../modern/partitions.ts';
+import type { GroupSpec } from '../../modern/assignor.ts';
 import { Balancer } from './balancer.ts';
-import type { WorkBudget } from './work-budget.ts';
+import type { WorkBudget } from '../../modern/work-budget.ts';
 
 /** Maximum number of balancing passes over all topics. */
 const MAX_ROUNDS = 16;

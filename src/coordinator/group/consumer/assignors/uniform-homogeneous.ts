@@ -1,9 +1,9 @@
 import { assert } from '../../../../base/assert.ts';
 import type { Steps } from '../../../../base/steps.ts';
 import type { Uuid } from '../../../../base/uuid.ts';
-import type { Partitions } from '../partitions.ts';
-import type { GroupSpec, MemberSpec } from './assignor.ts';
-import type { WorkBudget } from './work-budget.ts';
+import type { Partitions } from '../../modern/partitions.ts';
+import type { GroupSpec, MemberSpec } from '../../modern/assignor.ts';
+import type { WorkBudget } from '../../modern/work-budget.ts';
 
 /** Partitions without an owner, in the order in which they are assigned. */
 interface UnassignedPartitions {

@@ -24,14 +24,14 @@ import {
 import { type ClassicResult, joinErrorResponse } from '../../classic/classic-rebalance.ts';
 import type { GroupState } from '../../group-state.ts';
 import type { ConsumerGroup } from '../consumer-group.ts';
-import { validateInstanceId, validateGroupSize } from '../requests/consumer-heartbeat.ts';
+import { validateInstanceId, validateGroupSize } from '../../modern/member-epochs.ts';
 import {
   type ClassicMemberMetadata,
   type ConsumerMember,
   MemberState,
   createConsumerMember,
-  sortedNames,
 } from '../consumer-member.ts';
+import { sortedNames } from '../../modern/sorted-names.ts';
 import type { ConsumerSessions } from '../consumer-sessions.ts';
 import { type DowngradeHandler, downgrade, isReconciled, canDowngradeAfterReplacing } from './downgrade.ts';
 import {
@@ -43,7 +43,7 @@ import {
 import { GroupDraft } from '../group-draft.ts';
 import type { Membership } from '../membership.ts';
 import { NO_EPOCH } from '../partition-epochs.ts';
-import { Rejection } from '../rejection.ts';
+import { Rejection } from '../../modern/rejection.ts';
 
 /** Removes members, which may downgrade the group to a classic group. */
 export type RemoveMembers = <R>(

@@ -12,7 +12,7 @@ import {
   partitionsFrom,
   samePartitions,
   topicPartitionsOf,
-} from '../partitions.ts';
+} from '../../modern/partitions.ts';
 
 /** Takes over a consumer group that has been downgraded to a classic group. */
 export interface DowngradeHandler {

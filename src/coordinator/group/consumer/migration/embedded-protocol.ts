@@ -4,7 +4,7 @@ import { codecOf } from '../../../../protocol/codec.ts';
 import { ConsumerProtocolAssignment } from '../../../../protocol/messages/consumer-protocol-assignment.ts';
 import { ConsumerProtocolSubscription } from '../../../../protocol/messages/consumer-protocol-subscription.ts';
 import { ProtocolError } from '../../../../protocol/protocol-error.ts';
-import { type Partitions, partitionsFrom, type TopicPartitions } from '../partitions.ts';
+import { type Partitions, partitionsFrom, type TopicPartitions } from '../../modern/partitions.ts';
 
 /** Size of the version prefix of an embedded message (docs/formats.md §19). */
 const VERSION_BYTES = 2;

@@ -5,7 +5,8 @@ import { joinErrorResponse } from '../../classic/classic-rebalance.ts';
 import { groupMetadataTombstone } from '../../group-records.ts';
 import type { GroupState } from '../../group-state.ts';
 import { ConsumerGroup } from '../consumer-group.ts';
-import { type ConsumerMember, MemberState, createConsumerMember, sortedNames } from '../consumer-member.ts';
+import { type ConsumerMember, MemberState, createConsumerMember } from '../consumer-member.ts';
+import { sortedNames } from '../../modern/sorted-names.ts';
 import {
   currentAssignmentRecord,
   groupEpochRecord,
@@ -16,8 +17,8 @@ import {
 import type { ConsumerSessions } from '../consumer-sessions.ts';
 import { type AssignmentError, readAssignment, readSubscription } from './embedded-protocol.ts';
 import { GroupDraft } from '../group-draft.ts';
-import { Rejection } from '../rejection.ts';
-import { groupHash } from '../subscription/topic-hash.ts';
+import { Rejection } from '../../modern/rejection.ts';
+import { groupHash } from '../../modern/topic-hash.ts';
 
 /**
  * Converts a non-empty classic group of consumers to a consumer group. Each member keeps its partitions,

@@ -11,11 +11,10 @@ import {
   type ConsumerMember,
   hasRegex,
   createConsumerMember,
-  sameNames,
-  sortedNames,
   withCurrentAssignment,
   withSubscription,
 } from '../consumer-member.ts';
+import { sameNames, sortedNames } from '../../modern/sorted-names.ts';
 import {
   CONSUMER_GROUP_CURRENT_ASSIGNMENT,
   CONSUMER_GROUP_MEMBER,
@@ -26,8 +25,8 @@ import {
   CONSUMER_GROUP_TARGET_EPOCH,
 } from './consumer-records.ts';
 import { withEpochs, withoutEpochs } from '../partition-epochs.ts';
-import { partitionsFrom } from '../partitions.ts';
-import { withSubscriptions } from '../subscription/subscription-counts.ts';
+import { partitionsFrom } from '../../modern/partitions.ts';
+import { withSubscriptions } from '../../modern/subscription-counts.ts';
 
 /** Key fields of the consumer group records. */
 type RecordKeyFields = {
@@ -69,7 +68,10 @@ export function applyConsumerRecord(group: ConsumerGroup, record: CoordinatorRec
   }
   if (type === CONSUMER_GROUP_TARGET_EPOCH) {
     const epoch = value as ConsumerGroupTargetAssignmentMetadataValue | null;
-    return group.with({ assignmentEpoch: epoch?.assignmentEpoch ?? -1 });
+    return group.with({
+      assignmentEpoch: epoch?.assignmentEpoch ?? -1,
+      assignmentTimestampMs: epoch?.assignmentTimestamp ?? 0,
+    });
   }
   if (type === CONSUMER_GROUP_REGEX) {
     return withRegex(group, regularExpression, value as ConsumerGroupRegularExpressionValue | null);

@@ -33,7 +33,7 @@ import {
   recordType,
 } from '../../../runtime/coordinator-record.ts';
 import type { ConsumerMember } from '../consumer-member.ts';
-import { type Partitions, topicPartitionsOf } from '../partitions.ts';
+import { type Partitions, topicPartitionsOf } from '../../modern/partitions.ts';
 import type { ResolvedRegex } from '../subscription/resolved-regex.ts';
 
 /** Type 3: a consumer group, its epoch and its metadata hash. */
@@ -122,8 +122,16 @@ export function memberTombstone(groupId: string, memberId: string): CoordinatorR
 }
 
 /** Marks the target assignment of an epoch as complete. */
-export function targetEpochRecord(groupId: string, assignmentEpoch: number): CoordinatorRecord {
-  return coordinatorRecord(CONSUMER_GROUP_TARGET_EPOCH, { groupId }, { assignmentEpoch });
+export function targetEpochRecord(
+  groupId: string,
+  assignmentEpoch: number,
+  assignmentTimestamp = 0,
+): CoordinatorRecord {
+  return coordinatorRecord(
+    CONSUMER_GROUP_TARGET_EPOCH,
+    { groupId },
+    { assignmentEpoch, assignmentTimestamp },
+  );
 }
 
 export function targetEpochTombstone(groupId: string): CoordinatorRecord {
@@ -155,10 +163,26 @@ export function currentAssignmentRecord(groupId: string, member: ConsumerMember)
       memberEpoch: member.memberEpoch,
       previousMemberEpoch: member.previousMemberEpoch,
       state: member.state,
-      assignedPartitions: topicPartitionsOf(member.assigned),
-      partitionsPendingRevocation: topicPartitionsOf(member.pendingRevocation),
+      assignedPartitions: withAssignmentEpochs(member, member.assigned),
+      partitionsPendingRevocation: withAssignmentEpochs(member, member.pendingRevocation),
     },
   );
+}
+
+function withAssignmentEpochs(
+  member: ConsumerMember,
+  owned: Partitions,
+): ConsumerGroupCurrentMemberAssignmentValue['assignedPartitions'] {
+  // A partition that has no epoch yet is being assigned now.
+  const currentEpoch = Math.max(member.memberEpoch, 0);
+  return topicPartitionsOf(owned).map(({ topicId, partitions }) => {
+    const epochs = member.assignmentEpochs.get(topicId);
+    return {
+      topicId,
+      partitions,
+      assignmentEpochs: partitions.map((partition) => epochs?.get(partition) ?? currentEpoch),
+    };
+  });
 }
 
 export function currentAssignmentTombstone(groupId: string, memberId: string): CoordinatorRecord {

@@ -4,7 +4,7 @@ import type { ConsumerGroupDescribeResponse } from '../../../../protocol/message
 import type { InputOf } from '../../../../protocol/schema.ts';
 import type { GroupState } from '../../group-state.ts';
 import { ConsumerGroup } from '../consumer-group.ts';
-import { NO_PARTITIONS, type Partitions } from '../partitions.ts';
+import { NO_PARTITIONS, type Partitions } from '../../modern/partitions.ts';
 
 /** One group in a ConsumerGroupDescribe response. */
 export type DescribedConsumerGroup = InputOf<typeof ConsumerGroupDescribeResponse>['groups'][number];

@@ -6,22 +6,23 @@ import type {
 } from '../../../../protocol/messages/consumer-group-heartbeat.ts';
 import type { InputOf } from '../../../../protocol/schema.ts';
 import { type CoordinatorResult, errorResult, writeResult } from '../../../runtime/coordinator-result.ts';
-import { GROUP_LIMITS } from '../../group-config.ts';
 import type { GroupState } from '../../group-state.ts';
 import { ConsumerGroup } from '../consumer-group.ts';
 import { leaveTemporarily } from './consumer-leave.ts';
+import { type ConsumerMember, createConsumerMember } from '../consumer-member.ts';
 import {
-  type ConsumerMember,
   LEAVE_GROUP_EPOCH,
   LEAVE_GROUP_STATIC_EPOCH,
-  createConsumerMember,
-  sortedNames,
-} from '../consumer-member.ts';
+  validateGroupSize,
+  validateInstanceId,
+  validateMemberEpoch,
+} from '../../modern/member-epochs.ts';
+import { sortedNames } from '../../modern/sorted-names.ts';
 import type { ConsumerSessions, FenceMember } from '../consumer-sessions.ts';
 import type { GroupDraft } from '../group-draft.ts';
 import type { Membership } from '../membership.ts';
-import { containsAll, samePartitions, topicPartitionsOf, type TopicPartitions } from '../partitions.ts';
-import { Rejection } from '../rejection.ts';
+import { containsAll, samePartitions, topicPartitionsOf } from '../../modern/partitions.ts';
+import { Rejection } from '../../modern/rejection.ts';
 import type { TopicFilter } from '../subscription/regex-resolver.ts';
 
 export type ConsumerHeartbeatResponseData = InputOf<typeof ConsumerGroupHeartbeatResponse>;
@@ -122,21 +123,23 @@ export class ConsumerHeartbeat {
     const { group } = draft;
     const { instanceId, memberEpoch, topicPartitions } = request;
     const isJoining = memberEpoch === 0;
+    const checked = (member: ConsumerMember): ConsumerMember | Rejection =>
+      validateMemberEpoch(
+        'consumer',
+        member,
+        memberEpoch,
+        () => topicPartitions !== null && containsAll(member.assigned, topicPartitions),
+      ) ?? member;
     if (instanceId === null) {
       const existing = group.members.get(memberId);
       if (existing === undefined) {
         return isJoining ? createConsumerMember(memberId) : Rejection.unknownMember(group.groupId, memberId);
       }
-      return validateMemberEpoch(existing, memberEpoch, topicPartitions) ?? existing;
+      return checked(existing);
     }
     const existing = group.staticMember(instanceId);
     if (!isJoining) {
-      const rejection = validateInstanceId(existing, memberId, instanceId);
-      if (rejection !== null) return rejection;
-      return (
-        validateMemberEpoch(existing as ConsumerMember, memberEpoch, topicPartitions) ??
-        (existing as ConsumerMember)
-      );
+      return validateInstanceId(existing, memberId, instanceId) ?? checked(existing as ConsumerMember);
     }
     if (existing === undefined) return group.members.get(memberId) ?? createConsumerMember(memberId);
     // The current owner of the instance id must leave first. A classic static member never announces that it
@@ -203,51 +206,6 @@ export class ConsumerHeartbeat {
       return leaveTemporarily(group, member as ConsumerMember, response);
     return { ...this.#fence(group, member as ConsumerMember), response };
   }
-}
-
-/** Returns a rejection if the group is full and `memberId` is not already a member. */
-export function validateGroupSize(group: ConsumerGroup, memberId: string, maxSize: number): Rejection | null {
-  const limit = Math.min(maxSize, GROUP_LIMITS.members);
-  if (group.members.size < limit || (memberId !== '' && group.members.has(memberId))) return null;
-  return new Rejection(
-    ErrorCode.GROUP_MAX_SIZE_REACHED,
-    `The consumer group has reached its maximum capacity of ${limit} members.`,
-  );
-}
-
-/** Returns a rejection if the instance id is unknown or belongs to another member. */
-export function validateInstanceId(
-  existing: ConsumerMember | undefined,
-  memberId: string,
-  instanceId: string,
-): Rejection | null {
-  if (existing === undefined)
-    return new Rejection(ErrorCode.UNKNOWN_MEMBER_ID, `Instance id ${instanceId} is unknown.`);
-  if (existing.memberId === memberId) return null;
-  return new Rejection(
-    ErrorCode.FENCED_INSTANCE_ID,
-    `Static member ${memberId} with instance id ${instanceId} was fenced by member ${existing.memberId}.`,
-  );
-}
-
-/**
- * Accepts the current epoch, and epoch 0 from a member that rejoins. Also accepts the previous epoch, since
- * the member may have missed a response, provided that it owns only partitions that are still assigned to it.
- */
-function validateMemberEpoch(
-  member: ConsumerMember,
-  memberEpoch: number,
-  owned: readonly TopicPartitions[] | null,
-): Rejection | null {
-  if (memberEpoch === 0 || memberEpoch === member.memberEpoch) return null;
-  const isGreater = memberEpoch > member.memberEpoch;
-  const missedResponse =
-    memberEpoch === member.previousMemberEpoch && owned !== null && containsAll(member.assigned, owned);
-  if (!isGreater && missedResponse) return null;
-  return new Rejection(
-    ErrorCode.FENCED_MEMBER_EPOCH,
-    `The consumer group member has a ${isGreater ? 'greater' : 'smaller'} member epoch (${memberEpoch}) than the one known by the group coordinator (${member.memberEpoch}). The member must abandon all its partitions and rejoin.`,
-  );
 }
 
 /**

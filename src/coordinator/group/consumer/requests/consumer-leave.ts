@@ -1,12 +1,13 @@
 import { type CoordinatorResult, EMPTY_RESULT } from '../../../runtime/coordinator-result.ts';
 import type { GroupState } from '../../group-state.ts';
 import type { ConsumerGroup } from '../consumer-group.ts';
-import { type ConsumerMember, hasRegex, LEAVE_GROUP_STATIC_EPOCH } from '../consumer-member.ts';
+import { type ConsumerMember, hasRegex, NO_ASSIGNMENT_EPOCHS } from '../consumer-member.ts';
+import { LEAVE_GROUP_STATIC_EPOCH } from '../../modern/member-epochs.ts';
 import { currentAssignmentRecord, groupEpochRecord, regexTombstone } from '../records/consumer-records.ts';
 import { GroupDraft } from '../group-draft.ts';
 import { memberTombstones } from '../records/group-tombstones.ts';
-import { NO_PARTITIONS } from '../partitions.ts';
-import { groupHash } from '../subscription/topic-hash.ts';
+import { NO_PARTITIONS } from '../../modern/partitions.ts';
+import { groupHash } from '../../modern/topic-hash.ts';
 
 /**
  * Removes members, releasing their partitions and bumping the group epoch. Their timers are not canceled,
@@ -41,6 +42,12 @@ export function leaveTemporarily<R>(
   member: ConsumerMember,
   response: R,
 ): CoordinatorResult<R> {
-  const departed = { ...member, memberEpoch: LEAVE_GROUP_STATIC_EPOCH, pendingRevocation: NO_PARTITIONS };
+  const departed = {
+    ...member,
+    memberEpoch: LEAVE_GROUP_STATIC_EPOCH,
+    pendingRevocation: NO_PARTITIONS,
+    // Stores epoch 0 for every partition, which is the epoch with which the replacement joins.
+    assignmentEpochs: NO_ASSIGNMENT_EPOCHS,
+  };
   return { ...EMPTY_RESULT, records: [currentAssignmentRecord(group.groupId, departed)], response };
 }

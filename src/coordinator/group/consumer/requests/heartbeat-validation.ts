@@ -1,7 +1,7 @@
 import { ErrorCode } from '../../../../base/errors.ts';
 import type { ConsumerGroupHeartbeatRequest } from '../../../../protocol/messages/consumer-group-heartbeat.ts';
-import { LEAVE_GROUP_EPOCH, LEAVE_GROUP_STATIC_EPOCH } from '../consumer-member.ts';
-import { Rejection } from '../rejection.ts';
+import { LEAVE_GROUP_EPOCH, LEAVE_GROUP_STATIC_EPOCH } from '../../modern/member-epochs.ts';
+import { Rejection } from '../../modern/rejection.ts';
 
 /** From this version on, a consumer generates its own member id (KIP-1082). */
 const FIRST_VERSION_WITH_OWN_MEMBER_ID = 1;

@@ -8,11 +8,11 @@ import { type CoordinatorResult, EMPTY_RESULT, writeResult } from '../../../runt
 import { GROUP_LIMITS } from '../../group-config.ts';
 import type { GroupState } from '../../group-state.ts';
 import { ConsumerGroup } from '../consumer-group.ts';
-import { sameNames } from '../consumer-member.ts';
+import { sameNames } from '../../modern/sorted-names.ts';
 import { groupEpochRecord, regexRecord, regexTombstone } from '../records/consumer-records.ts';
 import { GroupDraft } from '../group-draft.ts';
-import { Rejection } from '../rejection.ts';
-import { groupHash } from './topic-hash.ts';
+import { Rejection } from '../../modern/rejection.ts';
+import { groupHash } from '../../modern/topic-hash.ts';
 
 /**
  * How a member's regex subscription has changed: not at all, to a regex that has yet to be resolved
