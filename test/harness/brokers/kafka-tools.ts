@@ -21,6 +21,11 @@ const ARCHIVE_TIMEOUT_MS = 120_000;
 /** A small heap and no C2 compiler, because the tools are short-lived. */
 const TOOL_FLAGS = ['-Xmx256m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Xshare:auto'];
 
+/** The Apache Kafka releases that tests run. */
+export type KafkaVersion = '3.9.2' | '4.2.1' | '4.3.2' | '4.4.0';
+
+const DEFAULT_VERSION: KafkaVersion = '4.2.1';
+
 /** Runs Apache Kafka's Java programs by main class. */
 export class KafkaTools {
   /** Path of the `java` executable. */
@@ -41,11 +46,12 @@ export class KafkaTools {
   static async orSkip(
     t: TestContext,
     pom: 'pom.xml' | 'streams.xml' = 'pom.xml',
+    version: KafkaVersion = DEFAULT_VERSION,
   ): Promise<KafkaTools | null> {
     const java = toolOrSkip(t, 'java');
     if (java === null) return null;
     try {
-      return new KafkaTools(java, await provideJars(pom));
+      return new KafkaTools(java, await provideJars(pom, version));
     } catch (error) {
       if (IN_CI) throw error;
       skipOrFail(
@@ -60,10 +66,10 @@ export class KafkaTools {
    * Returns the tools for use outside a test.
    * @throws Error if Java or the jars are unavailable.
    */
-  static async provide(): Promise<KafkaTools> {
+  static async provide(version: KafkaVersion = DEFAULT_VERSION): Promise<KafkaTools> {
     const java = findTool('java');
     if (java === null) throw new Error('java is not installed');
-    return new KafkaTools(java, await provideJars('pom.xml'));
+    return new KafkaTools(java, await provideJars('pom.xml', version));
   }
 
   /** Returns the `java` arguments that run a main class with all Kafka jars on the class path. */
@@ -105,13 +111,12 @@ export class KafkaTools {
 
 /**
  * Returns a directory with the jars listed in a POM in `test/java`, downloading them with Maven if necessary.
- * It is cached in `$ODRADEK_CACHE` or `~/.cache/odradek`, keyed by the POM's hash. The directory is renamed
- * into place, so it is complete if it exists.
+ * It is cached in `$ODRADEK_CACHE` or `~/.cache/odradek`, keyed by the version and the POM's hash. The
+ * directory is renamed into place, so it is complete if it exists.
  */
-async function provideJars(pomName: string): Promise<string> {
+async function provideJars(pomName: string, version: KafkaVersion): Promise<string> {
   const pom = join(JAVA_DIRECTORY, pomName);
   const content = readFileSync(pom);
-  const version = /<kafka\.version>([^<]+)</.exec(content.toString())?.[1] ?? 'unknown';
   const digest = createHash('sha256').update(content).digest('hex').slice(0, 8);
   const cache = process.env['ODRADEK_CACHE'] ?? join(homedir(), '.cache', 'odradek');
   const directory = join(cache, `kafka-${version}-${digest}`);
@@ -124,7 +129,16 @@ async function provideJars(pomName: string): Promise<string> {
   try {
     await run(
       maven,
-      ['-B', '-q', '-f', pom, COPY_GOAL, '-DincludeScope=runtime', `-DoutputDirectory=${partial}`],
+      [
+        '-B',
+        '-q',
+        '-f',
+        pom,
+        COPY_GOAL,
+        `-Dkafka.version=${version}`,
+        '-DincludeScope=runtime',
+        `-DoutputDirectory=${partial}`,
+      ],
       { timeoutMs: DOWNLOAD_TIMEOUT_MS },
     );
     writeFileSync(join(partial, 'jars.txt'), `${readdirSync(partial).sort().join('\n')}\n`);
