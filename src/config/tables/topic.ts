@@ -65,6 +65,14 @@ export const topicConfigs = {
       doc: 'Time that tombstones are retained in a compacted log so that consumers can still read them.',
     }),
   },
+  'errors.deadletterqueue.group.enable': {
+    serverDefaults: [],
+    ...boolean({
+      default: false,
+      importance: 'MEDIUM',
+      doc: 'Whether share groups may use the topic as their dead-letter topic.',
+    }),
+  },
   'file.delete.delay.ms': {
     serverDefaults: ['log.segment.delete.delay.ms'],
     ...long({

@@ -12,8 +12,11 @@ test('release names are parsed with or without a patch version or -IV suffix', (
     ['4.2', 29],
     ['4.2.1', 29],
     ['4.2-IV0', 28],
-    ['4.3', null],
-    ['4.3-IV0', null],
+    ['4.3', 30],
+    ['4.4.0', 33],
+    ['4.4-IV1', 32],
+    ['4.5', null],
+    ['4.5-IV0', null],
     ['3.2', null],
     ['4', null],
     ['', null],
@@ -21,7 +24,7 @@ test('release names are parsed with or without a patch version or -IV suffix', (
   ] as const)
     assert.equal(levelOfRelease(name), level, name);
   for (const release of supportedReleases()) assert.notEqual(levelOfRelease(release), null, release);
-  assert.equal(releaseOf(30), null);
+  assert.equal(releaseOf(34), null);
 });
 
 test("a new cluster's default feature levels depend on its metadata.version", () => {
@@ -30,15 +33,25 @@ test("a new cluster's default feature levels depend on its metadata.version", ()
       [...initialFeatureLevels({ hasDynamicQuorum: false, ...options })].filter(([, level]) => level > 0),
     );
   const latest = {
-    'metadata.version': 29,
+    'metadata.version': 33,
     'eligible.leader.replicas.version': 1,
     'group.version': 1,
-    'share.version': 1,
+    'share.version': 2,
     'streams.version': 1,
     'transaction.version': 2,
   };
   assert.deepEqual(enabledFeatures({}), latest);
   assert.deepEqual(enabledFeatures({ hasDynamicQuorum: true }), { ...latest, 'kraft.version': 1 });
+  for (const [metadataVersion, shareVersion] of [
+    [29, 1],
+    [30, 1],
+    [31, 2],
+  ] as const)
+    assert.deepEqual(enabledFeatures({ metadataVersion }), {
+      ...latest,
+      'metadata.version': metadataVersion,
+      'share.version': shareVersion,
+    });
   assert.deepEqual(enabledFeatures({ metadataVersion: 21 }), { 'metadata.version': 21 });
   assert.deepEqual(enabledFeatures({ metadataVersion: 24 }), {
     'metadata.version': 24,
@@ -74,9 +87,9 @@ test('unsupported or conflicting feature levels are rejected', () => {
     [
       { 'metadata.version': 6 },
       false,
-      /^metadata\.version 6 is not supported; allowed: 7 \(3\.3-IV3\) to 29/,
+      /^metadata\.version 6 is not supported; allowed: 7 \(3\.3-IV3\) to 33/,
     ],
-    [{ 'metadata.version': 30 }, false, /^metadata\.version 30 is not/],
+    [{ 'metadata.version': 34 }, false, /^metadata\.version 34 is not/],
     [{ 'group.versoin': 1 }, false, /^unknown feature group\.versoin; allowed: eligible\..*, group\.version/],
     [{ 'group.version': 2 }, false, /^group\.version 2 is not supported; allowed: 0 to 1$/],
     [{ 'group.version': -1 }, false, /^group\.version -1 is not/],

@@ -70,7 +70,7 @@ function defaultLevel(
   hasDynamicQuorum: boolean,
 ): number {
   if (feature.name === KRAFT_VERSION_FEATURE) return hasDynamicQuorum ? 1 : 0;
-  return metadataVersion >= feature.defaultSince ? feature.defaultLevel : 0;
+  return feature.defaultSince.findLastIndex((since) => metadataVersion >= since) + 1;
 }
 
 function checkedMetadataVersion(level: number): MetadataVersion {

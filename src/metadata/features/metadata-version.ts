@@ -1,15 +1,17 @@
-/** A level of the `metadata.version` feature, from 7 (3.3-IV3) to 29 (4.2-IV1). See docs/formats.md §31. */
+/** A level of the `metadata.version` feature, from 7 (3.3-IV3) to 33 (4.4-IV2). See docs/formats.md §31. */
 export type MetadataVersion = number;
 
 /** The feature that determines the format of metadata records. */
 export const METADATA_VERSION_FEATURE = 'metadata.version';
 /** Lowest supported level. Also assumed for a log without a FeatureLevelRecord. */
 export const MINIMUM_METADATA_VERSION: MetadataVersion = 7;
-/** Highest supported level (Kafka 4.2) and the default for new clusters. */
-export const LATEST_METADATA_VERSION: MetadataVersion = 29;
+/** Highest supported level (Kafka 4.4) and the default for new clusters. */
+export const LATEST_METADATA_VERSION: MetadataVersion = 33;
 
 /** Levels that introduced records or fields that earlier levels cannot read. */
-const LEVELS_WITH_NEW_METADATA: ReadonlySet<MetadataVersion> = new Set([7, 8, 11, 13, 14, 15, 17, 23]);
+const LEVELS_WITH_NEW_METADATA: ReadonlySet<MetadataVersion> = new Set([
+  7, 8, 11, 13, 14, 15, 17, 23, 30, 32, 33,
+]);
 
 /** Whether metadata written at level `high` may be unreadable at the lower level `low`. */
 export function changesMetadata(high: MetadataVersion, low: MetadataVersion): boolean {
@@ -17,8 +19,12 @@ export function changesMetadata(high: MetadataVersion, low: MetadataVersion): bo
   return false;
 }
 
-/** Version 2 of RegisterBrokerRecord adds the ZooKeeper migration flag, and version 3 the log directories. */
+/**
+ * Version 2 of RegisterBrokerRecord adds the ZooKeeper migration flag, version 3 the log directories, and
+ * version 4 the cordoned directories.
+ */
 export function registerBrokerRecordVersion(level: MetadataVersion): number {
+  if (hasCordonedLogDirs(level)) return 4;
   if (hasDirectoryAssignment(level)) return 3;
   return level >= 8 ? 2 : 1;
 }
@@ -42,6 +48,21 @@ export function hasEligibleLeaderReplicas(level: MetadataVersion): boolean {
 /** Whether controller registration is supported (KIP-919). */
 export function hasControllerRegistration(level: MetadataVersion): boolean {
   return level >= 15;
+}
+
+/** Whether log directories can be cordoned (KIP-1066). */
+export function hasCordonedLogDirs(level: MetadataVersion): boolean {
+  return level >= 30;
+}
+
+/** Whether the host of an ACL may be a CIDR block. */
+export function hasCidrAcls(level: MetadataVersion): boolean {
+  return level >= 32;
+}
+
+/** Whether a controller's registration can be removed. */
+export function hasControllerUnregistration(level: MetadataVersion): boolean {
+  return level >= 33;
 }
 
 /** Whether SCRAM credentials can be stored in the metadata log. */

@@ -29,6 +29,10 @@ const RELEASES = [
   '4.1-IV1',
   '4.2-IV0',
   '4.2-IV1',
+  '4.3-IV0',
+  '4.4-IV0',
+  '4.4-IV1',
+  '4.4-IV2',
 ];
 
 /** Returns the release name that Kafka's tools use for a level, or null if the level is unsupported. */

@@ -4,18 +4,17 @@ import {
   MINIMUM_METADATA_VERSION,
 } from './metadata-version.ts';
 
-/** Supported levels and defaults of a feature, matching Kafka 4.2 (docs/formats.md §31). */
+/** Supported levels and defaults of a feature, matching Kafka 4.4 (docs/formats.md §31). */
 export interface FeatureDescription {
   readonly name: string;
   /** Inclusive range of supported levels. A minimum of 0 means that the feature can be disabled. */
   readonly minLevel: number;
   readonly maxLevel: number;
-  /** Default level for a new cluster at the latest `metadata.version`. */
-  readonly defaultLevel: number;
   /**
-   * Lowest `metadata.version` at which `defaultLevel` applies. Below it, the feature is disabled by default.
+   * For each level from 1, the lowest `metadata.version` at which a new cluster gets that level by default.
+   * Empty for `metadata.version` and `kraft.version`, whose defaults follow other rules.
    */
-  readonly defaultSince: number;
+  readonly defaultSince: readonly number[];
   /** Lowest `metadata.version` at which a level above 0 may be finalized. */
   readonly requiredMetadataVersion: number;
 }
@@ -38,15 +37,14 @@ export const SUPPORTED_FEATURES: readonly FeatureDescription[] = [
     name: METADATA_VERSION_FEATURE,
     minLevel: MINIMUM_METADATA_VERSION,
     maxLevel: LATEST_METADATA_VERSION,
-    defaultLevel: LATEST_METADATA_VERSION,
-    defaultSince: MINIMUM_METADATA_VERSION,
+    defaultSince: [],
     requiredMetadataVersion: MINIMUM_METADATA_VERSION,
   },
-  optionalFeature(ELR_FEATURE, { maxLevel: 1, defaultSince: 26, requiredMetadataVersion: 23 }),
-  optionalFeature('group.version', { maxLevel: 1, defaultSince: 22 }),
-  optionalFeature('share.version', { maxLevel: 1, defaultSince: 28 }),
-  optionalFeature('streams.version', { maxLevel: 1, defaultSince: 29 }),
-  optionalFeature('transaction.version', { maxLevel: 2, defaultSince: 24 }),
+  { ...optionalFeature(ELR_FEATURE, [26]), requiredMetadataVersion: 23 },
+  optionalFeature('group.version', [22]),
+  optionalFeature('share.version', [28, 31]),
+  optionalFeature('streams.version', [29]),
+  optionalFeature('transaction.version', [24, 24]),
 ];
 
 /** All features that a node advertises, including `kraft.version`. */
@@ -56,8 +54,7 @@ export const ADVERTISED_FEATURES: readonly FeatureDescription[] = [
     name: KRAFT_VERSION_FEATURE,
     minLevel: 0,
     maxLevel: 1,
-    defaultLevel: 0,
-    defaultSince: MINIMUM_METADATA_VERSION,
+    defaultSince: [],
     requiredMetadataVersion: MINIMUM_METADATA_VERSION,
   },
 ];
@@ -73,20 +70,13 @@ export function supportedFeature(name: string): FeatureDescription | undefined {
   return ADVERTISED_FEATURES.find((feature) => feature.name === name);
 }
 
-/** Describes a feature that can be disabled and defaults to its highest level. */
-function optionalFeature(
-  name: string,
-  levels: {
-    readonly maxLevel: number;
-    readonly defaultSince: number;
-    readonly requiredMetadataVersion?: number;
-  },
-): FeatureDescription {
+/** Describes a feature that can be disabled and has one level for each entry of `defaultSince`. */
+function optionalFeature(name: string, defaultSince: readonly number[]): FeatureDescription {
   return {
     name,
     minLevel: 0,
-    defaultLevel: levels.maxLevel,
+    maxLevel: defaultSince.length,
+    defaultSince,
     requiredMetadataVersion: MINIMUM_METADATA_VERSION,
-    ...levels,
   };
 }
