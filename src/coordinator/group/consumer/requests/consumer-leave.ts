@@ -3,7 +3,12 @@ import type { GroupState } from '../../group-state.ts';
 import type { ConsumerGroup } from '../consumer-group.ts';
 import { type ConsumerMember, hasRegex, NO_ASSIGNMENT_EPOCHS } from '../consumer-member.ts';
 import { LEAVE_GROUP_STATIC_EPOCH } from '../../modern/member-epochs.ts';
-import { currentAssignmentRecord, groupEpochRecord, regexTombstone } from '../records/consumer-records.ts';
+import {
+  currentAssignmentRecord,
+  groupEpochRecord,
+  regexTombstone,
+  targetEpochRecord,
+} from '../records/consumer-records.ts';
 import { GroupDraft } from '../group-draft.ts';
 import { memberTombstones } from '../records/group-tombstones.ts';
 import { NO_PARTITIONS } from '../../modern/partitions.ts';
@@ -30,6 +35,8 @@ export function removeMembers<R>(
   }
   const hash = groupHash(state.metadata(), draft.group.data);
   draft.push(groupEpochRecord(groupId, group.groupEpoch + 1, hash));
+  // The next member to join is assigned without waiting for the assignment interval.
+  if (draft.group.isEmpty) draft.push(targetEpochRecord(groupId, group.groupEpoch + 1, 0));
   return { ...EMPTY_RESULT, records: draft.records, response };
 }
 
