@@ -36,6 +36,7 @@ const EXPECTED_ERRORS: Readonly<Record<string, string>> = {
   SaslAuthenticate: 'ILLEGAL_SASL_STATE',
   AddRaftVoter: 'DUPLICATE_VOTER',
   RemoveRaftVoter: 'VOTER_NOT_FOUND',
+  StreamsGroupTopologyDescriptionUpdate: 'UNSUPPORTED_VERSION',
 };
 /** Fields whose values are time-dependent or random. */
 const VOLATILE =

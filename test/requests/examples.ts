@@ -71,6 +71,10 @@ const GROUPS: Readonly<Record<string, Example>> = {
     await fixture.send('ConsumerGroupHeartbeat', values);
     return values;
   },
+  StreamsGroupHeartbeat: streamsMember,
+  StreamsGroupDescribe: async (fixture) =>
+    sendAndReturn(fixture, 'StreamsGroupHeartbeat', await streamsMember(fixture)),
+  StreamsGroupTopologyDescriptionUpdate: streamsMember,
 };
 
 const TRANSACTIONS: Readonly<Record<string, Example>> = {
@@ -221,6 +225,13 @@ async function sendAndReturn(fixture: ClusterFixture, apiName: string, values: V
 
 async function consumerMember(fixture: ClusterFixture): Promise<Values> {
   const member = { memberId: 'member', topicPartitions: [] };
+  return { ...(await fixture.topic()), '#groupId': fixture.newName('group'), ...member };
+}
+
+async function streamsMember(fixture: ClusterFixture): Promise<Values> {
+  const tasks = { activeTasks: [], standbyTasks: [], warmupTasks: [] };
+  const topology = { repartitionSinkTopics: [], repartitionSourceTopics: [], stateChangelogTopics: [] };
+  const member = { memberId: 'member', subtopologyId: '0', copartitionGroups: [], ...tasks, ...topology };
   return { ...(await fixture.topic()), '#groupId': fixture.newName('group'), ...member };
 }
 

@@ -11,7 +11,7 @@ const TIMEOUT_MS = 30_000;
 /** Version of the CreateTopics requests that this broker sends. */
 const CREATE_TOPICS_VERSION = 7;
 /** Selects the broker's `num.partitions` or `default.replication.factor`. */
-const USE_BROKER_DEFAULT = -1;
+export const USE_BROKER_DEFAULT = -1;
 /**
  * Topic errors that are returned to the client unchanged. Other failures become UNKNOWN_TOPIC_OR_PARTITION,
  * which is retriable.
@@ -65,7 +65,6 @@ export function createMissingTopics(
   topics: readonly NewTopicSettings[],
   done: (errors: ReadonlyMap<string, ErrorCode>) => void,
 ): void {
-  const request = buildCreateTopicsRequest(topics);
   const onResponse: ControllerCallback<typeof ApiKey.CREATE_TOPICS> = (errorCode, response) => {
     const errors = new Map<string, ErrorCode>();
     if (response === null) {
@@ -85,7 +84,18 @@ export function createMissingTopics(
     }
     done(errors);
   };
-  forward(services, ApiKey.CREATE_TOPICS, context, request, onResponse, CREATE_TOPICS_VERSION);
+  createTopicsAsClient(services, context, topics, onResponse);
+}
+
+/** Asks the controller to create topics with the permissions of the client that sent a request. */
+export function createTopicsAsClient(
+  services: ForwardServices,
+  context: RequestContext,
+  topics: readonly NewTopicSettings[],
+  done: ControllerCallback<typeof ApiKey.CREATE_TOPICS>,
+): void {
+  const request = buildCreateTopicsRequest(topics);
+  forward(services, ApiKey.CREATE_TOPICS, context, request, done, CREATE_TOPICS_VERSION);
 }
 
 /**

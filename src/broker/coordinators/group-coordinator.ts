@@ -5,6 +5,11 @@ import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { ConsumerGroupConfig, GroupConfig } from '../../coordinator/group/group-config.ts';
 import { GROUP_RECORD_TYPES } from '../../coordinator/group/group-records.ts';
 import { GroupShard } from '../../coordinator/group/group-shard.ts';
+import type { GroupType } from '../../coordinator/group/group.ts';
+import { Rejection } from '../../coordinator/group/modern/rejection.ts';
+import type { StreamsClient } from '../../coordinator/group/streams/requests/membership.ts';
+import type { StreamsHeartbeatOutcome } from '../../coordinator/group/streams/requests/streams-heartbeat.ts';
+import type { StreamsGroupHeartbeatRequest } from '../../protocol/messages/streams-group-heartbeat.ts';
 import type { CoordinatorResult } from '../../coordinator/runtime/coordinator-result.ts';
 import { partitionFor } from '../../coordinator/runtime/partition-for.ts';
 import type { OperationCallback } from '../../coordinator/runtime/shard.ts';
@@ -52,8 +57,9 @@ export class GroupCoordinator implements MetadataPublisher {
   /** Names of the assignors that consumer groups may choose from. */
   readonly assignors: readonly string[];
   readonly #metadataCache: MetadataCache;
-  readonly #isConsumerProtocolConfigured: boolean;
+  readonly #protocols: readonly string[];
   readonly #hasRecentHeartbeat: () => boolean;
+  #streamsRebalanceCount = 0;
 
   constructor(
     services: GroupCoordinatorServices,
@@ -67,9 +73,7 @@ export class GroupCoordinator implements MetadataPublisher {
     this.assignors = groupConfig.consumer.assignors;
     this.#metadataCache = services.metadataCache;
     this.#hasRecentHeartbeat = hasRecentHeartbeat;
-    this.#isConsumerProtocolConfigured = config
-      .get('group.coordinator.rebalance.protocols')
-      .includes('consumer');
+    this.#protocols = config.get('group.coordinator.rebalance.protocols');
     this.#host = new CoordinatorHost<GroupShard>({
       ...services,
       topic: GROUP_METADATA_TOPIC,
@@ -87,8 +91,20 @@ export class GroupCoordinator implements MetadataPublisher {
   /** Whether both `group.version` and `group.coordinator.rebalance.protocols` allow consumer groups. */
   get isConsumerProtocolEnabled(): boolean {
     return (
-      this.#isConsumerProtocolConfigured && this.#metadataCache.image.features.level('group.version') >= 1
+      this.#protocols.includes('consumer') && this.#metadataCache.image.features.level('group.version') >= 1
     );
+  }
+
+  /** Whether both `streams.version` and `group.coordinator.rebalance.protocols` allow streams groups. */
+  get isStreamsProtocolEnabled(): boolean {
+    return (
+      this.#protocols.includes('streams') && this.#metadataCache.image.features.level('streams.version') >= 1
+    );
+  }
+
+  /** Group epochs that streams heartbeats have bumped since startup. As in Kafka, departures do not count. */
+  get streamsRebalanceCount(): number {
+    return this.#streamsRebalanceCount;
   }
 
   /** Returns the `__consumer_offsets` partition that owns a group, or -1 if the topic does not exist yet. */
@@ -105,6 +121,23 @@ export class GroupCoordinator implements MetadataPublisher {
     // The id does not fit in a record key, so the group could be created in memory but never deleted.
     if (Buffer.byteLength(groupId) > MAX_GROUP_ID_BYTES) done(ErrorCode.INVALID_GROUP_ID, null);
     else this.#host.write(this.partitionFor(groupId), operation, done);
+  }
+
+  /** The request must already have passed `validateStreamsHeartbeat`. */
+  streamsHeartbeat(
+    client: StreamsClient,
+    request: StreamsGroupHeartbeatRequest,
+    done: OperationCallback<StreamsHeartbeatOutcome | Rejection>,
+  ): void {
+    this.write(
+      request.groupId,
+      (shard) => shard.streamsHeartbeat(client, request),
+      (errorCode, outcome) => {
+        if (!(outcome instanceof Rejection) && outcome?.startedRebalance === true)
+          this.#streamsRebalanceCount++;
+        done(errorCode, outcome);
+      },
+    );
   }
 
   /** Whether the partition's shard has a marker for this producer that is queued or being appended. */
@@ -200,6 +233,18 @@ export class GroupCoordinator implements MetadataPublisher {
       shards++;
     }
     return { groups, offsets, shards };
+  }
+
+  /** Counts the groups by type and state name. Consumer and streams groups cache their state. */
+  groupCounts(): Readonly<Record<GroupType, ReadonlyMap<string, number>>> {
+    const byState = (): Map<string, number> => new Map();
+    const counts = { classic: byState(), consumer: byState(), share: byState(), streams: byState() };
+    for (const { state } of this.#host.active()) {
+      state.groups.view().forEach(({ type, stateName }) => {
+        counts[type].set(stateName, (counts[type].get(stateName) ?? 0) + 1);
+      });
+    }
+    return counts;
   }
 
   /**

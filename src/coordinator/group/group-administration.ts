@@ -26,6 +26,8 @@ export function listGroups(
   { statesFilter, typesFilter }: Pick<ListGroupsRequest, 'statesFilter' | 'typesFilter'>,
 ): Steps<ListedGroup[]> {
   const states = new Set(statesFilter.map((filter) => filter.toLowerCase().trim()));
+  // Kafka's name for the state in a filter differs from the one that it reports.
+  if (states.has('not_ready')) states.add('notready');
   const types = new Set(typesFilter.map((filter) => filter.toLowerCase()));
   const matches = (group: Group): boolean =>
     (states.size === 0 || states.has(group.stateName.toLowerCase())) &&

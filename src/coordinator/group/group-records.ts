@@ -14,6 +14,7 @@ import {
 import { CONSUMER_RECORD_TYPES } from './consumer/records/consumer-records.ts';
 import type { OffsetAndMetadata } from './offsets/offset-and-metadata.ts';
 import { SHARE_GROUP_RECORD_TYPES } from './share/share-records.ts';
+import { STREAMS_GROUP_RECORD_TYPES } from './streams/streams-records.ts';
 
 /** Type 0: a legacy offset commit, which is read but never written. */
 export const LEGACY_OFFSET_COMMIT = recordType(LegacyOffsetCommitKey, LegacyOffsetCommitValue, 0);
@@ -32,6 +33,7 @@ export const GROUP_RECORD_TYPES = new RecordTypes([
   GROUP_METADATA,
   ...CONSUMER_RECORD_TYPES,
   ...SHARE_GROUP_RECORD_TYPES,
+  ...STREAMS_GROUP_RECORD_TYPES,
 ]);
 
 export interface OffsetKey {

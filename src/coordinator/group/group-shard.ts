@@ -11,6 +11,7 @@ import type { LeaveGroupRequest } from '../../protocol/messages/leave-group.ts';
 import type { ListGroupsRequest } from '../../protocol/messages/list-groups.ts';
 import type { OffsetCommitRequest } from '../../protocol/messages/offset-commit.ts';
 import type { OffsetDeleteRequest } from '../../protocol/messages/offset-delete.ts';
+import type { StreamsGroupHeartbeatRequest } from '../../protocol/messages/streams-group-heartbeat.ts';
 import type { SyncGroupRequest } from '../../protocol/messages/sync-group.ts';
 import type { CoordinatorRecord } from '../runtime/coordinator-record.ts';
 import {
@@ -58,6 +59,10 @@ import {
   type OffsetFetchOutcome,
 } from './offsets/offset-fetch.ts';
 import { ShareGroups } from './share/share-groups.ts';
+import type { Rejection } from './modern/rejection.ts';
+import type { StreamsClient } from './streams/requests/membership.ts';
+import type { StreamsHeartbeatOutcome } from './streams/requests/streams-heartbeat.ts';
+import { StreamsGroups } from './streams/streams-groups.ts';
 
 const NO_PRODUCER = -1;
 /** A key that no group ever commits. */
@@ -70,6 +75,7 @@ const UNUSED_OFFSET_KEY = { groupId: '', topic: '', partition: -1 };
 export class GroupShard implements Coordinator {
   readonly state: GroupState;
   readonly share: ShareGroups;
+  readonly streams: StreamsGroups;
   readonly #classic: ClassicGroups;
   readonly #consumer: ConsumerGroups;
   readonly #expiry: OffsetExpiry;
@@ -82,6 +88,7 @@ export class GroupShard implements Coordinator {
     this.#classic = new ClassicGroups(this.state);
     this.#consumer = new ConsumerGroups(this.state, this.#classic);
     this.share = new ShareGroups(this.state);
+    this.streams = new StreamsGroups(this.state);
     this.#expiry = new OffsetExpiry(this.state);
     this.#deletedTopicCleaner = new DeletedTopicCleaner(this.state);
     this.#deletion = new GroupDeletion(this.state);
@@ -97,7 +104,7 @@ export class GroupShard implements Coordinator {
       this.#classic.replay(key as GroupMetadataKey, value as GroupMetadataValue | null);
     } else {
       assert(
-        this.#consumer.replay(record) || this.share.replay(record),
+        this.#consumer.replay(record) || this.share.replay(record) || this.streams.replay(record),
         'every record type must have a replay handler',
       );
     }
@@ -129,6 +136,7 @@ export class GroupShard implements Coordinator {
     this.#classic.onLoaded();
     this.#consumer.onLoaded();
     this.share.onLoaded();
+    this.streams.onLoaded();
     this.#expiry.start();
   }
 
@@ -185,6 +193,17 @@ export class GroupShard implements Coordinator {
   ): CoordinatorResult<ConsumerHeartbeatResponseData> {
     if (this.#deletion.isLocked(request.groupId)) return errorResult(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
     return this.#consumer.heartbeat(client, request);
+  }
+
+  // Streams protocol.
+
+  /** The request must already have passed `validateStreamsHeartbeat`. */
+  streamsHeartbeat(
+    client: StreamsClient,
+    request: StreamsGroupHeartbeatRequest,
+  ): CoordinatorResult<StreamsHeartbeatOutcome | Rejection> {
+    if (this.#deletion.isLocked(request.groupId)) return errorResult(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
+    return this.streams.heartbeat(client, request);
   }
 
   // Classic protocol.
@@ -255,5 +274,6 @@ export class GroupShard implements Coordinator {
     this.#classic.checkInvariants();
     this.#consumer.checkInvariants();
     this.share.checkInvariants();
+    this.streams.checkInvariants();
   }
 }

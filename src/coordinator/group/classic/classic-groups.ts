@@ -96,7 +96,9 @@ export class ClassicGroups {
   /** Replays a group's record; null deletes the group. */
   replay({ group: groupId }: GroupMetadataKey, value: GroupMetadataValue | null): void {
     if (value === null) {
-      this.#state.groups.delete(groupId);
+      // A broker that skips share and streams records sees a simple group in their place, and may delete it.
+      const type = this.#state.groups.get(groupId)?.type;
+      if (type !== 'share' && type !== 'streams') this.#state.groups.delete(groupId);
       return;
     }
     const group = new ClassicGroup(this.#state.context, groupId);

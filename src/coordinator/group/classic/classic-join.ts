@@ -68,8 +68,9 @@ export class ClassicJoin {
       return reject(ErrorCode.INVALID_SESSION_TIMEOUT);
     }
     const current = groups.get(groupId);
-    // An empty consumer group is replaced by a classic group.
-    const replaced = current?.type === 'consumer' && current.isEmpty ? current : null;
+    // An empty consumer or streams group is replaced by a classic group.
+    const isReplaceable = current?.type === 'consumer' || current?.type === 'streams';
+    const replaced = isReplaceable && current.isEmpty ? current : null;
     const existing = replaced === null ? current : undefined;
     if (existing !== undefined && !(existing instanceof ClassicGroup)) {
       return this.#rejectWithoutMemberId(respond, ErrorCode.INCONSISTENT_GROUP_PROTOCOL);

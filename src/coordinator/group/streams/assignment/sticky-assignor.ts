@@ -1,0 +1,241 @@
+import { PriorityQueue } from '../../../../base/priority-queue.ts';
+import type { Steps } from '../../../../base/steps.ts';
+import type { WorkBudget } from '../../modern/work-budget.ts';
+import { NO_TASKS, type TaskId, taskId, type Tasks } from '../tasks.ts';
+
+export interface MemberSpec {
+  readonly memberId: string;
+  readonly processId: string;
+  /** The member's current assignment. */
+  readonly assigned: Tasks;
+  /** The sum of the changelog offsets of each task for which the member has local state. */
+  readonly taskOffsets: ReadonlyMap<TaskId, number>;
+}
+
+export interface SubtopologySpec {
+  readonly subtopologyId: string;
+  readonly taskCount: number;
+  readonly isStateful: boolean;
+}
+
+export interface GroupSpec {
+  readonly members: readonly MemberSpec[];
+  readonly subtopologies: readonly SubtopologySpec[];
+  readonly standbyReplicas: number;
+}
+
+/**
+ * Kafka's `sticky` assignor. A task stays with its owner, or else goes to a member that has its state, as
+ * long as that member is below its quota. The other tasks go to the least loaded process. Standbys are placed
+ * in the same way, each on a process that does not have the task yet.
+ */
+export function* assignSticky(spec: GroupSpec, budget: WorkBudget): Steps<ReadonlyMap<string, Tasks>> {
+  if (spec.members.length === 0) return new Map();
+  return yield* new StickyAssignment(spec, budget).run();
+}
+
+interface Task {
+  readonly id: TaskId;
+  readonly partition: number;
+  readonly isStateful: boolean;
+  previousOwner: Member | null;
+  /** Members with local state: standbys first, then by descending offset. */
+  readonly candidates: { readonly member: Member; readonly isStandby: boolean; readonly offset: number }[];
+  /** The processes that have received the task, in any role. */
+  readonly processes: Process[];
+}
+
+interface Member {
+  readonly process: Process;
+  readonly active: Set<TaskId>;
+  readonly standby: Set<TaskId>;
+}
+
+/** An instance of the application. Its capacity is its number of members. */
+interface Process {
+  readonly members: PriorityQueue<Member>;
+  taskCount: number;
+}
+
+/** The number of tasks per member. It is recomputed for the others whenever a member reaches it. */
+class Quota {
+  #taskCount: number;
+  #memberCount: number;
+
+  constructor(taskCount: number, memberCount: number) {
+    this.#taskCount = taskCount;
+    this.#memberCount = memberCount;
+  }
+
+  get limit(): number {
+    return this.#memberCount === 0 ? 0 : Math.ceil(this.#taskCount / this.#memberCount);
+  }
+
+  onAssigned(memberLoad: number): void {
+    if (memberLoad !== this.limit) return;
+    this.#memberCount--;
+    this.#taskCount -= memberLoad;
+  }
+}
+
+class StickyAssignment {
+  readonly #spec: GroupSpec;
+  readonly #budget: WorkBudget;
+  readonly #members = new Map<string, Member>();
+  readonly #processes = new PriorityQueue<Process>();
+  /** Ordered by subtopology and then partition. */
+  readonly #tasks = new Map<TaskId, Task>();
+  readonly #activeQuota: Quota;
+  readonly #totalQuota: Quota;
+
+  constructor(spec: GroupSpec, budget: WorkBudget) {
+    this.#spec = spec;
+    this.#budget = budget;
+    let activeCount = 0;
+    let standbyCount = 0;
+    for (const { taskCount, isStateful } of spec.subtopologies) {
+      activeCount += taskCount;
+      if (isStateful) standbyCount += taskCount * spec.standbyReplicas;
+    }
+    this.#activeQuota = new Quota(activeCount, spec.members.length);
+    this.#totalQuota = new Quota(activeCount + standbyCount, spec.members.length);
+  }
+
+  *run(): Steps<ReadonlyMap<string, Tasks>> {
+    yield* this.#createTasks();
+    yield* this.#createMembers();
+    const tasks = [...this.#tasks.values()];
+    // Retaining tasks by partition and spreading the rest by subtopology balances each subtopology.
+    const byPartition = tasks.toSorted((a, b) => a.partition - b.partition);
+    yield* this.#forEach(byPartition, (task) => this.#retainActive(task, task.previousOwner));
+    yield* this.#forEach(byPartition, (task) => this.#retainActive(task, bestCandidate(task)));
+    yield* this.#forEach(tasks, (task) => {
+      if (task.processes.length === 0) this.#assignToLeastLoaded(task, 'active');
+    });
+    if (this.#spec.standbyReplicas > 0) {
+      yield* this.#forEach(byPartition.toReversed(), (task) => this.#retainStandbys(task));
+      yield* this.#forEach(tasks.toReversed(), (task) => {
+        while (this.#needsStandby(task)) this.#assignToLeastLoaded(task, 'standby');
+      });
+    }
+    return new Map(
+      [...this.#members].map(([id, { active, standby }]) => [id, { ...NO_TASKS, active, standby }]),
+    );
+  }
+
+  *#forEach(tasks: readonly Task[], visit: (task: Task) => void): Steps<void> {
+    for (const task of tasks) {
+      visit(task);
+      if (this.#budget.shouldYield(1 + task.candidates.length)) yield;
+    }
+  }
+
+  *#createTasks(): Steps<void> {
+    const sorted = this.#spec.subtopologies.toSorted((a, b) => (a.subtopologyId < b.subtopologyId ? -1 : 1));
+    for (const { subtopologyId, taskCount, isStateful } of sorted) {
+      for (let partition = 0; partition < taskCount; partition++) {
+        const id = taskId(subtopologyId, partition);
+        this.#tasks.set(id, {
+          id,
+          partition,
+          isStateful,
+          previousOwner: null,
+          candidates: [],
+          processes: [],
+        });
+        if (this.#budget.shouldYield(1)) yield;
+      }
+    }
+  }
+
+  *#createMembers(): Steps<void> {
+    const processes = new Map<string, Process>();
+    for (const { memberId, processId, assigned, taskOffsets } of this.#spec.members) {
+      const process = processes.get(processId) ?? { members: new PriorityQueue<Member>(), taskCount: 0 };
+      const member: Member = { process, active: new Set(), standby: new Set() };
+      processes.set(processId, process);
+      process.members.add(member, 0);
+      this.#processes.add(process, 0);
+      this.#members.set(memberId, member);
+      for (const id of assigned.active) {
+        const task = this.#tasks.get(id);
+        if (task !== undefined) task.previousOwner = member;
+      }
+      for (const id of new Set([...assigned.standby, ...taskOffsets.keys()])) {
+        const offset = taskOffsets.get(id) ?? 0;
+        this.#tasks.get(id)?.candidates.push({ member, isStandby: assigned.standby.has(id), offset });
+      }
+      if (this.#budget.shouldYield(1 + assigned.active.size + assigned.standby.size + taskOffsets.size))
+        yield;
+    }
+    yield* this.#forEach([...this.#tasks.values()], ({ candidates }) =>
+      candidates.sort((a, b) => Number(b.isStandby) - Number(a.isStandby) || b.offset - a.offset),
+    );
+  }
+
+  #retainActive(task: Task, member: Member | null): void {
+    if (task.processes.length === 0 && member !== null && loadOf(member) < this.#activeQuota.limit)
+      this.#assign(task, member, 'active');
+  }
+
+  #retainStandbys(task: Task): void {
+    const accepts = (member: Member | null): boolean =>
+      member !== null && !task.processes.includes(member.process) && loadOf(member) < this.#totalQuota.limit;
+    while (this.#needsStandby(task)) {
+      const member = accepts(task.previousOwner) ? task.previousOwner : bestCandidate(task);
+      if (member === null || !accepts(member)) return;
+      this.#assign(task, member, 'standby');
+    }
+  }
+
+  #needsStandby({ isStateful, processes }: Task): boolean {
+    return isStateful && processes.length < Math.min(1 + this.#spec.standbyReplicas, this.#processes.size);
+  }
+
+  /** A process that does not have the task must exist. */
+  #assignToLeastLoaded(task: Task, role: 'active' | 'standby'): void {
+    for (const process of task.processes) this.#processes.delete(process);
+    const member = takeFirst(takeFirst(this.#processes).members);
+    for (const process of task.processes) this.#processes.add(process, processLoadOf(process));
+    this.#assign(task, member, role);
+  }
+
+  #assign(task: Task, member: Member, role: 'active' | 'standby'): void {
+    const { process } = member;
+    member[role].add(task.id);
+    task.processes.push(process);
+    process.taskCount++;
+    process.members.delete(member);
+    process.members.add(member, loadOf(member));
+    this.#processes.delete(process);
+    this.#processes.add(process, processLoadOf(process));
+    if (role === 'active') this.#activeQuota.onAssigned(loadOf(member));
+    this.#totalQuota.onAssigned(loadOf(member));
+  }
+}
+
+/** Returns the first eligible candidate, unless a later one has both a lower process and member load. */
+function bestCandidate({ candidates, processes }: Task): Member | null {
+  let best: Member | null = null;
+  for (const { member } of candidates) {
+    if (processes.includes(member.process)) continue;
+    if (
+      best === null ||
+      (processLoadOf(member.process) < processLoadOf(best.process) && loadOf(member) < loadOf(best))
+    )
+      best = member;
+  }
+  return best;
+}
+
+function takeFirst<T>(queue: PriorityQueue<T>): T {
+  return queue.takeUpTo(Infinity, 1)[0] as T;
+}
+
+function loadOf({ active, standby }: Member): number {
+  return active.size + standby.size;
+}
+
+function processLoadOf({ taskCount, members }: Process): number {
+  return taskCount / members.size;
+}
