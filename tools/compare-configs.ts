@@ -1,5 +1,5 @@
 /**
- * Compares the project's config definitions with Apache Kafka's, field by field and in both directions.
+ * Compares the project's config definitions with Apache Kafka 4.4's, field by field in both directions.
  *
  * Usage: node tools/compare-configs.ts DIRECTORY
  *
@@ -24,6 +24,16 @@ type Row = Readonly<Record<string, string>>;
 /** Columns that are not compared. `definedIn` is the Kafka class that defines the config. */
 const IGNORED_COLUMNS: ReadonlySet<string> = new Set(['definedIn']);
 
+/** Intended differences from Kafka 4.4, by config name or by config name and column. */
+const INTENDED_DIFFERENCES: ReadonlySet<string> = new Set([
+  // Kafka has removed or restricted these, but configurations for earlier releases must keep working.
+  'group.share.enable',
+  'internal.metadata.max.fetch.size.in.bytes',
+  'share.coordinator.snapshot.update.records.per.snapshot valid',
+  // The default is only the first element of the broker's list.
+  'streams.assignor.name serverDefault',
+]);
+
 /**
  * Compares our configs with Kafka's (`theirs`) in both directions, using only the columns that Kafka's rows
  * have. Returns one line per difference.
@@ -42,12 +52,15 @@ function differences(
     }
     for (const [column, value] of Object.entries(row)) {
       if (IGNORED_COLUMNS.has(column) || own[column] === value) continue;
+      if (INTENDED_DIFFERENCES.has(`${key} ${column}`)) continue;
       // These counts may be 0, and their defaults depend on the host.
       if (isIoThreadConfig(key) && (column === 'default' || column === 'valid')) continue;
       lines.push(`${file}: ${key}: ${column} is "${value}" in Kafka but "${own[column] ?? ''}" in Odradek`);
     }
   }
-  for (const key of ours.keys()) if (!theirs.has(key)) lines.push(`${file}: ${key} exists only in Odradek`);
+  for (const key of ours.keys())
+    if (!theirs.has(key) && !INTENDED_DIFFERENCES.has(key))
+      lines.push(`${file}: ${key} exists only in Odradek`);
   return lines;
 }
 

@@ -1,5 +1,5 @@
 /**
- * Compares the project's schemas, API table and error codes with Apache Kafka's, field by field and in both
+ * Compares the project's schemas, API table and error codes with Apache Kafka 4.4's, field by field in both
  * directions.
  *
  * Usage: node tools/compare-protocol.ts DIRECTORY

@@ -49,6 +49,8 @@ export class BrokerConfig implements ConfigReader {
   readonly listeners: NodeListeners;
   /** Absolute paths of the data directories. Never empty and free of duplicates. */
   readonly logDirs: readonly string[];
+  /** The members of `logDirs` that receive no new replicas (`cordoned.log.dirs`). */
+  readonly cordonedLogDirs: readonly string[];
   /** Absolute path of the metadata log directory, which need not be one of `logDirs`. */
   readonly metadataLogDir: string;
   /** The static voter set; empty if `controller.quorum.voters` is not set. */
@@ -89,6 +91,7 @@ export class BrokerConfig implements ConfigReader {
     this.logDirs = dirs.map((dir) => resolvePath(hostInfo.workingDirectory, dir));
     if (new Set(this.logDirs).size < this.logDirs.length)
       report('log.dirs', 'a directory is listed more than once');
+    this.cordonedLogDirs = this.#deriveCordonedLogDirs(report);
     this.metadataLogDir = resolvePath(
       hostInfo.workingDirectory,
       this.get('metadata.log.dir') ?? this.logDirs[0] ?? '',
@@ -277,6 +280,18 @@ export class BrokerConfig implements ConfigReader {
     return text === ''
       ? `${name} is not set; ${problem}`
       : formatProblem(name, { text, origin: 'default' }, problem);
+  }
+
+  #deriveCordonedLogDirs(report: ReportProblem): readonly string[] {
+    const entries = this.isBroker ? this.get('cordoned.log.dirs') : [];
+    if (entries.includes('*')) {
+      if (entries.length > 1) report('cordoned.log.dirs', '* cannot be combined with other entries');
+      return this.logDirs;
+    }
+    const paths = entries.map((dir) => resolvePath(this.#hostInfo.workingDirectory, dir));
+    if (paths.some((path) => !this.logDirs.includes(path)))
+      report('cordoned.log.dirs', `allowed: * or directories in log.dirs (${this.logDirs.join(', ')})`);
+    return paths;
   }
 
   #deriveListeners(hostInfo: HostInfo, report: ReportProblem): NodeListeners {

@@ -23,6 +23,7 @@ test("a topic without overrides has Kafka's defaults", () => {
     indexIntervalBytes: 4096,
     indexSizeMaxBytes: 10_485_760,
     maxMessageBytes: 1_048_588,
+    maxDecompressedMessageBytes: 2_147_483_639,
     messageTimestampType: 'CreateTime',
     messageTimestampBeforeMaxMs: 2 ** 63,
     messageTimestampAfterMaxMs: 3_600_000,

@@ -26,6 +26,8 @@ export interface ResolvedTopicConfig {
   readonly indexSizeMaxBytes: number;
   /** `max.message.bytes`: maximum batch size. */
   readonly maxMessageBytes: number;
+  /** `max.decompressed.message.bytes`: maximum size of a record in a compressed batch. */
+  readonly maxDecompressedMessageBytes: number;
   /** `message.timestamp.type`. */
   readonly messageTimestampType: 'CreateTime' | 'LogAppendTime';
   /** `message.timestamp.before.max.ms`: how far in the past a record's CreateTime may be. */
@@ -136,6 +138,7 @@ export function resolveTopicConfig(broker: BrokerConfig, overrides: TopicOverrid
     indexIntervalBytes: value('index.interval.bytes'),
     indexSizeMaxBytes: value('segment.index.bytes'),
     maxMessageBytes: value('max.message.bytes'),
+    maxDecompressedMessageBytes: value('max.decompressed.message.bytes'),
     messageTimestampType: value('message.timestamp.type') as ResolvedTopicConfig['messageTimestampType'],
     messageTimestampBeforeMaxMs: value('message.timestamp.before.max.ms'),
     messageTimestampAfterMaxMs: value('message.timestamp.after.max.ms'),

@@ -3,15 +3,15 @@ import type { Compute } from '../io/compute.ts';
 import type { Disk } from '../io/disk.ts';
 import { awaitDisk } from '../io/disk-steps.ts';
 import { type Steps } from '../base/steps.ts';
-import { BOOTSTRAP_FILE } from '../log/directory/file-names.ts';
+import { BOOTSTRAP_FILE, BOOTSTRAP_SNAPSHOT_FILE } from '../log/directory/file-names.ts';
 import type { MetadataRecord } from '../metadata/metadata-record.ts';
 import { readSnapshot, encodeSnapshotBatches } from '../quorum/snapshots/snapshot-format.ts';
 
 /**
- * Returns the records that bootstrap a new cluster. They come from `bootstrap.checkpoint` if the directory
- * has one (Kafka's `format` writes it), otherwise from this version's defaults. If the file is missing and
- * `isNew` is set (the metadata log is new), the defaults are written to it, because Kafka's tools and nodes
- * expect the file.
+ * Returns the records that bootstrap a new cluster. They come from the snapshot at offset 0 if it has any
+ * (Kafka 4.4 formats that way), from `bootstrap.checkpoint` if it exists, or else from this version's defaults.
+ * In the last case, if `isNew` is set (the metadata log is new), the defaults are written to that file,
+ * because Kafka's tools and nodes expect it.
  * @throws BrokerError if the file is corrupt or unsupported
  * @throws DiskError if it cannot be read or written
  */
@@ -21,6 +21,11 @@ export function* openBootstrap(
   directory: string,
   options: { readonly isNew: boolean; readonly nowMs: number },
 ): Steps<readonly MetadataRecord[]> {
+  const snapshotPath = `${directory}/${BOOTSTRAP_SNAPSHOT_FILE}`;
+  if (disk.exists(snapshotPath)) {
+    const formatted = yield* parseBootstrap(disk.readFile(snapshotPath), snapshotPath, compute);
+    if (formatted.length > 0) return formatted;
+  }
   const path = `${directory}/${BOOTSTRAP_FILE}`;
   if (disk.exists(path)) return yield* parseBootstrap(disk.readFile(path), path, compute);
   const records = bootstrapRecords();

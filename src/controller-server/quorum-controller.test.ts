@@ -52,7 +52,7 @@ test('the first startup writes the same files as Kafka: leader change, bootstrap
     '1+9 e1',
   ]);
   assert.equal(controller.committedEndOffset, 10);
-  assert.equal(machine.subscriber.image.features.metadataVersion, 29);
+  assert.equal(machine.subscriber.image.features.metadataVersion, 33);
   assert.deepEqual(machine.subscriber.image.provenance.offset, 9);
   assert.equal(
     machine.disk.readFile(`${machine.logPath}/quorum-state`).toString(),

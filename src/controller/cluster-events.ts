@@ -26,7 +26,13 @@ export const CLUSTER_EVENTS = {
     level: 'warn',
     message: 'Broker reported an offline log directory; the replicas in it are unavailable',
   },
+  'controller.log_dir_cordoned': {
+    level: 'info',
+    message: 'Log directory cordoned; it receives no new replicas',
+  },
+  'controller.log_dir_uncordoned': { level: 'info', message: 'Log directory uncordoned' },
   'controller.controller_registered': { level: 'info', message: 'Controller registered' },
+  'controller.controller_unregistered': { level: 'info', message: 'Controller unregistered' },
   'controller.topic_created': { level: 'info', message: 'Topic created' },
   'controller.topic_deleted': { level: 'info', message: 'Topic deleted' },
   'controller.leader_elected': { level: 'info', message: 'Partition leader elected' },
@@ -69,6 +75,8 @@ export function* clusterEvents(change: MetadataChange): IterableIterator<Cluster
   for (const { type, value } of records) {
     if (type === 'RegisterControllerRecord') {
       yield { event: 'controller.controller_registered', fields: { controllerId: value.controllerId } };
+    } else if (type === 'UnregisterControllerRecord') {
+      yield { event: 'controller.controller_unregistered', fields: { controllerId: value.controllerId } };
     } else if (type === 'TopicRecord') {
       const partitions = after.topics.byId(value.topicId)?.partitionCount;
       yield {
@@ -121,6 +129,11 @@ function* brokerEvents(
       yield { event: 'controller.broker_shutting_down', fields };
     for (const directoryId of before.logDirs.filter((id) => !after.logDirs.includes(id)))
       yield { event: 'controller.log_dir_offline', fields: { ...fields, directoryId } };
+    const [wasCordoned, cordoned] = [before.cordonedLogDirs ?? [], after.cordonedLogDirs ?? []];
+    for (const directoryId of cordoned.filter((id) => !wasCordoned.includes(id)))
+      yield { event: 'controller.log_dir_cordoned', fields: { ...fields, directoryId } };
+    for (const directoryId of wasCordoned.filter((id) => !cordoned.includes(id)))
+      yield { event: 'controller.log_dir_uncordoned', fields: { ...fields, directoryId } };
   }
 }
 

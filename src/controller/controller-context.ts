@@ -23,6 +23,8 @@ export interface KraftVersionSource {
  */
 export interface ControllerContext {
   readonly clusterId: string;
+  /** This controller's `node.id`. */
+  readonly nodeId: number;
   readonly state: ControllerState;
   readonly configRules: ConfigRules;
   readonly heartbeats: BrokerHeartbeats;

@@ -134,7 +134,7 @@ test('the next controller aborts a transaction left open by its predecessor', ()
   const { records } = controller.activate(0, bootstrapRecords());
   assert.deepEqual(records, [metadataRecord('AbortTransactionRecord', { reason: 'Controller failover' })]);
   append(controller, log, records);
-  assert.equal(controller.image.features.level('share.version'), 1);
+  assert.equal(controller.image.features.level('share.version'), 2);
   assert.deepEqual(imageContent(controller.image), imageContent(replayLog(log).image));
 });
 
@@ -149,7 +149,7 @@ test('an interrupted bootstrap is aborted and repeated', () => {
   assert.equal(records[0]?.type, 'AbortTransactionRecord');
   assert.equal(records[1]?.type, 'BeginTransactionRecord');
   append(controller, log, records);
-  assert.equal(controller.image.features.metadataVersion, 29);
+  assert.equal(controller.image.features.metadataVersion, 33);
   assert.equal(controller.image.features.level('group.version'), 1);
 });
 

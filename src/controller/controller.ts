@@ -23,7 +23,7 @@ import { alterConfigs, incrementalAlterConfigs } from './configs/alter-configs.t
 import type { ControllerContext, KraftVersionSource } from './controller-context.ts';
 import type { ControllerApiKey, ControllerApis } from '../metadata/channel/controller-apis.ts';
 import { type ControllerRequest, type ControllerResult, apiError } from './controller-request.ts';
-import { registerController } from './cluster/controller-registration.ts';
+import { registerController, unregisterController } from './cluster/controller-registration.ts';
 import { ControllerState } from './controller-state.ts';
 import { electLeaders } from './partitions/elect-leaders.ts';
 import { updateFeatures } from './features.ts';
@@ -86,6 +86,7 @@ export class Controller {
     this.#colocatedBrokerId = options.colocatedBrokerId;
     this.#context = {
       clusterId: options.clusterId,
+      nodeId: options.configRules.nodeId,
       state: this.#state,
       configRules: options.configRules,
       heartbeats: new BrokerHeartbeats(
@@ -327,6 +328,8 @@ export class Controller {
         return allocateProducerIds(context, request.body);
       case ApiKey.CONTROLLER_REGISTRATION:
         return registerController(context, request.body);
+      case ApiKey.UNREGISTER_CONTROLLER:
+        return unregisterController(context, request.body);
       case ApiKey.ASSIGN_REPLICAS_TO_DIRS:
         return assignReplicasToDirs(context, request.body);
       default:

@@ -6,6 +6,7 @@ import { ConfigResourceType } from '../metadata/configs/configurations-image.ts'
 import { metadataRecord } from '../metadata/metadata-record.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
 import { ControllerHarness, registration } from './testing/controller-harness.ts';
+import { featureLevelRecords, initialFeatureLevels } from '../metadata/features/initial-features.ts';
 
 const REJECTED = ErrorCode.INVALID_UPDATE_VERSION;
 const UPGRADE = 1;
@@ -42,7 +43,7 @@ test('an upgrade requires support from all brokers, and a downgrade must be expl
   const harness = new ControllerHarness();
   harness.send(ApiKey.BROKER_REGISTRATION, registration(1));
   const levelOf = (name: string) => harness.controller.image.features.level(name);
-  assert.equal(update(harness, [['share.version', 2]]).response.errorCode, REJECTED);
+  assert.equal(update(harness, [['share.version', 3]]).response.errorCode, REJECTED);
   assert.equal(update(harness, [['no.such', 1]]).response.errorCode, REJECTED);
   assert.equal(update(harness, [['share.version', 0]]).response.errorCode, REJECTED);
   // 4 is not a valid upgrade type.
@@ -92,7 +93,9 @@ test('updates to several features are atomic, and validateOnly changes nothing',
 });
 
 test('metadata.version can be downgraded only if no metadata would be lost', () => {
-  const harness = new ControllerHarness();
+  const harness = new ControllerHarness({}, 1, {
+    bootstrap: featureLevelRecords(initialFeatureLevels({ metadataVersion: 29, hasDynamicQuorum: false })),
+  });
   const downgrade = (level: number, type: number) =>
     update(harness, [['metadata.version', level, type]]).response;
   assert.equal(downgrade(28, UPGRADE).errorCode, REJECTED);
@@ -102,7 +105,12 @@ test('metadata.version can be downgraded only if no metadata would be lost', () 
   assert.equal(downgrade(23, SAFE_DOWNGRADE).errorCode, ErrorCode.NONE);
   assert.equal(harness.controller.image.features.metadataVersion, 23);
   assert.equal(update(harness, [['metadata.version', 29]]).response.errorCode, ErrorCode.NONE);
-  assert.equal(update(harness, [['metadata.version', 30]]).response.errorCode, REJECTED);
+  assert.equal(update(harness, [['metadata.version', 31]]).response.errorCode, ErrorCode.NONE);
+  assert.equal(downgrade(30, SAFE_DOWNGRADE).errorCode, ErrorCode.NONE);
+  assert.equal(downgrade(29, SAFE_DOWNGRADE).errorCode, REJECTED);
+  assert.equal(update(harness, [['metadata.version', 33]]).response.errorCode, ErrorCode.NONE);
+  assert.equal(downgrade(32, SAFE_DOWNGRADE).errorCode, REJECTED);
+  assert.equal(update(harness, [['metadata.version', 34]]).response.errorCode, REJECTED);
 });
 
 test('ELR can be enabled together with the metadata.version it requires, which makes min.insync.replicas cluster-wide', () => {

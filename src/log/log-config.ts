@@ -16,6 +16,7 @@ export const DEFAULT_LOG_CONFIG: LogConfig = {
   indexIntervalBytes: 4096,
   indexSizeMaxBytes: 10_485_760,
   maxMessageBytes: 1_048_588,
+  maxDecompressedMessageBytes: 2_147_483_639,
   messageTimestampType: 'CreateTime',
   messageTimestampBeforeMaxMs: NEVER,
   messageTimestampAfterMaxMs: 3_600_000,

@@ -46,7 +46,6 @@ function* featuresBetween(from: FeaturesImage, to: FeaturesImage): IterableItera
   }
 }
 
-/** Controllers are never removed, because there is no record type for that. */
 function* clusterBetween(
   from: ClusterImage,
   to: ClusterImage,
@@ -56,6 +55,10 @@ function* clusterBetween(
     if (to.broker(broker.id) === undefined) {
       yield metadataRecord('UnregisterBrokerRecord', { brokerId: broker.id, brokerEpoch: broker.epoch });
     }
+  }
+  for (const controllerId of from.controllers.keys()) {
+    if (!to.controllers.has(controllerId))
+      yield metadataRecord('UnregisterControllerRecord', { controllerId });
   }
   const before = new Set([...from.toRecords(metadataVersion)].map((record) => JSON.stringify(record)));
   for (const record of to.toRecords(metadataVersion)) if (!before.has(JSON.stringify(record))) yield record;

@@ -127,6 +127,7 @@ export class MetadataDelta {
       case 'UnfenceBrokerRecord':
       case 'BrokerRegistrationChangeRecord':
       case 'RegisterControllerRecord':
+      case 'UnregisterControllerRecord':
         return this.#replayCluster(record);
       default:
         return this.#replayTables(record);
@@ -180,7 +181,8 @@ export class MetadataDelta {
           ...this.image.cluster.controllers,
           ...(this.#cluster?.changedControllers ?? []),
         ]);
-        return topics.replayClearElr(record.value.topicName, clearElrEpochBump(controllers.values()));
+        const registered = [...controllers.values()].filter((controller) => controller !== null);
+        return topics.replayClearElr(record.value.topicName, clearElrEpochBump(registered));
       }
       default:
         return unreachable(record);
@@ -195,6 +197,7 @@ export class MetadataDelta {
       | 'UnfenceBrokerRecord'
       | 'BrokerRegistrationChangeRecord'
       | 'RegisterControllerRecord'
+      | 'UnregisterControllerRecord'
     >,
   ): void {
     this.#cluster ??= new ClusterDelta(this.image.cluster);
@@ -211,6 +214,8 @@ export class MetadataDelta {
         return this.#cluster.replayChange(record.value);
       case 'RegisterControllerRecord':
         return this.#cluster.replayController(record.value);
+      case 'UnregisterControllerRecord':
+        return this.#cluster.replayUnregisterController(record.value.controllerId);
       default:
         return unreachable(record);
     }

@@ -132,6 +132,12 @@ class RecordSource {
 
   #brokerChange(): MetadataRecord[] {
     const random = this.#random;
+    if (random.chance(0.2)) {
+      const controllerId = random.between(7, 9);
+      if (random.chance(0.5)) return [metadataRecord('UnregisterControllerRecord', { controllerId })];
+      const controller = { controllerId, incarnationId: randomUuid(random), zkMigrationReady: false };
+      return [metadataRecord('RegisterControllerRecord', { ...controller, endPoints: [], features: [] })];
+    }
     if (this.#brokers.length < 2 || random.chance(0.2)) {
       const broker = { id: random.between(1, 5), epoch: this.#serial };
       const index = this.#brokers.findIndex(({ id }) => id === broker.id);
@@ -171,10 +177,10 @@ class RecordSource {
       brokerEpoch: epoch,
       inControlledShutdown: random.below(2),
       logDirs: [],
-      cordonedLogDirs: null,
+      cordonedLogDirs: random.pick([null, [], [randomUuid(random)]]),
     };
     return [
-      metadataRecord('BrokerRegistrationChangeRecord', { ...change, fenced: random.between(-1, 1) }, 1),
+      metadataRecord('BrokerRegistrationChangeRecord', { ...change, fenced: random.between(-1, 1) }, 3),
     ];
   }
 
@@ -256,7 +262,7 @@ test('incremental replay, one-shot replay of the encoded records, and a snapshot
     const oneShot = new MetadataLoader();
     const history: { image: MetadataImage; records: MetadataRecord[] }[] = [];
     let offset = 0;
-    for (const first of [feature('metadata.version', 29)]) {
+    for (const first of [feature('metadata.version', 33)]) {
       incremental.replay(first, 0);
       oneShot.replay(first, 0);
     }
@@ -357,7 +363,7 @@ test('an inconsistent or unknown record is rejected with an error that identifie
     message: /RemoveTopicRecord/,
   });
   assert.throws(() => delta.replay(metadataRecord('FenceBrokerRecord', { id: 9, epoch: 1 })), /broker 9/);
-  assert.throws(() => delta.replay(feature('metadata.version', 30)), { code: 'METADATA_UNSUPPORTED' });
+  assert.throws(() => delta.replay(feature('metadata.version', 34)), { code: 'METADATA_UNSUPPORTED' });
   delta.replay(metadataRecord('TopicRecord', { name: 'a', topicId }));
   assert.throws(() => delta.replay(metadataRecord('TopicRecord', { name: 'a', topicId })), /already exists/);
   // A record starts with the frame version, type and record version. Type 99 is unknown.

@@ -23,7 +23,7 @@ test('a record round-trips with the same framing as Kafka', () => {
 
 test('every metadata record has a unique type ID and can be looked up by it', () => {
   const schemas = Object.entries(METADATA_RECORDS);
-  assert.equal(schemas.length, 26);
+  assert.equal(schemas.length, 27);
   for (const [name, schema] of schemas) {
     assert.equal(schema.name, name);
     assert.equal(metadataRecordSchema(schema.apiKey as number), schema);

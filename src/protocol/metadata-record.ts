@@ -27,6 +27,7 @@ import { RemoveUserScramCredentialRecord } from './records/remove-user-scram-cre
 import { TopicRecord } from './records/topic-record.ts';
 import { UnfenceBrokerRecord } from './records/unfence-broker-record.ts';
 import { UnregisterBrokerRecord } from './records/unregister-broker-record.ts';
+import { UnregisterControllerRecord } from './records/unregister-controller-record.ts';
 import { UserScramCredentialRecord } from './records/user-scram-credential-record.ts';
 import { ZkMigrationStateRecord } from './records/zk-migration-state-record.ts';
 import type { InputOf, MessageOf, MessageSpec } from './schema.ts';
@@ -72,6 +73,7 @@ export const METADATA_RECORDS = {
   RemoveDelegationTokenRecord,
   RegisterControllerRecord,
   ClearElrRecord,
+  UnregisterControllerRecord,
 } as const;
 
 const BY_TYPE: ReadonlyMap<number, MessageSpec> = new Map(

@@ -26,7 +26,7 @@ function valueOf(vector: MessageVector): Record<string, unknown> {
 }
 
 test('the vectors cover every version of every schema', () => {
-  assert.equal(vectors.length, 1842);
+  assert.equal(vectors.length, 1898);
   const covered = new Set(vectors.map(({ name, version }) => `${name} v${version}`));
   const versions = allVersions(schemas.values()).map(({ schema, version }) => `${schema.name} v${version}`);
   assert.deepEqual([...covered].sort(), versions.sort());

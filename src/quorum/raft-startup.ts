@@ -2,7 +2,7 @@ import { BrokerError } from '../base/broker-error.ts';
 import { ZERO_UUID } from '../base/uuid.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { Disk } from '../io/disk.ts';
-import { BOOTSTRAP_FILE } from '../log/directory/file-names.ts';
+import { BOOTSTRAP_FILE, BOOTSTRAP_SNAPSHOT_FILE } from '../log/directory/file-names.ts';
 import { DEFAULT_LOG_CONFIG, type LogConfig } from '../log/log-config.ts';
 import type { LogDirectory } from '../log/directory/log-directory.ts';
 import type { LogEnvironment } from '../log/log-environment.ts';
@@ -174,6 +174,8 @@ export function buildRaftOptions(options: QuorumOptions, election: ElectionState
       isImplicitOnlyVoter(options, election) ? [localVoter] : (quorum?.voters ?? []),
     ),
     bootstrapServers: quorum?.bootstrapServers ?? [],
+    fetchMaxBytes: config.get('controller.quorum.fetch.max.bytes'),
+    fetchSnapshotMaxBytes: config.get('controller.quorum.fetch.snapshot.max.bytes'),
     timeouts: {
       electionTimeoutMs: config.get('controller.quorum.election.timeout.ms'),
       electionBackoffMaxMs: config.get('controller.quorum.election.backoff.max.ms'),
@@ -194,9 +196,11 @@ function isImplicitOnlyVoter(options: QuorumOptions, election: ElectionState | n
   if (quorum === undefined) return true;
   if (quorum.voters.length > 0 || !quorum.canBecomeVoter) return false;
   if (quorum.bootstrapServers.length === 0) return true;
-  // A directory with a bootstrap file was formatted explicitly. Unless it was formatted with voters, the node
-  // must wait to be added to the quorum.
-  const isUnformatted = !environment.disk.exists(`${directory.path}/${BOOTSTRAP_FILE}`);
+  // A directory with a bootstrap file or snapshot was formatted explicitly. Unless it was formatted with
+  // voters, the node must wait to be added to the quorum.
+  const isUnformatted = ![BOOTSTRAP_FILE, BOOTSTRAP_SNAPSHOT_FILE].some((name) =>
+    environment.disk.exists(`${directory.path}/${name}`),
+  );
   if (isUnformatted && config.get('odradek.auto.format')) return true;
   // True if this node was already the only voter before the restart.
   return election?.voterIds.length === 1 && election.voterIds[0] === config.nodeId;

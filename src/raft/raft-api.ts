@@ -78,6 +78,9 @@ export interface RaftOptions {
   /** `controller.quorum.bootstrap.servers`. If empty, the configured voters are used instead. */
   readonly bootstrapServers: readonly { readonly host: string; readonly port: number }[];
   readonly timeouts: RaftTimeouts;
+  /** Bytes requested in one Fetch and one FetchSnapshot. `MAX_FETCH_BYTES` is the default and the limit. */
+  readonly fetchMaxBytes?: number;
+  readonly fetchSnapshotMaxBytes?: number;
   readonly random: Random;
 }
 

@@ -31,6 +31,21 @@ export function* walkLargeBlock(
   return total;
 }
 
+/** Returns the size of the largest record, excluding its length prefix. The block must be well formed. */
+export function* largestRecordBytes(block: Buffer): Steps<number> {
+  let largest = 0;
+  let stepStart = 0;
+  for (let position = 0; position < block.length; ) {
+    const length = readVarint(block, position, block.length);
+    largest = Math.max(largest, length);
+    position = varintEnd() + length;
+    if (position - stepStart < MAX_WALK_BYTES) continue;
+    stepStart = position;
+    yield;
+  }
+  return largest;
+}
+
 /**
  * Finds the next chunk of complete records using only their length prefixes. Returns null if a length is
  * invalid.

@@ -419,3 +419,18 @@ test('a released validator does not retain the batch, even through its callback'
   assert.equal(batchRef.deref(), undefined);
   assert.equal(validator.errorCode, ErrorCode.NONE);
 });
+
+test('the decompressed size limit applies to each record of a compressed batch', () => {
+  const sized = (...sizes: number[]) => ({
+    records: sizes.map((size) => ({ key: null, value: Buffer.alloc(size), timestampMs: NOW })),
+  });
+  // A record with a value of 993 bytes takes exactly 1000 bytes.
+  const rules = { maxDecompressedRecordBytes: 1000 };
+  assert.equal(validate(batch(sized(5000)), rules).errorCode, ErrorCode.NONE);
+  for (const codec of [1, 2, 3, 4] as const) {
+    assert.equal(validate(compressed(codec, sized(993, 993)), rules).errorCode, ErrorCode.NONE);
+    const rejected = validate(compressed(codec, sized(1, 994, 1)), rules);
+    assert.equal(rejected.errorCode, ErrorCode.INVALID_RECORD);
+    assert.match(rejected.errorMessage ?? '', /decompresses to 1001 bytes, more than the allowed 1000$/);
+  }
+});

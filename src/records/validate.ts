@@ -12,7 +12,7 @@ import {
   NONE,
 } from './batch.ts';
 import type { BlockBudget } from './block-budget.ts';
-import { MAX_WALK_BYTES, walkLargeBlock } from './block-walk.ts';
+import { largestRecordBytes, MAX_WALK_BYTES, walkLargeBlock } from './block-walk.ts';
 import { replaceBlock } from './builder.ts';
 import { checkFraming } from './framing.ts';
 import { highHalf, lowHalf } from './int64.ts';
@@ -31,6 +31,8 @@ export interface ProduceRules {
   /** `topic-partition`, for error messages. */
   readonly name: string;
   readonly maxMessageBytes: number;
+  /** Limit for each record of a compressed batch, excluding its length prefix. Unlimited if omitted. */
+  readonly maxDecompressedRecordBytes?: number;
   /** The batch must fit in a segment. */
   readonly segmentBytes: number;
   /** Whether every record must have a key. */
@@ -128,7 +130,13 @@ export class ProduceValidator {
     if (this.#compute.validateBatch === undefined || !keepsCodec || checkHeaderFields(view) !== null)
       return this.#validateFully(rules);
     const { buffer, start, end } = this;
-    return this.#compute.validateBatch(buffer, start, end, MAX_PRODUCED_BLOCK_BYTES, this.#onBatchWalked);
+    // If all records together are within the limit for one record, they need no individual check.
+    const maxOutputBytes = Math.min(this.#maxRecordBytes(rules), MAX_PRODUCED_BLOCK_BYTES);
+    return this.#compute.validateBatch(buffer, start, end, maxOutputBytes, this.#onBatchWalked);
+  }
+
+  #maxRecordBytes({ maxDecompressedRecordBytes = MAX_PRODUCED_BLOCK_BYTES }: ProduceRules): number {
+    return this.#view.codec === 0 ? MAX_INT32 : maxDecompressedRecordBytes;
   }
 
   readonly #onBatchWalked = (walk: RecordWalk | null): void => {
@@ -302,7 +310,7 @@ export class ProduceValidator {
    */
   #validateBlock(buffer: Buffer, start: number, end: number): void {
     const rules = this.#rules as ProduceRules;
-    if (end - start <= MAX_WALK_BYTES) {
+    if (end - start <= Math.min(MAX_WALK_BYTES, this.#maxRecordBytes(rules))) {
       const walk = this.#compute.walkRecords(buffer, start, end, this.#view.recordCount);
       if (this.#passesFastPath(rules, walk)) {
         this.#applyWalk(walk);
@@ -337,13 +345,20 @@ export class ProduceValidator {
   /** Returns false if the batch is rejected. */
   *#inspect(rules: ProduceRules, block: Buffer): Steps<boolean> {
     const view = this.#view;
-    if (block.length > MAX_WALK_BYTES) {
+    const maxRecordBytes = this.#maxRecordBytes(rules);
+    if (block.length > Math.min(MAX_WALK_BYTES, maxRecordBytes)) {
       const range = { start: 0, end: block.length };
       const walk = yield* walkLargeBlock(this.#compute, block, range, view.recordCount);
       if (walk.status === 'corrupt')
         return this.#reject(
           ErrorCode.INVALID_RECORD,
           `The batch for ${rules.name} contains malformed records`,
+        );
+      const recordBytes = block.length > maxRecordBytes ? yield* largestRecordBytes(block) : 0;
+      if (recordBytes > maxRecordBytes)
+        return this.#reject(
+          ErrorCode.INVALID_RECORD,
+          `A record for ${rules.name} decompresses to ${recordBytes} bytes, more than the allowed ${maxRecordBytes}`,
         );
       if (this.#passesFastPath(rules, walk)) {
         this.#applyWalk(walk);
@@ -460,6 +475,7 @@ export class ProduceValidator {
 }
 
 const EMPTY = Buffer.alloc(0);
+const MAX_INT32 = 2 ** 31 - 1;
 const ZSTD = 4;
 /** The first Produce version that allows zstd (KIP-110). */
 const MIN_ZSTD_PRODUCE_VERSION = 7;

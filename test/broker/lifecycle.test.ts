@@ -65,6 +65,7 @@ function createFixture() {
     monotonicMs: () => clock.monotonicMs(),
     metadataOffset: () => 42,
     offlineDirectoryIds: () => [],
+    cordonedDirectoryIds: () => [],
     logger: nullLogger,
   });
   lifecycle.start((error) => {

@@ -47,7 +47,7 @@ testInEnvs('ApiVersions lists the supported APIs, versions and features', async 
   const levels = new Map(
     response.finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel]),
   );
-  assert.equal(levels.get('metadata.version'), 29);
+  assert.equal(levels.get('metadata.version'), 33);
   assert.ok(response.supportedFeatures.some(({ minVersion }) => minVersion === 0));
   const older = await env.wait(harness.client.call(ApiVersions, 3, SOFTWARE));
   assert.ok(older.supportedFeatures.every(({ minVersion }) => minVersion > 0));

@@ -38,10 +38,10 @@ test('odradek acls', async (t) => {
       '-u',
       'user:c',
       '--host',
-      '127.0.0.0/8',
+      'localhost',
       '--dry-run',
     ]);
-    assert.match(stderr, /host 127\.0\.0\.0\/8 never matches/);
+    assert.match(stderr, /host localhost never matches/);
     assert.match(stderr, /principal user:c never matches/);
     assert.match(stderr, /"\*" in app-\* is not a wildcard/);
     assert.match(stdout, /Would add 2 ACLs/);

@@ -16,10 +16,11 @@ import type { Logger } from '../../base/logger.ts';
 import { CallbackTimer, type TimerWheel } from '../../base/timer-wheel.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import type { NodeEndpoint } from '../../metadata/cluster/broker-registration.ts';
+import { isSameDirectories } from '../../metadata/cluster/directory-id.ts';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
-import { hasDirectoryAssignment } from '../../metadata/features/metadata-version.ts';
+import { hasCordonedLogDirs, hasDirectoryAssignment } from '../../metadata/features/metadata-version.ts';
 import { ADVERTISED_FEATURES } from '../../metadata/features/supported-features.ts';
 import type { ControllerChannel } from '../../metadata/channel/controller-channel.ts';
 
@@ -58,6 +59,7 @@ export interface BrokerLifecycleOptions {
   /** Offset of the last metadata record applied on this node. */
   readonly metadataOffset: () => number;
   readonly offlineDirectoryIds: () => readonly Uuid[];
+  readonly cordonedDirectoryIds: () => readonly Uuid[];
   readonly logger: Logger;
 }
 
@@ -70,6 +72,9 @@ export class BrokerLifecycle implements MetadataPublisher {
   #state: LifecycleState = 'starting';
   #brokerEpoch = -1;
   #reportedOfflineDirs: readonly Uuid[] = [];
+  /** The cordoned directories in the last heartbeat that carried them. */
+  #sentCordonedDirs: readonly Uuid[] = [];
+  #canReportCordonedDirs = false;
   #registrationDeadlineMs = 0;
   #shutdownStartMs = 0;
   #heartbeatInFlight = false;
@@ -182,6 +187,9 @@ export class BrokerLifecycle implements MetadataPublisher {
 
   onMetadata(_delta: MetadataDelta, image: MetadataImage): void {
     this.#refreshRegistration(image);
+    this.#canReportCordonedDirs = hasCordonedLogDirs(image.features.metadataVersion);
+    if (!isSameDirectories(this.#cordonedDirs() ?? this.#sentCordonedDirs, this.#sentCordonedDirs))
+      return this.heartbeatNow();
     // Report the new metadata offset promptly, because another broker's controlled shutdown completes only
     // after all brokers have seen the new leaders.
     for (const { inControlledShutdown, fenced } of image.cluster.brokers.values()) {
@@ -218,6 +226,12 @@ export class BrokerLifecycle implements MetadataPublisher {
           },
         );
     });
+  }
+
+  /** Null until the metadata is recent enough to contain the current `cordoned.log.dirs`. */
+  #cordonedDirs(): Uuid[] | null {
+    const isKnown = this.#canReportCordonedDirs && this.hasRegistrationInMetadata;
+    return isKnown ? [...this.#options.cordonedDirectoryIds()] : null;
   }
 
   #registration() {
@@ -334,8 +348,9 @@ export class BrokerLifecycle implements MetadataPublisher {
       wantFence: false,
       wantShutDown: this.#state === 'shutting-down',
       offlineLogDirs: [...this.#options.offlineDirectoryIds()],
-      cordonedLogDirs: null,
+      cordonedLogDirs: this.#cordonedDirs(),
     };
+    this.#sentCordonedDirs = request.cordonedLogDirs ?? this.#sentCordonedDirs;
     const sentMs = this.#options.monotonicMs();
     this.#options.channel.heartbeat(request, (errorCode, response) => {
       this.#heartbeatInFlight = false;

@@ -74,6 +74,10 @@ import {
   UnregisterBrokerRequest,
   UnregisterBrokerResponse,
 } from '../../protocol/messages/unregister-broker.ts';
+import {
+  UnregisterControllerRequest,
+  UnregisterControllerResponse,
+} from '../../protocol/messages/unregister-controller.ts';
 import { UpdateFeaturesRequest, UpdateFeaturesResponse } from '../../protocol/messages/update-features.ts';
 import { wrapInEnvelope } from './envelope.ts';
 import type { ControllerLocation, ControllerRequestSender } from './controller-request-sender.ts';
@@ -116,6 +120,7 @@ const CALLS: Readonly<Record<ControllerApiKey, Call<object, object>>> = {
   [ApiKey.ALLOCATE_PRODUCER_IDS]: defineCall(AllocateProducerIdsRequest, AllocateProducerIdsResponse),
   [ApiKey.CONTROLLER_REGISTRATION]: defineCall(ControllerRegistrationRequest, ControllerRegistrationResponse),
   [ApiKey.ASSIGN_REPLICAS_TO_DIRS]: defineCall(AssignReplicasToDirsRequest, AssignReplicasToDirsResponse),
+  [ApiKey.UNREGISTER_CONTROLLER]: defineCall(UnregisterControllerRequest, UnregisterControllerResponse),
 };
 const DESCRIBE_QUORUM = defineCall(DescribeQuorumRequest, DescribeQuorumResponse);
 const DESCRIBE_METADATA_LOG_REQUEST = {

@@ -1,9 +1,11 @@
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { DynamicBrokerConfigs } from '../../config/dynamic/dynamic-broker-configs.ts';
 import type { CleanerSettings } from '../../log/cleaner/log-cleaner.ts';
+import type { LogDirectory } from '../../log/directory/log-directory.ts';
 import type { LogManager } from '../../log/log-manager.ts';
 import { effectiveBrokerConfig } from '../../metadata/configs/effective-broker-config.ts';
 import type { ConfigurationsImage } from '../../metadata/configs/configurations-image.ts';
+import { hasCordonedLogDirs } from '../../metadata/features/metadata-version.ts';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
@@ -34,6 +36,18 @@ export function logManagerConfigs(
   };
 }
 
+/** Applies the effective `cordoned.log.dirs`, which has no effect below metadata.version 4.3-IV0. */
+export function applyCordonedLogDirs(
+  directories: readonly LogDirectory[],
+  dynamic: DynamicBrokerConfigs,
+  { configs, features }: MetadataImage,
+): void {
+  const paths = hasCordonedLogDirs(features.metadataVersion)
+    ? effectiveBrokerConfig(dynamic, configs).cordonedLogDirs
+    : [];
+  for (const directory of directories) directory.cordoned = paths.includes(directory.path);
+}
+
 /**
  * Applies dynamic broker config changes to the log manager. Broker configs that are topic defaults, such as
  * `log.cleaner.min.cleanable.ratio`, are handled by `TopicSettingsCache`.
@@ -48,7 +62,8 @@ export class DynamicLogConfigs implements MetadataPublisher {
   }
 
   onMetadata(delta: MetadataDelta, image: MetadataImage): void {
-    if (delta.configs === null) return;
+    if (delta.configs === null && delta.features === null) return;
+    applyCordonedLogDirs(this.#logs.directories, this.#configs, image);
     const { cleaner, producerIdExpirationMs } = logManagerConfigs(this.#configs, image.configs);
     this.#logs.setProducerIdExpiration(producerIdExpirationMs);
     if (cleaner !== undefined) this.#logs.cleaner?.reconfigure(cleaner);

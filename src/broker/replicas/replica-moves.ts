@@ -84,6 +84,7 @@ export class ReplicaMoves {
     const directory = logs.directories.find((candidate) => candidate.path === path);
     if (directory === undefined) return ErrorCode.LOG_DIR_NOT_FOUND;
     if (directory.offline) return ErrorCode.KAFKA_STORAGE_ERROR;
+    if (directory.cordoned) return ErrorCode.INVALID_REPLICA_ASSIGNMENT;
     const partition = find(topic, index);
     if (partition === null) {
       // As in Kafka, the directory is remembered in case the replica is assigned to this broker later.

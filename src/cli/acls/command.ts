@@ -55,7 +55,7 @@ export function aclsCommand(): Command {
     )
     .option(
       '--host <address>',
-      'client IP address the ACL applies to (repeatable; default: any host)',
+      'client IP address or CIDR block (repeatable; default: any host)',
       collectValues,
     )
     .option('--prefixed', 'treat each resource name as a prefix')

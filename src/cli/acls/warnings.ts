@@ -1,14 +1,15 @@
 import { type AclBinding, AclPattern } from '../../client/admin/acls.ts';
 import { isIpAddress } from '../../io/node/ip-address.ts';
+import { parseCidr } from '../../metadata/acls/cidr.ts';
 
 /**
  * Returns warnings for an ACL that the cluster accepts but that is unlikely to match the intended requests.
  */
 export function aclWarnings({ host, principal, resourceName, patternType }: AclBinding): string[] {
   const warnings: string[] = [];
-  if (host !== '*' && !isIpAddress(host))
+  if (host !== '*' && !isIpAddress(host) && parseCidr(host) === null)
     warnings.push(
-      `host ${host} never matches: an ACL takes one IP address or "*", not a range, list or host name.`,
+      `host ${host} never matches: an ACL takes one IP address, a CIDR block or "*", not a list or host name.`,
     );
   if (!principal.startsWith('User:'))
     warnings.push(

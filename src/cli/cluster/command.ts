@@ -13,7 +13,7 @@ import { THROTTLE_HELP } from '../reassignment/throttle.ts';
 import { decommission, rebalance } from './balancing.ts';
 import { checkHealth } from './health.ts';
 import { describeCluster } from './describe.ts';
-import { unregisterBrokers } from './unregister.ts';
+import { unregisterBrokers, unregisterControllers } from './unregister.ts';
 import { upgradeFeatures } from './upgrade.ts';
 import { addControllers, removeControllers } from './voters.ts';
 import { type Example, withExamples } from '../help-examples.ts';
@@ -32,7 +32,7 @@ const EXAMPLES: readonly Example[] = [
   ['Unregister a decommissioned broker', 'odradek cluster unregister 5'],
   [
     'Check whether the metadata version can be upgraded',
-    'odradek cluster upgrade metadata.version=4.2 --dry-run',
+    'odradek cluster upgrade metadata.version=4.4 --dry-run',
   ],
 ];
 
@@ -82,8 +82,11 @@ export function clusterCommand(): Command {
     .description('Unregister brokers that have been permanently shut down.')
     .option('--force', 'unregister even if the broker is running or has the only replica of a partition')
     .action(unregisterBrokers);
+  withControllerOptions(cluster.command('unregister-controller <node-id...>'))
+    .description('Unregister controllers that have been removed from the quorum and shut down.')
+    .action(unregisterControllers);
   withControllerOptions(cluster.command('upgrade <feature=level...>'))
-    .description('Set feature levels, e.g. kraft.version=1 or metadata.version=4.2.')
+    .description('Set feature levels, e.g. kraft.version=1 or metadata.version=4.4.')
     .option('--downgrade', 'allow downgrades that do not lose metadata')
     .option('--dry-run', 'validate the change without applying it')
     .action(upgradeFeatures);

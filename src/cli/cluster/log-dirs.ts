@@ -77,8 +77,14 @@ function bySize(a: LogDirReplica, b: LogDirReplica): number {
   return a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1;
 }
 
-function toJson({ replicas, error, ...directory }: BrokerLogDir) {
-  return { ...directory, offline: error !== null, error: error?.message ?? null, replicas };
+function toJson({ replicas, error, isCordoned, ...directory }: BrokerLogDir) {
+  return {
+    ...directory,
+    cordoned: isCordoned,
+    offline: error !== null,
+    error: error?.message ?? null,
+    replicas,
+  };
 }
 
 function printLogDir(
@@ -97,8 +103,9 @@ function printLogDir(
     usableBytes === null || totalBytes === null
       ? ''
       : `, ${formatBytes(usableBytes)} of ${formatBytes(totalBytes)} free`;
+  const state = directory.isCordoned ? ', cordoned' : '';
   session.out(
-    `broker ${broker}  ${path}  ${formatBytes(sizeBytes)} in ${pluralize(replicas.length, 'partition')}${freeSpace}`,
+    `broker ${broker}  ${path}  ${formatBytes(sizeBytes)} in ${pluralize(replicas.length, 'partition')}${freeSpace}${state}`,
   );
   if (flags.summary === true || replicas.length === 0) return;
   const sizes = replicas.map((replica) => formatBytes(replica.sizeBytes));

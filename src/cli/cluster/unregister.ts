@@ -1,6 +1,6 @@
 import { isOperationalError } from '../../base/printable.ts';
 import { type BrokerDescription, describeBrokers } from '../../client/admin/cluster-description.ts';
-import { describeQuorum, unregisterBroker } from '../../client/admin/quorum-admin.ts';
+import { describeQuorum, unregisterBroker, unregisterController } from '../../client/admin/quorum-admin.ts';
 import { type ConnectionFlags, parseInteger } from '../command-options.ts';
 import { formatSomePartitions } from '../groups/topic-argument.ts';
 import { withSession, type Session } from '../session.ts';
@@ -43,6 +43,29 @@ export async function unregisterBrokers(brokers: readonly string[], flags: Unreg
     for (const id of ids) {
       await unregisterBroker(session.admin, id);
       if (!session.json) session.out(`Unregistered broker ${id}.`);
+    }
+    if (session.json) session.out(JSON.stringify({ unregistered: ids }, null, 2));
+  });
+}
+
+/** Implements `odradek cluster unregister-controller`. */
+export async function unregisterControllers(
+  controllers: readonly string[],
+  flags: ConnectionFlags,
+): Promise<void> {
+  const ids = [...new Set(controllers.map((text) => parseInteger('controller', text)))];
+  await withSession(flags, async (session) => {
+    const { replicas } = await describeQuorum(session.admin);
+    // A voter can become the active controller, so its supported feature levels must keep counting.
+    const voter = replicas.find(({ nodeId, role }) => ids.includes(nodeId) && role !== 'observer');
+    if (voter !== undefined)
+      throw new PreconditionError(
+        `controller ${voter.nodeId} is a voter; run "odradek cluster remove-controller ${voter.nodeId}" and ` +
+          'stop it first',
+      );
+    for (const id of ids) {
+      await unregisterController(session.admin, id);
+      if (!session.json) session.out(`Unregistered controller ${id}.`);
     }
     if (session.json) session.out(JSON.stringify({ unregistered: ids }, null, 2));
   });

@@ -78,6 +78,8 @@ export interface LogDirDescription {
   /** The size of the volume, or null if the broker does not report it. */
   readonly totalBytes: number | null;
   readonly usableBytes: number | null;
+  /** Whether the directory receives no new replicas (`cordoned.log.dirs`). */
+  readonly isCordoned: boolean;
   readonly replicas: readonly LogDirReplica[];
   /** Null if the directory is online. */
   readonly error: ClientError | null;
@@ -94,10 +96,11 @@ export async function describeLogDirs(admin: Admin, broker: number): Promise<Log
   // Brokers send an empty result to unauthorized clients.
   if (response.results.length === 0) throw responseError(operation, ErrorCode.CLUSTER_AUTHORIZATION_FAILED);
   return response.results
-    .map(({ errorCode, logDir, topics, totalBytes, usableBytes }) => ({
+    .map(({ errorCode, logDir, topics, totalBytes, usableBytes, isCordoned }) => ({
       path: logDir,
       totalBytes: totalBytes < 0 ? null : totalBytes,
       usableBytes: usableBytes < 0 ? null : usableBytes,
+      isCordoned,
       replicas: topics.flatMap(({ name, partitions }) =>
         partitions.map(({ partitionIndex, partitionSize, offsetLag, isFutureKey }) => ({
           topic: name,

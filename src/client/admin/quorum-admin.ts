@@ -14,11 +14,16 @@ import {
 import type { Admin } from './admin.ts';
 import { defineCall } from '../apis.ts';
 import { responseError, type ClientError } from '../client-error.ts';
+import {
+  UnregisterControllerRequest,
+  UnregisterControllerResponse,
+} from '../../protocol/messages/unregister-controller.ts';
 
 const DESCRIBE_QUORUM = defineCall(DescribeQuorumRequest, DescribeQuorumResponse);
 const ADD_RAFT_VOTER = defineCall(AddRaftVoterRequest, AddRaftVoterResponse);
 const REMOVE_RAFT_VOTER = defineCall(RemoveRaftVoterRequest, RemoveRaftVoterResponse);
 const UNREGISTER_BROKER = defineCall(UnregisterBrokerRequest, UnregisterBrokerResponse);
+const UNREGISTER_CONTROLLER = defineCall(UnregisterControllerRequest, UnregisterControllerResponse);
 
 export const METADATA_TOPIC = '__cluster_metadata';
 /** How long the leader waits for a new voter before responding with a timeout. */
@@ -164,6 +169,18 @@ export async function unregisterBroker(admin: Admin, brokerId: number): Promise<
     UNREGISTER_BROKER,
     () => ({ brokerId }),
     changeErrorExtractor(`unregister broker ${brokerId}`, ErrorCode.BROKER_ID_NOT_REGISTERED),
+  );
+}
+
+/**
+ * Removes the registration of a controller that has been shut down.
+ * @throws ClientError
+ */
+export async function unregisterController(admin: Admin, controllerId: number): Promise<void> {
+  await admin.requestController(
+    UNREGISTER_CONTROLLER,
+    () => ({ controllerId }),
+    changeErrorExtractor(`unregister controller ${controllerId}`, ErrorCode.CONTROLLER_ID_NOT_REGISTERED),
   );
 }
 

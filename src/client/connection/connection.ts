@@ -35,6 +35,9 @@ import { ApiVersionTable } from './api-version-table.ts';
 import type { PeerSecurity } from '../../security/peer-security.ts';
 import { authenticateWithSasl } from './sasl-exchange.ts';
 
+/** ApiVersions v5 adds only ids that this client does not send, and costs a round trip before Kafka 4.4. */
+const HANDSHAKE_VERSION = 4;
+
 /** Counters that several connections can share. Byte counts include the size prefix of each frame. */
 export class ConnectionTraffic {
   requests = 0;
@@ -115,7 +118,7 @@ export class Connection {
     this.#options = options;
     this.#onClosed = onClosed;
     const handler: NetworkHandler = {
-      onOpen: () => this.#negotiate(API_VERSIONS.maxVersion),
+      onOpen: () => this.#negotiate(HANDSHAKE_VERSION),
       onFrames: (frames) => this.#onFrames(frames),
       onClose: (_connection, reason, detail) => this.#onNetworkClose(reason, detail),
       onDrain: () => undefined,
@@ -290,7 +293,7 @@ export class Connection {
     this.#versions = new ApiVersionTable(result.apiKeys);
     if (result.errorCode === ErrorCode.UNSUPPORTED_VERSION) {
       const version = this.#versions.latestUsableVersion(API_VERSIONS as Call<never, unknown>);
-      if (version >= 0 && version < API_VERSIONS.maxVersion) {
+      if (version >= 0 && version < HANDSHAKE_VERSION) {
         this.#negotiate(version);
         return;
       }

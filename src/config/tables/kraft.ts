@@ -63,6 +63,20 @@ export const kraftConfigs = {
     importance: 'HIGH',
     doc: 'Time that a candidate waits for votes before starting a new election.',
   }),
+  'controller.quorum.fetch.max.bytes': int({
+    default: 1_048_576,
+    rule: atLeast(1),
+    importance: 'LOW',
+    doc:
+      'Maximum size of the metadata records that a node requests in one fetch, capped at 8 MiB. ' +
+      'A larger batch is still returned.',
+  }),
+  'controller.quorum.fetch.snapshot.max.bytes': int({
+    default: 1_048_576,
+    rule: atLeast(1),
+    importance: 'LOW',
+    doc: 'Maximum size of the snapshot chunk that a node requests in one fetch, capped at 8 MiB.',
+  }),
   'controller.quorum.fetch.timeout.ms': int({
     default: 2000,
     rule: atLeast(0),

@@ -13,6 +13,12 @@ export const logConfigs = {
     importance: 'HIGH',
     doc: 'Whether a missing topic is created automatically when a client requests its metadata.',
   }),
+  'cordoned.log.dirs': list({
+    default: '',
+    importance: 'MEDIUM',
+    updateMode: 'per-broker',
+    doc: 'Log directories that receive no new replicas, or * for all of them.',
+  }),
   'create.topic.policy.class.name': javaClass({
     default: null,
     importance: 'LOW',

@@ -23,6 +23,12 @@ export const remoteLogMetadataConfigs = {
     importance: 'LOW',
     doc: 'Maximum time to retry initialization of the metadata manager.',
   }),
+  'remote.log.metadata.topic.min.isr': short({
+    default: 2,
+    rule: atLeast(1),
+    importance: 'LOW',
+    doc: 'Minimum number of in-sync replicas of the remote log metadata topic.',
+  }),
   'remote.log.metadata.topic.num.partitions': int({
     default: 50,
     rule: atLeast(1),

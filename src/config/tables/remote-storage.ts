@@ -17,6 +17,20 @@ export const remoteStorageConfigs = {
     updateMode: 'cluster-wide',
     doc: 'Local retention time of a tiered partition; -2 uses the overall retention time.',
   }),
+  'log.remote.copy.lag.bytes': long({
+    default: -1,
+    rule: atLeast(-1),
+    importance: 'MEDIUM',
+    updateMode: 'cluster-wide',
+    doc: 'Size of newer local data after which a segment is copied to remote storage.',
+  }),
+  'log.remote.copy.lag.ms': long({
+    default: 0,
+    rule: atLeast(-1),
+    importance: 'MEDIUM',
+    updateMode: 'cluster-wide',
+    doc: 'Age after which a segment is copied to remote storage.',
+  }),
   'remote.fetch.max.wait.ms': int({
     default: 500,
     rule: atLeast(1),
@@ -37,6 +51,13 @@ export const remoteStorageConfigs = {
     importance: 'LOW',
     updateMode: 'cluster-wide',
     doc: 'Size of the local disk cache for index files fetched from remote storage.',
+  }),
+  'remote.log.index.file.cache.ttl.ms': long({
+    default: 900_000,
+    rule: atLeast(-1),
+    importance: 'LOW',
+    internal: true,
+    doc: 'Time that an unused remote index file stays in the cache; -1 means unlimited.',
   }),
   'remote.log.manager.copier.thread.pool.size': int({
     default: 10,

@@ -57,6 +57,12 @@ export const replicationConfigs = {
     importance: 'MEDIUM',
     doc: "Number of requests between purges of Kafka's fetch purgatory.",
   }),
+  'follower.fetch.last.tiered.offset.enable': boolean({
+    default: false,
+    importance: 'MEDIUM',
+    updateMode: 'cluster-wide',
+    doc: 'Whether an empty follower of a tiered partition skips the offsets that are in remote storage.',
+  }),
   'follower.replication.throttled.rate': long({
     default: LONG_MAX,
     rule: atLeast(0),

@@ -150,6 +150,20 @@ export const securityConfigs = {
     updateMode: 'per-broker',
     doc: 'SASL mechanism for inter-broker connections.',
   }),
+  'sasl.oauthbearer.allow.unverified.audience': boolean({
+    default: false,
+    importance: 'MEDIUM',
+    doc:
+      'Whether tokens with any audience are accepted if no audience is expected. An explicit false ' +
+      'requires sasl.oauthbearer.expected.audience.',
+  }),
+  'sasl.oauthbearer.allow.unverified.issuer': boolean({
+    default: false,
+    importance: 'MEDIUM',
+    doc:
+      'An explicit false requires sasl.oauthbearer.expected.issuer. Otherwise tokens of any issuer ' +
+      'are accepted if no issuer is expected.',
+  }),
   'sasl.oauthbearer.assertion.algorithm': string({
     default: 'RS256',
     rule: oneOfIgnoringCase('ES256', 'RS256'),
@@ -223,12 +237,12 @@ export const securityConfigs = {
   }),
   'sasl.oauthbearer.expected.audience': list({
     default: '',
-    importance: 'LOW',
+    importance: 'HIGH',
     doc: 'Accepted audiences; a token must name at least one of them.',
   }),
   'sasl.oauthbearer.expected.issuer': string({
     default: null,
-    importance: 'LOW',
+    importance: 'HIGH',
     doc: 'Issuer that a token must name.',
   }),
   'sasl.oauthbearer.jwks.endpoint.refresh.ms': long({

@@ -96,6 +96,13 @@ export const serverConfigs = {
     importance: 'LOW',
     doc: "Java classes that report Kafka's Yammer metrics.",
   }),
+  'max.decompressed.message.bytes': int({
+    default: 2_147_483_639,
+    rule: between(1, 2147483639),
+    importance: 'MEDIUM',
+    updateMode: 'cluster-wide',
+    doc: 'Maximum decompressed size of one record in a compressed batch that is produced.',
+  }),
   'max.incremental.fetch.session.cache.slots': int({
     default: 1000,
     rule: atLeast(0),

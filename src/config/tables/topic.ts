@@ -165,6 +165,15 @@ export const topicConfigs = {
       doc: 'Maximum time that a record can remain uncompacted.',
     }),
   },
+  'max.decompressed.message.bytes': {
+    serverDefaults: ['max.decompressed.message.bytes'],
+    ...int({
+      default: 2_147_483_639,
+      rule: between(1, 2147483639),
+      importance: 'MEDIUM',
+      doc: 'Maximum decompressed size of one record in a compressed batch that is produced.',
+    }),
+  },
   'max.message.bytes': {
     serverDefaults: ['message.max.bytes'],
     ...int({
@@ -234,6 +243,24 @@ export const topicConfigs = {
       default: false,
       importance: 'MEDIUM',
       doc: 'Whether new segment files are preallocated to their full size.',
+    }),
+  },
+  'remote.copy.lag.bytes': {
+    serverDefaults: ['log.remote.copy.lag.bytes'],
+    ...long({
+      default: -1,
+      rule: atLeast(-1),
+      importance: 'MEDIUM',
+      doc: 'Size of newer local data after which a segment is copied to remote storage.',
+    }),
+  },
+  'remote.copy.lag.ms': {
+    serverDefaults: ['log.remote.copy.lag.ms'],
+    ...long({
+      default: 0,
+      rule: atLeast(-1),
+      importance: 'MEDIUM',
+      doc: 'Age after which a segment is copied to remote storage.',
     }),
   },
   'remote.log.copy.disable': {

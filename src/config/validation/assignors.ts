@@ -15,6 +15,10 @@ export const SERVER_ASSIGNORS = {
     ['simple', 'simple'],
     [`${JAVA_PACKAGE}.SimpleAssignor`, 'simple'],
   ]),
+  'group.streams.assignors': new Map([
+    ['sticky', 'sticky'],
+    ['org.apache.kafka.coordinator.group.streams.assignor.StickyTaskAssignor', 'sticky'],
+  ]),
 } as const;
 
 type AssignorConfig = keyof typeof SERVER_ASSIGNORS;

@@ -26,6 +26,17 @@ const ORDERED: readonly (readonly [NumberConfigName, NumberConfigName])[] = [
   ['group.streams.min.session.timeout.ms', 'group.streams.session.timeout.ms'],
   ['group.streams.session.timeout.ms', 'group.streams.max.session.timeout.ms'],
   ['group.streams.num.standby.replicas', 'group.streams.max.standby.replicas'],
+  ['group.streams.num.warmup.replicas', 'group.streams.max.warmup.replicas'],
+  ['group.streams.min.task.offset.interval.ms', 'group.streams.task.offset.interval.ms'],
+  ['group.share.min.delivery.count.limit', 'group.share.delivery.count.limit'],
+  ['group.share.delivery.count.limit', 'group.share.max.delivery.count.limit'],
+  ['group.share.min.partition.max.record.locks', 'group.share.partition.max.record.locks'],
+  ['group.consumer.min.assignment.interval.ms', 'group.consumer.assignment.interval.ms'],
+  ['group.consumer.assignment.interval.ms', 'group.consumer.max.assignment.interval.ms'],
+  ['group.share.min.assignment.interval.ms', 'group.share.assignment.interval.ms'],
+  ['group.share.assignment.interval.ms', 'group.share.max.assignment.interval.ms'],
+  ['group.streams.min.assignment.interval.ms', 'group.streams.assignment.interval.ms'],
+  ['group.streams.assignment.interval.ms', 'group.streams.max.assignment.interval.ms'],
 ];
 
 /** Pairs in which the first value must be less than the second. */
@@ -48,6 +59,7 @@ export function checkConstraints(config: ConfigReader, report: ReportProblem): v
     const limit = config.get(high);
     if (config.get(low) >= limit) report(low, `allowed: less than ${high}, which is ${limit}`);
   }
+  checkRecordLocks(config, report);
   checkLogTimes(config, report);
   checkNodeId(config, report);
   checkNetworkLimits(config, report);
@@ -57,6 +69,14 @@ export function checkConstraints(config: ConfigReader, report: ReportProblem): v
       'log.cleaner.dedupe.buffer.size',
       `allowed: more than ${MIN_DEDUPE_BUFFER_BYTES} bytes per cleaner thread (log.cleaner.threads)`,
     );
+}
+
+/** Before Kafka 4.3 introduced the maximum, values above its default were valid. They remain so. */
+function checkRecordLocks(config: ConfigReader, report: ReportProblem): void {
+  const high = 'group.share.max.partition.max.record.locks';
+  const limit = config.get(high);
+  if (config.isSet(high) && config.get('group.share.partition.max.record.locks') > limit)
+    report('group.share.partition.max.record.locks', `allowed: at most ${high}, which is ${limit}`);
 }
 
 function checkLogTimes(config: ConfigReader, report: ReportProblem): void {

@@ -31,3 +31,27 @@ test("group configs are validated against the broker's bounds and against each o
     'consumer.session.timeout.ms must be greater than consumer.heartbeat.interval.ms',
   );
 });
+
+test("only the configs that a group sets are checked, and the others count with the broker's values", () => {
+  const settings = {
+    'group.consumer.min.session.timeout.ms': '1000',
+    'group.consumer.session.timeout.ms': '6000',
+    'group.consumer.max.session.timeout.ms': '10000',
+  };
+  assert.equal(validate({ 'share.delivery.count.limit': '3' }, settings), null);
+  assert.match(
+    validate({ 'consumer.heartbeat.interval.ms': '6000' }, settings) ?? '',
+    /must be greater than/,
+  );
+});
+
+test('dead-letter topic names, streams assignors and rack tags are validated', () => {
+  for (const [name, valid, invalid, message] of [
+    ['errors.deadletterqueue.topic.name', '_dlq', '__dlq', /must not start with __/],
+    ['streams.assignor.name', 'sticky', 'uniform', /unknown assignor uniform; allowed: sticky$/],
+    ['streams.rack.aware.assignment.tags', 'zone, rack', 'zone, zone', /more than once/],
+  ] as const) {
+    assert.equal(validate({ [name]: valid }), null);
+    assert.match(validate({ [name]: invalid }) ?? '', message);
+  }
+});

@@ -18,10 +18,8 @@ interface IgnoredConfigs<Name extends string> {
   readonly prefixes?: readonly string[];
 }
 
-const NO_SHARE_GROUPS = 'share groups are not supported';
-const NO_STREAMS_GROUPS = 'streams groups are not supported';
+const SINGLE_THREAD = 'this work runs on a single thread';
 const NO_TIERED_STORAGE = 'tiered storage is not supported';
-const NO_CLIENT_METRICS = 'client metrics are not collected';
 
 const IGNORED_BROKER_CONFIGS: readonly IgnoredConfigs<BrokerConfigName>[] = [
   {
@@ -30,14 +28,30 @@ const IGNORED_BROKER_CONFIGS: readonly IgnoredConfigs<BrokerConfigName>[] = [
       'alter.config.policy.class.name',
       'client.quota.callback.class',
       'create.topic.policy.class.name',
+      'group.share.dlq.manager.class.name',
+      'group.share.persister.class.name',
+      'group.streams.topology.description.plugin.class',
       'kafka.metrics.reporters',
       'metric.reporters',
       'principal.builder.class',
     ],
   },
   {
-    reason: 'this work runs on a single thread',
-    names: ['background.threads', 'group.coordinator.threads', 'num.replica.alter.log.dirs.threads'],
+    reason: SINGLE_THREAD,
+    names: [
+      'background.threads',
+      'group.consumer.assignor.offload.enable',
+      'group.coordinator.background.threads',
+      'group.coordinator.threads',
+      'group.share.assignor.offload.enable',
+      'group.streams.assignor.offload.enable',
+      'num.replica.alter.log.dirs.threads',
+      'share.coordinator.threads',
+    ],
+  },
+  {
+    reason: 'coordinators do not cache write buffers',
+    names: ['group.coordinator.cached.buffer.max.bytes', 'share.coordinator.cached.buffer.max.bytes'],
   },
   {
     reason: 'delayed operations are removed when they complete',
@@ -45,6 +59,7 @@ const IGNORED_BROKER_CONFIGS: readonly IgnoredConfigs<BrokerConfigName>[] = [
       'delete.records.purgatory.purge.interval.requests',
       'fetch.purgatory.purge.interval.requests',
       'producer.purgatory.purge.interval.requests',
+      'share.fetch.purgatory.purge.interval.requests',
     ],
   },
   {
@@ -58,7 +73,6 @@ const IGNORED_BROKER_CONFIGS: readonly IgnoredConfigs<BrokerConfigName>[] = [
       'metrics.sample.window.ms',
     ],
   },
-  { reason: NO_CLIENT_METRICS, names: ['telemetry.max.bytes'] },
   {
     reason: 'not implemented in this version',
     names: [
@@ -76,13 +90,13 @@ const IGNORED_BROKER_CONFIGS: readonly IgnoredConfigs<BrokerConfigName>[] = [
     reason: 'two-phase commit is not supported',
     names: ['transaction.two.phase.commit.enable'],
   },
-  { reason: NO_SHARE_GROUPS, names: [], prefixes: ['group.share.', 'share.'] },
-  { reason: NO_STREAMS_GROUPS, names: [], prefixes: ['group.streams.'] },
+  { reason: 'share groups are enabled by the share.version feature', names: ['group.share.enable'] },
   {
     reason: NO_TIERED_STORAGE,
-    names: [],
+    names: ['follower.fetch.last.tiered.offset.enable'],
     prefixes: [
       'log.local.retention.',
+      'log.remote.copy.',
       'remote.fetch.',
       'remote.list.offsets.',
       'remote.log.index.',
@@ -122,13 +136,19 @@ const IGNORED_TOPIC_CONFIGS: readonly IgnoredConfigs<TopicConfigName>[] = [
   {
     reason: NO_TIERED_STORAGE,
     names: [],
-    prefixes: ['local.retention.', 'remote.log.'],
+    prefixes: ['local.retention.', 'remote.copy.', 'remote.log.'],
   },
 ];
 
 const IGNORED_GROUP_CONFIGS: readonly IgnoredConfigs<GroupConfigName>[] = [
-  { reason: NO_SHARE_GROUPS, names: [], prefixes: ['share.'] },
-  { reason: NO_STREAMS_GROUPS, names: [], prefixes: ['streams.'] },
+  {
+    reason: SINGLE_THREAD,
+    names: [
+      'consumer.assignor.offload.enable',
+      'share.assignor.offload.enable',
+      'streams.assignor.offload.enable',
+    ],
+  },
 ];
 
 const IGNORED_CONFIGS = {
@@ -136,8 +156,7 @@ const IGNORED_CONFIGS = {
   topic: IGNORED_TOPIC_CONFIGS,
   group: IGNORED_GROUP_CONFIGS,
   quota: [],
-  // The empty prefix matches every name.
-  clientMetrics: [{ reason: NO_CLIENT_METRICS, names: [], prefixes: [''] }],
+  clientMetrics: [],
 } as const satisfies Readonly<Record<string, readonly IgnoredConfigs<string>[]>>;
 
 /** The kind of resource that a config applies to. */
@@ -153,15 +172,6 @@ export function ignoredReason(kind: ConfigKind, name: string): string | null {
 }
 
 /**
- * Values from Kafka's sample configuration files. They match this version's behavior, so they cause no
- * warning.
- */
-const HARMLESS_VALUES: ReadonlyMap<string, string> = new Map([
-  ['share.coordinator.state.topic.min.isr', '1'],
-  ['share.coordinator.state.topic.replication.factor', '1'],
-]);
-
-/**
  * Returns one warning per reason for broker settings that have no effect, followed by the warnings about
  * callback handlers and unsigned OAuth tokens.
  * @param isDefault whether a setting equals its default or has no parsed value; such settings cause no
@@ -171,7 +181,7 @@ export function ignoredConfigWarnings(settings: Settings, isDefault: (name: stri
   const byReason = new Map<string, string[]>();
   for (const [name, setting] of settings) {
     const reason = ignoredReason('broker', name);
-    if (reason === null || isDefault(name) || setting.text.trim() === HARMLESS_VALUES.get(name)) continue;
+    if (reason === null || isDefault(name)) continue;
     byReason.set(reason, [...(byReason.get(reason) ?? []), `${name} (${setting.origin})`]);
   }
   const lines = [...byReason].map(

@@ -1,9 +1,14 @@
 import { assert } from '../../base/assert.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import type { BrokerRegistration } from '../../metadata/cluster/broker-registration.ts';
-import { isOnlineDirectory, isReservedDirectory } from '../../metadata/cluster/directory-id.ts';
+import {
+  isOnlineDirectory,
+  isReservedDirectory,
+  isSameDirectories,
+} from '../../metadata/cluster/directory-id.ts';
 import { type MetadataRecord, metadataRecord } from '../../metadata/metadata-record.ts';
 import { directoryOf, type PartitionRegistration } from '../../metadata/topics/partition-registration.ts';
+import { hasCordonedLogDirs } from '../../metadata/features/metadata-version.ts';
 import { ELR_FEATURE } from '../../metadata/features/supported-features.ts';
 import type { TopicImage } from '../../metadata/topics/topics-image.ts';
 import { type ControllerContext, isActive, isDirectoryOnline, topicRules } from '../controller-context.ts';
@@ -280,6 +285,17 @@ export function handleOfflineDirectories(
   ];
 }
 
+/** Records the cordoned directories of a heartbeat if they have changed. Null means not reported. */
+export function handleCordonedDirectories(
+  { state }: ControllerContext,
+  broker: BrokerRegistration,
+  cordoned: readonly Uuid[] | null,
+): MetadataRecord[] {
+  if (cordoned === null || !hasCordonedLogDirs(state.image.features.metadataVersion)) return [];
+  if (isSameDirectories(cordoned, broker.cordonedLogDirs ?? [])) return [];
+  return [registrationChange(broker, { cordonedLogDirs: [...cordoned] })];
+}
+
 /**
  * Generates up to `maxRecords` records that update the ISR and leader of `partitions` after a broker change.
  */
@@ -341,9 +357,12 @@ function distinct(partitions: readonly TopicIdPartition[]): TopicIdPartition[] {
  */
 function registrationChange(
   broker: BrokerRegistration,
-  change: { fenced?: number; inControlledShutdown?: number; logDirs?: Uuid[] },
+  change: { fenced?: number; inControlledShutdown?: number; logDirs?: Uuid[]; cordonedLogDirs?: Uuid[] },
 ): MetadataRecord {
-  const version = change.logDirs !== undefined ? 2 : change.inControlledShutdown !== undefined ? 1 : 0;
+  let version = 0;
+  if (change.cordonedLogDirs !== undefined) version = 3;
+  else if (change.logDirs !== undefined) version = 2;
+  else if (change.inControlledShutdown !== undefined) version = 1;
   return metadataRecord(
     'BrokerRegistrationChangeRecord',
     {
@@ -351,7 +370,7 @@ function registrationChange(
       brokerEpoch: broker.epoch,
       fenced: change.fenced ?? 0,
       inControlledShutdown: change.inControlledShutdown ?? 0,
-      cordonedLogDirs: null,
+      cordonedLogDirs: change.cordonedLogDirs ?? null,
       logDirs: change.logDirs ?? [],
     },
     version,

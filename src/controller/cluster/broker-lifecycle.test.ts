@@ -27,10 +27,10 @@ test('a new cluster writes its bootstrap records in a transaction', () => {
     harness.log.map((record) => harness.describe(record)),
     [
       'BeginTransactionRecord v0 name="Bootstrap records"',
-      'FeatureLevelRecord v0 name="metadata.version" featureLevel=29',
+      'FeatureLevelRecord v0 name="metadata.version" featureLevel=33',
       'FeatureLevelRecord v0 name="eligible.leader.replicas.version" featureLevel=1',
       'FeatureLevelRecord v0 name="group.version" featureLevel=1',
-      'FeatureLevelRecord v0 name="share.version" featureLevel=1',
+      'FeatureLevelRecord v0 name="share.version" featureLevel=2',
       'FeatureLevelRecord v0 name="streams.version" featureLevel=1',
       'FeatureLevelRecord v0 name="transaction.version" featureLevel=2',
       'ConfigRecord v0 resourceType=4 name="min.insync.replicas" value="2"',
@@ -48,7 +48,7 @@ test('a broker registers as fenced with its record offset as the epoch, and is u
   // The bootstrap records occupy offsets 0 to 8.
   assert.equal(response.brokerEpoch, 9);
   assert.equal(records.length, 1);
-  assert.match(records[0] as string, /^RegisterBrokerRecord v3 brokerId=1 .*brokerEpoch=9 .*logDirs=/);
+  assert.match(records[0] as string, /^RegisterBrokerRecord v4 brokerId=1 .*brokerEpoch=9 .*logDirs=/);
   assert.ok(!(records[0] as string).includes('fenced'), 'fenced is the default');
   const lagging = harness.heartbeat(1, { currentMetadataOffset: 8 });
   assert.deepEqual(lagging.records, []);

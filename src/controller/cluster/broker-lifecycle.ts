@@ -13,6 +13,7 @@ import {
   fenceBrokerIncrementally,
   releaseRetainedLeadership,
   retainsLeadership,
+  handleCordonedDirectories,
   handleOfflineDirectories,
   removeBroker,
   bumpLeaderEpochs,
@@ -55,6 +56,8 @@ export function registerBroker(
     inControlledShutdown: isSameIncarnation ? existing.inControlledShutdown : false,
     isMigratingZkBroker: false,
     logDirs: request.logDirs,
+    // Kept until the next heartbeat reports them, so that a restarting broker gets no new replicas.
+    cordonedLogDirs: existing?.cordonedLogDirs ?? null,
   });
   // After a clean shutdown, the broker reports its previous epoch. The field exists only from v3.
   const wasClean = apiVersion >= 3 && existing?.epoch === request.previousBrokerEpoch;
@@ -102,6 +105,7 @@ export function processBrokerHeartbeat(
   const hasLeadershipsToMove = next === 'controlled-shutdown' && context.state.index.leadsAny(broker.id);
   const needsTransition = next !== current || (hasLeadershipsToMove && directoryRecords.length === 0);
   const records = needsTransition ? transition(context, broker, next) : directoryRecords;
+  records.push(...handleCordonedDirectories(context, broker, request.cordonedLogDirs));
   context.heartbeats.touch(broker.id, broker.epoch, request.currentMetadataOffset, nowMs);
   return {
     records,

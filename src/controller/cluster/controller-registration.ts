@@ -1,7 +1,10 @@
 import { ErrorCode } from '../../base/errors.ts';
 import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
 import { metadataRecord } from '../../metadata/metadata-record.ts';
-import { hasControllerRegistration } from '../../metadata/features/metadata-version.ts';
+import {
+  hasControllerRegistration,
+  hasControllerUnregistration,
+} from '../../metadata/features/metadata-version.ts';
 import type { ApiKey } from '../../protocol/api-keys.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import type { ControllerResult } from '../controller-request.ts';
@@ -15,11 +18,6 @@ export function registerController(
   { state }: ControllerContext,
   request: ControllerApis[typeof ApiKey.CONTROLLER_REGISTRATION]['request'],
 ): ControllerResult<ControllerApis[typeof ApiKey.CONTROLLER_REGISTRATION]['response']> {
-  const responseFor = (errorCode: ErrorCode, errorMessage: string | null) => ({
-    throttleTimeMs: 0,
-    errorCode,
-    errorMessage,
-  });
   if (!hasControllerRegistration(state.image.features.metadataVersion)) {
     const message = "The cluster's metadata.version does not support controller registration";
     return { records: [], response: responseFor(ErrorCode.UNSUPPORTED_VERSION, message) };
@@ -33,4 +31,41 @@ export function registerController(
     features: features.map((feature) => ({ ...feature })),
   });
   return { records: [record], isAtomic: true, response: responseFor(ErrorCode.NONE, null) };
+}
+
+/**
+ * Handles UnregisterController, after which the controller no longer limits feature upgrades. The voter set is
+ * unaffected, and a controller that is still running registers again.
+ */
+export function unregisterController(
+  { state, nodeId }: ControllerContext,
+  { controllerId }: ControllerApis[typeof ApiKey.UNREGISTER_CONTROLLER]['request'],
+): ControllerResult<ControllerApis[typeof ApiKey.UNREGISTER_CONTROLLER]['response']> {
+  const reject = (errorCode: ErrorCode, message: string) => ({
+    records: [],
+    response: responseFor(errorCode, message),
+  });
+  if (controllerId === nodeId)
+    return reject(
+      ErrorCode.INVALID_REQUEST,
+      `Controller ${nodeId} is the active controller and cannot be unregistered.`,
+    );
+  if (!hasControllerUnregistration(state.image.features.metadataVersion))
+    return reject(
+      ErrorCode.UNSUPPORTED_VERSION,
+      'Unregistering a controller requires metadata.version 4.4-IV2 or later.',
+    );
+  if (!state.image.cluster.controllers.has(controllerId))
+    return reject(
+      ErrorCode.CONTROLLER_ID_NOT_REGISTERED,
+      `Controller ID ${controllerId} is not currently registered.`,
+    );
+  return {
+    records: [metadataRecord('UnregisterControllerRecord', { controllerId })],
+    response: responseFor(ErrorCode.NONE, null),
+  };
+}
+
+function responseFor(errorCode: ErrorCode, errorMessage: string | null) {
+  return { throttleTimeMs: 0, errorCode, errorMessage };
 }

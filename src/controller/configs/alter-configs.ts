@@ -9,7 +9,7 @@ import {
 } from '../../metadata/configs/config-alterations.ts';
 import { ConfigResourceType } from '../../metadata/configs/configurations-image.ts';
 import { type MetadataRecord, metadataRecord } from '../../metadata/metadata-record.ts';
-import { partitionRecordVersion } from '../../metadata/features/metadata-version.ts';
+import { hasCordonedLogDirs, partitionRecordVersion } from '../../metadata/features/metadata-version.ts';
 import { NO_PARTITION_CHANGE } from '../../metadata/topics/partition-registration.ts';
 import { ELR_FEATURE } from '../../metadata/features/supported-features.ts';
 import type { ApiKey } from '../../protocol/api-keys.ts';
@@ -103,6 +103,11 @@ function changeRecords(
   // resources are validated as a whole.
   const isBroker = resourceType === ConfigResourceType.BROKER;
   const toValidate = isBroker ? new Map([...result].filter(([name]) => altered.has(name))) : result;
+  if (isBroker && altered.has('cordoned.log.dirs') && !hasCordonedLogDirs(features.metadataVersion))
+    return apiError(
+      ErrorCode.INVALID_CONFIG,
+      'cordoned.log.dirs requires metadata.version 4.3-IV0 or later.',
+    );
   const hasElr = features.level(ELR_FEATURE) > 0;
   const error =
     (hasElr ? validateMinInsyncReplicas(alteration, result) : null) ??

@@ -53,6 +53,10 @@ export class ConfigRules {
     this.#dynamic = new DynamicBrokerConfigs(broker);
   }
 
+  get nodeId(): number {
+    return this.#brokerConfig.nodeId;
+  }
+
   get defaultPartitionCount(): number {
     return this.#brokerConfig.get('num.partitions');
   }

@@ -9,10 +9,12 @@ import {
   MAX_RESOURCE_TYPE,
 } from '../../metadata/acls/acl-filter.ts';
 import { type Acl, PatternType } from '../../metadata/acls/acl-index.ts';
+import { parseCidr } from '../../metadata/acls/cidr.ts';
+import { hasCidrAcls, type MetadataVersion } from '../../metadata/features/metadata-version.ts';
 import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
 import { type MetadataRecord, metadataRecord } from '../../metadata/metadata-record.ts';
 import type { ControllerContext } from '../controller-context.ts';
-import { apiError, type ControllerResult } from '../controller-request.ts';
+import { type ApiError, apiError, type ControllerResult } from '../controller-request.ts';
 import type { ApiKey } from '../../protocol/api-keys.ts';
 
 /** Maximum number of ACLs that one request can create or delete, since they are written in a single batch. */
@@ -35,6 +37,8 @@ export function createAcls(
   const results = creations.map((creation) => {
     const errorMessage = validateCreation(creation);
     if (errorMessage !== null) return apiError(ErrorCode.INVALID_REQUEST, errorMessage);
+    const hostError = validateHost(creation.host, state.image.features.metadataVersion);
+    if (hostError !== null) return hostError;
     const { resourcePatternType: patternType, ...rest } = creation;
     const acl = { ...rest, patternType };
     const key = aclKey(acl);
@@ -92,6 +96,21 @@ function validateCreation(creation: Creation): string | null {
   if (!isConcrete(permissionType, MAX_PERMISSION)) return `Invalid permissionType ${permissionType}`;
   if (principal.includes(':')) return null;
   return `Could not parse principal from \`${principal}\` (no colon is present separating the principal type from the principal name)`;
+}
+
+function validateHost(host: string, metadataVersion: MetadataVersion): ApiError | null {
+  if (host === '') return apiError(ErrorCode.INVALID_REQUEST, 'The host of an ACL cannot be empty');
+  if (!host.includes('/')) return null;
+  if (!hasCidrAcls(metadataVersion))
+    return apiError(
+      ErrorCode.UNSUPPORTED_VERSION,
+      'An ACL for a CIDR block requires metadata.version 4.4-IV1 or later',
+    );
+  if (parseCidr(host) !== null) return null;
+  return apiError(
+    ErrorCode.INVALID_REQUEST,
+    `Invalid CIDR notation '${host}': expected a block such as 10.0.0.0/8 or 2001:db8::/32`,
+  );
 }
 
 /**

@@ -1,5 +1,6 @@
 import type { Steps } from '../../base/steps.ts';
 import type { Uuid } from '../../base/uuid.ts';
+import { isCordoned } from '../../metadata/cluster/broker-registration.ts';
 import { UNASSIGNED_DIRECTORY } from '../../metadata/cluster/directory-id.ts';
 import type { MetadataRecord } from '../../metadata/metadata-record.ts';
 import { RECOVERED, partitionToRecord } from '../../metadata/topics/partition-registration.ts';
@@ -75,14 +76,23 @@ export function* placePartitions(
 ): Steps<number[][] | ApiError> {
   // Skip brokers that are still shutting down. Fenced brokers, including those that have completed a
   // shutdown, remain usable because they may come back.
-  const brokers = [...context.state.image.cluster.brokers.values()].filter(
+  const candidates = [...context.state.image.cluster.brokers.values()].filter(
     ({ fenced, inControlledShutdown }) => fenced || !inControlledShutdown,
   );
+  const brokers = candidates.filter((broker) => !isCordoned(broker));
   const placements = yield* placeReplicas(brokers, partitionCount, replicationFactor, context.random);
   if (!('errorCode' in placements)) return placements;
+  const cordonedIds = candidates
+    .filter(isCordoned)
+    .map(({ id }) => id)
+    .sort((a, b) => a - b);
+  const cordonedNote =
+    cordonedIds.length === 0
+      ? ''
+      : ` Brokers whose log directories are all cordoned do not count: ${cordonedIds.join(', ')}.`;
   return apiError(
     placements.errorCode,
-    `Unable to replicate the partition ${replicationFactor} time(s): ${placements.errorMessage}`,
+    `Unable to replicate the partition ${replicationFactor} time(s): ${placements.errorMessage}${cordonedNote}`,
   );
 }
 
@@ -112,9 +122,15 @@ export function validateReplicas(
   if (replicas.length === 0)
     return invalid('The manual partition assignment includes an empty replica list.');
   for (const [i, replica] of replicas.entries()) {
-    if (context.state.image.cluster.broker(replica) === undefined) {
+    const broker = context.state.image.cluster.broker(replica);
+    if (broker === undefined) {
       return invalid(
         `The manual partition assignment includes broker ${replica}, but no such broker is registered.`,
+      );
+    }
+    if (isCordoned(broker)) {
+      return invalid(
+        `The manual partition assignment includes broker ${replica}, but all its log directories are cordoned.`,
       );
     }
     if (replicas.indexOf(replica) !== i) {

@@ -17,6 +17,7 @@ export function produceRules(topic: string, partition: number, config: LogConfig
   return {
     name: `${topic}-${partition}`,
     maxMessageBytes: config.maxMessageBytes,
+    maxDecompressedRecordBytes: config.maxDecompressedMessageBytes,
     segmentBytes: config.segmentBytes,
     compacted: config.cleanupPolicy.includes('compact'),
     logAppendTime: config.messageTimestampType === 'LogAppendTime',

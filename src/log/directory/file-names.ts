@@ -11,6 +11,8 @@ export const META_PROPERTIES_FILE = 'meta.properties';
  * directory.
  */
 export const BOOTSTRAP_FILE = 'bootstrap.checkpoint';
+/** The metadata snapshot at offset 0, relative to the log directory. Only formatting writes it. */
+export const BOOTSTRAP_SNAPSHOT_FILE = '__cluster_metadata-0/00000000000000000000-0000000000.checkpoint';
 export const CLEAN_SHUTDOWN_FILE = '.kafka_cleanshutdown';
 /** The offset up to which each log has been flushed. */
 export const RECOVERY_POINT_FILE = 'recovery-point-offset-checkpoint';

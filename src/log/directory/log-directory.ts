@@ -34,6 +34,8 @@ export class LogDirectory {
    * recovered and the controller does not assume that it has every committed record.
    */
   hasFailedLog = false;
+  /** Whether new replicas should be placed elsewhere (KIP-1066). Existing logs are unaffected. */
+  cordoned = false;
   readonly #lock: DiskLock;
   #offlineCause: Error | null = null;
   readonly #listeners = new Set<(cause: Error) => void>();

@@ -139,7 +139,8 @@ export class LogFactory {
 
   /**
    * Returns the preferred directory if it is online. Otherwise returns the prepared directory or the one with
-   * the fewest logs, restricted to `directoryId` if that is set. Returns null if none is available.
+   * the fewest logs, restricted to `directoryId` if that is set. A cordoned directory is the last resort.
+   * Returns null if none is available.
    */
   #chooseDirectory(name: string, directoryId: Uuid | undefined): LogDirectory | null {
     const isEligible = (directory: LogDirectory | undefined): directory is LogDirectory =>
@@ -152,10 +153,14 @@ export class LogFactory {
     if (isEligible(prepared)) return prepared;
     let best: LogDirectory | null = null;
     for (const directory of this.#directories) {
-      if (isEligible(directory) && (best === null || this.#logCount(directory) < this.#logCount(best)))
-        best = directory;
+      if (isEligible(directory) && (best === null || this.#isBetter(directory, best))) best = directory;
     }
     return best;
+  }
+
+  #isBetter(directory: LogDirectory, other: LogDirectory): boolean {
+    if (directory.cordoned !== other.cordoned) return other.cordoned;
+    return this.#logCount(directory) < this.#logCount(other);
   }
 
   /**

@@ -74,6 +74,10 @@ import type {
   AlterUserScramCredentialsResponse,
 } from '../../protocol/messages/alter-user-scram-credentials.ts';
 import type { InputOf } from '../../protocol/schema.ts';
+import type {
+  UnregisterControllerRequest,
+  UnregisterControllerResponse,
+} from '../../protocol/messages/unregister-controller.ts';
 
 /**
  * Request and response types of the controller APIs, by API key. A request has the type that the decoder
@@ -153,6 +157,10 @@ export interface ControllerApis {
   [ApiKey.ASSIGN_REPLICAS_TO_DIRS]: {
     request: AssignReplicasToDirsRequest;
     response: InputOf<typeof AssignReplicasToDirsResponse>;
+  };
+  [ApiKey.UNREGISTER_CONTROLLER]: {
+    request: UnregisterControllerRequest;
+    response: InputOf<typeof UnregisterControllerResponse>;
   };
 }
 

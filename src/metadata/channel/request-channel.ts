@@ -4,7 +4,7 @@ import type { ControllerCallback, ControllerChannel, ForwardContext } from './co
 
 /** API versions used for the node's own requests. */
 const REGISTRATION_VERSION = 4;
-const HEARTBEAT_VERSION = 1;
+const HEARTBEAT_VERSION = 2;
 const CREATE_TOPICS_VERSION = 7;
 const ALTER_PARTITION_VERSION = 3;
 

@@ -36,6 +36,8 @@ export interface BrokerRegistration {
   readonly isMigratingZkBroker: boolean;
   /** Ids of the online log directories; empty if unknown (metadata.version below 17). */
   readonly logDirs: readonly Uuid[];
+  /** Ids of the log directories that accept no new replicas (KIP-1066); null if none were ever reported. */
+  readonly cordonedLogDirs: readonly Uuid[] | null;
 }
 
 export function brokerFromRecord(record: Readonly<RegisterBrokerRecord>): BrokerRegistration {
@@ -50,13 +52,19 @@ export function brokerFromRecord(record: Readonly<RegisterBrokerRecord>): Broker
     inControlledShutdown: record.inControlledShutdown,
     isMigratingZkBroker: record.isMigratingZkBroker,
     logDirs: record.logDirs,
+    cordonedLogDirs: record.cordonedLogDirs,
   };
+}
+
+/** Whether every online log directory of the broker is cordoned, so that it cannot host new replicas. */
+export function isCordoned({ logDirs, cordonedLogDirs }: BrokerRegistration): boolean {
+  return logDirs.length > 0 && logDirs.every((id) => cordonedLogDirs?.includes(id) === true);
 }
 
 /**
  * Applies a BrokerRegistrationChangeRecord. For `fenced`, 1 fences and -1 unfences. For
- * `inControlledShutdown`, 1 starts the shutdown. A value of 0 or an empty `logDirs` leaves that field
- * unchanged.
+ * `inControlledShutdown`, 1 starts the shutdown. A value of 0, an empty `logDirs` or a null
+ * `cordonedLogDirs` leaves that field unchanged.
  */
 export function mergeBroker(
   broker: BrokerRegistration,
@@ -67,6 +75,7 @@ export function mergeBroker(
     fenced: record.fenced === 0 ? broker.fenced : record.fenced > 0,
     inControlledShutdown: record.inControlledShutdown > 0 || broker.inControlledShutdown,
     logDirs: record.logDirs.length === 0 ? broker.logDirs : record.logDirs,
+    cordonedLogDirs: record.cordonedLogDirs ?? broker.cordonedLogDirs,
   };
 }
 
@@ -89,7 +98,7 @@ export function brokerToRecord(
       fenced: broker.fenced,
       inControlledShutdown: broker.inControlledShutdown,
       logDirs: version >= 3 ? [...broker.logDirs] : [],
-      cordonedLogDirs: null,
+      cordonedLogDirs: version >= 4 && broker.cordonedLogDirs !== null ? [...broker.cordonedLogDirs] : null,
     },
     version,
   );

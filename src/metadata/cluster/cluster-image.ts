@@ -59,7 +59,8 @@ export class ClusterImage {
 export class ClusterDelta {
   /** New registration of each changed broker, or null if it was unregistered. */
   readonly changedBrokers = new Map<number, BrokerRegistration | null>();
-  readonly changedControllers = new Map<number, ControllerRegistration>();
+  /** New registration of each changed controller, or null if it was unregistered. */
+  readonly changedControllers = new Map<number, ControllerRegistration | null>();
   readonly #brokers: MutableMap<number, BrokerRegistration>;
   readonly #controllers: MutableMap<number, ControllerRegistration>;
 
@@ -100,6 +101,12 @@ export class ClusterDelta {
     const controller = controllerFromRecord(record);
     this.#controllers.set(controller.id, controller);
     this.changedControllers.set(controller.id, controller);
+  }
+
+  /** Like Kafka's brokers, accepts the id of a controller that is not registered. */
+  replayUnregisterController(controllerId: number): void {
+    this.#controllers.delete(controllerId);
+    this.changedControllers.set(controllerId, null);
   }
 
   apply(): ClusterImage {

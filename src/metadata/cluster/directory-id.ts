@@ -22,3 +22,8 @@ export function isOnlineDirectory(id: Uuid, registered: readonly Uuid[]): boolea
   if (registered.length === 0 || registered.includes(id)) return true;
   return id === UNASSIGNED_DIRECTORY || id === MIGRATING_DIRECTORY;
 }
+
+/** Whether two lists name the same directories, in any order. */
+export function isSameDirectories(a: readonly Uuid[], b: readonly Uuid[]): boolean {
+  return a.every((id) => b.includes(id)) && b.every((id) => a.includes(id));
+}

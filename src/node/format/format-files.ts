@@ -1,6 +1,6 @@
 /**
- * The files of a formatted log directory, as written by Apache Kafka's StorageTool
- * (docs/formats.md §13, §16):
+ * The files of a formatted log directory, as written by the StorageTool of Apache Kafka 4.2. Later releases
+ * read them too (docs/formats.md §13, §16):
  * - `bootstrap.checkpoint`: the cluster's initial records
  * - `__cluster_metadata-0/00000000000000000000-0000000000.checkpoint`: the initial voters of a dynamic
  *   quorum, in the metadata log directory only
@@ -10,11 +10,10 @@ import type { Compute } from '../../io/compute.ts';
 import { formatBootstrap } from '../../controller-server/metadata-bootstrap.ts';
 import {
   BOOTSTRAP_FILE,
+  BOOTSTRAP_SNAPSHOT_FILE,
   META_PROPERTIES_FILE,
-  METADATA_LOG_DIRECTORY,
 } from '../../log/directory/file-names.ts';
 import { formatMetaProperties } from '../../log/directory/meta-properties.ts';
-import { snapshotFileName } from '../../quorum/snapshots/snapshot-store.ts';
 import { featureLevelRecords, type FeatureLevels } from '../../metadata/features/initial-features.ts';
 import type { MetadataRecord } from '../../metadata/metadata-record.ts';
 import { KRAFT_VERSION_FEATURE } from '../../metadata/features/supported-features.ts';
@@ -56,7 +55,7 @@ export function directoryFiles(
     const kraftVersion = levels.get(KRAFT_VERSION_FEATURE) ?? 0;
     const preamble = { lastContainedLogTimestampMs: nowMs, kraftVersion, voters };
     files.push({
-      name: `${METADATA_LOG_DIRECTORY}/${snapshotFileName({ endOffset: 0, epoch: 0 })}`,
+      name: BOOTSTRAP_SNAPSHOT_FILE,
       content: Buffer.concat([...encodeSnapshotBatches(preamble, [], { epoch: 0, nowMs }, compute)]),
     });
   }

@@ -1,4 +1,4 @@
-import { logManagerConfigs } from '../../broker/replicas/dynamic-log-configs.ts';
+import { applyCordonedLogDirs, logManagerConfigs } from '../../broker/replicas/dynamic-log-configs.ts';
 import type { LogDirectory } from '../../log/directory/log-directory.ts';
 import { LogManager } from '../../log/log-manager.ts';
 import type { NodeContext } from '../node-context.ts';
@@ -20,6 +20,7 @@ export function openDataLogs(context: NodeContext, options: DataLogsOptions): Pr
     const registration = metadataCache.image.topics.byName(topic)?.partition(partition);
     return registration !== undefined && registration.isr.length === registration.replicas.length;
   };
+  applyCordonedLogDirs(options.directories, dynamicConfigs, metadataCache.image);
   const managerOptions = {
     directories: options.directories,
     configOf: (topic: string) => topicSettings.settingsFor(topic, metadataCache.image).log,

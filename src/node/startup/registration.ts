@@ -42,6 +42,7 @@ export function createBrokerLifecycle(context: NodeContext, options: Registratio
     monotonicMs: () => clock.monotonicMs(),
     metadataOffset: () => metadataCache.image.provenance.offset,
     offlineDirectoryIds: () => sortedIds(directories.filter(({ offline }) => offline)),
+    cordonedDirectoryIds: () => sortedIds(directories.filter(({ cordoned }) => cordoned)),
     logger,
   });
 }

@@ -21,7 +21,7 @@ export type ConsumerGroupCurrentMemberAssignmentKey = MessageOf<
 const TopicPartitions = commonStruct('TopicPartitions', '0+', {
   topicId: uuid('0+'),
   partitions: array('0+', 'int32'),
-  assignmentEpochs: array('0+', 'int32', { tag: 0, nullable: '0+', default: null }),
+  assignmentEpochs: array('0+', 'int32', { tag: 0, nullable: '0+' }),
 });
 
 export const ConsumerGroupCurrentMemberAssignmentValue = message(

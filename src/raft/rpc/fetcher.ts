@@ -51,12 +51,13 @@ function canFetch(quorum: Quorum): boolean {
 
 function fetchRequest(quorum: Quorum): RaftApis[typeof ApiKey.FETCH]['requestInput'] {
   const { options, log } = quorum;
+  const maxBytes = Math.min(options.fetchMaxBytes ?? MAX_FETCH_BYTES, MAX_FETCH_BYTES);
   return {
     clusterId: options.clusterId,
     replicaState: { replicaId: options.nodeId, replicaEpoch: -1 },
     maxWaitMs: FETCH_MAX_WAIT_MS,
     minBytes: 0,
-    maxBytes: MAX_FETCH_BYTES,
+    maxBytes,
     topics: [
       {
         topic: METADATA_TOPIC_NAME,
@@ -67,7 +68,7 @@ function fetchRequest(quorum: Quorum): RaftApis[typeof ApiKey.FETCH]['requestInp
             currentLeaderEpoch: quorum.epoch,
             fetchOffset: log.endOffset,
             lastFetchedEpoch: log.lastEpoch,
-            partitionMaxBytes: MAX_FETCH_BYTES,
+            partitionMaxBytes: maxBytes,
             replicaDirectoryId: options.directoryId,
             highWatermark: quorum.highWatermark,
           },

@@ -31,7 +31,7 @@ export function sendFetchSnapshot(quorum: Quorum, download: SnapshotDownload, le
     body: {
       clusterId: options.clusterId,
       replicaId: options.nodeId,
-      maxBytes: isFreezing ? 1 : MAX_FETCH_BYTES,
+      maxBytes: isFreezing ? 1 : Math.min(options.fetchSnapshotMaxBytes ?? MAX_FETCH_BYTES, MAX_FETCH_BYTES),
       topics: [
         {
           name: METADATA_TOPIC_NAME,

@@ -1,10 +1,19 @@
+import { WILDCARD } from '../../metadata/acls/acl-index.ts';
+import { isInBlock, parseCidr } from '../../metadata/acls/cidr.ts';
+import type { FeaturesImage } from '../../metadata/features/features-image.ts';
+import { hasCidrAcls } from '../../metadata/features/metadata-version.ts';
 import { encodeAddress } from '../../protocol/principal-bytes.ts';
 
-/**
- * Whether two strings denote the same IP address. Java writes IPv6 addresses in full, while others abbreviate
- * them.
- */
-export function isSameHost(a: string, b: string): boolean {
-  if (a === b) return true;
-  return a.includes(':') && b.includes(':') && encodeAddress(a).equals(encodeAddress(b));
+/** Whether the host of an ACL covers a client's IP address. */
+export function matchesHost(aclHost: string, peerHost: string, features: FeaturesImage): boolean {
+  if (aclHost === WILDCARD || aclHost === peerHost) return true;
+  if (aclHost.includes('/')) {
+    // Earlier releases stored such hosts but never matched them. All nodes start to match them together.
+    const block = hasCidrAcls(features.metadataVersion) ? parseCidr(aclHost) : null;
+    return block !== null && isInBlock(block, peerHost);
+  }
+  // Java writes IPv6 addresses in full, while others abbreviate them.
+  return (
+    aclHost.includes(':') && peerHost.includes(':') && encodeAddress(aclHost).equals(encodeAddress(peerHost))
+  );
 }

@@ -50,6 +50,10 @@ class MutableMetadataCache {
     this.#replay([metadataRecord('RemoveAccessControlEntryRecord', { id })]);
   }
 
+  upgrade(featureLevel: number): void {
+    this.#replay([metadataRecord('FeatureLevelRecord', { name: 'metadata.version', featureLevel })]);
+  }
+
   #replay(records: readonly MetadataRecord[]): void {
     const delta = new MetadataDelta(this.image);
     for (const record of records) delta.replay(record);
@@ -268,3 +272,15 @@ function coversByScan(acls: readonly Acl[], topic: string): boolean {
       : a.resourceName === topic || a.resourceName === '*',
   );
 }
+
+test('a CIDR block matches from metadata.version 4.4-IV1, also on a connection with cached permissions', () => {
+  const cache = new MutableMetadataCache(acl({}), acl({ host: '10.0.0.0/24', permissionType: DENY }));
+  const authorizer = new StandardAuthorizer(STRICT, cache);
+  const inside = client();
+  cache.upgrade(31);
+  assert.equal(authorizer.authorize(inside, READ, TOPIC, 'orders'), true);
+  cache.upgrade(32);
+  assert.equal(authorizer.authorize(inside, READ, TOPIC, 'orders'), false);
+  assert.equal(authorizer.permitsAny(inside, READ, TOPIC), false);
+  assert.equal(authorizer.authorize(client('User:anna', '10.0.1.1'), READ, TOPIC, 'orders'), true);
+});

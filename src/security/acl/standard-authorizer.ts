@@ -1,10 +1,11 @@
 import type { AuthorizerConfig } from '../../config/authorizer-config.ts';
 import { type Acl, type AclIndex, PatternType, WILDCARD } from '../../metadata/acls/acl-index.ts';
+import type { FeaturesImage } from '../../metadata/features/features-image.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { MAX_TOPIC_NAME_LENGTH } from '../../metadata/topics/topic-names.ts';
 import { AclOperation, type Authorizer, operationBits, type Requester, ResourceType } from '../authorizer.ts';
 import type { AuditLog } from './audit-log.ts';
-import { isSameHost } from './hosts.ts';
+import { matchesHost } from './hosts.ts';
 
 /** The wildcard principal, which matches every user. */
 const WILDCARD_PRINCIPAL = 'User:*';
@@ -33,11 +34,12 @@ const ADMINISTRATIVE_OPERATIONS: ReadonlySet<number> = new Set([
 
 /**
  * A connection's cached permissions for the Produce and Fetch hot path: topic READ and WRITE, and
- * CLUSTER_ACTION. Valid only while the principal and the ACLs are unchanged.
+ * CLUSTER_ACTION. Valid only while the principal, the ACLs and the feature levels are unchanged.
  */
 interface PermissionCache {
   readonly connection: Requester['connection'];
   readonly index: AclIndex;
+  readonly features: FeaturesImage;
   readonly principal: string;
   /** Allowed operations by topic or cluster name. Bit n represents operation n. */
   readonly allowed: Map<string, number>;
@@ -88,11 +90,11 @@ export class StandardAuthorizer implements Authorizer {
     const { principal, peerHost } = requester.connection;
     if (this.#config.superUsers.has(principal)) return true;
     if (this.isLoading) return false;
-    const { acls } = this.#metadataCache.image;
+    const { acls, features } = this.#metadataCache.image;
     let isAllowed = false;
     let isDenied = false;
     const evaluate = (acl: Acl): void => {
-      if (acl.host !== WILDCARD && !isSameHost(acl.host, peerHost)) return;
+      if (!matchesHost(acl.host, peerHost, features)) return;
       if (acl.permissionType === DENY) isDenied ||= matchesOperation(acl, operation);
       else
         isAllowed ||=
@@ -110,9 +112,10 @@ export class StandardAuthorizer implements Authorizer {
     // `allow.everyone.if.no.acl.found`.
     if (this.permits(requester, operation, resourceType, 'hardcode')) return true;
     const { principal, peerHost } = requester.connection;
+    const { features } = this.#metadataCache.image;
     const { index } = this.#metadataCache.image.acls;
     const acls = [...index.of(resourceType, principal), ...index.of(resourceType, WILDCARD_PRINCIPAL)].filter(
-      (acl) => matchesOperation(acl, operation) && (acl.host === WILDCARD || isSameHost(acl.host, peerHost)),
+      (acl) => matchesOperation(acl, operation) && matchesHost(acl.host, peerHost, features),
     );
     const denied = acls.filter(({ permissionType }) => permissionType === DENY);
     if (denied.some(isWildcardResource)) return false;
@@ -139,7 +142,8 @@ export class StandardAuthorizer implements Authorizer {
     let cache = this.#lastCache;
     if (cache?.connection !== connection) this.#lastCache = cache = this.#caches.get(connection);
     if (cache === undefined || cache.index !== this.#metadataCache.image.acls.index) return false;
-    if (cache.principal !== connection.principal) return false;
+    if (cache.principal !== connection.principal || cache.features !== this.#metadataCache.image.features)
+      return false;
     return ((cache.allowed.get(name) ?? 0) & (1 << operation)) !== 0;
   }
 
@@ -147,10 +151,11 @@ export class StandardAuthorizer implements Authorizer {
     // Clients can send arbitrarily long names, which cannot be valid topics and must not bloat the cache.
     if (name.length > MAX_TOPIC_NAME_LENGTH) return;
     const { index } = this.#metadataCache.image.acls;
+    const { features } = this.#metadataCache.image;
     const { principal } = connection;
     let cache = this.#caches.get(connection);
-    if (cache?.index !== index || cache.principal !== principal) {
-      this.#lastCache = cache = { connection, index, principal, allowed: new Map() };
+    if (cache?.index !== index || cache.principal !== principal || cache.features !== features) {
+      this.#lastCache = cache = { connection, index, features, principal, allowed: new Map() };
       this.#caches.set(connection, cache);
     }
     const { allowed } = cache;

@@ -30,6 +30,11 @@ export class MechanismSettings {
     return scope === undefined ? this.#config.get(name) : this.#config.getForListener(scope, name);
   }
 
+  /** Whether the config is set explicitly, with or without a prefix. */
+  isSet(name: BrokerConfigName): boolean {
+    return this.#scopeOf(name) !== undefined || this.#config.isSet(name);
+  }
+
   /** Returns the name under which a config is set, for error messages. Falls back to the unprefixed name. */
   nameOf(name: BrokerConfigName): string {
     const scope = this.#scopeOf(name);

@@ -1,5 +1,5 @@
 /**
- * ApiVersions, versions 0–4: reports the APIs in the dispatch table, the supported features and the cluster's
+ * ApiVersions, versions 0–5: reports the APIs in the dispatch table, the supported features and the cluster's
  * finalized features. An unsupported request version gets a version 0 response with UNSUPPORTED_VERSION and a
  * single entry giving the supported ApiVersions range. See docs/formats.md §2.
  */
@@ -10,10 +10,11 @@ import { ADVERTISED_FEATURES, KRAFT_VERSION_FEATURE } from '../../metadata/featu
 import { type ApiHandler, api } from '../dispatch-table.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 
-const MAX_VERSION = 4;
+const MAX_VERSION = 5;
 const FIRST_VERSION_WITH_SOFTWARE = 3;
 /** Older clients fail on a supported feature whose minimum level is 0. */
 const FIRST_VERSION_WITH_ZERO_FEATURES = 4;
+const NO_NODE_ID = -1;
 const SOFTWARE_PATTERN = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;
 
 /** The data sources of an ApiVersions response. */
@@ -24,6 +25,8 @@ export interface ApiVersionsSources {
   readonly image: () => MetadataImage;
   /** The `kraft.version` level, which is not stored in a metadata record. */
   readonly kraftVersion: () => number;
+  /** Compared with the ids that a client expects (KIP-1242). As in Kafka, controllers do not check them. */
+  readonly identity?: { readonly clusterId: string; readonly nodeId: number };
 }
 
 export function apiVersionsApi(sources: ApiVersionsSources): ApiHandler {
@@ -46,6 +49,11 @@ export function apiVersionsApi(sources: ApiVersionsSources): ApiHandler {
         connection.clientSoftwareName = clientSoftwareName;
         connection.clientSoftwareVersion = clientSoftwareVersion;
       }
+      const identityError = checkIdentity(sources, request);
+      if (identityError !== ErrorCode.NONE) {
+        context.respond({ errorCode: identityError, apiKeys: [] });
+        return;
+      }
       if (connection.sasl && !connection.sasl.onApiVersionsRequest()) {
         context.closeConnection();
         return;
@@ -65,6 +73,18 @@ export function apiVersionsApi(sources: ApiVersionsSources): ApiHandler {
       });
     },
   });
+}
+
+/** A client sets both ids or neither. If they name another node, its metadata is stale. */
+function checkIdentity(
+  { identity }: ApiVersionsSources,
+  { clusterId, nodeId }: ApiVersionsRequest,
+): ErrorCode {
+  if ((clusterId === null) !== (nodeId === NO_NODE_ID)) return ErrorCode.INVALID_REQUEST;
+  if (clusterId === null || identity === undefined) return ErrorCode.NONE;
+  return clusterId === identity.clusterId && nodeId === identity.nodeId
+    ? ErrorCode.NONE
+    : ErrorCode.REBOOTSTRAP_REQUIRED;
 }
 
 function featuresFor({ image, kraftVersion }: ApiVersionsSources, apiVersion: number) {

@@ -21,7 +21,7 @@ export const clusterCases: readonly CliCase[] = [
       assert.match(described, /^cluster \S{22}, controller 1$/m);
       const address = cli.bootstrap.replaceAll('.', String.raw`\.`);
       assert.match(described, new RegExp(String.raw`^ +1 +broker, controller +${address} +- +active$`, 'm'));
-      assert.match(described, /^ +metadata\.version +29 \(4\.2-IV1\) +7 \(3\.3-IV3\) to 29 \(4\.2-IV1\)$/m);
+      assert.match(described, /^ +metadata\.version +33 \(4\.4-IV2\) +7 \(3\.3-IV3\) to 33 \(4\.4-IV2\)$/m);
       assert.match(described, /^ +group\.version +1 +0 to 1$/m);
       assert.match(described, /^quorum {2}leader 1, epoch \d+, high watermark \d+$/m);
       assert.match(described, /^ +1 +leader +\d+ +0 +\d+ s ago/m);

@@ -36,6 +36,8 @@ export async function changeQuorum(t: TestContext, program: NodeProgram): Promis
   await addVoters(t, cli, controllers);
   await removeVoters(t, cluster, cli, controllers);
   await checkAutoJoin(t, cluster, cli);
+  // Earlier releases of Apache Kafka cannot unregister controllers.
+  if (program.releaseVersion === undefined) await unregisterController(t, cli);
   await unregisterBroker(t, cluster, controllers);
 }
 
@@ -119,6 +121,15 @@ async function checkAutoJoin(t: TestContext, cluster: NodeCluster, cli: Cli): Pr
   assert.match(stderr, /: controller 3 has controller\.quorum\.auto\.join\.enable=true and would rejoin/);
   await node.process.stop();
   assert.match(await cli.text(['cluster', 'remove-controller', '3']), /^The quorum has 2 voters: 1, 2\.$/m);
+}
+
+async function unregisterController(t: TestContext, cli: Cli): Promise<void> {
+  t.diagnostic('a controller can be unregistered only after it has left the quorum');
+  const voter = await cli.failure(['cluster', 'unregister-controller', '1']);
+  assert.match(voter.stderr, /: controller 1 is a voter; run /);
+  assert.equal(await cli.text(['cluster', 'unregister-controller', '3']), 'Unregistered controller 3.\n');
+  const again = await cli.failure(['cluster', 'unregister-controller', '3']);
+  assert.match(again.stderr, /CONTROLLER_ID_NOT_REGISTERED/);
 }
 
 async function unregisterBroker(t: TestContext, cluster: NodeCluster, controllers: Cli): Promise<void> {

@@ -30,10 +30,12 @@ const DEFAULT_VERSION: KafkaVersion = '4.2.1';
 export class KafkaTools {
   /** Path of the `java` executable. */
   readonly java: string;
+  readonly version: KafkaVersion;
   readonly #jarDirectory: string;
 
-  private constructor(java: string, jarDirectory: string) {
+  private constructor(java: string, version: KafkaVersion, jarDirectory: string) {
     this.java = java;
+    this.version = version;
     this.#jarDirectory = jarDirectory;
   }
 
@@ -51,7 +53,7 @@ export class KafkaTools {
     const java = toolOrSkip(t, 'java');
     if (java === null) return null;
     try {
-      return new KafkaTools(java, await provideJars(pom, version));
+      return new KafkaTools(java, version, await provideJars(pom, version));
     } catch (error) {
       if (IN_CI) throw error;
       skipOrFail(
@@ -69,7 +71,7 @@ export class KafkaTools {
   static async provide(version: KafkaVersion = DEFAULT_VERSION): Promise<KafkaTools> {
     const java = findTool('java');
     if (java === null) throw new Error('java is not installed');
-    return new KafkaTools(java, await provideJars('pom.xml', version));
+    return new KafkaTools(java, version, await provideJars('pom.xml', version));
   }
 
   /** Returns the `java` arguments that run a main class with all Kafka jars on the class path. */

@@ -98,8 +98,8 @@ export class ClusterNode {
     return { ...this.spec.properties, ...this.#changes }[name] ?? null;
   }
 
-  async format(clusterId: string, formatOptions: FormatOptions): Promise<void> {
-    await this.#program.format(this.propertiesFile, clusterId, formatOptions);
+  async format(clusterId: string, formatOptions: FormatOptions, releaseVersion?: string): Promise<void> {
+    await this.#program.format(this.propertiesFile, clusterId, formatOptions, releaseVersion);
   }
 
   /** Replaces the program. The node must be stopped. */

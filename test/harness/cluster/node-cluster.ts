@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { randomBytes } from 'node:crypto';
 import { Random } from '../../../src/base/random.ts';
 import { randomUuid } from '../../../src/base/uuid.ts';
+import { levelOfRelease } from '../../../src/metadata/features/releases.ts';
 import { THREAD_SETTINGS, THREADS_OFF } from '../system/threads.ts';
 import { freePort, temporaryDirectory } from '../temporary.ts';
 import { ClusterNode, type NodeSpec, type Roles } from './cluster-node.ts';
@@ -40,6 +41,8 @@ export interface ClusterPlan {
   readonly voters: Voters;
   /** Overrides the default settings on every node. */
   readonly settings?: Readonly<Record<string, string>>;
+  /** Determines the initial feature levels. Defaults to the oldest release among the nodes' programs. */
+  readonly releaseVersion?: string;
   /** Parent of the node directories, which are named by node ID. Defaults to a temporary directory. */
   readonly directory?: string;
 }
@@ -60,6 +63,7 @@ const DEFAULT_SETTINGS = {
   'share.coordinator.state.topic.replication.factor': '1',
   'share.coordinator.state.topic.min.isr': '1',
   'group.initial.rebalance.delay.ms': '0',
+  'group.streams.initial.rebalance.delay.ms': '0',
 };
 
 /** A cluster on the local machine, with one process per node. */
@@ -67,15 +71,18 @@ export class NodeCluster {
   readonly clusterId: string;
   readonly nodes: readonly ClusterNode[];
   readonly #formatOptions: readonly FormatOptions[];
+  readonly #releaseVersion: string | undefined;
 
   private constructor(
     clusterId: string,
     nodes: readonly ClusterNode[],
     formatOptions: readonly FormatOptions[],
+    releaseVersion: string | undefined,
   ) {
     this.clusterId = clusterId;
     this.nodes = nodes;
     this.#formatOptions = formatOptions;
+    this.#releaseVersion = releaseVersion;
   }
 
   /** Prepares, formats and starts a cluster. */
@@ -116,7 +123,12 @@ export class NodeCluster {
       const properties = { ...threads, ...propertiesOf(spec, layouts, plan), ...settings };
       return new ClusterNode({ ...spec, properties }, program);
     });
-    const cluster = new NodeCluster(randomUuid(random), nodes, formatOptionsFor(layouts, plan, random));
+    const cluster = new NodeCluster(
+      randomUuid(random),
+      nodes,
+      formatOptionsFor(layouts, plan, random),
+      plan.releaseVersion ?? oldestRelease(plan.nodes),
+    );
     t.after(async () => {
       await cluster.kill();
       temporary?.remove();
@@ -144,7 +156,8 @@ export class NodeCluster {
   async format(ids: readonly number[] = this.nodes.map(({ id }) => id)): Promise<void> {
     await Promise.all(
       this.nodes.map(async (node, i) => {
-        if (ids.includes(node.id)) await node.format(this.clusterId, this.#formatOptions[i] as FormatOptions);
+        if (ids.includes(node.id))
+          await node.format(this.clusterId, this.#formatOptions[i] as FormatOptions, this.#releaseVersion);
       }),
     );
   }
@@ -215,4 +228,9 @@ function formatOptionsFor(layouts: readonly NodeLayout[], { voters }: ClusterPla
     if (voters === 'initial') return { voters: 'listed', initial };
     return { voters: spec === controllers[0] ? 'standalone' : 'unknown' };
   });
+}
+
+function oldestRelease(nodes: readonly NodePlan[]): string | undefined {
+  const releases = nodes.flatMap(({ program }) => program.releaseVersion ?? []);
+  return releases.sort((a, b) => (levelOfRelease(a) ?? 0) - (levelOfRelease(b) ?? 0))[0];
 }

@@ -18,11 +18,19 @@ export type FormatOptions =
 export interface NodeProgram {
   readonly name: string;
   readonly startTimeoutMs: number;
+  /** The newest release whose feature levels a cluster with this program may start at. Omitted for the latest. */
+  readonly releaseVersion?: string;
   /**
    * Formats the directories named in the properties file, skipping any that are already formatted.
+   * @param releaseVersion determines the feature levels of a new cluster. Defaults to the program's own.
    * @throws Error with the program's output.
    */
-  format(propertiesFile: string, clusterId: string, formatOptions: FormatOptions): Promise<void>;
+  format(
+    propertiesFile: string,
+    clusterId: string,
+    formatOptions: FormatOptions,
+    releaseVersion?: string,
+  ): Promise<void>;
   /** Returns the command that runs the node in the foreground. */
   command(propertiesFile: string): { readonly command: string; readonly args: readonly string[] };
 }
@@ -37,17 +45,18 @@ export function smallJvmFlags(heapMegabytes: number): readonly string[] {
 /**
  * Runs a node with Apache Kafka.
  * @param flags JVM flags.
- * @param releaseVersion determines the feature levels of a new cluster. Defaults to the latest release.
+ * @param releaseVersion determines the feature levels of a new cluster. Defaults to the release of `tools`.
  */
 export function kafkaProgram(
   tools: KafkaTools,
   flags: readonly string[] = smallJvmFlags(HEAP_MEGABYTES),
-  releaseVersion?: string,
+  releaseVersion: string = tools.version,
 ): NodeProgram {
   return {
     name: 'Apache Kafka',
     startTimeoutMs: 60_000,
-    async format(propertiesFile, clusterId, formatOptions) {
+    releaseVersion,
+    async format(propertiesFile, clusterId, formatOptions, release = releaseVersion) {
       const args = [
         'format',
         '--ignore-formatted',
@@ -55,7 +64,8 @@ export function kafkaProgram(
         clusterId,
         '-c',
         propertiesFile,
-        ...(releaseVersion === undefined ? [] : ['--release-version', releaseVersion]),
+        '--release-version',
+        release,
         ...storageToolOptions(formatOptions),
       ];
       await tools.run('kafka.tools.StorageTool', args, { timeoutMs: 60_000 });
@@ -89,7 +99,7 @@ export function odradekProgram(path: string, name = 'Odradek'): NodeProgram {
   return {
     name,
     startTimeoutMs: 30_000,
-    async format(propertiesFile, clusterId, formatOptions) {
+    async format(propertiesFile, clusterId, formatOptions, release) {
       const args = [
         'format',
         '--ignore-formatted',
@@ -97,6 +107,7 @@ export function odradekProgram(path: string, name = 'Odradek'): NodeProgram {
         clusterId,
         '-c',
         propertiesFile,
+        ...(release === undefined ? [] : ['--release-version', release]),
         ...storageToolOptions(formatOptions),
       ];
       await run(process.execPath, [path, ...args], { timeoutMs: 30_000 });

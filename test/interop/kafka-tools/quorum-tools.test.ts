@@ -29,6 +29,8 @@ const INVOCATIONS: readonly (readonly [tool: string, ...args: string[]])[] = [
   [FEATURES, 'downgrade', '--feature', 'metadata.version=28', '--feature', 'share.version=0'],
   [FEATURES, 'upgrade', '--feature', 'group.version=7'],
   [FEATURES, 'disable', '--feature', 'streams.version'],
+  [FEATURES, 'upgrade', '--feature', 'metadata.version=33', '--feature', 'share.version=2'],
+  [FEATURES, 'downgrade', '--feature', 'metadata.version=32'],
   [FEATURES, 'describe'],
   [QUORUM, 'describe', '--status'],
   [QUORUM, 'describe', '--replication'],
@@ -43,13 +45,13 @@ const CONTROLLER_INVOCATIONS: readonly (readonly [tool: string, ...args: string[
 ];
 
 test('the quorum and feature tools print the same output for Odradek and Apache Kafka', async (t) => {
-  const tools = await KafkaTools.orSkip(t);
+  const tools = await KafkaTools.orSkip(t, 'pom.xml', '4.4.0');
   if (tools === null) return;
   const transcripts: string[][] = [];
   for (const name of ['Apache Kafka', 'Odradek'] as const) {
     const directory = temporaryDirectory('quorum');
     t.after(directory.remove);
-    const kafka = await prepareKafka(tools, directory.path);
+    const kafka = await prepareKafka(tools, directory.path, {}, { releaseVersion: '4.2' });
     const node = name === 'Odradek' ? odradekReplacing(kafka) : kafka.process;
     t.after(() => node.dispose());
     await node.start();

@@ -55,9 +55,13 @@ const SECURITY = {
   'delegation.token.secret.key': 'token-key',
 };
 
-for (const voters of ['configured', 'in-log'] as const) {
-  test(`a node keeps its metadata and records when it switches from Apache Kafka to Odradek and back (voters: ${voters})`, async (t) => {
-    const tools = await KafkaTools.orSkip(t);
+for (const [version, voters] of [
+  ['4.2.1', 'configured'],
+  ['4.2.1', 'in-log'],
+  ['4.4.0', 'configured'],
+] as const) {
+  test(`a node keeps its metadata and records when it switches from Apache Kafka ${version} to Odradek and back (voters: ${voters})`, async (t) => {
+    const tools = await KafkaTools.orSkip(t, 'pom.xml', version);
     if (tools === null) return;
     const directory = temporaryDirectory('kafka-node');
     t.after(directory.remove);

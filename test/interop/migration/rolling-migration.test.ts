@@ -13,7 +13,7 @@ import {
   ODRADEK_NODE,
   smallJvmFlags,
 } from '../../harness/cluster/node-program.ts';
-import { KafkaTools } from '../../harness/brokers/kafka-tools.ts';
+import { KafkaTools, type KafkaVersion } from '../../harness/brokers/kafka-tools.ts';
 import { TARGET_NODES } from '../../harness/brokers/interop-target.ts';
 import { Migration } from '../../migration/migration.ts';
 
@@ -24,7 +24,7 @@ const SHORT_RATE_MULTIPLIER = 0.3;
 const HEAP_MEGABYTES = 400;
 const REASSIGN_TIMEOUT_MS = 120_000;
 const NEWEST_FEATURES = [
-  'metadata.version=4.2',
+  'metadata.version=4.4',
   'group.version=1',
   'transaction.version=2',
   'eligible.leader.replicas.version=1',
@@ -36,21 +36,35 @@ const ODRADEK_IDS = ['4', '5', '6'];
  * Returns the Apache Kafka program, or skips the test and returns null if Kafka is not available.
  * @param release the release that determines the initial feature levels
  */
-async function kafkaOrSkip(t: TestContext, release?: string): Promise<NodeProgram | null> {
-  const tools = await KafkaTools.orSkip(t);
+async function kafkaOrSkip(
+  t: TestContext,
+  version: KafkaVersion,
+  release?: string,
+): Promise<NodeProgram | null> {
+  const tools = await KafkaTools.orSkip(t, 'pom.xml', version);
   return tools && kafkaProgram(tools, smallJvmFlags(HEAP_MEGABYTES), release);
 }
 
-test('a rolling migration from Apache Kafka to Odradek and back keeps clients working', async (t) => {
-  const kafka = await kafkaOrSkip(t);
-  if (kafka === null) return;
-  const migration = await Migration.start(t, { program: kafka, rateMultiplier: SHORT_RATE_MULTIPLIER });
-  for (const program of [ODRADEK_NODE, kafka]) await migration.replaceAll(program);
-  await migration.finish();
-});
+for (const [version, options] of [
+  ['4.4.0', {}],
+  ['4.2.1', CLUSTER_SUITE_ONLY],
+  ['3.9.2', CLUSTER_SUITE_ONLY],
+] as const) {
+  test(
+    `a rolling migration from Apache Kafka ${version} to Odradek and back keeps clients working`,
+    options,
+    async (t) => {
+      const kafka = await kafkaOrSkip(t, version);
+      if (kafka === null) return;
+      const migration = await Migration.start(t, { program: kafka, rateMultiplier: SHORT_RATE_MULTIPLIER });
+      for (const program of [ODRADEK_NODE, kafka]) await migration.replaceAll(program);
+      await migration.finish();
+    },
+  );
+}
 
 test('a rolling migration survives node crashes and a feature upgrade', CLUSTER_SUITE_ONLY, async (t) => {
-  const kafka = await kafkaOrSkip(t, '3.9');
+  const kafka = await kafkaOrSkip(t, '4.4.0', '3.9');
   if (kafka === null) return;
   const migration = await Migration.start(t, { program: kafka, clients: await thirdPartyClients() });
   const { cluster } = migration.testbed;
@@ -74,7 +88,7 @@ test(
   'new Odradek nodes take over the quorum and partitions from Apache Kafka nodes',
   CLUSTER_SUITE_ONLY,
   async (t) => {
-    const kafka = await kafkaOrSkip(t);
+    const kafka = await kafkaOrSkip(t, '4.2.1');
     if (kafka === null) return;
     const migration = await Migration.start(t, { program: kafka, spareProgram: ODRADEK_NODE });
     const { cluster } = migration.testbed;

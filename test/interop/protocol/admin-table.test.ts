@@ -23,7 +23,15 @@ import { temporaryDirectory } from '../../harness/temporary.ts';
 const CONCURRENCY = 10;
 
 /** The valid updates of a thread count depend on its value, and Odradek's default depends on the host. */
-const SETTINGS = { 'offsets.topic.num.partitions': '1', ...THREADS_ON };
+const SETTINGS = {
+  'offsets.topic.num.partitions': '1',
+  ...THREADS_ON,
+  // Odradek's development profile sets these, and they are the defaults of group configs.
+  'group.consumer.assignment.interval.ms': '0',
+  'group.share.assignment.interval.ms': '0',
+  'group.streams.assignment.interval.ms': '0',
+  'group.streams.initial.rebalance.delay.ms': '0',
+};
 
 /** Known differences from Kafka and their reasons, keyed by case name. */
 const DEVIATIONS: Readonly<Record<string, string>> = {
@@ -47,7 +55,7 @@ const DEVIATIONS: Readonly<Record<string, string>> = {
 };
 
 test('Odradek responds to admin requests the same way as Apache Kafka, except for the listed deviations', async (t) => {
-  const tools = await KafkaTools.orSkip(t);
+  const tools = await KafkaTools.orSkip(t, 'pom.xml', '4.4.0');
   if (tools === null) return;
   const directory = temporaryDirectory('admin-table');
   t.after(directory.remove);

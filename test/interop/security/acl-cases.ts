@@ -344,6 +344,7 @@ const CLUSTER = {
   },
   DescribeLogDirs: ({ topic }) => [ApiKey.DESCRIBE_LOG_DIRS, 4, { topics: [{ topic, partitions: [0] }] }],
   UnregisterBroker: () => [ApiKey.UNREGISTER_BROKER, 0, { brokerId: UNUSED_NODE_ID }],
+  UnregisterController: () => [ApiKey.UNREGISTER_CONTROLLER, 0, { controllerId: UNUSED_NODE_ID }],
   RemoveRaftVoter: () => [
     ApiKey.REMOVE_RAFT_VOTER,
     0,

@@ -44,7 +44,7 @@ const DEVIATIONS: Readonly<Record<string, string>> = {
 };
 
 test('Odradek authorizes requests and hides resources the same way as Apache Kafka', async (t) => {
-  const tools = await KafkaTools.orSkip(t);
+  const tools = await KafkaTools.orSkip(t, 'pom.xml', '4.4.0');
   if (tools === null) return;
   const directory = temporaryDirectory('acl-table');
   t.after(directory.remove);

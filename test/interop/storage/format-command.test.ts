@@ -16,6 +16,8 @@ import { produceWithBuiltInClient, readWithBuiltInClient } from '../../harness/c
 import { ODRADEK_PROGRAM } from '../../harness/brokers/odradek-broker.ts';
 import { run, type RunResult } from '../../harness/run.ts';
 import { temporaryDirectory } from '../../harness/temporary.ts';
+import { BOOTSTRAP_FILE, BOOTSTRAP_SNAPSHOT_FILE } from '../../../src/log/directory/file-names.ts';
+import { Cli } from '../../harness/clients/cli.ts';
 
 const compute = new PortableCompute();
 const FORMAT_TIMEOUT_MS = 60_000;
@@ -41,7 +43,7 @@ const CASES: readonly (readonly [Readonly<Record<string, string>>, string, boole
   [STATIC_QUORUM, '-r 4.0-IV1 -f eligible.leader.replicas.version=1 -f transaction.version=1', true],
   [STATIC_QUORUM, '-r 3.9 -f eligible.leader.replicas.version=1', false],
   [STATIC_QUORUM, '-r 4.1', true],
-  [STATIC_QUORUM, '-r 4.3', false],
+  [STATIC_QUORUM, '-r 4.9', false],
   [STATIC_QUORUM, '-r 4.0 -f metadata.version=22', false],
   [STATIC_QUORUM, '-f metadata.version=24', true],
   [STATIC_QUORUM, '-f no.version=1', false],
@@ -121,7 +123,9 @@ test('odradek format and StorageTool accept the same options and write the same 
     const lines = Object.entries(properties).map((entry) => entry.join('='));
     writeFileSync(file, lines.join('\n'));
     const common = ['-c', file, '-t', KAFKA_CLUSTER_ID];
-    const args = options === '' ? [] : options.split(' ');
+    // Odradek's default is a later release than that of the tool.
+    const release = /-r |--release-version|metadata\.version/.test(options) ? [] : ['-r', tools.version];
+    const args = [...release, ...(options === '' ? [] : options.split(' '))];
     const contents: Record<string, unknown>[] = [];
     for (const name of ['kafka', 'odradek'] as const) {
       const label = `${name}: ${Object.keys(settings).join()} ${options}`;
@@ -142,16 +146,57 @@ test('odradek format and StorageTool accept the same options and write the same 
   }
 });
 
-for (const voters of ['configured', 'in-log'] as const)
-  test(`each broker starts on a directory formatted by the other's tool (voters: ${voters})`, async (t) => {
-    const tools = await KafkaTools.orSkip(t);
+test("odradek format writes the same initial records as Apache Kafka 4.4's StorageTool", async (t) => {
+  const tools = await KafkaTools.orSkip(t, 'pom.xml', '4.4.0');
+  if (tools === null) return;
+  const files = { kafka: BOOTSTRAP_SNAPSHOT_FILE, odradek: BOOTSTRAP_FILE };
+  for (const options of [[], ['-r', '4.3'], ['-r', '4.4-IV0'], ['-r', '4.2', '-f', 'share.version=2']]) {
+    const records: MetadataRecord[][] = [];
+    for (const name of ['kafka', 'odradek'] as const) {
+      const directory = temporaryDirectory(`format-${name}`);
+      t.after(directory.remove);
+      const format = async (file: string): Promise<void> => {
+        const { code, stderr } = await formatters(tools)[name]([
+          '-c',
+          file,
+          '-t',
+          KAFKA_CLUSTER_ID,
+          ...options,
+        ]);
+        assert.equal(code, 0, stderr);
+      };
+      const { dataDirectory } = await prepareKafka(tools, directory.path, {}, { format });
+      records.push(readSnapshotFile(join(dataDirectory, files[name])).records);
+    }
+    assert.deepEqual(records[1], records[0], options.join(' '));
+  }
+});
+
+for (const [version, voters] of [
+  ['4.2.1', 'configured'],
+  ['4.2.1', 'in-log'],
+  ['4.4.0', 'configured'],
+  ['4.4.0', 'in-log'],
+] as const)
+  test(`each broker starts on a directory formatted by the other's tool (Kafka ${version}, voters: ${voters})`, async (t) => {
+    const tools = await KafkaTools.orSkip(t, 'pom.xml', version);
     if (tools === null) return;
     for (const formatter of ['kafka', 'odradek'] as const) {
       const directory = temporaryDirectory(`format-${formatter}`);
       t.after(directory.remove);
       const standalone = voters === 'in-log' ? ['--standalone'] : [];
       const format = async (file: string): Promise<void> => {
-        const args = ['-c', file, '-t', KAFKA_CLUSTER_ID, ...standalone];
+        const args = [
+          '-c',
+          file,
+          '-t',
+          KAFKA_CLUSTER_ID,
+          '-r',
+          version,
+          '-f',
+          'transaction.version=1',
+          ...standalone,
+        ];
         const { code, stderr } = await formatters(tools)[formatter](args);
         assert.equal(code, 0, stderr);
       };
@@ -176,6 +221,7 @@ for (const voters of ['configured', 'in-log'] as const)
       const records = { topic: 'orders', count: 2_000, file: '', workDirectory: '' };
       await first.start();
       await produceWithBuiltInClient({ ...records, bootstrap: first.bootstrap });
+      assert.match(await new Cli(first.bootstrap).text(['cluster']), /^ +transaction\.version +1 /m);
       await first.stop();
       await second.start();
       assert.equal(await readWithBuiltInClient({ ...records, bootstrap: second.bootstrap }), null);

@@ -1,6 +1,6 @@
 /**
- * DescribeLogDirs, versions 1–4: lists this broker's log directories with their replicas and disk space
- * (KIP-113, KIP-827).
+ * DescribeLogDirs, versions 1–5: lists this broker's log directories with their replicas and disk space
+ * (KIP-113, KIP-827, KIP-1066).
  */
 import { ErrorCode } from '../../../base/errors.ts';
 import { DiskError } from '../../../io/disk.ts';
@@ -25,7 +25,7 @@ export function describeLogDirsApi(services: Services, logs: LogManager): ApiHan
   return api({
     apiKey: ApiKey.DESCRIBE_LOG_DIRS,
     minVersion: 1,
-    maxVersion: 4,
+    maxVersion: 5,
     request: DescribeLogDirsRequest,
     response: DescribeLogDirsResponse,
     handle(context, request) {
@@ -105,6 +105,7 @@ function describeLogDir(
       topics: [...topics].map(([name, partitions]) => ({ name, partitions })),
       totalBytes,
       usableBytes,
+      isCordoned: directory.cordoned,
     };
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;

@@ -1,7 +1,7 @@
 /**
- * TxnOffsetCommit, versions 0–5: commits group offsets that take effect when the transaction commits. From
+ * TxnOffsetCommit, versions 0–6: commits group offsets that take effect when the transaction commits. From
  * version 5 the broker adds the offsets partition to the transaction; earlier clients send AddOffsetsToTxn
- * first (KIP-890).
+ * first (KIP-890). Version 6 identifies topics by id (KIP-1319).
  */
 import { ErrorCode } from '../../../base/errors.ts';
 import { ZERO_UUID } from '../../../base/uuid.ts';
@@ -28,8 +28,9 @@ const FIRST_VERSION_WITH_ABORTABLE = 4;
 /** Older clients treat COORDINATOR_LOAD_IN_PROGRESS as fatal. */
 const FIRST_VERSION_WITH_LOAD_IN_PROGRESS = 2;
 const DEFAULT_RETENTION_TIME = -1;
-/** An OffsetCommit version that, like this API, returns ILLEGAL_GENERATION for an unknown group. */
-const EQUIVALENT_OFFSET_COMMIT_VERSION = 8;
+const FIRST_VERSION_WITH_TOPIC_IDS = 6;
+/** The OffsetCommit versions that have the same group errors as this API before and from version 6. */
+const EQUIVALENT_OFFSET_COMMIT_VERSIONS = { byName: 8, byId: 10 } as const;
 
 type Topics = TxnOffsetCommitRequest['topics'];
 type PartitionErrorLookup = (topic: string, partition: number) => ErrorCode;
@@ -48,12 +49,14 @@ export function txnOffsetCommitApi(
   return api({
     apiKey: ApiKey.TXN_OFFSET_COMMIT,
     minVersion: 0,
-    maxVersion: 5,
+    maxVersion: 6,
     request: TxnOffsetCommitRequest,
     response: TxnOffsetCommitResponse,
-    handle(context, request) {
-      const { groupId, topics } = request;
+    handle(context, received) {
       const { apiVersion } = context;
+      const addressing = apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS ? 'byId' : 'byName';
+      const request = { ...received, topics: resolveTopics(services, received.topics, addressing) };
+      const { groupId, topics } = request;
       const respond = (errorFor: PartitionErrorLookup): void => {
         if (!context.cancelled)
           context.respond({ throttleTimeMs: 0, topics: buildTopicResults(topics, errorFor) });
@@ -78,7 +81,7 @@ export function txnOffsetCommitApi(
         if (errorCode !== ErrorCode.NONE) return finish(errorCode, null);
         return groups.write(
           groupId,
-          (shard) => shard.commitOffsets(commit, EQUIVALENT_OFFSET_COMMIT_VERSION, request),
+          (shard) => shard.commitOffsets(commit, EQUIVALENT_OFFSET_COMMIT_VERSIONS[addressing], request),
           finish,
         );
       });
@@ -150,6 +153,16 @@ function checkRequest(
   return ErrorCode.NONE;
 }
 
+/** Fills in the name or the id of each topic. An unknown topic keeps its empty name or zero id. */
+function resolveTopics({ metadataCache }: Services, topics: Topics, addressing: 'byId' | 'byName'): Topics {
+  const image = metadataCache.image.topics;
+  return topics.map((topic) =>
+    addressing === 'byId'
+      ? { ...topic, name: image.byId(topic.topicId)?.name ?? '' }
+      : { ...topic, topicId: image.byName(topic.name)?.id ?? ZERO_UUID },
+  );
+}
+
 /**
  * Returns the errors of partitions that cannot be committed, keyed by `topic-partition`. This is evaluated
  * once because metadata and ACLs may change while the request waits, and the response must match what was
@@ -162,13 +175,14 @@ function validatePartitions(
 ): Map<string, ErrorCode> {
   const partitionErrors = new Map<string, ErrorCode>();
   for (const { name, partitions } of topics) {
-    const isAuthorized = authorizer.authorize(context, AclOperation.READ, ResourceType.TOPIC, name);
-    const errorCode = isAuthorized
-      ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-      : ErrorCode.TOPIC_AUTHORIZATION_FAILED;
+    let topicError: ErrorCode | null = null;
+    if (name === '' && context.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS)
+      topicError = ErrorCode.UNKNOWN_TOPIC_ID;
+    else if (!authorizer.authorize(context, AclOperation.READ, ResourceType.TOPIC, name))
+      topicError = ErrorCode.TOPIC_AUTHORIZATION_FAILED;
     for (const { partitionIndex } of partitions)
-      if (!isAuthorized || !metadataCache.hasPartition(name, partitionIndex))
-        partitionErrors.set(`${name}-${partitionIndex}`, errorCode);
+      if (topicError !== null || !metadataCache.hasPartition(name, partitionIndex))
+        partitionErrors.set(`${name}-${partitionIndex}`, topicError ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   }
   return partitionErrors;
 }
@@ -181,9 +195,9 @@ function toOffsetCommitRequest(request: TxnOffsetCommitRequest, partitionErrorFo
     memberId: request.memberId,
     groupInstanceId: request.groupInstanceId,
     retentionTimeMs: DEFAULT_RETENTION_TIME,
-    topics: request.topics.map(({ name, partitions }) => ({
+    topics: request.topics.map(({ name, topicId, partitions }) => ({
       name,
-      topicId: ZERO_UUID,
+      topicId,
       partitions: partitions.filter(
         ({ partitionIndex }) => partitionErrorFor(name, partitionIndex) === ErrorCode.NONE,
       ),
@@ -195,8 +209,9 @@ function buildTopicResults(
   topics: Topics,
   errorFor: PartitionErrorLookup,
 ): InputOf<typeof TxnOffsetCommitResponse>['topics'] {
-  return topics.map(({ name, partitions }) => ({
+  return topics.map(({ name, topicId, partitions }) => ({
     name,
+    topicId,
     partitions: partitions.map(({ partitionIndex }) => ({
       partitionIndex,
       errorCode: errorFor(name, partitionIndex),

@@ -18,12 +18,15 @@ type TopicResponse = OffsetCommitResponseData['topics'][number];
 
 /** From this version on, an unknown group is reported as GROUP_ID_NOT_FOUND instead of ILLEGAL_GENERATION. */
 const FIRST_VERSION_WITH_GROUP_ID_NOT_FOUND = 9;
+/** From this version on, a transactional commit with a stale epoch is reported as STALE_MEMBER_EPOCH. */
+const FIRST_VERSION_WITH_STALE_MEMBER_EPOCH = 9;
 const DEFAULT_RETENTION_TIME = -1;
 
 /**
  * Handles OffsetCommit or, if `producer` is set, TxnOffsetCommit, whose offsets take effect when the
  * transaction commits. The caller must have authorized the topics, checked that the partitions exist, and
  * resolved topic ids to names.
+ * @param apiVersion the OffsetCommit version, or for TxnOffsetCommit the version with the same error codes
  */
 export function commitOffsets(
   state: GroupState,
@@ -99,8 +102,10 @@ function validateCommitRequest(
         : topic,
     ),
   });
-  // Producers treat STALE_MEMBER_EPOCH as fatal, and ILLEGAL_GENERATION as a reason to abort.
-  return transactional && errorCode === ErrorCode.STALE_MEMBER_EPOCH
+  // Older producers treat STALE_MEMBER_EPOCH as fatal, and ILLEGAL_GENERATION as a reason to abort.
+  return transactional &&
+    apiVersion < FIRST_VERSION_WITH_STALE_MEMBER_EPOCH &&
+    errorCode === ErrorCode.STALE_MEMBER_EPOCH
     ? ErrorCode.ILLEGAL_GENERATION
     : errorCode;
 }

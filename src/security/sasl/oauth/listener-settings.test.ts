@@ -64,6 +64,14 @@ test('an invalid OAUTHBEARER listener configuration fails startup with a one-lin
       { [JWKS_ENDPOINT]: 'file:///no/such/keys.json' },
       /^sasl\.oauthbearer\.jwks\.endpoint\.url cannot be read: ENOENT/,
     ],
+    [
+      { [JWKS_ENDPOINT]: 'file:///', [`${PREFIX}sasl.oauthbearer.allow.unverified.issuer`]: 'false' },
+      /^sasl\.oauthbearer\.expected\.issuer must be set because listener\..*\.issuer is false$/,
+    ],
+    [
+      { [JWKS_ENDPOINT]: 'file:///', 'sasl.oauthbearer.allow.unverified.audience': 'false' },
+      /^sasl\.oauthbearer\.expected\.audience must be set because/,
+    ],
     [{ [JWKS_ENDPOINT]: 'file:///' }, /is not a regular file$/],
     [
       { ...JAAS, [HANDLER]: 'com.example.Mine' },

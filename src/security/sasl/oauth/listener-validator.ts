@@ -59,15 +59,34 @@ export function createListenerValidator(
       `${settings.nameOf(VALIDATOR_CLASS_CONFIG)} names an unsupported class; ` +
         `allowed: ${SUPPORTED_VALIDATORS.join(', ')}`,
     ]);
+  checkExpectedClaims(settings);
   const isFile = request.url.startsWith('file:');
   const problem = isFile ? ports.resources.fileProblem(request.url) : null;
   if (problem !== null) throw configError([`${settings.nameOf(JWKS_ENDPOINT)} cannot be read: ${problem}`]);
   const refreshMs = isFile ? FILE_REFRESH_MS : settings.get('sasl.oauthbearer.jwks.endpoint.refresh.ms');
   return createSignedValidator(ports.clock, new KeySet(ports, { request, refreshMs, onProblem }), {
     expectedAudience: settings.get('sasl.oauthbearer.expected.audience'),
+    allowUnverifiedAudience: settings.get('sasl.oauthbearer.allow.unverified.audience'),
     expectedIssuer: settings.get('sasl.oauthbearer.expected.issuer'),
     clockSkewSeconds: settings.get('sasl.oauthbearer.clock.skew.seconds'),
     scopeClaimName: settings.get('sasl.oauthbearer.scope.claim.name'),
     subClaimName: settings.get('sasl.oauthbearer.sub.claim.name'),
   });
+}
+
+/**
+ * Kafka 4.4 requires an expected audience and issuer unless the matching switch is true. Here the switch must
+ * be explicitly false, so that configurations written without it keep working.
+ * @throws BrokerError `CONFIG_INVALID`
+ */
+function checkExpectedClaims(settings: MechanismSettings): void {
+  const claims = [
+    ['sasl.oauthbearer.expected.audience', 'sasl.oauthbearer.allow.unverified.audience'],
+    ['sasl.oauthbearer.expected.issuer', 'sasl.oauthbearer.allow.unverified.issuer'],
+  ] as const;
+  const problems = claims
+    .filter(([, allow]) => settings.isSet(allow) && !settings.get(allow))
+    .filter(([expected]) => (settings.get(expected)?.length ?? 0) === 0)
+    .map(([expected, allow]) => `${expected} must be set because ${settings.nameOf(allow)} is false`);
+  if (problems.length > 0) throw configError(problems);
 }

@@ -14,6 +14,8 @@ import { ownField, parseJwt } from './jwt.ts';
 export interface TokenRules {
   /** The token must name one of these audiences. If the list is empty, the token must have no audience. */
   readonly expectedAudience: readonly string[];
+  /** Lifts the rule for an empty `expectedAudience`, so that any audience is accepted. */
+  readonly allowUnverifiedAudience?: boolean;
   /** Null accepts any issuer. */
   readonly expectedIssuer: string | null;
   readonly clockSkewSeconds: number;
@@ -95,7 +97,8 @@ function validateClaims(claims: JWTPayload, rules: TokenRules): ValidToken | Tok
   const { exp = 0, iat = 0 } = claims;
   if (exp < 0 || iat < 0 || exp < iat)
     return invalidToken('the token has a negative timestamp or expires before it was issued');
-  if (rules.expectedAudience.length === 0 && ownField(claims, 'aud') !== undefined)
+  const allowsAudience = rules.expectedAudience.length > 0 || rules.allowUnverifiedAudience === true;
+  if (!allowsAudience && ownField(claims, 'aud') !== undefined)
     return invalidToken('the token has an audience, but sasl.oauthbearer.expected.audience is not set');
   const subject = ownField(claims, rules.subClaimName);
   if (typeof subject !== 'string' || subject.trim() === '')

@@ -32,6 +32,7 @@ type ResourceResults = ControllerApis[typeof ApiKey.INCREMENTAL_ALTER_CONFIGS]['
 /** The result for a resource that this node rejects or handles itself, or null if it is to be forwarded. */
 type LocalResult = { readonly errorCode: ErrorCode; readonly errorMessage: string | null } | null;
 
+const CORDONED_LOG_DIRS = 'cordoned.log.dirs';
 const SUCCESS = { errorCode: ErrorCode.NONE, errorMessage: null } as const;
 
 /**
@@ -123,7 +124,9 @@ class AlterationValidator {
     return alterations.map((alteration, i) => {
       const rejection = invalid[i] ?? this.#authorize(context, alteration);
       const isBroker = alteration.resourceType === ConfigResourceType.BROKER;
-      if (rejection !== null || !isBroker || this.#configs === null) return rejection;
+      if (rejection !== null || !isBroker) return rejection;
+      if (this.#configs === null)
+        return context.connection.isForwarded === true ? null : this.#validateUncordoning(alteration);
       return this.#validateBrokerConfigs(this.#configs, alteration);
     });
   }
@@ -147,6 +150,27 @@ class AlterationValidator {
     return isAuthorized(ResourceType.CLUSTER, CLUSTER_RESOURCE)
       ? null
       : reject(ErrorCode.CLUSTER_AUTHORIZATION_FAILED);
+  }
+
+  /**
+   * Only a broker can check directories against its `log.dirs`. A request sent directly to a controller may
+   * therefore only remove entries, which lets an operator uncordon a broker that is down.
+   */
+  #validateUncordoning({ resourceType, resourceName, operations }: ConfigAlteration): LocalResult {
+    const current = this.#services.metadataCache.image.configs.of(resourceType, resourceName);
+    const proposed = applyOperations(resourceType, current, operations);
+    if ('errorCode' in proposed) return proposed;
+    const entriesOf = (text = ''): string[] =>
+      text
+        .split(',')
+        .map((entry) => entry.trim())
+        .filter((entry) => entry !== '');
+    const cordoned = entriesOf(current.get(CORDONED_LOG_DIRS));
+    if (entriesOf(proposed.get(CORDONED_LOG_DIRS)).every((entry) => cordoned.includes(entry))) return null;
+    return {
+      errorCode: ErrorCode.INVALID_CONFIG,
+      errorMessage: `A controller can only remove entries from ${CORDONED_LOG_DIRS}; send the request to the broker.`,
+    };
   }
 
   #validateBrokerConfigs(

@@ -22,6 +22,7 @@ import { clientMetricsConfigs } from '../../../config/tables/client-metrics.ts';
 import { dynamicGroupConfigs, type GroupConfigDefinition } from '../../../config/tables/group.ts';
 import { type TopicConfigDefinition, topicConfigs } from '../../../config/tables/topic.ts';
 import { type TopicConfigName, topicConfigValue } from '../../../config/topic-config.ts';
+import { SERVER_ASSIGNORS } from '../../../config/validation/assignors.ts';
 import type { ConfigType } from '../../../config/values.ts';
 import { ConfigResourceType } from '../../../metadata/configs/configurations-image.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
@@ -223,12 +224,29 @@ class ConfigDescriber {
     const overrides = this.#services.metadataCache.image.configs.of(resourceType, resourceName);
     return this.#buildResult(resource, Object.keys(dynamicGroupConfigs), (name) => {
       const definition: GroupConfigDefinition = dynamicGroupConfigs[name as keyof typeof dynamicGroupConfigs];
+      if (name === 'streams.assignor.name') return this.#describeStreamsAssignor(overrides.get(name));
       const { serverDefault } = definition;
+      const isSet = overrides.has(name) || (serverDefault !== null && this.#synonyms.isSet(serverDefault));
+      if (definition.internal && !isSet) return null;
       const text = overrides.get(name) ?? (serverDefault === null ? null : this.#config.text(serverDefault));
       const value = normalizedValue(definition, text ?? undefined);
-      const source = overrides.has(name) ? ConfigSource.GROUP : ConfigSource.DEFAULT;
-      return { name, value, definition, synonyms: [{ name, value, source }], readOnly: false };
+      const synonyms = serverDefault === null ? [] : this.#synonyms.of(serverDefault);
+      const defaultText = normalizedValue(definition, undefined);
+      if (serverDefault === null && defaultText !== null)
+        synonyms.push({ name, value: defaultText, source: ConfigSource.DEFAULT });
+      if (overrides.has(name)) synonyms.unshift({ name, value, source: ConfigSource.GROUP });
+      return { name, value, definition, synonyms, readOnly: false };
     });
+  }
+
+  /** The default is the first of the broker's assignors, by its short name. */
+  #describeStreamsAssignor(override: string | undefined): DescribedConfig {
+    const name = 'streams.assignor.name';
+    const [first = ''] = this.#config.get('group.streams.assignors');
+    const value = override ?? SERVER_ASSIGNORS['group.streams.assignors'].get(first) ?? null;
+    const synonyms = this.#synonyms.of('group.streams.assignors');
+    if (override !== undefined) synonyms.unshift({ name, value, source: ConfigSource.GROUP });
+    return { name, value, definition: dynamicGroupConfigs[name], synonyms, readOnly: false };
   }
 
   /** Builds a resource's result from the requested config keys, or from all configs if none are specified. */

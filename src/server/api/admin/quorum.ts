@@ -23,11 +23,14 @@ import type {
 } from '../../../metadata/channel/quorum-channel.ts';
 import type { RequestContext } from '../../request-context.ts';
 import type { AdminServices } from './admin-services.ts';
+import { unregisterControllerApi } from './unregister-controller.ts';
 
 type QuorumApiServices = Pick<AdminServices, 'authorizer' | 'timerWheel'>;
 
-export function quorumApis(services: QuorumApiServices, quorum: QuorumChannel): ApiHandler[] {
+/** Also returns UnregisterController, which the active controller serves instead of the Raft layer. */
+export function quorumApis(services: AdminServices, quorum: QuorumChannel): ApiHandler[] {
   return [
+    unregisterControllerApi(services),
     api({
       apiKey: ApiKey.DESCRIBE_QUORUM,
       minVersion: 0,

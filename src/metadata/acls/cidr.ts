@@ -1,0 +1,41 @@
+import { encodeAddress } from '../../protocol/principal-bytes.ts';
+import { isHost } from '../cluster/host-names.ts';
+
+const IPV4_ADDRESS = /^\d{1,3}(?:\.\d{1,3}){3}$/;
+const IPV4_MAPPED_PREFIX = Buffer.from('00000000000000000000ffff', 'hex');
+
+/** A range of IP addresses, written as in `10.0.0.0/8` or `2001:db8::/32`. */
+export interface CidrBlock {
+  /** 4 or 16 bytes. The bits after the prefix are not necessarily 0. */
+  readonly address: Buffer;
+  readonly prefixBits: number;
+}
+
+/** Returns null if `text` is not a CIDR block. As in Kafka, an IPv4 block must be written in IPv4 notation. */
+export function parseCidr(text: string): CidrBlock | null {
+  const [, host = '', bits = ''] = /^([^/]+)\/(\d{1,3})$/.exec(text) ?? [];
+  const isAddress = host.includes(':')
+    ? isHost(host)
+    : IPV4_ADDRESS.test(host) && host.split('.').every((octet) => Number(octet) <= 255);
+  if (!isAddress) return null;
+  const address = encodeAddress(host);
+  const prefixBits = Number(bits);
+  return prefixBits > 8 * address.length || isIpv4Mapped(address) ? null : { address, prefixBits };
+}
+
+/** Whether the block contains the IP address `host`. An IPv6 block contains no IPv4 address, and vice versa. */
+export function isInBlock({ address, prefixBits }: CidrBlock, host: string): boolean {
+  if (!host.includes(':') && !IPV4_ADDRESS.test(host)) return false;
+  const encoded = encodeAddress(host);
+  const bytes = isIpv4Mapped(encoded) ? encoded.subarray(IPV4_MAPPED_PREFIX.length) : encoded;
+  if (bytes.length !== address.length) return false;
+  for (let i = 0; 8 * i < prefixBits; i++) {
+    const ignoredBits = Math.max(8 * (i + 1) - prefixBits, 0);
+    if ((bytes.readUInt8(i) ^ address.readUInt8(i)) >> ignoredBits !== 0) return false;
+  }
+  return true;
+}
+
+function isIpv4Mapped(address: Buffer): boolean {
+  return address.subarray(0, IPV4_MAPPED_PREFIX.length).equals(IPV4_MAPPED_PREFIX);
+}
