@@ -187,7 +187,7 @@ import type { ListenerKind, MessageSpec } from './schema.ts';
 import { hasVersion, MAX_VERSION, parseVersions } from './versions.ts';
 
 /**
- * All APIs of Kafka 4.2.1. The dispatcher decides which of them a listener serves. Keys, versions and
+ * All APIs of Kafka 4.4.0. The dispatcher decides which of them a listener serves. Keys, versions and
  * listeners are taken from the request schemas. Keys 4 to 7 were removed in Kafka 4.0.
  */
 

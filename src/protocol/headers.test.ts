@@ -87,7 +87,7 @@ suite('frames written by Kafka', () => {
     });
     const body = {
       errorCode: ErrorCode.UNSUPPORTED_VERSION,
-      apiKeys: [{ apiKey: ApiKey.API_VERSIONS, minVersion: 0, maxVersion: 4 }],
+      apiKeys: [{ apiKey: ApiKey.API_VERSIONS, minVersion: 0, maxVersion: 5 }],
     };
     const parts = encodeResponse({ response: ApiVersionsResponse }, 0, 7, body);
     assert.equal(concat(parts), frame.responseHex);

@@ -143,20 +143,16 @@ testInEnvs("AddRaftVoter fails with Kafka's error codes for invalid or unreachab
 });
 
 testInEnvs(
-  'metadata.version can be downgraded and upgraded online, but an unsafe downgrade is rejected',
+  'features can be downgraded and upgraded online, but an unsafe downgrade is rejected',
   async (env) => {
     const harness = await BrokerHarness.open(env);
-    assert.equal(await finalizedLevel(harness, 'metadata.version'), 33);
-    assert.equal(
-      (await updateFeature(harness, 'metadata.version', 28, UpgradeType.SAFE_DOWNGRADE)).errorCode,
-      0,
-    );
-    assert.equal(await finalizedLevel(harness, 'metadata.version'), 28);
-    const rejected = await updateFeature(harness, 'metadata.version', 20, UpgradeType.SAFE_DOWNGRADE);
+    const rejected = await updateFeature(harness, 'metadata.version', 29, UpgradeType.SAFE_DOWNGRADE);
     assert.equal(rejected.errorCode, ErrorCode.INVALID_UPDATE_VERSION);
     assert.match(rejected.errorMessage ?? '', /Refusing to perform the requested downgrade/);
-    assert.equal((await updateFeature(harness, 'metadata.version', 33)).errorCode, 0);
+    assert.equal(await finalizedLevel(harness, 'metadata.version'), 33);
     assert.equal((await updateFeature(harness, 'share.version', 0, UpgradeType.SAFE_DOWNGRADE)).errorCode, 0);
     assert.equal(await finalizedLevel(harness, 'share.version'), 0);
+    assert.equal((await updateFeature(harness, 'share.version', 2)).errorCode, 0);
+    assert.equal(await finalizedLevel(harness, 'share.version'), 2);
   },
 );

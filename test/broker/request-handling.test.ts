@@ -33,7 +33,7 @@ testInEnvs('ApiVersions lists the supported APIs, versions and features', async 
   assert.deepEqual(ranges.get(ApiKey.PRODUCE), [0, 13]);
   assert.deepEqual(ranges.get(ApiKey.FETCH), [4, 18]);
   assert.deepEqual(ranges.get(ApiKey.METADATA), [0, 13]);
-  assert.deepEqual(ranges.get(ApiKey.API_VERSIONS), [0, 4]);
+  assert.deepEqual(ranges.get(ApiKey.API_VERSIONS), [0, 5]);
   assert.deepEqual(ranges.get(ApiKey.OFFSET_FETCH), [1, 10]);
   assert.deepEqual(ranges.get(ApiKey.JOIN_GROUP), [0, 9]);
   assert.deepEqual(ranges.get(ApiKey.INIT_PRODUCER_ID), [0, 5]);

@@ -11,7 +11,7 @@ import { serverConfigs } from './server.ts';
 import { shareGroupConfigs } from './share-groups.ts';
 import { transactionConfigs } from './transactions.ts';
 
-/** All broker configs of Kafka 4.2, by name. */
+/** All broker configs of Kafka 4.4, and those that it has removed since 4.2, by name. */
 export const kafkaBrokerConfigs = {
   ...serverConfigs,
   ...networkConfigs,

@@ -49,7 +49,7 @@ export class ControllerHarness {
     this.#commit(this.controller.activate(this.nowMs, options.bootstrap ?? bootstrapRecords()));
   }
 
-  /** Handles a request and commits its records. The version defaults to the latest in Kafka 4.2. */
+  /** Handles a request and commits its records. The version defaults to the latest in Kafka 4.4. */
   send<K extends ControllerApiKey>(
     apiKey: K,
     body: ControllerApis[K]['request'],

@@ -43,6 +43,8 @@ const DEVIATIONS: Readonly<Record<string, string>> = {
   'UpdateFeatures: one feature twice': 'Kafka uses the last level; Odradek rejects conflicting levels',
   'a broker ID with a sign or a leading zero': 'Kafka stores the config under a name that no broker reads',
   'one broker: thread counts after startup': 'the defaults depend on the number of cores',
+  'all brokers: log.cleanup.policy=delete,delete': 'Odradek ignores the duplicate, as Kafka 4.2 does',
+  'one broker: log.cleanup.policy=delete,delete': 'Odradek ignores the duplicate, as Kafka 4.2 does',
   'all brokers: config.providers=x': 'providers are loaded at startup, so a change would have no effect',
   'one broker: config.providers=x': 'providers are loaded at startup, so a change would have no effect',
   'one broker: sasl.enabled.mechanisms=PLAIN':

@@ -21,6 +21,7 @@ import { waitForCoordinators } from '../../harness/tables/transaction-table.ts';
 import { temporaryDirectory } from '../../harness/temporary.ts';
 import { eventually } from '../../harness/wait.ts';
 import { apiByName } from '../../requests/virtual-cluster.ts';
+import { RawConnection } from '../../harness/clients/raw-connection.ts';
 
 const SETTINGS = {
   'authorizer.class.name': STANDARD_AUTHORIZER,
@@ -131,11 +132,13 @@ function errorsOf(response: UntypedMessage): string {
 
 async function listApis(target: Target, port: number): Promise<void> {
   // Kafka advertises the telemetry APIs only if it has a plugin for them.
-  const telemetryApis = ['GetTelemetrySubscriptions', 'PushTelemetry'];
+  const extraApis = ['GetTelemetrySubscriptions', 'PushTelemetry'];
+  // Odradek's controllers also describe the quotas that they alter.
+  if (port === target.ports.controller) extraApis.push('DescribeClientQuotas');
   const response = (await target.call('ApiVersions', 5, SOFTWARE, port)) as ApiVersionsResponse;
   for (const { apiKey, minVersion, maxVersion } of response.apiKeys) {
     const name = apiByKey(apiKey)?.name ?? String(apiKey);
-    if (!telemetryApis.includes(name)) target.results.set(name, `${minVersion}-${maxVersion}`);
+    if (!extraApis.includes(name)) target.results.set(name, `${minVersion}-${maxVersion}`);
   }
   for (const { name, minVersion, maxVersion } of response.supportedFeatures)
     target.results.set(`supported ${name}`, `${minVersion}-${maxVersion}`);
@@ -144,6 +147,11 @@ async function listApis(target: Target, port: number): Promise<void> {
 }
 
 async function checkIdentities(target: Target): Promise<void> {
+  const connection = await RawConnection.open(target.ports.broker);
+  // ApiVersions with version 99.
+  connection.writeFrame(Buffer.from('0012006300000007000363696400010100', 'hex'));
+  target.results.set('unsupported version', (await connection.readFrame(WAIT.timeoutMs)).toString('hex'));
+  connection.close();
   for (const [listener, port] of Object.entries(target.ports))
     for (const clusterId of [null, KAFKA_CLUSTER_ID, 'other'])
       for (const nodeId of [-1, 1, 2])

@@ -295,13 +295,9 @@ interface DescribedConfig {
   readonly readOnly: boolean;
 }
 
-/**
- * Whether to report the config as read-only. This includes unknown configs and dynamic-only ones (the
- * throttle rates), although the latter can be updated dynamically.
- */
+/** Unknown configs are reported as read-only, as in Kafka. */
 function isReadOnly(name: string): boolean {
-  const mode = brokerConfigByName(name)?.updateMode ?? 'read-only';
-  return mode === 'read-only' || mode === 'dynamic-only';
+  return (brokerConfigByName(name)?.updateMode ?? 'read-only') === 'read-only';
 }
 
 /** Normalizes a value to Kafka's formatting, falling back to the default. */
