@@ -21,14 +21,19 @@ const nativePackages = ['snappy', 'lz4-napi'];
  * Only commander is bundled, because every startup needs it. The other packages are loaded from the user's
  * node_modules, so that `npm audit` reports them and `overrides` can replace them.
  */
-const external = [...nativePackages, 'jose', 'node-forge', 're2js'];
+const external = [...nativePackages, 'jose', 'node-forge', 'protobufjs', 're2js'];
 
 /**
  * Modules that the bundle loads on first use to speed up startup, with the names imported from each. The
  * sources use ordinary imports so that they also run unbundled. re2js has 2 MB of tables, and
  * node:child_process loads much of Node's network code.
  */
-const lazyImports = { re2js: ['RE2JS'], 'node-forge': ['default'], 'node:child_process': ['default'] };
+const lazyImports = {
+  re2js: ['RE2JS'],
+  'node-forge': ['default'],
+  'protobufjs/light.js': ['default'],
+  'node:child_process': ['default'],
+};
 
 /** Replaces each module in `lazyImports` with a proxy that calls `require`, which esbuild does not hoist. */
 const lazyModules = {

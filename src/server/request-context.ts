@@ -9,6 +9,10 @@ export interface ConnectionInfo {
   /** Name of the listener, e.g. `PLAINTEXT`. */
   readonly listener: string;
   readonly peerHost: string;
+  /** Absent for a forwarded request. */
+  readonly peerPort?: number;
+  /** True once the connection has closed or begun to close. */
+  readonly closing?: boolean;
   /** For example `User:anna`, or `User:ANONYMOUS` for an unauthenticated client. */
   readonly principal: string;
   /** Whether the client authenticated with a delegation token. */

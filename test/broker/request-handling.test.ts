@@ -41,8 +41,8 @@ testInEnvs('ApiVersions lists the supported APIs, versions and features', async 
     [...ranges.keys()],
     [...ranges.keys()].sort((a, b) => a - b),
   );
-  for (const absent of [ApiKey.GET_TELEMETRY_SUBSCRIPTIONS])
-    assert.equal(ranges.has(absent), false, `API ${absent}`);
+  assert.deepEqual(ranges.get(ApiKey.GET_TELEMETRY_SUBSCRIPTIONS), [0, 0]);
+  assert.equal(ranges.has(ApiKey.VOTE), false);
   assert.ok(response.finalizedFeaturesEpoch > 0);
   const levels = new Map(
     response.finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel]),

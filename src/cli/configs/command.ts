@@ -12,7 +12,7 @@ Resource types:
   broker ID            configs of one broker; use "broker default" for
                        cluster-wide defaults
   broker-logger ID     log levels of one broker
-  group NAME           consumer group configs
+  group NAME           group configs
   client-metrics NAME  a client metrics subscription
   client ENTITY        client quotas. ENTITY is user=NAME and/or
                        client-id=ID, or ip=ADDRESS. Omit "=NAME" to select the
@@ -23,6 +23,10 @@ const EXAMPLES: readonly Example[] = [
   [
     'Set the default retention time for all brokers',
     'odradek configs alter broker default -c log.retention.ms=86400000',
+  ],
+  [
+    'Collect all producer metrics from clients every 30 s',
+    'odradek configs alter client-metrics producers -c metrics=org.apache.kafka.producer. -c interval.ms=30s',
   ],
   [
     'Limit the produce rate of a user and client ID',

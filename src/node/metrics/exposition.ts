@@ -13,6 +13,8 @@ const CHUNK_LENGTH = 64 * 1024;
 export interface Series {
   /** In the order of `Family.labels`. Trailing labels may be omitted. */
   readonly labels: readonly (string | number)[];
+  /** Names and values of labels that only some series of the family have. */
+  readonly extraLabels?: readonly (readonly [string, string])[];
   readonly value: number;
   /** Appended to the name, for the parts of a histogram. */
   readonly suffix?: '_bucket' | '_sum' | '_count';
@@ -71,6 +73,8 @@ function formatSeries(family: Pick<Family<never>, 'name' | 'labels'>, series: Se
   let pairs = '';
   for (const [i, label] of labels.entries())
     pairs += `${i === 0 ? '' : ','}${family.labels[i]}="${escapeLabel(label)}"`;
+  for (const [name, label] of series.extraLabels ?? [])
+    pairs += `${pairs === '' ? '' : ','}${name}="${escapeLabel(label)}"`;
   const number = Number.isFinite(value)
     ? value
     : String(value)

@@ -10,6 +10,7 @@ import { QUORUM_METRICS } from './quorum-metrics.ts';
 import { REPLICA_METRICS } from './replica-metrics.ts';
 import { type Scrape, type ScrapeFamily, seriesByKey } from './scrape.ts';
 import { SYSTEM_FAMILIES } from './system-families.ts';
+import { TELEMETRY_FAMILIES } from './telemetry-families.ts';
 import { TOPIC_FAMILIES } from './topic-families.ts';
 
 const REQUEST_DURATION: ScrapeFamily = {
@@ -29,6 +30,7 @@ export const FAMILIES: Readonly<Record<string, readonly ScrapeFamily[]>> = {
   "Kafka's names for node metrics": KAFKA_FAMILIES,
   'Topics and partitions': TOPIC_FAMILIES,
   'Consumer groups': LAG_FAMILIES,
+  'Client telemetry': TELEMETRY_FAMILIES,
 };
 
 function toFamilies({ kind, name, alias, help, label, value }: Metric): ScrapeFamily[] {

@@ -2,6 +2,7 @@ import { runSteps, type StepClock, type Steps, type StepsCallback } from '../../
 import { renderFamilies } from './exposition.ts';
 import { FAMILIES } from './families.ts';
 import type { ScrapeSampler } from './scrape-sampler.ts';
+import { pushedFamilies } from './telemetry-families.ts';
 
 /** Renders the metrics in time slices. Requests that arrive during a scrape share its result. */
 export class MetricsPage {
@@ -26,6 +27,7 @@ export class MetricsPage {
 
   *#scrape(): Steps<Buffer[]> {
     const scrape = yield* this.#sampler.sample();
-    return yield* renderFamilies(Object.values(FAMILIES).flat(), scrape, this.#maxSeries);
+    const pushed = yield* pushedFamilies(scrape.telemetry?.clients ?? []);
+    return yield* renderFamilies([...Object.values(FAMILIES).flat(), ...pushed], scrape, this.#maxSeries);
   }
 }

@@ -73,6 +73,7 @@ export class ScrapeSampler {
       counters,
       gauges,
       lag,
+      telemetry: parts.apis?.telemetry.sample() ?? null,
       usage,
       directories: this.#sampleDirectories(),
       certificateExpiriesMs: tls.certificateExpiriesMs(),

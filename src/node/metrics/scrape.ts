@@ -1,3 +1,4 @@
+import type { TelemetrySample } from '../../broker/api/telemetry/client-telemetry.ts';
 import type { ProcessUsage } from '../../io/process-usage.ts';
 import type { Counters } from '../../server/counters.ts';
 import type { Family, Series } from './exposition.ts';
@@ -22,6 +23,8 @@ export interface Scrape {
   readonly gauges: Gauges;
   readonly topics: TopicSample;
   readonly lag: LagSample;
+  /** Null until the node serves as a broker. */
+  readonly telemetry: TelemetrySample | null;
   readonly usage: (ProcessUsage & { readonly eventLoopUtilization: number }) | null;
   readonly directories: readonly DirectorySpace[];
   /** Both by listener. */

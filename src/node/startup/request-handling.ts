@@ -4,6 +4,8 @@ import { FetchSessionCache } from '../../broker/api/records/fetch-session.ts';
 import { DelayedFetches } from '../../broker/api/records/delayed-fetches.ts';
 import { ReadReplicaSelector } from '../../broker/api/records/read-replica-selector.ts';
 import type { Services } from '../../broker/api/services.ts';
+import { ClientTelemetry } from '../../broker/api/telemetry/client-telemetry.ts';
+import { telemetryApis } from '../../broker/api/telemetry/telemetry-apis.ts';
 import { WakeQueue } from '../../broker/replicas/wake-queue.ts';
 import { DynamicBrokerConfigs } from '../../config/dynamic/dynamic-broker-configs.ts';
 import { usesRackAwareSelector } from '../../config/replica-selector.ts';
@@ -32,6 +34,7 @@ export class RequestHandling {
   readonly sessions: FetchSessionCache;
   readonly delayedFetches = new DelayedFetches();
   readonly coordinators: Coordinators;
+  readonly telemetry: ClientTelemetry;
 
   /** Also registers the handlers with the server. */
   constructor(context: NodeContext, options: RequestHandlingOptions) {
@@ -41,6 +44,12 @@ export class RequestHandling {
     table.quotas = services.quotas;
     this.sessions = services.fetchSessions;
     this.coordinators = new Coordinators(context, services, options);
+    this.telemetry = new ClientTelemetry(services, {
+      compute: context.ports.compute,
+      random: options.random,
+      maxBytes: config.get('telemetry.max.bytes'),
+      maxSeries: config.get('odradek.admin.metrics.max.series'),
+    });
     const handlers = brokerApis(services, {
       config,
       dynamicConfigs: new DynamicBrokerConfigs(config),
@@ -52,13 +61,14 @@ export class RequestHandling {
       coordinators: this.coordinators,
       servedHandlers: () => table.handlers(),
     });
-    for (const handler of handlers) table.add(handler);
+    for (const handler of [...handlers, ...telemetryApis(this.telemetry)]) table.add(handler);
   }
 
   /** Completes delayed fetches and pending group requests, and unloads the coordinators. */
   stopWaiting(): void {
     this.delayedFetches.stopWaiting();
     this.coordinators.close();
+    this.telemetry.close();
   }
 }
 
