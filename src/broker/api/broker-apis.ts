@@ -58,6 +58,8 @@ import { listTransactionsApi } from './transactions/list-transactions.ts';
 import { txnOffsetCommitApi } from './transactions/txn-offset-commit.ts';
 import { writeTxnMarkersApi } from './transactions/write-txn-markers.ts';
 import { streamsApis } from './streams/streams-apis.ts';
+import { shareApis } from './share/share-apis.ts';
+import type { ShareServices } from '../share/share-services.ts';
 
 /** Components used by only some handlers. The shared ones are in `Services`. */
 export interface BrokerApisOptions {
@@ -71,6 +73,7 @@ export interface BrokerApisOptions {
   readonly coordinators: {
     readonly groups: GroupCoordinator;
     readonly transactions: TransactionCoordinator;
+    readonly share: ShareServices;
     readonly producerIds: ProducerIdManager;
     readonly verification: ProduceVerification;
   };
@@ -110,8 +113,11 @@ function topicApis(services: Services, { config }: BrokerApisOptions): ApiHandle
   ];
 }
 
-function groupApis(services: Services, { config, coordinators }: BrokerApisOptions): ApiHandler[] {
-  const { groups } = coordinators;
+function groupApis(
+  services: Services,
+  { config, coordinators, delayedFetches }: BrokerApisOptions,
+): ApiHandler[] {
+  const { groups, share } = coordinators;
   return [
     findCoordinatorApi(services, coordinators, config),
     offsetCommitApi(services, groups),
@@ -123,9 +129,10 @@ function groupApis(services: Services, { config, coordinators }: BrokerApisOptio
     leaveGroupApi(services, groups),
     listGroupsApi(services, groups),
     describeGroupsApi(services, groups),
-    deleteGroupsApi(services, groups),
+    deleteGroupsApi(services, coordinators),
     consumerGroupHeartbeatApi(services, groups),
     consumerGroupDescribeApi(services, groups),
+    ...shareApis({ ...services, share }, groups, delayedFetches),
     ...streamsApis(services, groups),
   ];
 }

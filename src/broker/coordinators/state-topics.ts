@@ -1,6 +1,10 @@
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { NewTopicSettings } from '../cluster/topic-creation.ts';
-import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from '../../metadata/topics/internal-topics.ts';
+import {
+  GROUP_METADATA_TOPIC,
+  TRANSACTION_STATE_TOPIC,
+  SHARE_STATE_TOPIC,
+} from '../../metadata/topics/internal-topics.ts';
 
 /** Returns the settings for creating `__consumer_offsets` (docs/formats.md §18). */
 export function offsetsTopicSettings(config: BrokerConfig): NewTopicSettings {
@@ -28,6 +32,22 @@ export function transactionTopicSettings(config: BrokerConfig): NewTopicSettings
       'min.insync.replicas': String(config.get('transaction.state.log.min.isr')),
       'segment.bytes': String(config.get('transaction.state.log.segment.bytes')),
       'unclean.leader.election.enable': 'false',
+    },
+  };
+}
+
+/** Returns the settings for creating `__share_group_state`, which the share coordinator prunes itself. */
+export function shareStateTopicSettings(config: BrokerConfig): NewTopicSettings {
+  return {
+    name: SHARE_STATE_TOPIC,
+    partitionCount: config.get('share.coordinator.state.topic.num.partitions'),
+    replicationFactor: config.get('share.coordinator.state.topic.replication.factor'),
+    configs: {
+      'cleanup.policy': 'delete',
+      'compression.type': 'producer',
+      'min.insync.replicas': String(config.get('share.coordinator.state.topic.min.isr')),
+      'retention.ms': '-1',
+      'segment.bytes': String(config.get('share.coordinator.state.topic.segment.bytes')),
     },
   };
 }

@@ -11,6 +11,13 @@ import type { ProducerEntry } from '../producer/producer-entry.ts';
 import type { Segment } from '../segment/segment.ts';
 import { type LookupCallback, lookUpMaxTimestamp, lookUpTimestamp } from './timestamp-lookup.ts';
 import type { AbortedTransaction } from '../index/transaction-index.ts';
+import {
+  type BatchHeader,
+  type FetchedRange,
+  type HeaderScan,
+  leaseBatches,
+  readBatchHeaders,
+} from './batch-headers.ts';
 
 /** The read side of a partition's log: offsets, records, leader epochs and producers, as published. */
 export abstract class ReadableLog {
@@ -117,6 +124,20 @@ export abstract class ReadableLog {
     nonBlocking = false,
   ): AbortedTransaction[] | ColdRead | null {
     return findAbortedTransactions(this.#core, { fetchOffset, range, upperBoundOffset, nonBlocking });
+  }
+
+  /**
+   * The headers of the first batches in a range, without reading their records. There is at least one.
+   * @returns null on a disk error or corruption; a `ColdRead` if `nonBlocking` is set and the scan would
+   * block
+   */
+  batchHeaders(scan: HeaderScan): BatchHeader[] | ColdRead | null {
+    return readBatchHeaders(this.#core, scan);
+  }
+
+  /** Leases the part of a range from batch `first` to batch `last`. The caller must release the lease. */
+  leaseBatches(fetched: FetchedRange, first: BatchHeader, last: BatchHeader): FileRange {
+    return leaseBatches(this.#core, fetched, first, last);
   }
 
   /**

@@ -9,6 +9,7 @@ import { type PeerAddress, PeerConnections } from '../../client/connection/peer-
 import { DynamicBrokerConfigs } from '../../config/dynamic/dynamic-broker-configs.ts';
 import { effectiveBrokerConfig } from '../../metadata/configs/effective-broker-config.ts';
 import type { NodeContext } from '../node-context.ts';
+import { ShareGroupServices } from './share-groups.ts';
 
 export interface CoordinatorsOptions {
   readonly random: Random;
@@ -19,10 +20,11 @@ export interface CoordinatorsOptions {
   readonly groupAssignmentStepSize: number | undefined;
 }
 
-/** A broker's group and transaction coordinators, and the inter-broker connections that transactions use. */
+/** A broker's coordinators, and the inter-broker connections that they use. */
 export class Coordinators {
   readonly groups: GroupCoordinator;
   readonly transactions: TransactionCoordinator;
+  readonly share: ShareGroupServices;
   readonly producerIds: ProducerIdManager;
   readonly verification: ProduceVerification;
   /** Markers use separate connections because they wait for replication and must not delay verification. */
@@ -42,8 +44,8 @@ export class Coordinators {
       assignmentStepSize: options.groupAssignmentStepSize,
     });
     this.producerIds = new ProducerIdManager(config.nodeId, options.brokerEpoch, services.channel);
-    this.#markerConnections = createPeerConnections(context, 'markers');
-    this.#verificationConnections = createPeerConnections(context, 'verification');
+    this.#markerConnections = createPeerConnections(context, 'transaction-markers');
+    this.#verificationConnections = createPeerConnections(context, 'transaction-verification');
     this.transactions = new TransactionCoordinator(services, {
       config,
       compute,
@@ -51,6 +53,12 @@ export class Coordinators {
       producerIds: this.producerIds,
       peerConnections: this.#markerConnections,
       addressOf,
+    });
+    this.share = new ShareGroupServices(context, services, {
+      groups: this.groups,
+      random: options.random.fork(),
+      addressOf,
+      connect: (purpose) => createPeerConnections(context, purpose),
     });
     const configs = new DynamicBrokerConfigs(config);
     this.verification = {
@@ -73,6 +81,7 @@ export class Coordinators {
 
   /** Unloads the shards, which completes their pending requests, and closes the connections. */
   close(): void {
+    this.share.close();
     this.groups.close();
     this.transactions.close();
     this.#markerConnections.close();
@@ -88,7 +97,7 @@ function createPeerConnections(
     network: ports.network,
     security: interBrokerSecurity,
     clock: ports.clock,
-    clientId: `transaction-${purpose}-${config.nodeId}`,
+    clientId: `${purpose}-${config.nodeId}`,
     requestTimeoutMs: config.get('request.timeout.ms'),
   });
 }

@@ -1,4 +1,4 @@
-/** DeleteGroups, versions 0–2. */
+/** DeleteGroups, versions 0–3. Version 3 adds error messages. */
 import { ErrorCode } from '../../../base/errors.ts';
 import type { DeletedGroup } from '../../../coordinator/group/group-deletion.ts';
 import { appendErrorToResponseError } from '../../../coordinator/runtime/append-error.ts';
@@ -12,26 +12,34 @@ import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
 import type { Services } from '../services.ts';
 import { replyOnce } from './handler-helpers.ts';
+import type { ShareServices } from '../../share/share-services.ts';
+import { changeState } from '../share/change-share-group-offsets.ts';
 
 /** Number of groups to process before yielding. */
 const GROUPS_PER_STEP = 256;
 
-export function deleteGroupsApi(services: Services, groups: GroupCoordinator): ApiHandler {
+interface Coordinators {
+  readonly groups: GroupCoordinator;
+  readonly share: ShareServices;
+}
+
+export function deleteGroupsApi(services: Services, coordinators: Coordinators): ApiHandler {
+  const { groups } = coordinators;
   const runner = new StepRunner(services.clock);
   return api({
     apiKey: ApiKey.DELETE_GROUPS,
     minVersion: 0,
-    maxVersion: 2,
+    maxVersion: 3,
     request: DeleteGroupsRequest,
     response: DeleteGroupsResponse,
     handle(context, request) {
       const reply = replyOnce(context);
-      const steps = authorizeGroups(services, groups, context, request);
-      runner.run(steps, (error, authorized) => {
-        if (authorized === undefined) return context.fail(error);
+      const steps = prepareGroups(services, coordinators, context, request);
+      runner.run(steps, (error, prepared) => {
+        if (prepared === undefined) return context.fail(error);
         return context.guard(() =>
-          deleteAll(services, groups, authorized.byPartition, (results) =>
-            reply({ throttleTimeMs: 0, results: [...results, ...authorized.rejected] }),
+          deleteAll(services, groups, prepared.byPartition, (results) =>
+            reply({ throttleTimeMs: 0, results: [...results, ...prepared.rejected] }),
           ),
         );
       });
@@ -39,18 +47,18 @@ export function deleteGroupsApi(services: Services, groups: GroupCoordinator): A
   });
 }
 
-interface AuthorizedGroups {
+interface PreparedGroups {
   readonly rejected: readonly DeletedGroup[];
   readonly byPartition: ReadonlyMap<number, readonly string[]>;
 }
 
-/** Authorizes the groups and buckets the permitted ones by offsets topic partition. */
-function* authorizeGroups(
+/** Authorizes the groups, deletes the state of share groups, and buckets them by offsets topic partition. */
+function* prepareGroups(
   { authorizer }: Services,
-  groups: GroupCoordinator,
+  coordinators: Coordinators,
   context: RequestContext,
   request: DeleteGroupsRequest,
-): Steps<AuthorizedGroups> {
+): Steps<PreparedGroups> {
   const rejected: DeletedGroup[] = [];
   const byPartition = new Map<number, string[]>();
   let count = 0;
@@ -60,12 +68,43 @@ function* authorizeGroups(
       rejected.push({ groupId, errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED });
       continue;
     }
-    const partition = groups.partitionFor(groupId);
+    const errorCode = yield* deleteShareState(coordinators, groupId);
+    if (errorCode !== ErrorCode.NONE) {
+      rejected.push({ groupId, errorCode });
+      continue;
+    }
+    const partition = coordinators.groups.partitionFor(groupId);
     const groupIds = byPartition.get(partition);
     if (groupIds === undefined) byPartition.set(partition, [groupId]);
     else groupIds.push(groupId);
   }
   return { rejected, byPartition };
+}
+
+/** Deletes a share group's state in the share coordinators. Returns `NONE` for any other group. */
+function* deleteShareState(coordinators: Coordinators, groupId: string): Steps<ErrorCode> {
+  let isShareGroup = false;
+  coordinators.groups.read(
+    groupId,
+    ({ state }) => (isShareGroup = state.groups.get(groupId)?.type === 'share'),
+    () => {},
+  );
+  if (!isShareGroup) return ErrorCode.NONE;
+  let errorCode: ErrorCode = ErrorCode.NONE;
+  yield (resume) =>
+    changeState(
+      coordinators,
+      groupId,
+      (shareGroups) => shareGroups.deleteOffsets(groupId, null),
+      (outcome) => {
+        errorCode =
+          'errorCode' in outcome
+            ? outcome.errorCode
+            : ([...outcome.values()].find((code) => code !== ErrorCode.NONE) ?? ErrorCode.NONE);
+        resume();
+      },
+    );
+  return errorCode;
 }
 
 /**

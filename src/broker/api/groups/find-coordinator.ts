@@ -3,7 +3,6 @@
  *
  * The coordinator's internal topic is created on first use, and the response waits for that. While there are
  * fewer brokers than the topic's replication factor, the controller rejects the creation and clients retry.
- * Not supported: share group coordinators (COORDINATOR_NOT_AVAILABLE).
  */
 import { ErrorCode } from '../../../base/errors.ts';
 import { limitRepeats } from '../../../base/repeat-limiter.ts';
@@ -14,14 +13,19 @@ import {
 } from '../../../protocol/messages/find-coordinator.ts';
 import type { BrokerConfig } from '../../../config/broker-config.ts';
 import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
-import { offsetsTopicSettings, transactionTopicSettings } from '../../coordinators/state-topics.ts';
+import {
+  offsetsTopicSettings,
+  transactionTopicSettings,
+  shareStateTopicSettings,
+} from '../../coordinators/state-topics.ts';
 import type { TransactionCoordinator } from '../../coordinators/transaction-coordinator.ts';
 import { type NewTopicSettings, createInternalTopic } from '../../cluster/topic-creation.ts';
 import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/authorizer.ts';
-import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from '../../../metadata/topics/internal-topics.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
 import type { Services } from '../services.ts';
+import type { ShareServices } from '../../share/share-services.ts';
+import { isValidUuid } from '../../../base/uuid.ts';
 
 const KeyType = { GROUP: 0, TRANSACTION: 1, SHARE: 2 } as const;
 const FIRST_VERSION_WITH_BATCHED_KEYS = 4;
@@ -52,25 +56,29 @@ interface CoordinatorResult {
 
 export function findCoordinatorApi(
   services: Services,
-  coordinators: { readonly groups: GroupCoordinator; readonly transactions: TransactionCoordinator },
+  coordinators: {
+    readonly groups: GroupCoordinator;
+    readonly transactions: TransactionCoordinator;
+    readonly share: ShareServices;
+  },
   config: BrokerConfig,
 ): ApiHandler {
   const { metadataCache } = services;
-  const { groups, transactions } = coordinators;
+  const { groups, transactions, share } = coordinators;
   const internalTopics: ReadonlyMap<number, NewTopicSettings> = new Map([
     [KeyType.GROUP, offsetsTopicSettings(config)],
     [KeyType.TRANSACTION, transactionTopicSettings(config)],
+    [KeyType.SHARE, shareStateTopicSettings(config)],
   ]);
   const find = (context: RequestContext, keyType: number, key: string): CoordinatorResult => {
-    if (keyType === KeyType.GROUP) {
-      const { leaderId } = metadataCache.leader(GROUP_METADATA_TOPIC, groups.partitionFor(key));
-      return coordinatorEndpoint(services, context, leaderId);
-    }
-    if (keyType === KeyType.TRANSACTION) {
-      const { leaderId } = metadataCache.leader(TRANSACTION_STATE_TOPIC, transactions.partitionFor(key));
-      return coordinatorEndpoint(services, context, leaderId);
-    }
-    return errorResult(ErrorCode.COORDINATOR_NOT_AVAILABLE);
+    const topic = (internalTopics.get(keyType) as NewTopicSettings).name;
+    const coordinator =
+      keyType === KeyType.GROUP ? groups : keyType === KeyType.TRANSACTION ? transactions : share.coordinator;
+    return coordinatorEndpoint(
+      services,
+      context,
+      metadataCache.leader(topic, coordinator.partitionFor(key)).leaderId,
+    );
   };
   // Rate-limit the warning about failed topic creation, because clients retry several times a second until
   // enough brokers have registered.
@@ -138,9 +146,16 @@ function checkKey(
       : ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
   if (keyType !== KeyType.SHARE || context.apiVersion < FIRST_VERSION_WITH_SHARE_GROUPS)
     return ErrorCode.INVALID_REQUEST;
-  return authorizer.authorize(context, AclOperation.CLUSTER_ACTION, CLUSTER, CLUSTER_RESOURCE)
-    ? ErrorCode.NONE
-    : ErrorCode.CLUSTER_AUTHORIZATION_FAILED;
+  if (!authorizer.authorize(context, AclOperation.CLUSTER_ACTION, CLUSTER, CLUSTER_RESOURCE))
+    return ErrorCode.CLUSTER_AUTHORIZATION_FAILED;
+  return isShareKey(key) ? ErrorCode.NONE : ErrorCode.INVALID_REQUEST;
+}
+
+/** Whether the key has the form `groupId:topicId:partition`. The group id may contain colons. */
+function isShareKey(key: string): boolean {
+  const parts = key.split(':');
+  const [topicId = '', partition = ''] = parts.splice(-2);
+  return parts.join(':').trim() !== '' && isValidUuid(topicId) && /^-?\d{1,10}$/.test(partition);
 }
 
 /**

@@ -3,6 +3,7 @@ import type { Partition } from '../../../replication/partition.ts';
 import type { ConnectionInfo } from '../../../server/request-context.ts';
 import type { FetchPartition } from './fetch-partition.ts';
 import type { FetchPlan } from './fetch-session.ts';
+import { onConnectionClosed } from '../../../server/connection-close.ts';
 
 /** Maximum partitions tracked per response. */
 const MAX_TRACKED_PARTITIONS = 64;
@@ -15,6 +16,8 @@ interface SentRange {
   readonly fetchPartition: FetchPartition;
 }
 
+const NOTHING_SENT: readonly SentRange[] = [];
+
 /**
  * Tracks the records last sent to each consumer. A consumer that receives corrupt records either disconnects
  * or fetches the same offset again; both are reported to the partition.
@@ -25,7 +28,7 @@ export class LastFetchResponses {
   /** Records the partitions of a response. `partitions` is null if the response has no records. */
   onResponse(connection: ConnectionInfo, partitions: readonly FetchPartition[] | null): void {
     if (partitions === null) {
-      this.#sentByConnection.delete(connection);
+      if (this.#sentByConnection.has(connection)) this.#sentByConnection.set(connection, NOTHING_SENT);
       return;
     }
     const sent: SentRange[] = [];
@@ -34,11 +37,13 @@ export class LastFetchResponses {
       if (lengthBytes > 0 && replica !== null && sent.length < MAX_TRACKED_PARTITIONS)
         sent.push({ replica, fetchOffset, fetchPartition });
     }
+    const isFirst = !this.#sentByConnection.has(connection);
     this.#sentByConnection.set(connection, sent);
-    connection.onClosed ??= () => {
+    if (!isFirst) return;
+    onConnectionClosed(connection, () => {
       for (const entry of this.#sentByConnection.get(connection) ?? [])
         entry.replica.onReadAbandoned(entry.fetchOffset);
-    };
+    });
   }
 
   /** Reports the partitions that the consumer is fetching again from the same offset. */

@@ -1,0 +1,174 @@
+import { ErrorCode, errorName, isRetriable } from '../../base/errors.ts';
+import type { Logger } from '../../base/logger.ts';
+import { limitRepeats } from '../../base/repeat-limiter.ts';
+import { runStepsDeferred, type Steps } from '../../base/steps.ts';
+import { PRODUCE } from '../../client/apis.ts';
+import { ClientError } from '../../client/client-error.ts';
+import type { PeerAddress, PeerConnections } from '../../client/connection/peer-connections.ts';
+import type { DeadLetters } from '../../coordinator/share/share-partition.ts';
+import type { Clock } from '../../io/clock.ts';
+import type { Compute } from '../../io/compute.ts';
+import { ConfigResourceType } from '../../metadata/configs/configurations-image.ts';
+import type { TopicImage } from '../../metadata/topics/topics-image.ts';
+import { buildBatch } from '../../records/builder.ts';
+import type { MetadataCache } from '../cluster/metadata-cache.ts';
+import { defaultTopic, type NewTopicSettings } from '../cluster/topic-creation.ts';
+import { buildDeadLetters, type DeadLetterSource } from './dead-letter-batch.ts';
+import type { ShareCounters } from './share-counters.ts';
+import type { ShareSettingsCache } from './share-settings.ts';
+
+export interface DeadLetterWriterOptions {
+  readonly clock: Clock;
+  readonly compute: Compute;
+  readonly logger: Logger;
+  readonly metadataCache: MetadataCache;
+  readonly settings: ShareSettingsCache;
+  readonly counters: ShareCounters;
+  readonly connections: PeerConnections;
+  readonly addressOf: (brokerId: number) => PeerAddress | null;
+  /** Calls `done` whether or not the topic could be created. */
+  readonly createTopic: (settings: NewTopicSettings, done: () => void) => void;
+}
+
+/** Why an attempt failed. */
+interface Failure {
+  readonly why: string;
+  readonly isRetriable: boolean;
+}
+
+const ENABLE_CONFIG = 'errors.deadletterqueue.group.enable';
+const PRODUCE_TIMEOUT_MS = 5000;
+const MIN_BACKOFF_MS = 100;
+const MAX_BACKOFF_MS = 2000;
+/** Attempts that may fail without a warning, as they do when the topic is created or its leader changes. */
+const QUIET_ATTEMPTS = 8;
+const WARNING_LIMIT = { maxPerInterval: 1, intervalMs: 60_000 };
+
+/**
+ * Produces discarded records to their group's dead-letter topic, at least once. While that topic is
+ * unavailable, the records wait and keep their place in the share partition's window. If it is misconfigured,
+ * they are dropped with a warning, as in Kafka.
+ */
+export class DeadLetterWriter {
+  readonly #options: DeadLetterWriterOptions;
+  readonly #logger: Logger;
+
+  constructor(options: DeadLetterWriterOptions) {
+    this.#options = options;
+    const monotonicMs = (): number => options.clock.monotonicMs();
+    this.#logger = limitRepeats(options.logger, { ...WARNING_LIMIT, monotonicMs }).logger;
+  }
+
+  /** Handles a prefix of `letters`, and passes its end offset to `done` unless the source has been closed. */
+  write(source: DeadLetterSource, letters: readonly DeadLetters[], done: (endOffset: number) => void): void {
+    const { clock } = this.#options;
+    runStepsDeferred(
+      (callback) => clock.defer(callback),
+      this.#writeWithRetries(source, letters),
+      (error, endOffset) => {
+        if (endOffset === undefined) throw error;
+        if (source.isCurrent()) done(endOffset);
+      },
+    );
+  }
+
+  close(): void {
+    this.#options.connections.close();
+  }
+
+  *#writeWithRetries(source: DeadLetterSource, letters: readonly DeadLetters[]): Steps<number> {
+    const { clock, counters, settings } = this.#options;
+    const { groupId } = source;
+    for (let attempt = 0; source.isCurrent(); attempt++) {
+      const result = yield* this.#attempt(source, letters);
+      if (typeof result === 'number') return result;
+      if (!result.isRetriable || attempt >= QUIET_ATTEMPTS) {
+        const topic = settings.of(groupId).deadLetterTopic;
+        this.#logger.warn('Failed to write to the dead-letter topic', {
+          event: 'share.dead_letter_failed',
+          groupId,
+          topic,
+          why: result.why,
+          retrying: result.isRetriable,
+        });
+      }
+      if (!result.isRetriable) {
+        for (const { first, end } of letters) counters.deadLettersDropped += end - first;
+        break;
+      }
+      const backoffMs = Math.min(MIN_BACKOFF_MS * 2 ** attempt, MAX_BACKOFF_MS);
+      yield (resume) => void clock.schedule(clock.monotonicMs() + backoffMs, resume);
+    }
+    return Infinity;
+  }
+
+  *#attempt(source: DeadLetterSource, letters: readonly DeadLetters[]): Steps<number | Failure> {
+    const { settings, metadataCache, compute, clock, counters } = this.#options;
+    const { deadLetterTopic: name, copiesDeadLetters: copiesRecords } = settings.of(source.groupId);
+    const topic = yield* this.#findTopic(name);
+    if ('why' in topic) return topic;
+    const configured = metadataCache.image.configs
+      .of(ConfigResourceType.TOPIC, name)
+      .get('max.message.bytes');
+    const maxBytes = Number(configured ?? settings.broker.get('message.max.bytes'));
+    const { records, endOffset } = yield* buildDeadLetters(source, letters, {
+      maxBytes,
+      copiesRecords,
+      compute,
+      timestampMs: clock.wallMs(),
+    });
+    // A former leader cannot read the originals.
+    if (!source.isCurrent() || !source.replica.isLeader)
+      return { why: 'the leader has changed', isRetriable: true };
+    const errorCode = yield* this.#produce(
+      topic,
+      source.replica.partition % topic.partitionCount,
+      buildBatch({ records }, compute),
+    );
+    if (errorCode !== ErrorCode.NONE)
+      return { why: errorName(errorCode), isRetriable: isRetriable(errorCode) };
+    counters.deadLettersWritten += records.length;
+    return endOffset;
+  }
+
+  *#findTopic(name: string): Steps<TopicImage | Failure> {
+    const { settings, metadataCache, createTopic } = this.#options;
+    const misconfigured = (why: string): Failure => ({ why, isRetriable: false });
+    const prefix = settings.broker.get('errors.deadletterqueue.topic.name.prefix');
+    if (name === '') return misconfigured('the group no longer has a dead-letter topic');
+    if (name.startsWith('__') || !name.startsWith(prefix))
+      return misconfigured(`the name must begin with "${prefix}", and not with "__"`);
+    if (metadataCache.image.topics.byName(name) === undefined) {
+      if (!settings.broker.get('errors.deadletterqueue.auto.create.topics.enable'))
+        return misconfigured('the topic does not exist');
+      const configs = { [ENABLE_CONFIG]: 'true', 'message.timestamp.type': 'CreateTime' };
+      yield (resume) => createTopic({ ...defaultTopic(name), configs }, resume);
+    }
+    const { topics, configs } = metadataCache.image;
+    const topic = topics.byName(name);
+    if (topic === undefined) return { why: 'the topic has not been created', isRetriable: true };
+    const isEnabled =
+      configs.of(ConfigResourceType.TOPIC, name).get(ENABLE_CONFIG)?.trim().toLowerCase() === 'true';
+    return isEnabled ? topic : misconfigured(`the topic does not have ${ENABLE_CONFIG}=true`);
+  }
+
+  *#produce({ name, id: topicId }: TopicImage, index: number, records: Buffer): Steps<ErrorCode> {
+    const { connections, addressOf, metadataCache } = this.#options;
+    const address = addressOf(metadataCache.leader(name, index).leaderId);
+    if (address === null) return ErrorCode.LEADER_NOT_AVAILABLE;
+    const request = {
+      acks: -1,
+      timeoutMs: PRODUCE_TIMEOUT_MS,
+      topicData: [{ name, topicId, partitionData: [{ index, records }] }],
+    };
+    let errorCode: ErrorCode = ErrorCode.NETWORK_EXCEPTION;
+    yield (resume) =>
+      connections.send(address, PRODUCE, request, { timeoutMs: 2 * PRODUCE_TIMEOUT_MS }, (outcome) => {
+        if (!(outcome instanceof ClientError))
+          errorCode =
+            outcome.responses[0]?.partitionResponses[0]?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR;
+        resume();
+      });
+    return errorCode;
+  }
+}

@@ -1,0 +1,378 @@
+import { ErrorCode } from '../../base/errors.ts';
+import { CallbackTimer, type TimerWheel } from '../../base/timer-wheel.ts';
+import { AcknowledgeType, type Acknowledgement } from '../../coordinator/share/acknowledgements.ts';
+import type { AcquiredRange, AcquireRequest } from '../../coordinator/share/acquisition.ts';
+import type { Lock } from '../../coordinator/share/in-flight-records.ts';
+import { SharePartition } from '../../coordinator/share/share-partition.ts';
+import type { SharePartitionKey, StateOperation, StateResult } from '../../coordinator/share/share-state.ts';
+import type { StateBatch } from '../../coordinator/share/state-batches.ts';
+import type { Clock } from '../../io/clock.ts';
+import { ColdRead, type FileRange } from '../../io/disk.ts';
+import type { PartitionLog } from '../../log/partition-log.ts';
+import type { Partition } from '../../replication/partition.ts';
+import { ProgressLink, type ProgressWatcher } from '../../replication/progress-watcher.ts';
+import type { ShareStateClient } from '../coordinators/share-state-client.ts';
+import type { DelayedOperation, WakeQueue } from '../replicas/wake-queue.ts';
+import { type BatchQuery, readBatches, readRange } from './batch-reader.ts';
+import type { DeadLetterWriter } from './dead-letter-writer.ts';
+import { findStartOffset } from './offset-reset.ts';
+import type { ShareCounters } from './share-counters.ts';
+import type { ShareSettings, ShareSettingsCache } from './share-settings.ts';
+
+export interface SharePartitionHost {
+  readonly clock: Clock;
+  readonly timerWheel: TimerWheel;
+  readonly wakeQueue: WakeQueue;
+  readonly settings: ShareSettingsCache;
+  readonly stateClient: ShareStateClient;
+  readonly deadLetters: DeadLetterWriter;
+  readonly counters: ShareCounters;
+}
+
+export interface ShareError {
+  readonly errorCode: ErrorCode;
+  readonly errorMessage: string | null;
+}
+
+/** A delayed ShareFetch. */
+export interface ShareWaiter {
+  /** Called when the partition may have records to acquire, or has been closed. */
+  onPartitionReady(): void;
+}
+
+export interface WriteWaiter {
+  readonly writeId: number;
+  /** Called once, with null if the write has completed. */
+  onWritten(error: ShareError | null): void;
+}
+
+export interface Delivery {
+  readonly ranges: readonly AcquiredRange[];
+  readonly count: number;
+  /** The batches that contain the acquired records. The caller must release or send it. */
+  readonly range: FileRange;
+}
+
+/** Consecutive background reads after which a read blocks, in case pages are evicted as fast as they load. */
+const MAX_COLD_READS = 8;
+const NOT_LEADER: ShareError = { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, errorMessage: null };
+
+/**
+ * Connects a `SharePartition` to its replica and its share coordinator for one leader epoch. It loads the
+ * state, writes the changes of each event loop iteration together, expires locks, and serves delayed fetches
+ * in the order of their arrival.
+ */
+export class HostedSharePartition implements DelayedOperation, ProgressWatcher {
+  readonly key: SharePartitionKey;
+  readonly replica: Partition;
+  readonly waiters = new Set<ShareWaiter>();
+  readonly writeWaiters = new Set<WriteWaiter>();
+  wakePending = false;
+  /** Set once the partition is closed. A later fetch loads it again. */
+  error: ShareError | null = null;
+  readonly #host: SharePartitionHost;
+  readonly #leaderEpoch: number;
+  readonly #onClosed: () => void;
+  readonly #link = new ProgressLink(this, 0);
+  readonly #lockTimer = new CallbackTimer(() => this.#expireLocks());
+  #state: SharePartition | null = null;
+  #stateEpoch = -1;
+  #sessionCount = 0;
+  /** Set while a new share partition waits for a high watermark that it can start from. */
+  #needsOffsetReset = false;
+  #isWarming = false;
+  #coldReads = 0;
+  #isWritingDeadLetters = false;
+
+  constructor(host: SharePartitionHost, key: SharePartitionKey, replica: Partition, onClosed: () => void) {
+    this.#host = host;
+    this.key = key;
+    this.replica = replica;
+    this.#leaderEpoch = replica.leaderEpoch;
+    this.#onClosed = onClosed;
+    replica.watch(this.#link);
+    this.#send(
+      { kind: 'read', leaderEpoch: this.#leaderEpoch },
+      ({ stateEpoch = -1, startOffset = -1, stateBatches = [] }) => {
+        this.#stateEpoch = stateEpoch;
+        if (startOffset < 0) this.#needsOffsetReset = true;
+        else this.#start(startOffset, stateBatches);
+      },
+    );
+  }
+
+  /** Null while the state is loading and after the partition has been closed. */
+  get state(): Pick<SharePartition, 'startOffset' | 'endOffset'> | null {
+    return this.#state;
+  }
+
+  /** Closes the partition if its leader epoch has ended. Returns the error if it is closed. */
+  check(): ShareError | null {
+    if (this.error !== null) return this.error;
+    const errorCode = this.replica.checkLeader(-1);
+    if (errorCode !== ErrorCode.NONE) this.close({ errorCode, errorMessage: null });
+    else if (this.replica.leaderEpoch !== this.#leaderEpoch) this.close(NOT_LEADER);
+    return this.error;
+  }
+
+  /** The partition stays loaded while it is in a session, or has locks or unwritten changes. */
+  retain(): void {
+    this.#sessionCount++;
+  }
+
+  release(): void {
+    if (--this.#sessionCount === 0) this.#wake();
+  }
+
+  close(error: ShareError = NOT_LEADER): void {
+    if (this.error !== null) return;
+    this.error = error;
+    this.#state = null;
+    this.#link.unlink();
+    this.#host.timerWheel.cancel(this.#lockTimer);
+    this.#onClosed();
+    this.#wake();
+  }
+
+  get #settings(): ShareSettings {
+    return this.#host.settings.of(this.key.groupId);
+  }
+
+  // Fetching.
+
+  /** Whether `acquire` is likely to return records or to make other progress. */
+  get hasRecords(): boolean {
+    if (this.#state === null || this.#isWarming) return false;
+    const settings = this.#settings;
+    return (
+      this.#state.nextOffset(settings) <
+      this.replica.upperBound(settings.isReadCommitted ? 'last-stable' : 'high-watermark')
+    );
+  }
+
+  /** Returns the size of the log from the next acquirable record on, up to `maxBytes`. */
+  availableBytes(maxBytes: number): number {
+    if (!this.hasRecords) return 0;
+    const { range, cold, errorCode, lengthBytes } = readRange(this.replica, this.#query(maxBytes, true));
+    range?.release();
+    // Records that are no longer in the page cache are not worth waiting on.
+    return cold !== null || errorCode !== ErrorCode.NONE ? maxBytes : lengthBytes;
+  }
+
+  /** Returns null if nothing could be acquired, in which case the partition may have been closed. */
+  acquire(request: AcquireRequest, maxBytes: number, minOneBatch: boolean): Delivery | null {
+    const state = this.#state;
+    if (state === null || !this.hasRecords || this.check() !== null) return null;
+    const log = this.replica.log as PartitionLog;
+    const settings = this.#settings;
+    if (state.nextOffset(settings) < log.logStartOffset) {
+      state.skipTo(log.logStartOffset);
+      this.#wake();
+      return null;
+    }
+    const read = readBatches(
+      this.replica,
+      this.#query(maxBytes, minOneBatch),
+      state.scanEndOffset(request.maxRecords, settings),
+    );
+    if (read instanceof ColdRead) return this.#warm(read);
+    this.#coldReads = 0;
+    if (typeof read === 'number') {
+      if (read !== ErrorCode.NONE) this.close({ errorCode: read, errorMessage: null });
+      return null;
+    }
+    try {
+      const acquired = state.acquire(request, read, settings);
+      this.#wake();
+      if (acquired === null) return null;
+      this.#armLockTimer(request.lock.deadlineMs);
+      return { ...acquired, range: log.leaseBatches(read, acquired.firstBatch, acquired.lastBatch) };
+    } finally {
+      read.range.release();
+    }
+  }
+
+  /** Reverts an acquisition whose records were not sent. */
+  cancel(lock: Lock): void {
+    this.#state?.cancel(lock);
+    this.#wake();
+  }
+
+  #query(maxBytes: number, minOneBatch: boolean): BatchQuery {
+    const settings = this.#settings;
+    const fetchOffset = (this.#state as SharePartition).nextOffset(settings);
+    return {
+      fetchOffset,
+      maxBytes,
+      minOneBatch,
+      isReadCommitted: settings.isReadCommitted,
+      nonBlocking: this.#coldReads < MAX_COLD_READS,
+    };
+  }
+
+  #warm(read: ColdRead): null {
+    this.#isWarming = true;
+    this.#coldReads++;
+    read.warm(() => {
+      this.#isWarming = false;
+      this.#wake();
+    });
+    return null;
+  }
+
+  // Acknowledgements and locks.
+
+  /** Returns the id of the write to wait for, 0 if there is none, or an error. */
+  acknowledge(memberId: string, acknowledgements: readonly Acknowledgement[]): number | ShareError {
+    const error = this.check();
+    if (error !== null) return error;
+    if (this.#state === null)
+      return { errorCode: ErrorCode.INVALID_RECORD_STATE, errorMessage: 'No records are acquired.' };
+    const { clock, counters } = this.#host;
+    const settings = this.#settings;
+    const { startOffset } = this.#state;
+    const renewed = { memberId, deadlineMs: clock.monotonicMs() + settings.lockDurationMs };
+    const result = this.#state.acknowledge(acknowledgements, renewed, settings);
+    if (typeof result !== 'number') return result;
+    for (const { first, end, type } of acknowledgements) {
+      counters.recordAcknowledgement(type, Math.max(end - Math.max(first, startOffset), 0));
+      if (type === AcknowledgeType.RENEW) this.#armLockTimer(renewed.deadlineMs);
+    }
+    this.#wake();
+    return result;
+  }
+
+  releaseMember(memberId: string): void {
+    if (this.#state?.releaseLocks((lock) => lock.memberId === memberId, this.#settings)) this.#wake();
+  }
+
+  /** Most locks are gone by their deadline, so a timer that fires earlier is kept and rescheduled then. */
+  #armLockTimer(deadlineMs: number): void {
+    if (deadlineMs === Infinity || (this.#lockTimer.scheduled && this.#lockTimer.tick <= deadlineMs + 1))
+      return;
+    this.#host.timerWheel.schedule(this.#lockTimer, deadlineMs);
+  }
+
+  #expireLocks(): void {
+    const state = this.#state as SharePartition;
+    const nowMs = this.#host.clock.monotonicMs();
+    this.#host.counters.expiredLocks += state.releaseLocks(
+      ({ deadlineMs }) => deadlineMs <= nowMs,
+      this.#settings,
+    );
+    this.#armLockTimer(state.nextDeadlineMs());
+    this.#wake();
+  }
+
+  /**
+   * Returns the id of a write that starts after this call. Its success proves that no other leader had loaded
+   * the share partition, and that it had not been reset.
+   */
+  requestWrite(): number {
+    this.#wake();
+    return this.#state?.requestWrite() ?? 0;
+  }
+
+  // Background work.
+
+  onProgress(): void {
+    // An append concerns only delayed fetches and a pending offset reset.
+    if (
+      this.waiters.size > 0 ||
+      this.#needsOffsetReset ||
+      this.replica.checkLeader(this.#leaderEpoch) !== ErrorCode.NONE
+    )
+      this.#wake();
+  }
+
+  #wake(): void {
+    this.#host.wakeQueue.wake(this);
+  }
+
+  onWake(): void {
+    if (this.check() !== null) {
+      this.#completeWrites(Infinity, this.error);
+      for (const waiter of this.waiters) waiter.onPartitionReady();
+      return;
+    }
+    if (this.#needsOffsetReset && this.replica.hasCurrentHighWatermark) this.#resetOffset();
+    for (const waiter of this.waiters) {
+      if (!this.hasRecords) break;
+      waiter.onPartitionReady();
+    }
+    this.#write();
+    this.#writeDeadLetters();
+    if (this.#sessionCount === 0 && this.#state?.isIdle !== false) this.close();
+  }
+
+  #start(startOffset: number, stored: readonly StateBatch[]): void {
+    this.#state = new SharePartition(startOffset, stored, this.#settings);
+  }
+
+  #resetOffset(): void {
+    this.#needsOffsetReset = false;
+    const reset = { strategy: this.#settings.autoOffsetReset, wallMs: this.#host.clock.wallMs() };
+    findStartOffset(this.replica.log as PartitionLog, reset, (errorCode, startOffset) => {
+      if (errorCode !== ErrorCode.NONE) this.close({ errorCode, errorMessage: null });
+      if (this.error !== null) return;
+      this.#start(startOffset, []);
+      // Otherwise the next leader would start later, and skip the records in between.
+      this.requestWrite();
+    });
+  }
+
+  #write(): void {
+    const state = this.#state;
+    const write = state?.takeWrite() ?? null;
+    if (state === null || write === null) return;
+    this.#send(
+      { kind: 'write', leaderEpoch: this.#leaderEpoch, stateEpoch: this.#stateEpoch, ...write },
+      () => this.#completeWrites(state.onWritten(), null),
+    );
+  }
+
+  #completeWrites(writeId: number, error: ShareError | null): void {
+    for (const waiter of this.writeWaiters) {
+      if (waiter.writeId > writeId) continue;
+      this.writeWaiters.delete(waiter);
+      waiter.onWritten(error);
+    }
+  }
+
+  #writeDeadLetters(): void {
+    const state = this.#state;
+    const letters = this.#isWritingDeadLetters ? [] : (state?.deadLetters() ?? []);
+    if (state === null || letters.length === 0) return;
+    this.#isWritingDeadLetters = true;
+    const source = { groupId: this.key.groupId, replica: this.replica, isCurrent: () => this.error === null };
+    this.#host.deadLetters.write(source, letters, (endOffset) => {
+      this.#isWritingDeadLetters = false;
+      for (const { first, end } of letters) state.archive(first, Math.min(end, endOffset));
+      this.#wake();
+    });
+  }
+
+  /** Retries for as long as the partition is open, and closes it if the coordinator rejects the operation. */
+  #send(operation: StateOperation, onSuccess: (result: StateResult) => void): void {
+    const done = (result: StateResult): void => {
+      if (result.errorCode !== ErrorCode.NONE) this.close(toShareError(result));
+      if (this.error === null) onSuccess(result);
+      this.#wake();
+    };
+    this.#host.stateClient.send({ key: this.key, operation, shouldRetry: () => this.error === null, done });
+  }
+}
+
+/** The Java consumer throws on any error of a fetched partition that it does not expect. */
+function toShareError({ errorCode, errorMessage = null }: StateResult): ShareError {
+  switch (errorCode) {
+    case ErrorCode.FENCED_LEADER_EPOCH:
+    case ErrorCode.FENCED_STATE_EPOCH:
+    case ErrorCode.COORDINATOR_NOT_AVAILABLE:
+      return NOT_LEADER;
+    case ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
+      return { errorCode, errorMessage };
+    default:
+      return { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage };
+  }
+}
