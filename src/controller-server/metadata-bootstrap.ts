@@ -9,9 +9,9 @@ import { readSnapshot, encodeSnapshotBatches } from '../quorum/snapshots/snapsho
 
 /**
  * Returns the records that bootstrap a new cluster. They come from the snapshot at offset 0 if it has any
- * (Kafka 4.4 formats that way), from `bootstrap.checkpoint` if it exists, or else from this version's defaults.
- * In the last case, if `isNew` is set (the metadata log is new), the defaults are written to that file,
- * because Kafka's tools and nodes expect it.
+ * (Kafka 4.4 formats that way), from `bootstrap.checkpoint` if it exists, or else from this version's
+ * defaults. In the last case, if `isNew` is set (the metadata log is new), the defaults are written to that
+ * file, because Kafka's tools and nodes expect it.
  * @throws BrokerError if the file is corrupt or unsupported
  * @throws DiskError if it cannot be read or written
  */

@@ -13,10 +13,15 @@ const THREAD_DEFAULTS = {
   '/settings/broker/num.io.threads: "8" is missing': THREADS_REASON,
   '/settings/broker/num.network.threads: "3" is missing': THREADS_REASON,
 };
+const STREAMS_DELAY = {
+  '/settings/broker/group.streams.initial.rebalance.delay.ms: "3000" is "0"':
+    'the setting had no effect, and the development profile starts every type of group without a delay',
+};
 /** Intentional changes to released behavior, by format. Maps each difference to its justification. */
 const CORRECTIONS: Readonly<Record<number, Readonly<Record<string, string>>>> = {
   1: {
     ...THREAD_DEFAULTS,
+    ...STREAMS_DELAY,
     '/settings/broker/broker.id: "-1" is "1"': 'node.id is a synonym of broker.id, as in Apache Kafka',
     '/settings/broker/follower.replication.throttled.rate: "9223372036854775807" is missing': THROTTLE_REASON,
     '/settings/broker/leader.replication.throttled.rate: "9223372036854775807" is missing': THROTTLE_REASON,
@@ -25,6 +30,7 @@ const CORRECTIONS: Readonly<Record<number, Readonly<Record<string, string>>>> = 
   },
   2: {
     ...THREAD_DEFAULTS,
+    ...STREAMS_DELAY,
     '/commands/quotas set/usage: "[options] <client-or-quota...>" is "[options] <entity...> <quota=value...>"':
       'the command has always required both an entity and a quota',
   },

@@ -34,8 +34,8 @@ export function registerController(
 }
 
 /**
- * Handles UnregisterController, after which the controller no longer limits feature upgrades. The voter set is
- * unaffected, and a controller that is still running registers again.
+ * Handles UnregisterController, after which the controller no longer limits feature upgrades. The voter
+ * set is unaffected, and a controller that is still running registers again.
  */
 export function unregisterController(
   { state, nodeId }: ControllerContext,

@@ -11,7 +11,7 @@ export interface CidrBlock {
   readonly prefixBits: number;
 }
 
-/** Returns null if `text` is not a CIDR block. As in Kafka, an IPv4 block must be written in IPv4 notation. */
+/** Returns null if `text` is not a CIDR block. As in Kafka, an IPv4-mapped IPv6 block is invalid. */
 export function parseCidr(text: string): CidrBlock | null {
   const [, host = '', bits = ''] = /^([^/]+)\/(\d{1,3})$/.exec(text) ?? [];
   const isAddress = host.includes(':')
@@ -23,7 +23,7 @@ export function parseCidr(text: string): CidrBlock | null {
   return prefixBits > 8 * address.length || isIpv4Mapped(address) ? null : { address, prefixBits };
 }
 
-/** Whether the block contains the IP address `host`. An IPv6 block contains no IPv4 address, and vice versa. */
+/** Whether the block contains the IP address `host`. Addresses of the other family never match. */
 export function isInBlock({ address, prefixBits }: CidrBlock, host: string): boolean {
   if (!host.includes(':') && !IPV4_ADDRESS.test(host)) return false;
   const encoded = encodeAddress(host);

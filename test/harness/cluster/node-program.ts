@@ -18,7 +18,7 @@ export type FormatOptions =
 export interface NodeProgram {
   readonly name: string;
   readonly startTimeoutMs: number;
-  /** The newest release whose feature levels a cluster with this program may start at. Omitted for the latest. */
+  /** The release whose feature levels a new cluster with this program gets. Omitted for the latest. */
   readonly releaseVersion?: string;
   /**
    * Formats the directories named in the properties file, skipping any that are already formatted.

@@ -286,19 +286,29 @@ async function alterGroupConfigs(target: Target): Promise<void> {
 
 /** Each host gets an ACL on its own topic, whose visibility shows whether the host covers 127.0.0.1. */
 async function createCidrAcls(target: Target): Promise<void> {
-  const hosts = [
-    ...[
-      '127.0.0.0/8',
-      '127.0.0.1/32',
-      '127.0.0.2/31',
-      '127.0.0.0/31',
-      '127.9.9.9/8',
-      '0.0.0.0/0',
-      '10.0.0.0/8',
-    ],
-    ...['::/0', '::1/128', '2001:db8::/32', '::ffff:127.0.0.0/104', '::1/129', '1:2/8'],
-    ...['127.0.0.0/33', '127.0.0/8', '256.0.0.0/8', '127.0.0.0/', '/8', '127.0.0.0/8/8', '127.0.0.0/-1', ''],
+  const blocks = [
+    '127.0.0.0/8',
+    '127.0.0.1/32',
+    '127.0.0.2/31',
+    '127.0.0.0/31',
+    '127.9.9.9/8',
+    '0.0.0.0/0',
+    '10.0.0.0/8',
   ];
+  const ipv6Blocks = ['::/0', '::1/128', '2001:db8::/32', '::ffff:127.0.0.0/104'];
+  const malformed = [
+    '::1/129',
+    '1:2/8',
+    '127.0.0.0/33',
+    '127.0.0/8',
+    '256.0.0.0/8',
+    '127.0.0.0/',
+    '/8',
+    '127.0.0.0/8/8',
+    '127.0.0.0/-1',
+    '',
+  ];
+  const hosts = [...blocks, ...ipv6Blocks, ...malformed];
   for (const [i, host] of hosts.entries()) {
     const resource = { resourceType: 2, resourceName: `cidr-${i}`, resourcePatternType: 3 };
     const creations = [{ ...resource, principal: 'User:ANONYMOUS', host, operation: 2, permissionType: 3 }];
