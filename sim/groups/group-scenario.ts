@@ -175,6 +175,7 @@ export function drawGroupScenario(requested: GroupScenarioName, random: Random):
       'group.consumer.session.timeout.ms': String(consumerSessionMs),
       'group.consumer.min.heartbeat.interval.ms': '10',
       'group.consumer.heartbeat.interval.ms': String(consumerSessionMs / 5),
+      'group.consumer.assignment.interval.ms': String(initialRebalanceDelayMs),
       'offsets.load.buffer.size': String(random.pick([200, 5_242_880])),
       'offsets.retention.minutes': expires ? '1' : '10080',
       'offsets.retention.check.interval.ms': expires

@@ -251,6 +251,8 @@ class ConsumerTableGroup extends TableGroup<ConsumerMember> {
   normalize(response: Fields | null): string {
     let text = formatResponse(response, this.groupId, [...this.members.values()]);
     for (const [name, topicId] of this.#topicIds) text = text.replaceAll(topicId, name);
+    // Like Kafka 4.4, and unlike 4.2, Odradek advances the assignment epoch when the last member leaves.
+    text = text.replace(/("Empty","groupEpoch":\d+),"assignmentEpoch":\d+/, '$1');
     return JSON.stringify(
       JSON.parse(text.replaceAll(GENERATED_MEMBER_ID, '"a new id"')),
       (_, value: unknown) => (Array.isArray(value) ? normalizeList(value) : value),

@@ -5,11 +5,12 @@ import { finishSteps } from '../../../base/steps.ts';
 import type { CoordinatorRecord } from '../../runtime/coordinator-record.ts';
 import { writeResult } from '../../runtime/coordinator-result.ts';
 import { groupMetadataTombstone } from '../group-records.ts';
+import { groupEpochRecord as shareGroupRecord } from '../share/share-records.ts';
 import { TEST_CONFIG } from '../testing/group-harness.ts';
 import { metadataOf } from '../testing/metadata-fixtures.ts';
 import { StatusCode } from './status.ts';
 import { STREAMS_LIMITS } from './streams-limits.ts';
-import { currentAssignmentRecord, groupRecord } from './streams-records.ts';
+import { currentAssignmentRecord, groupRecord, targetEpochRecord } from './streams-records.ts';
 import { parseTaskId } from './tasks.ts';
 import {
   countingTopology,
@@ -97,7 +98,10 @@ test('rejected heartbeats change nothing', () => {
     [{ processId: 'p'.repeat(STREAMS_LIMITS.memberMetadataBytes) }, ErrorCode.INVALID_REQUEST],
     [rejoin(), ErrorCode.INVALID_REQUEST],
     [rejoin(countingTopology('renamed')), ErrorCode.INVALID_REQUEST],
-    [rejoin(topologyOf({ sourceTopics: ['input'], copartitionGroups })), ErrorCode.STREAMS_INVALID_TOPOLOGY],
+    [
+      { ...rejoin(topologyOf({ sourceTopics: ['input'], copartitionGroups })), groupId: 'other' },
+      ErrorCode.STREAMS_INVALID_TOPOLOGY,
+    ],
     [rejoin(topologyOf({ subtopologyId: '1' }, {})), ErrorCode.STREAMS_INVALID_TOPOLOGY],
     [rejoin(topologyOf(...tooMany)), ErrorCode.STREAMS_INVALID_TOPOLOGY],
     [
@@ -244,6 +248,21 @@ test('a member replaces a simple group, and the tombstone of a broker that skipp
   harness.restart();
   assert.equal(harness.shard.coordinator.state.offsets.size, 1);
   assert.equal(harness.heartbeat(a).memberEpoch, 2);
+});
+
+test('a classic tombstone does not delete a share group either, and a streams member cannot join it', () => {
+  const harness = new StreamsHarness();
+  append(harness, shareGroupRecord('g', 2, 0n));
+  append(harness, groupMetadataTombstone('g'));
+  assert.equal(harness.send(thread('a')), ErrorCode.GROUP_ID_NOT_FOUND);
+});
+
+test('a group recovers from the assignment epoch of an abandoned group with the same id', () => {
+  const [harness, a, b] = [new StreamsHarness(), thread('a'), thread('b')];
+  harness.heartbeat(a);
+  append(harness, targetEpochRecord('g', 50, 0));
+  harness.stabilize(a, b);
+  assert.deepEqual([b.owned.active.size, harness.group.groupEpoch], [4, 52]);
 });
 
 test('the description epochs that Kafka wrote survive rebalances', () => {

@@ -7,6 +7,6 @@ export const STREAMS_LIMITS = {
   /** Active tasks per group, so that an assignment fits in one batch. Also the task offsets per member. */
   tasks: 50_000,
   /** Total size of the ids, the endpoint and the client tags in a heartbeat. */
-  memberMetadataBytes: 16_384,
+  memberMetadataBytes: 8_192,
   clientTags: 100,
 } as const;

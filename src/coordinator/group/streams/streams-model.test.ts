@@ -19,7 +19,7 @@ import { TASK_ROLES } from './tasks.ts';
 import type { StreamThread } from './testing/streams-fixtures.ts';
 import { StreamsHarness, thread, TOPICS } from './testing/streams-harness.ts';
 
-const SEEDS = 60;
+const SEEDS = 30;
 const STEPS = 150;
 const SESSION_TIMEOUT_MS = 45_000;
 

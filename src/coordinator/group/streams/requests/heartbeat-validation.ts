@@ -100,8 +100,10 @@ function findTopologyProblem({ epoch, subtopologies }: NonNullable<Request['topo
   return subtopologies.map(findSubtopologyProblem).find((problem) => problem !== null) ?? null;
 }
 
-function findSubtopologyProblem(subtopology: Subtopology): string | null {
-  const { subtopologyId, sourceTopics, repartitionSourceTopics, stateChangelogTopics } = subtopology;
+function findSubtopologyProblem({
+  repartitionSourceTopics,
+  stateChangelogTopics,
+}: Subtopology): string | null {
   for (const { name, partitions } of stateChangelogTopics) {
     if (partitions !== 0)
       return `Changelog topic ${name} must have an undefined partition count, but it is set to ${partitions}.`;
@@ -110,13 +112,7 @@ function findSubtopologyProblem(subtopology: Subtopology): string | null {
     if (partitions < 0) return `Topic ${name} has a negative partition count.`;
     if (hasDuplicates(topicConfigs.map(({ key }) => key))) return `Topic ${name} has a duplicate config.`;
   }
-  const refersToDeclaredTopics = subtopology.copartitionGroups.every(
-    (group) =>
-      group.sourceTopics.every((index) => index in sourceTopics) &&
-      group.repartitionSourceTopics.every((index) => index in repartitionSourceTopics),
-  );
-  if (refersToDeclaredTopics) return null;
-  return `A copartition group of subtopology ${subtopologyId} refers to a topic that it does not read.`;
+  return null;
 }
 
 function topicReferenceCount(subtopology: Subtopology): number {

@@ -68,6 +68,12 @@ function configure(
     missingInternalTopics,
   });
   const declared = [...topology.subtopologies.values()];
+  const malformed = declared.find(hasUnknownCopartitionedTopic);
+  if (malformed !== undefined) {
+    return invalidTopology(
+      `A copartition group of subtopology ${malformed.subtopologyId} refers to a topic that it does not read.`,
+    );
+  }
   const isMissing = (topic: string): boolean => topics.byName(topic) === undefined;
   const missingSources = declared.flatMap(({ sourceTopics }) => sourceTopics.filter(isMissing));
   if (missingSources.length > 0) {
@@ -102,6 +108,14 @@ function configure(
   }
   const subtopologies = new Map(configured.map((each) => [each.subtopologyId, each]));
   return { metadataHash, status: null, subtopologies, missingInternalTopics: [] };
+}
+
+function hasUnknownCopartitionedTopic(subtopology: Subtopology): boolean {
+  return subtopology.copartitionGroups.some(
+    ({ sourceTopics, repartitionSourceTopics }) =>
+      sourceTopics.some((index) => !(index in subtopology.sourceTopics)) ||
+      repartitionSourceTopics.some((index) => !(index in subtopology.repartitionSourceTopics)),
+  );
 }
 
 function withPartitionCounts(subtopology: Subtopology, counts: PartitionCounts): ConfiguredSubtopology {
