@@ -93,6 +93,16 @@ test('a commit with an older epoch is accepted only for partitions that the memb
   assert.deepEqual([accepted(kept), accepted(moved)], [[1, 2, 3], [3]]);
 });
 
+test('a partition that is revoked and immediately returned counts as newly assigned', () => {
+  const group = new Group();
+  for (const memberId of ['a', 'b']) group.heartbeat(memberId);
+  const kept = group.heartbeat('a');
+  group.heartbeat('b', -1);
+  assert.deepEqual(group.heartbeat('a'), [0, 1]);
+  assert.ok(group.commit('a', 1, kept));
+  assert.ok(!group.commit('a', 1, [0, 1]));
+});
+
 test('the successor of a static member owns its partitions from epoch 0', () => {
   const group = new Group();
   group.heartbeat('a1');

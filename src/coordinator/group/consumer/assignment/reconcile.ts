@@ -114,12 +114,24 @@ function computeNextAssignment(
     });
   }
   for (const [topicId, partitionIds] of added) kept.set(topicId, union(kept.get(topicId), partitionIds));
-  return transition(member, {
+  return transition(withoutRevokedEpochs(member), {
     state: hasUnreleased ? MemberState.UNRELEASED_PARTITIONS : MemberState.STABLE,
     memberEpoch: input.targetEpoch,
     assigned: kept,
     pendingRevocation: new Map(),
   });
+}
+
+/** A partition that the member has revoked and now gets back is assigned anew, with the new epoch. */
+function withoutRevokedEpochs(member: ConsumerMember): ConsumerMember {
+  if (member.pendingRevocation.size === 0) return member;
+  const assignmentEpochs = new Map(member.assignmentEpochs);
+  for (const [topicId, partitionIds] of member.pendingRevocation) {
+    const epochs = new Map(assignmentEpochs.get(topicId));
+    for (const partition of partitionIds) epochs.delete(partition);
+    assignmentEpochs.set(topicId, epochs);
+  }
+  return { ...member, assignmentEpochs };
 }
 
 function transition(
