@@ -42,17 +42,17 @@ interface Task {
   /** Members with local state: standbys first, then by descending offset. */
   readonly candidates: { readonly member: Member; readonly isStandby: boolean; readonly offset: number }[];
   /** The processes that have received the task, in any role. */
-  readonly processes: Process[];
+  readonly instances: Instance[];
 }
 
 interface Member {
-  readonly process: Process;
+  readonly instance: Instance;
   readonly active: Set<TaskId>;
   readonly standby: Set<TaskId>;
 }
 
-/** An instance of the application. Its capacity is its number of members. */
-interface Process {
+/** A process of the application. Its capacity is its number of members. */
+interface Instance {
   readonly members: PriorityQueue<Member>;
   taskCount: number;
 }
@@ -82,7 +82,7 @@ class StickyAssignment {
   readonly #spec: GroupSpec;
   readonly #budget: WorkBudget;
   readonly #members = new Map<string, Member>();
-  readonly #processes = new PriorityQueue<Process>();
+  readonly #instances = new PriorityQueue<Instance>();
   /** Ordered by subtopology and then partition. */
   readonly #tasks = new Map<TaskId, Task>();
   readonly #activeQuota: Quota;
@@ -110,7 +110,7 @@ class StickyAssignment {
     yield* this.#forEach(byPartition, (task) => this.#retainActive(task, task.previousOwner));
     yield* this.#forEach(byPartition, (task) => this.#retainActive(task, bestCandidate(task)));
     yield* this.#forEach(tasks, (task) => {
-      if (task.processes.length === 0) this.#assignToLeastLoaded(task, 'active');
+      if (task.instances.length === 0) this.#assignToLeastLoaded(task, 'active');
     });
     if (this.#spec.standbyReplicas > 0) {
       yield* this.#forEach(byPartition.toReversed(), (task) => this.#retainStandbys(task));
@@ -141,7 +141,7 @@ class StickyAssignment {
           isStateful,
           previousOwner: null,
           candidates: [],
-          processes: [],
+          instances: [],
         });
         if (this.#budget.shouldYield(1)) yield;
       }
@@ -149,13 +149,13 @@ class StickyAssignment {
   }
 
   *#createMembers(): Steps<void> {
-    const processes = new Map<string, Process>();
+    const instances = new Map<string, Instance>();
     for (const { memberId, processId, assigned, taskOffsets } of this.#spec.members) {
-      const process = processes.get(processId) ?? { members: new PriorityQueue<Member>(), taskCount: 0 };
-      const member: Member = { process, active: new Set(), standby: new Set() };
-      processes.set(processId, process);
-      process.members.add(member, 0);
-      this.#processes.add(process, 0);
+      const instance = instances.get(processId) ?? { members: new PriorityQueue<Member>(), taskCount: 0 };
+      const member: Member = { instance, active: new Set(), standby: new Set() };
+      instances.set(processId, instance);
+      instance.members.add(member, 0);
+      this.#instances.add(instance, 0);
       this.#members.set(memberId, member);
       for (const id of assigned.active) {
         const task = this.#tasks.get(id);
@@ -174,13 +174,13 @@ class StickyAssignment {
   }
 
   #retainActive(task: Task, member: Member | null): void {
-    if (task.processes.length === 0 && member !== null && loadOf(member) < this.#activeQuota.limit)
+    if (task.instances.length === 0 && member !== null && loadOf(member) < this.#activeQuota.limit)
       this.#assign(task, member, 'active');
   }
 
   #retainStandbys(task: Task): void {
     const accepts = (member: Member | null): boolean =>
-      member !== null && !task.processes.includes(member.process) && loadOf(member) < this.#totalQuota.limit;
+      member !== null && !task.instances.includes(member.instance) && loadOf(member) < this.#totalQuota.limit;
     while (this.#needsStandby(task)) {
       const member = accepts(task.previousOwner) ? task.previousOwner : bestCandidate(task);
       if (member === null || !accepts(member)) return;
@@ -188,40 +188,40 @@ class StickyAssignment {
     }
   }
 
-  #needsStandby({ isStateful, processes }: Task): boolean {
-    return isStateful && processes.length < Math.min(1 + this.#spec.standbyReplicas, this.#processes.size);
+  #needsStandby({ isStateful, instances }: Task): boolean {
+    return isStateful && instances.length < Math.min(1 + this.#spec.standbyReplicas, this.#instances.size);
   }
 
   /** A process that does not have the task must exist. */
   #assignToLeastLoaded(task: Task, role: 'active' | 'standby'): void {
-    for (const process of task.processes) this.#processes.delete(process);
-    const member = takeFirst(takeFirst(this.#processes).members);
-    for (const process of task.processes) this.#processes.add(process, processLoadOf(process));
+    for (const instance of task.instances) this.#instances.delete(instance);
+    const member = takeFirst(takeFirst(this.#instances).members);
+    for (const instance of task.instances) this.#instances.add(instance, instanceLoadOf(instance));
     this.#assign(task, member, role);
   }
 
   #assign(task: Task, member: Member, role: 'active' | 'standby'): void {
-    const { process } = member;
+    const { instance } = member;
     member[role].add(task.id);
-    task.processes.push(process);
-    process.taskCount++;
-    process.members.delete(member);
-    process.members.add(member, loadOf(member));
-    this.#processes.delete(process);
-    this.#processes.add(process, processLoadOf(process));
+    task.instances.push(instance);
+    instance.taskCount++;
+    instance.members.delete(member);
+    instance.members.add(member, loadOf(member));
+    this.#instances.delete(instance);
+    this.#instances.add(instance, instanceLoadOf(instance));
     if (role === 'active') this.#activeQuota.onAssigned(loadOf(member));
     this.#totalQuota.onAssigned(loadOf(member));
   }
 }
 
 /** Returns the first eligible candidate, unless a later one has both a lower process and member load. */
-function bestCandidate({ candidates, processes }: Task): Member | null {
+function bestCandidate({ candidates, instances }: Task): Member | null {
   let best: Member | null = null;
   for (const { member } of candidates) {
-    if (processes.includes(member.process)) continue;
+    if (instances.includes(member.instance)) continue;
     if (
       best === null ||
-      (processLoadOf(member.process) < processLoadOf(best.process) && loadOf(member) < loadOf(best))
+      (instanceLoadOf(member.instance) < instanceLoadOf(best.instance) && loadOf(member) < loadOf(best))
     )
       best = member;
   }
@@ -236,6 +236,6 @@ function loadOf({ active, standby }: Member): number {
   return active.size + standby.size;
 }
 
-function processLoadOf({ taskCount, members }: Process): number {
+function instanceLoadOf({ taskCount, members }: Instance): number {
   return taskCount / members.size;
 }
