@@ -34,9 +34,6 @@ const READ_WITH: ReadonlyMap<string, string> = new Map([
   ['max.connections.per.ip.overrides', 'max.connections.per.ip'],
 ]);
 
-/** Settings that have no effect, although the sources mention them in order to validate them. */
-const VALIDATED_ONLY: ReadonlySet<string> = new Set(['group.share.assignors']);
-
 const sources = globSync('**/*.ts', { cwd: SRC_DIRECTORY })
   .filter(
     (file) => !file.endsWith('.test.ts') && !NON_READERS.some((prefix) => `src/${file}`.startsWith(prefix)),
@@ -55,7 +52,9 @@ const readIndirectly = new Set<string | null>([
 ]);
 
 function isRead(name: string): boolean {
-  if (VALIDATED_ONLY.has(name)) return false;
+  // Code that all group types share reads their configs with the type as a variable.
+  const withoutGroupType = /^(?:consumer|share|streams)(\..+)$/.exec(name)?.[1];
+  if (withoutGroupType !== undefined && sources.includes(`type}${withoutGroupType}\``)) return true;
   return sources.includes(`'${READ_WITH.get(name) ?? name}'`) || readIndirectly.has(name);
 }
 

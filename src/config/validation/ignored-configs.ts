@@ -19,6 +19,7 @@ interface IgnoredConfigs<Name extends string> {
 }
 
 const SINGLE_THREAD = 'this work runs on a single thread';
+const NO_WARMUP_TASKS = 'the sticky assignor creates no warmup tasks';
 const NO_TIERED_STORAGE = 'tiered storage is not supported';
 
 const IGNORED_BROKER_CONFIGS: readonly IgnoredConfigs<BrokerConfigName>[] = [
@@ -90,7 +91,10 @@ const IGNORED_BROKER_CONFIGS: readonly IgnoredConfigs<BrokerConfigName>[] = [
     reason: 'two-phase commit is not supported',
     names: ['transaction.two.phase.commit.enable'],
   },
-  { reason: 'share groups are enabled by the share.version feature', names: ['group.share.enable'] },
+  {
+    reason: NO_WARMUP_TASKS,
+    names: ['group.streams.max.warmup.replicas', 'group.streams.num.warmup.replicas'],
+  },
   {
     reason: NO_TIERED_STORAGE,
     names: ['follower.fetch.last.tiered.offset.enable'],
@@ -141,6 +145,7 @@ const IGNORED_TOPIC_CONFIGS: readonly IgnoredConfigs<TopicConfigName>[] = [
 ];
 
 const IGNORED_GROUP_CONFIGS: readonly IgnoredConfigs<GroupConfigName>[] = [
+  { reason: NO_WARMUP_TASKS, names: ['streams.num.warmup.replicas'] },
   {
     reason: SINGLE_THREAD,
     names: [
