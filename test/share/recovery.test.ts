@@ -1,0 +1,132 @@
+// Share partition state across leader changes, coordinator failures, resets and pruning.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ErrorCode } from '../../src/base/errors.ts';
+import { DeleteGroupsRequest, DeleteGroupsResponse } from '../../src/protocol/messages/delete-groups.ts';
+import {
+  ReadShareGroupStateRequest,
+  ReadShareGroupStateResponse,
+} from '../../src/protocol/messages/read-share-group-state.ts';
+import { ListOffsets } from '../broker/helpers/apis.ts';
+import { ShareCluster, STATE_TOPIC } from './share-cluster.ts';
+
+const ReadState = { request: ReadShareGroupStateRequest, response: ReadShareGroupStateResponse };
+const DeleteGroups = { request: DeleteGroupsRequest, response: DeleteGroupsResponse };
+
+const cluster = await ShareCluster.start({
+  'share.coordinator.snapshot.update.records.per.snapshot': '3',
+  'share.coordinator.state.topic.prune.interval.ms': '10000',
+  'share.coordinator.cold.partition.snapshot.interval.ms': '20000',
+});
+const { brokers } = cluster;
+
+const coordinatorOf = (name: string) => brokers.partition(STATE_TOPIC, cluster.statePartition(name)).leader;
+
+async function readState(name: string, leaderEpoch: number) {
+  const topics = [{ topicId: cluster.topicId(name), partitions: [{ partition: 0, leaderEpoch }] }];
+  return (await cluster.call(coordinatorOf(name), ReadState, 0, { groupId: name, topics })).results[0]
+    ?.partitions[0];
+}
+
+async function restart(id: number): Promise<void> {
+  await brokers.stopNode(id);
+  await brokers.startNode(id);
+  await brokers.runFor(3000);
+}
+
+test('a member is assigned its partition and reads it', async () => {
+  await brokers.createTopic('joined', [[2, 3, 1]]);
+  const member = { groupId: 'joined', memberId: 'a' };
+  const { memberEpoch } = await cluster.heartbeat({
+    ...member,
+    memberEpoch: 0,
+    subscribedTopicNames: ['joined'],
+  });
+  await brokers.runFor(2000);
+  const { assignment } = await cluster.heartbeat({ ...member, memberEpoch });
+  assert.deepEqual(assignment?.topicPartitions, [{ topicId: cluster.topicId('joined'), partitions: [0] }]);
+  assert.equal(await cluster.alterOffset('joined', 0), ErrorCode.NON_EMPTY_GROUP);
+  const a = await cluster.member('joined');
+  assert.equal(await a.fetch(), '');
+  await cluster.produce('joined', 2);
+  assert.equal(await a.fetch(), '0-1');
+});
+
+test('a new leader continues inside a batch, fills the gaps and keeps the delivery counts', async () => {
+  await cluster.createQueue('failover');
+  await cluster.produce('failover', 10);
+  const a = await cluster.member('failover');
+  assert.equal(await a.fetch(), '0-9');
+  assert.equal(await a.acknowledge('accept 0-1, accept 4-5, release 7, reject 9'), 'NONE');
+  await a.fetch({ shareSessionEpoch: 0, maxRecords: 0 });
+  await restart(1);
+  assert.equal(await (await cluster.member('failover', 'b')).fetch(), '2-3 6 7#2 8');
+});
+
+test('a leader that has been replaced without knowing it delivers nothing', async () => {
+  await cluster.createQueue('stale');
+  await cluster.produce('stale', 3, 3);
+  const a = await cluster.member('stale');
+  assert.equal(await a.fetch({ maxRecords: 3 }), '0-2');
+  // This is what its successor does before delivering anything.
+  assert.equal((await readState('stale', 1))?.errorCode, ErrorCode.NONE);
+  assert.equal(await a.fetch(), 'NOT_LEADER_OR_FOLLOWER');
+});
+
+test('without a coordinator nothing is confirmed or delivered, and no delivery is used up', async () => {
+  await cluster.createQueue('outage', { replicas: [1, 2] });
+  await cluster.produce('outage', 3, 3);
+  const a = await cluster.member('outage');
+  assert.equal(await a.fetch({ maxRecords: 3 }), '0-2');
+  await brokers.stopNode(2);
+  await brokers.stopNode(3);
+  assert.equal(await a.fetch({ acknowledge: 'accept 0-2' }), 'COORDINATOR_NOT_AVAILABLE');
+  await brokers.startNode(2);
+  await brokers.startNode(3);
+  assert.equal(await a.fetch({ acknowledge: '' }), '3-5');
+  assert.deepEqual(await cluster.offsets('outage'), [[3, 3]]);
+});
+
+test('an offset reset takes effect although a dead member still has a session', async () => {
+  await cluster.createQueue('replay', { replicas: [3] });
+  await cluster.produce('replay', 4);
+  const a = await cluster.member('replay');
+  await a.fetch();
+  assert.equal(await a.acknowledge('accept 0-3'), 'NONE');
+  assert.equal(await cluster.alterOffset('replay', 1), ErrorCode.NONE);
+  const b = await cluster.member('replay', 'b');
+  assert.deepEqual([await b.fetch(), await b.fetch()], ['NOT_LEADER_OR_FOLLOWER', '1-3']);
+});
+
+test('deleting a group deletes its state', async () => {
+  await cluster.createQueue('deleted');
+  const { results } = await cluster.call(cluster.groupCoordinator, DeleteGroups, 3, {
+    groupsNames: ['deleted'],
+  });
+  assert.equal(results[0]?.errorCode, ErrorCode.NONE);
+  assert.equal((await readState('deleted', 0))?.errorCode, ErrorCode.INVALID_REQUEST);
+  assert.deepEqual(await cluster.offsets('deleted'), []);
+});
+
+test('the state topic is pruned past idle partitions, and loses nothing', async () => {
+  await cluster.createQueue('pruned');
+  await cluster.produce('pruned', 30);
+  const a = await cluster.member('pruned');
+  await a.fetch();
+  for (let offset = 1; offset < 30; offset += 2) await a.acknowledge(`accept ${offset}`);
+  await a.close();
+  const partitionIndex = cluster.statePartition('pruned');
+  const offsetAt = async (timestamp: bigint) => {
+    const topics = [{ name: STATE_TOPIC, partitions: [{ partitionIndex, timestamp }] }];
+    return (
+      (await cluster.call(coordinatorOf('pruned'), ListOffsets, 7, { replicaId: -1, topics })).topics[0]
+        ?.partitions[0]?.offset ?? -1
+    );
+  };
+  const endOffset = await offsetAt(-1n);
+  await brokers.runFor(55_000);
+  assert.ok((await offsetAt(-2n)) >= endOffset);
+  await restart(coordinatorOf('pruned'));
+  const expected = Array.from({ length: 15 }, (_, i) => `${2 * i}#2`).join(' ');
+  assert.equal(await (await cluster.member('pruned', 'b')).fetch(), expected);
+});
