@@ -33,10 +33,7 @@ export class ShareSettingsCache {
   }
 
   get isEnabled(): boolean {
-    return (
-      this.#metadataCache.image.features.level('share.version') >= 1 ||
-      this.#configs.staticConfig.get('group.share.enable')
-    );
+    return this.#metadataCache.image.features.level('share.version') >= 1;
   }
 
   get broker(): BrokerConfig {

@@ -118,7 +118,9 @@ test('acknowledgement types are given per range or per offset', () => {
     assert.equal(parse(lastOffset, [...types]), null);
 });
 
-/** Runs random operations, writes and reloads, and checks them against a record of what each offset has seen. */
+/**
+ * Runs random operations, writes and reloads, and checks them against a record of what each offset has seen.
+ */
 function runModel(random: Random): void {
   const limits = {
     ...LIMITS,

@@ -54,31 +54,28 @@ interface CoordinatorResult {
   readonly errorMessage?: string;
 }
 
+interface Coordinators {
+  readonly groups: GroupCoordinator;
+  readonly transactions: TransactionCoordinator;
+  readonly share: ShareServices;
+}
+
+interface CoordinatorType {
+  readonly topic: NewTopicSettings;
+  readonly coordinator: { partitionFor(key: string): number };
+}
+
 export function findCoordinatorApi(
   services: Services,
-  coordinators: {
-    readonly groups: GroupCoordinator;
-    readonly transactions: TransactionCoordinator;
-    readonly share: ShareServices;
-  },
+  coordinators: Coordinators,
   config: BrokerConfig,
 ): ApiHandler {
   const { metadataCache } = services;
-  const { groups, transactions, share } = coordinators;
-  const internalTopics: ReadonlyMap<number, NewTopicSettings> = new Map([
-    [KeyType.GROUP, offsetsTopicSettings(config)],
-    [KeyType.TRANSACTION, transactionTopicSettings(config)],
-    [KeyType.SHARE, shareStateTopicSettings(config)],
-  ]);
+  const types = coordinatorTypes(coordinators, config);
   const find = (context: RequestContext, keyType: number, key: string): CoordinatorResult => {
-    const topic = (internalTopics.get(keyType) as NewTopicSettings).name;
-    const coordinator =
-      keyType === KeyType.GROUP ? groups : keyType === KeyType.TRANSACTION ? transactions : share.coordinator;
-    return coordinatorEndpoint(
-      services,
-      context,
-      metadataCache.leader(topic, coordinator.partitionFor(key)).leaderId,
-    );
+    const { topic, coordinator } = types.get(keyType) as CoordinatorType;
+    const { leaderId } = metadataCache.leader(topic.name, coordinator.partitionFor(key));
+    return coordinatorEndpoint(services, context, leaderId);
   };
   // Rate-limit the warning about failed topic creation, because clients retry several times a second until
   // enough brokers have registered.
@@ -117,7 +114,7 @@ export function findCoordinatorApi(
         const result = resultFor(singleKey, 0);
         context.respond({ errorMessage: ERROR_MESSAGES.get(result.errorCode) ?? null, ...result });
       };
-      const topic = internalTopics.get(keyType);
+      const topic = types.get(keyType)?.topic;
       const topicExists = topic === undefined || metadataCache.image.topics.byName(topic.name) !== undefined;
       // Only a request with a valid, authorized key may trigger the creation of the internal topic.
       if (topicExists || !keyErrors.includes(ErrorCode.NONE)) return respond();
@@ -126,6 +123,17 @@ export function findCoordinatorApi(
       });
     },
   });
+}
+
+function coordinatorTypes(
+  { groups, transactions, share }: Coordinators,
+  config: BrokerConfig,
+): ReadonlyMap<number, CoordinatorType> {
+  return new Map<number, CoordinatorType>([
+    [KeyType.GROUP, { topic: offsetsTopicSettings(config), coordinator: groups }],
+    [KeyType.TRANSACTION, { topic: transactionTopicSettings(config), coordinator: transactions }],
+    [KeyType.SHARE, { topic: shareStateTopicSettings(config), coordinator: share.coordinator }],
+  ]);
 }
 
 /** Validates and authorizes a key. Returns `NONE` if the client may look up its coordinator. */
