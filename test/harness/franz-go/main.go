@@ -1,5 +1,8 @@
 // Produces the lines of standard input to a topic, then consumes and prints them. Errors from franz-go are
 // printed unchanged to standard error.
+//
+// `share SERVERS TOPIC GROUP` runs two share consumers instead, until standard input ends.
+// test/share/share-workers.ts describes their output.
 package main
 
 import (
@@ -7,9 +10,13 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"os"
+	"strings"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -25,6 +32,10 @@ const (
 )
 
 func main() {
+	if len(os.Args) == 5 && os.Args[1] == "share" {
+		runShareWorkers(os.Args[2], os.Args[3], os.Args[4])
+		return
+	}
 	if err := roundTrip(); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
@@ -136,4 +147,77 @@ func tlsConfig(caFile, identity string) (*tls.Config, error) {
 		config.Certificates = []tls.Certificate{certificate}
 	}
 	return config, nil
+}
+
+func runShareWorkers(servers, topic, group string) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var workers sync.WaitGroup
+	for range 2 {
+		workers.Go(func() {
+			if err := shareWorker(ctx, servers, topic, group); err != nil {
+				fmt.Println("fatal", err)
+			}
+		})
+	}
+	io.Copy(io.Discard, os.Stdin)
+	cancel()
+	workers.Wait()
+}
+
+func shareWorker(ctx context.Context, servers, topic, group string) error {
+	var mutex sync.Mutex
+	// Whether all acknowledgements for a partition have succeeded since the last poll.
+	succeeded := map[int32]bool{}
+	client, err := kgo.NewClient(
+		kgo.SeedBrokers(strings.Split(servers, ",")...),
+		kgo.ConsumeTopics(topic),
+		kgo.ShareGroup(group),
+		kgo.FetchMaxWait(500*time.Millisecond),
+		kgo.RequestTimeoutOverhead(3*time.Second),
+		kgo.MetadataMinAge(500*time.Millisecond),
+		kgo.ShareAckCallback(func(_ *kgo.Client, results kgo.ShareAckResults) {
+			mutex.Lock()
+			defer mutex.Unlock()
+			for _, result := range results {
+				earlier, seen := succeeded[result.Partition]
+				succeeded[result.Partition] = result.Err == nil && (earlier || !seen)
+				if result.Err != nil {
+					fmt.Println("unconfirmed", strings.SplitN(result.Err.Error(), ":", 2)[0])
+				}
+			}
+		}),
+	)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	for {
+		fetches := client.PollFetches(ctx)
+		if err := fetches.Err(); errors.Is(err, context.Canceled) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		var accepted []*kgo.Record
+		fetches.EachRecord(func(record *kgo.Record) {
+			fmt.Println("fetched", record.Partition, record.Offset, string(record.Value))
+			if record.Offset%10 == 0 && record.DeliveryCount() == 1 {
+				record.Ack(kgo.AckRelease)
+			} else {
+				record.Ack(kgo.AckAccept)
+				accepted = append(accepted, record)
+			}
+		})
+		if client.FlushAcks(ctx) != nil {
+			return nil
+		}
+		mutex.Lock()
+		for _, record := range accepted {
+			if succeeded[record.Partition] {
+				fmt.Println("confirmed", record.Partition, record.Offset)
+			}
+		}
+		clear(succeeded)
+		mutex.Unlock()
+	}
 }
