@@ -74,6 +74,13 @@ export class KafkaTools {
     return new KafkaTools(java, version, await provideJars('pom.xml', version));
   }
 
+  /** The main class of DumpLogSegments, whose package depends on the release. */
+  get dumpLogSegments(): string {
+    return this.version === '4.4.0'
+      ? 'org.apache.kafka.tools.DumpLogSegments'
+      : 'kafka.tools.DumpLogSegments';
+  }
+
   /** Returns the `java` arguments that run a main class with all Kafka jars on the class path. */
   javaArguments(mainClass: string, args: readonly string[], flags: readonly string[] = TOOL_FLAGS): string[] {
     return [

@@ -39,7 +39,7 @@ class KafkaCli extends Cli {
 }
 
 test('the shared CLI test cases pass against Apache Kafka', async (t) => {
-  const tools = await KafkaTools.orSkip(t);
+  const tools = await KafkaTools.orSkip(t, 'pom.xml', '4.4.0');
   if (tools === null) return;
   const directory = temporaryDirectory('cli-on-kafka');
   const home = join(directory.path, 'kafka');

@@ -73,11 +73,9 @@ test('the quorum and feature tools print the same output for Odradek and Apache 
     // Check that Kafka can read the voter set that Odradek wrote during the kraft.version upgrade.
     if (name === 'Odradek') {
       const log = `${kafka.dataDirectory}/__cluster_metadata-0/00000000000000000000.log`;
-      const dump = await tools.run(
-        'kafka.tools.DumpLogSegments',
-        ['--cluster-metadata-decoder', '--files', log],
-        { timeoutMs: 60_000 },
-      );
+      const dump = await tools.run(tools.dumpLogSegments, ['--cluster-metadata-decoder', '--files', log], {
+        timeoutMs: 60_000,
+      });
       assert.match(dump.stdout, /KRaftVersion \{"version":0,"kRaftVersion":1\}/);
       assert.match(dump.stdout, /KRaftVoters \{"version":0,"voters":\[\{"voterId":1,/);
 
@@ -116,11 +114,9 @@ test('after a metadata.version upgrade from 3.6, Odradek registers again with it
   await runTool('org.apache.kafka.tools.TopicCommand', '--create', '--topic', 'after', '--partitions', '2');
   await odradek.stop();
   const log = `${kafka.dataDirectory}/__cluster_metadata-0/00000000000000000000.log`;
-  const dump = await tools.run(
-    'kafka.tools.DumpLogSegments',
-    ['--cluster-metadata-decoder', '--files', log],
-    { timeoutMs: 60_000 },
-  );
+  const dump = await tools.run(tools.dumpLogSegments, ['--cluster-metadata-decoder', '--files', log], {
+    timeoutMs: 60_000,
+  });
   const registrations = dump.stdout.split('\n').filter((line) => line.includes('"REGISTER_BROKER_RECORD"'));
   assert.equal(registrations.length, 2, 'expected one registration at startup and one after the upgrade');
   assert.ok(!registrations[0]?.includes('"logDirs"'));

@@ -240,7 +240,7 @@ async function dumpMetadata(tools: KafkaTools, dataDirectory: string): Promise<s
   const directory = join(dataDirectory, METADATA_LOG);
   const files = readdirSync(directory).filter((name) => /\.(log|checkpoint)$/.test(name));
   const { stdout } = await tools.run(
-    'kafka.tools.DumpLogSegments',
+    tools.dumpLogSegments,
     ['--cluster-metadata-decoder', '--files', files.map((name) => join(directory, name)).join(',')],
     { timeoutMs: TOOL_TIMEOUT_MS },
   );

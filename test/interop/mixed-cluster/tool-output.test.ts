@@ -36,7 +36,7 @@ const LEADER_COMMANDS: readonly Invocation[] = [
 ];
 
 test('tools print the same output for Odradek and Apache Kafka nodes in a mixed cluster', async (t) => {
-  const tools = await KafkaTools.orSkip(t);
+  const tools = await KafkaTools.orSkip(t, 'pom.xml', '4.4.0');
   if (tools === null) return;
   const kafka = kafkaProgram(tools);
   const cluster = await NodeCluster.start(t, {

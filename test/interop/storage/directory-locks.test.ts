@@ -53,7 +53,7 @@ test('Odradek exits and reports the lock holder if Apache Kafka has locked the d
 });
 
 test('Apache Kafka fails to start if Odradek has locked the directory', async (t) => {
-  const tools = await KafkaTools.orSkip(t);
+  const tools = await KafkaTools.orSkip(t, 'pom.xml', '4.4.0');
   if (tools === null) return;
   const directory = temporaryDirectory('locks');
   t.after(directory.remove);

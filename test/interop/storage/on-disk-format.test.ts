@@ -30,7 +30,7 @@ const TOPICS = [
 ] as const;
 
 test('DumpLogSegments reads every segment, index and snapshot after a clean shutdown and after a crash', async (t) => {
-  const tools = await KafkaTools.orSkip(t);
+  const tools = await KafkaTools.orSkip(t, 'pom.xml', '4.4.0');
   if (tools === null) return;
   const target = await startTarget(t, SETTINGS);
   const { bootstrap } = target.process;
@@ -144,7 +144,7 @@ function paths(directory: string, names: readonly string[]): string[] {
 
 async function dump(tools: KafkaTools, flags: readonly string[], files: readonly string[]): Promise<string> {
   const args = [...flags, '--files', files.join(',')];
-  const { stdout, stderr } = await tools.run('kafka.tools.DumpLogSegments', args, {
+  const { stdout, stderr } = await tools.run(tools.dumpLogSegments, args, {
     timeoutMs: DUMP_TIMEOUT_MS,
   });
   assert.equal(stderr.trim(), '');
