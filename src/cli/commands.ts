@@ -19,7 +19,7 @@ export const COMMANDS: readonly LazyCommand[] = [
   },
   {
     name: 'groups',
-    summary: 'List, describe and delete consumer groups, and reset offsets',
+    summary: 'List, describe and delete groups, and reset offsets',
     load: async () => (await import('./groups/command.ts')).groupsCommand(),
   },
   {

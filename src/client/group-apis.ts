@@ -12,6 +12,10 @@ import { ListGroupsRequest, ListGroupsResponse } from '../protocol/messages/list
 import { OffsetCommitRequest, OffsetCommitResponse } from '../protocol/messages/offset-commit.ts';
 import { OffsetDeleteRequest, OffsetDeleteResponse } from '../protocol/messages/offset-delete.ts';
 import { OffsetFetchRequest, OffsetFetchResponse } from '../protocol/messages/offset-fetch.ts';
+import {
+  StreamsGroupDescribeRequest,
+  StreamsGroupDescribeResponse,
+} from '../protocol/messages/streams-group-describe.ts';
 import { SyncGroupRequest, SyncGroupResponse } from '../protocol/messages/sync-group.ts';
 import { defineCall } from './apis.ts';
 
@@ -24,6 +28,7 @@ export const CONSUMER_GROUP_DESCRIBE = defineCall(
   ConsumerGroupDescribeRequest,
   ConsumerGroupDescribeResponse,
 );
+export const STREAMS_GROUP_DESCRIBE = defineCall(StreamsGroupDescribeRequest, StreamsGroupDescribeResponse);
 export const DELETE_GROUPS = defineCall(DeleteGroupsRequest, DeleteGroupsResponse);
 export const OFFSET_FETCH = defineCall(OffsetFetchRequest, OffsetFetchResponse);
 export const OFFSET_COMMIT = defineCall(OffsetCommitRequest, OffsetCommitResponse);

@@ -17,6 +17,7 @@ const EXAMPLES: readonly Example[] = [
     "odradek consume orders --since 1h -f '%p %o %k\\n'",
   ],
   ['Consume as a member of a group', 'odradek consume orders --group billing --follow'],
+  ['Take ten records from a queue', 'odradek consume jobs --share-group workers -n 10'],
 ];
 
 export function consumeCommand(): Command {
@@ -46,6 +47,13 @@ export function consumeCommand(): Command {
       '-g, --group <group>',
       'join this consumer group, resume from its committed offsets and commit the offsets of printed ' +
         'records; --offset, --newest and --since apply only to partitions without a committed offset',
+    )
+    .option('--share-group <group>', 'join this share group, and accept each record once it has been printed')
+    .option('--release', 'with --share-group, release printed records for another delivery attempt')
+    .option('--reject', 'with --share-group, reject printed records so that they are not delivered again')
+    .option(
+      '--idle-timeout <duration>',
+      'with --share-group, exit when no record has been available for this long (default: 2s)',
     )
     .option('--session-timeout <duration>', 'consumer group session timeout', '45s')
     .addOption(

@@ -9,6 +9,11 @@ import { CLIENT_ID, withSession, type Session } from '../session.ts';
 import { compileFormat, formatJsonLine } from './format.ts';
 import { consumeInGroup } from './consume-in-group.ts';
 import {
+  consumeInShareGroup,
+  parseShareGroupOptions,
+  type ShareGroupFlags,
+} from './consume-in-share-group.ts';
+import {
   resolveStartOffsets,
   parseStartPosition,
   resolveOffsetRanges,
@@ -17,7 +22,7 @@ import {
 import { RecordPrinter } from './printer.ts';
 import { assignRanges, hasReachedEnd, POLL_TIMEOUT_MS, type ConsumeContext, pollAndPrint } from './poll.ts';
 
-export interface ConsumeFlags extends ConnectionFlags, StartPositionFlags {
+export interface ConsumeFlags extends ConnectionFlags, StartPositionFlags, ShareGroupFlags {
   readonly partition?: string;
   readonly follow?: boolean;
   readonly maxMessages?: string;
@@ -44,7 +49,14 @@ export async function consume(topics: readonly string[], flags: ConsumeFlags): P
     throw new UsageError('--partition cannot be used with --group because the group assigns the partitions');
   const isolationLevel = flags.isolation;
   const sessionTimeoutMs = parseDurationMs('--session-timeout', flags.sessionTimeout);
+  const share = parseShareGroupOptions(flags);
   await withSession(flags, async (session) => {
+    if (share !== null) {
+      // With --follow, wait for a missing topic to be created.
+      if (flags.follow !== true) await resolvePartitions(session, topics, null);
+      await consumeInShareGroup(session, { ...share, topics, maxMessages, formatRecord });
+      return;
+    }
     const { ports, bootstrap, security, timeoutMs } = session;
     const consumer = new Consumer(ports, {
       bootstrap,

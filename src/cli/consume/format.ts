@@ -9,6 +9,7 @@ Format specifiers (compatible with kcat):
   %t  topic                        %p  partition
   %o  offset                       %T  timestamp in milliseconds
   %h  headers (name=value,...)     %%  literal percent sign
+  %D  delivery count, with --share-group
   rpk's %v, %V and %d are the same as %s, %S and %T.
   The escape sequences \\n, \\t, \\r and \\xNN are also supported.`;
 
@@ -16,6 +17,8 @@ export interface ConsumedRecord {
   readonly topic: string;
   readonly partition: number;
   readonly record: RecordView;
+  /** Present only in a share group. */
+  readonly deliveryCount?: number;
 }
 
 type FormatToken = Buffer | ((consumed: ConsumedRecord) => Buffer | string);
@@ -31,6 +34,7 @@ const FIELDS: Readonly<Record<string, (consumed: ConsumedRecord) => Buffer | str
   p: ({ partition }) => String(partition),
   o: ({ record }) => String(record.offset),
   T: ({ record }) => String(record.timestampMs),
+  D: ({ deliveryCount }) => String(deliveryCount ?? ''),
   h: ({ record }) =>
     record.headers.map(({ key, value }) => `${key}=${value?.toString('utf8') ?? 'NULL'}`).join(','),
 };
@@ -81,12 +85,13 @@ function parseEscape(escape: string): Buffer {
  * Formats a record as one line of JSON. Bytes that are not valid UTF-8 are base64-encoded under a separate
  * key, such as `valueBase64`, so the output is lossless.
  */
-export function formatJsonLine({ topic, partition, record }: ConsumedRecord): Buffer {
+export function formatJsonLine({ topic, partition, record, deliveryCount }: ConsumedRecord): Buffer {
   const { offset, timestampMs, key, value, headers } = record;
   const line = {
     topic,
     partition,
     offset,
+    deliveryCount,
     timestampMs,
     ...bytesField('key', key),
     ...bytesField('value', value),

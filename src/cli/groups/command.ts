@@ -24,6 +24,10 @@ const EXAMPLES: readonly Example[] = [
     'Reprocess a topic from the beginning',
     'odradek groups reset-offsets billing -t orders --to-earliest --execute',
   ],
+  [
+    'Make a new share group start at the beginning of a topic',
+    'odradek groups reset-offsets workers --type share -t jobs --to-earliest --execute',
+  ],
   ['Delete a group without prompting', 'odradek groups delete billing --yes'],
   [
     'Delete the offsets of a topic that the group no longer consumes',
@@ -36,17 +40,17 @@ const TOPIC_OPTION = '-t, --topic <topic[:partition,...]>';
 export function groupsCommand(): Command {
   const groups = new Command('groups')
     .helpCommand(false)
-    .description('List, describe and delete consumer groups, and reset their offsets.');
+    .description('List, describe and delete consumer, share and streams groups, and reset their offsets.');
   withConnectionOptions(groups.command('list'))
     .description('List groups with their type and state.')
     .option('--state <state,...>', 'filter by state, e.g. Stable or Empty', joinValues)
-    .option('--type <type,...>', 'filter by type: classic or consumer', joinValues)
+    .option('--type <type,...>', 'filter by type: classic, consumer, share or streams', joinValues)
     .action(listGroups);
   withConnectionOptions(groups.command('describe [group...]'))
     .description(
-      'Show members, assignments, committed offsets and lag. By default, all groups are described.',
+      'Show members, assignments or tasks, committed offsets and lag. By default, all groups are described.',
     )
-    .option('--members', 'show only members and their assignments')
+    .option('--members', 'show only members and their assignments or tasks')
     .option('--offsets', 'show only offsets and lag')
     .action(describeGroups);
   addResetOffsetsCommand(groups);
@@ -55,7 +59,8 @@ export function groupsCommand(): Command {
     .action(deleteGroups);
   withConfirmationOption(withConnectionOptions(groups.command('delete-offsets <group>')))
     .description(
-      "Delete a group's committed offsets for the given topics. The group must not be subscribed to them.",
+      "Delete a group's committed offsets for the given topics. The group must not be subscribed to them, " +
+        'and a share group must have no active members.',
     )
     .requiredOption(
       TOPIC_OPTION,
@@ -69,7 +74,8 @@ export function groupsCommand(): Command {
 function addResetOffsetsCommand(groups: Command): void {
   withConnectionOptions(groups.command('reset-offsets <group>'))
     .description(
-      "Reset a group's committed offsets. The group must have no active members. This is a dry run " +
+      "Reset a group's committed offsets, or a share group's start offsets. " +
+        'The group must have no active members. This is a dry run ' +
         'unless --execute is given. Specify one reset option. Also specify --topic or --all-topics, ' +
         'unless you use --from-file.',
     )
@@ -86,6 +92,7 @@ function addResetOffsetsCommand(groups: Command): void {
     )
     .option('--by-duration <duration>', 'reset to the offset as of this long ago, e.g. 90m, 7d or PT1H30M')
     .option('--from-file <file>', 'reset to the offsets in a CSV file of topic,partition,offset lines')
+    .option('--type <type>', 'set to share to create a share group that does not exist yet')
     .option('--export', 'print the new offsets as CSV for use with --from-file')
     .option('--execute', 'apply the reset instead of previewing it')
     .action(resetOffsets);

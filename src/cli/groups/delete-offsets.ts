@@ -1,4 +1,4 @@
-import type { ConfirmationFlags, ConnectionFlags } from '../command-options.ts';
+import { type ConfirmationFlags, type ConnectionFlags, UsageError } from '../command-options.ts';
 import { confirm } from '../session.ts';
 import { formatTable } from '../output/table.ts';
 import { withGroupSession } from './group-session.ts';
@@ -14,7 +14,16 @@ export async function deleteOffsets(groupId: string, flags: DeleteOffsetsFlags):
   if (!(await confirm(flags, question))) return;
   await withGroupSession(flags, async (session) => {
     const partitions = await resolveTopicArguments(session, flags.topic);
-    const results = await session.groups.deleteOffsets(groupId, partitions);
+    const { groups } = session;
+    const [group] = await groups.describeGroups([groupId]);
+    const isShare = group?.type === 'share';
+    if (isShare && flags.topic.some((argument) => argument.includes(':')))
+      throw new UsageError(
+        `${groupId} is a share group, whose offsets can be deleted only for entire topics`,
+      );
+    const results = await (isShare
+      ? groups.shareOffsets.delete(groupId, partitions)
+      : groups.deleteOffsets(groupId, partitions));
     for (const { error } of results) if (error !== null) session.fail(error);
     if (session.json) {
       const rows = results.map(({ topic, partition, error }) => ({

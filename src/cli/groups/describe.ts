@@ -1,7 +1,11 @@
 import { ErrorCode } from '../../base/errors.ts';
 import { ClientError } from '../../client/client-error.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
-import type { GroupDescription, MemberDescription } from '../../client/admin/group-description.ts';
+import type {
+  GroupDescription,
+  MemberDescription,
+  StreamsMemberDetails,
+} from '../../client/admin/group-description.ts';
 import { OffsetSpec } from '../../client/list-offsets.ts';
 import type { ConnectionFlags } from '../command-options.ts';
 import type { Session } from '../session.ts';
@@ -15,10 +19,11 @@ export interface DescribeGroupsFlags extends ConnectionFlags {
 
 /** A group's progress in one partition. Fields are null when the value is unavailable. */
 interface GroupOffset extends TopicPartition {
+  /** In a share group, the start offset. */
   readonly committedOffset: number | null;
   readonly logEndOffset: number | null;
   readonly lag: number | null;
-  /** The member that the partition is assigned to. */
+  /** The member that owns the partition. Null in a share group, whose members share partitions. */
   readonly member: MemberDescription | null;
 }
 
@@ -29,6 +34,7 @@ interface GroupWithOffsets {
 
 /** How long to wait for a group's coordinator to become available, for example during a failover. */
 const COORDINATOR_WAIT_MS = 5_000;
+const STREAMS_COLUMNS = ['PROCESS', 'ACTIVE', 'STANDBY', 'WARMUP'];
 
 /** Implements `odradek groups describe`. */
 export function describeGroups(names: readonly string[], flags: DescribeGroupsFlags): Promise<void> {
@@ -47,8 +53,8 @@ export function describeGroups(names: readonly string[], flags: DescribeGroupsFl
     for (const [i, { group, offsets }] of descriptions.entries()) {
       if (i > 0) session.out('');
       session.out(formatGroupSummary(group, offsets));
-      if (showAll || flags.offsets === true) printOffsets(session, offsets);
-      if (showAll || flags.members === true) printMembers(session, group.members);
+      if (showAll || flags.offsets === true) printOffsets(session, group, offsets);
+      if (showAll || flags.members === true) printMembers(session, group);
     }
   });
 }
@@ -76,7 +82,9 @@ async function describeAll(session: GroupSession, groupIds: readonly string[]): 
 
 /** Returns the offsets and lag of every partition that has a committed offset or is assigned to a member. */
 async function fetchGroupOffsets(session: GroupSession, group: GroupDescription): Promise<GroupOffset[]> {
-  const committed = await session.groups.committedOffsets(group.groupId);
+  const shareOffsets =
+    group.type === 'share' ? await session.groups.shareOffsets.describe(group.groupId) : null;
+  const committed = shareOffsets ?? (await session.groups.committedOffsets(group.groupId));
   const partitionsByKey = new Map<string, TopicPartition>();
   const owners = new Map<string, MemberDescription>();
   for (const { topic, partition } of committed)
@@ -84,15 +92,19 @@ async function fetchGroupOffsets(session: GroupSession, group: GroupDescription)
   for (const member of group.members) {
     for (const { topic, partition } of member.assignment) {
       partitionsByKey.set(`${topic}-${partition}`, { topic, partition });
-      owners.set(`${topic}-${partition}`, member);
+      if (shareOffsets === null) owners.set(`${topic}-${partition}`, member);
     }
   }
   const offsets = new Map(committed.map(({ topic, partition, offset }) => [`${topic}-${partition}`, offset]));
   const endOffsets = await fetchLogEndOffsets(session, [...partitionsByKey.values()]);
+  // The lag of a share group excludes the completed records after its start offset, so the broker reports it.
+  const shareLags = new Map(shareOffsets?.map(({ topic, partition, lag }) => [`${topic}-${partition}`, lag]));
   const rows = [...partitionsByKey].map(([key, { topic, partition }]) => {
     const committedOffset = offsets.get(key) ?? null;
     const logEndOffset = endOffsets.get(key) ?? null;
-    const lag = committedOffset === null || logEndOffset === null ? null : logEndOffset - committedOffset;
+    const distance =
+      committedOffset === null || logEndOffset === null ? null : logEndOffset - committedOffset;
+    const lag = shareOffsets === null ? distance : (shareLags.get(key) ?? null);
     return { topic, partition, committedOffset, logEndOffset, lag, member: owners.get(key) ?? null };
   });
   return rows.sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1));
@@ -124,36 +136,47 @@ function formatGroupSummary(group: GroupDescription, offsets: readonly GroupOffs
   return `${group.groupId}  ${group.type} group, ${group.state}${epoch}${assignor}, ${pluralize(group.members.length, 'member')}${lag}`;
 }
 
-function printOffsets(session: Session, offsets: readonly GroupOffset[]): void {
+function printOffsets(session: Session, { type }: GroupDescription, offsets: readonly GroupOffset[]): void {
   if (offsets.length === 0) return;
+  const isShare = type === 'share';
   const rows = offsets.map(({ topic, partition, committedOffset, logEndOffset, lag, member }) => [
     topic,
     partition,
     committedOffset,
     logEndOffset,
     lag,
-    member?.memberId ?? '',
+    ...(isShare ? [] : [member?.memberId ?? '']),
   ]);
-  for (const line of formatTable(['TOPIC', 'PARTITION', 'COMMITTED', 'END', 'LAG', 'MEMBER'], rows))
-    session.out(`  ${line}`);
+  const columns = isShare ? ['START', 'END', 'LAG'] : ['COMMITTED', 'END', 'LAG', 'MEMBER'];
+  for (const line of formatTable(['TOPIC', 'PARTITION', ...columns], rows)) session.out(`  ${line}`);
 }
 
-function printMembers(session: Session, members: readonly MemberDescription[]): void {
+function printMembers(session: Session, { type, members }: GroupDescription): void {
   if (members.length === 0) return;
   session.out('');
-  const rows = members.map(({ memberId, instanceId, clientId, host, assignment }) => [
+  const rows = members.map(({ memberId, instanceId, clientId, host, assignment, streams }) => [
     memberId,
     instanceId,
     clientId,
     host,
-    formatAssignment(assignment),
+    ...(streams === undefined ? [formatAssignment(assignment)] : streamsCells(streams)),
   ]);
-  const header = ['MEMBER', 'INSTANCE', 'CLIENT', 'HOST', 'READS'];
+  const header = [
+    'MEMBER',
+    'INSTANCE',
+    'CLIENT',
+    'HOST',
+    ...(type === 'streams' ? STREAMS_COLUMNS : ['READS']),
+  ];
   const hasStaticMembers = members.some(({ instanceId }) => instanceId !== null);
   // Hide the INSTANCE column unless the group has static members.
   const hiddenColumn = hasStaticMembers ? -1 : header.indexOf('INSTANCE');
   const visibleCells = <T>(cells: readonly T[]) => cells.filter((_, i) => i !== hiddenColumn);
   for (const line of formatTable(visibleCells(header), rows.map(visibleCells))) session.out(`  ${line}`);
+}
+
+function streamsCells({ processId, tasks }: StreamsMemberDetails): string[] {
+  return [processId, tasks.active.join(','), tasks.standby.join(','), tasks.warmup.join(',')];
 }
 
 /** Formats an assignment as `orders(0,1) payments(2)`. */
@@ -176,11 +199,17 @@ function toJson({ group, offsets }: GroupWithOffsets) {
 
 /**
  * Rejects a group with active members, whose next commit would overwrite the new offsets.
+ * @returns the type of the group, or null if it does not exist
  * @throws ClientError
  */
-export async function checkGroupInactive(session: GroupSession, groupId: string): Promise<void> {
+export async function checkGroupInactive(
+  session: GroupSession,
+  groupId: string,
+): Promise<GroupDescription['type'] | null> {
   const [group] = await session.groups.describeGroups([groupId]);
-  if (group === undefined || group.state === 'Empty' || group.state === 'Dead') return;
+  if (group === undefined || group.state === 'Dead') return null;
+  if (group.error !== null) throw group.error;
+  if (group.state === 'Empty') return group.type;
   throw new ClientError(
     'BROKER_ANSWER',
     `cannot reset offsets: group ${groupId} is ${group.state} with ` +

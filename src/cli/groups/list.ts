@@ -21,7 +21,7 @@ const STATES = [
   'NotReady',
   'Dead',
 ];
-const TYPES = ['classic', 'consumer', 'share', 'streams'];
+export const GROUP_TYPES = ['classic', 'consumer', 'share', 'streams'];
 
 /**
  * Implements `odradek groups list`.
@@ -29,7 +29,7 @@ const TYPES = ['classic', 'consumer', 'share', 'streams'];
  */
 export async function listGroups(flags: ListGroupsFlags): Promise<void> {
   const states = parseFilterValues('--state', flags.state, STATES);
-  const types = parseFilterValues('--type', flags.type, TYPES);
+  const types = parseFilterValues('--type', flags.type, GROUP_TYPES);
   await withGroupSession(flags, async (session) => {
     const listed = await session.groups.listGroups({ states, types });
     if (session.json) {

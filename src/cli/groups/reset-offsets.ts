@@ -6,6 +6,7 @@ import { formatTable } from '../output/table.ts';
 import { readTextFile } from '../text-file.ts';
 import { checkGroupInactive } from './describe.ts';
 import { type GroupSession, withGroupSession } from './group-session.ts';
+import { GROUP_TYPES } from './list.ts';
 import { parseOffsetFile, parseResetTarget, type ResetFlags, type ResetTarget } from './reset-target.ts';
 import { resolveTopicArguments } from './topic-argument.ts';
 
@@ -14,6 +15,7 @@ export interface ResetOffsetsFlags extends ConnectionFlags, ResetFlags {
   readonly allTopics?: boolean;
   readonly export?: boolean;
   readonly execute?: boolean;
+  readonly type?: string;
 }
 
 /** The planned offset change for one partition. */
@@ -37,9 +39,19 @@ export async function resetOffsets(groupId: string, flags: ResetOffsetsFlags): P
     );
   if (file === null && !hasTopicOptions)
     throw new UsageError('no partitions specified; use --topic TOPIC, --topic TOPIC:0,1 or --all-topics');
+  if (flags.type !== undefined && !GROUP_TYPES.includes(flags.type))
+    throw new UsageError(`invalid --type "${flags.type}": expected one of ${GROUP_TYPES.join(', ')}`);
   await withGroupSession(flags, async (session) => {
-    await checkGroupInactive(session, groupId);
-    const committed = await session.groups.committedOffsets(groupId);
+    const { groups } = session;
+    const type = await checkGroupInactive(session, groupId);
+    const isShare = (flags.type ?? type) === 'share';
+    if (type !== null && isShare !== (type === 'share'))
+      throw new UsageError(`invalid --type ${flags.type}: ${groupId} is a ${type} group`);
+    const readOffsets = async () => {
+      if (!isShare) return await groups.committedOffsets(groupId);
+      return type === null ? [] : await groups.shareOffsets.describe(groupId);
+    };
+    const committed = await readOffsets();
     const current = new Map(committed.map((entry) => [partitionKey(entry), entry.offset]));
     const partitions =
       file ??
@@ -47,7 +59,12 @@ export async function resetOffsets(groupId: string, flags: ResetOffsetsFlags): P
     const fileOffsets =
       file === null ? null : new Map(file.map((entry) => [partitionKey(entry), entry.offset]));
     const planned = await planReset(session, partitions, target, { current, fileOffsets });
-    if (flags.execute === true) await commit(session, groupId, planned);
+    if (flags.execute === true && planned.length > 0) {
+      const results = await (isShare
+        ? groups.shareOffsets.alter(groupId, planned)
+        : groups.commitOffsets(groupId, planned));
+      for (const { error } of results) if (error !== null) session.fail(error);
+    }
     printPlan(session, planned, flags);
   });
 }
@@ -151,16 +168,6 @@ function targetOffset(
     case 'file':
       return fileOffset;
   }
-}
-
-async function commit(
-  session: GroupSession,
-  groupId: string,
-  planned: readonly PlannedOffset[],
-): Promise<void> {
-  if (planned.length === 0) return;
-  const results = await session.groups.commitOffsets(groupId, planned);
-  for (const { error } of results) if (error !== null) session.fail(error);
 }
 
 function printPlan(session: GroupSession, planned: readonly PlannedOffset[], flags: ResetOffsetsFlags): void {

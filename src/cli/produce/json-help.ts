@@ -7,4 +7,5 @@ input for produce --json):
   value          a string, or null for a tombstone; the only required field
   valueBase64    a binary record or header value, in Base64; replaces value
   keyBase64      a binary key, in Base64; replaces key
-  topic, offset  printed by consume and ignored by produce`;
+  topic, offset  printed by consume and ignored by produce
+  deliveryCount  printed by consume --share-group and ignored by produce`;

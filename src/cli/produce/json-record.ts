@@ -12,11 +12,12 @@ import { findDuplicateKey } from './duplicate-key.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** The fields that `consume --json` prints. `topic` and `offset` are accepted but ignored. */
+/** The fields that `consume --json` prints. `topic`, `offset` and `deliveryCount` are ignored. */
 const RECORD_FIELDS = [
   'topic',
   'partition',
   'offset',
+  'deliveryCount',
   'timestampMs',
   'key',
   'keyBase64',

@@ -1,4 +1,5 @@
 import { ErrorCode } from '../../base/errors.ts';
+import type { Call } from '../call.ts';
 import { responseError, ClientError } from '../client-error.ts';
 import type { AdminOptions } from './admin.ts';
 import { type ClientPorts, Cluster } from '../cluster.ts';
@@ -12,18 +13,24 @@ import {
   OFFSET_COMMIT,
   OFFSET_DELETE,
   OFFSET_FETCH,
+  STREAMS_GROUP_DESCRIBE,
 } from '../group-apis.ts';
+import { SHARE_GROUP_DESCRIBE } from '../share-apis.ts';
 import {
   fromClassicGroup,
   fromConsumerGroup,
+  fromShareGroup,
+  fromStreamsGroup,
   type GroupDescription,
   unknownGroup,
 } from './group-description.ts';
 import type { BrokerAddress } from '../metadata-cache.ts';
+import { groupByTopic, type OffsetResult, toOffsetResults } from './offset-results.ts';
+import { ShareOffsetsAdmin } from './share-offsets.ts';
 
 export interface GroupListing {
   readonly groupId: string;
-  /** For example `classic` or `consumer`. Empty if the broker does not report it. */
+  /** `classic`, `consumer`, `share` or `streams`. Empty if the broker does not report it. */
   readonly type: string;
   /** `consumer` for consumer groups. */
   readonly protocolType: string;
@@ -45,25 +52,21 @@ export interface CommittedOffset extends TopicPartition {
   readonly metadata: string;
 }
 
-/** The result of committing or deleting one partition's offset. */
-export interface OffsetResult extends TopicPartition {
-  readonly error: ClientError | null;
-}
-
 /** The last versions that identify topics by name. Later versions require topic IDs. */
 const OFFSET_COMMIT_MAX_VERSION = 9;
 const OFFSET_FETCH_MAX_VERSION = 9;
 
-/**
- * Admin client for consumer groups and their offsets. Methods retry on retriable errors until the timeout.
- */
+/** Admin client for groups and their offsets. Methods retry on retriable errors until the timeout. */
 export class GroupAdmin {
+  /** Share groups have start offsets instead of committed offsets. */
+  readonly shareOffsets: ShareOffsetsAdmin;
   readonly #cluster: Cluster;
   readonly #coordinators: CoordinatorClient;
 
   constructor(ports: ClientPorts, options: AdminOptions) {
     this.#cluster = new Cluster(ports, options);
     this.#coordinators = new CoordinatorClient(this.#cluster, options.timeoutMs ?? 60_000);
+    this.shareOffsets = new ShareOffsetsAdmin(this.#coordinators);
   }
 
   /**
@@ -87,16 +90,12 @@ export class GroupAdmin {
   }
 
   /**
-   * Describes classic and consumer groups, in input order. An unknown group is returned with
-   * GROUP_ID_NOT_FOUND.
+   * Describes groups of any type, in input order. An unknown group is returned with GROUP_ID_NOT_FOUND.
    * @throws ClientError
    */
   async describeGroups(groupIds: readonly string[]): Promise<GroupDescription[]> {
     const descriptions: GroupDescription[] = [];
-    for (const groupId of groupIds) {
-      const consumer = await this.#describeConsumer(groupId);
-      descriptions.push(consumer ?? (await this.#describeClassic(groupId)));
-    }
+    for (const groupId of groupIds) descriptions.push(await this.#describe(groupId));
     return descriptions;
   }
 
@@ -208,17 +207,37 @@ export class GroupAdmin {
     this.#cluster.close();
   }
 
-  /** Returns null if this is not a KIP-848 consumer group or the broker does not support such groups. */
-  async #describeConsumer(groupId: string): Promise<GroupDescription | null> {
+  /** Each API reports the groups of other types as not found. */
+  async #describe(groupId: string): Promise<GroupDescription> {
+    const group =
+      (await this.#describeWith(groupId, CONSUMER_GROUP_DESCRIBE, fromConsumerGroup)) ??
+      (await this.#describeClassic(groupId));
+    if (group.error?.errorCode !== ErrorCode.GROUP_ID_NOT_FOUND) return group;
+    return (
+      (await this.#describeWith(groupId, SHARE_GROUP_DESCRIBE, fromShareGroup)) ??
+      (await this.#describeWith(groupId, STREAMS_GROUP_DESCRIBE, fromStreamsGroup)) ??
+      group
+    );
+  }
+
+  /** Returns null if the group is not of the API's type, or the broker does not support that type. */
+  async #describeWith<Group extends { readonly errorCode: ErrorCode }>(
+    groupId: string,
+    call: Call<
+      { groupIds: string[]; includeAuthorizedOperations: boolean },
+      { readonly groups: readonly Group[] }
+    >,
+    convert: (group: Group) => GroupDescription,
+  ): Promise<GroupDescription | null> {
     try {
       const { groups } = await this.#coordinators.send(groupId, {
-        call: CONSUMER_GROUP_DESCRIBE,
+        call,
         buildRequest: () => ({ groupIds: [groupId], includeAuthorizedOperations: false }),
         errorCodeOf: (response) => response.groups[0]?.errorCode ?? ErrorCode.NONE,
       });
       const [group] = groups;
       if (group === undefined || group.errorCode === ErrorCode.GROUP_ID_NOT_FOUND) return null;
-      return group.errorCode === ErrorCode.UNSUPPORTED_VERSION ? null : fromConsumerGroup(group);
+      return group.errorCode === ErrorCode.UNSUPPORTED_VERSION ? null : convert(group);
     } catch (error) {
       if (error instanceof ClientError && error.reason === 'VERSION_UNSUPPORTED') return null;
       throw error;
@@ -233,38 +252,4 @@ export class GroupAdmin {
     });
     return groups[0] === undefined ? unknownGroup(groupId) : fromClassicGroup(groups[0]);
   }
-}
-
-function groupByTopic<P extends TopicPartition, T>(partitions: readonly P[], toEntry: (partition: P) => T) {
-  return [...Map.groupBy(partitions, ({ topic }) => topic)].map(([name, topicPartitions]) => ({
-    name,
-    partitions: topicPartitions.map(toEntry),
-  }));
-}
-
-interface TopicResponse {
-  readonly name: string;
-  readonly partitions: readonly { readonly partitionIndex: number; readonly errorCode: ErrorCode }[];
-}
-
-function toOffsetResults(
-  verb: string,
-  groupId: string,
-  requested: readonly TopicPartition[],
-  topicResponses: readonly TopicResponse[],
-): OffsetResult[] {
-  return requested.map(({ topic, partition }) => {
-    const operation = `${verb} offset of ${topic}-${partition} in group ${groupId}`;
-    const response = topicResponses
-      .find(({ name }) => name === topic)
-      ?.partitions.find(({ partitionIndex }) => partitionIndex === partition);
-    if (response === undefined)
-      throw new ClientError('MALFORMED_RESPONSE', `${operation}: the partition is missing from the response`);
-    const { errorCode } = response;
-    return {
-      topic,
-      partition,
-      error: errorCode === ErrorCode.NONE ? null : responseError(operation, errorCode),
-    };
-  });
 }

@@ -1,0 +1,189 @@
+import { ClientError } from '../../client/client-error.ts';
+import type { AcknowledgeType } from '../../client/consumer/share/acknowledgements.ts';
+import { ShareConsumer } from '../../client/consumer/share/share-consumer.ts';
+import type { AcknowledgeFailure } from '../../client/consumer/share/share-session.ts';
+import { confirmedOutput } from '../../io/process/confirmed-output.ts';
+import { parseDurationMs, UsageError } from '../command-options.ts';
+import { showProgress } from '../output/progress.ts';
+import { CLIENT_ID, type Session } from '../session.ts';
+import { ShutdownSignal } from '../shutdown-signal.ts';
+import type { ConsumedRecord } from './format.ts';
+import type { StartPositionFlags } from './offset-ranges.ts';
+import { POLL_TIMEOUT_MS } from './poll.ts';
+
+export interface ShareGroupFlags {
+  readonly shareGroup?: string;
+  readonly release?: boolean;
+  readonly reject?: boolean;
+  readonly idleTimeout?: string;
+}
+
+/** The other options of `consume` that concern a share group. */
+interface RelatedFlags extends StartPositionFlags {
+  readonly group?: string;
+  readonly partition?: string;
+  readonly follow?: boolean;
+  readonly isolation: string;
+  readonly rack?: string;
+}
+
+export interface ShareGroupOptions {
+  readonly groupId: string;
+  readonly acknowledgeType: AcknowledgeType;
+  /** Null with `--follow`. */
+  readonly idleTimeoutMs: number | null;
+  readonly rack?: string;
+}
+
+export interface ShareConsumeOptions extends ShareGroupOptions {
+  readonly topics: readonly string[];
+  readonly maxMessages: number | null;
+  readonly formatRecord: (consumed: ConsumedRecord) => Buffer;
+}
+
+const MAX_RECORDS_PER_POLL = 500;
+const DEFAULT_IDLE_TIMEOUT = '2s';
+
+/**
+ * Returns null without `--share-group`.
+ * @throws UsageError for options that do not apply to the kind of consumer
+ */
+export function parseShareGroupOptions(flags: ShareGroupFlags & RelatedFlags): ShareGroupOptions | null {
+  const { shareGroup: groupId, release = false, reject = false, idleTimeout, rack } = flags;
+  if (groupId === undefined) {
+    if (release || reject || idleTimeout !== undefined)
+      throw new UsageError('--release, --reject and --idle-timeout require --share-group');
+    return null;
+  }
+  if (release && reject) throw new UsageError('--release and --reject are mutually exclusive');
+  if (flags.group !== undefined || flags.partition !== undefined)
+    throw new UsageError('--share-group cannot be combined with --group or --partition');
+  if ((flags.offset ?? flags.fromBeginning ?? flags.newest ?? flags.since) !== undefined)
+    throw new UsageError(`a member cannot choose where a share group starts; use "${resetCommand(groupId)}"`);
+  if (flags.isolation !== 'read_uncommitted')
+    throw new UsageError(
+      'the isolation level is a config of the share group; use ' +
+        `"odradek configs alter group ${groupId} -c share.isolation.level=${flags.isolation}"`,
+    );
+  if (flags.follow === true && idleTimeout !== undefined)
+    throw new UsageError('--follow and --idle-timeout are mutually exclusive');
+  return {
+    groupId,
+    acknowledgeType: release ? 'release' : reject ? 'reject' : 'accept',
+    idleTimeoutMs:
+      flags.follow === true ? null : parseDurationMs('--idle-timeout', idleTimeout ?? DEFAULT_IDLE_TIMEOUT),
+    ...(rack === undefined ? {} : { rack }),
+  };
+}
+
+/** Acknowledges each record after it has been written. The others are released when the consumer closes. */
+export async function consumeInShareGroup(session: Session, options: ShareConsumeOptions): Promise<void> {
+  const { ports, bootstrap, security, timeoutMs } = session;
+  const { groupId, topics, rack, maxMessages, idleTimeoutMs } = options;
+  const consumer = new ShareConsumer(ports, {
+    bootstrap,
+    security,
+    clientId: CLIENT_ID,
+    requestTimeoutMs: timeoutMs,
+    timeoutMs,
+    groupId,
+    topics,
+    maxWaitMs: POLL_TIMEOUT_MS,
+    // Acquiring a record uses up one of its delivery attempts, so do not acquire far beyond the limit.
+    acquireMode: maxMessages === null ? 'batch_optimized' : 'record_limit',
+    ...(rack === undefined ? {} : { rack }),
+  });
+  try {
+    const count = await printRecords(session, consumer, options);
+    if (count === 0 && idleTimeoutMs !== null && !session.json && maxMessages !== 0)
+      session.note(
+        'No records found. By default, a new share group starts at the end of each partition; to rewind it, ' +
+          `use "${resetCommand(groupId)}".`,
+      );
+  } finally {
+    reportFailures(session, await consumer.close());
+  }
+}
+
+/** Returns the number of records printed. */
+async function printRecords(
+  session: Session,
+  consumer: ShareConsumer,
+  options: ShareConsumeOptions,
+): Promise<number> {
+  const { maxMessages, formatRecord, acknowledgeType } = options;
+  const shutdown = new ShutdownSignal();
+  const write = confirmedOutput();
+  const idle = new IdleTimer(session, consumer, options);
+  const limit = maxMessages ?? Number.POSITIVE_INFINITY;
+  let count = 0;
+  while (!shutdown.isRequested && count < limit) {
+    const records = await consumer.poll(POLL_TIMEOUT_MS, Math.min(limit - count, MAX_RECORDS_PER_POLL));
+    if (shutdown.isRequested || (records.length === 0 && idle.hasExpired())) break;
+    if (records.length === 0) continue;
+    if (!(await unlessAborted(write(Buffer.concat(records.map(formatRecord))), shutdown.abortSignal))) break;
+    count += records.length;
+    for (const record of records) consumer.acknowledge(record, acknowledgeType);
+    reportFailures(session, await consumer.commit());
+    idle.restart();
+    showProgress(`${count} records read`, { printing: true });
+  }
+  return count;
+}
+
+/** A share consumer has no end offset to reach, because other members take an unknown part of the records. */
+class IdleTimer {
+  readonly #session: Session;
+  readonly #consumer: ShareConsumer;
+  readonly #options: ShareGroupOptions;
+  #lastRecordMs = 0;
+  #drainedSinceMs: number | null = null;
+
+  constructor(session: Session, consumer: ShareConsumer, options: ShareGroupOptions) {
+    this.#session = session;
+    this.#consumer = consumer;
+    this.#options = options;
+    this.restart();
+  }
+
+  restart(): void {
+    this.#lastRecordMs = this.#session.ports.clock.monotonicMs();
+    this.#drainedSinceMs = null;
+  }
+
+  /** @throws ClientError if the partitions cannot be fetched, which must not look like the end of the data */
+  hasExpired(): boolean {
+    const { idleTimeoutMs, groupId } = this.#options;
+    if (idleTimeoutMs === null) return false;
+    const { ports, timeoutMs } = this.#session;
+    const nowMs = ports.clock.monotonicMs();
+    this.#drainedSinceMs = this.#consumer.isDrained ? (this.#drainedSinceMs ?? nowMs) : null;
+    if (this.#drainedSinceMs !== null) return nowMs - this.#drainedSinceMs >= idleTimeoutMs;
+    if (nowMs - this.#lastRecordMs < timeoutMs + idleTimeoutMs) return false;
+    const problem =
+      this.#consumer.assignment.length === 0
+        ? 'no partitions were assigned'
+        : 'some partitions are unavailable';
+    throw new ClientError('REQUEST_TIMEOUT', `consume in share group ${groupId}: ${problem}`);
+  }
+}
+
+/** Resolves with false on a signal, so that a stalled reader cannot keep the records acquired. */
+function unlessAborted(written: Promise<boolean>, signal: AbortSignal): Promise<boolean> {
+  return new Promise((resolve, reject) => {
+    const onAbort = () => resolve(false);
+    signal.addEventListener('abort', onAbort);
+    void written.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort));
+  });
+}
+
+function reportFailures(session: Session, failures: readonly AcknowledgeFailure[]): void {
+  for (const { topic, partition, error } of failures)
+    session.note(
+      `odradek: printed records of ${topic}-${partition} may be delivered again (${error.message})`,
+    );
+}
+
+function resetCommand(groupId: string): string {
+  return `odradek groups reset-offsets ${groupId} --type share`;
+}
