@@ -123,15 +123,18 @@ test('the consumer follows leaders and coordinators through a rolling restart', 
 
 test('acknowledgements fail when their session is lost, and the records are delivered again', async () => {
   const { cluster, produce, join, take } = await start([[1, 2, 3]]);
-  await produce('a');
+  await produce('ab');
   const consumer = join();
-  const [record] = (await take(consumer, 1)) as [ShareRecord];
+  const records = await take(consumer, 2);
   await cluster.stopNode(1);
   await cluster.startNode(1);
-  consumer.acknowledge(record);
-  const [failure] = await cluster.wait(consumer.commit());
-  assert.match(failure?.error.message ?? '', /SHARE_SESSION_NOT_FOUND/);
-  assert.match(show(await take(consumer, 1)), /^a\d$/);
+  for (const [offset, record] of records.entries()) {
+    consumer.acknowledge(record);
+    const [failure] = await cluster.wait(consumer.commit());
+    assert.deepEqual(failure?.offsets, [{ firstOffset: offset, lastOffset: offset }]);
+    assert.match(failure.error.message, offset === 0 ? /was closed|SESSION_NOT_FOUND/ : /SESSION_NOT_FOUND/);
+  }
+  assert.match(show(await take(consumer, 2)), /^a\d b\d$/);
 });
 
 test('the consumer follows a topic that is recreated', async () => {
