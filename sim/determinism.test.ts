@@ -7,6 +7,7 @@ import { GROUP_SCENARIOS } from './groups/group-scenario.ts';
 import { REPLICATION_SCENARIO } from './replication/replication-scenario.ts';
 import { type AnyScenarioName, simulate } from './runner/simulate.ts';
 import { SCENARIOS } from './broker/scenario.ts';
+import { SHARE_SCENARIO } from './share/share-scenario.ts';
 import { TRANSACTION_SCENARIO } from './transactions/transaction-scenario.ts';
 
 /**
@@ -21,6 +22,7 @@ const scenarios: AnyScenarioName[] = [
   ...CLUSTER_SCENARIOS,
   REPLICATION_SCENARIO,
   TRANSACTION_SCENARIO,
+  SHARE_SCENARIO,
   AVAILABILITY_SCENARIO,
 ].filter((scenario) => IS_FULL || !SUBSET_SCENARIOS.test(scenario));
 

@@ -21,6 +21,7 @@ import {
 } from './replication/replication-scenario.ts';
 import { REPLICATED_SCENARIOS } from './replication/scenario-catalog.ts';
 import { SCENARIOS, type ScenarioName } from './broker/scenario.ts';
+import { SHARE_SCENARIO } from './share/share-scenario.ts';
 import { TRANSACTION_SCENARIO } from './transactions/transaction-scenario.ts';
 
 const HELP = `npm run sim -- [options]        (for the Raft simulator, see npm run sim:raft -- --help)
@@ -36,10 +37,11 @@ const HELP = `npm run sim -- [options]        (for the Raft simulator, see npm r
                   ${DIRECTORY_SCENARIO}: replication with two log directories per broker, one of which may fail;
                   ${CORRUPTION_SCENARIO}: replication with on-disk record corruption (alias: damage);
                   ${TRANSACTION_SCENARIO}: transactions on replicated partitions;
+                  ${SHARE_SCENARIO}: a share group on replicated partitions;
                   ${AVAILABILITY_SCENARIO}: long runs with default timeouts, one fault at a time and bounded outages;
                   ${DEFAULT_TIMEOUTS_SCENARIO}: long runs with default timeouts and overlapping faults;
                   ${RACK_LOSS_SCENARIO}: ${RACK_LOSS_BROKERS} brokers with default timeouts lose a rack and recover (ignores --events)
-  --nodes N       cluster size (default 5); in the last eight scenarios, the number of brokers (at least ${REPLICATION_FACTOR}; default: chosen by the seed, ${RACK_LOSS_BROKERS} for ${RACK_LOSS_SCENARIO})
+  --nodes N       cluster size (default 5); in the last nine scenarios, the number of brokers (at least ${REPLICATION_FACTOR}; default: chosen by the seed, ${RACK_LOSS_BROKERS} for ${RACK_LOSS_SCENARIO})
   --events N      events to run before healing all faults (default 2000; 12000 for clusters; 8000 with replicated partitions; 25000 with default timeouts; 400 with --exhaustive)
   --jobs N        spread the seeds over N processes (default 1)
   --exhaustive    rerun each seed with a crash at every disk operation (default scenarios: segments and topics)
@@ -54,7 +56,7 @@ const HELP = `npm run sim -- [options]        (for the Raft simulator, see npm r
 `;
 
 /** Scenarios whose nodes are brokers with replicated partitions. */
-const SCENARIOS_WITH_REPLICATION = [...REPLICATED_SCENARIOS, TRANSACTION_SCENARIO] as const;
+const SCENARIOS_WITH_REPLICATION = [...REPLICATED_SCENARIOS, TRANSACTION_SCENARIO, SHARE_SCENARIO] as const;
 const MAX_NODES = 300;
 const EXHAUSTIVE_EVENTS = 400;
 /**

@@ -2,6 +2,7 @@ import type { AvailabilityEvent } from '../availability/availability-events.ts';
 import type { ClusterEvent } from '../cluster/cluster-events.ts';
 import type { GroupEvent } from '../groups/group-events.ts';
 import type { ReplicationEvent } from '../replication/replication-events.ts';
+import type { ShareEvent } from '../share/share-events.ts';
 import type { TransactionEvent } from '../transactions/transaction-events.ts';
 
 /** The externally observable events that actors report. Checkers see nothing else. */
@@ -24,6 +25,7 @@ export type SimulationEvent =
   | ReplicationEvent
   | AvailabilityEvent
   | TransactionEvent
+  | ShareEvent
   /** The broker acknowledged a record. A `durable` record must survive a power loss. */
   | {
       readonly kind: 'acknowledged';

@@ -15,6 +15,7 @@ import { describeClusterEvent } from '../cluster/cluster-events.ts';
 import { recordKey, type SimulationEvent } from './events.ts';
 import { describeGroupEvent } from '../groups/group-events.ts';
 import { describeReplicationEvent } from '../replication/replication-events.ts';
+import { describeShareEvent } from '../share/share-events.ts';
 import { Trace } from './trace.ts';
 import { describeTransactionEvent } from '../transactions/transaction-events.ts';
 import { VirtualClock } from '../virtual/clock.ts';
@@ -163,6 +164,14 @@ function describeEvent(event: SimulationEvent): string {
     case 'commit-response':
     case 'offsets-audited':
       return describeTransactionEvent(event);
+    case 'share-acquired':
+    case 'share-acknowledgement':
+    case 'share-session-alive':
+    case 'share-fetch-lost':
+    case 'share-error':
+    case 'share-start-offset':
+    case 'share-audit':
+      return describeShareEvent(event);
     case 'acknowledged':
     case 'observed':
       return `${event.kind} ${event.partition}@${event.offset} ${recordKey(event.record)}${event.durable ? ' durable' : ''}`;

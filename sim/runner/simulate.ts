@@ -33,6 +33,9 @@ import {
   SCENARIOS,
   type ScenarioName,
 } from '../broker/scenario.ts';
+import { shareCheckers } from '../checkers/share/share-checkers.ts';
+import { ShareRun } from '../share/share-run.ts';
+import { drawShareScenario, SHARE_SCENARIO } from '../share/share-scenario.ts';
 import { TransactionRun } from '../transactions/transaction-run.ts';
 import { drawTransactionScenario, TRANSACTION_SCENARIO } from '../transactions/transaction-scenario.ts';
 import { PRODUCERS_PER_INCARNATION } from '../broker/simulated-topic.ts';
@@ -43,6 +46,7 @@ export type AnyScenarioName =
   | GroupScenarioName
   | ClusterScenarioName
   | ReplicatedScenarioName
+  | typeof SHARE_SCENARIO
   | typeof TRANSACTION_SCENARIO;
 
 export interface SimulationOptions {
@@ -51,8 +55,8 @@ export interface SimulationOptions {
   /** If omitted, the seed selects a scenario. */
   readonly scenario?: AnyScenarioName | undefined;
   /**
-   * Number of nodes in cluster scenarios (5 by default), or of brokers in replication and transaction
-   * scenarios (random by default).
+   * Number of nodes in cluster scenarios (5 by default), or of brokers in scenarios with replicated
+   * partitions (random by default).
    */
   readonly nodes?: number | undefined;
   /**
@@ -95,7 +99,10 @@ export interface SimulationResult {
 const DEFAULT_EVENTS = 2_000;
 const DEFAULT_CLUSTER_EVENTS = 12_000;
 const DEFAULT_REPLICATION_EVENTS = 8_000;
+const DEFAULT_SHARE_EVENTS = 6_500;
 const DEFAULT_LONG_EVENTS = 25_000;
+/** Leaves most events of a run to the share group. */
+const SHARE_VARIANT_PAUSE_MS = 300;
 const REPORTED_TRACE_LINES = 60;
 
 /** Runs one seed to completion. Failures of the simulated system are returned in `failure`, never thrown. */
@@ -108,6 +115,7 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
   if (isClusterScenario(name)) return simulateCluster(options, name, random);
   if (isReplicatedScenario(name)) return simulateReplication(options, name, random);
   if (name === TRANSACTION_SCENARIO) return simulateTransactions(options, random);
+  if (name === SHARE_SCENARIO) return simulateShareGroup(options, random);
   const scenario = scenarioOf(options, name, random.fork());
   const world = new World(random, {
     print: options.print ?? null,
@@ -253,6 +261,26 @@ async function simulateTransactions(options: SimulationOptions, random: Random):
     ...commonResult(world, options.seed, TRANSACTION_SCENARIO),
     acknowledged: world.counts.get('acknowledged') ?? 0,
     observed: world.counts.get('observed') ?? 0,
+    operations: [],
+  };
+}
+
+/** In the result, `observed` counts the deliveries of one or more records. */
+async function simulateShareGroup(options: SimulationOptions, random: Random): Promise<SimulationResult> {
+  const drawn = withNodeFaults(drawShareScenario(options.nodes, random.fork()), options.seed);
+  const scenario = withVariants(drawn, options.seed, SHARE_VARIANT_PAUSE_MS);
+  const world = new World(random, {
+    print: options.print ?? null,
+    isIdempotent: () => false,
+    hasRetention: () => false,
+    checkInternals: options.checkInternals ?? true,
+    checkers: shareCheckers(scenario.group),
+  });
+  await world.run(() => new ShareRun(world, scenario).run(options.events ?? DEFAULT_SHARE_EVENTS));
+  return {
+    ...commonResult(world, options.seed, SHARE_SCENARIO),
+    acknowledged: world.counts.get('acknowledged') ?? 0,
+    observed: world.counts.get('share-acquired') ?? 0,
     operations: [],
   };
 }

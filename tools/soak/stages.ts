@@ -21,6 +21,7 @@ const SIMULATED_SEEDS: Readonly<Record<string, number>> = {
   directories: 250,
   corruption: 250,
   transactions: 500,
+  'share-groups': 1000,
   availability: 500,
   'default-timeouts': 250,
   'rack-loss': 40,
