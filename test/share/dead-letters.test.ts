@@ -108,6 +108,16 @@ test('a topic that has not opted in gets nothing, and the record is archived wit
   );
 });
 
+test('a dead-letter topic that can never be created does not block the queue', async () => {
+  await cluster.createQueue('illegal', { group: deadLetterConfig('not a name') });
+  await cluster.produce('illegal', 1);
+  const a = await cluster.member('illegal');
+  await a.fetch();
+  await a.acknowledge('reject 0');
+  await brokers.runFor(1000);
+  assert.deepEqual(await cluster.offsets('illegal'), [[1, 0]]);
+});
+
 test('below share.version 2, the dead-letter config has no effect', async () => {
   const old = await ShareCluster.start(
     { 'errors.deadletterqueue.auto.create.topics.enable': 'true' },

@@ -15,6 +15,25 @@ function baseOffsets(records: Buffer): number[] {
   return offsets;
 }
 
+test('a session has room for few partitions that do not exist', async () => {
+  await cluster.createQueue('unknown');
+  const a = await cluster.member('unknown');
+  const withPartitions = (length: number) => ({
+    maxRecords: 0,
+    topics: [
+      {
+        topicId: cluster.topicId('unknown'),
+        partitions: Array.from({ length }, (_, partitionIndex) => ({
+          partitionIndex,
+          acknowledgementBatches: [],
+        })),
+      },
+    ],
+  });
+  assert.equal(await a.fetch(withPartitions(1001)), '');
+  assert.equal(await a.fetch(withPartitions(1002)), 'SHARE_SESSION_LIMIT_REACHED');
+});
+
 test('members get different records, and only released ones are redelivered', async () => {
   await cluster.createQueue('basic');
   await cluster.produce('basic', 5, 5, 5);

@@ -2,6 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
+import { partitionFor } from '../../src/coordinator/runtime/partition-for.ts';
+import {
+  AlterPartitionReassignmentsRequest,
+  AlterPartitionReassignmentsResponse,
+} from '../../src/protocol/messages/alter-partition-reassignments.ts';
 import { DeleteGroupsRequest, DeleteGroupsResponse } from '../../src/protocol/messages/delete-groups.ts';
 import {
   ReadShareGroupStateRequest,
@@ -11,6 +16,10 @@ import { ListOffsets } from '../broker/helpers/apis.ts';
 import { ShareCluster, STATE_TOPIC } from './share-cluster.ts';
 
 const ReadState = { request: ReadShareGroupStateRequest, response: ReadShareGroupStateResponse };
+const Reassign = {
+  request: AlterPartitionReassignmentsRequest,
+  response: AlterPartitionReassignmentsResponse,
+};
 const DeleteGroups = { request: DeleteGroupsRequest, response: DeleteGroupsResponse };
 
 const cluster = await ShareCluster.start({
@@ -73,6 +82,30 @@ test('a leader that has been replaced without knowing it delivers nothing', asyn
   assert.equal(await a.fetch(), 'NOT_LEADER_OR_FOLLOWER');
 });
 
+test('a write that completed before a long wait does not permit a delivery', async () => {
+  await cluster.createQueue('waited');
+  await cluster.produce('waited', 3, 3);
+  const a = await cluster.member('waited');
+  assert.equal(await a.fetch({ maxRecords: 3 }), '0-2');
+  const fetched = a.session.fetch({ acknowledge: 'accept 0-2', minBytes: 100_000, maxWaitMs: 5000 });
+  await brokers.runFor(1000);
+  await readState('waited', 1);
+  assert.equal(await brokers.wait(fetched), 'NOT_LEADER_OR_FOLLOWER');
+});
+
+test('locks survive a new leader epoch of the same leader', async () => {
+  await cluster.createQueue('shrunk');
+  await cluster.produce('shrunk', 4);
+  const a = await cluster.member('shrunk');
+  assert.equal(await a.fetch(), '0-3');
+  const topics = [{ name: 'shrunk', partitions: [{ partitionIndex: 0, replicas: [1, 2] }] }];
+  await cluster.call(1, Reassign, 0, { timeoutMs: 5000, topics });
+  await brokers.runFor(1000);
+  assert.equal(brokers.partition('shrunk').leaderEpoch, 1);
+  assert.equal(await (await cluster.member('shrunk', 'b')).fetch(), '');
+  assert.equal(await a.acknowledge('accept 0-3'), 'NONE');
+});
+
 test('without a coordinator nothing is confirmed or delivered, and no delivery is used up', async () => {
   await cluster.createQueue('outage', { replicas: [1, 2] });
   await cluster.produce('outage', 3, 3);
@@ -96,6 +129,46 @@ test('an offset reset takes effect although a dead member still has a session', 
   assert.equal(await cluster.alterOffset('replay', 1), ErrorCode.NONE);
   const b = await cluster.member('replay', 'b');
   assert.deepEqual([await b.fetch(), await b.fetch()], ['NOT_LEADER_OR_FOLLOWER', '1-3']);
+});
+
+test('an idle session notices an offset reset', async () => {
+  await cluster.createQueue('idle');
+  await cluster.produce('idle', 4);
+  const a = await cluster.member('idle');
+  await a.fetch();
+  await a.acknowledge('accept 0-3');
+  assert.equal(await cluster.alterOffset('idle', 0), ErrorCode.NONE);
+  await brokers.runFor(10_000);
+  assert.deepEqual([await a.fetch(), await a.fetch()], ['NOT_LEADER_OR_FOLLOWER', '0-3']);
+});
+
+for (const accepted of ['0-3', '2-3'])
+  test(`a recreated group does not inherit offsets ${accepted} through a dead member's session`, async () => {
+    const name = `recreated-${accepted}`;
+    await cluster.createQueue(name);
+    await cluster.produce(name, 4);
+    const a = await cluster.member(name);
+    await a.fetch();
+    assert.equal(await a.acknowledge(`accept ${accepted}`), 'NONE');
+    await cluster.call(cluster.groupCoordinator, DeleteGroups, 3, { groupsNames: [name] });
+    assert.equal(await cluster.alterOffset(name, 0), ErrorCode.NONE);
+    const b = await cluster.member(name, 'b');
+    assert.deepEqual([await b.fetch(), await b.fetch()], ['NOT_LEADER_OR_FOLLOWER', '0-3']);
+  });
+
+test('deleting a topic deletes its state', async () => {
+  await cluster.createQueue('dropped');
+  const statePartition = cluster.statePartition('dropped');
+  const topics = [{ topicId: cluster.topicId('dropped'), partitions: [{ partition: 0, leaderEpoch: 0 }] }];
+  await brokers.wait(brokers.admin.deleteTopics(['dropped']));
+  await brokers.runFor(1000);
+  const { results } = await cluster.call(
+    brokers.partition(STATE_TOPIC, statePartition).leader,
+    ReadState,
+    0,
+    { groupId: 'dropped', topics },
+  );
+  assert.match(results[0]?.partitions[0]?.errorMessage ?? '', /has not been initialized/);
 });
 
 test('deleting a group deletes its state', async () => {
@@ -129,4 +202,47 @@ test('the state topic is pruned past idle partitions, and loses nothing', async 
   await restart(coordinatorOf('pruned'));
   const expected = Array.from({ length: 15 }, (_, i) => `${2 * i}#2`).join(' ');
   assert.equal(await (await cluster.member('pruned', 'b')).fetch(), expected);
+});
+
+test('an unavailable coordinator does not hold back the other partitions of a fetch', async () => {
+  const fragile = await ShareCluster.start({
+    'share.coordinator.state.topic.replication.factor': '1',
+    'share.coordinator.state.topic.min.isr': '1',
+  });
+  const { brokers } = fragile;
+  const indexes = Array.from({ length: 16 }, (_, i) => i);
+  await brokers.createTopic(
+    'wide',
+    indexes.map(() => [1, 2]),
+  );
+  await fragile.alterOffset('wide', 0, indexes);
+  const topicId = fragile.topicId('wide');
+  const isOnBroker3 = (i: number) =>
+    brokers.partition(STATE_TOPIC, partitionFor(`wide:${topicId}:${i}`, 3)).leader === 3;
+  const [stalled, healthy] = [indexes.findIndex(isOnBroker3), indexes.findIndex((i) => !isOnBroker3(i))];
+  const { session } = await fragile.member('wide');
+  const topics = [
+    {
+      topicId,
+      partitions: [stalled, healthy].map((partitionIndex) => ({
+        partitionIndex,
+        acknowledgementBatches: [],
+      })),
+    },
+  ];
+  await brokers.wait(session.fetchResponse({ topics }));
+  await brokers.stopNode(3);
+  const producer = brokers.producer();
+  await brokers.wait(producer.send({ topic: 'wide', partition: stalled, value: 'x' }));
+  for (const maxMs of [1100, 100]) {
+    await brokers.wait(producer.send({ topic: 'wide', partition: healthy, value: 'x' }));
+    const startMs = brokers.clock.monotonicMs();
+    const { responses } = await brokers.wait(session.fetchResponse({ topics }));
+    assert.ok(brokers.clock.monotonicMs() - startMs < maxMs);
+    const delivered = responses[0]?.partitions.filter(({ acquiredRecords }) => acquiredRecords.length > 0);
+    assert.deepEqual(
+      delivered?.map(({ partitionIndex }) => partitionIndex),
+      [healthy],
+    );
+  }
 });

@@ -164,8 +164,10 @@ export class ShareCluster {
     return this.call(this.groupCoordinator, Heartbeat, 1, request);
   }
 
-  async alterOffset(name: string, startOffset: number): Promise<number> {
-    const topics = [{ topicName: name, partitions: [{ partitionIndex: 0, startOffset }] }];
+  async alterOffset(name: string, startOffset: number, indexes = [0]): Promise<number> {
+    const topics = [
+      { topicName: name, partitions: indexes.map((partitionIndex) => ({ partitionIndex, startOffset })) },
+    ];
     const { errorCode, responses } = await this.call(this.groupCoordinator, AlterOffsets, 0, {
       groupId: name,
       topics,

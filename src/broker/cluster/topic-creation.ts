@@ -100,13 +100,13 @@ export function createTopicsAsClient(
 
 /**
  * Asks the controller to create an internal topic. `done` is called once this broker has applied the change,
- * or if creation fails. The request is sent as the broker, because the client that triggered it may lack
- * CREATE permission.
+ * or if creation fails, with the controller's reason if it gave one. The request is sent as the broker,
+ * because the client that triggered it may lack CREATE permission.
  */
 export function createInternalTopic(
   { channel, logger, partitions }: TopicCreationServices,
   settings: NewTopicSettings,
-  done: () => void,
+  done: (rejection: ErrorCode) => void,
 ): void {
   const request = buildCreateTopicsRequest([settings]);
   const onResponse: ControllerCallback<typeof ApiKey.CREATE_TOPICS> = (_errorCode, response) => {
@@ -123,7 +123,7 @@ export function createInternalTopic(
         why: errorMessage,
       });
     }
-    partitions.onceSettled(done);
+    partitions.onceSettled(() => done(failure?.errorCode ?? ErrorCode.NONE));
   };
   channel.createTopics(request, onResponse);
 }

@@ -27,7 +27,7 @@ export interface DeadLetterWriterOptions {
   readonly connections: PeerConnections;
   readonly addressOf: (brokerId: number) => PeerAddress | null;
   /** Calls `done` whether or not the topic could be created. */
-  readonly createTopic: (settings: NewTopicSettings, done: () => void) => void;
+  readonly createTopic: (settings: NewTopicSettings, done: (rejection: ErrorCode) => void) => void;
 }
 
 /** Why an attempt failed. */
@@ -142,7 +142,14 @@ export class DeadLetterWriter {
       if (!settings.broker.get('errors.deadletterqueue.auto.create.topics.enable'))
         return misconfigured('the topic does not exist');
       const configs = { [ENABLE_CONFIG]: 'true', 'message.timestamp.type': 'CreateTime' };
-      yield (resume) => createTopic({ ...defaultTopic(name), configs }, resume);
+      let rejection: ErrorCode = ErrorCode.NONE;
+      yield (resume) =>
+        createTopic({ ...defaultTopic(name), configs }, (errorCode) => {
+          rejection = errorCode;
+          resume();
+        });
+      if (rejection !== ErrorCode.NONE)
+        return { why: errorName(rejection), isRetriable: isTemporary(rejection) };
     }
     const { topics, configs } = metadataCache.image;
     const topic = topics.byName(name);
@@ -171,4 +178,9 @@ export class DeadLetterWriter {
       });
     return errorCode;
   }
+}
+
+/** Brokers that are being restarted do not count toward the replication factor. */
+function isTemporary(rejection: ErrorCode): boolean {
+  return rejection === ErrorCode.INVALID_REPLICATION_FACTOR || isRetriable(rejection);
 }

@@ -1,10 +1,14 @@
 import { ErrorCode } from '../../base/errors.ts';
 import { CallbackTimer, type TimerWheel } from '../../base/timer-wheel.ts';
-import { AcknowledgeType, type Acknowledgement } from '../../coordinator/share/acknowledgements.ts';
+import {
+  AcknowledgeType,
+  type AcknowledgementBatch,
+  expandBatches,
+} from '../../coordinator/share/acknowledgements.ts';
 import type { AcquiredRange, AcquireRequest } from '../../coordinator/share/acquisition.ts';
 import type { Lock } from '../../coordinator/share/in-flight-records.ts';
 import { SharePartition } from '../../coordinator/share/share-partition.ts';
-import type { SharePartitionKey, StateOperation, StateResult } from '../../coordinator/share/share-state.ts';
+import type { SharePartitionKey, StateResult } from '../../coordinator/share/share-state.ts';
 import type { StateBatch } from '../../coordinator/share/state-batches.ts';
 import type { Clock } from '../../io/clock.ts';
 import { ColdRead, type FileRange } from '../../io/disk.ts';
@@ -14,6 +18,7 @@ import { ProgressLink, type ProgressWatcher } from '../../replication/progress-w
 import type { ShareStateClient } from '../coordinators/share-state-client.ts';
 import type { DelayedOperation, WakeQueue } from '../replicas/wake-queue.ts';
 import { type BatchQuery, readBatches, readRange } from './batch-reader.ts';
+import { CoordinatorLink } from './coordinator-link.ts';
 import type { DeadLetterWriter } from './dead-letter-writer.ts';
 import { findStartOffset } from './offset-reset.ts';
 import type { ShareCounters } from './share-counters.ts';
@@ -58,7 +63,7 @@ const MAX_COLD_READS = 8;
 const NOT_LEADER: ShareError = { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, errorMessage: null };
 
 /**
- * Connects a `SharePartition` to its replica and its share coordinator for one leader epoch. It loads the
+ * Connects a `SharePartition` to its replica and its share coordinator while this broker leads. It loads the
  * state, writes the changes of each event loop iteration together, expires locks, and serves delayed fetches
  * in the order of their arrival.
  */
@@ -71,12 +76,12 @@ export class HostedSharePartition implements DelayedOperation, ProgressWatcher {
   /** Set once the partition is closed. A later fetch loads it again. */
   error: ShareError | null = null;
   readonly #host: SharePartitionHost;
-  readonly #leaderEpoch: number;
+  readonly #coordinator: CoordinatorLink;
   readonly #onClosed: () => void;
   readonly #link = new ProgressLink(this, 0);
   readonly #lockTimer = new CallbackTimer(() => this.#expireLocks());
   #state: SharePartition | null = null;
-  #stateEpoch = -1;
+  #leaderEpoch: number;
   #sessionCount = 0;
   /** Set while a new share partition waits for a high watermark that it can start from. */
   #needsOffsetReset = false;
@@ -91,14 +96,21 @@ export class HostedSharePartition implements DelayedOperation, ProgressWatcher {
     this.#leaderEpoch = replica.leaderEpoch;
     this.#onClosed = onClosed;
     replica.watch(this.#link);
-    this.#send(
-      { kind: 'read', leaderEpoch: this.#leaderEpoch },
-      ({ stateEpoch = -1, startOffset = -1, stateBatches = [] }) => {
-        this.#stateEpoch = stateEpoch;
-        if (startOffset < 0) this.#needsOffsetReset = true;
-        else this.#start(startOffset, stateBatches);
+    this.#coordinator = new CoordinatorLink({
+      clock: host.clock,
+      stateClient: host.stateClient,
+      key,
+      leaderEpoch: replica.leaderEpoch,
+      isOpen: () => this.error === null,
+      onCompleted: (result) => {
+        if (result.errorCode !== ErrorCode.NONE) this.close(toShareError(result));
+        this.#wake();
       },
-    );
+    });
+    this.#coordinator.load((startOffset, stateBatches) => {
+      if (startOffset < 0) this.#needsOffsetReset = true;
+      else this.#start(startOffset, stateBatches);
+    });
   }
 
   /** Null while the state is loading and after the partition has been closed. */
@@ -106,18 +118,23 @@ export class HostedSharePartition implements DelayedOperation, ProgressWatcher {
     return this.#state;
   }
 
-  /** Closes the partition if its leader epoch has ended. Returns the error if it is closed. */
+  /**
+   * Closes the partition if another broker may have led it since it was loaded. Returns the error if it is
+   * closed.
+   */
   check(): ShareError | null {
     if (this.error !== null) return this.error;
     const errorCode = this.replica.checkLeader(-1);
     if (errorCode !== ErrorCode.NONE) this.close({ errorCode, errorMessage: null });
-    else if (this.replica.leaderEpoch !== this.#leaderEpoch) this.close(NOT_LEADER);
+    else if (this.replica.leaderEpoch > this.#leaderEpoch + 1) this.close(NOT_LEADER);
+    else this.#leaderEpoch = this.replica.leaderEpoch;
     return this.error;
   }
 
   /** The partition stays loaded while it is in a session, or has locks or unwritten changes. */
   retain(): void {
     this.#sessionCount++;
+    this.#coordinator.requestVerification();
   }
 
   release(): void {
@@ -140,9 +157,14 @@ export class HostedSharePartition implements DelayedOperation, ProgressWatcher {
 
   // Fetching.
 
+  /** Lets a fetch detect an offset reset, even if the loaded state has nothing left to deliver. */
+  verifyIfDue(): void {
+    if (this.#state !== null && this.#coordinator.needsVerification) this.#wake();
+  }
+
   /** Whether `acquire` is likely to return records or to make other progress. */
   get hasRecords(): boolean {
-    if (this.#state === null || this.#isWarming) return false;
+    if (this.#state === null || this.#isWarming || this.#coordinator.isStalled) return false;
     const settings = this.#settings;
     return (
       this.#state.nextOffset(settings) <
@@ -223,19 +245,19 @@ export class HostedSharePartition implements DelayedOperation, ProgressWatcher {
   // Acknowledgements and locks.
 
   /** Returns the id of the write to wait for, 0 if there is none, or an error. */
-  acknowledge(memberId: string, acknowledgements: readonly Acknowledgement[]): number | ShareError {
+  acknowledge(memberId: string, batches: readonly AcknowledgementBatch[]): number | ShareError {
     const error = this.check();
     if (error !== null) return error;
     if (this.#state === null)
       return { errorCode: ErrorCode.INVALID_RECORD_STATE, errorMessage: 'No records are acquired.' };
     const { clock, counters } = this.#host;
     const settings = this.#settings;
-    const { startOffset } = this.#state;
+    const acknowledgements = expandBatches(batches, this.#state);
     const renewed = { memberId, deadlineMs: clock.monotonicMs() + settings.lockDurationMs };
     const result = this.#state.acknowledge(acknowledgements, renewed, settings);
     if (typeof result !== 'number') return result;
     for (const { first, end, type } of acknowledgements) {
-      counters.recordAcknowledgement(type, Math.max(end - Math.max(first, startOffset), 0));
+      counters.recordAcknowledgement(type, end - first);
       if (type === AcknowledgeType.RENEW) this.#armLockTimer(renewed.deadlineMs);
     }
     this.#wake();
@@ -323,12 +345,13 @@ export class HostedSharePartition implements DelayedOperation, ProgressWatcher {
 
   #write(): void {
     const state = this.#state;
-    const write = state?.takeWrite() ?? null;
-    if (state === null || write === null) return;
-    this.#send(
-      { kind: 'write', leaderEpoch: this.#leaderEpoch, stateEpoch: this.#stateEpoch, ...write },
-      () => this.#completeWrites(state.onWritten(), null),
-    );
+    if (state === null || this.#coordinator.isBusy) return;
+    if (this.#coordinator.needsVerification) {
+      this.#coordinator.verify();
+      return;
+    }
+    const write = state.takeWrite();
+    if (write !== null) this.#coordinator.write(write, () => this.#completeWrites(state.onWritten(), null));
   }
 
   #completeWrites(writeId: number, error: ShareError | null): void {
@@ -350,16 +373,6 @@ export class HostedSharePartition implements DelayedOperation, ProgressWatcher {
       for (const { first, end } of letters) state.archive(first, Math.min(end, endOffset));
       this.#wake();
     });
-  }
-
-  /** Retries for as long as the partition is open, and closes it if the coordinator rejects the operation. */
-  #send(operation: StateOperation, onSuccess: (result: StateResult) => void): void {
-    const done = (result: StateResult): void => {
-      if (result.errorCode !== ErrorCode.NONE) this.close(toShareError(result));
-      if (this.error === null) onSuccess(result);
-      this.#wake();
-    };
-    this.#host.stateClient.send({ key: this.key, operation, shouldRetry: () => this.error === null, done });
   }
 }
 

@@ -1,5 +1,6 @@
 import { ErrorCode } from '../../base/errors.ts';
 import type { Uuid } from '../../base/uuid.ts';
+import type { TopicsImage } from '../../metadata/topics/topics-image.ts';
 import { onConnectionClosed } from '../../server/connection-close.ts';
 import type { ConnectionInfo } from '../../server/request-context.ts';
 import type { HostedSharePartition } from './hosted-share-partition.ts';
@@ -12,10 +13,13 @@ export const FINAL_EPOCH = -1;
 const MAX_EPOCH = 0x7fff_ffff;
 /** Partitions in all sessions of a broker together. */
 export const MAX_SESSION_PARTITIONS = 500_000;
+/** Partitions in one session that did not exist when they were added. Every fetch looks them up again. */
+export const MAX_UNKNOWN_PARTITIONS = 1000;
 
 export interface SessionPartition {
   readonly topicId: Uuid;
   readonly partition: number;
+  readonly wasUnknown: boolean;
   /** Retained while it is set. */
   hosted: HostedSharePartition | null;
   /** Whether a write has succeeded since this session began to use `hosted`. */
@@ -32,6 +36,7 @@ export interface ShareSession {
   readonly partitions: Map<string, SessionPartition>;
   /** The epoch that the next request must have. */
   epoch: number;
+  unknownCount: number;
   isClosed: boolean;
 }
 
@@ -84,6 +89,7 @@ export class ShareSessions {
       connection,
       partitions: new Map(),
       epoch: 1,
+      unknownCount: 0,
       isClosed: false,
     };
     this.#byMember.set(key, session);
@@ -105,12 +111,18 @@ export class ShareSessions {
   /**
    * Adds and removes partitions. Returns false, and closes the session, if the broker has no room for them.
    */
-  update(session: ShareSession, { topics, forgottenTopicsData }: SessionChanges): boolean {
+  update(
+    session: ShareSession,
+    { topics, forgottenTopicsData }: SessionChanges,
+    known: TopicsImage,
+  ): boolean {
     for (const { topicId, partitions } of topics) {
       for (const { partitionIndex: partition } of partitions) {
         const key = partitionKey(topicId, partition);
         if (session.partitions.has(key)) continue;
-        if (this.#partitionCount >= MAX_SESSION_PARTITIONS) {
+        const wasUnknown = known.partition(topicId, partition) === undefined;
+        if (wasUnknown) session.unknownCount++;
+        if (this.#partitionCount >= MAX_SESSION_PARTITIONS || session.unknownCount > MAX_UNKNOWN_PARTITIONS) {
           this.close(session);
           return false;
         }
@@ -118,6 +130,7 @@ export class ShareSessions {
         session.partitions.set(key, {
           topicId,
           partition,
+          wasUnknown,
           hosted: null,
           isConfirmed: false,
           sentErrorCode: ErrorCode.NONE,
@@ -148,6 +161,7 @@ export class ShareSessions {
     if (entry === undefined) return;
     attach(entry, null);
     session.partitions.delete(key);
+    if (entry.wasUnknown) session.unknownCount--;
     this.#partitionCount--;
   }
 

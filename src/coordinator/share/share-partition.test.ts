@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { rounds } from '../../../test/harness/rounds.ts';
 import { Random } from '../../base/random.ts';
-import { AcknowledgeType, parseAcknowledgements } from './acknowledgements.ts';
+import { AcknowledgeType, areWellFormed, expandBatches } from './acknowledgements.ts';
 import type { AcquireRequest, DeliveryLimits } from './acquisition.ts';
+import type { Lock } from './in-flight-records.ts';
 import { type BatchOffsets, SharePartition } from './share-partition.ts';
 import type { DeliveryState } from './share-state.ts';
 import { combineBatches, RecordState } from './state-batches.ts';
@@ -101,13 +102,20 @@ test('a released record is not redelivered before its write has completed', () =
 });
 
 test('acknowledgement types are given per range or per offset', () => {
-  const parse = (lastOffset: number, acknowledgeTypes: number[]) =>
-    parseAcknowledgements([{ firstOffset: 5, lastOffset, acknowledgeTypes }], false);
-  assert.deepEqual(parse(8, [1, 1, 2, 1]), [
+  const batches = (lastOffset: number, acknowledgeTypes: number[]) => [
+    { firstOffset: 5, lastOffset, acknowledgeTypes },
+  ];
+  const expand = (startOffset: number, endOffset: number) =>
+    expandBatches(batches(8, [1, 1, 2, 1]), { startOffset, endOffset });
+  assert.ok(areWellFormed(batches(8, [1, 1, 2, 1]), false));
+  assert.deepEqual(expand(0, 9), [
     { first: 5, end: 7, type: 1 },
     { first: 7, end: 8, type: 2 },
     { first: 8, end: 9, type: 1 },
   ]);
+  // Offsets outside of the window cost nothing.
+  assert.deepEqual(expand(8, 9), [{ first: 8, end: 9, type: 1 }]);
+  assert.deepEqual(expand(0, 8), [{ first: 5, end: 9, type: 1 }]);
   for (const [lastOffset, types] of [
     [4, [1]],
     [8, []],
@@ -115,19 +123,10 @@ test('acknowledgement types are given per range or per offset', () => {
     [5, [4]],
     [5, [-1]],
   ] as const)
-    assert.equal(parse(lastOffset, [...types]), null);
+    assert.equal(areWellFormed(batches(lastOffset, [...types]), false), false);
 });
 
-/**
- * Runs random operations, writes and reloads, and checks them against a record of what each offset has seen.
- */
-function runModel(random: Random): void {
-  const limits = {
-    ...LIMITS,
-    maxDeliveryCount: random.between(2, 6),
-    maxInFlight: random.between(1, 40),
-    hasDeadLetterTopic: random.chance(0.5),
-  };
+function randomLog(random: Random): BatchOffsets[] {
   const log: BatchOffsets[] = [];
   for (let offset = 0; offset < 150; offset = log.at(-1)?.endOffset ?? 0) {
     const baseOffset = offset + (random.chance(0.1) ? random.between(1, 50) : 0);
@@ -137,84 +136,129 @@ function runModel(random: Random): void {
       isDeliverable: random.chance(0.85),
     });
   }
-  const unfinished = new Set(
-    log.flatMap(({ baseOffset, endOffset, isDeliverable }) =>
-      isDeliverable ? Array.from({ length: endOffset - baseOffset }, (_, i) => baseOffset + i) : [],
-    ),
-  );
-  const deliverable = new Set(unfinished);
-  const owners = new Map<number, string>();
-  let store: DeliveryState = { startOffset: 0, deliveryCompleteCount: 0, stateBatches: [] };
-  let partition = new SharePartition(0, [], limits);
-  let write: DeliveryState | null = null;
-  const acceptedByWrite = new Map<number, number[]>();
-  const confirmed = new Set<number>();
-  for (let step = 0; store.startOffset < (log.at(-1)?.endOffset ?? 0); step++) {
-    assert.ok(step < 50_000, 'the partition must finish');
-    const lock = { memberId: random.pick(['a', 'b', 'c']), deadlineMs: step };
-    const owned = [...owners]
-      .flatMap(([offset, owner]) => (owner === lock.memberId ? [offset] : []))
-      .sort((a, b) => a - b);
-    const action = random.below(100);
-    if (action < 30) {
-      for (const [first, last, count] of fetch(
-        partition,
-        log,
-        { lock, maxRecords: random.between(1, 20), isRecordLimit: random.chance(0.5) },
-        limits,
-      )) {
-        for (let offset = first; offset <= last; offset++) {
-          assert.ok(
-            deliverable.has(offset) &&
-              !owners.has(offset) &&
-              !confirmed.has(offset) &&
-              count <= limits.maxDeliveryCount,
-          );
-          owners.set(offset, lock.memberId);
-          if (count === limits.maxDeliveryCount) unfinished.delete(offset);
-        }
-      }
-    } else if (action < 55) {
-      const acknowledgements = owned
-        .filter(() => random.chance(0.7))
-        .map((first) => ({ first, end: first + 1, type: random.between(0, 4) }));
-      const writeId = partition.acknowledge(acknowledgements, lock, limits) as number;
-      assert.equal(typeof writeId, 'number');
-      for (const { first, type } of acknowledgements.filter(({ type }) => type !== AcknowledgeType.RENEW)) {
-        owners.delete(first);
-        if (type === AcknowledgeType.RELEASE) continue;
-        unfinished.delete(first);
-        acceptedByWrite.set(writeId, [...(acceptedByWrite.get(writeId) ?? []), first]);
-      }
-    } else if (action < 60) {
-      assert.equal(
-        partition.releaseLocks(({ memberId }) => memberId === lock.memberId, limits),
-        owned.length,
-      );
-      for (const offset of owned) owners.delete(offset);
-    } else if (action < 65) {
-      for (const { first, end } of partition.deadLetters()) partition.archive(first, end);
-    } else if (action < 80) {
-      write ??= partition.takeWrite();
-      if (write !== null)
-        store = {
-          ...write,
-          stateBatches: combineBatches([...store.stateBatches, ...write.stateBatches], write.startOffset),
-        };
-    } else if (action < 99 && write !== null) {
-      for (const offset of acceptedByWrite.get(partition.onWritten()) ?? []) confirmed.add(offset);
-      write = null;
-    } else if (action === 99) {
-      partition = new SharePartition(store.startOffset, store.stateBatches, limits);
-      write = null;
-      owners.clear();
-      acceptedByWrite.clear();
-    }
-    partition.checkInvariants();
+  return log;
+}
+
+/** Runs random operations, writes and reloads, and checks them against the history of each offset. */
+class Model {
+  readonly #random: Random;
+  readonly #limits: typeof LIMITS;
+  readonly #log: BatchOffsets[];
+  readonly #deliverable: Set<number>;
+  readonly #unfinished: Set<number>;
+  readonly #confirmed = new Set<number>();
+  readonly #owners = new Map<number, string>();
+  readonly #finishedByWrite = new Map<number, number[]>();
+  #partition: SharePartition;
+  #store: DeliveryState = { startOffset: 0, deliveryCompleteCount: 0, stateBatches: [] };
+  #write: DeliveryState | null = null;
+
+  constructor(random: Random) {
+    this.#random = random;
+    this.#limits = {
+      ...LIMITS,
+      maxDeliveryCount: random.between(2, 6),
+      maxInFlight: random.between(1, 40),
+      hasDeadLetterTopic: random.chance(0.5),
+    };
+    this.#log = randomLog(random);
+    this.#deliverable = new Set(
+      this.#log.flatMap(({ baseOffset, endOffset, isDeliverable }) =>
+        isDeliverable ? Array.from({ length: endOffset - baseOffset }, (_, i) => baseOffset + i) : [],
+      ),
+    );
+    this.#unfinished = new Set(this.#deliverable);
+    this.#partition = new SharePartition(0, [], this.#limits);
   }
-  assert.deepEqual([...unfinished], []);
+
+  run(): void {
+    for (let step = 0; this.#store.startOffset < (this.#log.at(-1)?.endOffset ?? 0); step++) {
+      assert.ok(step < 50_000, 'the partition must finish');
+      const lock = { memberId: this.#random.pick(['a', 'b', 'c']), deadlineMs: step };
+      const action = this.#random.below(100);
+      if (action < 30) this.#fetch(lock);
+      else if (action < 55) this.#acknowledge(lock);
+      else if (action < 60) this.#release(lock.memberId);
+      else if (action < 65)
+        for (const { first, end } of this.#partition.deadLetters()) this.#partition.archive(first, end);
+      else if (action < 80) this.#startWrite();
+      else if (action < 99) this.#completeWrite();
+      else this.#reload();
+      this.#partition.checkInvariants();
+    }
+    assert.deepEqual([...this.#unfinished], []);
+  }
+
+  #ownedBy(memberId: string): number[] {
+    return [...this.#owners]
+      .flatMap(([offset, owner]) => (owner === memberId ? [offset] : []))
+      .sort((a, b) => a - b);
+  }
+
+  #fetch(lock: Lock): void {
+    const request = {
+      lock,
+      maxRecords: this.#random.between(1, 20),
+      isRecordLimit: this.#random.chance(0.5),
+    };
+    for (const [first, last, count] of fetch(this.#partition, this.#log, request, this.#limits)) {
+      assert.ok(count <= this.#limits.maxDeliveryCount);
+      for (let offset = first; offset <= last; offset++) {
+        assert.ok(this.#deliverable.has(offset) && !this.#owners.has(offset) && !this.#confirmed.has(offset));
+        this.#owners.set(offset, lock.memberId);
+        if (count === this.#limits.maxDeliveryCount) this.#unfinished.delete(offset);
+      }
+    }
+  }
+
+  #acknowledge(lock: Lock): void {
+    const acknowledgements = this.#ownedBy(lock.memberId)
+      .filter(() => this.#random.chance(0.7))
+      .map((first) => ({ first, end: first + 1, type: this.#random.between(0, 4) }));
+    const writeId = this.#partition.acknowledge(acknowledgements, lock, this.#limits) as number;
+    assert.equal(typeof writeId, 'number');
+    for (const { first, type } of acknowledgements.filter(({ type }) => type !== AcknowledgeType.RENEW)) {
+      this.#owners.delete(first);
+      if (type === AcknowledgeType.RELEASE) continue;
+      this.#unfinished.delete(first);
+      this.#finishedByWrite.set(writeId, [...(this.#finishedByWrite.get(writeId) ?? []), first]);
+    }
+  }
+
+  #release(memberId: string): void {
+    const owned = this.#ownedBy(memberId);
+    assert.equal(
+      this.#partition.releaseLocks((lock) => lock.memberId === memberId, this.#limits),
+      owned.length,
+    );
+    for (const offset of owned) this.#owners.delete(offset);
+  }
+
+  #startWrite(): void {
+    this.#write ??= this.#partition.takeWrite();
+    if (this.#write === null) return;
+    const { stateBatches, startOffset } = this.#write;
+    this.#store = {
+      ...this.#write,
+      stateBatches: combineBatches([...this.#store.stateBatches, ...stateBatches], startOffset),
+    };
+  }
+
+  #completeWrite(): void {
+    if (this.#write === null) return;
+    for (const offset of this.#finishedByWrite.get(this.#partition.onWritten()) ?? [])
+      this.#confirmed.add(offset);
+    this.#write = null;
+  }
+
+  #reload(): void {
+    this.#partition = new SharePartition(this.#store.startOffset, this.#store.stateBatches, this.#limits);
+    this.#write = null;
+    this.#owners.clear();
+    this.#finishedByWrite.clear();
+  }
 }
 
 test('under random operations and reloads, no record is locked twice, redelivered once finished, or skipped', () => {
-  for (let seed = 1; seed <= rounds(150); seed++) runModel(new Random(seed));
+  for (let seed = 1; seed <= rounds(150); seed++) new Model(new Random(seed)).run();
 });

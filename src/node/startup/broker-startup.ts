@@ -132,6 +132,7 @@ export class BrokerStartup {
       groupAssignmentStepSize,
     });
     quorumMember.source.subscribe(this.#parts.apis.coordinators.groups);
+    quorumMember.source.subscribe(this.#parts.apis.coordinators.share.coordinator);
     quorumMember.source.subscribe(server.connectionConfigs);
     return server;
   }

@@ -1,3 +1,4 @@
+import type { ErrorCode } from '../../base/errors.ts';
 import { limitRepeats } from '../../base/repeat-limiter.ts';
 import type { Random } from '../../base/random.ts';
 import type { Steps } from '../../base/steps.ts';
@@ -59,7 +60,7 @@ export class ShareGroupServices implements ShareServices {
       ...WARNING_LIMIT,
       monotonicMs: () => clock.monotonicMs(),
     });
-    const createTopic = (topic: NewTopicSettings, done: () => void): void =>
+    const createTopic = (topic: NewTopicSettings, done: (rejection: ErrorCode) => void): void =>
       createInternalTopic({ ...services, logger }, topic, done);
     const stateClient = new ShareStateClient({
       ...services,

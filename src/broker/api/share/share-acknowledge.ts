@@ -1,10 +1,7 @@
 /** ShareAcknowledge, versions 1–2 (KIP-932). Version 2 adds lock renewal (KIP-1222). */
 import { ErrorCode } from '../../../base/errors.ts';
 import type { Uuid } from '../../../base/uuid.ts';
-import {
-  type AcknowledgementBatch,
-  parseAcknowledgements,
-} from '../../../coordinator/share/acknowledgements.ts';
+import { type AcknowledgementBatch, areWellFormed } from '../../../coordinator/share/acknowledgements.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
   ShareAcknowledgeRequest,
@@ -84,8 +81,7 @@ export function acknowledgeAll(
     result: PartitionResult,
     batches: readonly AcknowledgementBatch[],
   ): ShareError | null => {
-    const acknowledgements = parseAcknowledgements(batches, request.isRenewAck);
-    if (acknowledgements === null)
+    if (!areWellFormed(batches, request.isRenewAck))
       return shareError(
         ErrorCode.INVALID_REQUEST,
         'The acknowledgement batches are malformed or out of order.',
@@ -94,10 +90,9 @@ export function acknowledgeAll(
     if (typeof replica === 'number') return shareError(replica);
     const hosted = services.share.partitions.find(groupId, replica);
     if (hosted === null) return shareError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
-    const writeId = hosted.acknowledge(memberId, acknowledgements);
+    const writeId = hosted.acknowledge(memberId, batches);
     if (typeof writeId !== 'number') return writeId;
-    if (writeId > 0)
-      response.awaitWrite(hosted, writeId, result, (error) => (result.acknowledgeError = error));
+    if (writeId > 0) response.awaitWrite(hosted, writeId, result, 'acknowledgement');
     return null;
   };
   // Merge repeated entries, so that a partition's acknowledgements succeed or fail together.

@@ -1,11 +1,12 @@
 import { ErrorCode } from '../../../base/errors.ts';
-import { Timer } from '../../../base/timer-wheel.ts';
+import { CallbackTimer, Timer } from '../../../base/timer-wheel.ts';
 import type { AcquiredRange } from '../../../coordinator/share/acquisition.ts';
 import type { Lock } from '../../../coordinator/share/in-flight-records.ts';
 import type { ShareFetchRequest, ShareFetchResponse } from '../../../protocol/messages/share-fetch.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
 import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
+import { STALL_MS } from '../../share/coordinator-link.ts';
 import type {
   Delivery,
   HostedSharePartition,
@@ -52,7 +53,8 @@ interface Acquired extends Source {
  *
  * A leader that has been replaced without knowing it would redeliver records that were accepted on its
  * successor. Records are therefore sent only after a write to the share coordinator, which fences such a
- * leader. The write for the request's own acknowledgements counts; see `#needsWrite` for the exceptions.
+ * leader. The write for the request's own acknowledgements counts while it is pending; see `#needsWrite` for
+ * the exceptions.
  */
 export class ShareFetchCall extends Timer implements ShareWaiter {
   readonly #services: ShareApiServices;
@@ -130,12 +132,10 @@ export class ShareFetchCall extends Timer implements ShareWaiter {
         this.#failPartition(entry, shareError(replica));
         continue;
       }
-      if (entry.hosted?.check() !== null) {
+      if (entry.hosted?.check() !== null)
         attach(entry, this.#services.share.partitions.open(session.groupId, replica));
-        // Detects an offset reset even if the loaded state has nothing left to deliver.
-        entry.hosted?.requestWrite();
-      }
       const hosted = entry.hosted as HostedSharePartition;
+      hosted.verifyIfDue();
       this.#sources.push({ entry, hosted, knownEndOffset: replica.upperBound('log-end') });
     }
   }
@@ -212,8 +212,8 @@ export class ShareFetchCall extends Timer implements ShareWaiter {
       const result = response.resultFor(entry.topicId, entry.partition);
       result.delivery = delivery;
       const needsWrite = this.#needsWrite(source, delivery);
-      if (needsWrite && !result.hasWrite)
-        response.awaitWrite(hosted, hosted.requestWrite(), result, () => {});
+      if (needsWrite && result.write !== 'pending')
+        response.awaitWrite(hosted, hosted.requestWrite(), result, 'fencing');
       this.#acquired.push({ ...source, lock, result, needsWrite });
       maxRecords -= delivery.count;
       sizeBytes += delivery.range.lengthBytes;
@@ -238,7 +238,23 @@ export class ShareFetchCall extends Timer implements ShareWaiter {
     const { lockDurationMs } = this.#services.share.settings.of(session.groupId);
     // The consumer needs most of the lock duration for itself.
     const timeoutMs = Math.min(MAX_WRITE_WAIT_MS, this.#acquired.length > 0 ? lockDurationMs / 2 : Infinity);
-    response.whenWritten(timeoutMs, () => context.guard(() => this.#respond(lockDurationMs)));
+    const stallTimer = this.#acquired.length > 1 ? this.#watchForStalls() : null;
+    response.whenWritten(timeoutMs, () => {
+      if (stallTimer !== null) this.#services.timerWheel.cancel(stallTimer);
+      context.guard(() => this.#respond(lockDurationMs));
+    });
+  }
+
+  /** Keeps one unavailable coordinator from holding back the records of the other partitions. */
+  #watchForStalls(): Timer {
+    const { timerWheel, clock } = this.#services;
+    const schedule = (): void => timerWheel.schedule(timer, clock.monotonicMs() + STALL_MS);
+    const timer = new CallbackTimer(() => {
+      if (this.#acquired.some(isPermitted)) this.#input.response.abandon('fencing');
+      else schedule();
+    });
+    schedule();
+    return timer;
   }
 
   #respond(acquisitionLockTimeoutMs: number): void {
@@ -263,13 +279,14 @@ export class ShareFetchCall extends Timer implements ShareWaiter {
     });
   }
 
-  #sendOrCancel({ entry, hosted, lock, result, needsWrite }: Acquired): void {
+  #sendOrCancel(acquired: Acquired): void {
+    const { entry, hosted, lock, result } = acquired;
     const { counters, share, clock } = this.#services;
     const { context, session } = this.#input;
     const { range, ranges, count } = result.delivery as Delivery;
     const error = hosted.check();
     const isLocked = error === null && !session.isClosed && clock.monotonicMs() < lock.deadlineMs;
-    if (!isLocked || context.cancelled || range.revoked || (needsWrite && !result.hasWrite)) {
+    if (!isLocked || context.cancelled || range.revoked || !isPermitted(acquired)) {
       range.release();
       hosted.cancel(lock);
       result.delivery = null;
@@ -284,4 +301,8 @@ export class ShareFetchCall extends Timer implements ShareWaiter {
     for (const { firstOffset, lastOffset, deliveryCount } of ranges)
       if (deliveryCount > 1) share.counters.redelivered += lastOffset - firstOffset + 1;
   }
+}
+
+function isPermitted({ needsWrite, result }: Acquired): boolean {
+  return !needsWrite || result.write === 'written';
 }

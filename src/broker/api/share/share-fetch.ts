@@ -47,7 +47,7 @@ function validate(request: ShareFetchRequest): ShareError | null {
 }
 
 function sessionFor(
-  { share: { sessions } }: ShareApiServices,
+  { share: { sessions }, metadataCache }: ShareApiServices,
   { connection }: ShareFetchContext,
   request: ShareFetchRequest,
 ): ShareSession | ErrorCode {
@@ -58,7 +58,9 @@ function sessionFor(
       ? sessions.open(groupId, memberId, connection)
       : sessions.resume(groupId, memberId, epoch);
   if (typeof session === 'number' || epoch === FINAL_EPOCH) return session;
-  return sessions.update(session, request) ? session : ErrorCode.SHARE_SESSION_LIMIT_REACHED;
+  return sessions.update(session, request, metadataCache.image.topics)
+    ? session
+    : ErrorCode.SHARE_SESSION_LIMIT_REACHED;
 }
 
 function fail({ counters }: ShareApiServices, context: ShareFetchContext, error: ShareError): void {

@@ -19,10 +19,13 @@ export interface PartitionResult {
   readonly partition: number;
   fetchError: ShareError | null;
   acknowledgeError: ShareError | null;
-  /** Whether the request has caused a write for this partition, and that write has not failed. */
-  hasWrite: boolean;
+  /** The state of the request's latest write for this partition. */
+  write: 'none' | 'pending' | 'written' | 'failed';
   delivery: Delivery | null;
 }
+
+/** A fencing write stores no acknowledgement of the request, and only permits a delivery. */
+type WritePurpose = 'acknowledgement' | 'fencing';
 
 /** How long a response waits for writes. Covers a coordinator failover, and is below the clients' timeout. */
 export const MAX_WRITE_WAIT_MS = 15_000;
@@ -39,7 +42,7 @@ const NO_LEADER_HINT: LeaderHint = { leaderId: 0, leaderEpoch: 0 };
 export class ShareResponse extends Timer {
   readonly #services: Services;
   readonly #results = new Map<string, PartitionResult>();
-  readonly #writes = new Map<WriteWaiter, HostedSharePartition>();
+  readonly #writes = new Map<WriteWaiter, { hosted: HostedSharePartition; purpose: WritePurpose }>();
   #onSettled: (() => void) | null = null;
 
   constructor(services: Services) {
@@ -56,7 +59,7 @@ export class ShareResponse extends Timer {
         partition,
         fetchError: null,
         acknowledgeError: null,
-        hasWrite: false,
+        write: 'none',
         delivery: null,
       };
       this.#results.set(key, result);
@@ -68,21 +71,19 @@ export class ShareResponse extends Timer {
     hosted: HostedSharePartition,
     writeId: number,
     result: PartitionResult,
-    onFailure: (error: ShareError) => void,
+    purpose: WritePurpose,
   ): void {
     const waiter: WriteWaiter = {
       writeId,
       onWritten: (error) => {
         this.#writes.delete(waiter);
-        if (error !== null) {
-          result.hasWrite = false;
-          onFailure(error);
-        }
+        result.write = error === null ? 'written' : 'failed';
+        if (purpose === 'acknowledgement') result.acknowledgeError = error;
         if (this.#writes.size === 0) this.#settle();
       },
     };
-    result.hasWrite = true;
-    this.#writes.set(waiter, hosted);
+    result.write = 'pending';
+    this.#writes.set(waiter, { hosted, purpose });
     hosted.writeWaiters.add(waiter);
   }
 
@@ -96,7 +97,13 @@ export class ShareResponse extends Timer {
 
   /** Stops waiting for the writes. */
   override onDeadline(): void {
-    for (const [waiter, hosted] of this.#writes) {
+    this.abandon('fencing');
+    this.abandon('acknowledgement');
+  }
+
+  abandon(abandoned: WritePurpose): void {
+    for (const [waiter, { hosted, purpose }] of this.#writes) {
+      if (purpose !== abandoned) continue;
       hosted.writeWaiters.delete(waiter);
       waiter.onWritten(WRITE_TIMED_OUT);
     }
