@@ -90,9 +90,11 @@ async function runTable(t: TestContext, program: NodeProgram): Promise<Map<strin
       const group = new StreamsTableGroup(`${next.state} | ${next.name}`);
       await group.connect(cluster.node(1).process.port);
       await group.driveTo(next.state);
+      // Kafka's descriptions show some changes only once a later write to the partition is committed.
+      const barrier = { ...group.commitBody('', -1), groupId: 'barrier' };
+      await group.request(OFFSET_COMMIT, 9, barrier);
       const response = await next.probe(group);
-      // Some responses precede their records. A later write to the same partition waits for those.
-      await group.request(OFFSET_COMMIT, 9, { ...group.commitBody('', -1), groupId: 'barrier' });
+      await group.request(OFFSET_COMMIT, 9, barrier);
       entries.set(group.groupId, `${group.normalize(response)} → ${group.normalize(await group.describe())}`);
       group.close();
     }
