@@ -27,7 +27,9 @@ export const NO_VERDICTS: Verdicts = new Map();
 export interface ShareContext {
   readonly topicId: string;
   readonly lockMs: number;
-  /** Returns the epoch in which a broker believes that it leads a partition, or null. Only for the checkers. */
+  /**
+   * Returns the epoch in which a broker believes that it leads a partition, or null. Only for the checkers.
+   */
   readonly leaderEpochOn: (broker: number, partition: number) => number | null;
 }
 

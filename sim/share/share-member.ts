@@ -15,7 +15,9 @@ import { GROUP, QUEUE, type ShareMemberPlan } from './share-scenario.ts';
 const HEARTBEAT = defineCall(ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse);
 const LEAVE_EPOCH = -1;
 const RETRY_MS = 100;
-/** Fraction of heartbeats that also refresh the metadata. It is low, so that members stay with stale leaders. */
+/**
+ * Fraction of heartbeats that also refresh the metadata. It is low, so that members stay with stale leaders.
+ */
 const REFRESH_SHARE = 0.2;
 /** Fraction of records at which a failing application changes its verdict. */
 const VERDICT_CHANGE_SHARE = 0.2;

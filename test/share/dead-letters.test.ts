@@ -104,7 +104,7 @@ test('a topic that has not opted in gets nothing, and the record is archived wit
   assert.deepEqual(await deadLetters('closed'), []);
   assert.deepEqual(await cluster.offsets('closed'), [[1, 0]]);
   assert.ok(
-    brokers.lines.some((line) => isEvent(line, 'share.dead_letter_failed') && line.includes('dlq.closed')),
+    brokers.lines.filter(isEvent('share.dead_letter_failed')).some((line) => line.includes('dlq.closed')),
   );
 });
 

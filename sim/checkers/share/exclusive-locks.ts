@@ -14,7 +14,8 @@ interface Hold {
 /**
  * A record is not acquired again before its holder has sent an acknowledgement or the lock has expired. Locks
  * are not persisted, so only deliveries in the same leader epoch are compared. Locks also end with their
- * session, which the member may learn late, so an overlap counts once a later request finds that session open.
+ * session, which the member may learn late, so an overlap counts once a later request finds that session
+ * open.
  */
 export class ExclusiveLocksChecker implements Checker {
   readonly invariant = 'no record is locked by two members at once';

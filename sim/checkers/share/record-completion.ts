@@ -25,8 +25,8 @@ interface LostFetch {
 const NO_HISTORY: Readonly<History> = { deliveryCount: 0, fetchedMs: 0, accept: 0, reject: 0 };
 
 /**
- * Once the lag is 0, each record has been accepted, rejected or delivered as often as the limit allows. In the
- * last two cases, and only then, it is in the dead-letter topic if there is one. A lost fetch counts as a
+ * Once the lag is 0, each record has been accepted, rejected or delivered as often as the limit allows. In
+ * the last two cases, and only then, it is in the dead-letter topic if there is one. A lost fetch counts as a
  * delivery of the records that were unfinished at the time.
  */
 export class RecordCompletionChecker implements Checker {

@@ -30,7 +30,9 @@ const TOLERATED_ERRORS: Readonly<Record<string, readonly number[]>> = {
   ],
 };
 
-/** The Java consumer would also survive UNKNOWN_SERVER_ERROR in a fetch, but no simulated fault justifies it. */
+/**
+ * The Java consumer would also survive UNKNOWN_SERVER_ERROR in a fetch, but no simulated fault justifies it.
+ */
 export class ShareErrorsChecker implements Checker {
   readonly invariant = 'a share consumer receives only errors that it can recover from';
 

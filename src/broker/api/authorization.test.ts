@@ -31,6 +31,8 @@ const MISSING: ResourceNames = {
 };
 /** Topic ids are not secret: as in Apache Kafka, an unauthorized client can tell whether an id exists. */
 const BY_ID = /by id$/;
+/** As in Apache Kafka, any authenticated client may push its own metrics. */
+const TELEMETRY_APIS = [ApiKey.GET_TELEMETRY_SUBSCRIPTIONS, ApiKey.PUSH_TELEMETRY];
 /** Cases that need no permission, filter their results, or do not fail with a plain authorization error. */
 const NO_AUTHORIZATION_ERROR: ReadonlySet<string> = new Set([
   'DescribeCluster',
@@ -100,7 +102,11 @@ test('APIs enforce their ACLs without revealing to unauthorized clients which re
   };
   const served = new Set(apiKeys.map(({ apiKey }) => apiKey));
   const cases = Object.entries(ACL_CASES).filter(([, request]) => served.has(request(existing)[0]));
-  const covered = new Set([...PRE_AUTH_APIS, ...cases.map(([, request]) => request(existing)[0])]);
+  const covered = new Set([
+    ...PRE_AUTH_APIS,
+    ...TELEMETRY_APIS,
+    ...cases.map(([, request]) => request(existing)[0]),
+  ]);
   assert.deepEqual(
     [...served].filter((apiKey) => !covered.has(apiKey)),
     [],

@@ -5,7 +5,11 @@ import type { BrokerConfig } from '../../config/broker-config.ts';
 import { appendErrorToResponseError } from '../../coordinator/runtime/append-error.ts';
 import type { CoordinatorResult } from '../../coordinator/runtime/coordinator-result.ts';
 import { partitionFor } from '../../coordinator/runtime/partition-for.ts';
-import { SHARE_STATE_RECORD_TYPES, ShareStateShard } from '../../coordinator/share/share-state-shard.ts';
+import {
+  type KeyedState,
+  SHARE_STATE_RECORD_TYPES,
+  ShareStateShard,
+} from '../../coordinator/share/share-state-shard.ts';
 import {
   coordinatorKey,
   type SharePartitionKey,
@@ -77,6 +81,11 @@ export class ShareCoordinator implements MetadataPublisher {
       (shard) => shard.handle(key, operation),
       (errorCode, result) => done(result ?? { errorCode: appendErrorToResponseError(errorCode) }),
     );
+  }
+
+  /** Yields the state of the share partitions that this broker stores. The caller may pause between items. */
+  *states(): IterableIterator<KeyedState> {
+    for (const states of [...this.#host.active()].map((shard) => shard.states())) yield* states;
   }
 
   onMetadata({ topics }: MetadataDelta): void {

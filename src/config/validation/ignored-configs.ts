@@ -91,6 +91,7 @@ const IGNORED_BROKER_CONFIGS: readonly IgnoredConfigs<BrokerConfigName>[] = [
     reason: 'two-phase commit is not supported',
     names: ['transaction.two.phase.commit.enable'],
   },
+  { reason: 'the feature share.version enables share groups', names: ['group.share.enable'] },
   {
     reason: NO_WARMUP_TASKS,
     names: ['group.streams.max.warmup.replicas', 'group.streams.num.warmup.replicas'],

@@ -43,8 +43,11 @@ export interface ShareStateConfig {
   readonly coldSnapshotIntervalMs: number;
 }
 
-interface Entry extends StoredState {
+export interface KeyedState extends StoredState {
   readonly key: SharePartitionKey;
+}
+
+interface Entry extends KeyedState {
   readonly snapshotEpoch: number;
   /** Offset of the latest snapshot. The partition's earlier records are redundant. */
   readonly snapshotOffset: number;
@@ -80,9 +83,9 @@ export class ShareStateShard implements Coordinator {
     this.#entries = context.timeline.createMap();
   }
 
-  /** Number of share partitions with state. */
-  get size(): number {
-    return this.#entries.size;
+  /** Returns the committed state of all share partitions, as a snapshot. */
+  states(): Iterable<KeyedState> {
+    return this.#context.committed(this.#entries).values();
   }
 
   /** Rejections are responses too, because they may depend on records that are not committed yet. */

@@ -2,6 +2,7 @@
 import { apiName } from '../../protocol/api-keys.ts';
 import { LATENCY_BOUNDS_MS } from '../../server/latency-histogram.ts';
 import type { Series } from './exposition.ts';
+import { GROUP_FAMILIES } from './group-families.ts';
 import { KAFKA_FAMILIES } from './kafka-families.ts';
 import { LAG_FAMILIES } from './lag/lag-families.ts';
 import type { Metric } from './metric.ts';
@@ -30,6 +31,7 @@ export const FAMILIES: Readonly<Record<string, readonly ScrapeFamily[]>> = {
   "Kafka's names for node metrics": KAFKA_FAMILIES,
   'Topics and partitions': TOPIC_FAMILIES,
   'Consumer groups': LAG_FAMILIES,
+  'Share groups and streams groups': GROUP_FAMILIES,
   'Client telemetry': TELEMETRY_FAMILIES,
 };
 

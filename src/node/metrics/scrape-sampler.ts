@@ -6,6 +6,7 @@ import { nodeTls } from '../../security/tls/node-tls.ts';
 import type { NodeContext } from '../node-context.ts';
 import type { NodeParts } from '../node-parts.ts';
 import { brokerGauges } from './broker-gauges.ts';
+import { sampleGroups } from './group-sample.ts';
 import { ConsumerLag } from './lag/consumer-lag.ts';
 import { LOOKUP_TIMEOUT_MS, OffsetLookup } from './lag/offset-lookup.ts';
 import type { Gauges } from './metric.ts';
@@ -58,6 +59,7 @@ export class ScrapeSampler {
     const { nodeId, isBroker, isController } = config;
     const parts = this.#parts;
     const lag = yield* this.#lag.sample(parts.apis?.coordinators.groups.committedOffsets() ?? []);
+    const groups = parts.apis && (yield* sampleGroups(parts.apis.coordinators, metadataCache.image.topics));
     const usage = yield* this.#sampleProcess();
     const gauges = this.#sampleGauges();
     const { quorum } = gauges;
@@ -73,6 +75,7 @@ export class ScrapeSampler {
       counters,
       gauges,
       lag,
+      groups,
       telemetry: parts.apis?.telemetry.sample() ?? null,
       usage,
       directories: this.#sampleDirectories(),

@@ -2,6 +2,7 @@ import type { TelemetrySample } from '../../broker/api/telemetry/client-telemetr
 import type { ProcessUsage } from '../../io/process-usage.ts';
 import type { Counters } from '../../server/counters.ts';
 import type { Family, Series } from './exposition.ts';
+import type { GroupSample } from './group-sample.ts';
 import type { LagSample } from './lag/consumer-lag.ts';
 import type { Gauges } from './metric.ts';
 import type { TopicSample } from './topic-sample.ts';
@@ -23,7 +24,8 @@ export interface Scrape {
   readonly gauges: Gauges;
   readonly topics: TopicSample;
   readonly lag: LagSample;
-  /** Null until the node serves as a broker. */
+  /** Both null until the node serves as a broker. */
+  readonly groups: GroupSample | null;
   readonly telemetry: TelemetrySample | null;
   readonly usage: (ProcessUsage & { readonly eventLoopUtilization: number }) | null;
   readonly directories: readonly DirectorySpace[];

@@ -10,6 +10,7 @@ import { ApiKey } from '../../../src/protocol/api-keys.ts';
 import { ConfigOperation } from '../../../src/client/admin/configs.ts';
 import { PatternType } from '../../../src/metadata/acls/acl-index.ts';
 import { ConfigResourceType } from '../../../src/metadata/configs/configurations-image.ts';
+import { MODERN_GROUP_CASES } from './modern-group-cases.ts';
 
 /** The fields of a request or response. */
 type Fields = Readonly<Record<string, unknown>>;
@@ -400,7 +401,14 @@ export const ANY_ACL_FILTER = {
 };
 
 /** Request builders by case name. */
-export const ACL_CASES: Cases = { ...RECORDS, ...GROUPS, ...TRANSACTIONS, ...TOPICS, ...CLUSTER };
+export const ACL_CASES: Cases = {
+  ...RECORDS,
+  ...GROUPS,
+  ...MODERN_GROUP_CASES,
+  ...TRANSACTIONS,
+  ...TOPICS,
+  ...CLUSTER,
+};
 
 /** APIs that require no authorization because they are part of connection setup. */
 export const PRE_AUTH_APIS: readonly number[] = [
