@@ -21,6 +21,7 @@ import { quotasRows } from './rows/quotas.ts';
 import { replicationRows } from './rows/replication.ts';
 import { SCALE_OPTIONS, scaleRows } from './rows/scale.ts';
 import { securityRows } from './rows/security.ts';
+import { SHARE_OPTIONS, shareRows } from './rows/share.ts';
 import { smallRows } from './rows/small.ts';
 import { startRows } from './rows/start.ts';
 import { THREAD_OPTIONS, threadRows } from './rows/threads.ts';
@@ -120,6 +121,12 @@ export const BENCHES: readonly Bench[] = [
     title: 'One node under librdkafka’s performance client, compared with Apache Kafka',
     measuresWallClock: true,
     run: kafkaRows,
+  },
+  {
+    name: 'share',
+    title: 'Java share consumers on one node, compared with Apache Kafka',
+    options: SHARE_OPTIONS,
+    run: shareRows,
   },
   {
     name: 'security',
