@@ -124,12 +124,12 @@ async function apiList(): Promise<string> {
       rows.push(`| ${api.key} | ${api.name} | ${range(supported)} | ${stableRange(api)} | ${omitted} |`);
     }
   }
+  const summary = missing.length === 0 ? 'These are all the stable APIs that a Kafka broker serves.' : `These APIs are not implemented and not advertised: ${missing.join(', ')}.`;
   return `| key | API | versions | Kafka versions | not supported |
 | --- | --- | --- | --- | --- |
 ${rows.join('\n')}
 
-These APIs are not implemented and not advertised:
-${wrap(missing.join(', '))}.
+${wrap(summary)}
 `;
 }
 

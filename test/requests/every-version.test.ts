@@ -25,7 +25,7 @@ import { BROKER_NODE, CONTROLLER_NODE } from './virtual-cluster.ts';
 const SETTLE_MS = 100;
 /** APIs that change no state, so that all their versions can share one example. */
 const READ_ONLY =
-  /^(Describe|List|Sasl)|(Describe|Fetch|Versions)$|^(Metadata|Heartbeat|FindCoordinator|OffsetForLeaderEpoch)$/;
+  /^(Describe|List|Read|Sasl)|(Describe|(?<!Share)Fetch|Versions)$|Telemetry|^(Metadata|Heartbeat|FindCoordinator|OffsetForLeaderEpoch)$/;
 /**
  * The expected error of each request that cannot succeed in this setup. The voter change errors come from the
  * Raft leader.
@@ -36,11 +36,12 @@ const EXPECTED_ERRORS: Readonly<Record<string, string>> = {
   SaslAuthenticate: 'ILLEGAL_SASL_STATE',
   AddRaftVoter: 'DUPLICATE_VOTER',
   RemoveRaftVoter: 'VOTER_NOT_FOUND',
+  PushTelemetry: 'INVALID_REQUEST',
   StreamsGroupTopologyDescriptionUpdate: 'UNSUPPORTED_VERSION',
 };
 /** Fields whose values are time-dependent or random. */
 const VOLATILE =
-  /timestamp|TimeMs$|^(memberId|leader|tokenId|hmac|host|controllerId|logDir|finalizedFeaturesEpoch)$/i;
+  /timestamp|TimeMs$|^(memberId|leader|tokenId|hmac|host|controllerId|logDir|finalizedFeaturesEpoch|subscriptionId)$/i;
 
 interface Outcome {
   readonly response: unknown;

@@ -15,6 +15,7 @@ import { batchOf } from '../broker/helpers/broker-harness.ts';
 import { PermissionType, UpgradeType } from '../broker/helpers/protocol-constants.ts';
 import type { ClusterFixture } from './cluster-fixture.ts';
 import { type Values, valuesIn } from './schema-values.ts';
+import { SHARE_GROUPS } from './share-examples.ts';
 import { BROKER_NODE, CONTROLLER_NODE, LOG_DIRECTORIES } from './virtual-cluster.ts';
 
 type Example = (fixture: ClusterFixture) => Values | Promise<Values>;
@@ -148,10 +149,10 @@ const CLUSTER: Readonly<Record<string, Example>> = {
   UpdateFeatures({ cluster }) {
     // Toggle the feature, so that every request changes it.
     const feature = 'share.version';
-    const isEnabled = cluster.image().features.level(feature) > 0;
+    const isEnabled = cluster.image().features.level(feature) > 1;
     return {
       feature,
-      maxVersionLevel: isEnabled ? 0 : 1,
+      maxVersionLevel: isEnabled ? 1 : 2,
       allowDowngrade: isEnabled,
       upgradeType: isEnabled ? UpgradeType.SAFE_DOWNGRADE : UpgradeType.UPGRADE,
     };
@@ -191,6 +192,7 @@ const NODE_REQUESTS: Readonly<Record<string, Example>> = {
 const EXAMPLES = {
   ...RECORDS,
   ...GROUPS,
+  ...SHARE_GROUPS,
   ...TRANSACTIONS,
   ...TOPICS,
   ...SECURITY,
