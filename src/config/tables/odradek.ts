@@ -23,7 +23,8 @@ export const odradekConfigs = {
     importance: 'LOW',
     doc:
       'Maximum number of series of each per-topic, per-partition or per-group metric. The remaining gauges are ' +
-      'combined into one series whose labels are "(other)", and the remaining counters and offsets are omitted.',
+      'combined into one series whose labels are "(other)", and the remaining counters and offsets are omitted. ' +
+      'Also the maximum number of series that clients push.',
   }),
   'odradek.auto.format': boolean({
     default: false,
