@@ -53,7 +53,7 @@ test('a node starts from directories formatted with --standalone', async (t) => 
     stdout,
     new RegExp(
       `^Formatted ${data}/a \\(metadata log\\), directory ID (${id})\nFormatted ${data}/b, directory ` +
-        `ID ${id}\nNode 7 of cluster ${CLUSTER_ID}, metadata\\.version 4\\.2-IV1, kraft\\.version 1\n` +
+        `ID ${id}\nNode 7 of cluster ${CLUSTER_ID}, metadata\\.version 4\\.4-IV2, kraft\\.version 1\n` +
         `Initial voters: 7@127\\.0\\.0\\.1:${controllerPort}:\\1\n$`,
     ),
   );

@@ -30,8 +30,10 @@ const TOPICS = [
 ] as const;
 
 test('DumpLogSegments reads every segment, index and snapshot after a clean shutdown and after a crash', async (t) => {
-  const tools = await KafkaTools.orSkip(t, 'pom.xml', '4.4.0');
-  if (tools === null) return;
+  // Only 4.4 can read the metadata, but its DumpLogSegments reports a gap before every later segment.
+  const tools = await KafkaTools.orSkip(t);
+  const newestTools = await KafkaTools.orSkip(t, 'pom.xml', '4.4.0');
+  if (tools === null || newestTools === null) return;
   const target = await startTarget(t, SETTINGS);
   const { bootstrap } = target.process;
   const workloadFor = (topic: string) => ({ bootstrap, topic, count: COUNT, file: '', workDirectory: '' });
@@ -63,7 +65,7 @@ test('DumpLogSegments reads every segment, index and snapshot after a clean shut
   await t.test('the metadata log can be decoded', async () => {
     const directory = join(target.dataDirectory, METADATA_LOG);
     const files = readdirSync(directory).filter((name) => /\.(log|checkpoint)$/.test(name));
-    const dumped = await dump(tools, ['--cluster-metadata-decoder'], paths(directory, files));
+    const dumped = await dump(newestTools, ['--cluster-metadata-decoder'], paths(directory, files));
     for (const type of [
       'FEATURE_LEVEL_RECORD',
       'REGISTER_BROKER_RECORD',
@@ -144,7 +146,7 @@ function paths(directory: string, names: readonly string[]): string[] {
 
 async function dump(tools: KafkaTools, flags: readonly string[], files: readonly string[]): Promise<string> {
   const args = [...flags, '--files', files.join(',')];
-  const { stdout, stderr } = await tools.run(tools.dumpLogSegments, args, {
+  const { stdout, stderr } = await newestTools.run(tools.dumpLogSegments, args, {
     timeoutMs: DUMP_TIMEOUT_MS,
   });
   assert.equal(stderr.trim(), '');
