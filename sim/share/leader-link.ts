@@ -44,7 +44,7 @@ export interface LinkOwner {
 /** A member's share sessions with one broker. Sends one request at a time, and reports what it observes. */
 export class LeaderLink {
   readonly address: PeerAddress;
-  /** Whether the last request had an error, after which the member refreshes its metadata. */
+  /** Whether the last request had an error after which the member refreshes its metadata. */
   hasFailed = false;
   readonly #owner: LinkOwner;
   readonly #broker: number;
@@ -181,7 +181,7 @@ export class LeaderLink {
 
   #report(source: 'session' | 'fetch' | 'acknowledgement', errorCode: number): void {
     if (errorCode === ErrorCode.NONE) return;
-    this.hasFailed = true;
+    if (errorCode !== ErrorCode.COORDINATOR_NOT_AVAILABLE) this.hasFailed = true;
     this.#owner.host.world.emit({ kind: 'share-error', member: this.#owner.memberId, source, errorCode });
   }
 

@@ -1,5 +1,6 @@
 import { ErrorCode } from '../../src/base/errors.ts';
-import { defineCall } from '../../src/client/apis.ts';
+import { defineCall, METADATA } from '../../src/client/apis.ts';
+import { ClientError } from '../../src/client/client-error.ts';
 import { Cluster } from '../../src/client/cluster.ts';
 import { PeerConnections } from '../../src/client/connection/peer-connections.ts';
 import {
@@ -15,10 +16,6 @@ import { GROUP, QUEUE, type ShareMemberPlan } from './share-scenario.ts';
 const HEARTBEAT = defineCall(ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse);
 const LEAVE_EPOCH = -1;
 const RETRY_MS = 100;
-/**
- * Fraction of heartbeats that also refresh the metadata. It is low, so that members stay with stale leaders.
- */
-const REFRESH_SHARE = 0.2;
 /** Fraction of records at which a failing application changes its verdict. */
 const VERDICT_CHANGE_SHARE = 0.2;
 const DRAINING = {
@@ -84,7 +81,7 @@ export class ShareMember implements LinkOwner {
     let sendsAllFields = true;
     while (this.#state === 'running' || (this.#state === 'leaving' && this.#consuming.size > 0)) {
       const outcome = await this.#heartbeat(epoch, sendsAllFields);
-      sendsAllFields = outcome instanceof RequestFailedError;
+      sendsAllFields = outcome instanceof RequestFailedError || this.#state !== 'running';
       if (outcome instanceof RequestFailedError) {
         // The non-retriable errors mean that the member must rejoin.
         if (outcome.errorCode !== null) [epoch, this.#assigned] = [0, []];
@@ -93,7 +90,8 @@ export class ShareMember implements LinkOwner {
         this.#assigned =
           outcome.assignment?.topicPartitions.flatMap(({ partitions }) => partitions) ?? this.#assigned;
       }
-      if (this.#partitionsOn(-1).length > 0 || this.host.random.chance(REFRESH_SHARE)) this.#refresh();
+      if (this.#partitionsOn(-1).length > 0 || this.host.random.chance(this.plan.refreshShare))
+        this.#refresh();
       this.#startConsuming();
       await this.#client.sleep(
         outcome instanceof RequestFailedError ? RETRY_MS : outcome.heartbeatIntervalMs,
@@ -135,7 +133,12 @@ export class ShareMember implements LinkOwner {
   #refresh(): void {
     if (this.#isRefreshing) return;
     this.#isRefreshing = true;
-    this.#cluster.refresh([QUEUE], false, () => {
+    // `Cluster.refresh` would keep using one connection, which may lead to a stale broker.
+    const { metadata } = this.#cluster;
+    const target = metadata.brokers.size === 0 ? 'any' : this.host.random.pick([...metadata.brokers.keys()]);
+    const request = () => ({ topics: [{ name: QUEUE }], allowAutoTopicCreation: false });
+    this.#cluster.send(target, METADATA, request, {}, (outcome) => {
+      if (!(outcome instanceof ClientError)) metadata.apply(outcome);
       this.#isRefreshing = false;
       this.#startConsuming();
     });

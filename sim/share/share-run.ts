@@ -12,6 +12,9 @@ import { ShareMember } from './share-member.ts';
 import { DEAD_LETTER_TOPIC, GROUP, QUEUE, type ShareScenario } from './share-scenario.ts';
 
 const WARM_UP_TIMEOUT_MS = 15_000;
+const DEPOSED_MS = 3_500;
+/** Time for a deposed leader to rejoin the ISR before the next one is deposed. */
+const REJOIN_MS = 500;
 const ADMIN_TIMEOUT_MS = 60_000;
 
 /**
@@ -26,6 +29,7 @@ export class ShareRun {
   readonly #transactors: readonly Transactor[];
   readonly #auditor: ShareAuditor;
   readonly #members: ShareMember[] = [];
+  #isDeposing = false;
 
   constructor(world: World, scenario: ShareScenario) {
     this.#world = world;
@@ -61,8 +65,12 @@ export class ShareRun {
       await machines.drive(() => world.counts.has('share-acquired'), WARM_UP_TIMEOUT_MS);
     machines.scheduleFaults();
     for (const { everyMs, disrupt } of disruptions) machines.repeatUntilHealed(everyMs, disrupt);
+    machines.repeatUntilHealed(this.#scenario.deposeLeaderEveryMs, () => this.#deposeLeader());
     const endEventCount = world.clock.eventsRun + events;
-    await machines.drive(() => world.clock.eventsRun >= endEventCount, Number.POSITIVE_INFINITY);
+    await machines.drive(
+      () => world.clock.eventsRun >= endEventCount && !this.#isDeposing,
+      Number.POSITIVE_INFINITY,
+    );
     if (world.failure === null) await this.#heal();
     if (world.failure !== null) return;
     const endOffsetOf = (partition: string): number => this.#cluster.monitor.endOffset(partition);
@@ -126,6 +134,27 @@ export class ShareRun {
         if (fault !== 'disconnect') member = start();
       };
       return { everyMs: plan.disruptEveryMs, disrupt };
+    });
+  }
+
+  /** Partitions a leader of the queue from the controllers only, so that it keeps serving once it is replaced. */
+  #deposeLeader(): void {
+    const { clock } = this.#world;
+    const { machines, monitor } = this.#cluster;
+    const leaders = [...(monitor.image?.topics.byName(QUEUE)?.partitions.values() ?? [])].map(
+      ({ leader }) => leader,
+    );
+    const node = machines.nodes.find(
+      (candidate) => leaders.includes(candidate.id) && candidate !== machines.activeController,
+    );
+    if (node === undefined || this.#isDeposing) return;
+    this.#isDeposing = true;
+    this.#world.note(`network fault: ${node.host} is partitioned from the controllers`);
+    const controllers = machines.nodes.filter((other) => other.plan.isController && other !== node);
+    for (const { host } of controllers) machines.internet.block(node.host, host);
+    clock.schedule(clock.monotonicMs() + DEPOSED_MS, () => {
+      for (const { host } of controllers) machines.internet.heal(node.host, host);
+      clock.schedule(clock.monotonicMs() + REJOIN_MS, () => (this.#isDeposing = false));
     });
   }
 

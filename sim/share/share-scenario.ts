@@ -18,6 +18,7 @@ export const QUEUE = 'queue';
 export const DEAD_LETTER_TOPIC = 'dlq.queue';
 /** Runs with slow disks take several times as long to drain. */
 const SLOW_DISK_SHARE = 0.05;
+const STALE_LEADERS_SHARE = 0.25;
 const INTERNAL_TOPICS = ['__consumer_offsets', '__transaction_state', '__share_group_state'];
 
 export interface ShareGroupPlan {
@@ -42,6 +43,8 @@ export interface ShareMemberPlan {
   readonly renewShare: number;
   /** The member pauses for about as long as its locks last. */
   readonly stallShare: number;
+  /** Fraction of heartbeats that also refresh the metadata. With 0, the member stays with a stale leader. */
+  readonly refreshShare: number;
   /** Mean time between disconnections and restarts. */
   readonly disruptEveryMs: number;
 }
@@ -57,6 +60,8 @@ export interface ShareScenario extends ReplicatedClusterPlan {
   readonly transactors: readonly TransactorPlan[];
   /** Whether faults wait for the first delivery (up to a timeout), so that the internal topics exist. */
   readonly warmsUp: boolean;
+  /** Mean time between attempts to replace a leader of the queue without its knowledge; 0 disables them. */
+  readonly deposeLeaderEveryMs: number;
 }
 
 /**
@@ -82,7 +87,7 @@ export function drawShareScenario(brokers: number | undefined, random: Random): 
     deadLetters: random.pick([null, 'headers', 'copies'] as const),
   };
   const transactors = group.isReadCommitted ? random.between(1, 2) : random.between(0, 1);
-  return {
+  const scenario: ShareScenario = {
     replicationFactor,
     losses,
     nodes: drawNodes(brokers ?? random.pick([3, 3, 4]), random),
@@ -117,7 +122,43 @@ export function drawShareScenario(brokers: number | undefined, random: Random): 
       deliveryTimeoutMs: 4_000,
     },
     transactors: Array.from({ length: transactors }, (_, i) => drawTransactor(i + 1, partitions, random)),
-    warmsUp: random.chance(0.9),
+    warmsUp: random.chance(0.85),
+    deposeLeaderEveryMs: 0,
+  };
+  return faults.disk !== 'slow' && random.chance(STALE_LEADERS_SHARE)
+    ? withStaleLeaders(scenario, random)
+    : scenario;
+}
+
+/**
+ * Replaces most outages with leaders that are deposed without their knowledge. A slow member stays with the
+ * stale leader, while another one works through the same backlog on its successor.
+ */
+function withStaleLeaders(scenario: ShareScenario, random: Random): ShareScenario {
+  const member = (plan: Partial<ShareMemberPlan>): ShareMemberPlan => ({
+    ...drawMember(random),
+    isRecordLimit: true,
+    stallShare: 0,
+    renewShare: 0,
+    disruptEveryMs: 5_000,
+    ...plan,
+  });
+  return {
+    ...scenario,
+    faults: { ...scenario.faults, stopEveryMs: 5_000, partitionEveryMs: 0, isolateEveryMs: 0 },
+    settings: {
+      ...scenario.settings,
+      'broker.session.timeout.ms': '600',
+      'group.share.partition.max.record.locks': '2000',
+    },
+    requestTimeoutMs: 3_000,
+    members: Array.from({ length: scenario.partitions }).flatMap(() => [
+      member({ refreshShare: 0, maxRecords: 3, workMs: 200, piggybackShare: 1 }),
+      member({ refreshShare: 1, maxRecords: 30, workMs: 150, piggybackShare: 1 }),
+    ]),
+    writer: { ...scenario.writer, burst: 100, pauseMs: 60, valueBytes: 10 },
+    warmsUp: true,
+    deposeLeaderEveryMs: 300,
   };
 }
 
@@ -163,6 +204,7 @@ function drawMember(random: Random): ShareMemberPlan {
     failureShare: random.pick([0.1, 0.5]),
     renewShare: random.pick([0, 0.1]),
     stallShare: random.pick([0, 0.05, 0.15]),
+    refreshShare: random.pick([0, 0.7]),
     disruptEveryMs: random.pick([1_000, 5_000]),
   };
 }
