@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
-import { WideHeartbeatRequest } from '../../src/broker/api/streams/wide-offsets.ts';
 import { StatusCode } from '../../src/coordinator/group/streams/status.ts';
 import {
   countingTopology,
@@ -150,7 +149,7 @@ test('a failed topic creation is reported to members and retried after a backoff
   assert.match((await app.heartbeat(a)).status?.[0]?.statusDetail ?? '', /Creation failed/);
 });
 
-test('group configs apply, and a task offset of Long.MAX_VALUE is accepted', async (t) => {
+test('group configs apply, and a task offset of Long.MAX_VALUE is described exactly', async (t) => {
   const [app, a, b] = [
     await Application.open(t, 'admin'),
     new StreamThread('g', 'a'),
@@ -165,11 +164,12 @@ test('group configs apply, and a task offset of Long.MAX_VALUE is accepted', asy
   for (let round = 0; round < 5; round++) for (const member of [a, b]) await app.heartbeat(member);
   assert.equal(a.owned.standby.size + b.owned.standby.size, 2);
   const taskEndOffsets = [{ subtopologyId: '1', partition: 0, offset: 2n ** 63n - 1n }];
-  const api = { ...apiByName('StreamsGroupHeartbeat'), request: WideHeartbeatRequest };
-  const { cluster, admin } = app.fixture;
-  assert.deepEqual(errorsIn(await cluster.wait(admin.call(api, 1, { ...a.request(), taskEndOffsets }))), []);
+  assert.equal((await app.heartbeat(a, { taskEndOffsets })).errorCode, ErrorCode.NONE);
   const { members } = await app.describe();
-  assert.equal(members.flatMap((member) => member.taskEndOffsets).length, 1);
+  assert.deepEqual(
+    members.flatMap((member) => member.taskEndOffsets),
+    taskEndOffsets,
+  );
 });
 
 test('other protocols cannot use a streams group until it is empty, when a classic member replaces it', async (t) => {

@@ -4,7 +4,6 @@ import {
   commonStruct,
   int16,
   int32,
-  int64,
   int8,
   message,
   nested,
@@ -12,6 +11,7 @@ import {
   string,
   structs,
   uint16,
+  wideInt64,
   type MessageOf,
 } from '../schema.ts';
 
@@ -41,7 +41,7 @@ const Endpoint = commonStruct('Endpoint', '0+', {
 const TaskOffset = commonStruct('TaskOffset', '0+', {
   subtopologyId: string('0+'),
   partition: int32('0+'),
-  offset: int64('0+'),
+  offset: wideInt64('0+'),
 });
 
 const TaskIds = commonStruct('TaskIds', '0+', {

@@ -12,6 +12,7 @@ import {
   string,
   structs,
   uint16,
+  wideInt64,
   type MessageOf,
 } from '../schema.ts';
 
@@ -35,7 +36,8 @@ const Endpoint = commonStruct('Endpoint', '0+', {
 const TaskOffset = commonStruct('TaskOffset', '0+', {
   subtopologyId: string('0+'),
   partition: int32('0+'),
-  offset: int64('0+'),
+  // Kafka Streams sends Long.MAX_VALUE for an unknown or overflowing offset sum.
+  offset: wideInt64('0+'),
 });
 
 const TaskIds = commonStruct('TaskIds', '0+', {

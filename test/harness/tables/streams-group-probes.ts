@@ -91,7 +91,7 @@ function list(statesFilter: readonly string[]): Probe {
 }
 
 const NO_OWNED_TASKS = { activeTasks: null, standbyTasks: null, warmupTasks: null };
-const OFFSET = { subtopologyId: '1', partition: 2, offset: 40 };
+const OFFSET = { subtopologyId: '1', partition: 2, offset: 40n };
 const INPUT = { sourceTopics: ['input'] };
 const copartitioned = (sourceTopics: number[], repartitionSourceTopics: number[] = []) => ({
   copartitionGroups: [{ sourceTopics, sourceTopicRegex: [], repartitionSourceTopics }],
@@ -179,7 +179,7 @@ const HEARTBEATS: Readonly<Record<string, Probe>> = {
   'heartbeat: unknown task': heartbeat('A', { warmupTasks: [{ subtopologyId: '1', partitions: [12] }] }),
   'heartbeat: task offsets': heartbeat('A', {
     taskOffsets: [OFFSET],
-    taskEndOffsets: [{ ...OFFSET, offset: 50 }],
+    taskEndOffsets: [{ ...OFFSET, offset: 50n }],
   }),
   'heartbeat: duplicate task offsets': heartbeat('A', { taskEndOffsets: [OFFSET, OFFSET] }),
   'heartbeat: new rack': heartbeat('A', { rackId: 'other' }),

@@ -167,6 +167,7 @@ export class StreamsTableGroup {
   normalize(response: Fields): string {
     const text = JSON.stringify(response, (key, value: unknown) => {
       if (key === 'errorCode') return errorName(value as number);
+      if (typeof value === 'bigint') return Number(value);
       if (key === 'members') return (value as Fields[]).toSorted(byMemberId);
       if (!/^(active|standby|warmup)(Tasks|Partitions)$/.test(key) || value === null) return value;
       return (value as { partitions: number[] }[]).flatMap(({ partitions }) => partitions).length;

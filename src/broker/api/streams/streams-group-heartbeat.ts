@@ -10,14 +10,16 @@ import { StatusCode } from '../../../coordinator/group/streams/status.ts';
 import { topicNamesOf } from '../../../coordinator/group/streams/topology/topology.ts';
 import { appendErrorToResponseError } from '../../../coordinator/runtime/append-error.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
-import { StreamsGroupHeartbeatResponse } from '../../../protocol/messages/streams-group-heartbeat.ts';
+import {
+  StreamsGroupHeartbeatRequest,
+  StreamsGroupHeartbeatResponse,
+} from '../../../protocol/messages/streams-group-heartbeat.ts';
 import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
 import { replyOnce } from '../groups/handler-helpers.ts';
 import type { Services } from '../services.ts';
 import { InternalTopicCreator } from './internal-topic-creator.ts';
-import { WideHeartbeatRequest, withSafeOffsets } from './wide-offsets.ts';
 
 /** Creation is not retried for this many heartbeat intervals, so that every member sees the error. */
 const BACKOFF_HEARTBEATS = 2;
@@ -29,10 +31,9 @@ export function streamsGroupHeartbeatApi(services: Services, groups: GroupCoordi
     apiKey: ApiKey.STREAMS_GROUP_HEARTBEAT,
     minVersion: 0,
     maxVersion: 1,
-    request: WideHeartbeatRequest,
+    request: StreamsGroupHeartbeatRequest,
     response: StreamsGroupHeartbeatResponse,
-    handle(context, decoded) {
-      const request = withSafeOffsets(decoded);
+    handle(context, request) {
       const reply = replyOnce(context);
       const fail = (errorCode: ErrorCode, errorMessage: string | null = null): void =>
         reply({ ...EMPTY_RESPONSE, errorCode, errorMessage });

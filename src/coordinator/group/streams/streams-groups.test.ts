@@ -81,7 +81,7 @@ test('rejected heartbeats change nothing', () => {
     memberEpoch: 0,
     topology,
   });
-  const offset = { subtopologyId: '1', partition: 0, offset: 1 };
+  const offset = { subtopologyId: '1', partition: 0, offset: 1n };
   const copartitionGroups = [{ sourceTopics: [1], sourceTopicRegex: [], repartitionSourceTopics: [] }];
   const tooMany = Array.from({ length: STREAMS_LIMITS.subtopologies + 1 }, () => ({
     sourceTopics: ['input'],

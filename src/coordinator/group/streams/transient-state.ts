@@ -5,8 +5,8 @@ import type { TaskId } from './tasks.ts';
 
 /** How far a member has restored each task's changelogs, and where they end. Both are sums of offsets. */
 export interface TaskOffsets {
-  readonly taskOffsets: ReadonlyMap<TaskId, number>;
-  readonly taskEndOffsets: ReadonlyMap<TaskId, number>;
+  readonly taskOffsets: ReadonlyMap<TaskId, bigint>;
+  readonly taskEndOffsets: ReadonlyMap<TaskId, bigint>;
 }
 
 /** The state of a group that is not stored, and is lost when its coordinator changes. */

@@ -69,7 +69,7 @@ test('a new member takes only its share, and the others keep the rest', () => {
 
 test('an orphaned task goes to its standby, or else to the member with the most recent state', () => {
   const withState = (memberId: string, offset: number): MemberSpec =>
-    member(memberId, { taskOffsets: new Map([['0_0', offset]]) });
+    member(memberId, { taskOffsets: new Map([['0_0', BigInt(offset)]]) });
   const members = [member('a'), withState('b', 5), withState('c', 9)];
   assert.equal(assign(members, 1).get('c')?.active.size, 1);
   const standby = member('d', { assigned: { ...NO_TASKS, standby: new Set(['0_0']) } });

@@ -9,7 +9,7 @@ export interface MemberSpec {
   /** The member's current assignment. */
   readonly assigned: Tasks;
   /** The sum of the changelog offsets of each task for which the member has local state. */
-  readonly taskOffsets: ReadonlyMap<TaskId, number>;
+  readonly taskOffsets: ReadonlyMap<TaskId, bigint>;
 }
 
 export interface SubtopologySpec {
@@ -40,7 +40,7 @@ interface Task {
   readonly isStateful: boolean;
   previousOwner: Member | null;
   /** Members with local state: standbys first, then by descending offset. */
-  readonly candidates: { readonly member: Member; readonly isStandby: boolean; readonly offset: number }[];
+  readonly candidates: { readonly member: Member; readonly isStandby: boolean; readonly offset: bigint }[];
   /** The processes that have received the task, in any role. */
   readonly instances: Instance[];
 }
@@ -162,14 +162,14 @@ class StickyAssignment {
         if (task !== undefined) task.previousOwner = member;
       }
       for (const id of new Set([...assigned.standby, ...taskOffsets.keys()])) {
-        const offset = taskOffsets.get(id) ?? 0;
+        const offset = taskOffsets.get(id) ?? 0n;
         this.#tasks.get(id)?.candidates.push({ member, isStandby: assigned.standby.has(id), offset });
       }
       if (this.#budget.shouldYield(1 + assigned.active.size + assigned.standby.size + taskOffsets.size))
         yield;
     }
     yield* this.#forEach([...this.#tasks.values()], ({ candidates }) =>
-      candidates.sort((a, b) => Number(b.isStandby) - Number(a.isStandby) || b.offset - a.offset),
+      candidates.sort((a, b) => Number(b.isStandby) - Number(a.isStandby) || Number(b.offset - a.offset)),
     );
   }
 

@@ -70,7 +70,7 @@ function describeTopology(
   };
 }
 
-function describeOffsets(offsets: ReadonlyMap<TaskId, number>) {
+function describeOffsets(offsets: ReadonlyMap<TaskId, bigint>) {
   return [...offsets]
     .map(([task, offset]) => ({ ...parseTaskId(task), offset }))
     .sort((a, b) => compare(a.subtopologyId, b.subtopologyId) || a.partition - b.partition);

@@ -192,7 +192,7 @@ export class StreamsHeartbeat {
   #storeTaskOffsets({ request, topology }: Heartbeat): void {
     const { groupId, memberId, taskOffsets, taskEndOffsets } = request;
     if (taskOffsets === null && taskEndOffsets === null) return;
-    const byTask = (offsets: NonNullable<Request['taskOffsets']>): Map<TaskId, number> =>
+    const byTask = (offsets: NonNullable<Request['taskOffsets']>): Map<TaskId, bigint> =>
       new Map(
         offsets
           .filter(({ subtopologyId }) => topology.subtopologies.has(subtopologyId))
