@@ -2,6 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../../base/errors.ts';
 import { ZERO_UUID } from '../../../base/uuid.ts';
+import { codecOf } from '../../../protocol/codec.ts';
+import { ConsumerProtocolSubscription } from '../../../protocol/messages/consumer-protocol-subscription.ts';
 import { brokerConfigWith, GroupHarness } from '../testing/group-harness.ts';
 import { metadataOf, topicIdOf } from '../testing/metadata-fixtures.ts';
 
@@ -48,6 +50,39 @@ class Group {
     );
     this.members.set(memberId, member);
     return member.owned;
+  }
+
+  /** Sends the JoinGroup and SyncGroup of the classic member `z`. Returns its generation and the error. */
+  joinClassic(): { generationId: number; errorCode: number } {
+    const subscription = codecOf(ConsumerProtocolSubscription, 0).encode({ topics: ['t'], userData: null });
+    const protocols = [{ name: 'range', metadata: Buffer.concat([Buffer.alloc(2), subscription]) }];
+    const member = { groupId: 'g', memberId: 'z', groupInstanceId: null, protocolType: 'consumer' };
+    const join = { ...member, sessionTimeoutMs: 45_000, rebalanceTimeoutMs: 60_000, protocols, reason: null };
+    const result = { generationId: -1, errorCode: -1 };
+    this.harness.write(
+      (shard) =>
+        shard.join(
+          { ...CLIENT, apiVersion: 9 },
+          join,
+          ({ generationId }) => (result.generationId = generationId ?? -1),
+        ),
+      () => {},
+    );
+    const sync = { ...member, generationId: result.generationId, protocolName: 'range', assignments: [] };
+    this.harness.write(
+      (shard) => shard.sync(sync, ({ errorCode }) => (result.errorCode = errorCode)),
+      () => {},
+    );
+    return result;
+  }
+
+  heartbeatClassic(generationId: number): number {
+    let result: number = ErrorCode.REQUEST_TIMED_OUT;
+    this.harness.write(
+      (shard) => shard.heartbeat({ groupId: 'g', memberId: 'z', groupInstanceId: null, generationId }),
+      (errorCode, response) => (result = response?.errorCode ?? errorCode),
+    );
+    return result;
   }
 
   commit(memberId: string, epoch: number, indexes: readonly number[], name = 't'): boolean {
@@ -130,4 +165,21 @@ test('an assignment timestamp far in the future does not block assignments', () 
   group.harness.wallOffsetMs -= 60_000;
   group.heartbeat('b');
   assert.equal(group.heartbeat('a').length, 1);
+});
+
+test('a classic member is told to rejoin only once the assignment interval has passed', () => {
+  const group = new Group(1_000);
+  group.heartbeat('a');
+  assert.deepEqual(group.joinClassic(), { generationId: 1, errorCode: ErrorCode.NONE });
+  assert.equal(group.heartbeatClassic(1), ErrorCode.NONE);
+  // No other member heartbeats, so the JoinGroup has to start the assignment.
+  group.harness.advance(1_000);
+  assert.equal(group.heartbeatClassic(1), ErrorCode.REBALANCE_IN_PROGRESS);
+  assert.deepEqual(group.joinClassic(), { generationId: 2, errorCode: ErrorCode.NONE });
+});
+
+test('the first assignment of 100,000 partitions fits in one batch', () => {
+  const group = new Group();
+  group.harness.metadata = metadataOf({ t: 100_000 });
+  assert.equal(group.heartbeat('a').length, 100_000);
 });

@@ -8,14 +8,11 @@ import type { Uuid } from '../../../base/uuid.ts';
 /**
  * A member's reconciliation state (KIP-848), as stored in records.
  *
- *     state                 meaning                                                 exits when
- *     STABLE                has its assignment for its epoch                        the target assignment has
- * a newer epoch
- *     UNREVOKED_PARTITIONS  has not yet confirmed a revocation                      it confirms the
- * revocation
- *     UNRELEASED_PARTITIONS waits for partitions that other members still own       the partitions are
- * released
- *     UNKNOWN               written by a newer version                              it rejoins
+ *     state                 meaning                                     exits when
+ *     STABLE                has its assignment for its epoch            the target has a newer epoch
+ *     UNREVOKED_PARTITIONS  has not yet confirmed a revocation          it confirms the revocation
+ *     UNRELEASED_PARTITIONS waits for partitions that others still own  the partitions are released
+ *     UNKNOWN               written by a newer version                  it rejoins
  */
 export const MemberState = {
   STABLE: 0,

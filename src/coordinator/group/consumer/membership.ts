@@ -134,6 +134,15 @@ export class Membership {
   }
 
   /**
+   * The epoch that a member would reach by rejoining now. During the assignment interval the group epoch is
+   * out of reach, and a classic member that was told to catch up with it would rejoin in a busy loop.
+   */
+  reachableEpoch(group: ConsumerGroup): number {
+    const isDelayed = group.groupEpoch > group.assignmentEpoch && this.#assigner.isDelayed(group);
+    return isDelayed ? group.assignmentEpoch : group.groupEpoch;
+  }
+
+  /**
    * Performs one reconciliation step for a member. Returns a rejection if the member must rejoin, otherwise
    * null.
    */

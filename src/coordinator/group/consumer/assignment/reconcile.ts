@@ -30,8 +30,7 @@ export interface ReconciliationInput {
  * (next) is the first of these cases that applies:
  *
  *     (next)  owns partitions to revoke       UNREVOKED_PARTITIONS at its current epoch
- *             a target partition is not free  UNRELEASED_PARTITIONS at the target epoch, with the free
- * partitions
+ *             a target partition is not free  UNRELEASED_PARTITIONS at the target epoch, with the free ones
  *             else                            STABLE at the target epoch
  */
 export function reconcile(member: ConsumerMember, input: ReconciliationInput): ConsumerMember | null {

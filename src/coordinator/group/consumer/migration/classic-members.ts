@@ -256,7 +256,8 @@ export class ClassicMembers {
       return reject(ErrorCode.INCONSISTENT_GROUP_PROTOCOL);
     // The member must rejoin to catch up with the group epoch, unless it first has partitions to revoke,
     // which it learns from this response.
-    if (group.groupEpoch > member.memberEpoch && member.state !== MemberState.UNREVOKED_PARTITIONS) {
+    const isBehind = member.memberEpoch < this.#membership.reachableEpoch(group);
+    if (isBehind && member.state !== MemberState.UNREVOKED_PARTITIONS) {
       this.#sessions.scheduleJoinTimeout(groupId, member);
       return reject(ErrorCode.REBALANCE_IN_PROGRESS);
     }
@@ -283,7 +284,7 @@ export class ClassicMembers {
     // A classic member advances only by rejoining: to reach a new epoch, to confirm a revocation, or to take
     // over partitions that have been released.
     const mustRejoin =
-      member.memberEpoch < group.groupEpoch ||
+      member.memberEpoch < this.#membership.reachableEpoch(group) ||
       member.state === MemberState.UNREVOKED_PARTITIONS ||
       (member.state === MemberState.UNRELEASED_PARTITIONS && !hasUnreleasedPartitions(group, member));
     if (!mustRejoin) return responseResult({ errorCode: ErrorCode.NONE });

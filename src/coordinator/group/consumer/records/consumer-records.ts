@@ -177,11 +177,10 @@ function withAssignmentEpochs(
   const currentEpoch = Math.max(member.memberEpoch, 0);
   return topicPartitionsOf(owned).map(({ topicId, partitions }) => {
     const epochs = member.assignmentEpochs.get(topicId);
-    return {
-      topicId,
-      partitions,
-      assignmentEpochs: partitions.map((partition) => epochs?.get(partition) ?? currentEpoch),
-    };
+    const assignmentEpochs = partitions.map((partition) => epochs?.get(partition) ?? currentEpoch);
+    // Null stands for the member epoch. It halves the record that shares a batch with the first assignment.
+    const isDefault = assignmentEpochs.every((epoch) => epoch === currentEpoch);
+    return { topicId, partitions, assignmentEpochs: isDefault ? null : assignmentEpochs };
   });
 }
 
