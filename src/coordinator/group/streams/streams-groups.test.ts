@@ -295,3 +295,55 @@ test('a failed first write leaves nothing behind', () => {
   const { state, streams } = harness.shard.coordinator;
   assert.deepEqual([state.groups.size, streams.transient.size], [0, 0]);
 });
+
+test('a source topic that a subtopology repeats is listed once for an endpoint', () => {
+  const topology = topologyOf({ sourceTopics: ['input', 'small', 'input'] });
+  const [harness, a] = [
+    new StreamsHarness(),
+    thread('a', { topology, userEndpoint: { host: 'h', port: 80 } }),
+  ];
+  harness.metadata = metadataOf({ input: 3, small: 2 });
+  assert.deepEqual(harness.heartbeat(a).partitionsByUserEndpoint?.[0]?.activePartitions, [
+    { topic: 'input', partitions: [0, 1, 2] },
+    { topic: 'small', partitions: [0, 1] },
+  ]);
+});
+
+test('the endpoint of a removed member is withdrawn even if no task moves', () => {
+  const topology = topologyOf({
+    sourceTopics: ['input'],
+    stateChangelogTopics: [internalTopic('changelog')],
+  });
+  const serving = (host: string) => thread(host, { topology, userEndpoint: { host, port: 80 } });
+  const [harness, a, b] = [new StreamsHarness(WITH_STANDBYS), serving('a'), serving('b')];
+  harness.metadata = metadataOf({ input: 1, changelog: 1 });
+  harness.stabilize(a, b);
+  assert.equal(b.owned.standby.size, 1);
+  harness.heartbeat(b, { memberEpoch: -1 });
+  const hosts = harness.heartbeat(a).partitionsByUserEndpoint?.map(({ userEndpoint }) => userEndpoint.host);
+  assert.deepEqual(hosts, ['a']);
+});
+
+test('the only member of a group keeps its task offsets and the initial delay across a static restart', () => {
+  const harness = new StreamsHarness({ 'group.streams.initial.rebalance.delay.ms': 3_000 });
+  const taskOffsets = [{ subtopologyId: '1', partition: 0, offset: 7n }];
+  const [a, successor] = [thread('a', { instanceId: 'i' }), thread('b', { instanceId: 'i', taskOffsets })];
+  harness.heartbeat(a);
+  harness.heartbeat(a, { memberEpoch: -2 });
+  harness.heartbeat(successor);
+  assert.deepEqual(harness.shard.coordinator.streams.describe('g').members[0]?.taskOffsets, taskOffsets);
+  assert.deepEqual(statusCodes(harness.heartbeat(successor)), [StatusCode.ASSIGNMENT_DELAYED]);
+});
+
+test('a shutdown request ends once every static member has left', () => {
+  const start = (suffix: number) =>
+    ['a', 'b'].map((instanceId) => thread(`${instanceId}${suffix}`, { instanceId }));
+  const [harness, members] = [new StreamsHarness(), start(1)];
+  harness.stabilize(...members);
+  for (const member of members) {
+    const response = harness.heartbeat(member, { shutdownApplication: member === members[0] });
+    assert.deepEqual(statusCodes(response), [StatusCode.SHUTDOWN_APPLICATION]);
+    harness.heartbeat(member, { memberEpoch: -2 });
+  }
+  for (const member of start(2)) assert.deepEqual(harness.heartbeat(member).status, []);
+});

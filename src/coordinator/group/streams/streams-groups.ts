@@ -13,7 +13,7 @@ import {
 } from './requests/streams-describe.ts';
 import { StreamsHeartbeat, type StreamsHeartbeatOutcome } from './requests/streams-heartbeat.ts';
 import { StreamsGroup } from './streams-group.ts';
-import { STREAMS_GROUP_MEMBER, STREAMS_GROUP_RECORD_TYPES } from './streams-records.ts';
+import { STREAMS_GROUP_RECORD_TYPES } from './streams-records.ts';
 import { TransientStates } from './transient-state.ts';
 
 const RECORD_TYPES: ReadonlySet<unknown> = new Set(STREAMS_GROUP_RECORD_TYPES);
@@ -53,7 +53,7 @@ export class StreamsGroups {
   replay(record: CoordinatorRecord): boolean {
     if (!RECORD_TYPES.has(record.type)) return false;
     const { groups } = this.#state;
-    const { groupId, memberId } = record.key as { readonly groupId: string; readonly memberId: string };
+    const { groupId } = record.key as { readonly groupId: string };
     const existing = groups.get(groupId);
     if (!(existing instanceof StreamsGroup) && record.value === null) return true;
     // A group of another type is obsolete: it was implied by earlier offsets, or its tombstone was compacted.
@@ -64,8 +64,6 @@ export class StreamsGroups {
       groups.delete(groupId);
       this.#heartbeat.assigner.onGroupDeleted(groupId);
     }
-    if (record.type === STREAMS_GROUP_MEMBER && record.value === null)
-      this.transient.prune(groupId, memberId);
     return true;
   }
 

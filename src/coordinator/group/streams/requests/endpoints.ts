@@ -41,9 +41,10 @@ function inputPartitions(
   return taskIdsOf(tasks).flatMap(({ subtopologyId, partitions }) => {
     const subtopology = group.data.topology?.subtopologies.get(subtopologyId);
     return (subtopology === undefined ? [] : inputTopicsOf(subtopology)).flatMap((topic) => {
-      // The inputs of a subtopology differ in size unless they are copartitioned.
+      // The inputs of a subtopology differ in size unless they are copartitioned. Partitions are sorted.
       const partitionCount = topics.byName(topic)?.partitionCount ?? 0;
-      const existing = partitions.filter((partition) => partition < partitionCount);
+      const end = partitions.findIndex((partition) => partition >= partitionCount);
+      const existing = end === -1 ? partitions : partitions.slice(0, end);
       return existing.length === 0 ? [] : [{ topic, partitions: existing }];
     });
   });

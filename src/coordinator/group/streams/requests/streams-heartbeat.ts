@@ -92,7 +92,7 @@ export class StreamsHeartbeat {
     this.#transient = transient;
     this.assigner = new TargetAssigner(state, streamsAssignmentPolicy(state, transient));
     this.timeouts = new MemberTimeouts(state, 'streams', (group, member) =>
-      writeResult(removalRecords(group, member), null),
+      this.#remove(group, member, null),
     );
   }
 
@@ -113,7 +113,7 @@ export class StreamsHeartbeat {
     const member = this.#reconcile(heartbeat);
     if (member instanceof Rejection) return member;
     this.timeouts.resetSessionTimeout(groupId, memberId);
-    if (request.shutdownApplication) this.#transient.of(groupId).shutdownRequestedBy ??= memberId;
+    this.#updateShutdownRequest(group, request);
 
     const response = this.#respond(heartbeat, member, delay);
     const { missingInternalTopics } = configured;
@@ -121,10 +121,13 @@ export class StreamsHeartbeat {
     const records: CoordinatorRecord[] = [];
     const existing = this.#state.groups.get(groupId);
     if (existing?.type === 'classic') existing.delete(records);
+    const predecessorId = group.staticMember(request.instanceId)?.memberId ?? memberId;
     return {
       ...writeResult(records.concat(draft.records), { response, missingInternalTopics, startedRebalance }),
       // A failed write may have rolled back the member or the group.
-      onSettled: () => this.#transient.prune(groupId, memberId),
+      onSettled: () => {
+        for (const id of [memberId, predecessorId]) this.#transient.prune(groupId, id);
+      },
     };
   }
 
@@ -157,13 +160,33 @@ export class StreamsHeartbeat {
     const { groupId, memberId, memberEpoch } = request;
     const member = findMember(group, request);
     if (member instanceof Rejection) return member;
-    if (request.shutdownApplication) this.#transient.of(groupId).shutdownRequestedBy ??= memberId;
-    const records =
-      memberEpoch === LEAVE_GROUP_STATIC_EPOCH
-        ? [temporaryLeaveRecord(groupId, member)]
-        : removalRecords(group, member);
+    this.#updateShutdownRequest(group, request);
     const response = { ...EMPTY_RESPONSE, memberId, memberEpoch };
-    return writeResult(records, { response, missingInternalTopics: [], startedRebalance: false });
+    const outcome = { response, missingInternalTopics: [], startedRebalance: false };
+    return memberEpoch === LEAVE_GROUP_STATIC_EPOCH
+      ? writeResult([temporaryLeaveRecord(groupId, member)], outcome)
+      : this.#remove(group, member, outcome);
+  }
+
+  #remove<R>(group: StreamsGroup, member: StreamsMember, response: R): CoordinatorResult<R> {
+    const { groupId } = group;
+    // The remaining members must stop routing queries to it, even if their own tasks do not change.
+    if (member.metadata.userEndpoint !== null) this.#transient.of(groupId).endpointEpoch++;
+    return {
+      ...writeResult(removalRecords(group, member), response),
+      onSettled: () => this.#transient.prune(groupId, member.memberId),
+    };
+  }
+
+  /**
+   * A request ends once all members have stopped. Static members stay in the group after they stop, so
+   * waiting for an empty group would shut down each of their successors too.
+   */
+  #updateShutdownRequest(group: StreamsGroup, request: Request): void {
+    const transient = this.#transient.of(group.groupId);
+    if (request.memberEpoch === 0 && transient.shutdownRequestedBy !== null && hasStopped(group))
+      transient.shutdownRequestedBy = null;
+    if (request.shutdownApplication) transient.shutdownRequestedBy ??= request.memberId;
   }
 
   #validate(group: StreamsGroup, client: StreamsClient, request: Request): Heartbeat | Rejection {
@@ -290,6 +313,11 @@ export class StreamsHeartbeat {
       ].filter((status) => status !== null),
     };
   }
+}
+
+function hasStopped({ members }: StreamsGroup): boolean {
+  for (const { memberEpoch } of members.values()) if (memberEpoch !== LEAVE_GROUP_STATIC_EPOCH) return false;
+  return true;
 }
 
 function staleTopologyStatus({ topology }: Heartbeat, { metadata }: StreamsMember): Status | null {

@@ -95,3 +95,24 @@ test('the cached result follows changes to the required topics only', () => {
   assert.equal(configureTopology(topology, metadataOf({ a: 1, other: 1 })), first);
   assert.notEqual(configureTopology(topology, metadataOf({ a: 2 })), first);
 });
+
+test('topic lookups grow linearly with the number of copartition groups', (t) => {
+  const count = 200;
+  const repartitionSourceTopics = Array.from({ length: count }, (_, i) =>
+    internalTopic(`r${i}`, { partitions: 2 }),
+  );
+  const copartitionGroups = repartitionSourceTopics.map((_, i) => ({
+    sourceTopics: [],
+    sourceTopicRegex: [],
+    repartitionSourceTopics: [i],
+  }));
+  const image = metadataOf({});
+  const lookups = t.mock.method(image.topics, 'byName');
+  const configured = configureTopology(
+    new Topology(topologyOf({ repartitionSourceTopics, copartitionGroups })),
+    image,
+  );
+  assert.ok(!(configured instanceof Rejection));
+  assert.equal(configured.missingInternalTopics.length, count);
+  assert.ok(lookups.mock.callCount() < 20 * count, `${lookups.mock.callCount()} lookups`);
+});

@@ -94,25 +94,30 @@ export class PartitionCounts {
   }
 
   #enforceCopartitioning(): Status | null {
+    const fixedCounts = this.#distinctCounts([...this.#fixed.keys()]);
     for (const { copartitionGroups, sourceTopics, repartitionSourceTopics } of this.#subtopologies) {
       for (const group of copartitionGroups) {
         const topics = [
           ...group.sourceTopics.map((index) => sourceTopics[index]),
           ...group.repartitionSourceTopics.map((index) => repartitionSourceTopics[index]?.name),
         ].filter((topic) => topic !== undefined);
-        const status = topics.length === 0 ? null : this.#copartition([...new Set(topics)].sort());
+        const status =
+          topics.length === 0 ? null : this.#copartition([...new Set(topics)].sort(), fixedCounts);
         if (status !== null) return status;
       }
     }
     return null;
   }
 
-  #copartition(topics: readonly string[]): Status | null {
+  #distinctCounts(topics: readonly string[]): ReadonlySet<number> {
+    return new Set(topics.map((topic) => this.#effective(topic)));
+  }
+
+  #copartition(topics: readonly string[], fixedCounts: ReadonlySet<number>): Status | null {
     const internal = topics.filter((topic) => this.#repartitionTopics.has(topic));
     const external = topics.filter((topic) => !this.#repartitionTopics.has(topic));
     // Without a source topic in the group, Kafka compares the fixed topics of the entire topology.
-    const binding = external.length > 0 ? external : [...this.#fixed.keys()];
-    const counts = new Set(binding.map((topic) => this.#effective(topic)));
+    const counts = external.length > 0 ? this.#distinctCounts(external) : fixedCounts;
     if (counts.size > 1) {
       const listed = (external.length > 0 ? external : internal).map(
         (topic) => `${topic}=${this.#effective(topic)}`,

@@ -36,8 +36,9 @@ export class Topology {
   }
 }
 
+/** Returns distinct names, although a subtopology may repeat a topic. */
 export function inputTopicsOf({ sourceTopics, repartitionSourceTopics }: Subtopology): string[] {
-  return [...sourceTopics, ...repartitionSourceTopics.map(({ name }) => name)];
+  return [...new Set([...sourceTopics, ...repartitionSourceTopics.map(({ name }) => name)])];
 }
 
 /** Returns the distinct names of all topics that the subtopologies read or write. */
