@@ -55,3 +55,18 @@ test("membership agrees with Node's BlockList for addresses that differ in one b
     );
   }
 });
+
+test('IPv6 blocks may use the other spellings that Kafka accepts', () => {
+  for (const text of ['[fe80::]/64', 'fe80::%eth0/64', '[fe80::%1]/64', 'fe80::/+64', 'fe80::/0064'])
+    assert.deepEqual(parseCidr(text), parseCidr('fe80::/64'), text);
+  assert.deepEqual(parseCidr('0fe80::/64'), parseCidr('fe80::/64'));
+  for (const text of [
+    '[fe80::/64',
+    'fe80::%/64',
+    '[10.0.0.0]/8',
+    '10.0.0.0/+8',
+    '10.0.0.0/008',
+    '1fe80::/64',
+  ])
+    assert.equal(parseCidr(text), null, text);
+});

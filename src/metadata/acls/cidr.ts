@@ -2,6 +2,8 @@ import { encodeAddress } from '../../protocol/principal-bytes.ts';
 import { isHost } from '../cluster/host-names.ts';
 
 const IPV4_ADDRESS = /^\d{1,3}(?:\.\d{1,3}){3}$/;
+const IPV4_BLOCK = /^([^/]+)\/(\d{1,2})$/;
+const IPV6_BLOCK = /^([^/]+)\/\+?(\d+)$/;
 const IPV4_MAPPED_PREFIX = Buffer.from('00000000000000000000ffff', 'hex');
 
 /** A range of IP addresses, written as in `10.0.0.0/8` or `2001:db8::/32`. */
@@ -13,9 +15,11 @@ export interface CidrBlock {
 
 /** Returns null if `text` is not a CIDR block. As in Kafka, an IPv4-mapped IPv6 block is invalid. */
 export function parseCidr(text: string): CidrBlock | null {
-  const [, host = '', bits = ''] = /^([^/]+)\/(\d{1,3})$/.exec(text) ?? [];
-  const isAddress = host.includes(':')
-    ? isHost(host)
+  const isIpv6 = text.includes(':');
+  const [, written = '', bits = ''] = (isIpv6 ? IPV6_BLOCK : IPV4_BLOCK).exec(text) ?? [];
+  const host = isIpv6 ? plainIpv6(written) : written;
+  const isAddress = isIpv6
+    ? host.includes(':') && isHost(host)
     : IPV4_ADDRESS.test(host) && host.split('.').every((octet) => Number(octet) <= 255);
   if (!isAddress) return null;
   const address = encodeAddress(host);
@@ -34,6 +38,12 @@ export function isInBlock({ address, prefixBits }: CidrBlock, host: string): boo
     if ((bytes.readUInt8(i) ^ address.readUInt8(i)) >> ignoredBits !== 0) return false;
   }
   return true;
+}
+
+/** Removes the brackets, zone and excess leading zeros that Java's `InetAddress` accepts. */
+function plainIpv6(text: string): string {
+  const address = text.startsWith('[') && text.endsWith(']') ? text.slice(1, -1) : text;
+  return address.replace(/%.+/s, '').replace(/(?<=^|:)0+(?=[\da-f]{4}(?::|$))/gi, '');
 }
 
 function isIpv4Mapped(address: Buffer): boolean {

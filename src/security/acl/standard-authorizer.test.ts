@@ -273,14 +273,37 @@ function coversByScan(acls: readonly Acl[], topic: string): boolean {
   );
 }
 
-test('a CIDR block matches from metadata.version 4.4-IV1, also on a connection with cached permissions', () => {
+test('a DENY for a CIDR block applies at every metadata.version', () => {
   const cache = new MutableMetadataCache(acl({}), acl({ host: '10.0.0.0/24', permissionType: DENY }));
+  const authorizer = new StandardAuthorizer(STRICT, cache);
+  for (const level of [29, 32]) {
+    cache.upgrade(level);
+    assert.equal(authorizer.authorize(client(), READ, TOPIC, 'orders'), false);
+    assert.equal(authorizer.permitsAny(client(), READ, TOPIC), false);
+    assert.equal(authorizer.authorize(client('User:anna', '10.0.1.1'), READ, TOPIC, 'orders'), true);
+  }
+});
+
+test('an ALLOW for a CIDR block applies from metadata.version 4.4-IV1', () => {
+  const cache = new MutableMetadataCache(acl({ host: '10.0.0.0/24' }));
   const authorizer = new StandardAuthorizer(STRICT, cache);
   const inside = client();
   cache.upgrade(31);
-  assert.equal(authorizer.authorize(inside, READ, TOPIC, 'orders'), true);
-  cache.upgrade(32);
   assert.equal(authorizer.authorize(inside, READ, TOPIC, 'orders'), false);
-  assert.equal(authorizer.permitsAny(inside, READ, TOPIC), false);
-  assert.equal(authorizer.authorize(client('User:anna', '10.0.1.1'), READ, TOPIC, 'orders'), true);
+  cache.upgrade(32);
+  assert.equal(authorizer.authorize(inside, READ, TOPIC, 'orders'), true);
+  assert.equal(authorizer.authorize(client('User:anna', '10.0.1.1'), READ, TOPIC, 'orders'), false);
+});
+
+test('an ALLOW for a malformed IPv6 address matches no client', () => {
+  const allows = (host: string, peerHost: string): boolean =>
+    new StandardAuthorizer(STRICT, new MutableMetadataCache(acl({ host }))).authorize(
+      client('User:anna', peerHost),
+      READ,
+      TOPIC,
+      'orders',
+    );
+  assert.equal(allows('2001:db8:0:0:0:0:0:1', '2001:db8::1'), true);
+  for (const host of ['2001:db8::1,10.0.0.1x', '2001:db8::1-ff', '2001:db8:*::1', '2001:db8::10001'])
+    assert.equal(allows(host, '2001:db8::1'), false, host);
 });

@@ -5,12 +5,10 @@ import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { MAX_TOPIC_NAME_LENGTH } from '../../metadata/topics/topic-names.ts';
 import { AclOperation, type Authorizer, operationBits, type Requester, ResourceType } from '../authorizer.ts';
 import type { AuditLog } from './audit-log.ts';
-import { matchesHost } from './hosts.ts';
+import { DENY, matchesHost } from './hosts.ts';
 
 /** The wildcard principal, which matches every user. */
 const WILDCARD_PRINCIPAL = 'User:*';
-/** The protocol code of the DENY permission type (docs/formats.md §30). */
-const DENY = 2;
 /** Maximum number of resources in a connection's permission cache. The cache is cleared when it is full. */
 const MAX_CACHED_RESOURCES = 1_000;
 
@@ -94,7 +92,7 @@ export class StandardAuthorizer implements Authorizer {
     let isAllowed = false;
     let isDenied = false;
     const evaluate = (acl: Acl): void => {
-      if (!matchesHost(acl.host, peerHost, features)) return;
+      if (!matchesHost(acl, peerHost, features)) return;
       if (acl.permissionType === DENY) isDenied ||= matchesOperation(acl, operation);
       else
         isAllowed ||=
@@ -115,7 +113,7 @@ export class StandardAuthorizer implements Authorizer {
     const { features } = this.#metadataCache.image;
     const { index } = this.#metadataCache.image.acls;
     const acls = [...index.of(resourceType, principal), ...index.of(resourceType, WILDCARD_PRINCIPAL)].filter(
-      (acl) => matchesOperation(acl, operation) && matchesHost(acl.host, peerHost, features),
+      (acl) => matchesOperation(acl, operation) && matchesHost(acl, peerHost, features),
     );
     const denied = acls.filter(({ permissionType }) => permissionType === DENY);
     if (denied.some(isWildcardResource)) return false;
