@@ -49,7 +49,7 @@ export class BrokerConfig implements ConfigReader {
   readonly listeners: NodeListeners;
   /** Absolute paths of the data directories. Never empty and free of duplicates. */
   readonly logDirs: readonly string[];
-  /** The members of `logDirs` that receive no new replicas (`cordoned.log.dirs`). */
+  /** Absolute paths from `cordoned.log.dirs`. A dynamic value may name former members of `logDirs`. */
   readonly cordonedLogDirs: readonly string[];
   /** Absolute path of the metadata log directory, which need not be one of `logDirs`. */
   readonly metadataLogDir: string;
@@ -289,7 +289,9 @@ export class BrokerConfig implements ConfigReader {
       return this.logDirs;
     }
     const paths = entries.map((dir) => resolvePath(this.#hostInfo.workingDirectory, dir));
-    if (paths.some((path) => !this.logDirs.includes(path)))
+    // A dynamic value outlives the removal of a drained directory, so only its updates are checked.
+    const isDynamic = this.#settings.get('cordoned.log.dirs')?.isDynamic === true;
+    if (!isDynamic && paths.some((path) => !this.logDirs.includes(path)))
       report('cordoned.log.dirs', `allowed: * or directories in log.dirs (${this.logDirs.join(', ')})`);
     return paths;
   }

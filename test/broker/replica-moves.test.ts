@@ -349,3 +349,17 @@ test('a replica redirected at any point during a move ends up in the last reques
     await env.end();
   }
 });
+
+testInVirtualEnv('a move resumes after a restart even if its destination has been cordoned', async (env) => {
+  const harness = await BrokerHarness.open(env, SETTINGS);
+  await harness.createTopic('t');
+  const values = await produceValues(harness, 20);
+  const [from] = await replicaLocations(harness);
+  const to = otherDirectory(from);
+  await env.wait(harness.broker.close());
+  env.disk.makeDirectory(`${to}/t-0.${UNIQUE_ID}-future`);
+  await harness.startNewBroker({ ...SETTINGS, 'cordoned.log.dirs': to });
+  await env.advance(2000);
+  assert.deepEqual(await replicaLocations(harness), [to]);
+  assert.deepEqual(await harness.readAll('t'), values);
+});

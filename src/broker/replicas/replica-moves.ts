@@ -71,7 +71,7 @@ export class ReplicaMoves {
   /** Restarts the moves that the last shutdown interrupted. Call it once the partitions are loaded. */
   resume(): void {
     for (const { topic, partition, directory } of this.#options.logs.futures.unfinishedMoves)
-      this.move(topic, partition, directory.path);
+      this.#move(topic, partition, directory.path);
   }
 
   /**
@@ -79,12 +79,18 @@ export class ReplicaMoves {
    * progress.
    */
   move(topic: string, index: number, path: string): ErrorCode {
+    const directory = this.#options.logs.directories.find((candidate) => candidate.path === path);
+    if (directory?.cordoned === true && !directory.offline) return ErrorCode.INVALID_REPLICA_ASSIGNMENT;
+    return this.#move(topic, index, path);
+  }
+
+  /** Ignores cordoning, which does not affect moves that were already accepted. */
+  #move(topic: string, index: number, path: string): ErrorCode {
     const { logs, find } = this.#options;
     if (topic.length + FUTURE_SUFFIX_LENGTH > MAX_NAME_LENGTH) return ErrorCode.INVALID_TOPIC_EXCEPTION;
     const directory = logs.directories.find((candidate) => candidate.path === path);
     if (directory === undefined) return ErrorCode.LOG_DIR_NOT_FOUND;
     if (directory.offline) return ErrorCode.KAFKA_STORAGE_ERROR;
-    if (directory.cordoned) return ErrorCode.INVALID_REPLICA_ASSIGNMENT;
     const partition = find(topic, index);
     if (partition === null) {
       // As in Kafka, the directory is remembered in case the replica is assigned to this broker later.
@@ -260,7 +266,7 @@ export class ReplicaMoves {
 
   #startNextMove({ partition, nextPath }: Move): void {
     if (nextPath !== null && !this.#closed && !partition.stopped)
-      this.move(partition.topic, partition.partition, nextPath);
+      this.#move(partition.topic, partition.partition, nextPath);
   }
 
   #replace(move: Move, done: (replacement: PartitionLog | null) => void): void {

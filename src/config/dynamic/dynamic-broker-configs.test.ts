@@ -128,3 +128,22 @@ test('per-broker configs override cluster-wide configs, which override static co
   assert.equal(retentionMs({ 'log.retention.ms': '6' }, {}), 6);
   assert.equal(retentionMs({ 'log.retention.ms': '6' }, { 'log.retention.ms': '7' }), 7);
 });
+
+test('a cordoned directory that was removed from log.dirs does not uncordon the others', () => {
+  const configs = new DynamicBrokerConfigs(developmentConfig({ 'log.dirs': '/a,/b' }, HOST_INFO));
+  const stored = new Map([['cordoned.log.dirs', '/b,/removed']]);
+  assert.ok(configs.effectiveConfig(NO_CONFIGS, stored).cordonedLogDirs.includes('/b'));
+});
+
+test('a cordoned directory that was removed from log.dirs does not block other updates', () => {
+  const dirs = { 'log.dirs': '/a,/b' };
+  const stored = { 'cordoned.log.dirs': '/removed' };
+  const update = (scope: ConfigScope, proposed: Configs) => validate(scope, proposed, dirs, {}, stored);
+  assert.equal(update('all-brokers', { 'log.retention.ms': '1000' }), null);
+  assert.equal(update('one-broker', { ...stored, 'log.retention.ms': '1000' }), null);
+  assert.equal(update('one-broker', { 'cordoned.log.dirs': '/removed,/b' }), null);
+  assert.match(
+    update('one-broker', { 'cordoned.log.dirs': '/removed,/typo' }) ?? '',
+    /directories in log.dirs/,
+  );
+});

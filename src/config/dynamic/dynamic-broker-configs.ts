@@ -242,6 +242,9 @@ function transitionProblem(current: BrokerConfig, next: BrokerConfig): string | 
     const problem = listenerLimitsProblem(listenerName, current, next);
     if (problem !== null) return problem;
   }
+  const knownDirs = [...next.logDirs, ...current.cordonedLogDirs];
+  if (next.cordonedLogDirs.some((path) => !knownDirs.includes(path)))
+    return `Invalid value for cordoned.log.dirs; allowed: * or directories in log.dirs (${next.logDirs.join(', ')})`;
   // A retention conflict that already exists must not block unrelated updates.
   const retention = localRetentionProblem(next);
   return retention !== null && localRetentionProblem(current) === null ? retention : null;
