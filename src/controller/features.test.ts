@@ -170,3 +170,20 @@ test('kraft.version is upgraded through the quorum without a metadata record and
     /Can't downgrade the version/,
   );
 });
+
+test('an upgrade is rejected while a static voter has not registered', () => {
+  const bootstrap = [metadataRecord('FeatureLevelRecord', { name: 'metadata.version', featureLevel: 29 })];
+  const voters = {
+    'node.id': '1',
+    listeners: 'PLAINTEXT://a:9092,CONTROLLER://a:9093',
+    'controller.quorum.voters': '1@a:9093,2@b:9093',
+  };
+  const harness = new ControllerHarness(voters, 1, { bootstrap });
+  const { response } = update(harness, [['metadata.version', 33]]);
+  assert.equal(response.errorCode, REJECTED);
+  assert.match(response.errorMessage ?? '', /Controller 2 has not registered/);
+  const { incarnationId, listeners, features } = registration(2);
+  const controller = { controllerId: 2, incarnationId, zkMigrationReady: false, listeners, features };
+  harness.send(ApiKey.CONTROLLER_REGISTRATION, controller);
+  assert.equal(update(harness, [['metadata.version', 33]]).response.errorCode, ErrorCode.NONE);
+});

@@ -148,6 +148,11 @@ function validateUpdate(
     );
   }
   if (level > current && upgradeType !== UPGRADE) return invalid("Can't downgrade to a newer version.");
+  // The Raft layer checks the voters' support for `kraft.version`.
+  const voterId =
+    level > current && feature !== KRAFT_VERSION_FEATURE ? unregisteredVoter(context) : undefined;
+  if (voterId !== undefined)
+    return invalid(`Controller ${voterId} has not registered, and may not support this feature.`);
   if (feature === METADATA_VERSION_FEATURE) return validateMetadataVersionUpdate(current, level, upgradeType);
   if (feature === KRAFT_VERSION_FEATURE) {
     if (level < current) return invalid("Can't downgrade the version of this feature.");
@@ -187,6 +192,18 @@ function reasonNotSupported(image: MetadataImage, feature: string, level: number
     if (message !== null) return message;
   }
   return null;
+}
+
+/** Returns a voter of a static quorum whose supported levels are unknown. */
+function unregisteredVoter({
+  state,
+  configRules,
+  kraftVersion,
+  nodeId,
+}: ControllerContext): number | undefined {
+  const { cluster, features } = state.image;
+  if (kraftVersion.level > 0 || !hasControllerRegistration(features.metadataVersion)) return undefined;
+  return configRules.staticVoterIds.find((id) => id !== nodeId && !cluster.controllers.has(id));
 }
 
 function checkRange(nodeName: string, level: number, min: number, max: number): string | null {

@@ -57,6 +57,11 @@ export class ConfigRules {
     return this.#brokerConfig.nodeId;
   }
 
+  /** The ids in `controller.quorum.voters`. */
+  get staticVoterIds(): number[] {
+    return this.#brokerConfig.quorumVoters.map(({ nodeId }) => nodeId);
+  }
+
   get defaultPartitionCount(): number {
     return this.#brokerConfig.get('num.partitions');
   }
