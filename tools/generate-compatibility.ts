@@ -124,7 +124,10 @@ async function apiList(): Promise<string> {
       rows.push(`| ${api.key} | ${api.name} | ${range(supported)} | ${stableRange(api)} | ${omitted} |`);
     }
   }
-  const summary = missing.length === 0 ? 'These are all the stable APIs that a Kafka broker serves.' : `These APIs are not implemented and not advertised: ${missing.join(', ')}.`;
+  const summary =
+    missing.length === 0
+      ? 'These are all the stable APIs that a Kafka broker serves.'
+      : `These APIs are not implemented and not advertised: ${missing.join(', ')}.`;
   return `| key | API | versions | Kafka versions | not supported |
 | --- | --- | --- | --- | --- |
 ${rows.join('\n')}

@@ -1,4 +1,7 @@
-/** Compares the broker's CPU time per record with Apache Kafka's while Java share consumers work off a backlog. */
+/**
+ * Compares the broker's CPU time per record with Apache Kafka's while Java share consumers work off a
+ * backlog.
+ */
 import assert from 'node:assert/strict';
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { join } from 'node:path';

@@ -137,7 +137,9 @@ export class ShareRun {
     });
   }
 
-  /** Partitions a leader of the queue from the controllers only, so that it keeps serving once it is replaced. */
+  /**
+   * Partitions a leader of the queue from the controllers only, so that it keeps serving once it is replaced.
+   */
   #deposeLeader(): void {
     const { clock } = this.#world;
     const { machines, monitor } = this.#cluster;

@@ -39,7 +39,12 @@ export class ClusterFixture {
     const configs = [{ name: 'cleanup.policy', value: 'compact' }];
     for (const name of ['__consumer_offsets', '__transaction_state'])
       await fixture.send('CreateTopics', { name, configs, numPartitions: -1, replicationFactor: -1 });
-    await fixture.send('CreateTopics', { name: '__share_group_state', configs: [], numPartitions: -1, replicationFactor: -1 });
+    await fixture.send('CreateTopics', {
+      name: '__share_group_state',
+      configs: [],
+      numPartitions: -1,
+      replicationFactor: -1,
+    });
     await cluster.advance(COORDINATOR_LOAD_MS);
     return fixture;
   }

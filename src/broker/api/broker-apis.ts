@@ -17,6 +17,7 @@ import { unregisterBrokerApi } from '../../server/api/admin/unregister-broker.ts
 import { updateFeaturesApi } from '../../server/api/admin/update-features.ts';
 import type { ApiHandler, DispatchTable } from '../../server/dispatch-table.ts';
 import type { ProducerIdManager } from '../cluster/producer-id-manager.ts';
+import type { PeerProtocols } from '../cluster/peer-protocols.ts';
 import type { GroupCoordinator } from '../coordinators/group-coordinator.ts';
 import { offsetsTopicSettings } from '../coordinators/state-topics.ts';
 import type { TransactionCoordinator } from '../coordinators/transaction-coordinator.ts';
@@ -74,6 +75,7 @@ export interface BrokerApisOptions {
     readonly groups: GroupCoordinator;
     readonly transactions: TransactionCoordinator;
     readonly share: ShareServices;
+    readonly peers: PeerProtocols;
     readonly producerIds: ProducerIdManager;
     readonly verification: ProduceVerification;
   };
@@ -117,7 +119,7 @@ function groupApis(
   services: Services,
   { config, coordinators, delayedFetches }: BrokerApisOptions,
 ): ApiHandler[] {
-  const { groups, share } = coordinators;
+  const { groups, peers, share } = coordinators;
   return [
     findCoordinatorApi(services, coordinators, config),
     offsetCommitApi(services, groups),
@@ -132,8 +134,8 @@ function groupApis(
     deleteGroupsApi(services, coordinators),
     consumerGroupHeartbeatApi(services, groups),
     consumerGroupDescribeApi(services, groups),
-    ...shareApis({ ...services, share }, groups, delayedFetches),
-    ...streamsApis(services, groups),
+    ...shareApis({ ...services, share, peers }, groups, delayedFetches),
+    ...streamsApis(services, groups, peers),
   ];
 }
 

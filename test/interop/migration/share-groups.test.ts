@@ -27,7 +27,10 @@ async function openSession(queue: QueueCluster, groupId: string): Promise<ShareS
   return new ShareSessionClient(client, { groupId, memberId: 'member', topicId });
 }
 
-/** Leaves a group with its start inside a batch, completed ranges in the window, and different delivery counts. */
+/**
+ * Leaves a group with its start inside a batch, completed ranges in the window, and different delivery
+ * counts.
+ */
 async function park(queue: QueueCluster, groupId: string): Promise<void> {
   const topics = [{ topicName: PARKED, partitions: [{ partitionIndex: 0, startOffset: 0 }] }];
   await queue.callCoordinator(AlterShareGroupOffsets, 0, { groupId, topics });
