@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode, errorName, invalidatesMetadata, isRetriable } from './errors.ts';
 
-test('error codes are contiguous from -1 to 133 and map to their names', () => {
+test('error codes are contiguous from -1 to 136 and map to their names', () => {
   const codes = Object.values(ErrorCode);
   assert.deepEqual(
     codes,
-    Array.from({ length: 135 }, (_, index) => index - 1),
+    Array.from({ length: 138 }, (_, index) => index - 1),
   );
   for (const [name, code] of Object.entries(ErrorCode)) assert.equal(errorName(code), name);
   assert.equal(errorName(ErrorCode.NOT_LEADER_OR_FOLLOWER), 'NOT_LEADER_OR_FOLLOWER');

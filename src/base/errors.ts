@@ -1,12 +1,12 @@
 /**
  * Kafka protocol error codes. They are returned as values and never thrown.
- * Source: Apache Kafka 4.2.1, `common/protocol/Errors.java`.
+ * Source: Apache Kafka 4.4.0, `common/protocol/Errors.java`.
  */
 
 /** A Kafka error code (int16). A newer peer may send a code that is not in the `ErrorCode` table. */
 export type ErrorCode = number;
 
-/** All error codes defined by Kafka 4.2.1. */
+/** All error codes defined by Kafka 4.4.0. */
 export const ErrorCode = {
   UNKNOWN_SERVER_ERROR: -1,
   NONE: 0,

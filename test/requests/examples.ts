@@ -138,7 +138,12 @@ const SECURITY: Readonly<Record<string, Example>> = {
 };
 
 const CLUSTER: Readonly<Record<string, Example>> = {
-  ApiVersions: () => ({ clientSoftwareName: 'test', clientSoftwareVersion: '1' }),
+  ApiVersions: () => ({
+    clientSoftwareName: 'test',
+    clientSoftwareVersion: '1',
+    clusterId: null,
+    nodeId: -1,
+  }),
   DescribeQuorum: () => METADATA_LOG,
   AddRaftVoter: () => ({
     ...controllerEndpoint(),
@@ -156,6 +161,12 @@ const CLUSTER: Readonly<Record<string, Example>> = {
       allowDowngrade: isEnabled,
       upgradeType: isEnabled ? UpgradeType.SAFE_DOWNGRADE : UpgradeType.UPGRADE,
     };
+  },
+  async UnregisterController(fixture) {
+    const controller = await fixture.cluster.connect(CONTROLLER_NODE, 'admin', 'ADMIN');
+    const values = { ...registration(), controllerId: UNUSED_NODE_ID };
+    await fixture.send('ControllerRegistration', values, undefined, controller);
+    return values;
   },
   async UnregisterBroker(fixture) {
     const controller = await fixture.cluster.connect(CONTROLLER_NODE, 'admin', 'ADMIN');

@@ -162,6 +162,7 @@ function clusterApis(services: Services, options: BrokerApisOptions): ApiHandler
       handlers: options.servedHandlers,
       image: () => services.metadataCache.image,
       kraftVersion: () => quorum.level,
+      identity: services,
     }),
     describeClusterApi(describeBrokers(services)),
     describeConfigsApi(services, dynamicConfigs),

@@ -34,7 +34,9 @@ export class ShareCase {
   readonly groupId: string;
   readonly brokers: ShareBrokers;
   readonly transcript: [step: string, result: string][] = [];
-  /** The topic that sessions fetch from. The default, `t`, has four batches of five records in partition 0. */
+  /**
+   * The topic that sessions fetch from. The default, `t`, has four batches of five records in partition 0.
+   */
   topic = 't';
   readonly #resources: { close(): void }[] = [];
   readonly #members = new Map<string, ShareSessionClient>();

@@ -150,7 +150,9 @@ function mergeRanges(text: string): string {
   return text.replace(/\d.*/, ranges.map(({ first, last, count }) => `${first}-${last}${count}`).join(' '));
 }
 
-/** Three members fetch with an exact record limit, and acknowledge at random. Records are always available. */
+/**
+ * Three members fetch with an exact record limit, and acknowledge at random. Records are always available.
+ */
 async function randomWalk(c: ShareCase, seed: number): Promise<void> {
   const random = new Random(seed);
   c.topic = 'long';

@@ -146,7 +146,7 @@ function paths(directory: string, names: readonly string[]): string[] {
 
 async function dump(tools: KafkaTools, flags: readonly string[], files: readonly string[]): Promise<string> {
   const args = [...flags, '--files', files.join(',')];
-  const { stdout, stderr } = await newestTools.run(tools.dumpLogSegments, args, {
+  const { stdout, stderr } = await tools.run(tools.dumpLogSegments, args, {
     timeoutMs: DUMP_TIMEOUT_MS,
   });
   assert.equal(stderr.trim(), '');
