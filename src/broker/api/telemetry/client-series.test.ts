@@ -1,6 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ClientSeries, DELTA_RETENTION_MS, MAX_SERIES_PER_CLIENT } from './client-series.ts';
+import {
+  ClientSeries,
+  DELTA_RETENTION_MS,
+  MAX_POINTS_PER_PUSH,
+  MAX_SERIES_PER_CLIENT,
+} from './client-series.ts';
 import { decodeMetrics } from './otlp.ts';
 import { encodePoints, type TestPoint } from './testing/payloads.ts';
 
@@ -84,6 +89,17 @@ test('invalid and unsupported points are counted and change nothing', () => {
     [store.dropped.get('invalid'), store.dropped.get('unsupported_type')],
     [invalid.length, 1],
   );
+});
+
+test('the points of a push beyond the limit are dropped, even if they belong to one series', () => {
+  const store = new ClientSeries(10);
+  const point: TestPoint = { name: 'sum', type: 'delta', value: 1 };
+  push(
+    store,
+    Array.from({ length: MAX_POINTS_PER_PUSH + 3 }, () => point),
+  );
+  assert.deepEqual(lines(store), [`counter kafka_client_sum_total ${MAX_POINTS_PER_PUSH}`]);
+  assert.equal(store.dropped.get('client_limit'), 3);
 });
 
 test('at the limits, new series are dropped until others expire', () => {

@@ -4,6 +4,8 @@ import type { Attributes, DataPoint, PushedMetrics } from './otlp.ts';
 import { exportedLabels, exportedName } from './series-names.ts';
 
 export const MAX_SERIES_PER_CLIENT = 2000;
+/** Further points are dropped unexamined, because naming a point costs far more than sending it. */
+export const MAX_POINTS_PER_PUSH = 2 * MAX_SERIES_PER_CLIENT;
 /** Longer client IDs, software names and resource attributes are truncated. */
 const MAX_IDENTITY_LENGTH = 255;
 /** Clients may omit a delta of zero, so a delta sum outlives the pushes that mention it. */
@@ -82,9 +84,11 @@ export class ClientSeries {
   /** Applies a push. The client's series expire at `expiresMs` unless it pushes again. */
   record(client: ClientIdentity, pushed: PushedMetrics, nowMs: number, expiresMs: number): void {
     const series = this.#clients.get(client.instanceId)?.series ?? new Map<string, StoredSeries>();
-    const points = pushed.points.map(toNamedPoint).filter((point) => point !== null);
+    const examined = pushed.points.slice(0, MAX_POINTS_PER_PUSH);
+    const points = examined.map(toNamedPoint).filter((point) => point !== null);
     this.#drop('unsupported_type', pushed.unsupported);
-    this.#drop('invalid', pushed.points.length - points.length);
+    this.#drop('client_limit', pushed.points.length - examined.length);
+    this.#drop('invalid', examined.length - points.length);
     const keys = new Set(points.map(({ key }) => key));
     for (const [key, { retainedUntilMs }] of series) {
       if (keys.has(key) || nowMs < retainedUntilMs) continue;

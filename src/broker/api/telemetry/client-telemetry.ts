@@ -20,6 +20,7 @@ import { ClientSeries, type DropReason, type ExportedClient } from './client-ser
 import { decodeMetrics } from './otlp.ts';
 import { computeSubscriptionId } from './subscription-id.ts';
 import { type ClientAttributes, Subscriptions } from './subscriptions.ts';
+import { TimeBudget } from './time-budget.ts';
 
 export interface ClientTelemetryOptions {
   readonly compute: Compute;
@@ -67,6 +68,7 @@ export class ClientTelemetry {
   readonly #subscriptions = new Subscriptions();
   readonly #instances = new ClientInstances();
   readonly #series: ClientSeries;
+  readonly #budget: TimeBudget;
   readonly #pushes = new Map<string, number>();
   /** Scheduled only while there is something to expire. */
   readonly #expiryTimer = new CallbackTimer(() => this.#expire());
@@ -78,6 +80,7 @@ export class ClientTelemetry {
     this.#options = options;
     this.#logger = limitRepeats(services.logger, { ...LOG_LIMIT, monotonicMs }).logger;
     this.#series = new ClientSeries(options.maxSeries);
+    this.#budget = new TimeBudget(services.clock);
   }
 
   getSubscription(
@@ -121,7 +124,9 @@ export class ClientTelemetry {
     const retainMs = request.terminating
       ? FINAL_PUSH_RETENTION_MS
       : retentionMs(instance.subscription.pushIntervalMs);
-    const record = (payload: Buffer) => this.#record(context, clientInstanceId, payload, retainMs);
+    const record = (payload: Buffer) =>
+      this.#budget.run(() => this.#record(context, clientInstanceId, payload, retainMs)) ??
+      ErrorCode.THROTTLING_QUOTA_EXCEEDED;
     if (compressionType === UNCOMPRESSED || metrics.length === 0) return finish(record(metrics));
     const { compute, maxBytes } = this.#options;
     const codec = compressionType as CompressionCodec;
