@@ -151,3 +151,23 @@ test('the consumer follows a topic that is recreated', async () => {
   await cluster.wait(cluster.producer().send({ topic: 't', partition: 1, value: 'a' }));
   assert.equal(show(await take(consumer, 1)), 'a1');
 });
+
+test('consumers that take one record each acquire no others, which would use up their delivery attempts', async () => {
+  const { cluster, produce, join } = await start([
+    [1, 2, 3],
+    [2, 3, 1],
+    [3, 1, 2],
+    [1, 3, 2],
+  ]);
+  for (const [partition, values] of ['abcdef', 'gh', 'ij', 'kl'].entries()) await produce(values, partition);
+  const records: ShareRecord[] = [];
+  for (let run = 0; run < 12; run++) {
+    const consumer = join({ acquireMode: 'record_limit' });
+    for (const record of await cluster.wait(consumer.poll(10_000, 1, 1))) {
+      consumer.acknowledge(record);
+      records.push(record);
+    }
+    assert.deepEqual(await cluster.wait(consumer.close()), []);
+  }
+  assert.equal(show(records), 'a1 b1 c1 d1 e1 f1 g1 h1 i1 j1 k1 l1');
+});

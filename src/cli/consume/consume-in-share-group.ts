@@ -3,6 +3,7 @@ import type { AcknowledgeType } from '../../client/consumer/share/acknowledgemen
 import { ShareConsumer } from '../../client/consumer/share/share-consumer.ts';
 import type { AcknowledgeFailure } from '../../client/consumer/share/share-session.ts';
 import { confirmedOutput } from '../../io/process/confirmed-output.ts';
+import { confirmedFileOutput } from '../../io/process/file-output.ts';
 import { parseDurationMs, UsageError } from '../command-options.ts';
 import { showProgress } from '../output/progress.ts';
 import { CLIENT_ID, type Session } from '../session.ts';
@@ -89,7 +90,7 @@ export async function consumeInShareGroup(session: Session, options: ShareConsum
     groupId,
     topics,
     maxWaitMs: POLL_TIMEOUT_MS,
-    // Acquiring a record uses up one of its delivery attempts, so do not acquire far beyond the limit.
+    // Acquiring a record uses up one of its delivery attempts, so do not acquire beyond the limit.
     acquireMode: maxMessages === null ? 'batch_optimized' : 'record_limit',
     ...(rack === undefined ? {} : { rack }),
   });
@@ -113,12 +114,17 @@ async function printRecords(
 ): Promise<number> {
   const { maxMessages, formatRecord, acknowledgeType } = options;
   const shutdown = new ShutdownSignal();
-  const write = confirmedOutput();
+  const write = confirmedFileOutput() ?? confirmedOutput();
   const idle = new IdleTimer(session, consumer, options);
   const limit = maxMessages ?? Number.POSITIVE_INFINITY;
   let count = 0;
   while (!shutdown.isRequested && count < limit) {
-    const records = await consumer.poll(POLL_TIMEOUT_MS, Math.min(limit - count, MAX_RECORDS_PER_POLL));
+    const remaining = limit - count;
+    const records = await consumer.poll(
+      POLL_TIMEOUT_MS,
+      Math.min(remaining, MAX_RECORDS_PER_POLL),
+      remaining,
+    );
     if (shutdown.isRequested || (records.length === 0 && idle.hasExpired())) break;
     if (records.length === 0) continue;
     if (!(await unlessAborted(write(Buffer.concat(records.map(formatRecord))), shutdown.abortSignal))) break;

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { join } from 'node:path';
 import process from 'node:process';
 import { defineCall } from '../../../src/client/apis.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
@@ -11,6 +12,7 @@ import {
 } from '../../../src/protocol/messages/streams-group-heartbeat.ts';
 import type { Cli, CliCase } from '../../harness/clients/cli.ts';
 import { realPorts } from '../../harness/clients/real-ports.ts';
+import { temporaryDirectory } from '../../harness/temporary.ts';
 import { eventually, retryUntilPasses } from '../../harness/wait.ts';
 import { startCommand } from './records-cases.ts';
 
@@ -130,6 +132,18 @@ export const shareGroupCases: readonly CliCase[] = [
         child.stdout.destroy();
       }
       assert.equal(await cli.text([...consume, '-f', '%o %S', '--idle-timeout', '1s']), `0 ${value.length}`);
+    },
+  },
+  {
+    title: 'fails and releases a record that only partly fits in the output file',
+    async run(cli, t) {
+      const directory = temporaryDirectory('share-output');
+      t.after(() => directory.remove());
+      const consume = [...(await createQueue(cli, 'partial', `${'x'.repeat(10_000)}\n`)), '-n', '1'];
+      const shell = ['-c', 'ulimit -f 2; exec "$@" > "$0"', join(directory.path, 'out'), process.execPath];
+      const child = spawn('sh', [...shell, ...cli.arguments(consume)], { stdio: 'ignore' });
+      assert.deepEqual(await once(child, 'exit'), [1, null]);
+      assert.equal(await cli.text([...consume, '-f', '%S']), '10000');
     },
   },
   {

@@ -10,6 +10,7 @@ import type { AcknowledgeType } from './acknowledgements.ts';
 import { ShareMember, type ShareMemberOptions } from './share-member.ts';
 import {
   type AcknowledgeFailure,
+  type FetchLimits,
   type SharePartition,
   type ShareRecord,
   ShareSession,
@@ -26,7 +27,8 @@ interface BrokerState {
   readonly session: ShareSession;
   /** Acquired records that `poll` has not returned. The next fetch waits until there are none. */
   buffered: readonly ShareRecord[];
-  isFetching: boolean;
+  /** The record limit of the fetch in flight, or 0 if there is none. */
+  requestedRecords: number;
   /** Whether the last fetch succeeded and acquired no records. */
   isDrained: boolean;
   retryAtMs: number;
@@ -42,6 +44,7 @@ export class ShareConsumer {
   readonly #options: ShareConsumerOptions;
   readonly #cluster: Cluster;
   readonly #member: ShareMember;
+  /** Least recently fetched first. */
   readonly #brokers = new Map<number, BrokerState>();
   /** The session through which each unacknowledged record was acquired. */
   readonly #origins = new WeakMap<ShareRecord, ShareSession>();
@@ -87,9 +90,15 @@ export class ShareConsumer {
   /**
    * Joins the group if necessary, and returns up to `maxRecords` acquired records, or none after `timeoutMs`.
    * Its fetches carry the acknowledgements made so far.
+   * @param remaining how many more records the caller will take before it closes the consumer. In
+   * `record_limit` mode, all brokers together acquire no more, because an unread record loses a delivery attempt.
    * @throws ClientError for a non-retriable error, or if the coordinator stays unreachable.
    */
-  async poll(timeoutMs: number, maxRecords: number = DEFAULT_MAX_RECORDS): Promise<ShareRecord[]> {
+  async poll(
+    timeoutMs: number,
+    maxRecords: number = DEFAULT_MAX_RECORDS,
+    remaining: number = Number.POSITIVE_INFINITY,
+  ): Promise<ShareRecord[]> {
     const { clock } = this.#cluster.ports;
     const deadlineMs = clock.monotonicMs() + timeoutMs;
     for (let hasFetched = false; ; hasFetched = true) {
@@ -100,7 +109,7 @@ export class ShareConsumer {
       const records = this.#takeBuffered(maxRecords);
       if (records.length > 0 || (hasFetched && clock.monotonicMs() >= deadlineMs)) return records;
       this.#member.start();
-      this.#startFetches(maxRecords);
+      this.#startFetches(maxRecords, remaining);
       await this.#waitUntil(Math.min(deadlineMs, clock.monotonicMs() + this.#cluster.retryBackoffMs));
     }
   }
@@ -160,35 +169,40 @@ export class ShareConsumer {
     return records;
   }
 
-  #startFetches(maxRecords: number): void {
+  #startFetches(maxRecords: number, remaining: number): void {
     const { assignment } = this;
     const byLeader = Map.groupBy(assignment, (partition) => this.#leaderOf(partition));
     const isIncomplete = byLeader.delete(NO_LEADER) || assignment.length < this.#member.assignment.length;
     if (isIncomplete || this.#isMetadataStale) this.#refreshMetadata();
     for (const nodeId of byLeader.keys()) if (!this.#brokers.has(nodeId)) this.#addBroker(nodeId);
     const nowMs = this.#cluster.ports.clock.monotonicMs();
-    for (const [nodeId, broker] of this.#brokers) {
+    const brokers = [...this.#brokers];
+    const { maxWaitMs: totalWaitMs = DEFAULT_MAX_WAIT_MS, acquireMode } = this.#options;
+    const isRecordLimit = acquireMode === 'record_limit';
+    // Brokers take turns if the limit does not cover a fetch from each, so they share the wait as well.
+    const maxWaitMs =
+      remaining < maxRecords * brokers.length ? Math.ceil(totalWaitMs / brokers.length) : totalWaitMs;
+    let unreserved = brokers.reduce((rest, [, broker]) => rest - broker.requestedRecords, remaining);
+    for (const [nodeId, broker] of brokers) {
       const partitions = byLeader.get(nodeId) ?? [];
       const hasWork = partitions.length > 0 || !broker.session.isEmpty;
-      if (hasWork && !broker.isFetching && nowMs >= broker.retryAtMs)
-        void this.#fetch(broker, partitions, maxRecords);
+      if (!hasWork || unreserved <= 0 || broker.requestedRecords > 0 || nowMs < broker.retryAtMs) continue;
+      const limits = { maxWaitMs, maxRecords: Math.min(maxRecords, unreserved), isRecordLimit };
+      unreserved -= limits.maxRecords;
+      this.#brokers.delete(nodeId);
+      this.#brokers.set(nodeId, broker);
+      void this.#fetch(broker, partitions, limits);
     }
   }
 
   async #fetch(
     broker: BrokerState,
     partitions: readonly SharePartition[],
-    maxRecords: number,
+    limits: FetchLimits,
   ): Promise<void> {
-    const { maxWaitMs = DEFAULT_MAX_WAIT_MS, acquireMode } = this.#options;
-    const isRecordLimit = acquireMode === 'record_limit';
-    broker.isFetching = true;
-    const { records, errors } = await broker.session.fetch(partitions, {
-      maxWaitMs,
-      maxRecords,
-      isRecordLimit,
-    });
-    broker.isFetching = false;
+    broker.requestedRecords = limits.maxRecords;
+    const { records, errors } = await broker.session.fetch(partitions, limits);
+    broker.requestedRecords = 0;
     broker.buffered = records;
     broker.isDrained = records.length === 0 && errors.length === 0;
     if (errors.length > 0) this.#isMetadataStale = true;
@@ -208,7 +222,7 @@ export class ShareConsumer {
         if (this.#failures.length < MAX_FAILURES) this.#failures.push(failure);
       },
     });
-    this.#brokers.set(nodeId, { session, buffered: [], isFetching: false, isDrained: false, retryAtMs: 0 });
+    this.#brokers.set(nodeId, { session, buffered: [], requestedRecords: 0, isDrained: false, retryAtMs: 0 });
   }
 
   #leaderOf({ topic, topicId, partition }: SharePartition): number {
