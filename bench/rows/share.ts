@@ -24,7 +24,7 @@ const RECORDS_PER_ROUND = 500_000;
 const QUICK_RECORDS_PER_ROUND = 20_000;
 /** Stays unconsumed, so that no consumer reaches the end of a partition. */
 const SPARE_RECORDS = 200_000;
-const MAX_WARM_UP_SECONDS = { Odradek: 12, 'Apache Kafka': 40 } as const;
+const MAX_WARM_UP_SECONDS = { Odradek: 40, 'Apache Kafka': 240 } as const;
 const CLIENT_FLAGS = ['-Xmx768m', '-XX:+UseParallelGC', '-XX:TieredStopAtLevel=1'];
 /** Avoid segment rolls: the fsync of a rolled segment would disturb the measurement. */
 const SETTINGS = { 'log.segment.bytes': '2147483647' };

@@ -16,6 +16,7 @@ const THREAD_DEFAULTS = {
 const STREAMS_DELAY = {
   '/settings/broker/group.streams.initial.rebalance.delay.ms: "3000" is "0"':
     'the setting had no effect, and the development profile starts every type of group without a delay',
+  '/settings/group/streams.initial.rebalance.delay.ms: "3000" is "0"': 'it inherits the broker setting above',
 };
 /** Intentional changes to released behavior, by format. Maps each difference to its justification. */
 const CORRECTIONS: Readonly<Record<number, Readonly<Record<string, string>>>> = {

@@ -91,7 +91,8 @@ export class ShareConsumer {
    * Joins the group if necessary, and returns up to `maxRecords` acquired records, or none after `timeoutMs`.
    * Its fetches carry the acknowledgements made so far.
    * @param remaining how many more records the caller will take before it closes the consumer. In
-   * `record_limit` mode, all brokers together acquire no more, because an unread record loses a delivery attempt.
+   * `record_limit` mode, all brokers together acquire no more, because an unread record loses a delivery
+   * attempt.
    * @throws ClientError for a non-retriable error, or if the coordinator stays unreachable.
    */
   async poll(
