@@ -3,7 +3,6 @@ import type { AcknowledgeType } from '../../client/consumer/share/acknowledgemen
 import { ShareConsumer } from '../../client/consumer/share/share-consumer.ts';
 import type { AcknowledgeFailure } from '../../client/consumer/share/share-session.ts';
 import { confirmedOutput } from '../../io/process/confirmed-output.ts';
-import { confirmedFileOutput } from '../../io/process/file-output.ts';
 import { parseDurationMs, UsageError } from '../command-options.ts';
 import { showProgress } from '../output/progress.ts';
 import { CLIENT_ID, type Session } from '../session.ts';
@@ -114,7 +113,7 @@ async function printRecords(
 ): Promise<number> {
   const { maxMessages, formatRecord, acknowledgeType } = options;
   const shutdown = new ShutdownSignal();
-  const write = confirmedFileOutput() ?? confirmedOutput();
+  const write = confirmedOutput();
   const idle = new IdleTimer(session, consumer, options);
   const limit = maxMessages ?? Number.POSITIVE_INFINITY;
   let count = 0;

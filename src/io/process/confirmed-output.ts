@@ -1,4 +1,7 @@
+import { fstatSync, writeSync } from 'node:fs';
 import process from 'node:process';
+
+const STDOUT = 1;
 
 /**
  * Returns a function that writes to stdout and resolves once the operating system has accepted all bytes, so
@@ -6,6 +9,7 @@ import process from 'node:process';
  * `head` does, and rejects on any other error.
  */
 export function confirmedOutput(): (bytes: Buffer) => Promise<boolean> {
+  if (fstatSync(STDOUT).isFile()) return writeToFile;
   const { stdout } = process;
   // The callback of the write receives the same error.
   stdout.on('error', () => undefined);
@@ -17,4 +21,12 @@ export function confirmedOutput(): (bytes: Buffer) => Promise<boolean> {
         else reject(error);
       });
     });
+}
+
+/** `process.stdout` reports a short write to a file, as on a full disk, as a success. */
+function writeToFile(bytes: Buffer): Promise<boolean> {
+  return new Promise((resolve) => {
+    for (let written = 0; written < bytes.length; ) written += writeSync(STDOUT, bytes, written);
+    resolve(true);
+  });
 }

@@ -10,6 +10,7 @@ import { kafkaProgram, ODRADEK_NODE, smallJvmFlags } from '../../harness/cluster
 import { ROOT_DIRECTORY } from '../../harness/environment.ts';
 import { temporaryDirectory } from '../../harness/temporary.ts';
 import { eventually, retryUntilPasses } from '../../harness/wait.ts';
+import { errorsIn } from '../../requests/schema-values.ts';
 import { QUEUE, QueueCluster, WAIT } from '../../share/queue-cluster.ts';
 import { AlterShareGroupOffsets, ShareGroupDescribe } from '../../share/share-apis.ts';
 import { ShareSessionClient } from '../../share/share-member.ts';
@@ -33,9 +34,10 @@ async function openSession(queue: QueueCluster, groupId: string): Promise<ShareS
  */
 async function park(queue: QueueCluster, groupId: string): Promise<void> {
   const topics = [{ topicName: PARKED, partitions: [{ partitionIndex: 0, startOffset: 0 }] }];
-  await queue.callCoordinator(AlterShareGroupOffsets, 0, { groupId, topics });
+  const altered = await queue.callCoordinator(AlterShareGroupOffsets, 0, { groupId, topics });
+  assert.deepEqual(errorsIn(altered), [], groupId);
   const session = await openSession(queue, groupId);
-  assert.equal(await session.fetch({ ...PATIENT, maxRecords: 15 }), '0-14');
+  assert.equal(await session.fetch({ ...PATIENT, maxRecords: 15 }), '0-14', groupId);
   assert.equal(
     await session.acknowledge('accept 0-2, release 3-4, accept 5-7, reject 8, accept 10-14'),
     'NONE',
@@ -115,7 +117,10 @@ test('a rolling migration from Apache Kafka 4.4.0 and back preserves share group
         groupIds: ['workers'],
         includeAuthorizedOperations: false,
       })
-    ).groups;
+    ).groups.map((group) => ({
+      ...group,
+      members: group.members.toSorted((a, b) => a.memberId.localeCompare(b.memberId)),
+    }));
   const membership = await retryUntilPasses(async () => {
     const groups = await describe();
     const member = { memberEpoch: groups[0]?.groupEpoch };
