@@ -36,7 +36,6 @@ const SETTINGS = {
 /** Known differences from Kafka and their reasons, keyed by case name. */
 const DEVIATIONS: Readonly<Record<string, string>> = {
   'IncrementalAlterConfigs: an unknown operation': 'Kafka fails with UNKNOWN_SERVER_ERROR',
-  'APPEND to an unknown config': 'Kafka fails with UNKNOWN_SERVER_ERROR',
   'AlterConfigs: one topic twice': 'Kafka never responds',
   'Produce: one partition twice': 'Kafka silently drops all but the last batch for the partition',
   'Fetch: one partition twice': 'Kafka uses only the last entry; Odradek responds to each',
