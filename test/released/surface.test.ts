@@ -16,7 +16,6 @@ const THREAD_DEFAULTS = {
 const STREAMS_DELAY = {
   '/settings/broker/group.streams.initial.rebalance.delay.ms: "3000" is "0"':
     'the setting had no effect, and the development profile starts every type of group without a delay',
-  '/settings/group/streams.initial.rebalance.delay.ms: "3000" is "0"': 'it inherits the broker setting above',
 };
 /** Intentional changes to released behavior, by format. Maps each difference to its justification. */
 const CORRECTIONS: Readonly<Record<number, Readonly<Record<string, string>>>> = {
@@ -32,6 +31,8 @@ const CORRECTIONS: Readonly<Record<number, Readonly<Record<string, string>>>> = 
   2: {
     ...THREAD_DEFAULTS,
     ...STREAMS_DELAY,
+    '/settings/group/streams.initial.rebalance.delay.ms: "3000" is "0"':
+      'it inherits the broker setting above',
     '/commands/quotas set/usage: "[options] <client-or-quota...>" is "[options] <entity...> <quota=value...>"':
       'the command has always required both an entity and a quota',
   },

@@ -94,7 +94,7 @@ export const configsCases: readonly CliCase[] = [
       await cli.text(['configs', 'alter', 'group', 'slow', '-c', 'consumer.session.timeout.ms=50000']);
       assert.match(
         await describeAll('group'),
-        /^group slow\n {2}CONFIG .*\n {2}consumer\.session\.timeout\.ms +50000 /m,
+        /^group slow\n {2}CONFIG .*\n( {2}\S+ +0 +static .*\n)* {2}consumer\.session\.timeout\.ms +50000 +group /m,
       );
       assert.deepEqual(await valueAndSourceOf(cli, 'group', 'slow', 'consumer.session.timeout.ms'), [
         '50000',

@@ -417,7 +417,7 @@ export const recordsCases: readonly CliCase[] = [
       assert.deepEqual(await failure('consume', 'x', '-f', '%q'), [
         2,
         'odradek: unknown specifier %q in --format; expected one of %s, %S, %k, %K, %t, %p, %o, %T, ' +
-          '%h, %%\n',
+          '%D, %h, %%\n',
       ]);
       assert.deepEqual(await failure('consume', 'x', '--newest', '1', '-o', '1'), [
         2,
