@@ -5,10 +5,13 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Kafka, logLevel } from 'kafkajs';
+import { encodePoints } from '../../../src/broker/api/telemetry/testing/payloads.ts';
 import { FAMILIES } from '../../../src/node/metrics/families.ts';
 import { cliOf, prepareCluster, REPLICATED } from '../../cluster/odradek-cluster.ts';
 import { KafkaTools } from '../../harness/brokers/kafka-tools.ts';
 import '../../harness/clients/kafkajs-stop.ts';
+import { realPorts } from '../../harness/clients/real-ports.ts';
+import { TelemetryClient } from '../../harness/clients/telemetry-client.ts';
 import { addSaslListeners } from '../../harness/cluster/sasl-listeners.ts';
 import type { NodeCluster } from '../../harness/cluster/node-cluster.ts';
 import { toolOrSkip } from '../../harness/environment.ts';
@@ -60,13 +63,17 @@ test('Prometheus monitors a cluster with the shipped dashboard and alerts', asyn
       .flat()
       .map(({ name, kind }) => (kind === 'histogram' ? `${name}_bucket` : name));
     const rules = readFileSync(join(MONITORING_DIRECTORY, 'alerts.yml'), 'utf8');
-    const exported = new Set(
-      (await prometheus.query('{job="odradek"}')).map(({ metric }) => metric['__name__']),
-    );
-    const missing = [...names, ...(rules.match(/\bodradek_\w+/g) ?? [])].filter(
-      (name) => !exported.has(name),
-    );
-    assert.deepEqual(missing, []);
+    await consumeWithShareGroup(cluster);
+    await pushTelemetry(t, cluster);
+    await retryUntilPasses(async () => {
+      const exported = new Set(
+        (await prometheus.query('{job="odradek"}')).map(({ metric }) => metric['__name__']),
+      );
+      const missing = [...names, ...(rules.match(/\bodradek_\w+/g) ?? []), 'kafka_client_sent'].filter(
+        (name) => !exported.has(name),
+      );
+      assert.deepEqual(missing, []);
+    }, WAIT);
   });
 
   await t.test('security metrics report the certificate and failed authentications', async () => {
@@ -192,4 +199,29 @@ async function startLoad(t: TestContext, cluster: NodeCluster): Promise<() => Pr
   };
   t.after(stop);
   return stop;
+}
+
+async function consumeWithShareGroup(cluster: NodeCluster): Promise<void> {
+  const cli = cliOf(cluster, 1);
+  await cli.text(['configs', 'alter', 'group', 'workers', '-c', 'share.auto.offset.reset=earliest']);
+  await cli.text(['consume', 'orders', '--share-group', 'workers', '-n', '1']);
+}
+
+/** Creates a valid and an unusable subscription, and pushes the client metric `sent`. */
+async function pushTelemetry(t: TestContext, cluster: NodeCluster): Promise<void> {
+  const cli = cliOf(cluster, 1);
+  await cli.text(['configs', 'alter', 'client-metrics', 'lookahead', '-c', 'match=client_id=(?!b).*']);
+  await cli.text(['configs', 'alter', 'client-metrics', 'all', '-c', 'metrics=*']);
+  const { ports, close } = realPorts();
+  t.after(close);
+  // The broker may not have the subscription yet, and it throttles a client that asks again.
+  await retryUntilPasses(async () => {
+    const client = new TelemetryClient(ports, cluster.bootstrap.split(',')[0] ?? '', 'test');
+    try {
+      assert.deepEqual((await client.getSubscription()).requestedMetrics, ['*']);
+      assert.equal(await client.push(encodePoints([{ name: 'org.apache.kafka.sent', value: 1 }])), 'NONE');
+    } finally {
+      client.close();
+    }
+  }, WAIT);
 }
