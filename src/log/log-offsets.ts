@@ -9,6 +9,13 @@ export interface CheckpointedOffsets {
   cleaned: number;
 }
 
+/** A truncation that has been requested but not applied. It limits what the checkpoints may hold. */
+export interface PendingTruncation {
+  readonly offset: number;
+  /** Whether all segments are deleted, and the log restarts at `offset`. */
+  readonly isFull: boolean;
+}
+
 /** The current offsets of a log, and their checkpointed values. */
 export class LogOffsets {
   /** Called once, at the next `markChanged`. Set by `LogChanges`. */
@@ -18,7 +25,7 @@ export class LogOffsets {
   #flushedEnd: number;
   #highWatermark: number;
   #cleaned: number;
-  #pendingTruncationOffset: number | null = null;
+  #pendingTruncation: PendingTruncation | null = null;
   /**
    * Upper bounds for the values that a restart may find in the checkpoints. A checkpoint that is ahead of the
    * log would make recovery trust unflushed data.
@@ -87,17 +94,12 @@ export class LogOffsets {
     this.#cleaned = offset;
   }
 
-  /** The target of a pending truncation, or Infinity if there is none. Checkpoints must not exceed it. */
-  get pendingTruncationOffset(): number {
-    return this.#pendingTruncationOffset ?? Number.POSITIVE_INFINITY;
-  }
-
   /**
    * Counts as a change even if the value is the same, because a truncation replaces the producer state.
    */
-  set pendingTruncationOffset(offset: number) {
+  setPendingTruncation(truncation: PendingTruncation | null): void {
     this.markChanged();
-    this.#pendingTruncationOffset = offset < Number.POSITIVE_INFINITY ? offset : null;
+    this.#pendingTruncation = truncation;
   }
 
   /**
@@ -113,12 +115,15 @@ export class LogOffsets {
 
   /** The offsets that are safe to checkpoint now. */
   get safeToCheckpoint(): Readonly<CheckpointedOffsets> {
-    const { pendingTruncationOffset } = this;
+    const offset = this.#pendingTruncation?.offset ?? Number.POSITIVE_INFINITY;
+    // A crash during a full truncation may leave any prefix of the segments, or none. The log start offset is
+    // kept, so that deleted records do not reappear.
+    const minEnd = this.#pendingTruncation?.isFull === true ? 0 : offset;
     return {
-      recoveryPoint: Math.min(this.flushedEnd, pendingTruncationOffset),
-      logStartOffset: Math.min(this.start, pendingTruncationOffset),
-      highWatermark: Math.min(this.highWatermark, pendingTruncationOffset),
-      cleaned: Math.min(this.cleaned, pendingTruncationOffset),
+      recoveryPoint: Math.min(this.flushedEnd, minEnd),
+      logStartOffset: Math.min(this.start, offset),
+      highWatermark: Math.min(this.highWatermark, minEnd),
+      cleaned: Math.min(this.cleaned, minEnd),
     };
   }
 
@@ -139,7 +144,7 @@ export class LogOffsets {
     this.flushedEnd = Math.min(this.flushedEnd, offset);
     this.highWatermark = Math.min(this.highWatermark, offset);
     this.cleaned = Math.min(this.cleaned, offset);
-    this.pendingTruncationOffset = Number.POSITIVE_INFINITY;
+    this.setPendingTruncation(null);
   }
 
   /** Resets the offsets for an empty log that starts at `offset`. */

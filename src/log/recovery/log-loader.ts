@@ -133,8 +133,10 @@ function reportMissingTail(context: LoadContext, logEndOffset: number): boolean 
   const { recoveryPoint, highWatermark } = context.request.checkpointed;
   const expectedEndOffset = Math.max(recoveryPoint, highWatermark, context.logStartOffset);
   if (logEndOffset >= expectedEndOffset) return false;
-  // A crash right after a topic was recreated leaves the new log with the checkpoints of the deleted one.
   const { request, files, logger, path } = context;
+  // A crash during a full truncation leaves only the log start offset, which implies no flushed records.
+  if (!request.trusted && recoveryPoint === 0 && highWatermark === 0) return false;
+  // A crash right after a topic was recreated leaves the new log with the checkpoints of the deleted one.
   const wasWritten = logEndOffset > 0 || files.has(PARTITION_METADATA_FILE) || files.has(LEADER_EPOCH_FILE);
   if (!wasWritten && !request.trusted && request.defaultTopicId === undefined) {
     logger.warn(

@@ -216,3 +216,36 @@ test('truncation rebuilds the state of many producers incrementally, and concurr
   assert.deepEqual(events, ['appended: NONE at 5000', 'truncated: null, 5001 producers']);
   log.checkInvariants();
 });
+
+test('a crash at any point of a full truncation is not reported as missing records', () => {
+  // A start offset that equals a segment's base offset has no checkpoint entry.
+  for (const offsetInSegment of [0, 1])
+    for (let operations = 0, isComplete = false; !isComplete; operations++) {
+      const harness = new LogHarness({ config: CONFIG }).open();
+      for (let i = 0; i < 40; i++) harness.produce(harness.log(), harness.batch(2));
+      const startOffset = (harness.log().segments[1] ?? assert.fail()).baseOffset + offsetInSegment;
+      harness.log().highWatermark = 80;
+      harness.log().advanceLogStart(startOffset);
+      harness.waitUntilIdle(harness.log());
+      harness.close();
+      harness.open();
+      const before = readAll(harness.log());
+
+      const killed = new Error('killed');
+      let remaining = operations;
+      harness.disk.throwOnFault = (_, path) => {
+        if (path.startsWith('/data/t-0') && remaining-- === 0) throw killed;
+      };
+      try {
+        isComplete = truncateLog(harness, harness.log(), 500, true) === null;
+      } catch (error) {
+        if (error !== killed) throw error;
+      }
+      remaining = -1;
+      harness.crash('process');
+      const log = harness.open().log();
+      const records = readAll(log);
+      assert.deepEqual(records, before.slice(0, records.length), `after ${operations} operations`);
+      if (isComplete) assert.deepEqual([log.logStartOffset, operations > 5], [500, true]);
+    }
+});

@@ -1,6 +1,7 @@
 import { type DiskCallback, DiskError } from '../../io/disk.ts';
 import type { AppendPipeline } from '../append/append-pipeline.ts';
 import type { LogCore } from '../log-core.ts';
+import type { PendingTruncation } from '../log-offsets.ts';
 import { newScanner } from '../log-resources.ts';
 import { findOffset } from '../read/offset-lookup.ts';
 import { replayProducers } from '../producer/producer-replay.ts';
@@ -52,7 +53,7 @@ export class LogTruncation {
         return done(null);
       }
       if (offset < segments.first.baseOffset) return this.truncateFullyAndStartAt(offset, done);
-      return this.#truncate(offset, done, () => {
+      return this.#truncate({ offset, isFull: false }, done, () => {
         this.#core.minTruncationOffset = Math.min(this.#core.minTruncationOffset, offset);
         this.#isRebuilding = this.#truncateFiles(offset);
         offsets.truncateTo(offset);
@@ -66,8 +67,7 @@ export class LogTruncation {
   truncateFullyAndStartAt(offset: number, done: DiskCallback): void {
     const { offsets, segments, producers, epochs } = this.#core;
     this.#host.whenIdle(() => {
-      // The checkpoints must be valid both for the old log and for the empty one, whichever a crash leaves.
-      this.#truncate(Math.min(offset, offsets.start), done, () => {
+      this.#truncate({ offset, isFull: true }, done, () => {
         this.#core.minTruncationOffset = 0;
         this.#deleteAllSegments(offset);
         this.#core.attachSegment(segments.active);
@@ -78,14 +78,13 @@ export class LogTruncation {
     });
   }
 
-  /** @param maxCheckpointOffset the highest offset that the checkpoints may hold from now on */
-  #truncate(maxCheckpointOffset: number, done: DiskCallback, action: () => void): void {
+  #truncate(truncation: PendingTruncation, done: DiskCallback, action: () => void): void {
     const core = this.#core;
     const host = this.#host;
-    core.offsets.pendingTruncationOffset = maxCheckpointOffset;
+    core.offsets.setPendingTruncation(truncation);
     host.pipeline.pause();
     const finish = (failure: DiskError | null): void => {
-      core.offsets.pendingTruncationOffset = Number.POSITIVE_INFINITY;
+      core.offsets.setPendingTruncation(null);
       if (failure !== null && !core.offline) core.reportFailure(failure);
       host.pipeline.resume();
       done(failure);
