@@ -142,9 +142,13 @@ export class QuorumMember {
     return this.#watch?.problem ?? null;
   }
 
-  /** False while this node is not receiving metadata. */
   get hasLeaderContact(): boolean {
     return this.#replica?.quorum.hasLeaderContact === true;
+  }
+
+  /** False while the leader is unreachable or the metadata log cannot be written. */
+  get isReceivingMetadata(): boolean {
+    return this.#replica?.quorum.isReceivingMetadata === true;
   }
 
   /** Whether so many voters are refusing connections that the rest cannot form a majority. */

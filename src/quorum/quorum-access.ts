@@ -59,6 +59,11 @@ export class QuorumAccess implements QuorumChannel {
     return this.#raftClient()?.machine.hasLeaderContact(this.#clock.monotonicMs()) === true;
   }
 
+  /** Whether this node has contact with the leader and can store what it fetches. */
+  get isReceivingMetadata(): boolean {
+    return this.hasLeaderContact && this.#raftClient()?.outageMonitor.isFailing === false;
+  }
+
   /** The latest voter set known to this node, which may be uncommitted. */
   get voters(): readonly Voter[] {
     return this.#raftClient()?.machine.voters.voters ?? [];

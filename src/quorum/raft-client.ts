@@ -66,6 +66,7 @@ const HAND_OVER_TIMEOUT_MS = 2_000;
 /** Drives the Raft machine, connecting it to the log, the `quorum-state` file, the clock and the network. */
 export class RaftClient {
   readonly machine: RaftMachine;
+  readonly outageMonitor: WriteOutageMonitor;
   /** Records that this node has appended as the leader, and fetched as a follower or observer. */
   appendedRecords = 0;
   fetchedRecords = 0;
@@ -111,6 +112,7 @@ export class RaftClient {
     this.#store = store;
     this.#transport = options.transport;
     this.#listener = listener;
+    this.outageMonitor = outageMonitor;
     const reportWriteFailure = (file: QuorumFile, reason: string): void => {
       listener.onWriteFailure(reason);
       // If this node is the only voter, the metadata cannot change without it, so it can safely wait for disk

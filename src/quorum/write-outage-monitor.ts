@@ -18,6 +18,11 @@ export class WriteOutageMonitor {
     this.#options = options;
   }
 
+  /** Whether the last write to one of the files failed. */
+  get isFailing(): boolean {
+    return this.#failingSinceMs.size > 0;
+  }
+
   recordSuccess(file: QuorumFile): void {
     this.#failingSinceMs.delete(file);
   }

@@ -128,7 +128,7 @@ export class BrokerStartup {
       quorum: quorumMember.quorum,
       brokerEpoch: this.#brokerEpoch,
       hasRecentHeartbeat: () =>
-        this.#parts.lifecycle?.isSessionCurrent === true && quorumMember.hasLeaderContact,
+        this.#parts.lifecycle?.isSessionCurrent === true && quorumMember.isReceivingMetadata,
       groupAssignmentStepSize,
     });
     quorumMember.source.subscribe(this.#parts.apis.coordinators.groups);
