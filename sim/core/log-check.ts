@@ -43,6 +43,7 @@ const EXPLAINED_DETAILS: Readonly<Record<ErrorCause, readonly RegExp[]>> = {
     // "Move it out of the log directory" is advice about leftover records, not a storage failure.
     /(?<!move it out of the )log director/i,
     /cannot be written|cannot write the metadata log|failed to write the topic ID/i,
+    /cannot read the source log/,
   ],
   corruption: [/damaged|corrupt/i],
   'lost-writes': [/records are missing|missing records/i],
