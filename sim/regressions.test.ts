@@ -90,6 +90,11 @@ const CLUSTER_SEEDS = [
     seed: 1626463538,
     scenario: 'corruption',
   },
+  {
+    title: "a repair completes if the leader's log ends at the corrupt batch",
+    seed: 1592591172,
+    scenario: 'corruption',
+  },
 ] as const;
 
 /**

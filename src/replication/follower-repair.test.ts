@@ -42,7 +42,9 @@ function startRepair(corruptOffsets: readonly number[]) {
       step((done) => repair.processResponse(response, done));
     }
   };
-  return { task, respond };
+  const reportLeaderEnd = (endOffset: number): void =>
+    step((done) => repair.processLeaderEndOffset(endOffset, done));
+  return { log, task, respond, reportLeaderEnd };
 }
 
 test('corrupt responses for one batch do not count against the next', () => {
@@ -62,4 +64,12 @@ test('a batch that stays corrupt on the leader is skipped, and the next one gets
     [task.isComplete, task.replacedBatches, [...task.unrecoverableRanges]],
     [true, 1, [[1, 2]]],
   );
+});
+
+test("the log is truncated at a corrupt batch only if the leader's log ends there", () => {
+  const { log, task, reportLeaderEnd } = startRepair([2]);
+  reportLeaderEnd(3);
+  assert.deepEqual([log.logEndOffset, task.isComplete, task.mayLackRecords], [BATCHES, false, false]);
+  reportLeaderEnd(2);
+  assert.deepEqual([log.logEndOffset, task.isComplete, task.mayLackRecords], [2, true, true]);
 });

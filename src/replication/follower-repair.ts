@@ -8,10 +8,6 @@ import type { FetchedRecords, FollowerCallback, FollowerPosition } from './fetch
  * skipped.
  */
 const MAX_CORRUPT_RESPONSES = 8;
-/**
- * Number of consecutive empty responses after which the leader's log is assumed to end at the fetch offset.
- */
-const MAX_EMPTY_RESPONSES = 3;
 
 /** The progress of repairing a corrupt log. It is preserved across leader changes. */
 export interface RepairTask {
@@ -40,7 +36,6 @@ export class FollowerRepair {
   /** The fetch offset that `#corruptResponses` applies to. */
   #corruptOffset = -1;
   #corruptResponses = 0;
-  #emptyResponses = 0;
   #isStopped = false;
 
   constructor(log: PartitionLog, task: RepairTask) {
@@ -73,16 +68,16 @@ export class FollowerRepair {
   }
 
   /** Processes the leader's response to a fetch at `position`. The response must not report divergence. */
-  processResponse({ records, highWatermark }: FetchedRecords, done: FollowerCallback): void {
-    const { fetchOffset } = this.#repair;
+  processResponse({ records }: FetchedRecords, done: FollowerCallback): void {
+    if (records.length === 0) return done(ErrorCode.NONE, null);
     const onApplied: FollowerCallback = (errorCode, message) => this.#completeStep(errorCode, message, done);
-    if (records.length > 0) {
-      this.#emptyResponses = 0;
-      return this.#repair.applyLeaderBatches(records, onApplied);
-    }
-    // If the leader has committed records at this offset, an empty response is transient, so fetch again.
-    if (highWatermark > fetchOffset || ++this.#emptyResponses < MAX_EMPTY_RESPONSES)
-      return done(ErrorCode.NONE, null);
+    return this.#repair.applyLeaderBatches(records, onApplied);
+  }
+
+  /** Processes the leader's log end offset, which was requested after an empty response. */
+  processLeaderEndOffset(endOffset: number, done: FollowerCallback): void {
+    const { fetchOffset } = this.#repair;
+    if (fetchOffset < 0 || endOffset > fetchOffset) return done(ErrorCode.NONE, null);
     // The leader's log ends here and cannot supply the corrupt batch, so drop it and everything after it.
     this.#task.mayLackRecords = true;
     return this.#log.truncateTo(fetchOffset, (error) => {

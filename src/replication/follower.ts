@@ -147,6 +147,21 @@ export class Follower {
   }
 
   /**
+   * Whether an empty response may mean that the leader lacks the batch that a repair needs. The response may
+   * also have been throttled or full, and a fetch session does not repeat it, so only the leader's log end
+   * offset can tell.
+   */
+  needsLeaderEndOffset(highWatermark: number): boolean {
+    return this.#isRepairing && highWatermark <= this.fetchOffset;
+  }
+
+  /** See `needsLeaderEndOffset`. */
+  processLeaderEndOffset(endOffset: number, done: FollowerCallback): void {
+    if (this.#ended || this.#repair === null) done(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
+    else this.#repair.processLeaderEndOffset(endOffset, this.#beginOperation(done));
+  }
+
+  /**
    * Handles a fetch position that is outside the leader's log.
    * @param leader the start and end offsets of the leader's log
    */

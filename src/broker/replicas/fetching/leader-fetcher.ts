@@ -418,6 +418,8 @@ export class LeaderFetcher {
     const isOffsetsOnly = bytes === 0 && divergingEpoch.endOffset < 0;
     if (isOffsetsOnly && fetchState.follower.tryAdoptHighWatermark(data.highWatermark, data.logStartOffset))
       return this.#onWriteSucceeded(fetchState);
+    if (isOffsetsOnly && fetchState.follower.needsLeaderEndOffset(data.highWatermark))
+      return this.#lookUpLeaderEndOffset(fetchState, this.#beginWrite(fetchState, round));
     if (bytes > 0) round.records ??= data.records;
     this.#options.counters.replicationBytesIn += bytes;
     this.#throttle.record(fetchState, bytes, round.nowMs);
@@ -491,6 +493,12 @@ export class LeaderFetcher {
         if (follower.ended) done(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
         else follower.handleOffsetOutOfRange({ startOffset, endOffset }, done);
       }),
+    );
+  }
+
+  #lookUpLeaderEndOffset({ follower }: PartitionFetchState, done: WriteCallback): void {
+    this.#listOffset(follower, LATEST_TIMESTAMP, done, (endOffset) =>
+      follower.processLeaderEndOffset(endOffset, done),
     );
   }
 
