@@ -9,10 +9,11 @@ export interface CheckpointedOffsets {
   cleaned: number;
 }
 
-/** A truncation that has been requested but not applied. It limits what the checkpoints may hold. */
+/** A truncation that is in progress. It limits what the checkpoints may hold. */
 export interface PendingTruncation {
+  /** The highest offset that a checkpoint may hold. */
   readonly offset: number;
-  /** Whether all segments are deleted, and the log restarts at `offset`. */
+  /** Whether all segments are deleted. */
   readonly isFull: boolean;
 }
 

@@ -249,3 +249,23 @@ test('a crash at any point of a full truncation is not reported as missing recor
       if (isComplete) assert.deepEqual([log.logStartOffset, operations > 5], [500, true]);
     }
 });
+
+test('a power loss during or after a full truncation brings back no deleted records', () => {
+  for (let seed = 0; seed < 30; seed++) {
+    const harness = new LogHarness({ seed, config: CONFIG, disk: { latency: SSD_LATENCY } }).open();
+    for (let i = 0; i < 40; i++) harness.produce(harness.log(), harness.batch(2));
+    const startOffset = (harness.log().segments[1] ?? assert.fail()).baseOffset + 1;
+    harness.log().highWatermark = 80;
+    harness.log().advanceLogStart(startOffset);
+    harness.waitUntilIdle(harness.log());
+    harness.close();
+    const log = harness.open().log();
+    const isComplete = seed % 2 === 0;
+    log.truncateFullyAndStartAt(500, (error) => assert.equal(error, null));
+    // Every checkpoint is written within this time.
+    if (isComplete) harness.clock.runFor(70_000);
+    else harness.clock.runUntilTrue(() => log.logStartOffset === 500);
+    harness.crash('power');
+    assert.ok(harness.open().log().logStartOffset >= (isComplete ? 500 : startOffset), `seed ${seed}`);
+  }
+});

@@ -67,11 +67,14 @@ export class LogTruncation {
   truncateFullyAndStartAt(offset: number, done: DiskCallback): void {
     const { offsets, segments, producers, epochs } = this.#core;
     this.#host.whenIdle(() => {
-      this.#truncate({ offset, isFull: true }, done, () => {
+      const truncation = { offset: Math.min(offset, offsets.start), isFull: true };
+      this.#truncate(truncation, done, () => {
         this.#core.minTruncationOffset = 0;
         this.#deleteAllSegments(offset);
         this.#core.attachSegment(segments.active);
         offsets.restartAt(offset);
+        // Until the directory is flushed, a power loss may bring back the old segments.
+        offsets.setPendingTruncation(truncation);
         producers.transactions.setHighWatermark(offset);
         epochs.clear();
       });
@@ -84,7 +87,8 @@ export class LogTruncation {
     core.offsets.setPendingTruncation(truncation);
     host.pipeline.pause();
     const finish = (failure: DiskError | null): void => {
-      core.offsets.setPendingTruncation(null);
+      // An offline log may be partly truncated, so its checkpoints must stay low.
+      if (!core.offline) core.offsets.setPendingTruncation(null);
       if (failure !== null && !core.offline) core.reportFailure(failure);
       host.pipeline.resume();
       done(failure);
@@ -94,8 +98,19 @@ export class LogTruncation {
       return core.background.whenIdle(() => {
         if (core.offline) return finish(new DiskError('EIO', core.location.path, 'truncate'));
         const failure = this.#applyToFiles(action);
+        if (truncation.isFull && failure === null) return this.#flushDirectory(finish);
         return this.#isRebuilding ? this.#rebuildProducers(finish) : finish(failure);
       });
+    });
+  }
+
+  #flushDirectory(done: DiskCallback): void {
+    const { background, resources, location } = this.#core;
+    background.begin();
+    resources.environment.disk.flushDirectory(location.path, (error) => {
+      if (error !== null) this.#host.takeOffline(error);
+      background.end();
+      done(error);
     });
   }
 
