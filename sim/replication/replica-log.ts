@@ -1,6 +1,6 @@
 import type { Random } from '../../src/base/random.ts';
 import { BATCH_HEADER_BYTES, BATCH_OVERHEAD_BYTES, BatchView } from '../../src/records/batch.ts';
-import { LOG_SUFFIX, offsetOfFileName } from '../../src/log/directory/file-names.ts';
+import { LOG_SUFFIX, offsetOfFileName, SWAP_SUFFIX } from '../../src/log/directory/file-names.ts';
 import type { VirtualDisk } from '../virtual/disk.ts';
 import type { FileNode, TreeNode } from '../virtual/disk-tree.ts';
 import type { LogBatch } from './replication-events.ts';
@@ -114,8 +114,12 @@ export class ReplicaLog {
     this.#currentDirectory = directory ?? null;
     if (directory?.kind !== 'directory') return [];
     const files: FileNode[] = [];
-    for (const [name, node] of directory.entries)
-      if (node.kind === 'file' && offsetOfFileName(name, LOG_SUFFIX) !== null) files.push(node);
+    for (const [name, node] of directory.entries) {
+      // During a swap, the new segment counts as soon as the one that it replaces is gone.
+      const finalName = name.endsWith(SWAP_SUFFIX) ? name.slice(0, -SWAP_SUFFIX.length) : name;
+      if (finalName !== name && directory.entries.has(finalName)) continue;
+      if (node.kind === 'file' && offsetOfFileName(finalName, LOG_SUFFIX) !== null) files.push(node);
+    }
     return files.length < 2 ? files : files.sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
