@@ -74,11 +74,10 @@ export class FollowerRepair {
     return this.#repair.applyLeaderBatches(records, onApplied);
   }
 
-  /** Processes the leader's log end offset, which was requested after an empty response. */
+  /** Truncates the log at the corrupt batch if the leader's log ends at or before it. */
   processLeaderEndOffset(endOffset: number, done: FollowerCallback): void {
     const { fetchOffset } = this.#repair;
     if (fetchOffset < 0 || endOffset > fetchOffset) return done(ErrorCode.NONE, null);
-    // The leader's log ends here and cannot supply the corrupt batch, so drop it and everything after it.
     this.#task.mayLackRecords = true;
     return this.#log.truncateTo(fetchOffset, (error) => {
       if (error === null) this.restart(done);

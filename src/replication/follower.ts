@@ -70,25 +70,25 @@ export class Follower {
     if (task !== null && !task.isComplete) this.#repair = new FollowerRepair(this.#log, task);
   }
 
-  get #isRepairing(): boolean {
+  get isRepairing(): boolean {
     return this.#repair !== null && !this.#repair.isDone;
   }
 
   /** Whether the fetch position is known. If not, call `prepare` first. */
   get isReady(): boolean {
-    return !this.#isRepairing || this.#repair?.position !== null;
+    return !this.isRepairing || this.#repair?.position !== null;
   }
 
   /** Determines the fetch position; see `isReady`. */
   prepare(done: FollowerCallback): void {
     const finish = this.#beginOperation(done);
-    if (this.#isRepairing) this.#repair?.advance(finish);
+    if (this.isRepairing) this.#repair?.advance(finish);
     else finish(ErrorCode.NONE, null);
   }
 
   /** The position for the next Fetch request. */
   get position(): FollowerPosition {
-    const repairPosition = this.#isRepairing ? this.#repair?.position : null;
+    const repairPosition = this.isRepairing ? this.#repair?.position : null;
     if (repairPosition) return repairPosition;
     const { logEndOffset, latestEpoch, logStartOffset } = this.#log;
     return {
@@ -125,7 +125,7 @@ export class Follower {
    */
   tryAdoptHighWatermark(highWatermark: number, logStartOffset: number): boolean {
     const log = this.#log;
-    if (this.#isRepairing || this.#ended || log.offline) return false;
+    if (this.isRepairing || this.#ended || log.offline) return false;
     if (logStartOffset > Math.min(this.#durableLogStartOffset, log.logStartOffset)) return false;
     this.#adoptHighWatermark(highWatermark);
     this.#onProgress();
@@ -140,22 +140,13 @@ export class Follower {
         this.#truncationOffset(fetched.divergingEpoch),
         this.#afterTruncation(finish),
       );
-    if (this.#isRepairing) return this.#repair?.processResponse(fetched, finish);
+    if (this.isRepairing) return this.#repair?.processResponse(fetched, finish);
     if (fetched.records.length === 0)
       return this.#applyLeaderOffsets(fetched, () => finish(ErrorCode.NONE, null));
     return this.#append(fetched, nowMs, finish);
   }
 
-  /**
-   * Whether an empty response may mean that the leader lacks the batch that a repair needs. The response may
-   * also have been throttled or full, and a fetch session does not repeat it, so only the leader's log end
-   * offset can tell.
-   */
-  needsLeaderEndOffset(highWatermark: number): boolean {
-    return this.#isRepairing && highWatermark <= this.fetchOffset;
-  }
-
-  /** See `needsLeaderEndOffset`. */
+  /** Lets a repair give up on a batch that the leader does not have. */
   processLeaderEndOffset(endOffset: number, done: FollowerCallback): void {
     if (this.#ended || this.#repair === null) done(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
     else this.#repair.processLeaderEndOffset(endOffset, this.#beginOperation(done));
@@ -174,14 +165,14 @@ export class Follower {
     const onTruncated = this.#afterTruncation(finish);
     // A repair may be fetching below the leader's log start offset. Those batches are deleted instead of
     // repaired.
-    if (this.#isRepairing) this.#log.advanceLogStart(Math.min(leader.startOffset, logEndOffset));
+    if (this.isRepairing) this.#log.advanceLogStart(Math.min(leader.startOffset, logEndOffset));
     // The follower is ahead of the leader, for example after an unclean election.
     if (leader.endOffset < logEndOffset) return this.#log.truncateTo(leader.endOffset, onTruncated);
     // The follower is so far behind that the leader has deleted the records it needs next.
     if (leader.startOffset > logEndOffset)
       return this.#log.truncateFullyAndStartAt(leader.startOffset, onTruncated);
     // Restart the repair from the new log start offset.
-    if (this.#isRepairing) return onTruncated(null);
+    if (this.isRepairing) return onTruncated(null);
     // Nothing has changed, so an immediate fetch would fail in the same way.
     return finish(ErrorCode.OFFSET_OUT_OF_RANGE, 'the leader rejected a fetch offset that is within its log');
   }
@@ -191,7 +182,7 @@ export class Follower {
     return (error) => {
       this.#onProgress();
       if (error !== null) done(ErrorCode.KAFKA_STORAGE_ERROR, error.message);
-      else if (this.#isRepairing && !this.#ended) this.#repair?.restart(done);
+      else if (this.isRepairing && !this.#ended) this.#repair?.restart(done);
       else done(ErrorCode.NONE, null);
     };
   }

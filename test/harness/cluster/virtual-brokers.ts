@@ -42,7 +42,7 @@ export class VirtualBrokers {
   /** The controller's metadata. */
   image = MetadataImage.EMPTY;
   readonly #random = new Random(1);
-  readonly #internet = new VirtualInternet({ clock: this.clock, random: this.#random.fork() });
+  readonly internet = new VirtualInternet({ clock: this.clock, random: this.#random.fork() });
   readonly #disks = new Map<number, VirtualDisk>();
   readonly #httpServers = new Map<number, VirtualHttpServer>();
   readonly #running = new Map<number, { readonly broker: Broker; readonly stop: () => Promise<void> }>();
@@ -51,7 +51,7 @@ export class VirtualBrokers {
   private constructor(settings: Settings) {
     const { clock } = this;
     this.#settings = settings;
-    const network = this.#internet.host('client');
+    const network = this.internet.host('client');
     this.clientPorts = { clock, network, compute: new VirtualCompute(clock), random: this.#random.fork() };
     this.admin = new Admin(this.clientPorts, this.clientOptions);
   }
@@ -132,7 +132,7 @@ export class VirtualBrokers {
 
   async startNode(id: number): Promise<void> {
     const clock = this.clock.forHost();
-    const network = this.#internet.host(`n${id}`);
+    const network = this.internet.host(`n${id}`);
     const http = new VirtualHttpServer(clock);
     this.#httpServers.set(id, http);
     const startup = Broker.start({

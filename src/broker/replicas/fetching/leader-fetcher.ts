@@ -418,12 +418,12 @@ export class LeaderFetcher {
     const isOffsetsOnly = bytes === 0 && divergingEpoch.endOffset < 0;
     if (isOffsetsOnly && fetchState.follower.tryAdoptHighWatermark(data.highWatermark, data.logStartOffset))
       return this.#onWriteSucceeded(fetchState);
-    if (isOffsetsOnly && fetchState.follower.needsLeaderEndOffset(data.highWatermark))
-      return this.#lookUpLeaderEndOffset(fetchState, this.#beginWrite(fetchState, round));
     if (bytes > 0) round.records ??= data.records;
     this.#options.counters.replicationBytesIn += bytes;
     this.#throttle.record(fetchState, bytes, round.nowMs);
-    return fetchState.follower.processResponse(
+    const { follower } = fetchState;
+    const done = this.#beginWrite(fetchState, round);
+    return follower.processResponse(
       {
         highWatermark: data.highWatermark,
         logStartOffset: data.logStartOffset,
@@ -431,7 +431,7 @@ export class LeaderFetcher {
         records: data.records ?? NO_RECORDS,
       },
       round.wallMs,
-      this.#beginWrite(fetchState, round),
+      follower.isRepairing ? this.#checkLeaderEndAfter(follower, data.highWatermark, done) : done,
     );
   }
 
@@ -496,10 +496,18 @@ export class LeaderFetcher {
     );
   }
 
-  #lookUpLeaderEndOffset({ follower }: PartitionFetchState, done: WriteCallback): void {
-    this.#listOffset(follower, LATEST_TIMESTAMP, done, (endOffset) =>
-      follower.processLeaderEndOffset(endOffset, done),
-    );
+  /**
+   * Returns the callback for a repair step. If the repair then needs a batch at or above the high watermark,
+   * the leader may lack it. A fetch session would send no response, so look up the leader's log end offset.
+   */
+  #checkLeaderEndAfter(follower: Follower, highWatermark: number, done: WriteCallback): WriteCallback {
+    return (errorCode, errorMessage) => {
+      const isWaiting = errorCode === ErrorCode.NONE && !follower.ended && follower.isRepairing;
+      if (!isWaiting || follower.fetchOffset < highWatermark) return done(errorCode, errorMessage);
+      return this.#listOffset(follower, LATEST_TIMESTAMP, done, (endOffset) =>
+        follower.processLeaderEndOffset(endOffset, done),
+      );
+    };
   }
 
   #listOffset(
