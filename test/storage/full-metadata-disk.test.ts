@@ -12,7 +12,7 @@ const OFFSETS = { topic: '__consumer_offsets', partition: 0 };
 
 test('a deposed group coordinator that cannot write its metadata log does not return stale offsets', async () => {
   expectErrors(/ENOSPC/);
-  const cluster = await VirtualBrokers.start({ 'offsets.commit.timeout.ms': '1000' });
+  const cluster = await VirtualBrokers.start();
   await cluster.createTopic(OFFSETS.topic, [[1, 2]], { 'cleanup.policy': 'compact' });
   await cluster.runFor(5000);
   const fetchOffsets = async (brokerId: number): Promise<string> => {

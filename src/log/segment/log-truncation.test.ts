@@ -217,19 +217,23 @@ test('truncation rebuilds the state of many producers incrementally, and concurr
   log.checkInvariants();
 });
 
+/** Opens a checkpointed log whose start offset is `offsetInSegment` past the base of its second segment. */
+function openLogWithDeletedRecords(harness: LogHarness, offsetInSegment: number): PartitionLog {
+  const log = harness.open().log();
+  for (let i = 0; i < 40; i++) harness.produce(log, harness.batch(2));
+  log.highWatermark = 80;
+  log.advanceLogStart((log.segments[1] ?? assert.fail()).baseOffset + offsetInSegment);
+  harness.waitUntilIdle(log);
+  harness.close();
+  return harness.open().log();
+}
+
 test('a crash at any point of a full truncation is not reported as missing records', () => {
   // A start offset that equals a segment's base offset has no checkpoint entry.
   for (const offsetInSegment of [0, 1])
     for (let operations = 0, isComplete = false; !isComplete; operations++) {
-      const harness = new LogHarness({ config: CONFIG }).open();
-      for (let i = 0; i < 40; i++) harness.produce(harness.log(), harness.batch(2));
-      const startOffset = (harness.log().segments[1] ?? assert.fail()).baseOffset + offsetInSegment;
-      harness.log().highWatermark = 80;
-      harness.log().advanceLogStart(startOffset);
-      harness.waitUntilIdle(harness.log());
-      harness.close();
-      harness.open();
-      const before = readAll(harness.log());
+      const harness = new LogHarness({ config: CONFIG });
+      const before = readAll(openLogWithDeletedRecords(harness, offsetInSegment));
 
       const killed = new Error('killed');
       let remaining = operations;
@@ -250,22 +254,22 @@ test('a crash at any point of a full truncation is not reported as missing recor
     }
 });
 
-test('a power loss during or after a full truncation brings back no deleted records', () => {
-  for (let seed = 0; seed < 30; seed++) {
-    const harness = new LogHarness({ seed, config: CONFIG, disk: { latency: SSD_LATENCY } }).open();
-    for (let i = 0; i < 40; i++) harness.produce(harness.log(), harness.batch(2));
-    const startOffset = (harness.log().segments[1] ?? assert.fail()).baseOffset + 1;
-    harness.log().highWatermark = 80;
-    harness.log().advanceLogStart(startOffset);
-    harness.waitUntilIdle(harness.log());
-    harness.close();
-    const log = harness.open().log();
-    const isComplete = seed % 2 === 0;
-    log.truncateFullyAndStartAt(500, (error) => assert.equal(error, null));
-    // Every checkpoint is written within this time.
-    if (isComplete) harness.clock.runFor(70_000);
-    else harness.clock.runUntilTrue(() => log.logStartOffset === 500);
-    harness.crash('power');
-    assert.ok(harness.open().log().logStartOffset >= (isComplete ? 500 : startOffset), `seed ${seed}`);
-  }
-});
+for (const isFlushed of [false, true])
+  test(`a power loss ${isFlushed ? 'after' : 'during'} a full truncation brings back no deleted records`, () => {
+    for (let seed = 0; seed < 20; seed++) {
+      const harness = new LogHarness({ seed, config: CONFIG, disk: { latency: SSD_LATENCY } });
+      const log = openLogWithDeletedRecords(harness, 1);
+      const minStartOffset = isFlushed ? 500 : log.logStartOffset;
+      const flushDirectory = harness.disk.flushDirectory.bind(harness.disk);
+      harness.disk.flushDirectory = (path, done) => {
+        if (isFlushed || path !== log.path) flushDirectory(path, done);
+      };
+      log.truncateFullyAndStartAt(500, (error) => assert.equal(error, null));
+      // Every checkpoint is written within this time.
+      harness.clock.runFor(70_000);
+      assert.equal(log.logStartOffset, 500);
+      harness.crash('power');
+      harness.disk.flushDirectory = flushDirectory;
+      assert.ok(harness.open().log().logStartOffset >= minStartOffset, `seed ${seed}`);
+    }
+  });
