@@ -43,7 +43,7 @@ const ON_CLUSTER = [
 /** The suites, keyed by the flag that selects them. */
 export const SUITES = {
   unit: {
-    patterns: ['{src,sim,tools,bench,test}/**/*.test.ts'],
+    patterns: ['{src,console,sim,tools,bench,test}/**/*.test.ts'],
     exclude: [...SYSTEM, ...INTEROP],
     concurrency: 3,
   },

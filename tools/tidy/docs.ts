@@ -26,7 +26,7 @@ export function readPages(): Page[] {
 
 /** Reads all source files whose comments are checked. */
 export function readCode(): Page[] {
-  return read('{src,sim,bench,test,tools,examples}/**/*.{ts,mjs}', 'native/**/*.{c,h}');
+  return read('{src,console,sim,bench,test,tools,examples}/**/*.{ts,tsx,mjs}', 'native/**/*.{c,h}');
 }
 
 function read(...patterns: string[]): Page[] {
@@ -74,7 +74,7 @@ export function linkViolations(pages: readonly Page[]): string[] {
       if (!existsSync(join(ROOT, file))) violations.push(`${path} links to ${target}: no such file`);
     }
     for (const [, target = ''] of text.matchAll(
-      /`((?:src|sim|test|tools|bench|native|testdata|docs|examples)\/[\w./-]*)`/g,
+      /`((?:src|console|sim|test|tools|bench|native|testdata|docs|examples)\/[\w./-]*)`/g,
     )) {
       if (!existsSync(join(ROOT, target))) violations.push(`${path} refers to ${target}: no such file`);
     }

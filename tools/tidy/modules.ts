@@ -111,8 +111,22 @@ export const MODULES: Readonly<Record<string, readonly string[]>> = {
     'broker/share',
     'broker/api',
   ],
-  embedded: ['config', 'io', 'protocol', 'records', 'security', 'server', 'client', 'node'],
-  cli: ['config', 'io', 'protocol', 'records', 'log', 'metadata', 'security', 'client', 'node'],
+  schema: [],
+  gateway: ['config', 'io', 'protocol', 'records', 'security', 'client', 'schema'],
+  embedded: ['config', 'io', 'protocol', 'records', 'security', 'server', 'client', 'node', 'gateway'],
+  cli: [
+    'config',
+    'io',
+    'protocol',
+    'records',
+    'log',
+    'metadata',
+    'security',
+    'client',
+    'node',
+    'schema',
+    'gateway',
+  ],
 };
 
 /** Modules that must not use async, clocks or I/O. */
@@ -122,7 +136,7 @@ export const PURE_MODULES: readonly string[] = ['raft', 'controller', 'coordinat
 export const SYSTEM_FOLDERS: readonly string[] = ['src/io/node/', 'src/io/process/'];
 
 /** The entry point modules, which select the port implementations. */
-export const PORT_SELECTING_MODULES: ReadonlySet<string> = new Set(['cli', 'embedded']);
+export const PORT_SELECTING_MODULES: ReadonlySet<string> = new Set(['cli', 'embedded', 'gateway']);
 
 /** Node modules that only `SYSTEM_FOLDERS` may import. */
 export const BANNED_NODE_MODULES: ReadonlySet<string> = new Set(

@@ -99,7 +99,7 @@ export function importPathViolations(sources: readonly Source[]): string[] {
       const target = resolveImport(source.path, specifier);
       // Build outputs may not exist yet.
       if (target.startsWith('dist/') || target.startsWith('.build/')) continue;
-      if (!/\.(ts|mjs|json)$/.test(specifier) || !existsSync(join(ROOT, target)))
+      if (!/\.(tsx?|mjs|json|css)$/.test(specifier) || !existsSync(join(ROOT, target)))
         violations.push(`${source.path} imports ${specifier}: no such file`);
     }
   }
@@ -268,7 +268,7 @@ function subtestLines(source: Source, fn: Node): number {
  */
 export function defaultExports(sources: readonly Source[]): string[] {
   return sources
-    .filter(({ path }) => /^(src|sim|bench|test)\//.test(path))
+    .filter(({ path }) => /^(src|console|sim|bench|test)\//.test(path))
     .filter(({ program }) =>
       (program['body'] as Node[]).some(({ type }) => type === 'ExportDefaultDeclaration'),
     )

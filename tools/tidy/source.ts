@@ -44,14 +44,14 @@ export function listFiles(...patterns: string[]): string[] {
  * @throws Error on a syntax error
  */
 export function readSources(): Source[] {
-  return listFiles('{src,sim,bench,test,tools,examples}/**/*.ts')
+  return listFiles('{src,console,sim,bench,test,tools,examples}/**/*.{ts,tsx}')
     .filter((path) => !path.includes('testdata/'))
     .map((path) => readSource(path));
 }
 
 /** Parses one file. If `text` is given, it is used instead of the file's contents. */
 export function readSource(path: string, text: string = readFileSync(join(ROOT, path), 'utf8')): Source {
-  const parsed = parseSync(path, text, { lang: 'ts', sourceType: 'module' });
+  const parsed = parseSync(path, text, { lang: path.endsWith('.tsx') ? 'tsx' : 'ts', sourceType: 'module' });
   if (parsed.errors.length > 0) throw new Error(`cannot parse ${path}: ${parsed.errors[0]?.message}`);
   const program: Node = { ...parsed.program };
   const lineStarts = [0];

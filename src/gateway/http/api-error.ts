@@ -1,0 +1,70 @@
+/** Errors of the HTTP API, and the HTTP status of each Kafka error. */
+import { ErrorCode, errorName } from '../../base/errors.ts';
+import { ClientError } from '../../client/client-error.ts';
+
+export type ErrorStatus =
+  | 400
+  | 401
+  | 403
+  | 404
+  | 405
+  | 409
+  | 413
+  | 415
+  | 422
+  | 429
+  | 500
+  | 501
+  | 502
+  | 503
+  | 504;
+
+/** Sent as `{ "error": { "code", "message" } }`. */
+export class ApiError extends Error {
+  override readonly name = 'ApiError';
+  readonly status: ErrorStatus;
+  /** Stable and machine-readable. For an error from the cluster, this is Kafka's error name. */
+  readonly code: string;
+
+  constructor(status: ErrorStatus, code: string, message: string) {
+    super(message);
+    this.status = status;
+    this.code = code;
+  }
+}
+
+/** The first pattern that matches a Kafka error name gives its status. Other errors are a 502. */
+const STATUS_BY_ERROR_NAME: readonly (readonly [RegExp, ErrorStatus])[] = [
+  [/^(SASL_AUTHENTICATION_FAILED|UNSUPPORTED_SASL_MECHANISM)$/, 401],
+  [/AUTHORIZATION_FAILED$|^TOPIC_DELETION_DISABLED$/, 403],
+  [/^UNKNOWN_TOPIC|NOT_FOUND$|^NO_REASSIGNMENT_IN_PROGRESS$/, 404],
+  [/ALREADY_EXISTS$|^(NON_EMPTY_GROUP|GROUP_SUBSCRIBED_TO_TOPIC|REASSIGNMENT_IN_PROGRESS)$/, 409],
+  [/^(UNKNOWN_MEMBER_ID|CONCURRENT_TRANSACTIONS|INVALID_TXN_STATE)$/, 409],
+  [/TOO_LARGE$/, 413],
+  [/^THROTTLING_QUOTA_EXCEEDED$/, 429],
+  [/^(SECURITY_DISABLED|UNSUPPORTED_VERSION)$/, 501],
+  [/NOT_AVAILABLE$|^NOT_(ENOUGH_REPLICAS|LEADER|COORDINATOR|CONTROLLER)|LOAD_IN_PROGRESS$/, 503],
+  [/^REQUEST_TIMED_OUT$/, 504],
+  [/^INVALID_|^(POLICY_VIOLATION|UNACCEPTABLE_CREDENTIAL|DUPLICATE_RESOURCE|OFFSET_OUT_OF_RANGE)$/, 400],
+];
+
+/** Converts a Kafka error code in a response. `detail` is the broker's error message, if it sent one. */
+export function kafkaError(errorCode: ErrorCode, detail?: string | null): ApiError {
+  const name = errorName(errorCode);
+  const status = STATUS_BY_ERROR_NAME.find(([pattern]) => pattern.test(name))?.[1] ?? 502;
+  return new ApiError(status, name, detail || name);
+}
+
+/** Returns null for an unexpected error, which is a bug. */
+export function toApiError(error: unknown): ApiError | null {
+  if (error instanceof ApiError) return error;
+  if (!(error instanceof ClientError)) return null;
+  const { reason, errorCode, message } = error;
+  if (errorCode !== ErrorCode.NONE) return kafkaError(errorCode, message);
+  if (reason === 'VERSION_UNSUPPORTED') return new ApiError(501, 'UNSUPPORTED_VERSION', message);
+  if (reason === 'MALFORMED_REQUEST') return new ApiError(400, 'INVALID_REQUEST', message);
+  if (reason === 'BUFFER_FULL') return new ApiError(429, reason, message);
+  if (reason === 'REQUEST_TIMEOUT' || reason === 'DELIVERY_TIMEOUT')
+    return new ApiError(504, reason, message);
+  return new ApiError(error.retriable || reason === 'CLOSED' ? 503 : 502, reason, message);
+}

@@ -1,0 +1,80 @@
+/** Route definitions. One definition drives request validation, dispatch and the OpenAPI description. */
+import type { z } from 'zod';
+import type { Logger } from '../../base/logger.ts';
+import type { RegistryClient } from '../../schema/registry-client.ts';
+import type { Caller } from '../auth/caller.ts';
+
+export interface RouteContext<Params = unknown, Query = unknown, Body = unknown> {
+  readonly params: Params;
+  readonly query: Query;
+  readonly body: Body;
+  readonly headers: Headers;
+  readonly caller: Caller;
+  /** The schema registry with the caller's permissions, or null if the gateway has none. */
+  readonly registry: RegistryClient | null;
+  /** Aborted when the client disconnects, the user signs out or the gateway shuts down. */
+  readonly signal: AbortSignal;
+  readonly logger: Logger;
+}
+
+interface RouteDescription<Params, Query, Body> {
+  /** The OpenAPI operation ID, such as `listTopics`. */
+  readonly id: string;
+  readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
+  /** Relative to `/api/v1`, with parameters in braces, such as `/topics/{topic}`. */
+  readonly path: string;
+  readonly tag: string;
+  readonly summary: string;
+  readonly description?: string;
+  readonly params?: z.ZodType<Params>;
+  /** Each value arrives as a string. A field that is an array receives every occurrence of its parameter. */
+  readonly query?: z.ZodType<Query>;
+  readonly body?: z.ZodType<Body>;
+  /** Defaults to `MAX_BODY_BYTES`. */
+  readonly maxBodyBytes?: number;
+  /** Set on a route that is not a GET but changes nothing, so that read-only mode allows it. */
+  readonly isReadOnly?: boolean;
+}
+
+export interface JsonRoute<Params, Query, Body, Result> extends RouteDescription<Params, Query, Body> {
+  readonly response: z.ZodType<Result>;
+  /** @throws ApiError or ClientError, which become error responses */
+  handle(context: RouteContext<Params, Query, Body>): Promise<NoInfer<Result>>;
+}
+
+export interface StreamRoute<Params, Query, Body> extends RouteDescription<Params, Query, Body> {
+  readonly produces: 'text/event-stream' | 'application/x-ndjson' | 'application/octet-stream';
+  /** The schema of one event or line. */
+  readonly item?: z.ZodType;
+  /** Maximum concurrent responses of this route, in total and for one signed-in user. More get a 429. */
+  readonly maxConcurrent: { readonly total: number; readonly perUser: number };
+  /**
+   * Errors before the promise resolves become error responses. The gateway pulls chunks only as fast as the
+   * client reads them, and calls the iterator's `return` when the response ends for any reason.
+   */
+  open(context: RouteContext<Params, Query, Body>): Promise<StreamBody>;
+}
+
+export interface StreamBody {
+  readonly chunks: AsyncIterable<string | Uint8Array>;
+  /** If set, browsers save the response under this name. */
+  readonly fileName?: string;
+  /** Called exactly once when the response ends, even if no chunk was pulled. */
+  close?(): void;
+}
+
+export type Route = JsonRoute<unknown, unknown, unknown, unknown> | StreamRoute<unknown, unknown, unknown>;
+
+export const MAX_BODY_BYTES = 1024 * 1024;
+
+export function jsonRoute<Result, Params = undefined, Query = undefined, Body = undefined>(
+  route: JsonRoute<Params, Query, Body, Result>,
+): Route {
+  return route;
+}
+
+export function streamRoute<Params = undefined, Query = undefined, Body = undefined>(
+  route: StreamRoute<Params, Query, Body>,
+): Route {
+  return route;
+}

@@ -1,0 +1,70 @@
+/** The interface that Avro, Protobuf and JSON Schema implement. The registry and the serializers use only this. */
+
+export const SCHEMA_TYPES = ['AVRO', 'PROTOBUF', 'JSON'] as const;
+export type SchemaType = (typeof SCHEMA_TYPES)[number];
+
+/** Maximum length of a schema's text. */
+export const MAX_SCHEMA_BYTES = 1_000_000;
+/** Maximum nesting depth of a schema, and of a value that is encoded or decoded with it. */
+export const MAX_SCHEMA_DEPTH = 100;
+
+/** A schema's reference to a version of another subject. */
+export interface SchemaReference {
+  /** The Avro type name, Protobuf import path or JSON Schema `$ref` that the reference resolves. */
+  readonly name: string;
+  readonly subject: string;
+  readonly version: number;
+}
+
+export interface SchemaSource {
+  /** For Protobuf, either `.proto` text or a base64 `FileDescriptorProto`. */
+  readonly text: string;
+  /**
+   * The text of every direct and transitive reference, by reference name, with dependencies before their
+   * dependents. Nothing else is ever resolved: no URL is fetched and no file is read.
+   */
+  readonly dependencies: ReadonlyMap<string, string>;
+}
+
+export interface ParsedSchema {
+  readonly type: SchemaType;
+  /** The fully qualified record or message name, or the JSON Schema title. */
+  readonly name: string | null;
+  /** The text that the registry stores and returns. Sources with the same canonical text share an ID. */
+  readonly canonicalText: string;
+  /** The canonical text after normalization, for `normalize=true`. */
+  normalizedText(): string;
+  /** The text for a `format` query parameter, such as `serialized`, or null if the format is unknown. */
+  formattedText(format: string): string | null;
+  /**
+   * Lists the reasons why this schema cannot read data that was written with `writer`, a schema of the same
+   * type. An empty list means that it is backward compatible with `writer`.
+   */
+  incompatibilitiesWith(writer: ParsedSchema): string[];
+  /**
+   * Decodes the bytes that follow the schema ID in a record, including Protobuf's message indexes. Returns
+   * JSON text, so that 64-bit integers stay exact.
+   * @throws SchemaError `VALUE_INVALID`
+   */
+  decode(payload: Buffer): string;
+  /**
+   * The inverse of `decode`.
+   * @param messageName the Protobuf message to encode; defaults to the first one in the file
+   * @throws SchemaError `VALUE_INVALID`, naming the field that does not match the schema
+   */
+  encode(json: string, messageName?: string): Buffer;
+}
+
+/** @throws SchemaError `SCHEMA_INVALID` */
+export type ParseSchema = (source: SchemaSource) => ParsedSchema;
+
+/** A schema is invalid, or a value does not match its schema. */
+export class SchemaError extends Error {
+  override readonly name = 'SchemaError';
+  readonly code: 'SCHEMA_INVALID' | 'VALUE_INVALID';
+
+  constructor(code: SchemaError['code'], message: string, options?: ErrorOptions) {
+    super(message, options);
+    this.code = code;
+  }
+}
