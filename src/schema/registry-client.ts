@@ -34,11 +34,199 @@ export interface Schema {
   readonly references: readonly SchemaReference[];
 }
 
+export interface SubjectVersion {
+  readonly subject: string;
+  readonly version: number;
+}
+
+/** A schema as one version of a subject. */
+export interface RegisteredSchema extends Schema, SubjectVersion {
+  readonly id: number;
+}
+
+export type VersionSelector = number | 'latest';
+
+export const COMPATIBILITY_LEVELS = [
+  'BACKWARD',
+  'BACKWARD_TRANSITIVE',
+  'FORWARD',
+  'FORWARD_TRANSITIVE',
+  'FULL',
+  'FULL_TRANSITIVE',
+  'NONE',
+] as const;
+export type CompatibilityLevel = (typeof COMPATIBILITY_LEVELS)[number];
+
+export const REGISTRY_MODES = ['READWRITE', 'READONLY', 'READONLY_OVERRIDE', 'IMPORT'] as const;
+export type RegistryMode = (typeof REGISTRY_MODES)[number];
+
+/** The values of `RegistryError.errorCode` that callers act on. */
+export const RegistryErrorCode = {
+  SUBJECT_NOT_FOUND: 40401,
+  VERSION_NOT_FOUND: 40402,
+  SCHEMA_NOT_FOUND: 40403,
+  SUBJECT_SOFT_DELETED: 40404,
+  VERSION_SOFT_DELETED: 40406,
+  INVALID_SUBJECT: 42208,
+} as const;
+
+export interface CompatibilityResult {
+  readonly isCompatible: boolean;
+  /** The reasons for an incompatibility. */
+  readonly messages: readonly string[];
+}
+
+/** A subject's setting, or the global one that it inherits. */
+export interface EffectiveSetting<T> {
+  readonly value: T;
+  readonly isInherited: boolean;
+}
+
+export interface RegisterOptions {
+  readonly normalize?: boolean;
+  /** The ID and version to assign, which requires IMPORT mode. */
+  readonly id?: number;
+  readonly version?: number;
+}
+
+/** `deleted` includes soft-deleted subjects and versions. */
+interface DeletedOption {
+  readonly deleted?: boolean;
+}
+
+/** The registry omits the type of an Avro schema and an empty list of references. */
+type WithOmissions<T extends Schema> = Omit<T, 'schemaType' | 'references'> & Partial<Schema>;
+
+/** Every method throws `RegistryError`. A null subject selects the global setting. */
 export class RegistryClient {
   readonly #transport: RegistryTransport;
 
   constructor(transport: RegistryTransport) {
     this.#transport = transport;
+  }
+
+  subjects(options: DeletedOption & { readonly subjectPrefix?: string } = {}): Promise<string[]> {
+    return this.request('GET', `/subjects${queryString({ ...options })}`);
+  }
+
+  versions(subject: string, options: DeletedOption = {}): Promise<number[]> {
+    return this.request('GET', `${subjectPath(subject)}/versions${queryString({ ...options })}`);
+  }
+
+  async version(
+    subject: string,
+    version: VersionSelector = 'latest',
+    options: DeletedOption = {},
+  ): Promise<RegisteredSchema> {
+    const path = `${subjectPath(subject)}/versions/${version}${queryString({ ...options })}`;
+    return toRegisteredSchema(await this.request('GET', path));
+  }
+
+  async schemaById(id: number): Promise<Schema> {
+    return toSchema(await this.request('GET', `/schemas/ids/${id}`));
+  }
+
+  /** Returns the subject versions that have the schema ID. */
+  versionsOfId(id: number, options: DeletedOption = {}): Promise<SubjectVersion[]> {
+    return this.request('GET', `/schemas/ids/${id}/versions${queryString({ ...options })}`);
+  }
+
+  /** Lists the schemas of all subjects with one request. The registry may cap the length of the result. */
+  async schemas(
+    options: DeletedOption & {
+      readonly subjectPrefix?: string;
+      readonly latestOnly?: boolean;
+      readonly offset?: number;
+      readonly limit?: number;
+    } = {},
+  ): Promise<RegisteredSchema[]> {
+    const path = `/schemas${queryString({ ...options })}`;
+    return (await this.request<WithOmissions<RegisteredSchema>[]>('GET', path)).map(toRegisteredSchema);
+  }
+
+  /** Returns the IDs of the schemas that reference a version. */
+  referencedBy(subject: string, version: VersionSelector): Promise<number[]> {
+    return this.request('GET', `${subjectPath(subject)}/versions/${version}/referencedby`);
+  }
+
+  /** Returns the schema's ID. Registering a schema that the subject already has changes nothing. */
+  async register(subject: string, schema: Schema, options: RegisterOptions = {}): Promise<number> {
+    const { normalize, ...assigned } = options;
+    const path = `${subjectPath(subject)}/versions${queryString({ normalize })}`;
+    return (await this.request<{ id: number }>('POST', path, { ...toSchema(schema), ...assigned })).id;
+  }
+
+  /** Finds the version of a subject that has the schema. */
+  async lookUp(
+    subject: string,
+    schema: Schema,
+    options: DeletedOption & { readonly normalize?: boolean } = {},
+  ): Promise<RegisteredSchema> {
+    const path = `${subjectPath(subject)}${queryString({ ...options })}`;
+    return toRegisteredSchema(await this.request('POST', path, toSchema(schema)));
+  }
+
+  /** Without `version`, checks the versions that registering the schema would check. */
+  async checkCompatibility(
+    subject: string,
+    schema: Schema,
+    options: { readonly version?: VersionSelector; readonly normalize?: boolean } = {},
+  ): Promise<CompatibilityResult> {
+    const { version, normalize } = options;
+    const versions = version === undefined ? 'versions' : `versions/${version}`;
+    const result = await this.request<{ is_compatible: boolean; messages?: string[] }>(
+      'POST',
+      `/compatibility${subjectPath(subject)}/${versions}${queryString({ verbose: true, normalize })}`,
+      toSchema(schema),
+    );
+    return { isCompatible: result.is_compatible, messages: result.messages ?? [] };
+  }
+
+  /** Returns the deleted versions. With `permanent`, soft-deletes first if necessary. */
+  deleteSubject(subject: string, options: { readonly permanent?: boolean } = {}): Promise<number[]> {
+    return this.#delete(subjectPath(subject), options.permanent === true);
+  }
+
+  /** Returns the deleted version. With `permanent`, soft-deletes first if necessary. */
+  async deleteVersion(
+    subject: string,
+    version: VersionSelector,
+    options: { readonly permanent?: boolean } = {},
+  ): Promise<number> {
+    // After the soft deletion, `latest` would select the previous version.
+    const number = version === 'latest' ? (await this.version(subject)).version : version;
+    return this.#delete(`${subjectPath(subject)}/versions/${number}`, options.permanent === true);
+  }
+
+  compatibility(subject: string | null): Promise<EffectiveSetting<CompatibilityLevel>> {
+    return this.#setting('/config', 'compatibilityLevel', subject);
+  }
+
+  async setCompatibility(subject: string | null, compatibility: CompatibilityLevel): Promise<void> {
+    await this.request('PUT', settingPath('/config', subject), { compatibility });
+  }
+
+  /** Makes the subject inherit the global level. */
+  async deleteCompatibility(subject: string): Promise<void> {
+    await this.request('DELETE', settingPath('/config', subject));
+  }
+
+  mode(subject: string | null): Promise<EffectiveSetting<RegistryMode>> {
+    return this.#setting('/mode', 'mode', subject);
+  }
+
+  /** `force` allows IMPORT mode although schemas exist. */
+  async setMode(
+    subject: string | null,
+    mode: RegistryMode,
+    options: { readonly force?: boolean } = {},
+  ): Promise<void> {
+    await this.request('PUT', `${settingPath('/mode', subject)}${queryString({ ...options })}`, { mode });
+  }
+
+  /** Makes the subject inherit the global mode. */
+  async deleteMode(subject: string): Promise<void> {
+    await this.request('DELETE', settingPath('/mode', subject));
   }
 
   /**
@@ -60,4 +248,66 @@ export class RegistryClient {
     const message = error.message ?? `The schema registry responded with HTTP ${response.status}`;
     throw new RegistryError(response.status, error.error_code ?? response.status, message);
   }
+
+  async #delete<T>(path: string, permanent: boolean): Promise<T> {
+    if (!permanent) return this.request('DELETE', path);
+    // If the soft deletion finds nothing, the permanent one either succeeds or reports what is missing.
+    await unlessNotFound(this.request('DELETE', path));
+    return this.request('DELETE', `${path}?permanent=true`);
+  }
+
+  async #setting<T>(base: string, field: string, subject: string | null): Promise<EffectiveSetting<T>> {
+    const get = (name: string | null): Promise<Record<string, T | undefined>> =>
+      this.request('GET', settingPath(base, name));
+    // A subject's config may exist without a compatibility level.
+    const own = subject === null ? undefined : (await unlessNotFound(get(subject)))?.[field];
+    const value = own ?? (await get(null))[field];
+    if (value === undefined)
+      throw new RegistryError(502, 502, `The schema registry's response to GET ${base} has no ${field}`);
+    return { value, isInherited: subject !== null && own === undefined };
+  }
+}
+
+/** Returns null instead of throwing a `RegistryError` with status 404. */
+export async function unlessNotFound<T>(response: Promise<T>): Promise<T | null> {
+  try {
+    return await response;
+  } catch (error) {
+    if (error instanceof RegistryError && error.status === 404) return null;
+    throw error;
+  }
+}
+
+function subjectPath(subject: string): string {
+  return `/subjects/${encodeSubject(subject)}`;
+}
+
+function settingPath(base: string, subject: string | null): string {
+  return subject === null ? base : `${base}/${encodeSubject(subject)}`;
+}
+
+function encodeSubject(subject: string): string {
+  // URL parsers drop these segments even when they are escaped, so `/config/.` would be the global config.
+  if (subject === '' || subject === '.' || subject === '..' || !subject.isWellFormed()) {
+    const message = `${JSON.stringify(subject)} is not a valid subject name`;
+    throw new RegistryError(422, RegistryErrorCode.INVALID_SUBJECT, message);
+  }
+  return encodeURIComponent(subject);
+}
+
+/** Omits parameters that are undefined or false. */
+function queryString(parameters: Readonly<Record<string, string | number | boolean | undefined>>): string {
+  const query = new URLSearchParams();
+  for (const [name, value] of Object.entries(parameters))
+    if (value !== undefined && value !== false) query.set(name, String(value));
+  return query.size === 0 ? '' : `?${query.toString()}`;
+}
+
+function toSchema({ schemaType, schema, references }: WithOmissions<Schema>): Schema {
+  return { schemaType: schemaType ?? 'AVRO', schema, references: references ?? [] };
+}
+
+function toRegisteredSchema(response: WithOmissions<RegisteredSchema>): RegisteredSchema {
+  const { subject, version, id } = response;
+  return { subject, version, id, ...toSchema(response) };
 }
