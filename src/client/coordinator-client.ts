@@ -11,6 +11,8 @@ import { withRetries } from './retry.ts';
  * better to rediscover the coordinator than to keep waiting.
  */
 const ATTEMPT_TIMEOUT_MS = 10_000;
+/** A long-lived admin client may look up any number of transactional IDs. */
+const MAX_CACHED_COORDINATORS = 100;
 
 export interface CoordinatorRequest<Request, Response> {
   readonly call: Call<Request, Response>;
@@ -144,6 +146,7 @@ export class CoordinatorClient {
     const cached = this.#coordinatorIds.get(id);
     if (cached !== undefined) return done(cached);
     return this.#sendFindCoordinator(id, (node) => {
+      if (this.#coordinatorIds.size >= MAX_CACHED_COORDINATORS) this.#coordinatorIds.clear();
       if (this.#kind === 'transactional id' && typeof node === 'number') this.#coordinatorIds.set(id, node);
       done(node);
     });

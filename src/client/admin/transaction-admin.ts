@@ -12,7 +12,7 @@ import {
   ListTransactionsResponse,
 } from '../../protocol/messages/list-transactions.ts';
 import type { AdminOptions } from './admin.ts';
-import { defineCall } from '../apis.ts';
+import { defineCall, INIT_PRODUCER_ID } from '../apis.ts';
 import type { Call } from '../call.ts';
 import { responseError, ClientError, type Done } from '../client-error.ts';
 import { type ClientPorts, Cluster } from '../cluster.ts';
@@ -189,6 +189,20 @@ export class TransactionAdmin {
           topics.flatMap(({ name, partitions }) => toPartitionResults(name, partitions)),
         ),
     });
+  }
+
+  /**
+   * Bumps the producer's epoch, which fences it and makes the coordinator abort its open transaction.
+   * @param transactionTimeoutMs replaces the transactional ID's timeout until a producer initializes it
+   * @throws ClientError
+   */
+  async fence(transactionalId: string, transactionTimeoutMs: number): Promise<void> {
+    const { errorCode } = await this.#coordinators.send(transactionalId, {
+      call: INIT_PRODUCER_ID,
+      buildRequest: () => ({ transactionalId, transactionTimeoutMs }),
+      errorCodeOf: (response) => response.errorCode,
+    });
+    if (errorCode !== ErrorCode.NONE) throw responseError(`fence the producer of ${transactionalId}`, errorCode);
   }
 
   /** Closes the client immediately. Requests in flight fail. */

@@ -52,3 +52,9 @@ export const OPERATION_NAMES: readonly string[] = OPERATIONS.slice(ANY + 1);
 export function resourceTypeName(resourceType: number): string {
   return RESOURCE_TYPES[resourceType] ?? String(resourceType);
 }
+
+/** The inverse of `resourceTypeName`. Returns null for `ANY` and for an unknown name. */
+export function resourceTypeByName(name: string): number | null {
+  const resourceType = RESOURCE_TYPES.indexOf(name);
+  return resourceType > ANY ? resourceType : null;
+}

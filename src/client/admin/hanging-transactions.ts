@@ -1,0 +1,57 @@
+/** Detects hanging transactions (KIP-664). */
+import { ErrorCode } from '../../base/errors.ts';
+import { ClientError } from '../client-error.ts';
+import type { TopicPartition } from '../consumer-protocol.ts';
+import type { PartitionProducer, TransactionAdmin } from './transaction-admin.ts';
+
+/**
+ * Returns the open transactions, last written at or before `cutoffMs`, whose coordinator does not list the
+ * partition and so will never write a marker to it.
+ * @throws ClientError
+ */
+export async function findHangingTransactions(
+  transactions: TransactionAdmin,
+  partitions: readonly TopicPartition[],
+  cutoffMs: number,
+): Promise<PartitionProducer[]> {
+  const open = (await transactions.producers(partitions)).filter(
+    ({ transactionStart, lastTimeMs }) => transactionStart !== null && lastTimeMs <= cutoffMs,
+  );
+  const untracked = await filterUntracked(transactions, open);
+  if (untracked.length === 0) return [];
+  // A transaction that completed after the first lookup is no longer listed by its coordinator either.
+  const affected = new Map(untracked.map((producer) => [`${producer.topic}:${producer.partition}`, producer]));
+  const stillOpen = new Set((await transactions.producers([...affected.values()])).map(transactionKey));
+  return untracked.filter((producer) => stillOpen.has(transactionKey(producer)));
+}
+
+/**
+ * Returns the open transactions that no coordinator tracks.
+ * @throws ClientError
+ */
+export async function filterUntracked(
+  transactions: TransactionAdmin,
+  open: readonly PartitionProducer[],
+): Promise<PartitionProducer[]> {
+  if (open.length === 0) return [];
+  const producerIds = [...new Set(open.map(({ producerId }) => producerId))];
+  const tracked = new Set<string>();
+  for (const { transactionalId } of await transactions.list({ producerIds })) {
+    try {
+      const { producerId, partitions } = await transactions.describe(transactionalId);
+      for (const { topic, partition } of partitions) tracked.add(`${producerId} ${topic}:${partition}`);
+    } catch (error) {
+      // The transactional ID may have expired since it was listed.
+      const isExpired =
+        error instanceof ClientError && error.errorCode === ErrorCode.TRANSACTIONAL_ID_NOT_FOUND;
+      if (!isExpired) throw error;
+    }
+  }
+  return open.filter(
+    ({ producerId, topic, partition }) => !tracked.has(`${producerId} ${topic}:${partition}`),
+  );
+}
+
+function transactionKey({ producerId, topic, partition, transactionStart }: PartitionProducer): string {
+  return `${producerId} ${topic}:${partition} ${transactionStart}`;
+}
