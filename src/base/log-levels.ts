@@ -33,6 +33,7 @@ const AREAS: Readonly<Record<AreaOf<LogEvent>, true>> = {
   node: true,
   quorum: true,
   raft: true,
+  registry: true,
   replica: true,
   request: true,
   sasl: true,

@@ -1,0 +1,32 @@
+/** The schema registry: Confluent's REST API over a compacted topic. See docs/schema-registry.md. */
+import { AccessControl } from './access.ts';
+import { createApp } from './rest/app.ts';
+import type { RegistryOptions, RegistryService } from './service.ts';
+import { SchemaParser } from './state/schema-parser.ts';
+import { Lifetime } from './store/lifetime.ts';
+import { SchemasPartition } from './store/schemas-partition.ts';
+import { StoreReader } from './store/store-reader.ts';
+import { StoreWriter } from './store/store-writer.ts';
+
+/** Returns immediately. The topic is created and loaded in the background. */
+export function startRegistry(options: RegistryOptions): RegistryService {
+  const { ports, clientOptions, topic } = options;
+  const lifetime = new Lifetime(ports.clock);
+  const partition = new SchemasPartition(ports, clientOptions, topic);
+  const reader = new StoreReader(options, partition, lifetime);
+  const writer = new StoreWriter(ports, partition, reader, lifetime);
+  const app = createApp(
+    { reader, writer, parser: new SchemaParser(), access: new AccessControl(lifetime) },
+    options,
+  );
+  const polling = reader.poll();
+  return {
+    handle: async (request, caller) => await app.fetch(request, { caller }),
+    close: async () => {
+      lifetime.close();
+      partition.close();
+      reader.close();
+      await polling;
+    },
+  };
+}

@@ -1,0 +1,38 @@
+/** The root resource, `/contexts` and `/v1/metadata`. */
+import { VERSION } from '../../../base/version.ts';
+import { deleteContext } from '../state/deletion.ts';
+import { type Call, contextName, type RestRoute } from './call.ts';
+
+/** Confluent's default, which its tools display as the registry's cluster ID. */
+const REGISTRY_CLUSTER_ID = 'schema-registry';
+
+export const SERVER_ROUTES: readonly RestRoute[] = [
+  { method: 'GET', path: '/', handle: () => Promise.resolve({}) },
+  { method: 'POST', path: '/', isReadOnly: true, handle: () => Promise.resolve({}) },
+  { method: 'GET', path: '/contexts', handle: listContexts },
+  { method: 'DELETE', path: '/contexts/:context', handle: removeContext },
+  { method: 'GET', path: '/v1/metadata/id', handle: getClusterIds },
+  {
+    method: 'GET',
+    path: '/v1/metadata/version',
+    handle: () => Promise.resolve({ version: VERSION, commitId: '' }),
+  },
+];
+
+async function listContexts(call: Call): Promise<string[]> {
+  const state = await call.reader.catchUp();
+  return call.page(
+    state.contexts().filter((context) => context.startsWith(call.query('contextPrefix') ?? '')),
+  );
+}
+
+async function removeContext(call: Call): Promise<null> {
+  await call.requireAdmin();
+  return await call.write((state) => deleteContext(state, contextName(call.param('context') ?? '')));
+}
+
+async function getClusterIds(call: Call): Promise<object> {
+  const { clusterId } = await call.caller.admin.describeCluster();
+  const clusters = { 'kafka-cluster': clusterId, 'schema-registry-cluster': REGISTRY_CLUSTER_ID };
+  return { scope: { path: [], clusters }, id: '' };
+}

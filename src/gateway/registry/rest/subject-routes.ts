@@ -1,0 +1,172 @@
+/** `/subjects` and `/compatibility`. */
+import { isRegistryError, registryError, subjectNotFound, versionNotFound } from '../errors.ts';
+import { incompatibilities } from '../state/compatibility.ts';
+import { deleteSubject, deleteVersion } from '../state/deletion.ts';
+import { canonicalize, lookUpSchema } from '../state/lookup.ts';
+import { register } from '../state/registration.ts';
+import { LATEST, type RegistryState, type StoredVersion } from '../state/registry-state.ts';
+import {
+  CONTEXT_WILDCARD,
+  DEFAULT_CONTEXT,
+  isValidSubject,
+  matchesPrefix,
+  qualify,
+} from '../state/subjects.ts';
+import { type Call, RawBody, type RestRoute } from './call.ts';
+import { readSchema, schemaJson, schemaText } from './schema-json.ts';
+
+const SUBJECT = '/subjects/:subject';
+const VERSION = `${SUBJECT}/versions/:version`;
+
+export const SUBJECT_ROUTES: readonly RestRoute[] = [
+  { method: 'GET', path: '/subjects', handle: listSubjects },
+  { method: 'POST', path: SUBJECT, isReadOnly: true, handle: lookUp },
+  { method: 'DELETE', path: SUBJECT, handle: removeSubject },
+  { method: 'GET', path: `${SUBJECT}/metadata`, handle: getByMetadata },
+  { method: 'GET', path: `${SUBJECT}/versions`, handle: listVersions },
+  { method: 'POST', path: `${SUBJECT}/versions`, handle: registerVersion },
+  { method: 'GET', path: VERSION, handle: getVersion },
+  { method: 'DELETE', path: VERSION, handle: removeVersion },
+  { method: 'GET', path: `${VERSION}/schema`, handle: getVersionText },
+  { method: 'GET', path: `${VERSION}/referencedby`, handle: listReferrers },
+  { method: 'POST', path: `/compatibility${SUBJECT}/versions`, isReadOnly: true, handle: testCompatibility },
+  { method: 'POST', path: `/compatibility${VERSION}`, isReadOnly: true, handle: testCompatibility },
+];
+
+/** Returns the subjects that match `subjectPrefix` and that the caller may read. */
+export async function matchingSubjects(
+  call: Call,
+  state: RegistryState,
+  defaultPrefix: string,
+): Promise<string[]> {
+  const prefix = call.query('subjectPrefix') ?? (call.context === DEFAULT_CONTEXT ? defaultPrefix : '');
+  const qualified = prefix.startsWith(CONTEXT_WILDCARD) ? prefix : qualify(prefix, call.context);
+  const matches = state.subjects().filter((subject) => matchesPrefix(subject, qualified));
+  return (await call.readable(matches.map((subject) => ({ subject })))).map(({ subject }) => subject);
+}
+
+async function listSubjects(call: Call): Promise<string[]> {
+  const state = await call.reader.catchUp();
+  const subjects = await matchingSubjects(call, state, CONTEXT_WILDCARD);
+  const isListed = deletionFilter(call);
+  return call.page(subjects.filter((subject) => isListed(state.versions(subject).length === 0)));
+}
+
+async function listVersions(call: Call): Promise<number[]> {
+  const { state, subject } = await call.subject('DESCRIBE');
+  if (state.versions(subject, call.flag('deleted') || call.flag('deletedOnly')).length === 0)
+    throw subjectNotFound(subject);
+  const all = state.versions(subject, true);
+  if (call.flag('deletedAsNegative'))
+    return call.page(all.map(({ version, deleted }) => (deleted ? -version : version)));
+  const isListed = deletionFilter(call);
+  return call.page(all.filter(({ deleted }) => isListed(deleted)).map(({ version }) => version));
+}
+
+async function registerVersion(call: Call): Promise<object> {
+  if (!isValidSubject(call.scope ?? ''))
+    throw registryError('INVALID_SUBJECT', `The specified subject '${call.scope ?? ''}' is not valid.`);
+  const { state, subject } = await call.subject('WRITE');
+  const request = await readSchema(call, state, subject);
+  if (request.id !== undefined) await call.requireAdmin();
+  if (request.force) await call.require('ALTER_CONFIGS', [subject]);
+  const entry = await call.write((current) => register(current, call.parser, request));
+  const json = await schemaJson(call, call.reader.state, entry);
+  return { id: entry.id, ...json, subject: undefined, ts: undefined, deleted: undefined };
+}
+
+async function lookUp(call: Call): Promise<object> {
+  const { state, subject } = await call.subject('DESCRIBE');
+  const request = await readSchema(call, state, subject);
+  const includeDeleted = call.flag('deleted');
+  const entry = lookUpSchema(state, call.parser, request, includeDeleted);
+  return await schemaJson(call, state, entry ?? throwSchemaNotFound(state, subject, includeDeleted));
+}
+
+async function getByMetadata(call: Call): Promise<object> {
+  const { state, subject } = await call.subject('DESCRIBE');
+  const values = call.queries('value');
+  const keys = call.queries('key').slice(0, values.length);
+  const includeDeleted = call.flag('deleted');
+  const entry = state
+    .versions(subject, includeDeleted)
+    .findLast(
+      ({ metadata }) =>
+        metadata !== undefined && keys.every((key, i) => metadata.properties?.[key] === values[i]),
+    );
+  return await schemaJson(call, state, entry ?? throwSchemaNotFound(state, subject, includeDeleted));
+}
+
+async function getVersion(call: Call): Promise<object> {
+  const { state, entry } = await findVersion(call, call.flag('deleted'));
+  return await schemaJson(call, state, entry);
+}
+
+async function getVersionText(call: Call): Promise<RawBody> {
+  const { state, entry } = await findVersion(call, call.flag('deleted'));
+  return new RawBody(await schemaText(call, state, entry));
+}
+
+async function listReferrers(call: Call): Promise<number[]> {
+  const { state, entry } = await findVersion(call, true);
+  const referrers = state.referrers(entry).filter(({ deleted }) => !deleted || call.flag('deleted'));
+  const ids = new Set((await call.readable(referrers)).map(({ id }) => id));
+  return call.page([...ids].sort((a, b) => a - b));
+}
+
+async function removeSubject(call: Call): Promise<number[]> {
+  const { subject } = await call.subject('DELETE');
+  return await call.write((state) => deleteSubject(state, subject, call.flag('permanent')));
+}
+
+async function removeVersion(call: Call): Promise<number> {
+  const { version } = call;
+  const { subject } = await call.subject('DELETE');
+  return await call.write((state) => deleteVersion(state, subject, version, call.flag('permanent')));
+}
+
+async function testCompatibility(call: Call): Promise<object> {
+  const version = call.param('version') === undefined ? null : call.version;
+  const { state, subject } = await call.subject('DESCRIBE');
+  const request = await readSchema(call, state, subject);
+  const versions =
+    version === null ? state.versions(subject) : [state.version(subject, version) ?? []].flat();
+  if (versions.length === 0 && version !== null && version !== LATEST) throw versionNotFound(version);
+  const verbose = call.flag('verbose');
+  try {
+    const messages = incompatibilities(
+      state,
+      call.parser,
+      canonicalize(state, call.parser, request),
+      versions,
+    );
+    return { is_compatible: messages.length === 0, messages: verbose ? messages : undefined };
+  } catch (error) {
+    if (!verbose || !isRegistryError(error, 'INVALID_SCHEMA')) throw error;
+    return { is_compatible: false, messages: [error.message] };
+  }
+}
+
+/** `latest` prefers a live version even if deleted ones are included. */
+async function findVersion(
+  call: Call,
+  includeDeleted: boolean,
+): Promise<{ state: RegistryState; entry: StoredVersion }> {
+  const { version } = call;
+  const { state, subject } = await call.subject('DESCRIBE');
+  const entry = state.version(subject, version) ?? state.version(subject, version, includeDeleted);
+  if (entry !== undefined) return { state, entry };
+  throw state.versions(subject, includeDeleted).length === 0
+    ? subjectNotFound(subject)
+    : versionNotFound(version);
+}
+
+function deletionFilter(call: Call): (isDeleted: boolean) => boolean {
+  if (call.flag('deletedOnly')) return (isDeleted) => isDeleted;
+  return call.flag('deleted') ? () => true : (isDeleted) => !isDeleted;
+}
+
+function throwSchemaNotFound(state: RegistryState, subject: string, includeDeleted: boolean): never {
+  if (state.versions(subject, includeDeleted).length === 0) throw subjectNotFound(subject);
+  throw registryError('SCHEMA_NOT_FOUND', 'Schema not found');
+}

@@ -1,0 +1,114 @@
+/** Canonicalizes the schema in a request and finds it among a subject's versions. */
+import type { ParsedSchema, SchemaReference } from '../../../schema/format.ts';
+import { isSameJson, type SchemaContent } from './content.ts';
+import { mergeMetadata, mergeRuleSets, pinnedVersion, withPinnedVersion } from './contract.ts';
+import { LATEST, type RegistryState, type StoredVersion } from './registry-state.ts';
+import {
+  checked,
+  invalidSchema,
+  missingReference,
+  type SchemaParser,
+  type SubjectSchema,
+} from './schema-parser.ts';
+import { contextOf, qualify } from './subjects.ts';
+
+export interface SchemaRequest extends SubjectSchema {
+  /** If false, the subject's config decides. */
+  readonly normalize: boolean;
+}
+
+/** A requested schema in the form in which it would be stored. */
+export interface Candidate extends SubjectSchema {
+  readonly parsed: ParsedSchema;
+  readonly isNormalized: boolean;
+}
+
+/** @throws RegistryError if the schema is invalid */
+export function canonicalize(state: RegistryState, parser: SchemaParser, request: SchemaRequest): Candidate {
+  const { subject, schemaType, metadata, ruleSet } = request;
+  if (request.schema.trim() === '') throw invalidSchema('the schema is empty');
+  const isNormalized = request.normalize || state.effectiveConfig(subject).normalize === true;
+  const references = request.references.map((reference) => {
+    if (reference.version !== LATEST) return reference;
+    const target = qualify(reference.subject, contextOf(subject));
+    const latest = state.version(target, LATEST);
+    if (latest === undefined) throw missingReference(target, LATEST);
+    return { ...reference, version: latest.version };
+  });
+  const parsed = parser.parse(state, { ...request, references });
+  const schema = isNormalized ? checked(() => parsed.normalizedText()) : parsed.canonicalText;
+  // The order of Avro references matters, because each may use the types of those before it.
+  const ordered = isNormalized && schemaType !== 'AVRO' ? sortReferences(references) : references;
+  return { subject, schemaType, schema, references: ordered, metadata, ruleSet, parsed, isNormalized };
+}
+
+/** Applies the config's defaults and overrides, and inherits what the request omits from the latest version. */
+export function inheritContract(state: RegistryState, candidate: Candidate): Candidate {
+  const { defaultMetadata, overrideMetadata, defaultRuleSet, overrideRuleSet } = state.effectiveConfig(
+    candidate.subject,
+  );
+  const latest = state.version(candidate.subject, LATEST);
+  return {
+    ...candidate,
+    metadata: mergeMetadata(defaultMetadata, candidate.metadata ?? latest?.metadata, overrideMetadata),
+    ruleSet: mergeRuleSets(defaultRuleSet, candidate.ruleSet ?? latest?.ruleSet, overrideRuleSet),
+  };
+}
+
+/** Returns the last of `versions` that is the candidate. */
+export function findMatch(
+  state: RegistryState,
+  parser: SchemaParser,
+  candidate: Candidate,
+  versions: readonly StoredVersion[],
+): StoredVersion | undefined {
+  const { schema, references, isNormalized } = candidate;
+  const comparable = versions.filter((entry) => hasSameContract(candidate, entry));
+  const identical = comparable.findLast(
+    (entry) => entry.schema === schema && isSameJson(entry.references, references),
+  );
+  if (identical !== undefined) return identical;
+  // Another registry may have stored a different spelling, so compare both in this registry's form.
+  return comparable.findLast((entry) => {
+    // Avro serializers send the schema with its references inlined.
+    if (entry.schemaType === 'AVRO' && references.length === 0 && entry.references.length > 0)
+      return parser.textOf(state, entry, 'resolved') === candidate.parsed.canonicalText;
+    if (!isNormalized)
+      return isSameJson(entry.references, references) && parser.textOf(state, entry, 'canonical') === schema;
+    return (
+      isSameJson(sortReferences(entry.references), sortReferences(references)) &&
+      parser.textOf(state, entry, 'normalized') === schema
+    );
+  });
+}
+
+/** Finds the schema as it was sent, or else as it would be registered. */
+export function lookUpSchema(
+  state: RegistryState,
+  parser: SchemaParser,
+  request: SchemaRequest,
+  includeDeleted: boolean,
+): StoredVersion | undefined {
+  const versions = state.versions(request.subject, includeDeleted);
+  if (versions.length === 0) return undefined;
+  const candidate = canonicalize(state, parser, request);
+  return (
+    findMatch(state, parser, candidate, versions) ??
+    findMatch(state, parser, inheritContract(state, candidate), versions)
+  );
+}
+
+/** A candidate that is not pinned to a version matches an entry that is. */
+function hasSameContract(candidate: SchemaContent, entry: SchemaContent): boolean {
+  const pin = pinnedVersion(candidate.metadata) ?? pinnedVersion(entry.metadata);
+  const metadata = pin === undefined ? candidate.metadata : withPinnedVersion(candidate.metadata, pin);
+  return (
+    candidate.schemaType === entry.schemaType &&
+    isSameJson([metadata ?? {}, candidate.ruleSet ?? {}], [entry.metadata ?? {}, entry.ruleSet ?? {}])
+  );
+}
+
+function sortReferences(references: readonly SchemaReference[]): SchemaReference[] {
+  const distinct = new Map(references.map((reference) => [JSON.stringify(reference), reference]));
+  return [...distinct].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, reference]) => reference);
+}

@@ -1,0 +1,131 @@
+/** Decides the ID and version of a schema that is registered or imported. */
+import { registryError } from '../errors.ts';
+import { incompatibilities } from './compatibility.ts';
+import { guidOf, isSameContent } from './content.ts';
+import { pinnedVersion, withPinnedVersion } from './contract.ts';
+import { type Candidate, canonicalize, findMatch, inheritContract, type SchemaRequest } from './lookup.ts';
+import { encodeRecord, schemaKey, schemaRecord, type SchemaVersion, TENANT } from './records.ts';
+import { type Decision, LATEST, type RegistryState } from './registry-state.ts';
+import { invalidSchema, missingReference, type SchemaParser } from './schema-parser.ts';
+import { isImporting, requireWritable } from './settings.ts';
+import { contextOf, qualify } from './subjects.ts';
+
+export interface Registration extends SchemaRequest {
+  /** Set only for an import. */
+  readonly id: number | undefined;
+  /** The version to create. With `LATEST`, only the latest version counts as already registered. */
+  readonly version: number | undefined;
+  /** Skips the compatibility check. */
+  readonly force: boolean;
+}
+
+const MAX_INT32 = 0x7fff_ffff;
+
+/** @throws RegistryError */
+export function register(
+  state: RegistryState,
+  parser: SchemaParser,
+  request: Registration,
+): Decision<SchemaVersion> {
+  const { subject, id, version } = request;
+  const live = state.versions(subject);
+  const latest = live.at(-1);
+  // A request without a schema changes only the metadata or rules of the latest version.
+  const { schemaType, schema, references } = request.schema.trim() === '' ? (latest ?? request) : request;
+  const sent = canonicalize(state, parser, { ...request, schemaType, schema, references });
+  const inherited = id === undefined ? inheritContract(state, sent) : sent;
+
+  // Registering an existing schema succeeds in every mode, which keeps auto-registering producers working.
+  const wanted = version === LATEST ? latest?.version : version;
+  const eligible = live.filter(
+    (entry) => (id ?? entry.id) === entry.id && (wanted ?? entry.version) === entry.version,
+  );
+  const { defaultMetadata, overrideMetadata, defaultRuleSet, overrideRuleSet } =
+    state.effectiveConfig(subject);
+  const isConfigured =
+    (defaultMetadata ?? overrideMetadata ?? defaultRuleSet ?? overrideRuleSet) !== undefined;
+  const existing =
+    (isConfigured ? undefined : findMatch(state, parser, sent, eligible)) ??
+    findMatch(state, parser, inherited, eligible);
+  if (existing !== undefined) return { records: [], response: existing };
+
+  requireWritable(state, subject);
+  if (isImporting(state, subject) !== (id !== undefined)) {
+    const mode = id === undefined ? 'read-write' : 'import';
+    throw registryError('OPERATION_NOT_PERMITTED', `Subject ${subject} is not in ${mode} mode`);
+  }
+  const next = (state.version(subject, LATEST, true)?.version ?? 0) + 1;
+  const entry =
+    id === undefined
+      ? evolve(state, parser, inherited, { ...request, next })
+      : importVersion(state, sent, id, version === undefined || version === LATEST ? next : version);
+  if (entry.id > MAX_INT32 || entry.version > MAX_INT32)
+    throw registryError('OPERATION_NOT_PERMITTED', `No schema ID or version is left for subject ${subject}`);
+  return store(state, entry);
+}
+
+function evolve(
+  state: RegistryState,
+  parser: SchemaParser,
+  candidate: Candidate,
+  { version, force, next }: Pick<Registration, 'version' | 'force'> & { readonly next: number },
+): SchemaVersion {
+  const { subject } = candidate;
+  const context = contextOf(subject);
+  if (version !== undefined && version !== LATEST && version !== next)
+    throw invalidSchema(`the next version of subject '${subject}' is ${next}, not ${version}`);
+  for (const reference of candidate.references) {
+    const target = qualify(reference.subject, context);
+    if (state.version(target, reference.version) === undefined)
+      throw missingReference(target, reference.version);
+  }
+  const reasons = force ? [] : incompatibilities(state, parser, candidate, state.versions(subject));
+  if (reasons.length > 0) {
+    throw registryError(
+      'INCOMPATIBLE_SCHEMA',
+      `Schema being registered is incompatible with an earlier schema for subject "${subject}", details: ` +
+        `[${reasons.join(', ')}]`,
+    );
+  }
+  const isPinned = version !== undefined || pinnedVersion(candidate.metadata) !== undefined;
+  const content = isPinned
+    ? { ...candidate, metadata: withPinnedVersion(candidate.metadata, next) }
+    : candidate;
+  const twin = state
+    .withGuid(guidOf(content))
+    .find((other) => contextOf(other.subject) === context && isSameContent(other, content));
+  return { ...content, id: twin?.id ?? state.maxId(context) + 1, version: next, deleted: false };
+}
+
+function importVersion(
+  state: RegistryState,
+  candidate: Candidate,
+  id: number,
+  version: number,
+): SchemaVersion {
+  const { subject, parsed, isNormalized } = candidate;
+  const [owner] = state.withId(contextOf(subject), id);
+  // An import preserves the source registry's text, so it is never normalized.
+  const content = isNormalized ? { ...candidate, schema: parsed.canonicalText } : candidate;
+  if (owner !== undefined && !isSameContent(owner, content))
+    throw registryError('OPERATION_NOT_PERMITTED', `Overwrite new schema with id ${id} is not permitted.`);
+  if ((state.version(subject, version, true)?.id ?? id) !== id) {
+    const message = `Version ${version} of subject ${subject} already has a different schema`;
+    throw registryError('OPERATION_NOT_PERMITTED', message);
+  }
+  return { ...content, id, version, deleted: false };
+}
+
+function store(state: RegistryState, entry: SchemaVersion): Decision<SchemaVersion> {
+  const context = contextOf(entry.subject);
+  const contextRecords = state.contexts().includes(context)
+    ? []
+    : [encodeRecord({ type: 'CONTEXT', context }, { tenant: TENANT, context })];
+  // Confluent expects one version per ID in a subject, so a soft-deleted one is replaced.
+  const replaced = state
+    .versions(entry.subject, true)
+    .filter(({ deleted, id, version }) => deleted && id === entry.id && version < entry.version)
+    .filter((old) => state.referrers(old).length === 0);
+  const tombstones = replaced.flatMap((old) => state.tombstones(schemaKey(old)));
+  return { records: [...contextRecords, ...tombstones, schemaRecord(entry)], response: entry };
+}

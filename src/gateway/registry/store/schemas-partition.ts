@@ -1,0 +1,148 @@
+/** Single attempts to read and write the schemas topic's only partition. Every method throws ClientError. */
+import { ErrorCode } from '../../../base/errors.ts';
+import { FETCH, PRODUCE } from '../../../client/apis.ts';
+import type { Call } from '../../../client/call.ts';
+import { ClientError, type Done, responseError, toPromise } from '../../../client/client-error.ts';
+import { type ClientOptions, type ClientPorts, Cluster } from '../../../client/cluster.ts';
+import { type DecodedRecords, decodeFetched } from '../../../client/consumer/fetch-decoder.ts';
+import { listOffsets, OffsetSpec } from '../../../client/list-offsets.ts';
+import type { TopicInfo } from '../../../client/metadata-cache.ts';
+import { addToSequence, BATCH_HEADER_BYTES, BatchView } from '../../../records/batch.ts';
+import { buildBatch } from '../../../records/builder.ts';
+import type { StoreRecord } from '../state/records.ts';
+
+/**
+ * All instances write as this one idempotent producer, so the leader accepts only one batch per sequence
+ * number (ADR 47). Controllers allocate IDs upwards from 0 and never reach it.
+ */
+export const REGISTRY_PRODUCER_ID = 0x000f_5343_4845_4d41;
+/** Short, so that an unresponsive leader is abandoned soon after it has been replaced. */
+const ATTEMPT_TIMEOUT_MS = 3_000;
+const MAX_FETCH_BYTES = 1024 * 1024;
+const FIRST_FETCH_VERSION_WITH_DIVERGENCE = 12;
+
+export interface FetchedRecords extends DecodedRecords {
+  /** The sequence number that follows the registry's last batch, or null if none was fetched. */
+  readonly nextSequence: number | null;
+}
+
+export class SchemasPartition {
+  readonly #cluster: Cluster;
+  readonly #topic: string;
+  #isMetadataStale = true;
+
+  constructor(ports: ClientPorts, options: ClientOptions, topic: string) {
+    this.#cluster = new Cluster(ports, { ...options, requestTimeoutMs: ATTEMPT_TIMEOUT_MS });
+    this.#topic = topic;
+  }
+
+  /** Returns the topic's metadata, which is refreshed after any failure, or null if it does not exist. */
+  async describe(): Promise<TopicInfo | null> {
+    const cluster = this.#cluster;
+    if (this.#isMetadataStale)
+      await toPromise((done: Done<true>) =>
+        cluster.refresh([this.#topic], false, (error) => done(error ?? true)),
+      );
+    const topic = cluster.metadata.topic(this.#topic);
+    this.#isMetadataStale = topic?.errorCode !== ErrorCode.NONE;
+    if (topic === undefined || topic.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return null;
+    if (topic.errorCode !== ErrorCode.NONE) throw responseError(`describe ${this.#topic}`, topic.errorCode);
+    return topic;
+  }
+
+  invalidateMetadata(): void {
+    this.#isMetadataStale = true;
+  }
+
+  /** Unlike Fetch, ListOffsets fails while a new leader's high watermark may still lag (KIP-207). */
+  async offset(spec: keyof typeof OffsetSpec): Promise<number> {
+    const query = { topic: this.#topic, partition: 0, timestampMs: OffsetSpec[spec] };
+    return await toPromise((done: Done<number>) =>
+      listOffsets(this.#cluster, [query], ([result]) => done(result?.error ?? result?.offset ?? 0)),
+    );
+  }
+
+  /** Returns null if the log no longer contains what was read before `fetchOffset`. */
+  async fetch(fetchOffset: number, lastEpoch: number): Promise<FetchedRecords | null> {
+    const { metadata, ports } = this.#cluster;
+    const topic = this.#topic;
+    const response = await this.#send(FETCH, (version) => {
+      const partition = {
+        partition: 0,
+        fetchOffset,
+        currentLeaderEpoch: metadata.leaderEpoch(topic, 0),
+        lastFetchedEpoch: version < FIRST_FETCH_VERSION_WITH_DIVERGENCE ? -1 : lastEpoch,
+        partitionMaxBytes: MAX_FETCH_BYTES,
+      };
+      const topics = [{ topic, topicId: metadata.topicId(topic), partitions: [partition] }];
+      return { maxWaitMs: 0, minBytes: 0, maxBytes: MAX_FETCH_BYTES, topics };
+    });
+    const result = response.responses[0]?.partitions[0];
+    if (result === undefined) throw this.#missingPartition('fetch', response.errorCode);
+    if (result.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE || result.divergingEpoch.endOffset >= 0)
+      return null;
+    if (result.errorCode !== ErrorCode.NONE) throw responseError(`fetch ${topic}`, result.errorCode);
+    const bytes = result.records ?? Buffer.alloc(0);
+    const request = {
+      bytes,
+      fetchOffset,
+      aborted: null,
+      partitionName: `${topic}-0`,
+      compute: ports.compute,
+    };
+    const decoded = await toPromise((done: Done<DecodedRecords>) => decodeFetched(request, done));
+    return { ...decoded, nextSequence: sequenceAfter(bytes) };
+  }
+
+  /** Success proves only that some batch with this sequence number is committed, not that it is this one. */
+  async append(records: readonly StoreRecord[], baseSequence: number): Promise<void> {
+    const { metadata, ports } = this.#cluster;
+    const name = this.#topic;
+    const timestampMs = ports.clock.wallMs();
+    const input = records.map((record) => ({ ...record, timestampMs }));
+    const batch = buildBatch(
+      { records: input, producerId: REGISTRY_PRODUCER_ID, producerEpoch: 0, baseSequence },
+      ports.compute,
+    );
+    const response = await this.#send(PRODUCE, () => ({
+      transactionalId: null,
+      acks: -1,
+      timeoutMs: ATTEMPT_TIMEOUT_MS,
+      topicData: [{ name, topicId: metadata.topicId(name), partitionData: [{ index: 0, records: batch }] }],
+    }));
+    const result = response.responses[0]?.partitionResponses[0];
+    if (result === undefined) throw this.#missingPartition('produce to', ErrorCode.NONE);
+    if (result.errorCode !== ErrorCode.NONE)
+      throw responseError(`produce to ${name}`, result.errorCode, result.errorMessage);
+  }
+
+  close(): void {
+    this.#cluster.close();
+  }
+
+  #send<Request, Response>(
+    call: Call<Request, Response>,
+    build: (version: number) => Request,
+  ): Promise<Response> {
+    const leader = this.#cluster.metadata.leader(this.#topic, 0);
+    if (leader < 0) return Promise.reject(responseError(this.#topic, ErrorCode.LEADER_NOT_AVAILABLE));
+    return toPromise((done: Done<Response>) => this.#cluster.send(leader, call, build, {}, done));
+  }
+
+  #missingPartition(operation: string, errorCode: ErrorCode): ClientError {
+    const name = `${operation} ${this.#topic}`;
+    if (errorCode !== ErrorCode.NONE) return responseError(name, errorCode);
+    return new ClientError('MALFORMED_RESPONSE', `${name}: the partition is missing from the response`);
+  }
+}
+
+function sequenceAfter(bytes: Buffer): number | null {
+  const batch = new BatchView();
+  let sequence: number | null = null;
+  for (let position = 0; position + BATCH_HEADER_BYTES <= bytes.length; position += batch.sizeBytes) {
+    batch.moveTo(bytes, position);
+    if (batch.sizeBytes < BATCH_HEADER_BYTES || position + batch.sizeBytes > bytes.length) break;
+    if (batch.producerId === REGISTRY_PRODUCER_ID) sequence = addToSequence(batch.lastSequence, 1);
+  }
+  return sequence;
+}

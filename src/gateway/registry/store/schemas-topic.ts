@@ -1,0 +1,109 @@
+/** Creates the schemas topic, or checks that an existing one can hold the registry. */
+import { ErrorCode } from '../../../base/errors.ts';
+import type { Logger } from '../../../base/logger.ts';
+import { Admin } from '../../../client/admin/admin.ts';
+import { describeBrokers } from '../../../client/admin/cluster-description.ts';
+import { describeQuorum } from '../../../client/admin/quorum-admin.ts';
+import { ClientError, responseError } from '../../../client/client-error.ts';
+import type { TopicInfo } from '../../../client/metadata-cache.ts';
+import type { Clock } from '../../../io/clock.ts';
+import { registryError } from '../errors.ts';
+import type { RegistryOptions } from '../service.ts';
+
+const REPLICATION_FACTOR = 3;
+/** How long to wait for brokers that may still be starting before settling for fewer replicas. */
+const BROKER_WAIT_MS = 15_000;
+const ADMIN_TIMEOUT_MS = 5_000;
+/** Leaves room for a schema of the maximum size after JSON escaping. */
+const MAX_MESSAGE_BYTES = 8 * 1024 * 1024;
+
+export class SchemasTopic {
+  readonly #name: string;
+  readonly #admin: Admin;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  #brokerDeadlineMs: number | null = null;
+
+  constructor({ ports, clientOptions, topic, logger }: RegistryOptions) {
+    this.#name = topic;
+    this.#admin = new Admin(ports, { ...clientOptions, timeoutMs: ADMIN_TIMEOUT_MS });
+    this.#clock = ports.clock;
+    this.#logger = logger;
+  }
+
+  /** @throws ClientError, which is retriable while brokers are expected to join */
+  async create(): Promise<void> {
+    const replicationFactor = await this.#chooseReplicationFactor();
+    const configs = {
+      'cleanup.policy': 'compact',
+      'min.insync.replicas': replicationFactor < REPLICATION_FACTOR ? '1' : '2',
+      'unclean.leader.election.enable': 'false',
+      'max.message.bytes': String(MAX_MESSAGE_BYTES),
+    };
+    const topic = this.#name;
+    const [result] = await this.#admin.createTopics([
+      { name: topic, numPartitions: 1, replicationFactor, configs },
+    ]);
+    const error = result?.error ?? null;
+    if (error === null)
+      this.#logger.info('Created the schemas topic', {
+        event: 'registry.topic_created',
+        topic,
+        replicationFactor,
+      });
+    else if (error.errorCode === ErrorCode.INVALID_REPLICATION_FACTOR) throw this.#waitingForBrokers();
+    else if (error.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) throw error;
+  }
+
+  /** @throws RegistryError if the topic could lose or reorder schemas */
+  async validate({ partitions }: TopicInfo): Promise<void> {
+    const topic = this.#name;
+    if (partitions.length !== 1)
+      throw registryError(
+        'STORE_ERROR',
+        `Topic ${topic} must have 1 partition, but has ${partitions.length}`,
+      );
+    const [result] = await this.#admin.describeTopicConfigs([topic]);
+    if (result?.error) throw result.error;
+    const policy = result?.configs.find(({ name }) => name === 'cleanup.policy')?.value;
+    if (policy !== 'compact') {
+      const message = `Topic ${topic} has cleanup.policy=${policy}, which deletes schemas. Set it to compact.`;
+      throw registryError('STORE_ERROR', message);
+    }
+  }
+
+  close(): void {
+    this.#admin.close();
+  }
+
+  async #chooseReplicationFactor(): Promise<number> {
+    const brokers = await describeBrokers(this.#admin);
+    const active = brokers.filter(({ isFenced }) => !isFenced).length;
+    if (active >= REPLICATION_FACTOR) return REPLICATION_FACTOR;
+    this.#brokerDeadlineMs ??= this.#clock.monotonicMs() + BROKER_WAIT_MS;
+    const isWaitOver = this.#clock.monotonicMs() >= this.#brokerDeadlineMs;
+    // A broker that has not registered yet is visible only if it is also a voter.
+    if (active === 0 || (!isWaitOver && active < Math.max(brokers.length, await this.#countVoters())))
+      throw this.#waitingForBrokers();
+    return Math.min(REPLICATION_FACTOR, brokers.length);
+  }
+
+  /** Returns 0 if the cluster does not describe its quorum to this client. */
+  async #countVoters(): Promise<number> {
+    try {
+      const { replicas } = await describeQuorum(this.#admin);
+      return replicas.filter(({ role }) => role !== 'observer').length;
+    } catch (error) {
+      if (error instanceof ClientError && !error.retriable) return 0;
+      throw error;
+    }
+  }
+
+  #waitingForBrokers(): ClientError {
+    return responseError(
+      `create topic ${this.#name}`,
+      ErrorCode.NOT_ENOUGH_REPLICAS,
+      'waiting for brokers to start',
+    );
+  }
+}

@@ -1,0 +1,189 @@
+/**
+ * Appends the registry's decisions to the schemas topic. A batch carries the sequence number that follows the
+ * state it was decided on, so the partition rejects it if any instance has written since (ADR 47).
+ */
+import { ErrorCode } from '../../../base/errors.ts';
+import { ClientError } from '../../../client/client-error.ts';
+import type { GatewayPorts } from '../../auth/caller.ts';
+import { registryError } from '../errors.ts';
+import { encodeRecord, type StoreRecord } from '../state/records.ts';
+import type { Decision, RegistryState } from '../state/registry-state.ts';
+import type { Lifetime } from './lifetime.ts';
+import type { SchemasPartition } from './schemas-partition.ts';
+import { RETRY_BACKOFF_MS, STORE_TIMEOUT_MS, storeError, type StoreReader } from './store-reader.ts';
+
+export const MAX_PENDING_WRITES = 1_000;
+const MAX_BATCH_WRITES = 100;
+/** A batch exceeds this size only if it holds a single write. */
+const MAX_BATCH_BYTES = 256 * 1024;
+/** After losing to another instance, the backoff is random below a limit that doubles between these values. */
+const MIN_CONFLICT_BACKOFF_MS = 4;
+const MAX_CONFLICT_BACKOFF_MS = 64;
+
+/** Another instance has used the sequence number. */
+const CONFLICT_ERRORS: ReadonlySet<ErrorCode> = new Set([
+  ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
+  ErrorCode.DUPLICATE_SEQUENCE_NUMBER,
+]);
+const SIZE_ERRORS: ReadonlySet<ErrorCode> = new Set([
+  ErrorCode.MESSAGE_TOO_LARGE,
+  ErrorCode.RECORD_LIST_TOO_LARGE,
+]);
+
+interface PendingWrite {
+  readonly deadlineMs: number;
+  /** Decides against a state. The response of the decision is a function that delivers the result. */
+  decide(state: RegistryState): Decision<() => void>;
+  reject(error: unknown): void;
+}
+
+interface Batch {
+  readonly sequence: number;
+  readonly records: StoreRecord[];
+  /** Maps each write to the function that delivers its result or error. */
+  readonly writes: Map<PendingWrite, () => void>;
+}
+
+export class StoreWriter {
+  readonly #ports: GatewayPorts;
+  readonly #partition: SchemasPartition;
+  readonly #reader: StoreReader;
+  readonly #lifetime: Lifetime;
+  /** In arrival order. A write stays here until it is settled. */
+  readonly #pending = new Set<PendingWrite>();
+  #isDraining = false;
+
+  constructor(ports: GatewayPorts, partition: SchemasPartition, reader: StoreReader, lifetime: Lifetime) {
+    this.#ports = ports;
+    this.#partition = partition;
+    this.#reader = reader;
+    this.#lifetime = lifetime;
+  }
+
+  /**
+   * Returns the decision's response once its records are committed.
+   * @param decide must be pure, because it runs again after a conflict
+   * @throws RegistryError; after a timeout, the records may or may not have been committed
+   */
+  async write<T>(decide: (state: RegistryState) => Decision<T>): Promise<T> {
+    if (this.#pending.size >= MAX_PENDING_WRITES)
+      throw registryError('TOO_MANY_REQUESTS', `More than ${MAX_PENDING_WRITES} changes are pending`);
+    return await new Promise((resolve, reject) => {
+      this.#pending.add({
+        deadlineMs: this.#ports.clock.monotonicMs() + STORE_TIMEOUT_MS,
+        decide: (state) => {
+          const { records, response } = decide(state);
+          return { records, response: () => resolve(response) };
+        },
+        reject,
+      });
+      if (!this.#isDraining) void this.#drain();
+    });
+  }
+
+  async #drain(): Promise<void> {
+    this.#isDraining = true;
+    let backoffMs = MIN_CONFLICT_BACKOFF_MS;
+    let maxWrites = MAX_BATCH_WRITES;
+    for (const oldest of this.#oldestWrites()) {
+      // A write that arrives during the catch-up must see what was acknowledged before it, so it waits.
+      const eligible = [...this.#pending].slice(0, maxWrites);
+      let batch: Batch | null = null;
+      try {
+        await this.#reader.catchUp(oldest.deadlineMs - this.#ports.clock.monotonicMs());
+        batch = this.#decide(eligible);
+        if (batch.records.length === 0 || (await this.#commit(batch, oldest.deadlineMs))) {
+          for (const [write, deliver] of batch.writes) if (this.#pending.delete(write)) deliver();
+          backoffMs = MIN_CONFLICT_BACKOFF_MS;
+        } else {
+          await this.#lifetime.sleep(this.#ports.random.below(backoffMs));
+          backoffMs = Math.min(2 * backoffMs, MAX_CONFLICT_BACKOFF_MS);
+        }
+      } catch (error) {
+        const failed = batch === null ? [oldest] : [...batch.writes.keys()];
+        // The topic's size limit may still admit the writes one at a time.
+        if (isTooLarge(error) && failed.length > 1) maxWrites = 1;
+        else
+          for (const write of failed) if (this.#pending.delete(write)) write.reject(toResponseError(error));
+      }
+    }
+  }
+
+  /** Yields the head of the queue until the queue is empty. */
+  *#oldestWrites(): Generator<PendingWrite> {
+    for (let [oldest] = this.#pending; oldest !== undefined; [oldest] = this.#pending) yield oldest;
+    this.#isDraining = false;
+  }
+
+  /** Each write is decided on the state that the writes before it in the batch produce. */
+  #decide(writes: readonly PendingWrite[]): Batch {
+    const { state, nextSequence } = this.#reader;
+    const batch: Batch = { sequence: nextSequence, records: [], writes: new Map() };
+    let sizeBytes = 0;
+    state.speculate(() => {
+      for (const write of writes) {
+        const { records, response } = decideOrReject(write, state);
+        for (const { key, value } of records) sizeBytes += key.length + (value?.length ?? 0);
+        if (sizeBytes > MAX_BATCH_BYTES && batch.writes.size > 0) break;
+        batch.writes.set(write, response);
+        for (const record of records) {
+          batch.records.push(record);
+          state.replay(record, this.#ports.clock.wallMs());
+        }
+      }
+      if (batch.records.length > 0) for (const record of state.maxIdRecords()) batch.records.push(record);
+    });
+    return batch;
+  }
+
+  /**
+   * Sends the batch until the log shows which batch took its sequence number, and returns whether this one
+   * did. The Produce response cannot tell: the leader acknowledges a rival's batch as a duplicate.
+   */
+  async #commit({ records, sequence }: Batch, deadlineMs: number): Promise<boolean> {
+    const { clock, secrets } = this.#ports;
+    const reader = this.#reader;
+    const { state } = reader;
+    const writeId = secrets.random(16).toString('base64url');
+    const marked = [...records, encodeRecord({ type: 'COMMIT' }, { writeId })];
+    let isCommitted = false;
+    reader.onCommit = (id) => {
+      isCommitted ||= id === writeId;
+    };
+    let reason = 'the request expired';
+    while (clock.monotonicMs() < deadlineMs) {
+      try {
+        await this.#partition.append(marked, sequence);
+      } catch (error) {
+        if (!(error instanceof ClientError)) throw error;
+        const isConflict = CONFLICT_ERRORS.has(error.errorCode);
+        if (!isConflict && !error.retriable) throw error;
+        if (!isConflict) this.#partition.invalidateMetadata();
+        reason = error.message;
+      }
+      await reader.catchUp(Math.max(deadlineMs - clock.monotonicMs(), RETRY_BACKOFF_MS));
+      if (isCommitted || reader.nextSequence !== sequence || reader.state !== state) return isCommitted;
+      await this.#lifetime.sleep(RETRY_BACKOFF_MS);
+    }
+    throw registryError('OPERATION_TIMEOUT', `Timed out writing to the schemas topic: ${reason}`);
+  }
+}
+
+/** A rejection may depend on earlier writes in the batch, so it too is delivered only after the commit. */
+function decideOrReject(write: PendingWrite, state: RegistryState): Decision<() => void> {
+  try {
+    return write.decide(state);
+  } catch (error) {
+    return { records: [], response: () => write.reject(error) };
+  }
+}
+
+function isTooLarge(error: unknown): boolean {
+  return error instanceof ClientError && SIZE_ERRORS.has(error.errorCode);
+}
+
+function toResponseError(error: unknown): unknown {
+  if (isTooLarge(error))
+    return registryError('SCHEMA_TOO_LARGE', "The change exceeds the schemas topic's max.message.bytes");
+  return error instanceof ClientError ? storeError(error) : error;
+}
