@@ -21,7 +21,22 @@ export class JsonNumber {
 
   /** Whether the literal has neither a fraction nor an exponent. */
   get isIntegerLiteral(): boolean {
-    return !/[.eE]/.test(this.literal);
+    return /^-?\d+$/.test(this.literal);
+  }
+
+  /** Whether this is an integer literal in the range of a signed integer with the given width. */
+  fitsInteger(bits: 32 | 64): boolean {
+    if (!this.isIntegerLiteral) return false;
+    const value = BigInt(this.literal);
+    return BigInt.asIntN(bits, value) === value;
+  }
+
+  /** The exact value, `digits × 10^exponent`. The digits have no leading zeros. */
+  decimal(): { isNegative: boolean; digits: string; exponent: number } {
+    const [mantissa = '', exponent = '0'] = this.literal.split(/[eE]/);
+    const [integer = '', fraction = ''] = mantissa.split('.');
+    const digits = (integer + fraction).replace(/^-?0*/, '') || '0';
+    return { isNegative: integer.startsWith('-'), digits, exponent: Number(exponent) - fraction.length };
   }
 }
 
@@ -37,7 +52,7 @@ const MAX_NUMBER_LENGTH = 1_000;
 /** Maximum length of a value that is quoted in a message. */
 const MAX_EXCERPT_LENGTH = 80;
 
-const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
+const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d{1,9})?/y;
 const KEYWORDS = [
   ['null', null],
   ['true', true],
@@ -72,6 +87,14 @@ export function sortKeys(json: Json): Json {
   if (Array.isArray(json)) return json.map(sortKeys);
   if (!(json instanceof Map)) return json;
   return new Map([...json.keys()].sort().map((key) => [key, sortKeys(json.get(key) ?? null)]));
+}
+
+/** The number of nested arrays and objects. */
+export function depthOf(json: Json): number {
+  if (!Array.isArray(json) && !(json instanceof Map)) return 0;
+  let depth = 0;
+  for (const child of json.values()) depth = Math.max(depth, depthOf(child));
+  return depth + 1;
 }
 
 function literalOf(number: JsonNumber): string {

@@ -1,56 +1,90 @@
 /** Avro schemas. */
-import avsc from 'avsc';
-import { type ParsedSchema, SchemaError, type SchemaSource } from '../format.ts';
-import { parseJson, printJson, sortKeys } from '../json-tree.ts';
+import { DIFFERENT_SCHEMA_TYPE } from '../comparison.ts';
+import { MAX_SCHEMA_DEPTH, type ParsedSchema, SchemaError, type SchemaSource } from '../format.ts';
+import { depthOf } from '../json-tree.ts';
+import { findIncompatibilities } from './compatibility.ts';
+import { decodeValue, printBytes } from './decode.ts';
+import { encodeValue } from './encode.ts';
+import { AvroParser, checkDepth } from './parser.ts';
+import { printSchema, schemaToJson } from './printer.ts';
+import { type AvroType, isNamed } from './types.ts';
+import { WireType } from './wire-type.ts';
 
-export function parseAvro(source: SchemaSource): ParsedSchema {
-  return new AvroSchema(source);
+/**
+ * @param isStored accepts the invalid defaults and names that older registries let through
+ * @throws SchemaError `SCHEMA_INVALID`
+ */
+export function parseAvro(source: SchemaSource, isStored = false): ParsedSchema {
+  const parser = new AvroParser(isStored);
+  const referenced = [...source.dependencies].flatMap(([name, text]) => {
+    try {
+      const type = parser.parse(text);
+      return isNamed(type) ? [type.name.full] : [];
+    } catch (cause) {
+      if (!(cause instanceof SchemaError)) throw cause;
+      throw new SchemaError('SCHEMA_INVALID', `Invalid reference ${name}: ${cause.message}`, { cause });
+    }
+  });
+  const root = parser.parse(source.text);
+  checkDepth(root);
+  return new AvroSchema(root, referenced);
 }
 
 class AvroSchema implements ParsedSchema {
   readonly type = 'AVRO';
   readonly name: string | null;
   readonly canonicalText: string;
-  readonly #root: avsc.Type;
+  readonly #root: AvroType;
+  readonly #referenced: readonly string[];
+  #wire: WireType | undefined;
 
-  constructor(source: SchemaSource) {
-    const options = { registry: {}, wrapUnions: true };
-    this.canonicalText = printJson(parseJson(source.text, 'SCHEMA_INVALID'));
-    for (const text of source.dependencies.values()) avsc.Type.forSchema(JSON.parse(text), options);
-    this.#root = avsc.Type.forSchema(JSON.parse(source.text), options);
-    this.name = this.#root.name ?? null;
+  constructor(root: AvroType, referenced: readonly string[]) {
+    const json = schemaToJson(root, { referenced, normalize: false });
+    // Printing moves a definition to its first use, and the result must parse again.
+    if (depthOf(json) > MAX_SCHEMA_DEPTH) {
+      throw new SchemaError('SCHEMA_INVALID', `Types are nested more than ${MAX_SCHEMA_DEPTH} levels deep`);
+    }
+    this.name = root.kind === 'record' ? root.name.full : null;
+    this.canonicalText = printSchema(json);
+    this.#root = root;
+    this.#referenced = referenced;
   }
 
   normalizedText(): string {
-    return printJson(sortKeys(parseJson(this.canonicalText, 'SCHEMA_INVALID')));
+    return printSchema(schemaToJson(this.#root, { referenced: this.#referenced, normalize: true }));
   }
 
-  formattedText(): string | null {
-    return null;
+  /** The `resolved` format inlines the referenced types. */
+  formattedText(format: string): string | null {
+    if (format === 'default') return this.canonicalText;
+    if (format !== 'resolved') return null;
+    return printSchema(schemaToJson(this.#root, { referenced: [], normalize: false }));
   }
 
   incompatibilitiesWith(writer: ParsedSchema): string[] {
-    try {
-      this.#root.createResolver((writer as AvroSchema).#root);
-      return [];
-    } catch (error) {
-      return [String(error)];
-    }
+    if (!(writer instanceof AvroSchema)) return [DIFFERENT_SCHEMA_TYPE];
+    return findIncompatibilities(this.#root, writer.#root);
   }
 
   decode(payload: Buffer): string {
-    try {
-      return this.#root.toString(this.#root.fromBuffer(payload));
-    } catch (cause) {
-      throw new SchemaError('VALUE_INVALID', String(cause), { cause });
-    }
+    // Confluent's serializers write a top-level `bytes` value without its length.
+    if (this.#root.kind === 'bytes') return printBytes(payload);
+    return decodeValue(this.#root, this.#wireType(), payload);
   }
 
   encode(json: string): Buffer {
+    const payload = encodeValue(this.#root, this.#wireType(), json);
+    if (this.#root.kind !== 'bytes') return payload;
+    return this.#wireType().read(payload) as Buffer;
+  }
+
+  /** Compiled on first use, because a registry never needs it. */
+  #wireType(): WireType {
     try {
-      return this.#root.toBuffer(this.#root.fromString(json));
+      this.#wire ??= new WireType(this.#root);
+      return this.#wire;
     } catch (cause) {
-      throw new SchemaError('VALUE_INVALID', String(cause), { cause });
+      throw new SchemaError('VALUE_INVALID', `Cannot compile the schema: ${String(cause)}`, { cause });
     }
   }
 }
