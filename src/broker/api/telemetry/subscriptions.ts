@@ -3,7 +3,7 @@ import type { RE2JS } from 're2js';
 import { translateJavaRegex } from '../../../base/java-regex.ts';
 import { parseConfigValue } from '../../../config/definition.ts';
 import { clientMetricsConfigs } from '../../../config/tables/client-metrics.ts';
-import { compileBoundedPattern } from '../../../coordinator/runtime/bounded-pattern.ts';
+import { compileBoundedPattern } from '../../../base/bounded-pattern.ts';
 import {
   type ConfigEntries,
   ConfigResourceType,

@@ -10,7 +10,7 @@ import {
   ListTransactionsRequest,
   ListTransactionsResponse,
 } from '../../../protocol/messages/list-transactions.ts';
-import { compileBoundedPattern } from '../../../coordinator/runtime/bounded-pattern.ts';
+import { compileBoundedPattern } from '../../../base/bounded-pattern.ts';
 import { STATE_NAMES, type Transaction } from '../../../coordinator/transaction/transaction.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
 import { type ApiHandler, api } from '../../../server/dispatch-table.ts';

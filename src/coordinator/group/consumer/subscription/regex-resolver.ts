@@ -3,7 +3,7 @@ import { ErrorCode } from '../../../../base/errors.ts';
 import { CallbackTimer } from '../../../../base/timer-wheel.ts';
 import type { MetadataImage } from '../../../../metadata/metadata-image.ts';
 import type { TopicImage } from '../../../../metadata/topics/topics-image.ts';
-import { compileBoundedPattern } from '../../../runtime/bounded-pattern.ts';
+import { compileBoundedPattern } from '../../../../base/bounded-pattern.ts';
 import { type CoordinatorResult, EMPTY_RESULT, writeResult } from '../../../runtime/coordinator-result.ts';
 import { GROUP_LIMITS } from '../../group-config.ts';
 import type { GroupState } from '../../group-state.ts';
