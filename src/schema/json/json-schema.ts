@@ -1,21 +1,80 @@
 /** JSON Schemas. */
+import { isUtf8 } from 'node:buffer';
+import { DIFFERENT_SCHEMA_TYPE } from '../comparison.ts';
 import { type ParsedSchema, SchemaError, type SchemaSource } from '../format.ts';
-import { parseJson, printJson, sortKeys } from '../json-tree.ts';
+import { printBigDecimal, printLikeJackson } from '../jackson.ts';
+import { type Json, parseJson, printJson, sortKeys } from '../json-tree.ts';
+import { findIncompatibilities } from './compatibility.ts';
+import { Documents } from './documents.ts';
+import { loadSchema } from './loader.ts';
+import { annotation, type Subschema } from './subschema.ts';
+import { Validator } from './validator.ts';
 
-export function parseJsonSchema(source: SchemaSource): ParsedSchema {
-  const root = parseJson(source.text, 'SCHEMA_INVALID');
-  if (typeof root !== 'boolean' && !(root instanceof Map)) {
-    throw new SchemaError('SCHEMA_INVALID', 'A JSON Schema must be an object or a boolean');
+/**
+ * @param isStored accepts the patterns that only Java can parse
+ * @throws SchemaError `SCHEMA_INVALID`
+ */
+export function parseJsonSchema(source: SchemaSource, isStored = false): ParsedSchema {
+  const dependencies = new Map<string, Json>();
+  for (const [name, text] of source.dependencies) {
+    try {
+      dependencies.set(name, parseJson(text, 'SCHEMA_INVALID'));
+    } catch (cause) {
+      if (!(cause instanceof SchemaError)) throw cause;
+      throw new SchemaError('SCHEMA_INVALID', `Invalid reference ${name}: ${cause.message}`, { cause });
+    }
   }
-  const title = root instanceof Map ? root.get('title') : null;
-  return {
-    type: 'JSON',
-    name: typeof title === 'string' ? title : null,
-    canonicalText: printJson(root),
-    normalizedText: () => printJson(sortKeys(root)),
-    formattedText: () => null,
-    incompatibilitiesWith: () => [],
-    decode: (payload) => printJson(parseJson(payload.toString(), 'VALUE_INVALID')),
-    encode: (json) => Buffer.from(printJson(parseJson(json, 'VALUE_INVALID'))),
-  };
+  const documents = new Documents(parseJson(source.text, 'SCHEMA_INVALID'), dependencies);
+  return new JsonSchema(loadSchema(documents, isStored));
+}
+
+class JsonSchema implements ParsedSchema {
+  readonly type = 'JSON';
+  readonly name: string | null;
+  readonly canonicalText: string;
+  readonly #root: Subschema;
+  /** Compiled on first use, because a registry never needs it. */
+  #validator: Validator | undefined;
+
+  constructor(root: Subschema) {
+    const title = annotation(root, 'title');
+    this.name = typeof title === 'string' ? title : null;
+    this.canonicalText = printLikeJackson(root.source, printBigDecimal);
+    this.#root = root;
+  }
+
+  normalizedText(): string {
+    return printLikeJackson(sortKeys(this.#root.source), printBigDecimal);
+  }
+
+  formattedText(): null {
+    return null;
+  }
+
+  incompatibilitiesWith(writer: ParsedSchema): string[] {
+    if (!(writer instanceof JsonSchema)) return [DIFFERENT_SCHEMA_TYPE];
+    return findIncompatibilities(this.#root, writer.#root);
+  }
+
+  /** Does not validate: Confluent's serializers do not by default, so such records exist and must be readable. */
+  decode(payload: Buffer): string {
+    if (!isUtf8(payload)) throw new SchemaError('VALUE_INVALID', 'Invalid JSON: the data is not UTF-8');
+    const text = payload.toString();
+    parseJson(text, 'VALUE_INVALID');
+    return text;
+  }
+
+  encode(text: string): Buffer {
+    const json = parseJson(text, 'VALUE_INVALID');
+    try {
+      this.#validator ??= new Validator(this.#root);
+      this.#validator.validate(json, text.length);
+    } catch (cause) {
+      if (cause instanceof SchemaError) throw cause;
+      // For example, an unsupported pattern, or a `$ref` cycle that never descends into the value.
+      const reason = cause instanceof Error ? cause.message : String(cause);
+      throw new SchemaError('VALUE_INVALID', `Cannot validate the value: ${reason}`, { cause });
+    }
+    return Buffer.from(printJson(json));
+  }
 }

@@ -1,0 +1,204 @@
+/** Decides whether a JSON Schema accepts the data of another, by the rules of Confluent's strict policy. */
+import type { Budget } from '../budget.ts';
+import {
+  ComparisonAborted,
+  checkComparisonDepth,
+  incompatibilityMessage,
+  MAX_INCOMPATIBILITIES,
+  PairMap,
+  runComparison,
+} from '../comparison.ts';
+import { compareArrays, compareObjects } from './container-rules.ts';
+import { COMPATIBLE, type Comparer, type Differences, difference } from './difference.ts';
+import { UnsupportedPatternError } from './pattern.ts';
+import { type CombinedShape, type Shape, shapeOf } from './shape.ts';
+import { annotation, type Subschema } from './subschema.ts';
+import {
+  compareConstants,
+  compareEnums,
+  compareNumberKeywords,
+  compareStringKeywords,
+} from './value-rules.ts';
+
+export function findIncompatibilities(reader: Subschema, writer: Subschema): string[] {
+  return runComparison((budget) => {
+    try {
+      return new Comparison(budget)
+        .run(writer, reader)
+        .map(({ type, path, description }) =>
+          incompatibilityMessage(type, `${description} (path '#${path || '/'}')`),
+        );
+    } catch (error) {
+      throw error instanceof UnsupportedPatternError
+        ? new ComparisonAborted('PATTERN_UNSUPPORTED', error.message)
+        : error;
+    }
+  });
+}
+
+/** A pair whose comparison is in progress. A recursive use assumes that it is compatible. */
+interface Pending {
+  isAssumed: boolean;
+}
+
+class Comparison implements Comparer {
+  readonly budget: Budget;
+  readonly #incompatible = new PairMap<Shape, Differences>();
+  /** The pairs of this pass that are in progress or compatible. */
+  #visited = new PairMap<Shape, Pending>();
+  #hasWrongAssumption = false;
+  #depth = 0;
+
+  constructor(budget: Budget) {
+    this.budget = budget;
+  }
+
+  /** A wrong assumption can only hide differences, so passes repeat until one finds some or assumes right. */
+  run(writer: Subschema, reader: Subschema): Differences {
+    for (;;) {
+      this.#visited = new PairMap();
+      this.#hasWrongAssumption = false;
+      const differences = this.compare(writer, reader, '');
+      if (differences.length > 0 || !this.#hasWrongAssumption) return differences;
+    }
+  }
+
+  compare(writer: Subschema, reader: Subschema, path: string): Differences {
+    const differences = this.#compareShapes(shapeOf(writer), shapeOf(reader));
+    this.budget.spend(differences.length);
+    return differences.map((nested) => ({ ...nested, path: path + nested.path }));
+  }
+
+  #accepts(writer: Shape, reader: Shape): boolean {
+    return this.#compareShapes(writer, reader).length === 0;
+  }
+
+  #compareShapes(writer: Shape, reader: Shape): Differences {
+    this.budget.spend();
+    const known = this.#incompatible.get(writer, reader);
+    if (known !== undefined) return known;
+    const visited = this.#visited.get(writer, reader);
+    if (visited !== undefined) {
+      visited.isAssumed = true;
+      return COMPATIBLE;
+    }
+    const pending: Pending = { isAssumed: false };
+    this.#visited.set(writer, reader, pending);
+    checkComparisonDepth(++this.#depth);
+    const differences = this.#compareNew(writer, reader).slice(0, MAX_INCOMPATIBILITIES);
+    this.#depth--;
+    if (differences.length === 0) return COMPATIBLE;
+    this.#incompatible.set(writer, reader, differences);
+    this.#hasWrongAssumption ||= pending.isAssumed;
+    return differences;
+  }
+
+  #compareNew(writer: Shape, reader: Shape): Differences {
+    if (writer.kind === 'ref' || reader.kind === 'ref')
+      return this.#compareShapes(follow(writer), follow(reader));
+    if (writer.kind === 'combined' && reader.kind === 'combined')
+      return this.#compareCombined(writer, reader);
+    if (reader.kind === 'combined' && (reader.combinator !== 'allOf' || reader.options.length === 1)) {
+      if (reader.options.some((option) => this.#accepts(writer, option))) return COMPATIBLE;
+    }
+    if (writer.kind === 'combined' && (writer.combinator === 'allOf' || writer.options.length === 1)) {
+      if (writer.options.some((option) => this.#accepts(option, reader))) return COMPATIBLE;
+    }
+    if (isNumeric(writer) && isNumeric(reader)) {
+      const keywords = compareNumberKeywords(writer.schema, reader.schema);
+      if (writer.kind === 'integer' || reader.kind === 'number') return keywords;
+      return [...keywords, ...difference('TYPE_NARROWED', '', 'The type changed from number to integer')];
+    }
+    if (writer.kind === reader.kind) return this.#compareKeywords(writer.kind, writer.schema, reader.schema);
+    if (writer.kind === 'false' || reader.kind === 'empty') return COMPATIBLE;
+    // Kafka Connect has changed the JSON type that it uses for bytes.
+    if ([writer, reader].every(({ schema }) => annotation(schema, 'connect.type') === 'bytes'))
+      return COMPATIBLE;
+    return difference('TYPE_CHANGED', '', `The type changed from ${describe(writer)} to ${describe(reader)}`);
+  }
+
+  #compareKeywords(kind: Shape['kind'], writer: Subschema, reader: Subschema): Differences {
+    switch (kind) {
+      case 'string':
+        return compareStringKeywords(writer, reader);
+      case 'enum':
+        return compareEnums(writer, reader, this.budget);
+      case 'const':
+        return compareConstants(writer, reader);
+      case 'object':
+        return compareObjects(writer, reader, this);
+      case 'array':
+        return compareArrays(writer, reader, this);
+      case 'not': {
+        const [before, after] = [writer.applicators.not as Subschema, reader.applicators.not as Subschema];
+        if (this.#accepts(shapeOf(after), shapeOf(before))) return COMPATIBLE;
+        return difference('NOT_TYPE_EXTENDED', '/not', 'The reader schema excludes more values');
+      }
+      default:
+        return COMPATIBLE;
+    }
+  }
+
+  #compareCombined(writer: CombinedShape, reader: CombinedShape): Differences {
+    const [before, after] = [writer.options.length, reader.options.length];
+    const isAllowed =
+      writer.combinator === reader.combinator ||
+      reader.combinator === 'anyOf' ||
+      (before === 1 && (after === 1 || reader.combinator === 'oneOf')) ||
+      (after === 1 && writer.combinator === 'allOf');
+    if (!isAllowed)
+      return difference('COMBINED_TYPE_CHANGED', '', `${writer.combinator} became ${reader.combinator}`);
+    const differences: Differences[] = [];
+    if (before < after && reader.combinator === 'allOf') {
+      differences.push(
+        difference('PRODUCT_TYPE_EXTENDED', '', 'The reader schema combines more constraints'),
+      );
+    }
+    if (before > after && writer.combinator !== 'allOf') {
+      differences.push(difference('SUM_TYPE_NARROWED', '', 'The reader schema has fewer alternatives'));
+    }
+    if (this.#countMatches(writer.options, reader.options) < Math.min(before, after)) {
+      const description = `The subschemas of ${reader.combinator} cannot be paired with compatible ones`;
+      differences.push(difference('COMBINED_TYPE_SUBSCHEMAS_CHANGED', '', description));
+    }
+    return differences.flat();
+  }
+
+  /** The size of a maximum matching between compatible options, found with augmenting paths. */
+  #countMatches(writers: readonly Shape[], readers: readonly Shape[]): number {
+    const owners = new Map<Shape, Shape>();
+    const assign = (writer: Shape, start: number, tried: Set<Shape>): boolean => {
+      // Options rarely move, so free ones near the same position come first.
+      for (const wantsFree of [true, false]) {
+        for (let offset = 0; offset < readers.length; offset++) {
+          this.budget.spend();
+          const reader = readers[(start + offset) % readers.length] as Shape;
+          const owner = owners.get(reader);
+          if ((owner === undefined) !== wantsFree || tried.has(reader) || !this.#accepts(writer, reader))
+            continue;
+          checkComparisonDepth(++this.#depth);
+          const isAvailable = owner === undefined || assign(owner, start, tried.add(reader));
+          this.#depth--;
+          if (!isAvailable) continue;
+          owners.set(reader, writer);
+          return true;
+        }
+      }
+      return false;
+    };
+    return writers.filter((writer, index) => assign(writer, index, new Set())).length;
+  }
+}
+
+function follow(shape: Shape): Shape {
+  return shape.kind === 'ref' ? shapeOf(shape.target) : shape;
+}
+
+function isNumeric(shape: Shape): boolean {
+  return shape.kind === 'number' || shape.kind === 'integer';
+}
+
+function describe(shape: Shape): string {
+  if (shape.kind === 'combined') return shape.combinator;
+  return shape.kind === 'empty' ? 'any' : shape.kind;
+}
