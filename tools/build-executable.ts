@@ -22,7 +22,13 @@ const PLATFORM = `${process.platform}-${process.arch}`;
 const CODEC_PACKAGES = ['snappy', 'lz4-napi'];
 
 interface Bundler {
-  bundleStandalone(options: { root: string; outfile: string; packages: string[] }): Promise<string>;
+  readonly gatewayFiles: readonly string[];
+  bundleStandalone(options: {
+    root: string;
+    outfile: string;
+    assetDirectory: string;
+    packages: string[];
+  }): Promise<string>;
 }
 interface Postject {
   inject(file: string, name: string, data: Buffer, options: Record<string, string>): Promise<void>;
@@ -61,8 +67,18 @@ const [main, blob, config] = ['js', 'blob', 'json'].map((type) => join(directory
 ];
 mkdirSync(directory, { recursive: true });
 const bundler = (await import(new URL('bundle.mjs', import.meta.url).href)) as Bundler;
-const licenses = await bundler.bundleStandalone({ root: ROOT, outfile: main, packages: CODEC_PACKAGES });
-const settings = { main: 'odradek.sea.js', output: blob, assets: nativeAssets(), useCodeCache: true };
+const assetDirectory = join(directory, 'odradek.sea.assets');
+const licenses = await bundler.bundleStandalone({
+  root: ROOT,
+  outfile: main,
+  assetDirectory,
+  packages: CODEC_PACKAGES,
+});
+const assets = {
+  ...nativeAssets(),
+  ...Object.fromEntries(bundler.gatewayFiles.map((name) => [name, join(assetDirectory, name)])),
+};
+const settings = { main: 'odradek.sea.js', output: blob, assets, useCodeCache: true };
 writeFileSync(config, JSON.stringify({ ...settings, disableExperimentalSEAWarning: true }));
 execFileSync(process.execPath, ['--experimental-sea-config', config], { cwd: directory, stdio: 'pipe' });
 copyFileSync(process.execPath, executable);
@@ -74,7 +90,7 @@ await postject.inject(executable, 'NODE_SEA_BLOB', readFileSync(blob), {
   machoSegmentName: 'NODE_SEA',
 });
 if (process.platform === 'darwin') execFileSync('codesign', ['--sign', '-', executable]);
-for (const path of [main, blob, config]) rmSync(path);
+for (const path of [main, blob, config, assetDirectory]) rmSync(path, { recursive: true });
 const ownLicense = `Odradek\n\n${readFileSync(join(ROOT, 'LICENSE'), 'utf8')}`;
 writeFileSync(join(directory, 'licenses.txt'), [ownLicense, nodeLicense(), licenses].join('\n\n'));
 console.log(executable);

@@ -1,6 +1,7 @@
 // Bundles src/ into dist/ when a source file has changed. dist/odradek.mjs is the CLI launcher, which runs
-// dist/program.js, and dist/index.mjs is the package entry point. The addon binaries are copied to dist/ as
-// well. A release build also includes type declarations.
+// dist/program.js, and dist/index.mjs is the package entry point. dist/gateway.cjs and dist/console/ are the
+// gateway's worker script and browser application. The addon binaries are copied to dist/ as well. A release
+// build also includes type declarations.
 import { createHash } from 'node:crypto';
 import {
   chmodSync,
@@ -21,7 +22,20 @@ const nativePackages = ['snappy', 'lz4-napi'];
  * Only commander is bundled, because every startup needs it. The other packages are loaded from the user's
  * node_modules, so that `npm audit` reports them and `overrides` can replace them.
  */
-const external = [...nativePackages, 'jose', 'node-forge', 'protobufjs', 're2js'];
+const external = [
+  ...nativePackages,
+  '@hono/node-server',
+  'ajv',
+  'ajv-draft-04',
+  'ajv-formats',
+  'avsc',
+  'hono',
+  'jose',
+  'node-forge',
+  'protobufjs',
+  're2js',
+  'zod',
+];
 
 /**
  * Modules that the bundle loads on first use to speed up startup, with the names imported from each. The
@@ -59,11 +73,13 @@ const lazyModules = {
 function sourceHash(root, addons) {
   const hash = createHash('sha256');
   const add = (path) => hash.update(path.slice(root.length)).update(readFileSync(path));
-  for (const entry of readdirSync(join(root, 'src'), { recursive: true }).sort((a, b) => (a < b ? -1 : 1))) {
-    const path = join(root, 'src', entry);
-    const isTestCode = entry.endsWith('.test.ts') || entry.split(/[\\/]/).includes('testing');
-    if (entry.endsWith('.ts') && !isTestCode) add(path);
-  }
+  for (const folder of ['src', 'console'])
+    for (const entry of readdirSync(join(root, folder), { recursive: true }).sort((a, b) =>
+      a < b ? -1 : 1,
+    )) {
+      const isTestCode = entry.endsWith('.test.ts') || entry.split(/[\\/]/).includes('testing');
+      if (/\.(tsx?|css|svg)$/.test(entry) && !isTestCode) add(join(root, folder, entry));
+    }
   for (const path of [
     'package.json',
     'tools/bundle.mjs',
@@ -138,19 +154,47 @@ function programOptions(root, define = {}) {
   };
 }
 
+/** The files that `bundleGateway` writes. They are loaded only if the console or schema registry is enabled. */
+export const gatewayFiles = ['gateway.cjs', 'console/app.js', 'console/app.css'];
+
+/** Bundles the gateway's worker script and the browser application into `directory`. */
+function bundleGateway(build, options, directory) {
+  const root = options.absWorkingDir;
+  return [
+    build({
+      ...options,
+      entryPoints: [join(root, 'src/gateway/worker.ts')],
+      outfile: join(directory, 'gateway.cjs'),
+    }),
+    build({
+      bundle: true,
+      metafile: true,
+      absWorkingDir: root,
+      entryPoints: { app: join(root, 'console/main.tsx') },
+      outdir: join(directory, 'console'),
+      format: 'esm',
+      target: ['chrome120', 'firefox121', 'safari17.4'],
+      loader: { '.svg': 'dataurl' },
+      minify: true,
+      logLevel: 'warning',
+    }),
+  ];
+}
+
 /**
  * Bundles the CLI with all of its JavaScript dependencies, for a single executable.
- * @param {{ root: string, outfile: string, packages: string[] }} options `packages` are embedded separately
+ * @param {{ root: string, outfile: string, assetDirectory: string, packages: string[] }} options
+ * `assetDirectory` receives `gatewayFiles`, and `packages` are embedded separately
  * @returns the license texts
  */
-export async function bundleStandalone({ root, outfile, packages }) {
+export async function bundleStandalone({ root, outfile, assetDirectory, packages }) {
   const { build } = await import('esbuild');
-  const built = await build({
-    ...programOptions(root, { ODRADEK_EXECUTABLE: 'true' }),
-    external: nativePackages,
-    outfile,
-  });
-  return licenseTexts(root, [built], packages);
+  const options = { ...programOptions(root, { ODRADEK_EXECUTABLE: 'true' }), external: nativePackages };
+  const built = await Promise.all([
+    build({ ...options, outfile }),
+    ...bundleGateway(build, options, assetDirectory),
+  ]);
+  return licenseTexts(root, built, packages);
 }
 
 /**
@@ -194,6 +238,7 @@ export async function bundle({ root, release = false, addons = [], log = () => {
       banner: { js: '(function (exports, require, module, __filename, __dirname, odradekSaveCodeCache) {' },
       footer: { js: '})' },
     }),
+    ...bundleGateway(build, programOptions(root), dist),
   ]);
   writeFileSync(join(dist, 'licenses.txt'), licenseTexts(root, built));
   copyFileSync(join(root, 'tools/package/index.cjs'), join(dist, 'index.cjs'));

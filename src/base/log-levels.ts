@@ -24,6 +24,7 @@ const AREAS: Readonly<Record<AreaOf<LogEvent>, true>> = {
   connection: true,
   controller: true,
   coordinator: true,
+  gateway: true,
   index: true,
   log: true,
   log_dir: true,

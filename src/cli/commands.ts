@@ -48,6 +48,11 @@ export const COMMANDS: readonly LazyCommand[] = [
     load: async () => (await import('./quotas/command.ts')).quotasCommand(),
   },
   {
+    name: 'console',
+    summary: 'Serve the web console and HTTP API for any Kafka cluster',
+    load: async () => (await import('./console/command.ts')).consoleCommand(),
+  },
+  {
     name: 'certificates',
     summary: 'Generate a CA and TLS certificates for development',
     load: async () => (await import('./certificates/command.ts')).certificatesCommand(),

@@ -37,6 +37,8 @@ export interface ClientOptions {
    * Connect to the first bootstrap address in place of every advertised listener. For single-broker clusters.
    */
   readonly ignoreAdvertisedListeners?: boolean;
+  /** Addresses to use in place of the advertised ones, as `host:port` by broker ID. */
+  readonly brokerAddresses?: ReadonlyMap<number, string>;
   /**
    * The bootstrap addresses are controller listeners (KIP-919). The metadata then lists controllers instead
    * of brokers and has no topics.
@@ -79,6 +81,7 @@ export class Cluster {
   readonly #maxResponseBytes: number;
   readonly #bootstrap: readonly Address[];
   readonly #ignoreAdvertisedListeners: boolean;
+  readonly #brokerAddresses: ReadonlyMap<number, Address>;
   readonly #bootstrapsFromControllers: boolean;
   readonly #isDryRun: boolean;
   readonly #security: PeerSecurity | undefined;
@@ -96,6 +99,9 @@ export class Cluster {
     this.#maxResponseBytes = options.maxResponseBytes ?? DEFAULT_MAX_RESPONSE_BYTES;
     this.#bootstrap = options.bootstrap.map(parseAddress);
     this.#ignoreAdvertisedListeners = options.ignoreAdvertisedListeners ?? false;
+    this.#brokerAddresses = new Map(
+      [...(options.brokerAddresses ?? [])].map(([nodeId, address]) => [nodeId, parseAddress(address)]),
+    );
     this.#bootstrapsFromControllers = options.bootstrapsFromControllers ?? false;
     this.#isDryRun = options.dryRun ?? false;
     this.#security = options.security;
@@ -155,8 +161,9 @@ export class Cluster {
     return this.#connections.get(keyOf(this.#addressOf(broker)))?.pendingRequestCount ?? 0;
   }
 
-  #addressOf(broker: Address): Address {
-    return this.#ignoreAdvertisedListeners ? (this.#bootstrap[0] as Address) : broker;
+  #addressOf(broker: Address & { readonly nodeId: number }): Address {
+    if (this.#ignoreAdvertisedListeners) return this.#bootstrap[0] as Address;
+    return this.#brokerAddresses.get(broker.nodeId) ?? broker;
   }
 
   /**

@@ -11,6 +11,7 @@ import { missingPlugins } from './validation/plugins.ts';
 import { type ProviderSources, resolveDynamicVariables } from './sources/providers.ts';
 import { type ParsedSettings, parseSettings, suggestsSetting } from './validation/parse-settings.ts';
 import { checkConstraints } from './validation/constraints.ts';
+import { checkGateway } from './validation/gateway-rules.ts';
 import { parseServers, parseVoters, type QuorumServer, type QuorumVoter } from './quorum-voters.ts';
 import { formatProblem, configError, DEVELOPMENT_ORIGIN, type Settings, redactSecrets } from './settings.ts';
 import { defaultThreadCount, isIoThreadConfig } from './thread-counts.ts';
@@ -107,6 +108,7 @@ export class BrokerConfig implements ConfigReader {
       (problem) => report('max.connections.per.ip.overrides', problem),
     );
     checkConstraints(this, report);
+    checkGateway(this, this.listeners.broker, report);
     const unsupported = findUnsupported(this, this.listeners, this.quorumVoters);
 
     for (const [name, problem] of unsupported) report(name, problem);
@@ -215,6 +217,11 @@ export class BrokerConfig implements ConfigReader {
 
   get isBroker(): boolean {
     return this.get('process.roles').includes('broker');
+  }
+
+  /** Whether the console or the schema registry is enabled. */
+  get hasGateway(): boolean {
+    return this.get('odradek.console.enable') || this.get('odradek.schema.registry.enable');
   }
 
   get isController(): boolean {

@@ -1,10 +1,13 @@
 import { BrokerError } from '../base/broker-error.ts';
+import type { Logger } from '../base/logger.ts';
 import { Random } from '../base/random.ts';
 import { configureForHost } from '../config/advertised-host.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { developmentConfig } from '../config/sources/development-profile.ts';
 import { formatAddress } from '../config/endpoints.ts';
 import { checkMembership } from '../config/validation/quorum-rules.ts';
+import type { GatewayThread } from '../gateway/host/gateway-thread.ts';
+import { startNodeGateway } from '../gateway/host/node-gateway.ts';
 import { canonicalHostName } from '../io/node/canonical-host.ts';
 import { entropy } from '../io/node/entropy.ts';
 import { hasSoleVoter, isFormatted, isLocalHost } from '../io/process/host-info.ts';
@@ -20,14 +23,22 @@ import { Cluster, type ClusterOptions } from './cluster.ts';
 import { addFault, type FaultOptions, type PendingFault } from './faults.ts';
 import { closePorts, removeTree, temporaryDirectory } from './node-ports.ts';
 import { EmbeddedClient } from './embedded-client.ts';
+import { gatewayUrl } from './gateway-url.ts';
 import type { ProducedRecord, Producible, RecordsOptions, TopicRecord } from './records.ts';
-import { toNewTopics, toSettingStrings, START_OPTIONS, type StartOptions } from './start-options.ts';
+import {
+  gatewaySettings,
+  toNewTopics,
+  toSettingStrings,
+  START_OPTIONS,
+  type StartOptions,
+} from './start-options.ts';
 import { warnUnknownOptions } from './unknown-options.ts';
 
 interface BrokerResources {
   readonly node: Node;
   readonly ports: Ports;
   readonly config: BrokerConfig;
+  readonly logger: Logger;
   readonly keepAlive: ProcessKeepAlive;
   readonly dataDirectory: string;
   readonly isTemporary: boolean;
@@ -48,6 +59,7 @@ export class Broker {
   readonly #resources: BrokerResources;
   readonly #client: EmbeddedClient;
   readonly #removeExitHooks: () => void;
+  #gateway: GatewayThread | null = null;
   #closing: Promise<void> | null = null;
 
   /** Use `Broker.start` instead. */
@@ -90,6 +102,14 @@ export class Broker {
         broker.ref();
       try {
         if (topics.length > 0) await broker.#client.createTopics(topics);
+        const { config, node, ports, logger } = broker.#resources;
+        if (config.hasGateway)
+          broker.#gateway = await startNodeGateway(
+            config,
+            [{ config, addresses: node.addresses }],
+            ports.clock,
+            logger,
+          );
       } catch (error) {
         await broker.close();
         throw error;
@@ -104,6 +124,22 @@ export class Broker {
    */
   static async startCluster(options: ClusterOptions = {}): Promise<Cluster> {
     return await Cluster.start(options);
+  }
+
+  /**
+   * The value to use for a client's `schema.registry.url`.
+   * @throws BrokerError `NOT_ENABLED` without the `schemaRegistry` option
+   */
+  get schemaRegistryUrl(): string {
+    return gatewayUrl(this.#gateway?.urls, 'schemaRegistry');
+  }
+
+  /**
+   * The console's URL, which ends with a slash. The HTTP API is under `api/v1`.
+   * @throws BrokerError `NOT_ENABLED` without the `console` option
+   */
+  get consoleUrl(): string {
+    return gatewayUrl(this.#gateway?.urls, 'console');
   }
 
   /**
@@ -197,6 +233,7 @@ export class Broker {
   async #close(): Promise<void> {
     this.unref();
     this.#client.close();
+    await this.#gateway?.close();
     await this.#resources.node.close();
     await closePorts(this.#resources.ports);
     this.#removeData();
@@ -230,6 +267,7 @@ async function startNode(options: StartOptions, keepAlive: ProcessKeepAlive): Pr
       node,
       ports,
       config,
+      logger,
       keepAlive,
       dataDirectory,
       isTemporary,
@@ -245,6 +283,7 @@ async function startNode(options: StartOptions, keepAlive: ProcessKeepAlive): Pr
 async function buildConfig(options: StartOptions, dataDirectory: string): Promise<BrokerConfig> {
   const settings = {
     listeners: `PLAINTEXT://127.0.0.1:${options.port ?? 0}`,
+    ...gatewaySettings(options),
     ...toSettingStrings(options.settings ?? {}),
     'log.dir': dataDirectory,
   };

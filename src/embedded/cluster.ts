@@ -1,4 +1,5 @@
 import { BrokerError } from '../base/broker-error.ts';
+import type { Logger } from '../base/logger.ts';
 import { Random } from '../base/random.ts';
 import { configureForHost } from '../config/advertised-host.ts';
 import { BrokerConfig } from '../config/broker-config.ts';
@@ -12,6 +13,8 @@ import {
 } from '../config/sources/local-cluster.ts';
 import { resolveVariables } from '../config/sources/providers.ts';
 import { overlay, type Settings, settingsFrom } from '../config/settings.ts';
+import type { GatewayThread } from '../gateway/host/gateway-thread.ts';
+import { startNodeGateway } from '../gateway/host/node-gateway.ts';
 import type { DiskLock } from '../io/disk.ts';
 import { canonicalHostName } from '../io/node/canonical-host.ts';
 import { entropy } from '../io/node/entropy.ts';
@@ -27,8 +30,15 @@ import { clientListener } from './client-listener.ts';
 import { ClusterNode } from './cluster-node.ts';
 import { closePorts, removeTree, temporaryDirectory } from './node-ports.ts';
 import { EmbeddedClient } from './embedded-client.ts';
+import { gatewayUrl } from './gateway-url.ts';
 import type { ProducedRecord, Producible, RecordsOptions, TopicRecord } from './records.ts';
-import { toNewTopics, toSettingStrings, START_OPTIONS, type StartOptions } from './start-options.ts';
+import {
+  gatewaySettings,
+  toNewTopics,
+  toSettingStrings,
+  START_OPTIONS,
+  type StartOptions,
+} from './start-options.ts';
 import { type OptionNames, warnUnknownOptions } from './unknown-options.ts';
 
 /** Options for `Broker.startCluster`. The inherited options apply to the whole cluster. */
@@ -45,7 +55,9 @@ export interface ClusterOptions extends StartOptions {
 }
 
 interface ClusterResources {
+  readonly sharedConfig: BrokerConfig;
   readonly configs: readonly BrokerConfig[];
+  readonly logger: Logger;
   readonly nodes: readonly ClusterNode[];
   /** The I/O interfaces of the built-in client. Each node creates its own. */
   readonly ports: Ports;
@@ -68,6 +80,7 @@ export class Cluster {
   readonly #resources: ClusterResources;
   readonly #client: EmbeddedClient;
   readonly #removeExitHooks: () => void;
+  #gateway: GatewayThread | null = null;
   #closing: Promise<void> | null = null;
 
   private constructor(resources: ClusterResources) {
@@ -101,12 +114,32 @@ export class Cluster {
       try {
         await Promise.all(cluster.nodes.map((node) => node.start()));
         if (topics.length > 0) await cluster.#client.createTopics(topics);
+        const { sharedConfig, configs, ports, logger } = cluster.#resources;
+        const nodes = configs.map((config) => ({ config }));
+        if (sharedConfig.hasGateway)
+          cluster.#gateway = await startNodeGateway(sharedConfig, nodes, ports.clock, logger);
       } catch (error) {
         await cluster.close().catch(() => undefined);
         throw error;
       }
       return cluster;
     });
+  }
+
+  /**
+   * The value to use for a client's `schema.registry.url`.
+   * @throws BrokerError `NOT_ENABLED` without the `schemaRegistry` option
+   */
+  get schemaRegistryUrl(): string {
+    return gatewayUrl(this.#gateway?.urls, 'schemaRegistry');
+  }
+
+  /**
+   * The console's URL, which ends with a slash. The HTTP API is under `api/v1`.
+   * @throws BrokerError `NOT_ENABLED` without the `console` option
+   */
+  get consoleUrl(): string {
+    return gatewayUrl(this.#gateway?.urls, 'console');
   }
 
   /**
@@ -160,6 +193,7 @@ export class Cluster {
     const { ports, lock } = this.#resources;
     this.unref();
     this.#client.close();
+    await this.#gateway?.close();
     // All brokers leave the cluster before any node stops, because leaving needs a working controller quorum.
     await Promise.all(this.nodes.map((node) => node.leave()));
     await Promise.all(this.nodes.map((node) => node.stop()));
@@ -208,7 +242,7 @@ async function prepareCluster(
     const nodes = configs.map(
       (config) => new ClusterNode({ config, keepAlive, logger: logger.child({ nodeId: config.nodeId }) }),
     );
-    return { configs, nodes, ports, lock, keepAlive, dataDirectory, isTemporary };
+    return { sharedConfig, configs, logger, nodes, ports, lock, keepAlive, dataDirectory, isTemporary };
   } catch (error) {
     await closePorts(ports);
     if (isTemporary) removeTree(ports, dataDirectory);
@@ -220,6 +254,7 @@ function buildSettings(options: ClusterOptions, directory: string, nodeCount: nu
   const explicit = settingsFrom(
     {
       listeners: `PLAINTEXT://127.0.0.1:${options.port ?? 0}`,
+      ...gatewaySettings(options),
       ...toSettingStrings(options.settings ?? {}),
       'log.dir': directory,
     },

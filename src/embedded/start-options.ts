@@ -35,6 +35,10 @@ export interface StartOptions {
    * `dataDirectory` are left unchanged.
    */
   readonly topics?: readonly string[] | Readonly<Record<string, TopicOptions>>;
+  /** Whether to serve a schema registry, on a free port unless one is given. See `schemaRegistryUrl`. */
+  readonly schemaRegistry?: boolean | { readonly port?: number };
+  /** Whether to serve the web console and the HTTP API, on a free port unless one is given. See `consoleUrl`. */
+  readonly console?: boolean | { readonly port?: number };
   /** Destination for the broker's logs, such as `console`. Logging is disabled by default. */
   readonly logger?: LoggerLike;
   /**
@@ -49,6 +53,8 @@ export const START_OPTIONS: OptionNames<StartOptions> = {
   dataDirectory: true,
   settings: true,
   topics: true,
+  schemaRegistry: true,
+  console: true,
   logger: true,
   keepAlive: true,
 };
@@ -64,6 +70,19 @@ export function toSettingStrings(settings: SettingValues): Record<string, string
   const unknown = unknownSettingMessages(settingsFrom(strings, 'given'));
   if (problems.length + unknown.length > 0) throw configError([...problems, ...unknown]);
   return strings;
+}
+
+/** Converts the `console` and `schemaRegistry` options to settings. */
+export function gatewaySettings(options: StartOptions): Record<string, string> {
+  const settingsOf = (prefix: string, option: StartOptions['console']): Record<string, string> => {
+    if (!option) return {};
+    const port = option === true ? 0 : (option.port ?? 0);
+    return { [`${prefix}.enable`]: 'true', [`${prefix}.port`]: String(port) };
+  };
+  return {
+    ...settingsOf('odradek.console', options.console),
+    ...settingsOf('odradek.schema.registry', options.schemaRegistry),
+  };
 }
 
 /**

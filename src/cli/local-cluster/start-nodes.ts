@@ -13,6 +13,7 @@ import {
 } from '../../config/sources/local-cluster.ts';
 import { formatProperties } from '../../config/sources/properties.ts';
 import { configError, type Settings } from '../../config/settings.ts';
+import { startNodeGateway } from '../../gateway/host/node-gateway.ts';
 import type { Disk } from '../../io/disk.ts';
 import { ChildProgram } from '../../io/process/child-program.ts';
 import { freePorts } from '../../io/node/free-ports.ts';
@@ -32,6 +33,7 @@ import { UsageError, parseInteger } from '../command-options.ts';
 import { EXIT_FAILURE, EXIT_USAGE } from '../exit-codes.ts';
 import { formatError } from '../output/format-error.ts';
 import { resolveConfig, readNodeSettings } from '../start/node-config.ts';
+import { gatewayHints } from '../start/gateway-hints.ts';
 import { openListenerWarnings } from '../start/open-listeners.ts';
 import { createProcessLogger } from '../start/process-logger.ts';
 import { loadSecureMode } from '../start/load-secure-mode.ts';
@@ -52,7 +54,6 @@ interface ClusterPlan {
 /** Starts the nodes. The process then runs until it is signaled or the last node exits. */
 export async function startNodes(flags: StartFlags, count: string): Promise<void> {
   setProcessTitle('odradek');
-  const err = lineSink('stderr');
   const plan = await exitOnError(planNodes(flags, count), EXIT_USAGE);
   if (flags.check === true) {
     await printSettings(plan);
@@ -69,6 +70,9 @@ export async function startNodes(flags: StartFlags, count: string): Promise<void
   // The directory lock is held until the process exits.
   await exitOnError(prepareLocalCluster(layout), EXIT_FAILURE);
   await exitOnError(writeFiles(ports, plan), EXIT_FAILURE);
+  const gateway = shared.hasGateway
+    ? await exitOnError(startNodeGateway(shared, nodes, ports.clock, logger), EXIT_FAILURE)
+    : null;
 
   const listeners = configs.flatMap((config) => config.listeners.advertised);
   const addresses = listeners.map(formatAddress);
@@ -98,7 +102,7 @@ export async function startNodes(flags: StartFlags, count: string): Promise<void
       if (!isHumanReadable) return;
       const out = lineSink('stdout');
       const lines = instructions?.lines ?? [`  Connect Kafka clients to ${addresses.join()}`];
-      lines.forEach(out);
+      [...lines, ...gatewayHints(gateway?.urls)].forEach((line) => out(line));
       out(`  Data directory: ${directory}. Press Ctrl-C to stop all nodes.`);
       out(`  To simulate a node crash: kill -9 $(cat ${directory}/${nodeDirectoryName(1)}.pid)`);
     },
@@ -109,15 +113,15 @@ export async function startNodes(flags: StartFlags, count: string): Promise<void
       command: `odradek start --config ${settingsFile(directory, nodeId)}`,
     })),
   );
+}
 
-  /** Awaits `promise`. If it rejects, prints the error and exits with `code`. */
-  async function exitOnError<T>(promise: Promise<T>, code: number): Promise<T> {
-    try {
-      return await promise;
-    } catch (error) {
-      for (const line of formatError(error)) err(line);
-      return exit(code);
-    }
+/** Awaits `promise`. If it rejects, prints the error and exits with `code`. */
+async function exitOnError<T>(promise: Promise<T>, code: number): Promise<T> {
+  try {
+    return await promise;
+  } catch (error) {
+    for (const line of formatError(error)) lineSink('stderr')(line);
+    return exit(code);
   }
 }
 

@@ -6,7 +6,7 @@ import { decodePropertiesFile, parseProperties } from '../../config/sources/prop
 import { lineSink, readSmallFile } from '../../io/process/process.ts';
 import { providerSources } from '../../io/process/provider-sources.ts';
 import type { TlsReport } from '../../io/tls.ts';
-import { clientSecurity } from '../../node/client-security.ts';
+import { clientSecurity } from '../../security/client-security.ts';
 import { UsageError } from '../command-options.ts';
 
 /** If a key is repeated, the last value wins. */

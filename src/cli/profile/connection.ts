@@ -41,6 +41,15 @@ export interface ConnectionSettings {
  * @throws BrokerError if a file cannot be read
  */
 export function resolveConnection(flags: ConnectionFlags): ConnectionSettings {
+  const { source, ...addresses } = resolveConnectionProperties(flags);
+  const security = source === null ? UNSECURED : createSecurity(source.properties, source.origin);
+  return { ...addresses, security };
+}
+
+/** Like `resolveConnection`, but returns the client properties, if there are any, without interpreting them. */
+export function resolveConnectionProperties(
+  flags: ConnectionFlags,
+): Omit<ConnectionSettings, 'security'> & { readonly source: PropertiesSource | null } {
   const { bootstrapServer = [], commandConfig, profile } = flags;
   if (commandConfig !== undefined && profile !== undefined)
     throw new UsageError('--profile and --command-config are mutually exclusive; specify only one');
@@ -53,30 +62,26 @@ export function resolveConnection(flags: ConnectionFlags): ConnectionSettings {
           origin: source === null ? '-X' : `${source.origin} with -X`,
         };
   const explicit = withInline(readExplicitProperties(flags));
-  // Lazy, because `-X` may be valid only together with the current profile.
-  const security = (): PeerSecurity =>
-    explicit === null ? UNSECURED : createSecurity(explicit.properties, explicit.origin);
   const fromFlag = parseAddresses('--bootstrap-server', bootstrapServer);
   const controllers = parseControllerAddresses(flags.bootstrapController ?? []);
   if (controllers.length > 0) {
     if (fromFlag.length === 0)
-      return { bootstrap: controllers, origin: '', bootstrapsFromControllers: true, security: security() };
+      return { bootstrap: controllers, origin: '', bootstrapsFromControllers: true, source: explicit };
     throw new UsageError(
       '--bootstrap-server and --bootstrap-controller are mutually exclusive; specify only one',
     );
   }
-  if (fromFlag.length > 0) return { bootstrap: fromFlag, origin: '', security: security() };
+  if (fromFlag.length > 0) return { bootstrap: fromFlag, origin: '', source: explicit };
   const fromProperties = explicit === null ? null : bootstrapFromProperties(explicit);
-  if (fromProperties !== null) return { ...fromProperties, security: security() };
+  if (fromProperties !== null) return { ...fromProperties, source: explicit };
   const fromEnv = parseAddresses(BOOTSTRAP_ENV_VAR, [environment()[BOOTSTRAP_ENV_VAR] ?? '']);
-  if (fromEnv.length > 0) return { bootstrap: fromEnv, origin: BOOTSTRAP_ENV_VAR, security: security() };
+  if (fromEnv.length > 0) return { bootstrap: fromEnv, origin: BOOTSTRAP_ENV_VAR, source: explicit };
   const current = (commandConfig ?? profile) === undefined ? withInline(readCurrentProfile()) : null;
   if (current !== null) {
     const fromProfile = bootstrapFromProperties(current);
-    if (fromProfile !== null)
-      return { ...fromProfile, security: createSecurity(current.properties, current.origin) };
+    if (fromProfile !== null) return { ...fromProfile, source: current };
   }
-  return { bootstrap: [DEFAULT_ADDRESS], origin: '', security: security() };
+  return { bootstrap: [DEFAULT_ADDRESS], origin: '', source: explicit };
 }
 
 interface PropertiesSource {

@@ -7,6 +7,7 @@ import { type Example, withExamples } from '../help-examples.ts';
 
 const EXAMPLES: readonly Example[] = [
   ['Start a development broker on 127.0.0.1:9092', 'odradek start'],
+  ['Also serve the web console and a schema registry', 'odradek start --console --schema-registry'],
   ['Start a three-node cluster with TLS and ACLs', 'odradek start --nodes 3 --secure'],
   [
     'Validate a Kafka properties file without starting the broker',
@@ -33,6 +34,10 @@ export function startCommand(): Command {
       collect,
     )
     .option('--admin-port <port>', 'serve /metrics and the health probes over HTTP on this port')
+    .option('--console', 'serve the web console and the HTTP API')
+    .option('--console-port <port>', 'port of the console, or 0 for any free port (default: 8080)')
+    .option('--schema-registry', 'serve a Confluent-compatible schema registry')
+    .option('--schema-registry-port <port>', 'port of the registry, or 0 for any free port (default: 8081)')
     .option(
       '--nodes <count>',
       'start a development cluster of this many nodes on consecutive ports starting at --port (default ' +

@@ -4,10 +4,12 @@ import type { Logger } from '../../base/logger.ts';
 import { VERSION } from '../../base/version.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { formatAddress, type ListenerEndpoint } from '../../config/endpoints.ts';
+import type { GatewayUrls } from '../../gateway/config.ts';
 import { type TerminationSignal, SIGNAL_NUMBERS } from '../../io/process/process.ts';
 import { START_ABANDONED } from '../../node/startup/startup-abort.ts';
 import { EXIT_FAILURE, EXIT_SIGNAL_BASE } from '../exit-codes.ts';
 import { formatError } from '../output/format-error.ts';
+import { gatewayHints } from './gateway-hints.ts';
 import type { SecureMode } from './secure-mode.ts';
 
 /**
@@ -27,6 +29,8 @@ export interface RunningBroker {
   readonly controllerAddresses: readonly { readonly host: string; readonly port: number }[];
   /** Address of /metrics, /livez, /healthz and /readyz, or null if the admin server is disabled. */
   readonly adminAddress: { readonly host: string; readonly port: number } | null;
+  /** Set if the console or the schema registry is enabled. */
+  readonly gatewayUrls?: GatewayUrls | undefined;
   /** Resolves when a storage failure prevents the broker from continuing. */
   readonly storageLost: Promise<Error>;
   /**
@@ -166,6 +170,7 @@ function announceReady(service: Service, system: ServeSystem, broker: RunningBro
     system.out(
       `  Connect Kafka clients to ${address}, for example: echo hello | kcat -b ${address} -P -t greetings`,
     );
+  gatewayHints(broker.gatewayUrls).forEach((line) => system.out(line));
   system.out(`  Data directory: ${data}. Press Ctrl-C to stop, or run "odradek --help" for options.`);
 }
 

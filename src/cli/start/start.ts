@@ -4,6 +4,7 @@ import { Broker, type BrokerOptions } from '../../node/broker.ts';
 import { rejectLocalCluster } from '../../node/local-cluster.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { checkMembership } from '../../config/validation/quorum-rules.ts';
+import type { GatewayThread } from '../../gateway/host/gateway-thread.ts';
 import { saveCodeCache } from '../../io/process/code-cache.ts';
 import { entropy } from '../../io/node/entropy.ts';
 import { tuneV8 } from '../../io/process/v8-flags.ts';
@@ -93,18 +94,36 @@ async function startWithPorts(
   const storageFailure = Promise.withResolvers<Error>();
   const onStorageLost = storageFailure.resolve;
   const broker = await Broker.start({ config, ports: { ...ports, random }, logger, onStorageLost, signal });
+  const gateway = config.hasGateway ? await startGateway(broker, ports, { config, logger }) : null;
   trimMemoryWhenIdle();
   saveCodeCache(tuneV8);
   return {
     addresses: broker.addresses,
     controllerAddresses: broker.controllerAddresses,
     adminAddress: broker.adminAddress,
+    gatewayUrls: gateway?.urls,
     storageLost: storageFailure.promise,
     prepareShutdown: () => broker.prepareShutdown(),
     async close() {
+      await gateway?.close();
       await broker.close();
       await new Promise<void>((done) => ports.network.shutdown(done));
       await new Promise<void>((done) => ports.disk.close(done));
     },
   };
+}
+
+/** Shuts the broker down cleanly if the gateway fails to start. */
+async function startGateway(
+  broker: Broker,
+  { clock }: Ports,
+  { config, logger }: Pick<BrokerOptions, 'config' | 'logger'>,
+): Promise<GatewayThread> {
+  try {
+    const { startNodeGateway } = await import('../../gateway/host/node-gateway.ts');
+    return await startNodeGateway(config, [{ config, addresses: broker.addresses }], clock, logger);
+  } catch (error) {
+    await broker.close();
+    throw error;
+  }
 }

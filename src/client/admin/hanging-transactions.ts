@@ -20,7 +20,9 @@ export async function findHangingTransactions(
   const untracked = await filterUntracked(transactions, open);
   if (untracked.length === 0) return [];
   // A transaction that completed after the first lookup is no longer listed by its coordinator either.
-  const affected = new Map(untracked.map((producer) => [`${producer.topic}:${producer.partition}`, producer]));
+  const affected = new Map(
+    untracked.map((producer) => [`${producer.topic}:${producer.partition}`, producer]),
+  );
   const stillOpen = new Set((await transactions.producers([...affected.values()])).map(transactionKey));
   return untracked.filter((producer) => stillOpen.has(transactionKey(producer)));
 }

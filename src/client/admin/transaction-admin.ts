@@ -202,7 +202,8 @@ export class TransactionAdmin {
       buildRequest: () => ({ transactionalId, transactionTimeoutMs }),
       errorCodeOf: (response) => response.errorCode,
     });
-    if (errorCode !== ErrorCode.NONE) throw responseError(`fence the producer of ${transactionalId}`, errorCode);
+    if (errorCode !== ErrorCode.NONE)
+      throw responseError(`fence the producer of ${transactionalId}`, errorCode);
   }
 
   /** Closes the client immediately. Requests in flight fail. */

@@ -29,6 +29,12 @@ export interface ConfigFlags {
   readonly port?: string | undefined;
   readonly dataDir?: string | undefined;
   readonly adminPort?: string | undefined;
+  readonly console?: boolean | undefined;
+  /** Implies `console`. */
+  readonly consolePort?: string | undefined;
+  readonly schemaRegistry?: boolean | undefined;
+  /** Implies `schemaRegistry`. */
+  readonly schemaRegistryPort?: string | undefined;
   readonly clusterId?: string | undefined;
   /** Whether to format empty data directories. */
   readonly format?: boolean | undefined;
@@ -72,6 +78,8 @@ export function fileSettings(name: string, content: Buffer): Settings {
 const FLAGS = [
   ['dataDir', '--data-dir', 'log.dirs'],
   ['adminPort', '--admin-port', 'odradek.admin.port'],
+  ['consolePort', '--console-port', 'odradek.console.port'],
+  ['schemaRegistryPort', '--schema-registry-port', 'odradek.schema.registry.port'],
   ['clusterId', '--cluster-id', 'odradek.cluster.id'],
   ['logFormat', '--log-format', 'odradek.log.format'],
   ['logLevel', '--log-level', 'odradek.log.level'],
@@ -90,6 +98,10 @@ function flagSettings(flags: ConfigFlags): Settings {
     if (text !== undefined) addSetting(settings, name, { text, origin });
   }
   if (flags.format === true) settings.set('odradek.auto.format', { text: 'true', origin: '--format' });
+  if (flags.console === true || flags.consolePort !== undefined)
+    settings.set('odradek.console.enable', { text: 'true', origin: '--console' });
+  if (flags.schemaRegistry === true || flags.schemaRegistryPort !== undefined)
+    settings.set('odradek.schema.registry.enable', { text: 'true', origin: '--schema-registry' });
   return settings;
 }
 

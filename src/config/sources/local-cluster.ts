@@ -26,6 +26,11 @@ const PER_NODE_SETTINGS: readonly BrokerConfigName[] = [
   'controller.quorum.bootstrap.servers',
   'controller.quorum.auto.join.enable',
 ];
+/** A local cluster has one gateway, which runs outside the nodes so that it survives the loss of any. */
+const GATEWAY_SETTINGS: readonly BrokerConfigName[] = [
+  'odradek.console.enable',
+  'odradek.schema.registry.enable',
+];
 /** Settings whose per-node values are derived from the user's value. */
 const DERIVED_SETTINGS: readonly BrokerConfigName[] = [
   'listeners',
@@ -37,6 +42,7 @@ const DERIVED_SETTINGS: readonly BrokerConfigName[] = [
   'odradek.admin.port',
   'odradek.auto.format',
   'odradek.cluster.id',
+  ...GATEWAY_SETTINGS,
 ];
 
 /**
@@ -252,6 +258,7 @@ function withValues(
   // The cluster id is already stored in the formatted directories, and `log.dirs` overrides `log.dir`.
   merged.delete('odradek.cluster.id');
   merged.delete('log.dir');
+  for (const name of GATEWAY_SETTINGS) merged.delete(name);
   for (const [name, text] of Object.entries(values)) merged.set(name, { text, origin });
   return merged;
 }

@@ -1,5 +1,5 @@
-import { boolean, int, list, string } from '../definition.ts';
-import { atLeast, between, nonEmptyString, oneOf, orExactly } from '../validation/value-rules.ts';
+import { boolean, int, list, password, string } from '../definition.ts';
+import { atLeast, between, nonEmptyString, oneOf, orExactly, pathPrefix } from '../validation/value-rules.ts';
 
 /** Odradek-specific configs. All names start with `odradek.`. */
 export const odradekConfigs = {
@@ -41,6 +41,60 @@ export const odradekConfigs = {
       'Cluster id to write when formatting and to require of existing directories. If unset, the ' +
       'existing id is used or a random id is generated.',
   }),
+  'odradek.console.enable': boolean({
+    default: false,
+    importance: 'MEDIUM',
+    doc: 'Whether this node serves the web console and the HTTP API.',
+  }),
+  'odradek.console.host': string({
+    default: '127.0.0.1',
+    rule: nonEmptyString,
+    importance: 'MEDIUM',
+    doc: 'Address that the console binds to.',
+  }),
+  'odradek.console.path.prefix': string({
+    default: '',
+    rule: pathPrefix,
+    importance: 'LOW',
+    doc: 'Path under which the console is served, such as /kafka, for use behind a proxy.',
+  }),
+  'odradek.console.port': int({
+    default: 8080,
+    rule: between(0, 65535),
+    importance: 'MEDIUM',
+    doc: 'Port of the console; 0 selects a free port.',
+  }),
+  'odradek.console.read.only': boolean({
+    default: false,
+    importance: 'LOW',
+    doc: 'Whether the console and the HTTP API reject every request that would change the cluster.',
+  }),
+  'odradek.gateway.allowed.hosts': list({
+    default: '',
+    importance: 'LOW',
+    doc:
+      'Host names by which the console and the schema registry may be addressed, besides localhost, IP ' +
+      "addresses and this node's own and advertised names; * allows any.",
+  }),
+  'odradek.gateway.listener.name': string({
+    default: null,
+    rule: nonEmptyString,
+    importance: 'LOW',
+    doc:
+      'Listener through which users of the console and the schema registry reach the cluster. If unset, ' +
+      'listeners that authenticate clients are preferred.',
+  }),
+  'odradek.gateway.ssl.keystore.location': string({
+    default: null,
+    rule: nonEmptyString,
+    importance: 'MEDIUM',
+    doc: 'PEM, PKCS12 or JKS keystore. If set, the console and the schema registry use HTTPS.',
+  }),
+  'odradek.gateway.ssl.keystore.password': password({
+    default: null,
+    importance: 'LOW',
+    doc: 'Password of odradek.gateway.ssl.keystore.location.',
+  }),
   'odradek.ignored.plugins': list({
     default: '',
     importance: 'LOW',
@@ -67,5 +121,28 @@ export const odradekConfigs = {
     rule: oneOf('debug', 'info', 'warn', 'error'),
     importance: 'LOW',
     doc: 'Minimum level of log messages to write.',
+  }),
+  'odradek.schema.registry.enable': boolean({
+    default: false,
+    importance: 'MEDIUM',
+    doc: 'Whether this node serves the schema registry.',
+  }),
+  'odradek.schema.registry.host': string({
+    default: '127.0.0.1',
+    rule: nonEmptyString,
+    importance: 'MEDIUM',
+    doc: 'Address that the schema registry binds to.',
+  }),
+  'odradek.schema.registry.port': int({
+    default: 8081,
+    rule: between(0, 65535),
+    importance: 'MEDIUM',
+    doc: 'Port of the schema registry; 0 selects a free port.',
+  }),
+  'odradek.schema.registry.topic': string({
+    default: '_schemas',
+    rule: nonEmptyString,
+    importance: 'LOW',
+    doc: 'Topic in which the schema registry stores its state.',
   }),
 };

@@ -97,3 +97,11 @@ export const shareOffsetReset: Rule = {
     (typeof value === 'string' &&
       /^by_duration:P(?=.)(\d+D)?(T(?=.)(\d+H)?(\d+M)?(\d+(\.\d{1,9})?S)?)?$/i.test(value)),
 };
+
+/** A URL path without a trailing slash, whose characters need no escaping in a URL or in HTML. */
+export const pathPrefix: Rule = {
+  notation: 'empty or /path',
+  allowed:
+    'a path such as /kafka, made of letters, digits and the characters _ - . ~, with no trailing slash',
+  accepts: (value) => typeof value === 'string' && /^(\/[\w~-][\w.~-]*)*$/.test(value),
+};

@@ -104,3 +104,13 @@ export function createPorts(options: PortsOptions = {}): Ports {
     reason: null,
   };
 }
+
+/**
+ * Creates the ports for a client in a worker thread. Its sockets are Node's, because the addon cannot release
+ * its own when a worker is terminated. Checksums still use the addon.
+ */
+export function createWorkerPorts(): Ports {
+  const ports = createPorts({ prefer: 'portable' });
+  const { binding } = loadAddon();
+  return binding === null ? ports : { ...ports, compute: new AddonCompute(binding) };
+}

@@ -23,7 +23,8 @@ export function parseProtobuf(source: SchemaSource): ParsedSchema {
     normalizedText: () => source.text,
     formattedText: () => null,
     incompatibilitiesWith: () => [],
-    decode: (payload) => guarded('VALUE_INVALID', () => JSON.stringify(message().decode(payload.subarray(1)))),
+    decode: (payload) =>
+      guarded('VALUE_INVALID', () => JSON.stringify(message().decode(payload.subarray(1)))),
     encode: (json) =>
       guarded('VALUE_INVALID', () => {
         const value = message().fromObject(JSON.parse(json) as Record<string, unknown>);

@@ -4,7 +4,9 @@ import { Int64 } from '../common.ts';
 /** The Kafka protocol limits a string to 32,767 bytes. */
 const TransactionalId = z.string().min(1).max(32_767);
 const Topic = z.string().min(1).max(249);
-const NonNegativeInt64 = z.string().regex(/^\d{1,19}$/, 'expected a non-negative integer as a decimal string');
+const NonNegativeInt64 = z
+  .string()
+  .regex(/^\d{1,19}$/, 'expected a non-negative integer as a decimal string');
 const DurationMs = z.coerce.number().int().min(0);
 
 export const MAX_LISTED_TRANSACTIONS = 10_000;

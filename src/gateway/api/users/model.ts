@@ -32,7 +32,9 @@ export const ChangePasswordRequest = z.strictObject({
     .min(1)
     .max(2)
     .optional()
-    .describe("The user's mechanisms after the change; other credentials are deleted. Defaults to the current ones."),
+    .describe(
+      "The user's mechanisms after the change; other credentials are deleted. Defaults to the current ones.",
+    ),
   iterations: Iterations.optional().describe('Defaults to the current number'),
 });
 export type ChangePasswordRequest = z.infer<typeof ChangePasswordRequest>;

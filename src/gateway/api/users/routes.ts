@@ -1,6 +1,10 @@
 /** SCRAM users. The gateway salts and hashes a password, so it is never sent to the cluster. */
 import { ErrorCode } from '../../../base/errors.ts';
-import { describeScramUsers, removeScramPassword, setScramPassword } from '../../../client/admin/scram-users.ts';
+import {
+  describeScramUsers,
+  removeScramPassword,
+  setScramPassword,
+} from '../../../client/admin/scram-users.ts';
 import { ClientError } from '../../../client/client-error.ts';
 import { MIN_ITERATIONS, SCRAM_MECHANISMS, type ScramMechanism } from '../../../security/sasl/scram.ts';
 import type { Caller } from '../../auth/caller.ts';
@@ -70,7 +74,9 @@ export const USER_ROUTES: readonly Route[] = [
     response: Empty,
     async handle({ caller, query: { name, mechanism } }) {
       const current = await credentialsOf(caller, name);
-      const kept = current.filter((credential) => mechanism !== undefined && credential.mechanism !== mechanism);
+      const kept = current.filter(
+        (credential) => mechanism !== undefined && credential.mechanism !== mechanism,
+      );
       if (kept.length === current.length)
         throw new ApiError(404, 'USER_NOT_FOUND', `User ${name} has no ${mechanism ?? 'SCRAM'} credentials`);
       await deleteOtherCredentials(caller, name, current, kept);
@@ -80,13 +86,21 @@ export const USER_ROUTES: readonly Route[] = [
 ];
 
 /** Kafka rejects a request that names a user twice, so each mechanism takes a request of its own. */
-async function setPassword(caller: Caller, request: ChangePasswordRequest, current: Credentials): Promise<User> {
+async function setPassword(
+  caller: Caller,
+  request: ChangePasswordRequest,
+  current: Credentials,
+): Promise<User> {
   const { name, password } = request;
   const credentials: Credentials = [];
   for (const mechanism of mechanismsNamed(request.mechanisms ?? current.map((each) => each.mechanism))) {
     const previous = current.find((credential) => credential.mechanism === mechanism.name);
     const iterations = request.iterations ?? previous?.iterations ?? MIN_ITERATIONS;
-    await setScramPassword(caller.admin, name, password, { mechanism, iterations, secrets: caller.ports.secrets });
+    await setScramPassword(caller.admin, name, password, {
+      mechanism,
+      iterations,
+      secrets: caller.ports.secrets,
+    });
     credentials.push({ mechanism: mechanism.name, iterations });
   }
   await deleteOtherCredentials(caller, name, current, credentials);

@@ -1,13 +1,13 @@
 import { BrokerError } from '../base/broker-error.ts';
 import type { SecurityPorts } from '../io/secrets.ts';
-import { type PeerSecurity, UNSECURED } from '../security/peer-security.ts';
+import { type PeerSecurity, UNSECURED } from './peer-security.ts';
 import { jaasFileOf } from '../config/sources/jaas-file.ts';
 import { SECURITY_PROTOCOLS } from '../config/endpoints.ts';
 import { type ProviderSources, resolveProperties } from '../config/sources/providers.ts';
 import type { TlsClient, TlsReport } from '../io/tls.ts';
-import { saslClientFromProperties } from '../security/sasl/client-from-properties.ts';
-import { isEncrypted } from '../security/tls/node-tls.ts';
-import { tlsSettings } from '../security/tls/tls-settings.ts';
+import { saslClientFromProperties } from './sasl/client-from-properties.ts';
+import { isEncrypted } from './tls/node-tls.ts';
+import { tlsSettings } from './tls/tls-settings.ts';
 
 const PROTOCOL = 'security.protocol';
 

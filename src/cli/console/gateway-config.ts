@@ -1,0 +1,64 @@
+/** Converts the options of `odradek console` to the gateway's configuration. */
+import { resolveProperties } from '../../config/sources/providers.ts';
+import { pathPrefix } from '../../config/validation/value-rules.ts';
+import type { ExternalRegistryConfig, GatewayConfig } from '../../gateway/config.ts';
+import { accessFromProperties } from '../../gateway/host/cluster-access.ts';
+import { keyStoreFile } from '../../gateway/host/node-gateway-config.ts';
+import { environment } from '../../io/process/process.ts';
+import { providerSources } from '../../io/process/provider-sources.ts';
+import { parseInteger, UsageError } from '../command-options.ts';
+import type { ClientProperties } from '../profile/client-properties.ts';
+import { resolveConnectionProperties } from '../profile/connection.ts';
+import type { ConsoleFlags } from './command.ts';
+
+const MAX_PORT = 65_535;
+const DEFAULT_REGISTRY_PORT = '8081';
+
+/** @throws UsageError or BrokerError if the options or the client properties are invalid */
+export function consoleGatewayConfig(flags: ConsoleFlags): GatewayConfig {
+  const { host, readOnly = false, schemaRegistryPort, tlsKeystore } = flags;
+  const runsRegistry = flags.schemaRegistry === true || schemaRegistryPort !== undefined;
+  if (runsRegistry && flags.schemaRegistryUrl !== undefined)
+    throw new UsageError(
+      '--schema-registry and --schema-registry-url are mutually exclusive; specify only one',
+    );
+  if (host.trim() === '') throw new UsageError('--host must not be empty; use 0.0.0.0 for all addresses');
+  if (!pathPrefix.accepts(flags.pathPrefix))
+    throw new UsageError(`--path-prefix is not valid; allowed: ${pathPrefix.allowed}`);
+  const { bootstrap, source } = resolveConnectionProperties(flags);
+  const properties = resolveProperties(source?.properties ?? new Map(), providerSources());
+  const store = { bootstrap, properties };
+  const registryPort = schemaRegistryPort ?? DEFAULT_REGISTRY_PORT;
+  const password = environment()['ODRADEK_TLS_KEYSTORE_PASSWORD'] ?? null;
+  return {
+    access: accessFromProperties(store),
+    console: {
+      host,
+      port: parseInteger('--port', flags.port, 0, MAX_PORT),
+      readOnly,
+      pathPrefix: flags.pathPrefix,
+    },
+    registry: runsRegistry
+      ? {
+          host,
+          port: parseInteger('--schema-registry-port', registryPort, 0, MAX_PORT),
+          topic: flags.schemaRegistryTopic,
+          store,
+          readOnly,
+        }
+      : null,
+    externalRegistry: runsRegistry ? null : externalRegistry(flags, properties),
+    keyStore: tlsKeystore === undefined ? null : keyStoreFile(tlsKeystore, password),
+    allowedHosts: flags.allowedHosts?.split(',').map((name) => name.trim()) ?? [],
+  };
+}
+
+function externalRegistry(flags: ConsoleFlags, properties: ClientProperties): ExternalRegistryConfig | null {
+  const url = flags.schemaRegistryUrl ?? properties.get('schema.registry.url')?.split(',')[0]?.trim();
+  if (url === undefined) return null;
+  return {
+    url,
+    userInfo: properties.get('basic.auth.user.info') ?? null,
+    inheritsCredentials: properties.get('basic.auth.credentials.source')?.trim() === 'SASL_INHERIT',
+  };
+}

@@ -1,0 +1,13 @@
+/** The routes of the HTTP API. Where two paths match a request, the earlier one wins. */
+import type { Route } from '../http/route.ts';
+import { ACL_ROUTES } from './acls/routes.ts';
+import { QUOTA_ROUTES } from './quotas/routes.ts';
+import { TRANSACTION_ROUTES } from './transactions/routes.ts';
+import { USER_ROUTES } from './users/routes.ts';
+
+export const ROUTES: readonly Route[] = [
+  ...TRANSACTION_ROUTES,
+  ...ACL_ROUTES,
+  ...USER_ROUTES,
+  ...QUOTA_ROUTES,
+];

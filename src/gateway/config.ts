@@ -1,0 +1,69 @@
+/** The gateway's configuration. It is plain data, so that it can be passed to a worker thread. */
+import type { TlsKeyStore } from '../io/tls.ts';
+
+/** How to connect to one listener of a cluster. */
+export interface ClusterListener {
+  readonly bootstrap: readonly string[];
+  /** Kafka client properties, with config providers already resolved. */
+  readonly properties: ReadonlyMap<string, string>;
+  /** See `ClientOptions.brokerAddresses`. */
+  readonly brokerAddresses?: ReadonlyMap<number, string>;
+}
+
+/**
+ * The listeners through which callers reach the cluster. Their properties never identify a principal: the
+ * identity always comes from the caller.
+ */
+export type ClusterAccess =
+  | { readonly anonymous: ClusterListener }
+  | {
+      /** For passwords and tokens. A password is tried with each mechanism in turn. */
+      readonly sasl: (ClusterListener & { readonly mechanisms: readonly string[] }) | null;
+      /** For client certificates. */
+      readonly ssl: ClusterListener | null;
+    };
+
+export interface BindAddress {
+  readonly host: string;
+  /** 0 selects a free port. */
+  readonly port: number;
+}
+
+export interface ConsoleConfig extends BindAddress {
+  readonly readOnly: boolean;
+  /** Such as `/kafka`, or empty. */
+  readonly pathPrefix: string;
+}
+
+export interface RegistryConfig extends BindAddress {
+  readonly topic: string;
+  /** The identity with which the registry reads and writes its topic. */
+  readonly store: ClusterListener;
+  readonly readOnly: boolean;
+}
+
+/** A schema registry that runs elsewhere. */
+export interface ExternalRegistryConfig {
+  readonly url: string;
+  /** `user:password` for Basic authentication. */
+  readonly userInfo: string | null;
+  /** Whether to send each caller's own password or token instead of `userInfo`. */
+  readonly inheritsCredentials: boolean;
+}
+
+export interface GatewayConfig {
+  readonly access: ClusterAccess;
+  readonly console: ConsoleConfig | null;
+  readonly registry: RegistryConfig | null;
+  /** Used by the console if `registry` is null. */
+  readonly externalRegistry: ExternalRegistryConfig | null;
+  /** If set, both servers use HTTPS. */
+  readonly keyStore: TlsKeyStore | null;
+  /** Host names accepted in the Host header, besides `localhost` and IP addresses. `*` accepts any. */
+  readonly allowedHosts: readonly string[];
+}
+
+export interface GatewayUrls {
+  readonly console: string | null;
+  readonly schemaRegistry: string | null;
+}

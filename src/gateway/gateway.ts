@@ -1,0 +1,136 @@
+/** The gateway's composition root. */
+import { BrokerError } from '../base/broker-error.ts';
+import type { Logger } from '../base/logger.ts';
+import { limitRepeats } from '../base/repeat-limiter.ts';
+import { formatAddress, isWildcard } from '../config/endpoints.ts';
+import { isLoopback } from '../config/validation/unauthenticated-listeners.ts';
+import { startWebServer, type WebServerOptions } from '../io/node/web-server.ts';
+import type { TlsReport } from '../io/tls.ts';
+import { RegistryClient } from '../schema/registry-client.ts';
+import { clientSecurity } from '../security/client-security.ts';
+import { ROUTES } from './api/routes.ts';
+import {
+  AccessControl,
+  basicAuthorization,
+  formatAuthorization,
+  type Identity,
+} from './auth/access-control.ts';
+import { Authenticator, clientOptionsFor } from './auth/authenticator.ts';
+import type { GatewayPorts } from './auth/caller.ts';
+import type { BindAddress, ExternalRegistryConfig, GatewayConfig, GatewayUrls } from './config.ts';
+import { httpRegistryTransport } from './http-registry-transport.ts';
+import { createConsoleApp } from './http/console-app.ts';
+import { createRegistryApp } from './http/registry-app.ts';
+import { RequestGuard } from './http/request-guard.ts';
+import { startRegistry } from './registry/registry.ts';
+import type { RegistryService } from './registry/service.ts';
+
+/** Rate limit for log lines that clients can trigger. */
+const LOG_LIMIT = { maxPerInterval: 20, intervalMs: 10_000 };
+
+export interface Gateway {
+  readonly urls: GatewayUrls;
+  close(): Promise<void>;
+}
+
+/**
+ * Starts the configured servers. It does not wait for the cluster.
+ * @throws BrokerError if a port is in use or a setting is invalid
+ */
+export async function startGateway(
+  config: GatewayConfig,
+  ports: GatewayPorts,
+  baseLogger: Logger,
+): Promise<Gateway> {
+  const { logger } = limitRepeats(baseLogger, { ...LOG_LIMIT, monotonicMs: () => ports.clock.monotonicMs() });
+  const report: TlsReport = (level, message, fields) => logger[level](message, fields);
+  const access = new AccessControl(new Authenticator(config.access, ports, report), ports, logger);
+  const resources: { close(): unknown }[] = [access];
+  const close = async (): Promise<void> => {
+    for (const resource of resources.splice(0).reverse()) await resource.close();
+  };
+  const guard = new RequestGuard([
+    ...config.allowedHosts,
+    config.console?.host ?? '',
+    config.registry?.host ?? '',
+  ]);
+  const listen = async (
+    name: string,
+    address: BindAddress,
+    handle: WebServerOptions['handle'],
+  ): Promise<string> => {
+    const server = await startWebServer({ ...address, keyStore: config.keyStore, report, handle }).catch(
+      (error: unknown) => Promise.reject(explainListenError(error, name, address)),
+    );
+    resources.push(server);
+    warnIfExposed(config, name, address, logger);
+    const host = isWildcard(address.host) ? 'localhost' : address.host;
+    return `${config.keyStore === null ? 'http' : 'https'}://${formatAddress({ host, port: server.port })}`;
+  };
+  try {
+    const urls: { -readonly [Name in keyof GatewayUrls]: string | null } = {
+      console: null,
+      schemaRegistry: null,
+    };
+    let registryFor = config.externalRegistry && externalRegistryClients(config.externalRegistry);
+    if (config.registry !== null) {
+      const { store, topic, readOnly } = config.registry;
+      const security = clientSecurity(ports, store.properties, report);
+      const clientOptions = { ...clientOptionsFor(store, security), clientId: 'odradek-schema-registry' };
+      const registry = startRegistry({ ports, clientOptions, topic, readOnly, logger });
+      resources.push(registry);
+      registryFor = (identity) => localRegistryClient(registry, identity);
+      const app = createRegistryApp({ registry, access, guard, logger });
+      urls.schemaRegistry = await listen('schema registry', config.registry, app);
+    }
+    if (config.console !== null) {
+      const options = { routes: ROUTES, access, guard, registryFor, secrets: ports.secrets, logger };
+      const app = createConsoleApp({ ...options, config: config.console });
+      urls.console = `${await listen('console', config.console, app)}${config.console.pathPrefix}/`;
+    }
+    return { urls, close };
+  } catch (error) {
+    await close();
+    throw error;
+  }
+}
+
+function localRegistryClient(registry: RegistryService, { caller }: Identity): RegistryClient {
+  const headers = { 'content-type': 'application/json' };
+  return new RegistryClient(async (method, path, body) => {
+    const request = new Request(`http://localhost${path}`, { method, headers, body: body ?? null });
+    const response = await registry.handle(request, caller);
+    return { status: response.status, body: await response.text() };
+  });
+}
+
+function externalRegistryClients(config: ExternalRegistryConfig): (identity: Identity) => RegistryClient {
+  const { url, userInfo, inheritsCredentials } = config;
+  const authorization = userInfo === null ? undefined : basicAuthorization(userInfo);
+  const shared = new RegistryClient(httpRegistryTransport({ url, authorization }));
+  if (!inheritsCredentials) return () => shared;
+  return ({ credentials }) =>
+    new RegistryClient(httpRegistryTransport({ url, authorization: formatAuthorization(credentials) }));
+}
+
+function explainListenError(error: unknown, name: string, address: BindAddress): unknown {
+  if (!(error instanceof BrokerError) || error.code !== 'LISTEN_FAILED') return error;
+  const reason = error.message === 'EADDRINUSE' ? 'the port is in use; choose another one' : error.message;
+  return new BrokerError(error.code, `Cannot serve the ${name} on ${formatAddress(address)}: ${reason}`);
+}
+
+function warnIfExposed(config: GatewayConfig, server: string, { host }: BindAddress, logger: Logger): void {
+  if (isLoopback(host)) return;
+  if ('anonymous' in config.access)
+    logger.warn('HTTP server accepts unauthenticated requests from other machines', {
+      event: 'gateway.unauthenticated',
+      server,
+      host,
+    });
+  else if (config.keyStore === null)
+    logger.warn('HTTP server receives credentials from other machines without TLS', {
+      event: 'gateway.unencrypted',
+      server,
+      host,
+    });
+}

@@ -1,0 +1,135 @@
+/** Derives the gateway's configuration from the settings of the nodes that it runs next to. */
+import type { BrokerConfig } from '../../config/broker-config.ts';
+import { formatAddress, isWildcard, type ListenerEndpoint } from '../../config/endpoints.ts';
+import { type BrokerConfigName, brokerConfigNames } from '../../config/tables/broker.ts';
+import { Password } from '../../config/values.ts';
+import type { TlsKeyStore } from '../../io/tls.ts';
+import { MechanismSettings } from '../../security/sasl/mechanism-settings.ts';
+import type { ClusterAccess, ClusterListener, GatewayConfig } from '../config.ts';
+import { withoutIdentity } from './cluster-access.ts';
+
+export interface HostNode {
+  readonly config: BrokerConfig;
+  /** The bound addresses of the node's listeners, if they can differ from the configured ones. */
+  readonly addresses?: readonly Omit<ListenerEndpoint, 'securityProtocol'>[];
+}
+
+/**
+ * @param config the settings that the nodes share
+ * @param nodes the brokers to bootstrap from
+ */
+export function nodeGatewayConfig(config: BrokerConfig, nodes: readonly HostNode[]): GatewayConfig {
+  const { advertised, interBrokerName } = config.listeners;
+  return {
+    access: callerAccess(config, nodes),
+    console: config.get('odradek.console.enable')
+      ? {
+          host: config.get('odradek.console.host'),
+          port: config.get('odradek.console.port'),
+          readOnly: config.get('odradek.console.read.only'),
+          pathPrefix: config.get('odradek.console.path.prefix'),
+        }
+      : null,
+    registry: config.get('odradek.schema.registry.enable')
+      ? {
+          host: config.get('odradek.schema.registry.host'),
+          port: config.get('odradek.schema.registry.port'),
+          topic: config.get('odradek.schema.registry.topic'),
+          store: clusterListener(config, nodes, interBrokerName ?? ''),
+          readOnly: false,
+        }
+      : null,
+    externalRegistry: null,
+    keyStore: keyStoreOf(config),
+    allowedHosts: [
+      ...config.get('odradek.gateway.allowed.hosts'),
+      config.hostName,
+      ...advertised.map(({ host }) => host),
+    ],
+  };
+}
+
+/**
+ * If any listener authenticates its clients, callers must use one that does. Otherwise they could reach an
+ * internal plaintext listener, on which the anonymous principal is typically a super user.
+ */
+function callerAccess(config: BrokerConfig, nodes: readonly HostNode[]): ClusterAccess {
+  const { broker, interBrokerName } = config.listeners;
+  const chosen = config.get('odradek.gateway.listener.name')?.toUpperCase();
+  const candidates = broker
+    .filter(({ listenerName }) => chosen === undefined || listenerName === chosen)
+    .toSorted(
+      (a, b) => Number(a.listenerName === interBrokerName) - Number(b.listenerName === interBrokerName),
+    );
+  const listener = (name: string): ClusterListener => withoutIdentity(clusterListener(config, nodes, name));
+  const sasl = candidates.find(({ securityProtocol }) => securityProtocol.startsWith('SASL_'))?.listenerName;
+  const ssl = candidates.find(
+    ({ securityProtocol, listenerName }) =>
+      securityProtocol === 'SSL' && config.getForListener(listenerName, 'ssl.client.auth') !== 'none',
+  )?.listenerName;
+  if (sasl !== undefined || ssl !== undefined)
+    return {
+      sasl:
+        sasl === undefined
+          ? null
+          : { ...listener(sasl), mechanisms: config.getForListener(sasl, 'sasl.enabled.mechanisms') },
+      ssl: ssl === undefined ? null : listener(ssl),
+    };
+  // The inter-broker listener sorts last, and is the only one that is certain to be reachable from here.
+  return { anonymous: listener(candidates.at(-1)?.listenerName ?? '') };
+}
+
+/** Describes a listener as the node itself would connect to it. */
+function clusterListener(config: BrokerConfig, nodes: readonly HostNode[], name: string): ClusterListener {
+  const protocol = config.listeners.broker.find(isNamed(name))?.securityProtocol ?? 'PLAINTEXT';
+  // The advertised address may not be reachable from here, as with a container's published port. With TLS it
+  // is still needed, because the certificate is issued for it.
+  const addresses = new Map(
+    nodes.map((node) => [node.config.nodeId, addressOf(node, name, protocol.endsWith('SSL'))]),
+  );
+  const properties = clientProperties(config, name).set('security.protocol', protocol);
+  return { bootstrap: [...addresses.values()], properties, brokerAddresses: addresses };
+}
+
+function addressOf({ config, addresses }: HostNode, name: string, useAdvertised: boolean): string {
+  const bound = (addresses ?? config.listeners.broker).find(isNamed(name)) ?? { host: '', port: 0 };
+  const advertised = config.listeners.advertised.find(isNamed(name));
+  if (useAdvertised && advertised !== undefined)
+    return formatAddress({ host: advertised.host, port: advertised.port || bound.port });
+  return formatAddress({ host: isWildcard(bound.host) ? '127.0.0.1' : bound.host, port: bound.port });
+}
+
+function isNamed(name: string): (endpoint: { readonly listenerName: string }) => boolean {
+  return ({ listenerName }) => listenerName === name;
+}
+
+/** Converts the node's TLS and SASL settings for a listener to client properties. */
+function clientProperties(config: BrokerConfig, listenerName: string): Map<string, string> {
+  const mechanism = config.get('sasl.mechanism.inter.broker.protocol');
+  const settings = new MechanismSettings(config, listenerName, mechanism);
+  const properties = new Map([['sasl.mechanism', mechanism]]);
+  for (const name of brokerConfigNames() as Iterable<BrokerConfigName>) {
+    if (!/^(ssl|sasl)\./.test(name) || !settings.isSet(name)) continue;
+    const value = settings.get(name);
+    if (value !== null) properties.set(name, value instanceof Password ? value.reveal() : String(value));
+  }
+  const login = settings.clientLoginModule();
+  if (login === null) return properties;
+  const options = [...login.options].map(([name, value]) => `${quoteJaas(name)}=${quoteJaas(value)}`);
+  return properties.set('sasl.jaas.config', `${login.module} required ${options.join(' ')};`);
+}
+
+function quoteJaas(text: string): string {
+  return `"${text.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n').replaceAll('\r', '\\r')}"`;
+}
+
+function keyStoreOf(config: BrokerConfig): TlsKeyStore | null {
+  const path = config.get('odradek.gateway.ssl.keystore.location');
+  const password = config.get('odradek.gateway.ssl.keystore.password')?.reveal() ?? null;
+  return path === null ? null : keyStoreFile(path, password);
+}
+
+/** The format, PEM, PKCS12 or JKS, is detected from the content. */
+export function keyStoreFile(path: string, password: string | null): TlsKeyStore {
+  return { type: 'PKCS12', path, password, certificates: null, key: null, keyPassword: null };
+}

@@ -1,0 +1,95 @@
+/** The server on the console's port: the HTTP API and the browser application. */
+import { Hono } from 'hono';
+import type { Logger } from '../../base/logger.ts';
+import type { Secrets } from '../../io/secrets.ts';
+import type { AccessControl } from '../auth/access-control.ts';
+import type { ConsoleConfig } from '../config.ts';
+import { ApiError } from './api-error.ts';
+import { ASSET_TYPES, assetHandler, pageResponse } from './console-assets.ts';
+import { createRouteHandler, type DispatchOptions } from './dispatch.ts';
+import { errorResponse, reportError } from './error-response.ts';
+import { openApiDocument } from './openapi.ts';
+import { type RequestGuard, withSecurityHeaders } from './request-guard.ts';
+import { BodyReader } from './request-input.ts';
+import type { Route } from './route.ts';
+import { identifyRequest, sessionRoutes } from './session-routes.ts';
+
+export interface ConsoleAppOptions {
+  readonly config: ConsoleConfig;
+  readonly routes: readonly Route[];
+  readonly access: AccessControl;
+  readonly guard: RequestGuard;
+  /** Null if there is no schema registry. */
+  readonly registryFor: DispatchOptions['registryFor'] | null;
+  readonly secrets: Secrets;
+  readonly logger: Logger;
+}
+
+export function createConsoleApp(options: ConsoleAppOptions): (request: Request) => Promise<Response> {
+  const { config, guard, secrets, logger } = options;
+  const prefix = config.pathPrefix;
+  const app = new Hono();
+  app.use(async ({ req }, next) => {
+    guard.checkHost(req.raw);
+    await next();
+  });
+  // Other sites may link to pages, which contain no data, but not to the API.
+  app.use(`${prefix}/api/*`, async ({ req }, next) => {
+    guard.checkOrigin(req.raw);
+    await next();
+  });
+  app.route(`${prefix}/api/v1`, createApi(options));
+  app.all(`${prefix}/api/*`, () => notFound());
+  for (const name of Object.keys(ASSET_TYPES)) {
+    const handle = assetHandler(name, secrets);
+    app.get(`${prefix}/${name}`, ({ req }) => handle(req.raw));
+  }
+  if (prefix !== '') app.on('GET', ['/', prefix], (context) => context.redirect(`${prefix}/`));
+  app.get(`${prefix}/*`, () => pageResponse(prefix));
+  app.notFound(() => notFound());
+  app.onError((error, { req }) => {
+    const response = errorResponse(reportError(error, logger));
+    // A browser would respond to a Basic challenge with its own password dialog, and cache the password.
+    if (response.status === 401)
+      response.headers.set(
+        'www-authenticate',
+        `${/^Mozilla/.test(req.header('user-agent') ?? '') ? 'Bearer' : 'Basic'} realm="odradek"`,
+      );
+    return response;
+  });
+  return async (request) => withSecurityHeaders(await app.fetch(request));
+}
+
+function createApi({ config, routes, access, registryFor, logger }: ConsoleAppOptions): Hono {
+  const bodies = new BodyReader();
+  const api = new Hono();
+  let document: object | undefined;
+  api.get('/openapi.json', () =>
+    Response.json((document ??= openApiDocument(routes, `${config.pathPrefix}/api/v1`))),
+  );
+  api.route('/session', sessionRoutes({ access, config, bodies, hasSchemaRegistry: registryFor !== null }));
+  const dispatch: DispatchOptions = {
+    identify: (request) => identifyRequest(access, request),
+    registryFor: registryFor ?? (() => null),
+    bodies,
+    readOnly: config.readOnly,
+    logger,
+  };
+  const pathOf = ({ path }: Route): string => path.replace(/\{(\w+)\}/g, ':$1');
+  for (const route of routes) {
+    const handle = createRouteHandler(route, dispatch);
+    api.on(route.method, pathOf(route), ({ req }) => handle(req.raw, req.param()));
+  }
+  for (const [path, siblings] of Map.groupBy(routes, pathOf))
+    api.all(path, () => {
+      const allow = siblings.map(({ method }) => method).join(', ');
+      const response = errorResponse(new ApiError(405, 'METHOD_NOT_ALLOWED', `Allowed methods: ${allow}`));
+      response.headers.set('allow', allow);
+      return response;
+    });
+  return api;
+}
+
+function notFound(): Response {
+  return errorResponse(new ApiError(404, 'NOT_FOUND', 'No such route; see api/v1/openapi.json'));
+}
