@@ -3,7 +3,7 @@ import type { BrokerConfig } from '../../config/broker-config.ts';
 import {
   INTERNAL_REPLICATION_FACTORS,
   type InternalReplicationFactor,
-} from '../../metadata/topics/internal-topics.ts';
+} from '../../protocol/internal-replication-factors.ts';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';

@@ -11,7 +11,10 @@ import { METADATA_VERSION_FEATURE } from '../../metadata/features/metadata-versi
 import { releaseOf } from '../../metadata/features/releases.ts';
 import type { ConnectionFlags } from '../command-options.ts';
 import { withSession, type Session } from '../session.ts';
-import { type UndersizedInternalTopic, findUndersizedInternalTopics } from '../topics/internal-replicas.ts';
+import {
+  type UndersizedInternalTopic,
+  findUndersizedInternalTopics,
+} from '../../client/admin/internal-replicas.ts';
 import { pluralize, formatTable } from '../output/table.ts';
 import { type ControllerEndpointMap, tryFindControllers } from './controllers.ts';
 import { type NodeDescription, mergeNodeDescriptions } from './nodes.ts';

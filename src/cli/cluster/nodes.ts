@@ -1,17 +1,13 @@
 import type { BrokerDescription } from '../../client/admin/cluster-description.ts';
 import type { BrokerAddress } from '../../client/metadata-cache.ts';
 import {
+  isSilent,
+  leaderTimeMs,
   parseEndpoint,
   type QuorumDescription,
   type QuorumReplica,
 } from '../../client/admin/quorum-admin.ts';
 import type { ControllerEndpointMap } from './controllers.ts';
-
-/**
- * Running nodes fetch from the quorum leader at least every 500 ms. A node that has not fetched for this long
- * is considered down.
- */
-const FETCH_SILENCE_TIMEOUT_MS = 5_000;
 
 export interface NodeDescription {
   readonly nodeId: number;
@@ -69,22 +65,4 @@ function nodeState(
   if (broker !== undefined) return broker.isFenced ? 'fenced' : 'active';
   if (replica === undefined || quorum === null || leaderTimeMs(quorum) === null) return null;
   return isSilent(replica, quorum) ? 'silent' : 'active';
-}
-
-/**
- * Whether the node has not fetched metadata recently, or at all from the current leader. Returns false if the
- * leader does not report fetch times.
- */
-export function isSilent({ role, lastFetchMs }: QuorumReplica, quorum: QuorumDescription): boolean {
-  const nowMs = leaderTimeMs(quorum);
-  if (role === 'leader' || nowMs === null) return false;
-  return lastFetchMs === null || nowMs - lastFetchMs > FETCH_SILENCE_TIMEOUT_MS;
-}
-
-/**
- * The leader's clock at the time of the response. The leader reports the current time as its own last fetch
- * time.
- */
-function leaderTimeMs({ replicas }: QuorumDescription): number | null {
-  return replicas.find(({ role }) => role === 'leader')?.lastFetchMs ?? null;
 }

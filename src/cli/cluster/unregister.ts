@@ -1,10 +1,14 @@
 import { isOperationalError } from '../../base/printable.ts';
 import { type BrokerDescription, describeBrokers } from '../../client/admin/cluster-description.ts';
-import { describeQuorum, unregisterBroker, unregisterController } from '../../client/admin/quorum-admin.ts';
+import {
+  isSilent,
+  describeQuorum,
+  unregisterBroker,
+  unregisterController,
+} from '../../client/admin/quorum-admin.ts';
 import { type ConnectionFlags, parseInteger } from '../command-options.ts';
 import { formatSomePartitions } from '../groups/topic-argument.ts';
 import { withSession, type Session } from '../session.ts';
-import { isSilent } from './nodes.ts';
 import { PreconditionError } from './precondition-error.ts';
 
 export interface UnregisterFlags extends ConnectionFlags {

@@ -1,5 +1,6 @@
 import { isValidUuid } from '../../base/uuid.ts';
 import {
+  isSilent,
   addVoter,
   type ControllerEndpoint,
   describeQuorum,
@@ -14,7 +15,6 @@ import { type ConnectionFlags, UsageError, parseInteger } from '../command-optio
 import { withSession, type Session } from '../session.ts';
 import { pluralize } from '../output/table.ts';
 import { findControllers, hasAutoJoinEnabled } from './controllers.ts';
-import { isSilent } from './nodes.ts';
 import { PreconditionError } from './precondition-error.ts';
 
 export interface AddControllerFlags extends ConnectionFlags {

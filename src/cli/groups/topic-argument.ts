@@ -1,11 +1,11 @@
 import { ErrorCode } from '../../base/errors.ts';
 import { responseError } from '../../client/client-error.ts';
-import { compareTopicPartitions, type TopicPartition } from '../../client/consumer-protocol.ts';
+import type { TopicPartition } from '../../client/consumer-protocol.ts';
 import { UsageError, parseInteger } from '../command-options.ts';
 import type { Session } from '../session.ts';
 import { withTopicSuggestion } from '../output/suggestion.ts';
 
-const MAX_LISTED_PARTITIONS = 10;
+export { formatPartitions, formatSomePartitions } from '../../client/format-partitions.ts';
 
 /**
  * Resolves arguments of the form `topic` (all partitions) or `topic:0,2` to distinct partitions.
@@ -35,19 +35,6 @@ export async function resolveTopicArguments(
     }
   }
   return [...topicPartitions.values()];
-}
-
-/** Formats partitions in command-line syntax, such as `orders:0,2 payments:1`. */
-export function formatPartitions(topicPartitions: readonly TopicPartition[]): string {
-  return [...Map.groupBy(topicPartitions.toSorted(compareTopicPartitions), ({ topic }) => topic)]
-    .map(([topic, partitions]) => `${topic}:${partitions.map(({ partition }) => partition).join(',')}`)
-    .join(' ');
-}
-
-/** Like `formatPartitions`, but lists only the first few partitions and counts the rest. */
-export function formatSomePartitions(topicPartitions: readonly TopicPartition[]): string {
-  const more = topicPartitions.length - MAX_LISTED_PARTITIONS;
-  return `${formatPartitions(topicPartitions.slice(0, MAX_LISTED_PARTITIONS))}${more > 0 ? ` and ${more} more` : ''}`;
 }
 
 function parseTopicArgument(text: string): {

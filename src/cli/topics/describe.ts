@@ -11,7 +11,8 @@ import { pluralize } from '../output/table.ts';
 import { fetchEligibleReplicas, formatTableWithElr } from './eligible-replicas.ts';
 import { topicSummary } from './list.ts';
 import { type RegexFlags, selectTopics, visibleTopics } from './matching.ts';
-import { describeFilteredPartitions, hasReplicaFilter, type ReplicaFilterFlags } from './replica-filter.ts';
+import type { ReplicaFilterFlags } from '../../client/admin/partition-filter.ts';
+import { describeFilteredPartitions, hasReplicaFilter } from './replica-filter.ts';
 
 export interface DescribeTopicsFlags extends ConnectionFlags, RegexFlags, ReplicaFilterFlags {
   readonly internal?: boolean;

@@ -12,7 +12,7 @@ import { fetchUsageForPlan, parseBrokerIds, planForBrokers } from '../reassignme
 import { readReassignmentFile, type ReassignmentFile } from '../reassignment/reassignment-file.ts';
 import { revertThrottleIfIdle, removeThrottle } from '../reassignment/throttle.ts';
 import { withSession, type Session } from '../session.ts';
-import { findUndersizedInternalTopics } from './internal-replicas.ts';
+import { findUndersizedInternalTopics } from '../../client/admin/internal-replicas.ts';
 
 export interface ReassignFlags extends ConnectionFlags {
   readonly all?: boolean;

@@ -28,6 +28,11 @@ const UNREGISTER_CONTROLLER = defineCall(UnregisterControllerRequest, Unregister
 export const METADATA_TOPIC = '__cluster_metadata';
 /** How long the leader waits for a new voter before responding with a timeout. */
 const VOTER_TIMEOUT_MS = 10_000;
+/**
+ * Running nodes fetch from the quorum leader at least every 500 ms. A node that has not fetched for this long
+ * is considered down.
+ */
+const FETCH_SILENCE_TIMEOUT_MS = 5_000;
 
 /** A node that replicates the metadata log. */
 export interface QuorumReplica {
@@ -89,6 +94,24 @@ export async function describeQuorum(admin: Admin): Promise<QuorumDescription> {
       ...[...observers].sort(byId).map((replica) => toQuorumReplica(replica, 'observer')),
     ],
   };
+}
+
+/**
+ * Whether the node has not fetched metadata recently, or at all from the current leader. Returns false if the
+ * leader does not report fetch times.
+ */
+export function isSilent({ role, lastFetchMs }: QuorumReplica, quorum: QuorumDescription): boolean {
+  const nowMs = leaderTimeMs(quorum);
+  if (role === 'leader' || nowMs === null) return false;
+  return lastFetchMs === null || nowMs - lastFetchMs > FETCH_SILENCE_TIMEOUT_MS;
+}
+
+/**
+ * The leader's clock at the time of the response. The leader reports the current time as its own last fetch
+ * time.
+ */
+export function leaderTimeMs({ replicas }: QuorumDescription): number | null {
+  return replicas.find(({ role }) => role === 'leader')?.lastFetchMs ?? null;
 }
 
 function quorumError(response: DescribeQuorumResponse): ClientError | null {

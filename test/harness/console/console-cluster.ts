@@ -63,11 +63,12 @@ export class ConsoleCluster {
   static async start(scope: Scope, secured: boolean): Promise<ConsoleCluster> {
     const temporary = temporaryDirectory('console');
     const directory = join(temporary.path, 'data');
-    const parent = launch(scope, [
-      ...['start', '--nodes', '3', '--racks', 'a,b,c', '--port', '0', '--data-dir', directory],
-      ...['--console', '--console-port', '0', '--schema-registry', '--schema-registry-port', '0'],
-      ...(secured ? ['--secure', '--set', `odradek.console.path.prefix=${SECURED_PATH_PREFIX}`] : []),
-    ]);
+    const nodes = ['--nodes', '3', '--racks', 'a,b,c', '--port', '0', '--data-dir', directory];
+    const gateway = ['--console', '--console-port', '0', '--schema-registry', '--schema-registry-port', '0'];
+    const security = secured
+      ? ['--secure', '--set', `odradek.console.path.prefix=${SECURED_PATH_PREFIX}`]
+      : [];
+    const parent = launch(scope, ['start', ...nodes, ...gateway, ...security]);
     scope.after(temporary.remove);
     const ready = await loggedEvent(parent, 'cluster.ready');
     const cluster = new ConsoleCluster(secured, directory, ready, await loggedEvent(parent, 'gateway.ready'));

@@ -1,0 +1,206 @@
+/** The health checks behind `odradek cluster health` and the console's overview. */
+import { formatBytes, pluralize } from '../../base/units.ts';
+import { ClientError } from '../client-error.ts';
+import { formatSomePartitions } from '../format-partitions.ts';
+import type { TopicInfo } from '../metadata-cache.ts';
+import type { Admin } from './admin.ts';
+import {
+  type BrokerDescription,
+  describeBrokers,
+  describeLogDirs,
+  type LogDirDescription,
+} from './cluster-description.ts';
+import { describeConfigs, type ResourceConfigs, ResourceType } from './configs.ts';
+import { findUndersizedInternalTopics } from './internal-replicas.ts';
+import { filterPartitions } from './partition-filter.ts';
+import { describeQuorum, isSilent, type QuorumDescription } from './quorum-admin.ts';
+
+const MIN_FREE_DISK_SHARE = 0.05;
+const MAX_TOPICS_PER_REQUEST = 1_000;
+
+export interface Finding {
+  /** A warning does not make the cluster unhealthy. */
+  readonly severity: 'error' | 'warning';
+  /** Stable, for scripts. */
+  readonly code: string;
+  readonly message: string;
+  readonly action: string;
+}
+
+/** Supplies the descriptions that the checks read, so that a caller can share them with other work. */
+export interface HealthSource {
+  readonly admin: Admin;
+  brokers(): Promise<readonly BrokerDescription[]>;
+  topics(): Promise<readonly TopicInfo[]>;
+  quorum(): Promise<QuorumDescription>;
+  logDirs(broker: number): Promise<readonly LogDirDescription[]>;
+}
+
+/** Most severe first. A partition is reported only under the first that applies. */
+const PARTITION_CHECKS = [
+  {
+    filter: { unavailable: true },
+    code: 'offline_partitions',
+    summary: 'without a leader',
+    action: 'Start a broker that was in sync. "odradek topics elect-leaders --unclean" may lose records.',
+  },
+  {
+    filter: { underMinIsr: true },
+    code: 'under_min_isr_partitions',
+    summary: 'below min.insync.replicas, rejecting acks=all writes',
+    action: 'Bring the missing replicas back; see "odradek topics describe --under-min-isr".',
+  },
+  {
+    filter: { underReplicated: true },
+    code: 'under_replicated_partitions',
+    summary: 'with out-of-sync replicas',
+    action: 'Check for a stopped or slow broker; see "odradek topics describe --under-replicated".',
+  },
+] as const;
+
+export function uncachedSource(admin: Admin): HealthSource {
+  return {
+    admin,
+    brokers: () => describeBrokers(admin),
+    topics: () => admin.describeTopics(null),
+    quorum: () => describeQuorum(admin),
+    logDirs: (broker) => describeLogDirs(admin, broker),
+  };
+}
+
+/**
+ * A check that the cluster rejects, for example for lack of an ACL, yields the code `check_failed`.
+ * @throws ClientError if the brokers cannot be listed
+ */
+export async function findHealthProblems(source: HealthSource): Promise<Finding[]> {
+  const brokers = await source.brokers();
+  // The checks run concurrently, so that their timeouts do not add up.
+  const results = await Promise.all([
+    checkQuorum(source).catch(
+      asFinding(
+        'quorum_unavailable',
+        'No active controller responds',
+        'Start a majority of the controllers.',
+      ),
+    ),
+    ...brokers.map((broker) => checkBroker(source, broker)),
+    checkPartitions(source).catch(
+      asFinding('check_failed', 'Cannot check the partitions', 'Try another broker.'),
+    ),
+    checkInternalTopics(source).catch((error: unknown) => {
+      if (!(error instanceof ClientError)) throw error;
+      // The check of the broker that was asked reports a timeout or a failed connection.
+      return error.retriable ? [] : [skippedInternalTopics(error)];
+    }),
+  ]);
+  return results.flat();
+}
+
+async function checkQuorum(source: HealthSource): Promise<Finding[]> {
+  const quorum = await source.quorum();
+  return quorum.replicas
+    .filter((replica) => replica.role === 'follower' && isSilent(replica, quorum))
+    .map(({ nodeId }) => ({
+      severity: 'error',
+      code: 'voter_down',
+      message: `Controller ${nodeId} is not fetching from the quorum leader.`,
+      action: `Start it, or run "odradek cluster remove-controller ${nodeId}" if it is permanently lost.`,
+    }));
+}
+
+async function checkBroker(
+  source: HealthSource,
+  { nodeId, host, port, isFenced }: BrokerDescription,
+): Promise<Finding[]> {
+  const name = `Broker ${nodeId} at ${host}:${port}`;
+  if (isFenced) {
+    const action = `Start it, or run "odradek cluster decommission ${nodeId}" if it is permanently lost.`;
+    return [{ severity: 'error', code: 'broker_fenced', message: `${name} is fenced.`, action }];
+  }
+  return await checkLogDirs(source, nodeId).catch(
+    asFinding(
+      'broker_unreachable',
+      `${name} does not respond`,
+      'Check the process and its advertised.listeners.',
+    ),
+  );
+}
+
+async function checkLogDirs(source: HealthSource, broker: number): Promise<Finding[]> {
+  return (await source.logDirs(broker)).flatMap(({ path, error, totalBytes, usableBytes }): Finding[] => {
+    const name = `Log directory ${path} of broker ${broker}`;
+    if (error !== null) {
+      const action = 'Replace the disk and restart the broker.';
+      return [{ severity: 'error', code: 'log_dir_offline', message: `${name} is offline.`, action }];
+    }
+    if (totalBytes === null || usableBytes === null || usableBytes >= totalBytes * MIN_FREE_DISK_SHARE)
+      return [];
+    const message = `${name} has only ${formatBytes(usableBytes)} of ${formatBytes(totalBytes)} free.`;
+    return [
+      { severity: 'warning', code: 'low_disk_space', message, action: 'Shorten retention or add space.' },
+    ];
+  });
+}
+
+async function checkPartitions(source: HealthSource): Promise<Finding[]> {
+  const topics = await source.topics();
+  const configs = await describeMinIsr(source.admin, topics);
+  const findings: Finding[] = [];
+  const reported = new Set<object>();
+  for (const { filter, code, summary, action } of PARTITION_CHECKS) {
+    // Brokers cap min.insync.replicas at the number of replicas, so a full ISR is never a problem.
+    const matches = (await filterPartitions(source.admin, topics, configs, filter)).filter(
+      ({ info }) =>
+        !reported.has(info) && ('unavailable' in filter || info.isr.length < info.replicas.length),
+    );
+    if (matches.length === 0) continue;
+    for (const { info } of matches) reported.add(info);
+    const partitions = matches.map(({ topic, info }) => ({ topic, partition: info.partition }));
+    const message = `${pluralize(matches.length, 'partition')} ${summary}: ${formatSomePartitions(partitions)}.`;
+    findings.push({ severity: 'error', code, message, action });
+  }
+  return findings;
+}
+
+/** `min.insync.replicas` matters only for topics with a replica outside the ISR, which are usually none. */
+async function describeMinIsr(admin: Admin, topics: readonly TopicInfo[]): Promise<ResourceConfigs[]> {
+  const resources = topics
+    .filter(({ partitions }) => partitions.some(({ replicas, isr }) => isr.length < replicas.length))
+    .map(({ name }) => ({ type: ResourceType.TOPIC, name }));
+  const configs: ResourceConfigs[] = [];
+  for (let start = 0; start < resources.length; start += MAX_TOPICS_PER_REQUEST) {
+    const batch = resources.slice(start, start + MAX_TOPICS_PER_REQUEST);
+    configs.push(...(await describeConfigs(admin, batch, ['min.insync.replicas'])));
+  }
+  return configs;
+}
+
+async function checkInternalTopics({ admin }: HealthSource): Promise<Finding[]> {
+  return (await findUndersizedInternalTopics(admin)).map(({ topic, replicas, configured, setting }) => ({
+    severity: 'warning',
+    code: 'undersized_internal_topic',
+    message: `${topic} has ${pluralize(replicas, 'replica')}, but ${setting} is ${configured}.`,
+    action: 'Run "odradek topics reassign --internal".',
+  }));
+}
+
+function skippedInternalTopics({ message }: ClientError): Finding {
+  return {
+    severity: 'warning',
+    code: 'check_failed',
+    message: `Cannot check the replication factor of the internal topics (${message}).`,
+    action: 'This check needs DescribeConfigs on the cluster.',
+  };
+}
+
+/** Reports a request that timed out or failed to connect as `code`, and a rejected one as `check_failed`. */
+function asFinding(code: string, summary: string, action: string): (error: unknown) => Finding[] {
+  return (error) => {
+    if (!(error instanceof ClientError)) throw error;
+    if (error.retriable)
+      return [{ severity: 'error', code, message: `${summary} (${error.message}).`, action }];
+    const permissions =
+      'The checks need Describe on the cluster, and Describe and DescribeConfigs on topics.';
+    return [{ severity: 'error', code: 'check_failed', message: error.message, action: permissions }];
+  };
+}
