@@ -5,12 +5,13 @@
 import { BrokerError } from '../../base/broker-error.ts';
 import { type BrokerDescription, describeBrokers } from '../../client/admin/cluster-description.ts';
 import { describeQuorum, unregisterBroker } from '../../client/admin/quorum-admin.ts';
+import { partitionKey } from '../../client/consumer-protocol.ts';
+import type { DiskUsage } from '../../client/placement/disk-usage.ts';
 import type { PartitionPlacement } from '../../client/placement/placement.ts';
 import { type ConfirmationFlags, type ConnectionFlags, parseBytes } from '../command-options.ts';
 import { formatSomePartitions } from '../groups/topic-argument.ts';
 import { pluralize } from '../output/table.ts';
-import { fetchAssignments, partitionKey, selectedReassignments } from '../reassignment/assignments.ts';
-import type { DiskUsage } from '../reassignment/disk-usage.ts';
+import { fetchAssignments, selectedReassignments } from '../reassignment/assignments.ts';
 import { electPreferredLeaders, executePlan } from '../reassignment/execution.ts';
 import { PlanReport } from '../reassignment/plan-report.ts';
 import {

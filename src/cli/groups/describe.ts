@@ -1,11 +1,13 @@
 import { ErrorCode } from '../../base/errors.ts';
 import { ClientError } from '../../client/client-error.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
-import type {
-  GroupDescription,
-  MemberDescription,
-  StreamsMemberDetails,
-} from '../../client/admin/group-description.ts';
+import type { GroupDescription, StreamsMemberDetails } from '../../client/admin/group-description.ts';
+import {
+  consumedPartitions,
+  fetchStoredOffsets,
+  type PartitionLag,
+  partitionLags,
+} from '../../client/admin/groups/group-lag.ts';
 import { OffsetSpec } from '../../client/list-offsets.ts';
 import type { ConnectionFlags } from '../command-options.ts';
 import type { Session } from '../session.ts';
@@ -17,19 +19,9 @@ export interface DescribeGroupsFlags extends ConnectionFlags {
   readonly offsets?: boolean;
 }
 
-/** A group's progress in one partition. Fields are null when the value is unavailable. */
-interface GroupOffset extends TopicPartition {
-  /** In a share group, the start offset. */
-  readonly committedOffset: number | null;
-  readonly logEndOffset: number | null;
-  readonly lag: number | null;
-  /** The member that owns the partition. Null in a share group, whose members share partitions. */
-  readonly member: MemberDescription | null;
-}
-
 interface GroupWithOffsets {
   readonly group: GroupDescription;
-  readonly offsets: readonly GroupOffset[];
+  readonly offsets: readonly PartitionLag[];
 }
 
 /** How long to wait for a group's coordinator to become available, for example during a failover. */
@@ -81,33 +73,9 @@ async function describeAll(session: GroupSession, groupIds: readonly string[]): 
 }
 
 /** Returns the offsets and lag of every partition that has a committed offset or is assigned to a member. */
-async function fetchGroupOffsets(session: GroupSession, group: GroupDescription): Promise<GroupOffset[]> {
-  const shareOffsets =
-    group.type === 'share' ? await session.groups.shareOffsets.describe(group.groupId) : null;
-  const committed = shareOffsets ?? (await session.groups.committedOffsets(group.groupId));
-  const partitionsByKey = new Map<string, TopicPartition>();
-  const owners = new Map<string, MemberDescription>();
-  for (const { topic, partition } of committed)
-    partitionsByKey.set(`${topic}-${partition}`, { topic, partition });
-  for (const member of group.members) {
-    for (const { topic, partition } of member.assignment) {
-      partitionsByKey.set(`${topic}-${partition}`, { topic, partition });
-      if (shareOffsets === null) owners.set(`${topic}-${partition}`, member);
-    }
-  }
-  const offsets = new Map(committed.map(({ topic, partition, offset }) => [`${topic}-${partition}`, offset]));
-  const endOffsets = await fetchLogEndOffsets(session, [...partitionsByKey.values()]);
-  // The lag of a share group excludes the completed records after its start offset, so the broker reports it.
-  const shareLags = new Map(shareOffsets?.map(({ topic, partition, lag }) => [`${topic}-${partition}`, lag]));
-  const rows = [...partitionsByKey].map(([key, { topic, partition }]) => {
-    const committedOffset = offsets.get(key) ?? null;
-    const logEndOffset = endOffsets.get(key) ?? null;
-    const distance =
-      committedOffset === null || logEndOffset === null ? null : logEndOffset - committedOffset;
-    const lag = shareOffsets === null ? distance : (shareLags.get(key) ?? null);
-    return { topic, partition, committedOffset, logEndOffset, lag, member: owners.get(key) ?? null };
-  });
-  return rows.sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1));
+async function fetchGroupOffsets(session: GroupSession, group: GroupDescription): Promise<PartitionLag[]> {
+  const progress = { group, stored: await fetchStoredOffsets(session.groups, group) };
+  return partitionLags(progress, await fetchLogEndOffsets(session, consumedPartitions(progress)));
 }
 
 /** Returns log end offsets keyed by `topic-partition`, omitting deleted and leaderless partitions. */
@@ -128,7 +96,7 @@ async function fetchLogEndOffsets(
   return new Map(endOffsets.map(({ topic, partition, offset }) => [`${topic}-${partition}`, offset]));
 }
 
-function formatGroupSummary(group: GroupDescription, offsets: readonly GroupOffset[]): string {
+function formatGroupSummary(group: GroupDescription, offsets: readonly PartitionLag[]): string {
   const lags = offsets.flatMap(({ lag }) => (lag === null ? [] : [lag]));
   const lag = lags.length === 0 ? '' : `, lag ${lags.reduce((sum, partitionLag) => sum + partitionLag, 0)}`;
   const assignor = group.assignor === '' ? '' : `, assignor ${group.assignor}`;
@@ -136,7 +104,7 @@ function formatGroupSummary(group: GroupDescription, offsets: readonly GroupOffs
   return `${group.groupId}  ${group.type} group, ${group.state}${epoch}${assignor}, ${pluralize(group.members.length, 'member')}${lag}`;
 }
 
-function printOffsets(session: Session, { type }: GroupDescription, offsets: readonly GroupOffset[]): void {
+function printOffsets(session: Session, { type }: GroupDescription, offsets: readonly PartitionLag[]): void {
   if (offsets.length === 0) return;
   const isShare = type === 'share';
   const rows = offsets.map(({ topic, partition, committedOffset, logEndOffset, lag, member }) => [
@@ -190,30 +158,9 @@ function formatAssignment(assignment: readonly TopicPartition[]): string {
 }
 
 function toJson({ group, offsets }: GroupWithOffsets) {
-  const { error: _, ...described } = group;
+  const { error: _error, protocolType: _protocolType, ...described } = group;
   return {
     ...described,
     offsets: offsets.map(({ member, ...offset }) => ({ ...offset, memberId: member?.memberId ?? null })),
   };
-}
-
-/**
- * Rejects a group with active members, whose next commit would overwrite the new offsets.
- * @returns the type of the group, or null if it does not exist
- * @throws ClientError
- */
-export async function checkGroupInactive(
-  session: GroupSession,
-  groupId: string,
-): Promise<GroupDescription['type'] | null> {
-  const [group] = await session.groups.describeGroups([groupId]);
-  if (group === undefined || group.state === 'Dead') return null;
-  if (group.error !== null) throw group.error;
-  if (group.state === 'Empty') return group.type;
-  throw new ClientError(
-    'BROKER_ANSWER',
-    `cannot reset offsets: group ${groupId} is ${group.state} with ` +
-      `${pluralize(group.members.length, 'member')}; stop its consumers first`,
-    { errorCode: ErrorCode.NON_EMPTY_GROUP },
-  );
 }

@@ -1,10 +1,12 @@
-import { BrokerError } from '../../base/broker-error.ts';
-import type { TopicPartition } from '../../client/consumer-protocol.ts';
-import { OffsetSpec } from '../../client/list-offsets.ts';
+import {
+  checkGroupInactive,
+  type OffsetTarget,
+  planOffsetReset,
+} from '../../client/admin/groups/offset-reset.ts';
+import { partitionKey, type TopicPartition } from '../../client/consumer-protocol.ts';
 import { type ConnectionFlags, UsageError } from '../command-options.ts';
 import { formatTable } from '../output/table.ts';
 import { readTextFile } from '../text-file.ts';
-import { checkGroupInactive } from './describe.ts';
 import { type GroupSession, withGroupSession } from './group-session.ts';
 import { GROUP_TYPES } from './list.ts';
 import { parseOffsetFile, parseResetTarget, type ResetFlags, type ResetTarget } from './reset-target.ts';
@@ -43,7 +45,7 @@ export async function resetOffsets(groupId: string, flags: ResetOffsetsFlags): P
     throw new UsageError(`invalid --type "${flags.type}": expected one of ${GROUP_TYPES.join(', ')}`);
   await withGroupSession(flags, async (session) => {
     const { groups } = session;
-    const type = await checkGroupInactive(session, groupId);
+    const type = await checkGroupInactive(groups, groupId);
     const isShare = (flags.type ?? type) === 'share';
     if (type !== null && isShare !== (type === 'share'))
       throw new UsageError(`invalid --type ${flags.type}: ${groupId} is a ${type} group`);
@@ -52,13 +54,22 @@ export async function resetOffsets(groupId: string, flags: ResetOffsetsFlags): P
       return type === null ? [] : await groups.shareOffsets.describe(groupId);
     };
     const committed = await readOffsets();
-    const current = new Map(committed.map((entry) => [partitionKey(entry), entry.offset]));
     const partitions =
       file ??
       (flags.allTopics === true ? committed : await resolveTopicArguments(session, flags.topic ?? []));
-    const fileOffsets =
-      file === null ? null : new Map(file.map((entry) => [partitionKey(entry), entry.offset]));
-    const planned = await planReset(session, partitions, target, { current, fileOffsets });
+    const offsetTarget = toOffsetTarget(target, file ?? [], session.ports.clock.wallMs());
+    const plan = await planOffsetReset(session.admin, partitions, offsetTarget, committed);
+    for (const entry of plan.filter(({ requested, offset }) => requested !== offset))
+      session.note(
+        `odradek: offset ${entry.requested} is out of range for ${partitionKey(entry)} ` +
+          `(${entry.startOffset} to ${entry.endOffset}); using ${entry.offset} instead`,
+      );
+    const planned = plan.map(({ topic, partition, current, offset }) => ({
+      topic,
+      partition,
+      current,
+      offset,
+    }));
     if (flags.execute === true && planned.length > 0) {
       const results = await (isShare
         ? groups.shareOffsets.alter(groupId, planned)
@@ -69,105 +80,14 @@ export async function resetOffsets(groupId: string, flags: ResetOffsetsFlags): P
   });
 }
 
-interface KnownOffsets {
-  readonly current: ReadonlyMap<string, number>;
-  /** Offsets from `--from-file`, or null without that option. */
-  readonly fileOffsets: ReadonlyMap<string, number> | null;
-}
-
-/**
- * Computes the new offset for each partition, clamped to the partition's valid range except with
- * `--to-current`.
- */
-async function planReset(
-  session: GroupSession,
-  partitions: readonly TopicPartition[],
+function toOffsetTarget(
   target: ResetTarget,
-  { current, fileOffsets }: KnownOffsets,
-): Promise<PlannedOffset[]> {
-  if (partitions.length === 0) return [];
-  const fetchOffsets = async (timestampMs: number) => {
-    const results = await session.admin.listOffsets(
-      partitions.map(({ topic, partition }) => ({ topic, partition, timestampMs })),
-    );
-    return results.map(({ offset }) => offset);
-  };
-  const earliest = await fetchOffsets(OffsetSpec.EARLIEST);
-  const latest = await fetchOffsets(OffsetSpec.LATEST);
-  const timeMs =
-    target.kind === 'time'
-      ? target.timeMs
-      : target.kind === 'relative'
-        ? session.ports.clock.wallMs() - target.ms
-        : null;
-  const byTime = timeMs === null ? null : await fetchOffsets(timeMs);
-  return partitions.map((topicPartition, i) => {
-    const key = partitionKey(topicPartition);
-    const startOffset = earliest[i] ?? 0;
-    const endOffset = latest[i] ?? 0;
-    const committedOffset = current.get(key) ?? null;
-    const offset = targetOffset(
-      target,
-      {
-        startOffset,
-        endOffset,
-        committedOffset,
-        offsetForTime: byTime?.[i] ?? -1,
-        fileOffset: fileOffsets?.get(key) ?? endOffset,
-      },
-      key,
-    );
-    // `--to-current` keeps the committed offset even if it is out of range.
-    const clamped = target.kind === 'current' ? offset : Math.min(Math.max(offset, startOffset), endOffset);
-    if (clamped !== offset)
-      session.note(
-        `odradek: offset ${offset} is out of range for ${key} (${startOffset} to ${endOffset}); using ` +
-          `${clamped} instead`,
-      );
-    return {
-      topic: topicPartition.topic,
-      partition: topicPartition.partition,
-      current: committedOffset,
-      offset: clamped,
-    };
-  });
-}
-
-interface PartitionOffsets {
-  readonly startOffset: number;
-  readonly endOffset: number;
-  readonly committedOffset: number | null;
-  /** -1 if no record is at or after the target time, or the target is not a time. */
-  readonly offsetForTime: number;
-  readonly fileOffset: number;
-}
-
-function targetOffset(
-  target: ResetTarget,
-  { startOffset, endOffset, committedOffset, offsetForTime, fileOffset }: PartitionOffsets,
-  key: string,
-): number {
-  switch (target.kind) {
-    case 'earliest':
-      return startOffset;
-    case 'latest':
-      return endOffset;
-    case 'current':
-      return committedOffset ?? endOffset;
-    case 'offset':
-      return target.offset;
-    case 'shift':
-      if (committedOffset !== null) return committedOffset + target.count;
-      throw new BrokerError(
-        'NO_OFFSET',
-        `cannot shift ${key}: the group has no committed offset for this partition`,
-      );
-    case 'time':
-    case 'relative':
-      return offsetForTime < 0 ? endOffset : offsetForTime;
-    case 'file':
-      return fileOffset;
-  }
+  file: readonly (TopicPartition & { readonly offset: number })[],
+  nowMs: number,
+): OffsetTarget {
+  if (target.kind === 'relative') return { kind: 'time', timeMs: nowMs - target.ms };
+  if (target.kind !== 'file') return target;
+  return { kind: 'explicit', offsets: new Map(file.map((entry) => [partitionKey(entry), entry.offset])) };
 }
 
 function printPlan(session: GroupSession, planned: readonly PlannedOffset[], flags: ResetOffsetsFlags): void {
@@ -193,8 +113,4 @@ function printPlan(session: GroupSession, planned: readonly PlannedOffset[], fla
   for (const line of formatTable(['TOPIC', 'PARTITION', 'CURRENT', 'NEW', 'CHANGE'], rows)) session.out(line);
   if (flags.execute !== true)
     session.note('Dry run: no offsets were changed. Add --execute to apply the reset.');
-}
-
-function partitionKey({ topic, partition }: TopicPartition): string {
-  return `${topic}-${partition}`;
 }

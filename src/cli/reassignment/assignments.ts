@@ -1,15 +1,11 @@
 /** Reads the replica assignments of a cluster and the reassignments in progress. */
 import { listOngoingReassignments, type OngoingReassignment } from '../../client/admin/reassignments.ts';
-import { compareTopicPartitions, type TopicPartition } from '../../client/consumer-protocol.ts';
+import { compareTopicPartitions, partitionKey, type TopicPartition } from '../../client/consumer-protocol.ts';
 import type { PartitionState } from '../../client/placement/placement.ts';
 import type { Session } from '../session.ts';
 
 /** Some partitions, or null for all. */
 export type Selection = readonly TopicPartition[] | null;
-
-export function partitionKey({ topic, partition }: TopicPartition): string {
-  return `${topic}-${partition}`;
-}
 
 export async function selectedReassignments(
   session: Session,

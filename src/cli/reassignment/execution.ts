@@ -6,14 +6,14 @@ import {
   type OngoingReassignment,
   type PartitionReassignment,
 } from '../../client/admin/reassignments.ts';
-import type { TopicPartition } from '../../client/consumer-protocol.ts';
+import { partitionKey, type TopicPartition } from '../../client/consumer-protocol.ts';
 import type { PartitionPlacement } from '../../client/placement/placement.ts';
 import { formatPartitions } from '../groups/topic-argument.ts';
 import { showProgress } from '../output/progress.ts';
 import { pluralize } from '../output/table.ts';
 import type { Session } from '../session.ts';
 import { ShutdownSignal } from '../shutdown-signal.ts';
-import { fetchAssignments, partitionKey, selectedReassignments } from './assignments.ts';
+import { fetchAssignments, selectedReassignments } from './assignments.ts';
 import { revertThrottleIfIdle, startThrottle } from './throttle.ts';
 
 const POLL_INTERVAL_MS = 500;

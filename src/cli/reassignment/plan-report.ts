@@ -1,9 +1,9 @@
 import type { BrokerDescription } from '../../client/admin/cluster-description.ts';
+import { partitionKey } from '../../client/consumer-protocol.ts';
+import { DiskUsage } from '../../client/placement/disk-usage.ts';
 import type { PartitionPlacement, PartitionState } from '../../client/placement/placement.ts';
 import { formatBytes, formatTable, pluralize } from '../output/table.ts';
 import type { Session } from '../session.ts';
-import { partitionKey } from './assignments.ts';
-import { DiskUsage } from './disk-usage.ts';
 
 const FIRST_PROGRESS_MS = 2_000;
 const PROGRESS_INTERVAL_MS = 10_000;
@@ -75,7 +75,7 @@ export class PlanReport {
     this.#nextProgressMs ??= nowMs + FIRST_PROGRESS_MS;
     if (nowMs < this.#nextProgressMs) return;
     this.#nextProgressMs = nowMs + PROGRESS_INTERVAL_MS;
-    const usage = await DiskUsage.fetch(session);
+    const usage = await DiskUsage.fetch(session.admin, session.ports.clock);
     // The partitions keep growing, so measure both sides again.
     const copies = this.#copies.map((copy) => ({ ...copy, sizeBytes: usage.sizeBytes(copy.partition) }));
     const copiedBytes = copies.reduce(

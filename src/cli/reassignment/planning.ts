@@ -1,11 +1,11 @@
 /** Feeds the placement planner with the state of a cluster. */
 import type { BrokerDescription } from '../../client/admin/cluster-description.ts';
+import { DiskUsage } from '../../client/placement/disk-usage.ts';
 import { planPlacement } from '../../client/placement/placement-plan.ts';
 import type { PartitionPlacement, PartitionState } from '../../client/placement/placement.ts';
 import { parseInteger, UsageError } from '../command-options.ts';
 import { pluralize } from '../output/table.ts';
 import type { Session } from '../session.ts';
-import { DiskUsage } from './disk-usage.ts';
 
 /**
  * Parses a comma-separated list of broker IDs.
@@ -25,7 +25,7 @@ export function parseBrokerIds(
 
 /** Fetches the disk usage, and prints a note for each broker that did not report it. */
 export async function fetchUsageForPlan(session: Session): Promise<DiskUsage> {
-  const usage = await DiskUsage.fetch(session);
+  const usage = await DiskUsage.fetch(session.admin, session.ports.clock);
   for (const [id, reason] of usage.failures)
     session.note(`Planning without the disk usage of broker ${id}: ${reason}`);
   return usage;
@@ -51,10 +51,7 @@ export function planForBrokers(
       `cannot place ${pluralize(maxReplicas, 'replica')} per partition on ${pluralize(targets.length, 'broker')}; ` +
         'add target brokers or lower --replication-factor',
     );
-  const brokers = targets.map(({ nodeId: id, rack }) => {
-    const freeBytes = usage.freeBytes(id);
-    return freeBytes === null ? { id, rack } : { id, rack, freeBytes };
-  });
+  const brokers = targets.map(({ nodeId, rack }) => usage.eligibleBroker(nodeId, rack));
   const partitions = current.map((entry) => ({ ...entry, sizeBytes: usage.sizeBytes(entry) }));
   return planPlacement(partitions, { brokers, replicationFactor });
 }

@@ -1,9 +1,9 @@
 /** Reads and writes the JSON files of kafka-reassign-partitions.sh. */
 import type { ReplicaLogDir } from '../../client/admin/replica-log-dirs.ts';
+import { partitionKey } from '../../client/consumer-protocol.ts';
 import type { PartitionPlacement } from '../../client/placement/placement.ts';
 import { UsageError } from '../command-options.ts';
 import { readTextFile } from '../text-file.ts';
-import { partitionKey } from './assignments.ts';
 
 const VERSION = 1;
 const ANY_LOG_DIR = 'any';

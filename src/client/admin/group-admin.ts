@@ -54,7 +54,7 @@ export interface CommittedOffset extends TopicPartition {
 
 /** The last versions that identify topics by name. Later versions require topic IDs. */
 const OFFSET_COMMIT_MAX_VERSION = 9;
-const OFFSET_FETCH_MAX_VERSION = 9;
+export const OFFSET_FETCH_MAX_VERSION = 9;
 
 /** Admin client for groups and their offsets. Methods retry on retriable errors until the timeout. */
 export class GroupAdmin {

@@ -3,6 +3,7 @@ import type { ConsumerGroupDescribeResponse } from '../../protocol/messages/cons
 import type { DescribeGroupsResponse } from '../../protocol/messages/describe-groups.ts';
 import type { ShareGroupDescribeResponse } from '../../protocol/messages/share-group-describe.ts';
 import type { StreamsGroupDescribeResponse } from '../../protocol/messages/streams-group-describe.ts';
+import { ProtocolError } from '../../protocol/protocol-error.ts';
 import { responseError, type ClientError } from '../client-error.ts';
 import { decodeAssignment, type TopicPartition } from '../consumer-protocol.ts';
 
@@ -41,6 +42,8 @@ export interface MemberDescription {
 export interface GroupDescription {
   readonly groupId: string;
   readonly type: 'classic' | 'consumer' | 'share' | 'streams';
+  /** `consumer`, `connect` and so on. Empty in a classic group that only stores offsets. */
+  readonly protocolType: string;
   readonly state: string;
   /** The protocol that the members selected, or the server-side assignor. Empty if there is none. */
   readonly assignor: string;
@@ -62,10 +65,7 @@ type MemberAssignment = ConsumerGroup['members'][number]['assignment'];
 /** Older brokers report an unknown group with this state instead of an error. */
 const DEAD = 'Dead';
 
-/**
- * Converts a DescribeGroups entry.
- * @throws ProtocolError if a consumer's assignment cannot be decoded.
- */
+/** Converts a DescribeGroups entry. */
 export function fromClassicGroup(group: ClassicGroup): GroupDescription {
   const { groupId, errorCode, errorMessage, groupState, protocolType, protocolData } = group;
   if (errorCode === ErrorCode.GROUP_ID_NOT_FOUND || (errorCode === ErrorCode.NONE && groupState === DEAD))
@@ -74,6 +74,7 @@ export function fromClassicGroup(group: ClassicGroup): GroupDescription {
   return {
     groupId,
     type: 'classic',
+    protocolType,
     state: groupState,
     assignor: protocolData,
     epoch: null,
@@ -83,12 +84,22 @@ export function fromClassicGroup(group: ClassicGroup): GroupDescription {
       instanceId: member.groupInstanceId,
       clientId: member.clientId,
       host: hostOf(member.clientHost),
-      assignment: isConsumer ? decodeAssignment(member.memberAssignment) : [],
+      assignment: isConsumer ? assignmentOf(member.memberAssignment) : [],
       target: null,
       epoch: null,
     })),
     error: errorOf(groupId, errorCode, errorMessage),
   };
+}
+
+/** The coordinator does not validate assignments, and one client's bad bytes must not hide its group. */
+function assignmentOf(bytes: Buffer): TopicPartition[] {
+  try {
+    return decodeAssignment(bytes);
+  } catch (error) {
+    if (error instanceof ProtocolError) return [];
+    throw error;
+  }
 }
 
 /** Converts a ConsumerGroupDescribe entry. */
@@ -97,6 +108,7 @@ export function fromConsumerGroup(group: ConsumerGroup): GroupDescription {
   return {
     groupId,
     type: 'consumer',
+    protocolType: 'consumer',
     state: group.groupState,
     assignor: group.assignorName,
     epoch: group.groupEpoch,
@@ -120,6 +132,7 @@ export function fromShareGroup(group: ShareGroup): GroupDescription {
   return {
     groupId,
     type: 'share',
+    protocolType: 'share',
     state: group.groupState,
     assignor: group.assignorName,
     epoch: group.groupEpoch,
@@ -155,6 +168,7 @@ export function fromStreamsGroup(group: StreamsGroup): GroupDescription {
   return {
     groupId,
     type: 'streams',
+    protocolType: 'streams',
     state: group.groupState,
     assignor: group.assignorName ?? '',
     epoch: group.groupEpoch,
@@ -189,7 +203,7 @@ function tasksOf({ activeTasks, standbyTasks, warmupTasks }: TaskAssignment): St
 
 /** Returns the description of a group that does not exist. */
 export function unknownGroup(groupId: string): GroupDescription {
-  const emptyFields = { assignor: '', epoch: null, assignmentEpoch: null, members: [] };
+  const emptyFields = { protocolType: '', assignor: '', epoch: null, assignmentEpoch: null, members: [] };
   const error = errorOf(groupId, ErrorCode.GROUP_ID_NOT_FOUND, null);
   return { groupId, type: 'classic', state: DEAD, ...emptyFields, error };
 }

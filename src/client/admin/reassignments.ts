@@ -16,7 +16,10 @@ const ALTER_REASSIGNMENTS = defineCall(
   AlterPartitionReassignmentsRequest,
   AlterPartitionReassignmentsResponse,
 );
-const LIST_REASSIGNMENTS = defineCall(ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse);
+export const LIST_REASSIGNMENTS = defineCall(
+  ListPartitionReassignmentsRequest,
+  ListPartitionReassignmentsResponse,
+);
 
 const TIMEOUT_MS = 30_000;
 /**
@@ -93,7 +96,7 @@ export async function alterReassignments(
  * @throws ClientError
  */
 export async function listOngoingReassignments(admin: Admin): Promise<OngoingReassignment[]> {
-  const { topics } = await admin.requestController(
+  const response = await admin.requestController(
     LIST_REASSIGNMENTS,
     () => ({ timeoutMs: TIMEOUT_MS, topics: null }),
     ({ errorCode, errorMessage }) =>
@@ -101,6 +104,12 @@ export async function listOngoingReassignments(admin: Admin): Promise<OngoingRea
         ? null
         : responseError('list partition reassignments', errorCode, errorMessage),
   );
+  return toOngoingReassignments(response);
+}
+
+export function toOngoingReassignments({
+  topics,
+}: ListPartitionReassignmentsResponse): OngoingReassignment[] {
   return topics.flatMap(({ name: topic, partitions }) =>
     partitions.map(({ partitionIndex: partition, replicas, addingReplicas, removingReplicas }) => ({
       topic,

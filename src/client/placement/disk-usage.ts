@@ -1,8 +1,9 @@
-import { describeLogDirs, type LogDirDescription } from '../../client/admin/cluster-description.ts';
-import { ClientError } from '../../client/client-error.ts';
-import type { TopicPartition } from '../../client/consumer-protocol.ts';
-import type { Session } from '../session.ts';
-import { partitionKey } from './assignments.ts';
+import type { Clock } from '../../io/clock.ts';
+import type { Admin } from '../admin/admin.ts';
+import { describeLogDirs, type LogDirDescription } from '../admin/cluster-description.ts';
+import { ClientError } from '../client-error.ts';
+import { partitionKey, type TopicPartition } from '../consumer-protocol.ts';
+import type { EligibleBroker } from './placement.ts';
 
 /** A broker that has just failed is still listed as live, and must not delay a reassignment for long. */
 const MAX_WAIT_MS = 5_000;
@@ -17,14 +18,13 @@ export class DiskUsage {
   /** By partition key and broker. */
   readonly #sizes = new Map<string, Map<number, number>>();
 
-  static async fetch(session: Session): Promise<DiskUsage> {
+  static async fetch(admin: Admin, clock: Clock): Promise<DiskUsage> {
     const usage = new DiskUsage();
-    const { clock } = session.ports;
-    const { brokers } = await session.admin.describeCluster();
+    const { brokers } = await admin.describeCluster();
     const timeout = Promise.withResolvers<string>();
     const timer = clock.schedule(clock.monotonicMs() + MAX_WAIT_MS, () => timeout.resolve('no response'));
     const describe = async ({ nodeId }: { readonly nodeId: number }): Promise<void> => {
-      const response = describeLogDirs(session.admin, nodeId).catch((error: unknown) => {
+      const response = describeLogDirs(admin, nodeId).catch((error: unknown) => {
         if (error instanceof ClientError) return error.message;
         throw error;
       });
@@ -39,6 +39,12 @@ export class DiskUsage {
 
   freeBytes(broker: number): number | null {
     return this.#freeBytes.get(broker) ?? null;
+  }
+
+  /** Describes a broker to the placement planner. */
+  eligibleBroker(id: number, rack: string | null): EligibleBroker {
+    const freeBytes = this.freeBytes(id);
+    return freeBytes === null ? { id, rack } : { id, rack, freeBytes };
   }
 
   /** Returns the size of the partition's largest replica. */
