@@ -1,0 +1,154 @@
+/** Previews, commits and deletes a group's offsets. */
+import { BrokerError } from '../../../base/broker-error.ts';
+import { fetchStoredOffsets } from '../../../client/admin/groups/group-lag.ts';
+import {
+  checkGroupInactive,
+  type OffsetTarget,
+  planOffsetReset,
+} from '../../../client/admin/groups/offset-reset.ts';
+import type { OffsetResult } from '../../../client/admin/offset-results.ts';
+import { ErrorCode } from '../../../base/errors.ts';
+import {
+  compareTopicPartitions,
+  partitionKey,
+  type TopicPartition,
+} from '../../../client/consumer-protocol.ts';
+import type { Caller } from '../../auth/caller.ts';
+import { ApiError, kafkaError } from '../../http/api-error.ts';
+import {
+  checkAnySucceeded,
+  createBestEffortAdmin,
+  parseInt64,
+  toInt64,
+  toProblem,
+} from '../topics/partial-results.ts';
+import { requireTopic, selectPartitions } from '../topics/topic-state.ts';
+import { createGroupAdmin, requireGroup, topicsOf } from './group-state.ts';
+import {
+  MAX_OFFSETS,
+  type NewOffsets,
+  type OffsetResults,
+  type ResetPreview,
+  type ResetRequest,
+  type ResetTarget,
+  type TopicSelection,
+} from './model.ts';
+
+export async function previewReset(
+  caller: Caller,
+  groupId: string,
+  request: ResetRequest,
+): Promise<ResetPreview> {
+  const target = toOffsetTarget(request.target);
+  const group = await requireGroup(caller, groupId);
+  const stored = await fetchStoredOffsets(caller.shared(createGroupAdmin), group);
+  const partitions = await resolve(caller, request.topics ?? toSelections(stored), { requireLeader: true });
+  const plan = await planOffsetReset(caller.admin, partitions, target, stored).catch((error: unknown) => {
+    throw error instanceof BrokerError ? new ApiError(409, error.code, error.message) : error;
+  });
+  return {
+    offsets: plan.map(({ topic, partition, current, requested, offset, startOffset, endOffset }) => ({
+      topic,
+      partition,
+      committedOffset: toInt64(current),
+      offset: String(offset),
+      startOffset: String(startOffset),
+      endOffset: String(endOffset),
+      isClamped: requested !== offset,
+    })),
+    isActive: group.state !== 'Empty',
+  };
+}
+
+export async function commitOffsets(
+  caller: Caller,
+  groupId: string,
+  request: NewOffsets,
+): Promise<OffsetResults> {
+  const offsets = request.offsets.map((entry) => ({ ...entry, offset: parseInt64('offset', entry.offset) }));
+  const groups = caller.shared(createGroupAdmin);
+  const type = await checkGroupInactive(groups, groupId);
+  // A commit would recreate a deleted share or streams group as a classic group, and block its ID.
+  if (type === null) throw kafkaError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} does not exist`);
+  return toResults(
+    await (type === 'share'
+      ? groups.shareOffsets.alter(groupId, offsets)
+      : groups.commitOffsets(groupId, offsets)),
+  );
+}
+
+export async function deleteOffsets(
+  caller: Caller,
+  groupId: string,
+  topics: readonly TopicSelection[],
+): Promise<OffsetResults> {
+  const groups = caller.shared(createGroupAdmin);
+  const isShare = (await requireGroup(caller, groupId)).type === 'share';
+  if (isShare && topics.some(({ partitions }) => partitions !== undefined))
+    throw new ApiError(
+      400,
+      'INVALID_REQUEST',
+      'The offsets of a share group can be deleted only for entire topics',
+    );
+  const partitions = await resolve(caller, topics, { requireLeader: false });
+  return toResults(
+    await (isShare
+      ? groups.shareOffsets.delete(groupId, partitions)
+      : groups.deleteOffsets(groupId, partitions)),
+  );
+}
+
+/**
+ * Returns the distinct partitions, sorted. Unknown and offline partitions are rejected here because the admin
+ * client would retry them until its timeout.
+ */
+async function resolve(
+  caller: Caller,
+  selections: readonly TopicSelection[],
+  { requireLeader }: { readonly requireLeader: boolean },
+): Promise<TopicPartition[]> {
+  const metadata = await caller.shared(createBestEffortAdmin).metadata(topicsOf(selections));
+  const resolved: TopicPartition[] = [];
+  for (const [topic, entries] of Map.groupBy(selections, (selection) => selection.topic)) {
+    const info = requireTopic(metadata, topic);
+    const isEntire = entries.some(({ partitions }) => partitions === undefined);
+    const selected = isEntire ? undefined : entries.flatMap(({ partitions }) => partitions ?? []);
+    const offline = new Set(
+      info.partitions.filter(({ leaderId }) => leaderId < 0).map((p) => p.partitionIndex),
+    );
+    for (const partition of selectPartitions(info, selected)) {
+      if (requireLeader && offline.has(partition))
+        throw kafkaError(
+          ErrorCode.LEADER_NOT_AVAILABLE,
+          `Partition ${partitionKey({ topic, partition })} is offline; select only the other partitions`,
+        );
+      resolved.push({ topic, partition });
+    }
+    if (resolved.length > MAX_OFFSETS)
+      throw new ApiError(400, 'INVALID_REQUEST', `Select at most ${MAX_OFFSETS} partitions`);
+  }
+  return resolved.sort(compareTopicPartitions);
+}
+
+function toSelections(partitions: readonly TopicPartition[]): TopicSelection[] {
+  return partitions.map(({ topic, partition }) => ({ topic, partitions: [partition] }));
+}
+
+function toOffsetTarget(target: ResetTarget): OffsetTarget {
+  if (target.to === 'timestamp') return { kind: 'time', timeMs: target.timestampMs };
+  if (target.to === 'offset') return { kind: 'offset', offset: parseInt64('offset', target.offset) };
+  if (target.to === 'shift')
+    return { kind: 'shift', count: parseInt64('by', target.by, Number.MIN_SAFE_INTEGER) };
+  return { kind: target.to };
+}
+
+function toResults(results: readonly OffsetResult[]): OffsetResults {
+  checkAnySucceeded(results);
+  return {
+    results: results.map(({ topic, partition, error }) => ({
+      topic,
+      partition,
+      error: error && toProblem(error),
+    })),
+  };
+}

@@ -1,0 +1,182 @@
+/** Describes groups and their lag. An unavailable broker makes the result partial instead of failing it. */
+import { ErrorCode } from '../../../base/errors.ts';
+import { GroupAdmin } from '../../../client/admin/group-admin.ts';
+import type { GroupDescription, MemberDescription } from '../../../client/admin/group-description.ts';
+import {
+  consumedPartitions,
+  fetchStoredOffsets,
+  type GroupProgress,
+  type PartitionLag,
+  partitionLags,
+} from '../../../client/admin/groups/group-lag.ts';
+import {
+  MAX_DESCRIBED_GROUPS_PER_BROKER,
+  type SurveyedGroup,
+  surveyGroups,
+} from '../../../client/admin/groups/group-survey.ts';
+import {
+  compareTopicPartitions,
+  partitionKey,
+  type TopicPartition,
+} from '../../../client/consumer-protocol.ts';
+import { OffsetSpec } from '../../../client/list-offsets.ts';
+import type { MetadataResponse } from '../../../protocol/messages/metadata.ts';
+import { type Caller, CLUSTER_TIMEOUT_MS } from '../../auth/caller.ts';
+import { kafkaError } from '../../http/api-error.ts';
+import { createBestEffortAdmin, type Problem, toInt64, toWarnings } from '../topics/partial-results.ts';
+import type { GroupDetail, GroupList, GroupMember, GroupSummary } from './model.ts';
+
+const OFFSETS_TOPIC = '__consumer_offsets';
+
+/** Pass this to `Caller.shared`. */
+export function createGroupAdmin({ ports, clientOptions }: Caller): GroupAdmin {
+  const timeouts = { timeoutMs: CLUSTER_TIMEOUT_MS, requestTimeoutMs: CLUSTER_TIMEOUT_MS };
+  return new GroupAdmin(ports, { ...clientOptions, ...timeouts });
+}
+
+/** @param topic restricts the result to the groups that consume it, and their lag to its partitions */
+export async function listGroups(caller: Caller, topic: string | undefined): Promise<GroupList> {
+  const admin = caller.shared(createBestEffortAdmin);
+  const cluster = await admin.metadata([OFFSETS_TOPIC]);
+  const survey = await surveyGroups(
+    admin,
+    cluster.brokers.map(({ nodeId }) => nodeId),
+  );
+  const isSelected = (entry: TopicPartition): boolean => topic === undefined || entry.topic === topic;
+  const partitions = survey.groups
+    .flatMap((group) => consumedPartitions(progressOf(group)))
+    .filter(isSelected);
+  const metadata = await admin.metadata(topicsOf(partitions));
+  const ends = await admin.listOffsets(metadata, partitions, OffsetSpec.LATEST);
+  const groups = survey.groups.map((group): GroupSummary => {
+    const { groupId, type, protocolType, coordinator, description, stored } = group;
+    const lags = partitionLags(progressOf(group), ends.offsets).filter(isSelected);
+    const { lag, isLagPartial } = totalLag(lags);
+    return {
+      groupId,
+      type,
+      protocolType,
+      state: description?.state ?? group.state,
+      coordinator,
+      memberCount: description?.members.length ?? null,
+      topics: topicsOf(lags),
+      lag,
+      isLagPartial: isLagPartial || stored === null,
+    };
+  });
+  const warnings = [...toWarnings([...survey.failures, ...ends.failures]), ...coordinatorWarnings(cluster)];
+  if (survey.exceedsLimit)
+    warnings.push({
+      code: 'TOO_MANY_GROUPS',
+      message: `Members and lag are shown for at most ${MAX_DESCRIBED_GROUPS_PER_BROKER} groups per coordinator`,
+    });
+  return { groups: groups.filter(({ topics }) => topic === undefined || topics.length > 0), warnings };
+}
+
+/** @throws ApiError or ClientError if the group does not exist or cannot be described */
+export async function requireGroup(caller: Caller, groupId: string): Promise<GroupDescription> {
+  const [group] = await caller.shared(createGroupAdmin).describeGroups([groupId]);
+  if (group === undefined || group.error?.errorCode === ErrorCode.GROUP_ID_NOT_FOUND)
+    throw kafkaError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} does not exist`);
+  if (group.error !== null) throw group.error;
+  return group;
+}
+
+export async function describeGroup(
+  caller: Caller,
+  groupId: string,
+): Promise<Omit<GroupDetail, 'lagHistory'>> {
+  const admin = caller.shared(createBestEffortAdmin);
+  const groups = caller.shared(createGroupAdmin);
+  const group = await requireGroup(caller, groupId);
+  const [stored, coordinator] = await Promise.all([
+    fetchStoredOffsets(groups, group),
+    groups.coordinator(groupId),
+  ]);
+  const partitions = consumedPartitions({ group, stored });
+  const metadata = await admin.metadata(topicsOf(partitions));
+  const [starts, ends] = await Promise.all([
+    admin.listOffsets(metadata, partitions, OffsetSpec.EARLIEST),
+    admin.listOffsets(metadata, partitions, OffsetSpec.LATEST),
+  ]);
+  const lags = partitionLags({ group, stored }, ends.offsets);
+  const { type, protocolType, state, assignor, epoch, members } = group;
+  return {
+    groupId,
+    type,
+    protocolType,
+    state,
+    coordinator: coordinator?.nodeId ?? null,
+    memberCount: members.length,
+    topics: topicsOf(partitions),
+    ...totalLag(lags),
+    assignor,
+    epoch,
+    members: members.map(toMember).sort((a, b) => (a.memberId < b.memberId ? -1 : 1)),
+    offsets: lags.map(({ topic, partition, committedOffset, logEndOffset, lag, member }) => ({
+      topic,
+      partition,
+      committedOffset: toInt64(committedOffset),
+      startOffset: toInt64(starts.offsets.get(partitionKey({ topic, partition }))),
+      endOffset: toInt64(logEndOffset),
+      lag: lag === null ? null : String(Math.max(0, lag)),
+      memberId: member?.memberId ?? null,
+    })),
+    warnings: toWarnings([...starts.failures, ...ends.failures]),
+  };
+}
+
+function progressOf({ type, description, stored }: SurveyedGroup): GroupProgress {
+  const fallback = { type: type === 'share' ? 'share' : 'classic', members: [] } as const;
+  return { group: description ?? fallback, stored: stored ?? [] };
+}
+
+export function topicsOf(entries: readonly { readonly topic: string }[]): string[] {
+  return [...new Set(entries.map(({ topic }) => topic))];
+}
+
+/** An offset beyond the end of one log must not cancel out the lag in the others. */
+function totalLag(lags: readonly PartitionLag[]): Pick<GroupSummary, 'lag' | 'isLagPartial'> {
+  const known = lags.flatMap(({ lag }) => (lag === null ? [] : [BigInt(Math.max(0, lag))]));
+  return {
+    lag: known.length === 0 ? null : String(known.reduce((sum, lag) => sum + lag)),
+    isLagPartial: lags.some(({ committedOffset, lag }) => committedOffset !== null && lag === null),
+  };
+}
+
+/** No broker lists the groups of an offline offsets partition, so they would be missing without any error. */
+function coordinatorWarnings({ topics }: MetadataResponse): Problem[] {
+  const offline = topics.flatMap(({ partitions }) => partitions).filter(({ leaderId }) => leaderId < 0);
+  if (offline.length === 0) return [];
+  const message = `Some groups may be missing because ${OFFSETS_TOPIC} has offline partitions`;
+  return [{ code: 'COORDINATOR_NOT_AVAILABLE', message }];
+}
+
+function toMember(member: MemberDescription): GroupMember {
+  const { memberId, instanceId, clientId, host, epoch, assignment, target, streams } = member;
+  return {
+    memberId,
+    instanceId,
+    clientId,
+    host,
+    epoch,
+    assignment: byTopic(assignment),
+    targetAssignment: target && byTopic(target),
+    streams:
+      streams === undefined
+        ? null
+        : {
+            processId: streams.processId,
+            endpoint: streams.endpoint,
+            activeTasks: [...streams.tasks.active],
+            standbyTasks: [...streams.tasks.standby],
+            warmupTasks: [...streams.tasks.warmup],
+          },
+  };
+}
+
+function byTopic(partitions: readonly TopicPartition[]): GroupMember['assignment'] {
+  return [...Map.groupBy(partitions.toSorted(compareTopicPartitions), ({ topic }) => topic)].map(
+    ([topic, entries]) => ({ topic, partitions: entries.map(({ partition }) => partition) }),
+  );
+}

@@ -1,0 +1,200 @@
+/** Routes that change the leaders and replicas of a topic's partitions. */
+import { BrokerError } from '../../../base/broker-error.ts';
+import { ErrorCode } from '../../../base/errors.ts';
+import { electLeaders } from '../../../client/admin/elections.ts';
+import { alterReassignments, listOngoingReassignments } from '../../../client/admin/reassignments.ts';
+import type { ClientError } from '../../../client/client-error.ts';
+import { DiskUsage } from '../../../client/placement/disk-usage.ts';
+import { planPlacement } from '../../../client/placement/placement-plan.ts';
+import type { Caller } from '../../auth/caller.ts';
+import { ApiError, kafkaError } from '../../http/api-error.ts';
+import { jsonRoute, type Route } from '../../http/route.ts';
+import {
+  NewReassignment,
+  PartitionResults,
+  PartitionSelection,
+  ReassignmentGoal,
+  ReassignmentPlan,
+  TopicParams,
+} from './model.ts';
+import { checkAnySucceeded, createBestEffortAdmin, toProblem } from './partial-results.ts';
+import { waitForTopic } from './propagation.ts';
+import { describeTopic, requireTopic, selectPartitions } from './topic-state.ts';
+
+/** The controller commits the elections of one request as one batch of limited size. */
+const MAX_ELECTIONS_PER_REQUEST = 1_000;
+
+export const REPLICA_ROUTES: readonly Route[] = [
+  jsonRoute({
+    id: 'electPreferredLeaders',
+    method: 'POST',
+    path: '/topics/{topic}/elections',
+    tag: 'Topics',
+    summary: 'Elect the preferred leaders',
+    description: 'The results omit partitions that their preferred replica already leads.',
+    params: TopicParams,
+    body: PartitionSelection,
+    response: PartitionResults,
+    handle: ({ caller, params, body }) => electPreferredLeaders(caller, params.topic, body.partitions),
+  }),
+  jsonRoute({
+    id: 'planReassignment',
+    method: 'POST',
+    path: '/topics/{topic}/reassignment/plan',
+    tag: 'Topics',
+    summary: 'Propose a reassignment without starting it',
+    description: 'Spreads replicas and preferred leaders across brokers and racks, and moves few replicas.',
+    isReadOnly: true,
+    params: TopicParams,
+    body: ReassignmentGoal,
+    response: ReassignmentPlan,
+    handle: ({ caller, params, body }) => planReassignment(caller, params.topic, body),
+  }),
+  jsonRoute({
+    id: 'startReassignment',
+    method: 'POST',
+    path: '/topics/{topic}/reassignment',
+    tag: 'Topics',
+    summary: 'Start reassigning partitions',
+    description: 'The description of the topic shows the progress.',
+    params: TopicParams,
+    body: NewReassignment,
+    response: PartitionResults,
+    async handle({ caller, params: { topic }, body }) {
+      const moves = body.partitions.map(({ partition, replicas }) => ({ topic, partition, replicas }));
+      const results = await alterReassignments(caller.admin, moves);
+      const accepted = succeededPartitions(results);
+      const targets = new Map(moves.map(({ partition, replicas }) => [partition, replicas]));
+      // The replica list starts with the target, both during the reassignment and after it.
+      await waitForTopic(caller, topic, ({ partitions }) =>
+        partitions.every(
+          ({ partitionIndex, replicaNodes }) =>
+            !accepted.has(partitionIndex) ||
+            targets.get(partitionIndex)?.every((id, i) => replicaNodes[i] === id),
+        ),
+      );
+      return toPartitionResults(results);
+    },
+  }),
+  jsonRoute({
+    id: 'cancelReassignment',
+    method: 'POST',
+    path: '/topics/{topic}/reassignment/cancel',
+    tag: 'Topics',
+    summary: 'Cancel reassignments and restore the original replicas',
+    params: TopicParams,
+    body: PartitionSelection,
+    response: PartitionResults,
+    handle: ({ caller, params, body }) => cancelReassignment(caller, params.topic, body.partitions),
+  }),
+];
+
+type Result = { readonly partition: number; readonly error: ClientError | null };
+
+/** @throws ClientError if every partition failed */
+export function toPartitionResults(results: readonly Result[]): PartitionResults {
+  checkAnySucceeded(results);
+  const converted = results.map(({ partition, error }) => ({ partition, error: error && toProblem(error) }));
+  return { results: converted.sort((a, b) => a.partition - b.partition) };
+}
+
+function succeededPartitions(results: readonly Result[]): Set<number> {
+  return new Set(results.filter(({ error }) => error === null).map(({ partition }) => partition));
+}
+
+async function electPreferredLeaders(
+  caller: Caller,
+  topic: string,
+  selected: readonly number[] | undefined,
+): Promise<PartitionResults> {
+  const metadata = await caller.shared(createBestEffortAdmin).metadata([topic]);
+  const all = selectPartitions(requireTopic(metadata, topic), selected).map((partition) => ({
+    topic,
+    partition,
+  }));
+  const results: Result[] = [];
+  for (let start = 0; start < all.length; start += MAX_ELECTIONS_PER_REQUEST) {
+    const batch = await electLeaders(
+      caller.admin,
+      'preferred',
+      all.slice(start, start + MAX_ELECTIONS_PER_REQUEST),
+    );
+    results.push(...batch.filter(({ isElected, error }) => isElected || error !== null));
+  }
+  const elected = succeededPartitions(results);
+  await waitForTopic(caller, topic, ({ partitions }) =>
+    partitions.every(
+      (entry) => !elected.has(entry.partitionIndex) || entry.leaderId === entry.replicaNodes[0],
+    ),
+  );
+  return toPartitionResults(results);
+}
+
+async function cancelReassignment(
+  caller: Caller,
+  topic: string,
+  selected: readonly number[] | undefined,
+): Promise<PartitionResults> {
+  const wanted = selected && new Set(selected);
+  const ongoing = (await listOngoingReassignments(caller.admin)).filter(
+    (entry) => entry.topic === topic && (wanted?.has(entry.partition) ?? true),
+  );
+  if (ongoing.length === 0)
+    throw kafkaError(
+      ErrorCode.NO_REASSIGNMENT_IN_PROGRESS,
+      `No matching reassignment of ${topic} is in progress`,
+    );
+  const results = await alterReassignments(
+    caller.admin,
+    ongoing.map(({ partition }) => ({ topic, partition, replicas: null })),
+  );
+  const canceled = succeededPartitions(results);
+  const added = new Map(
+    ongoing.map(({ partition, adding }) => [partition, canceled.has(partition) ? adding : []]),
+  );
+  await waitForTopic(caller, topic, ({ partitions }) =>
+    partitions.every(
+      (entry) => !added.get(entry.partitionIndex)?.some((id) => entry.replicaNodes.includes(id)),
+    ),
+  );
+  return toPartitionResults(results);
+}
+
+async function planReassignment(
+  caller: Caller,
+  topic: string,
+  goal: ReassignmentGoal,
+): Promise<ReassignmentPlan> {
+  const detail = await describeTopic(caller.shared(createBestEffortAdmin), topic);
+  const unknown = goal.brokers.find((id) => !detail.brokers.some((broker) => broker.id === id));
+  if (unknown !== undefined)
+    throw kafkaError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, `Broker ${unknown} is not a live broker`);
+  const targets = detail.brokers.filter(({ id }) => goal.brokers.includes(id));
+  const factor = goal.replicationFactor ?? detail.replicationFactor;
+  if (factor > targets.length)
+    throw kafkaError(
+      ErrorCode.INVALID_REPLICATION_FACTOR,
+      `A replication factor of ${factor} requires ${factor} brokers, but the selection has ${targets.length}`,
+    );
+  const usage = await DiskUsage.fetch(caller.admin, caller.ports.clock);
+  const current = detail.partitions.map(({ partition, replicas, reassignment, sizeBytes }) => ({
+    topic,
+    partition,
+    replicas: reassignment?.target ?? replicas,
+    adding: reassignment?.adding.filter(({ isInSync }) => !isInSync).map(({ broker }) => broker) ?? [],
+    sizeBytes: Number(sizeBytes ?? 0),
+  }));
+  const brokers = targets.map(({ id, rack }) => usage.eligibleBroker(id, rack));
+  try {
+    const plan = planPlacement(current, { brokers, replicationFactor: goal.replicationFactor ?? null });
+    return {
+      partitions: plan.map(({ partition, replicas }) => ({
+        partition,
+        current: current[partition]?.replicas ?? [],
+        replicas: [...replicas],
+      })),
+    };
+  } catch (error) {
+    throw error instanceof BrokerError ? new ApiError(409, 'INSUFFICIENT_DISK_SPACE', error.message) : error;
+  }
+}

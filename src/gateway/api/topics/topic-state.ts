@@ -1,0 +1,202 @@
+/** Describes topics. The number of requests depends on the number of brokers, not of topics. */
+import { ErrorCode } from '../../../base/errors.ts';
+import type {
+  BestEffortAdmin,
+  PartitionMetadata,
+  TopicMetadata,
+} from '../../../client/admin/best-effort-admin.ts';
+import {
+  LIST_REASSIGNMENTS,
+  type OngoingReassignment,
+  toOngoingReassignments,
+} from '../../../client/admin/reassignments.ts';
+import { defineCall } from '../../../client/apis.ts';
+import { ClientError, responseError } from '../../../client/client-error.ts';
+import { partitionKey } from '../../../client/consumer-protocol.ts';
+import { OffsetSpec } from '../../../client/list-offsets.ts';
+import {
+  DescribeLogDirsRequest,
+  DescribeLogDirsResponse,
+} from '../../../protocol/messages/describe-log-dirs.ts';
+import type { MetadataResponse } from '../../../protocol/messages/metadata.ts';
+import { kafkaError } from '../../http/api-error.ts';
+import type { Partition, TopicDetail, TopicList, TopicSummary } from './model.ts';
+import { toInt64, toWarnings } from './partial-results.ts';
+
+const DESCRIBE_LOG_DIRS = defineCall(DescribeLogDirsRequest, DescribeLogDirsResponse);
+
+/** What Metadata does not report. The maps are keyed by `partitionKey`. */
+interface ReplicaState {
+  /** Replica sizes by broker. */
+  readonly sizes: Map<string, Map<number, number>>;
+  readonly reassignments: Map<string, OngoingReassignment>;
+  readonly failures: ClientError[];
+}
+
+type PartitionState = Omit<Partition, 'startOffset' | 'endOffset'>;
+
+export async function listTopics(admin: BestEffortAdmin): Promise<TopicList> {
+  const metadata = await admin.metadata(null);
+  const state = await fetchReplicaState(admin, metadata, null);
+  const topics = metadata.topics
+    .map((topic) => summarize(topic, describePartitions(topic, state)))
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
+  return { topics, warnings: toWarnings(state.failures) };
+}
+
+export async function describeTopic(admin: BestEffortAdmin, name: string): Promise<TopicDetail> {
+  const metadata = await admin.metadata([name]);
+  const topic = requireTopic(metadata, name);
+  const indexes = topic.partitions.map(({ partitionIndex }) => partitionIndex);
+  const all = indexes.map((partition) => ({ topic: name, partition }));
+  const [state, starts, ends] = await Promise.all([
+    fetchReplicaState(admin, metadata, [{ topic: name, partitions: indexes }]),
+    admin.listOffsets(metadata, all, OffsetSpec.EARLIEST),
+    admin.listOffsets(metadata, all, OffsetSpec.LATEST),
+  ]);
+  const partitions = describePartitions(topic, state).map((entry) => {
+    const key = partitionKey({ topic: name, partition: entry.partition });
+    return {
+      ...entry,
+      startOffset: toInt64(starts.offsets.get(key)),
+      endOffset: toInt64(ends.offsets.get(key)),
+    };
+  });
+  return {
+    ...summarize(topic, partitions),
+    topicId: topic.topicId,
+    partitions: partitions.sort((a, b) => a.partition - b.partition),
+    brokers: metadata.brokers.map(({ nodeId, rack }) => ({ id: nodeId, rack })).sort((a, b) => a.id - b.id),
+    warnings: toWarnings([...starts.failures, ...ends.failures, ...state.failures]),
+  };
+}
+
+/** @throws ApiError if the topic does not exist or the caller may not describe it */
+export function requireTopic({ topics }: MetadataResponse, name: string): TopicMetadata {
+  const topic = topics.find((candidate) => candidate.name === name);
+  if (topic === undefined || topic.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+    throw kafkaError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `Topic ${name} does not exist`);
+  if (topic.errorCode !== ErrorCode.NONE) throw responseError(`describe topic ${name}`, topic.errorCode);
+  return topic;
+}
+
+/**
+ * Returns the distinct selected partitions of a topic, or all of them by default.
+ * @throws ApiError if one does not exist
+ */
+export function selectPartitions(topic: TopicMetadata, selected: readonly number[] | undefined): number[] {
+  const count = topic.partitions.length;
+  const unknown = selected?.find((partition) => partition >= count);
+  if (unknown !== undefined)
+    throw kafkaError(
+      ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+      `Partition ${unknown} does not exist; ${topic.name} has partitions 0 to ${count - 1}`,
+    );
+  return [...new Set(selected ?? topic.partitions.keys())];
+}
+
+async function fetchReplicaState(
+  admin: BestEffortAdmin,
+  { brokers, topics }: MetadataResponse,
+  filter: { readonly topic: string; readonly partitions: number[] }[] | null,
+): Promise<ReplicaState> {
+  const state: ReplicaState = { sizes: new Map(), reassignments: new Map(), failures: [] };
+  const partitions = topics.flatMap((topic) => topic.partitions);
+  const hosts = new Set(partitions.flatMap(({ replicaNodes }) => replicaNodes));
+  const fetchSizes = async (broker: number): Promise<void> => {
+    const response = await admin.send(broker, DESCRIBE_LOG_DIRS, () => ({ topics: filter }));
+    if (response instanceof ClientError) state.failures.push(response);
+    else addSizes(state, broker, response);
+  };
+  await Promise.all(
+    brokers.filter(({ nodeId }) => hosts.has(nodeId)).map(({ nodeId }) => fetchSizes(nodeId)),
+  );
+  // A reassignment completes once all replicas are in sync, so a healthy topic needs no controller request.
+  if (partitions.every(({ isrNodes, replicaNodes }) => isrNodes.length >= replicaNodes.length)) return state;
+  const response = await admin.send('any', LIST_REASSIGNMENTS, () => ({
+    topics:
+      filter?.map(({ topic, partitions: partitionIndexes }) => ({ name: topic, partitionIndexes })) ?? null,
+  }));
+  if (response instanceof ClientError) state.failures.push(response);
+  else if (response.errorCode !== ErrorCode.NONE)
+    state.failures.push(responseError('list partition reassignments', response.errorCode));
+  else
+    for (const entry of toOngoingReassignments(response)) state.reassignments.set(partitionKey(entry), entry);
+  return state;
+}
+
+function addSizes(
+  { sizes, failures }: ReplicaState,
+  broker: number,
+  response: DescribeLogDirsResponse,
+): void {
+  // Before version 3, an empty result is the only sign of an authorization failure.
+  const errorCode =
+    response.errorCode ||
+    (response.results.length === 0 ? ErrorCode.CLUSTER_AUTHORIZATION_FAILED : ErrorCode.NONE);
+  if (errorCode !== ErrorCode.NONE) failures.push(responseError('describe log directories', errorCode));
+  for (const { name: topic, partitions } of response.results.flatMap(({ topics }) => topics)) {
+    for (const { partitionIndex: partition, partitionSize, isFutureKey } of partitions) {
+      if (isFutureKey) continue;
+      const key = partitionKey({ topic, partition });
+      sizes.set(key, (sizes.get(key) ?? new Map<number, number>()).set(broker, partitionSize));
+    }
+  }
+}
+
+function describePartitions({ name, partitions }: TopicMetadata, state: ReplicaState): PartitionState[] {
+  return partitions.map((partition) => {
+    const key = partitionKey({ topic: name ?? '', partition: partition.partitionIndex });
+    return describePartition(partition, state.sizes.get(key), state.reassignments.get(key));
+  });
+}
+
+function describePartition(
+  { partitionIndex, leaderId, replicaNodes, isrNodes, offlineReplicas }: PartitionMetadata,
+  sizes: ReadonlyMap<number, number> | undefined,
+  reassignment: OngoingReassignment | undefined,
+): PartitionState {
+  const adding = reassignment?.adding ?? [];
+  return {
+    partition: partitionIndex,
+    leader: leaderId < 0 ? null : leaderId,
+    replicas: [...replicaNodes],
+    isr: [...isrNodes],
+    offlineReplicas: [...offlineReplicas],
+    isUnderReplicated: replicaNodes.some((id) => !isrNodes.includes(id) && !adding.includes(id)),
+    sizeBytes: sizes === undefined ? null : String(sizes.get(leaderId) ?? Math.max(...sizes.values())),
+    reassignment:
+      reassignment === undefined
+        ? null
+        : {
+            target: [...reassignment.replicas],
+            adding: adding.map((broker) => ({
+              broker,
+              isInSync: isrNodes.includes(broker),
+              sizeBytes: toInt64(sizes?.get(broker)),
+            })),
+            removing: [...reassignment.removing],
+          },
+  };
+}
+
+function summarize({ name, isInternal }: TopicMetadata, partitions: readonly PartitionState[]): TopicSummary {
+  const count = (matches: (partition: PartitionState) => boolean): number =>
+    partitions.filter(matches).length;
+  const isSizeKnown = partitions.every(({ sizeBytes }) => sizeBytes !== null);
+  return {
+    name: name ?? '',
+    isInternal,
+    partitionCount: partitions.length,
+    replicationFactor: partitions.reduce(
+      (max, { replicas, reassignment }) => Math.max(max, (reassignment?.target ?? replicas).length),
+      0,
+    ),
+    underReplicatedPartitions: count(({ isUnderReplicated }) => isUnderReplicated),
+    offlinePartitions: count(({ leader }) => leader === null),
+    reassigningPartitions: count(({ reassignment }) => reassignment !== null),
+    sizeBytes: isSizeKnown
+      ? String(partitions.reduce((sum, { sizeBytes }) => sum + Number(sizeBytes), 0))
+      : null,
+  };
+}
