@@ -1,8 +1,12 @@
 import type { PageDefinition } from '../shell/page-definition.ts';
+import { GROUP_PAGES } from './groups/routes.ts';
 import { OVERVIEW_PAGES } from './overview/routes.ts';
+import { TOPIC_PAGES } from './topics/routes.ts';
 
 /** The first page whose path matches is shown. */
 // biome-ignore format: one area per line
 export const PAGES: readonly PageDefinition[] = [
   ...OVERVIEW_PAGES,
+  ...TOPIC_PAGES,
+  ...GROUP_PAGES,
 ];

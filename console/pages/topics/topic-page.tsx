@@ -1,0 +1,91 @@
+import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import type { TopicDetail } from '../../../src/gateway/api/topics/model.ts';
+import type { PageProps } from '../../shell/page-definition.ts';
+import { Badge } from '../../ui/badge.tsx';
+import { Button, CopyButton } from '../../ui/button.tsx';
+import { useQuery } from '../../ui/data/query.ts';
+import { formatBytes, formatCount } from '../../ui/format.ts';
+import { Page } from '../../ui/page.tsx';
+import { QueryView } from '../../ui/states.tsx';
+import { type Tab, Tabs } from '../../ui/tabs.tsx';
+import { TopicGroups } from '../groups/groups-page.tsx';
+import { TopicConfigsTab } from './configs.tsx';
+import { PartitionsTab } from './partitions.tsx';
+import { Warnings } from './problems.tsx';
+import { DeleteRecordsDialog, DeleteTopicDialog } from './topic-dialogs.tsx';
+import { TopicHealth } from './topic-health.tsx';
+import { topicPath } from './values.ts';
+
+const REFRESH_MS = 3_000;
+const BREADCRUMBS = [{ label: 'Topics', href: 'topics' }];
+
+export function TopicPage({ params }: PageProps): VNode {
+  const name = params['topic'] ?? '';
+  const query = useQuery<TopicDetail>(topicPath(name), { refreshMs: REFRESH_MS });
+  const [dialog, setDialog] = useState<'records' | 'topic' | null>(null);
+  const close = (): void => setDialog(null);
+  const topic = query.data;
+  const badges = topic && (
+    <>
+      <CopyButton text={name} label="Copy topic name" />
+      <TopicHealth topic={topic} />
+      {topic.isInternal && <Badge>Internal</Badge>}
+    </>
+  );
+  const actions = topic && (
+    <>
+      <Button mutating onClick={() => setDialog('records')}>
+        Delete records
+      </Button>
+      <Button icon="trash" mutating onClick={() => setDialog('topic')}>
+        Delete topic
+      </Button>
+    </>
+  );
+  return (
+    <Page
+      title={name}
+      breadcrumbs={BREADCRUMBS}
+      badges={badges}
+      description={topic && summary(topic)}
+      actions={actions}
+    >
+      <QueryView query={query}>
+        {(loaded) => (
+          <>
+            <Warnings warnings={loaded.warnings} />
+            <Tabs label="Topic" tabs={tabsOf(loaded, query.refresh)} />
+            {dialog === 'records' && (
+              <DeleteRecordsDialog topic={loaded} onChange={query.refresh} onClose={close} />
+            )}
+            {dialog === 'topic' && <DeleteTopicDialog topic={loaded} onClose={close} />}
+          </>
+        )}
+      </QueryView>
+    </Page>
+  );
+}
+
+function tabsOf(topic: TopicDetail, refresh: () => void): Tab[] {
+  return [
+    {
+      id: 'partitions',
+      label: 'Partitions',
+      count: topic.partitionCount,
+      render: () => <PartitionsTab topic={topic} onChange={refresh} />,
+    },
+    { id: 'configs', label: 'Configuration', render: () => <TopicConfigsTab topic={topic.name} /> },
+    { id: 'groups', label: 'Groups', render: () => <TopicGroups topic={topic.name} /> },
+  ];
+}
+
+function summary({ partitionCount, replicationFactor, sizeBytes, topicId }: TopicDetail): string {
+  const size = sizeBytes === null ? [] : [formatBytes(sizeBytes)];
+  return [
+    formatCount(partitionCount, 'partition'),
+    `replication factor ${replicationFactor}`,
+    ...size,
+    `ID ${topicId}`,
+  ].join(' · ');
+}

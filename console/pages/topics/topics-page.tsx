@@ -1,0 +1,170 @@
+import './topics.css';
+import type { VNode } from 'preact';
+import { useMemo, useState } from 'preact/hooks';
+import type { TopicList, TopicSummary } from '../../../src/gateway/api/topics/model.ts';
+import { useQueryFlag } from '../../shell/router.ts';
+import { Badge } from '../../ui/badge.tsx';
+import { Button } from '../../ui/button.tsx';
+import { Stat, Stats } from '../../ui/card.tsx';
+import { useQuery } from '../../ui/data/query.ts';
+import { Checkbox } from '../../ui/form.tsx';
+import { formatBytes, formatCount, formatInt } from '../../ui/format.ts';
+import { Page } from '../../ui/page.tsx';
+import { EmptyState, QueryView } from '../../ui/states.tsx';
+import type { Column } from '../../ui/table/column.ts';
+import { Table } from '../../ui/table/table.tsx';
+import { CreateTopicDialog } from './create-topic.tsx';
+import { Warnings } from './problems.tsx';
+import { severity, TopicHealth } from './topic-health.tsx';
+import { toBigInt, topicPath } from './values.ts';
+
+const REFRESH_MS = 10_000;
+const FILTER = { label: 'Filter topics', text: ({ name }: TopicSummary): string => name };
+const COLUMNS: readonly Column<TopicSummary>[] = [
+  {
+    id: 'name',
+    header: 'Name',
+    sort: ({ name }) => name,
+    cell: (topic) => (
+      <>
+        <a href={topicPath(topic.name)} title={topic.name}>
+          {topic.name}
+        </a>{' '}
+        {isInternal(topic) && <Badge>Internal</Badge>}
+      </>
+    ),
+  },
+  {
+    id: 'status',
+    header: 'Status',
+    width: '190px',
+    sort: severity,
+    cell: (topic) => <TopicHealth topic={topic} />,
+  },
+  {
+    id: 'partitions',
+    header: 'Partitions',
+    align: 'right',
+    width: '120px',
+    sort: (t) => t.partitionCount,
+    cell: (t) => formatInt(t.partitionCount),
+  },
+  {
+    id: 'replicas',
+    header: 'Replicas',
+    align: 'right',
+    width: '120px',
+    sort: (t) => t.replicationFactor,
+    cell: (t) => t.replicationFactor,
+  },
+  {
+    id: 'size',
+    header: 'Size',
+    align: 'right',
+    width: '120px',
+    sort: (t) => toBigInt(t.sizeBytes),
+    cell: (t) => formatBytes(t.sizeBytes),
+  },
+];
+
+export function TopicsPage(): VNode {
+  const query = useQuery<TopicList>('topics', { refreshMs: REFRESH_MS });
+  const [isCreating, setCreating] = useState(false);
+  const create = (
+    <Button variant="primary" icon="plus" mutating onClick={() => setCreating(true)}>
+      Create topic
+    </Button>
+  );
+  return (
+    <Page title="Topics" actions={create}>
+      <QueryView query={query}>{(list) => <Topics list={list} />}</QueryView>
+      {isCreating && <CreateTopicDialog onClose={() => setCreating(false)} />}
+    </Page>
+  );
+}
+
+function Topics({ list }: { readonly list: TopicList }): VNode {
+  const [showsInternal, setShowsInternal] = useQueryFlag('internal');
+  const [onlyUnhealthy, setOnlyUnhealthy] = useQueryFlag('unhealthy');
+  const topics = useMemo(
+    () => list.topics.filter((topic) => showsInternal || !isInternal(topic)),
+    [list, showsInternal],
+  );
+  const rows = useMemo(
+    () => (onlyUnhealthy ? topics.filter((topic) => severity(topic) > 1) : topics),
+    [topics, onlyUnhealthy],
+  );
+  const toolbar = (
+    <>
+      <Checkbox label="Show internal topics" checked={showsInternal} onChange={setShowsInternal} />
+      <Checkbox label="Only unhealthy" checked={onlyUnhealthy} onChange={setOnlyUnhealthy} />
+    </>
+  );
+  const empty =
+    topics.length > 0 ? (
+      <EmptyState icon="success" title="All of these topics are healthy" />
+    ) : (
+      <EmptyState icon="topics" title="No topics">
+        Topics that you may describe appear here as soon as they are created.
+      </EmptyState>
+    );
+  return (
+    <>
+      <Warnings warnings={list.warnings} />
+      <Totals topics={topics} hiddenCount={list.topics.length - topics.length} />
+      <Table
+        label="Topics"
+        rows={rows}
+        columns={COLUMNS}
+        rowKey={FILTER.text}
+        defaultSort="name"
+        filter={FILTER}
+        toolbar={toolbar}
+        empty={empty}
+        fixed
+      />
+    </>
+  );
+}
+
+function Totals({
+  topics,
+  hiddenCount,
+}: {
+  readonly topics: readonly TopicSummary[];
+  readonly hiddenCount: number;
+}): VNode {
+  const sum = (valueOf: (topic: TopicSummary) => number): number =>
+    topics.reduce((total, topic) => total + valueOf(topic), 0);
+  const underReplicated = sum((topic) => topic.underReplicatedPartitions);
+  const offline = sum((topic) => topic.offlinePartitions);
+  const unsized = sum((topic) => Number(topic.sizeBytes === null));
+  return (
+    <Stats>
+      <Stat
+        label="Topics"
+        value={formatInt(topics.length)}
+        hint={hiddenCount > 0 && `${formatInt(hiddenCount)} internal hidden`}
+      />
+      <Stat label="Partitions" value={formatInt(sum((topic) => topic.partitionCount))} />
+      <Stat
+        label="Under-replicated"
+        value={formatInt(underReplicated)}
+        tone={underReplicated > 0 ? 'warning' : undefined}
+      />
+      <Stat label="Offline" value={formatInt(offline)} tone={offline > 0 ? 'danger' : undefined} />
+      <Stat
+        label="Size"
+        value={formatBytes(
+          unsized > 0 && unsized === topics.length ? null : sum((topic) => Number(topic.sizeBytes)),
+        )}
+        hint={unsized > 0 ? `Unknown for ${formatCount(unsized, 'topic')}` : 'Before replication'}
+      />
+    </Stats>
+  );
+}
+
+/** Brokers flag only their own topics. By convention, those of other tools start with `_`, like `_schemas`. */
+function isInternal(topic: TopicSummary): boolean {
+  return topic.isInternal || topic.name.startsWith('_');
+}
