@@ -47,7 +47,7 @@ export class KafkaTools {
    */
   static async orSkip(
     t: TestContext,
-    pom: 'pom.xml' | 'streams.xml' = 'pom.xml',
+    pom: 'pom.xml' | 'streams.xml' | 'avro.xml' = 'pom.xml',
     version: KafkaVersion = DEFAULT_VERSION,
   ): Promise<KafkaTools | null> {
     const java = toolOrSkip(t, 'java');
