@@ -20,8 +20,8 @@ import org.apache.avro.io.Encoder;
 import org.apache.avro.io.EncoderFactory;
 
 /**
- * Reports what Avro's Java library, configured as in Confluent's registry, makes of schemas and values. Reads a
- * JSON array of cases from standard input and writes an array of results to standard output.
+ * Reports what Avro's Java library, configured as in Confluent's registry, makes of schemas and values.
+ * Reads a JSON array of cases from standard input and writes an array of results to standard output.
  */
 public class AvroOracle {
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -36,7 +36,9 @@ public class AvroOracle {
                 result.put("backward", canRead(second, first)).put("forward", canRead(first, second));
             }
             ArrayNode encodings = result.putArray("encodings");
-            for (JsonNode value : testCase.path("values")) encode(first, value.asText(), encodings.addObject());
+            for (JsonNode value : testCase.path("values")) {
+                encode(first, value.asText(), encodings.addObject());
+            }
         }
         JSON.writeValue(System.out, results);
     }

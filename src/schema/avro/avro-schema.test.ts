@@ -1,4 +1,4 @@
-// test/interop/schema-registry/avro-oracle.test.ts compares thousands of generated cases with Avro's Java library.
+// test/interop/schema-registry/avro-oracle.test.ts compares generated cases with Avro's Java library.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Random } from '../../base/random.ts';

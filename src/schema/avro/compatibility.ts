@@ -139,7 +139,7 @@ class Checker {
     this.#budget.spend(writer.symbols.length);
     const missing = writer.symbols.filter((symbol) => !reader.ordinals.has(symbol)).sort();
     if (missing.length === 0) return NONE;
-    const description = `The reader's enum ${reader.name.full} lacks symbols of the writer's and has no default`;
+    const description = `The reader's enum ${reader.name.full} lacks written symbols and has no default`;
     const info = `[${missing.slice(0, MAX_INCOMPATIBILITIES).join(', ')}]`;
     return problem('MISSING_ENUM_SYMBOLS', '/symbols', description, info);
   }

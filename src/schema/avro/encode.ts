@@ -11,6 +11,8 @@ import { type WireType, wireFieldName } from './wire-type.ts';
 
 /** Maximum combined length of the strings and bytes that a record takes from defaults. */
 const MAX_DEFAULT_CHARACTERS = 10_000_000;
+/** Scanning this many branches of a union counts as one value. */
+const BRANCHES_PER_VALUE = 32;
 const NON_FINITE = new Set(['NaN', 'Infinity', '-Infinity']);
 
 /** @throws SchemaError `VALUE_INVALID` */
@@ -121,6 +123,7 @@ class Converter {
   }
 
   #union(type: UnionType, json: Json, context: Context): unknown {
+    this.#budget.spend(Math.floor(type.branches.length / BRANCHES_PER_VALUE));
     const wrapped = context.isDefault ? undefined : this.#wrappedUnion(type, json, context);
     if (wrapped !== undefined && !(wrapped instanceof Mismatch)) return wrapped;
     const matches: { branch: AvroType; value: unknown }[] = [];

@@ -1,6 +1,9 @@
 /**
  * Confluent's normalization of Avro schemas: attributes and aliases are sorted, and floating-point defaults
  * get one spelling. Unlike Avro's Parsing Canonical Form, it keeps docs, defaults and custom attributes.
+ *
+ * Confluent also drops a union default that does not match the first branch, and moves a type without a
+ * namespace into the enclosing one. Both change the schema's meaning, so they are not reproduced.
  */
 import { type Json, JsonNumber, type JsonObject, sortKeys } from '../json-tree.ts';
 import { doubleLiteral } from './defaults.ts';

@@ -1,7 +1,7 @@
 /**
- * The compatibility rules for objects and arrays. They depend on the content model, which says what may appear
- * besides the declared properties or tuple items: anything (open), nothing (closed), or values that match a
- * schema (partially open).
+ * The compatibility rules for objects and arrays. They depend on the content model, which says what may
+ * appear besides the declared properties or tuple items: anything (open), nothing (closed), or values that
+ * match a schema (partially open).
  */
 import { JsonNumber } from '../json-tree.ts';
 import {
@@ -100,7 +100,7 @@ function addedProperty(
 
 function addedToOpenModel({ noun, path, schema }: Member, prefix: string): Differences {
   if (shapeOf(schema).kind === 'empty') return COMPATIBLE;
-  const description = `The reader schema constrains this ${noun}, but the writer's open content model allows any value`;
+  const description = `The reader constrains this ${noun}, which the writer's open content model does not`;
   return difference(`${prefix}_ADDED_TO_OPEN_CONTENT_MODEL`, path, description);
 }
 

@@ -169,6 +169,17 @@ test('a schema with thousands of properties validates', () => {
   assertSeparates(schema, '{}', '{"q":1}');
 });
 
+test('a long chain of references validates, and an oversized schema fails without being compiled', () => {
+  const links = Array.from({ length: 500 }, (_, i) => ({
+    type: 'array',
+    items: { $ref: `#/$defs/${i + 1}` },
+  }));
+  const chain = parse({ $ref: '#/$defs/0', $defs: Object.fromEntries([...links, INTEGER].entries()) });
+  assertSeparates(chain, '[[]]', '[[1]]');
+  const oversized = parse({ allOf: Array(10_000).fill(INTEGER) });
+  assert.throws(() => oversized.encode('1'), valueError(/more than 10000 subschemas/));
+});
+
 test('decoding returns any JSON unchanged and rejects everything else', () => {
   const schema = parse(INTEGER);
   assert.equal(schema.decode(Buffer.from('{ "a": 1.10 }')), '{ "a": 1.10 }');

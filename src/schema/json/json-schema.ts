@@ -56,7 +56,7 @@ class JsonSchema implements ParsedSchema {
     return findIncompatibilities(this.#root, writer.#root);
   }
 
-  /** Does not validate: Confluent's serializers do not by default, so such records exist and must be readable. */
+  /** Does not validate: by default Confluent's serializers do not, and their records must be readable. */
   decode(payload: Buffer): string {
     if (!isUtf8(payload)) throw new SchemaError('VALUE_INVALID', 'Invalid JSON: the data is not UTF-8');
     const text = payload.toString();

@@ -1,6 +1,6 @@
 /**
- * Reads the keywords of drafts 4, 6, 7, 2019-09 and 2020-12. Like Confluent, it checks the type of each keyword
- * in use instead of applying the meta-schema, which would reject schemas that existing registries hold.
+ * Reads the keywords of drafts 4, 6, 7, 2019-09 and 2020-12. Like Confluent, it checks the type of each
+ * keyword in use. Applying the meta-schema would reject schemas that existing registries hold.
  */
 import { SchemaError } from '../format.ts';
 import { excerpt, type Json, JsonNumber, type JsonObject } from '../json-tree.ts';

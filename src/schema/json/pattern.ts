@@ -27,7 +27,7 @@ export class Pattern {
     this.source = source;
   }
 
-  /** Accepts ECMAScript's syntax, plus the inline flags, groups and possessive quantifiers of Java and RE2. */
+  /** Accepts ECMAScript's syntax, plus Java's and RE2's inline flags, groups and possessive quantifiers. */
   isValid(): boolean {
     const relaxed = this.source
       .replace(/\(\?(?:[a-zA-Z-]+(?::|(?=\)))|>|P<\w+>)/g, '(?:')

@@ -1,6 +1,6 @@
 /**
- * The view of a subschema that Confluent's compatibility rules are defined on: each shape constrains one thing,
- * and a subschema that constrains several is an implicit `allOf`.
+ * The view of a subschema that Confluent's compatibility rules are defined on: each shape constrains one
+ * thing, and a subschema that constrains several is an implicit `allOf`.
  */
 import { printJson } from '../json-tree.ts';
 import { COMBINATORS, type Combinator, type JsonType, NUMBER_LIMITS, type Subschema } from './subschema.ts';

@@ -27,7 +27,7 @@ export type Limit = (typeof NUMBER_LIMITS)[number] | (typeof COUNT_LIMITS)[numbe
 export const COMBINATORS = ['allOf', 'anyOf', 'oneOf'] as const;
 export type Combinator = (typeof COMBINATORS)[number];
 
-/** The keywords that hold one subschema. `items` applies to every item, `additionalItems` to a tuple's rest. */
+/** Keywords that hold one subschema. `items` applies to all items, `additionalItems` to a tuple's rest. */
 export const APPLICATORS = [
   'not',
   'if',

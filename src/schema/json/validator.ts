@@ -1,7 +1,7 @@
 /**
- * Validates values with ajv. Every draft is translated to one self-contained 2019-09 schema, so ajv resolves no
- * URIs and references may mix drafts. A custom keyword in each subschema bounds the work and makes the checks
- * that ajv would make with rounded numbers.
+ * Validates values with ajv. Every draft is translated to one self-contained 2019-09 schema, so ajv
+ * resolves no URIs and references may mix drafts. A custom keyword in each subschema bounds the work and
+ * makes the checks that ajv would make with rounded numbers.
  */
 import ajv2019 from 'ajv/dist/2019.js';
 import type {
@@ -18,6 +18,8 @@ import { compareNumbers, equalityKey, isInteger, isMultipleOf } from './numbers.
 import { Pattern } from './pattern.ts';
 import { annotation, APPLICATORS, COUNT_LIMITS, type Subschema } from './subschema.ts';
 
+/** Maximum number of subschemas that are compiled. ajv's compile time grows faster than their number. */
+export const MAX_COMPILED_SUBSCHEMAS = 10_000;
 /** Maximum steps for one value, plus `MAX_STEPS_PER_CHARACTER` for each character of its text. */
 const MAX_BASE_STEPS = 1_000_000;
 const MAX_STEPS_PER_CHARACTER = 8;
@@ -25,7 +27,7 @@ const MAX_STEPS_PER_CHARACTER = 8;
 const CHARACTERS_PER_STEP = 16;
 /** ajv copies all pending errors whenever a `$ref` fails. Copying this many counts as one step. */
 const ERRORS_PER_STEP = 1_024;
-/** ajv nests the code of each property in that of the previous one, which overflows the stack for thousands. */
+/** ajv nests the code of each property in the previous one's, so thousands overflow the stack. */
 const PROPERTIES_PER_GROUP = 64;
 /** Maximum number of violations in one error message. */
 const MAX_MESSAGES = 5;
@@ -96,7 +98,11 @@ export class Validator {
     const definitions: Record<string, AjvSchema> = {};
     // Translating a target appends the targets that it references.
     for (const [target, name] of this.#targets) definitions[name] = this.#translate(target);
-    this.#validate = ajv.compile({ ...entry, $defs: definitions });
+    // ajv compiles a target recursively, on first use. A branch that never runs uses them in reverse order,
+    // which keeps long chains of references off the stack.
+    const reversed = [...this.#targets.keys()].reverse().map((target) => this.#refTo(target));
+    const precompile = { if: true, else: { anyOf: reversed } };
+    this.#validate = ajv.compile({ allOf: [precompile, entry], $defs: definitions });
   }
 
   /** @throws SchemaError `VALUE_INVALID`, or another error if the schema cannot be evaluated */
@@ -123,6 +129,10 @@ export class Validator {
 
   #translate(schema: Subschema): AjvSchema {
     if (typeof schema.source === 'boolean') return schema.source;
+    if (this.#checks.length >= MAX_COMPILED_SUBSCHEMAS) {
+      const message = `Cannot validate with a schema of more than ${MAX_COMPILED_SUBSCHEMAS} subschemas`;
+      throw new SchemaError('VALUE_INVALID', message);
+    }
     const lists = Object.values(schema.combinators);
     if (
       [schema.type, schema.combinators.anyOf, schema.combinators.oneOf].some((list) => list?.length === 0)
@@ -265,5 +275,6 @@ function describeErrors(errors: readonly ErrorObject[]): string {
         params['additionalProperty'] ?? params['unevaluatedProperty'] ?? params['propertyName'];
       return typeof name === 'string' ? `${message} (${excerpt(name)})` : message;
     });
-  return `Invalid value at #${deepest.instancePath}: ${[...new Set(messages)].slice(0, MAX_MESSAGES).join('; ')}`;
+  const summary = [...new Set(messages)].slice(0, MAX_MESSAGES).join('; ');
+  return `Invalid value at #${deepest.instancePath}: ${summary}`;
 }

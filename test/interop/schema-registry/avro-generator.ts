@@ -1,4 +1,4 @@
-/** Generates Avro schemas, evolutions of them and values. Some schemas are invalid, by chance or on purpose. */
+/** Generates Avro schemas, evolutions of them and values. Some schemas are invalid. */
 import type { Random } from '../../../src/base/random.ts';
 import { type AvroType, typeName } from '../../../src/schema/avro/types.ts';
 

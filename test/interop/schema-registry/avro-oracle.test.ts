@@ -36,8 +36,10 @@ interface Result {
 
 type Outcomes = readonly (readonly [Case, Result])[];
 
-const record = (name: string, ...fields: string[]): string =>
-  `{"type":"record","name":"${name}","fields":[${fields.map((field, i) => `{"name":"f${i}",${field}}`).join()}]}`;
+const record = (name: string, ...fields: string[]): string => {
+  const list = fields.map((field, index) => `{"name":"f${index}",${field}}`).join();
+  return `{"type":"record","name":"${name}","fields":[${list}]}`;
+};
 const ENUM = '{"type":"enum","name":"E","symbols":["A"]}';
 
 /** Syntax that the generator does not produce. */
