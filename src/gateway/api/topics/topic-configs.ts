@@ -9,15 +9,16 @@ import {
 import { DESCRIBE_CONFIGS } from '../../../client/apis.ts';
 import { ClientError } from '../../../client/client-error.ts';
 import { ConfigSource } from '../../../config/dynamic/config-synonyms.ts';
-import type { ConfigDefinition } from '../../../config/definition.ts';
-import { topicConfigs } from '../../../config/tables/topic.ts';
+import { type TopicConfigDefinition, topicConfigs } from '../../../config/tables/topic.ts';
 import type { Caller } from '../../auth/caller.ts';
 import { ApiError, kafkaError } from '../../http/api-error.ts';
 import type { ConfigChanges, ConfigDefinitions, TopicConfig } from './model.ts';
 import { checkAnySucceeded, createBestEffortAdmin } from './partial-results.ts';
 import { waitForBrokers } from './propagation.ts';
 
-const DEFINITIONS: ReadonlyMap<string, ConfigDefinition> = new Map(Object.entries(topicConfigs));
+type BrokerValues = ReadonlyMap<string, string | null>;
+
+const DEFINITIONS: ReadonlyMap<string, TopicConfigDefinition> = new Map(Object.entries(topicConfigs));
 const SOURCES: Readonly<Record<number, TopicConfig['source']>> = {
   [ConfigSource.TOPIC]: 'topic',
   [ConfigSource.DYNAMIC_BROKER]: 'dynamic-broker',
@@ -31,12 +32,30 @@ export function configDefinitions(): ConfigDefinitions {
   return { configs: documented.map(([name, { doc }]) => ({ name, documentation: doc })) };
 }
 
-export async function describeTopicConfigs({ admin }: Caller, topic: string): Promise<TopicConfig[]> {
-  const results = await describeConfigs(admin, [{ type: ResourceType.TOPIC, name: topic }]);
+export async function describeTopicConfigs(caller: Caller, topic: string): Promise<TopicConfig[]> {
+  const results = await describeConfigs(caller.admin, [{ type: ResourceType.TOPIC, name: topic }]);
   checkAnySucceeded(results);
-  return results
-    .flatMap(({ configs }) => configs.map(toTopicConfig))
+  const configs = results.flatMap((result) => result.configs);
+  const missing = configs.flatMap(({ name, source }) =>
+    source === ConfigSource.TOPIC ? (DEFINITIONS.get(name)?.serverDefaults.slice(1) ?? []) : [],
+  );
+  const brokerValues = await fetchBrokerValues(caller, missing);
+  return configs
+    .map((config) => toTopicConfig(config, brokerValues))
     .sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/** Returns the values on one broker, or none if the caller may not describe its configs. */
+async function fetchBrokerValues(caller: Caller, names: readonly string[]): Promise<BrokerValues> {
+  if (names.length === 0) return new Map();
+  const admin = caller.shared(createBestEffortAdmin);
+  const broker = (await admin.metadata([])).brokers[0]?.nodeId ?? -1;
+  const resources = [
+    { resourceType: ResourceType.BROKER, resourceName: String(broker), configurationKeys: names },
+  ];
+  const response = await admin.send(broker, DESCRIBE_CONFIGS, () => ({ resources }));
+  const configs = response instanceof ClientError ? [] : (response.results[0]?.configs ?? []);
+  return new Map(configs.map(({ name, value }) => [name, value]));
 }
 
 export async function alterTopicConfigs(
@@ -73,28 +92,38 @@ export async function alterTopicConfigs(
   });
 }
 
-export function toTopicConfig(config: DescribedConfig): TopicConfig {
+export function toTopicConfig(config: DescribedConfig, brokerValues: BrokerValues): TopicConfig {
   const { name, value, source, isSensitive, isReadOnly } = config;
   return {
     name,
     value: isSensitive ? null : value,
     source: SOURCES[source] ?? 'unknown',
-    defaultValue: isSensitive ? null : inheritedValue(config),
+    defaultValue: isSensitive ? null : inheritedValue(config, brokerValues),
     isSensitive,
     isReadOnly,
     documentation: DEFINITIONS.get(name)?.doc ?? null,
   };
 }
 
-/** A broker's synonym can have a different unit, as `log.retention.hours` has for `retention.ms`. */
-function inheritedValue({ name, value, source, synonyms }: DescribedConfig): string | null {
+/** A topic's synonyms omit broker configs in other units, such as `log.retention.hours` for `retention.ms`. */
+function inheritedValue(
+  { name, value, source, synonyms }: DescribedConfig,
+  brokerValues: BrokerValues,
+): string | null {
   if (source !== ConfigSource.TOPIC) return value;
-  const synonym = synonyms.find((entry) => entry.source !== ConfigSource.TOPIC && entry.value !== null);
-  if (synonym === undefined) return DEFINITIONS.get(name)?.defaultText ?? null;
-  const unitMs = synonym.name.endsWith('.hours')
+  const definition = DEFINITIONS.get(name);
+  const fallbacks = (definition?.serverDefaults.slice(1) ?? []).map((key) => ({
+    name: key,
+    value: brokerValues.get(key) ?? null,
+  }));
+  const inherited = [...synonyms.filter((entry) => entry.source !== ConfigSource.TOPIC), ...fallbacks].find(
+    (entry) => entry.value !== null,
+  );
+  if (inherited === undefined) return fallbacks.length > 0 ? null : (definition?.defaultText ?? null);
+  const unitMs = inherited.name.endsWith('.hours')
     ? 3_600_000
-    : synonym.name.endsWith('.minutes')
+    : inherited.name.endsWith('.minutes')
       ? 60_000
       : null;
-  return unitMs === null ? synonym.value : String(Math.max(-1, Number(synonym.value) * unitMs));
+  return unitMs === null ? inherited.value : String(Math.max(-1, Number(inherited.value) * unitMs));
 }
