@@ -111,7 +111,7 @@ function plotOptions(
       { ...axis, grid: { show: false }, size: 26, space: 90, values: timeLabels },
       {
         ...axis,
-        size: 72,
+        size: 84,
         values: (_plot, values) => values.map((value) => format(value)),
         ...(ticks && { incrs: TICK_STEPS[ticks] }),
       },

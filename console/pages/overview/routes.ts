@@ -1,6 +1,8 @@
 import type { PageDefinition } from '../../shell/page-definition.ts';
+import { BrokerPage } from './broker-page.tsx';
 import { OverviewPage } from './overview-page.tsx';
 
 export const OVERVIEW_PAGES: readonly PageDefinition[] = [
   { path: '', component: OverviewPage, nav: { label: 'Overview', icon: 'overview' } },
+  { path: 'brokers/:nodeId', component: BrokerPage },
 ];

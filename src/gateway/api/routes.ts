@@ -1,6 +1,7 @@
 /** The routes of the HTTP API. Where two paths match a request, the earlier one wins. */
 import type { Route } from '../http/route.ts';
 import { ACL_ROUTES } from './acls/routes.ts';
+import { CLUSTER_ROUTES } from './cluster/routes.ts';
 import { GROUP_ROUTES } from './groups/routes.ts';
 import { QUOTA_ROUTES } from './quotas/routes.ts';
 import { TOPIC_ROUTES } from './topics/routes.ts';
@@ -8,6 +9,7 @@ import { TRANSACTION_ROUTES } from './transactions/routes.ts';
 import { USER_ROUTES } from './users/routes.ts';
 
 export const ROUTES: readonly Route[] = [
+  ...CLUSTER_ROUTES,
   ...TOPIC_ROUTES,
   ...GROUP_ROUTES,
   ...TRANSACTION_ROUTES,

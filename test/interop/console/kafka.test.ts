@@ -1,0 +1,49 @@
+// A smoke test of `odradek console -b` against Apache Kafka.
+import { test } from 'node:test';
+import { prepareKafka } from '../../harness/brokers/kafka-broker.ts';
+import { KafkaTools } from '../../harness/brokers/kafka-tools.ts';
+import { Cli } from '../../harness/clients/cli.ts';
+import { launchBrowser, withSessions } from '../../harness/console/browser.ts';
+import { startConsole } from '../../harness/console/console-cluster.ts';
+import { toolOrSkip } from '../../harness/environment.ts';
+import { temporaryDirectory } from '../../harness/temporary.ts';
+
+test('the console shows the overview, topics and groups of an Apache Kafka cluster', async (t) => {
+  const tools = await KafkaTools.orSkip(t);
+  const chromium = toolOrSkip(t, 'chromium');
+  if (tools === null || chromium === null) return;
+  const directory = temporaryDirectory('console-kafka');
+  t.after(directory.remove);
+  const { process: kafka } = await prepareKafka(tools, directory.path, {
+    'offsets.topic.num.partitions': '1',
+    'group.initial.rebalance.delay.ms': '0',
+  });
+  await kafka.start();
+  const cli = new Cli(kafka.bootstrap);
+  await cli.text(['topics', 'create', 'orders']);
+  await cli.text(['produce', 'orders'], { input: 'first order\nsecond order\n' });
+  await cli.text(['consume', 'orders', '--group', 'billing', '--from-beginning', '--max-messages', '2']);
+  const url = await startConsole(t, ['-b', kafka.bootstrap]);
+
+  await withSessions(await launchBrowser(t, chromium), 'kafka', async (open) => {
+    const { page, goto, checkPage } = await open(url);
+    await goto('');
+    await page.getByText(/^(Healthy|Warning)$/).waitFor();
+    await page.getByRole('table', { name: 'Quorum members' }).getByText('Leader').waitFor();
+    await page.getByRole('table', { name: 'Log directories' }).getByText('Online').waitFor();
+    await page.getByText('Bytes in 0 B/s').waitFor();
+    await checkPage('overview');
+    await goto('brokers/1?q=process.roles');
+    await page.getByRole('cell', { name: 'broker,controller' }).waitFor();
+
+    await page.getByRole('link', { name: 'Topics' }).click();
+    await page.getByRole('link', { name: 'orders' }).click();
+    await page.getByRole('heading', { name: 'orders', level: 1 }).waitFor();
+    await checkPage('topic');
+
+    await goto('groups');
+    await page.getByRole('link', { name: 'billing' }).click();
+    await page.getByRole('heading', { name: 'billing', level: 1 }).waitFor();
+    await checkPage('group');
+  });
+});

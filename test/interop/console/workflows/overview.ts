@@ -1,0 +1,73 @@
+import assert from 'node:assert/strict';
+import type { Throughput } from '../../../../src/gateway/api/cluster/model.ts';
+import type { ConsoleFixture, Workflow } from '../../../harness/console/workflow.ts';
+import { eventually } from '../../../harness/wait.ts';
+
+export const OVERVIEW_WORKFLOWS: readonly Workflow[] = [
+  { name: 'overview: shows health, throughput, brokers, disks and the quorum', run: healthyCluster },
+  {
+    name: 'overview: a user without cluster ACLs sees the other sections',
+    only: 'secured',
+    run: restrictedUser,
+  },
+];
+
+/** The node stays down, so this must run after all other workflows. */
+export const KILLED_NODE_WORKFLOW: Workflow = {
+  name: 'overview: a killed node is reported with its reason',
+  only: 'plain',
+  async run({ page, goto, checkPage, cluster }) {
+    await goto('');
+    await page.getByText('3 of 3').waitFor();
+    cluster.killNode(3);
+    await page.getByText('Unhealthy', { exact: true }).waitFor();
+    await page.getByText(/Broker 3 at \S+ is fenced/).waitFor();
+    await page.getByText('Controller 3 is not fetching from the quorum leader.').waitFor();
+    await page.getByText('The disks of broker 3 are not listed').waitFor();
+    await page.getByText('2 of 3').waitFor();
+    await checkPage('overview-unhealthy');
+  },
+};
+
+async function healthyCluster({ page, goto, checkPage, cli, api }: ConsoleFixture): Promise<void> {
+  await api('GET', 'cluster/throughput');
+  await goto('');
+  await cli(['topics', 'create', 'overview-load']);
+  const hasRates = async (): Promise<boolean> => {
+    await cli(['produce', 'overview-load'], { input: 'a record\n'.repeat(500) });
+    const { samples } = await api<Throughput>('GET', 'cluster/throughput');
+    return samples.some((sample) => sample.recordsPerSecond > 0 && (sample.bytesPerSecond ?? 0) > 0);
+  };
+  await eventually('a sample shows the produced records', hasRates, { timeoutMs: 15_000, intervalMs: 500 });
+  await page.getByText('Collecting samples').first().waitFor({ state: 'hidden' });
+  // A nearly full disk on the test machine is a warning.
+  await page.getByText(/^(Healthy|Warning)$/).waitFor();
+  await checkPage('overview');
+  const rows = (table: string, text: string): Promise<number> =>
+    page.getByRole('table', { name: table }).getByRole('row').filter({ hasText: text }).count();
+  assert.equal(await rows('Brokers', 'Active'), 3);
+  assert.equal(await rows('Log directories', 'free of'), 3);
+  assert.deepEqual(
+    [await rows('Quorum members', 'Leader'), await rows('Quorum members', 'Follower')],
+    [1, 2],
+  );
+
+  await page.getByRole('link', { name: 'Broker 2' }).first().click();
+  await page.getByRole('heading', { name: 'Broker 2' }).waitFor();
+  await checkPage('broker');
+  await page.getByLabel('Filter configs').fill('broker.rack');
+  await page.reload();
+  await page.getByRole('row', { name: 'broker.rack b Static' }).waitFor();
+  await goto('brokers/9');
+  await page.getByText('Broker 9 is not registered').waitFor();
+}
+
+async function restrictedUser({ openAs }: ConsoleFixture): Promise<void> {
+  const { page, goto, checkPage } = await openAs('overview-guest', []);
+  await goto('');
+  for (const name of ['KRaft quorum', 'Disks'])
+    await page.getByRole('region', { name }).getByText('Not authorized').waitFor();
+  await page.getByText('3 of 3').waitFor();
+  await page.getByText('Unknown', { exact: true }).waitFor();
+  await checkPage('overview-restricted');
+}
