@@ -1,10 +1,9 @@
 import type { Workflow } from '../../../harness/console/workflow.ts';
 import { GROUP_WORKFLOWS } from './groups.ts';
-import { SHELL_WORKFLOWS } from './shell.ts';
-import { TOPIC_WORKFLOWS } from './topics.ts';
 import { OVERVIEW_WORKFLOWS } from './overview.ts';
 import { SHELL_WORKFLOWS } from './shell.ts';
 import { SIGN_IN_WORKFLOWS } from './sign-in.ts';
+import { TOPIC_WORKFLOWS } from './topics.ts';
 
 // biome-ignore format: one area per line
 export const WORKFLOWS: readonly Workflow[] = [
