@@ -80,7 +80,11 @@ async function surveyBroker(
       stored: null,
     }),
   );
-  for (const [type, all] of Map.groupBy(groups.slice(0, MAX_DESCRIBED_GROUPS_PER_BROKER), (g) => g.type)) {
+  // Share groups come last, because their offsets also depend on share coordinators, which may be down.
+  const described = groups
+    .slice(0, MAX_DESCRIBED_GROUPS_PER_BROKER)
+    .sort((a, b) => Number(a.type === 'share') - Number(b.type === 'share'));
+  for (const [type, all] of Map.groupBy(described, (group) => group.type)) {
     for (let start = 0; start < all.length; start += MAX_GROUPS_PER_REQUEST) {
       const chunk = all.slice(start, start + MAX_GROUPS_PER_REQUEST);
       const batch = { admin, broker, groups: new Map(chunk.map((group) => [group.groupId, group])) };
