@@ -196,8 +196,9 @@ function Preview({ offsets }: { readonly offsets: readonly PlannedOffset[] }): V
         rowKey={({ topic, partition }) => `${topic}-${partition}`}
       />
       <Notice tone={skipped > 0n ? 'warning' : 'info'}>
-        The group will consume up to {formatCount(replayed, 'record')} again and skip up to{' '}
-        {formatInt(skipped)}.
+        {replayed > 0n && `The group will consume up to ${formatCount(replayed, 'record')} again. `}
+        {skipped > 0n && `The group will skip up to ${formatCount(skipped, 'record')}.`}
+        {replayed + skipped === 0n && 'No committed offset moves.'}
       </Notice>
     </>
   );
