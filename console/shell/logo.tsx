@@ -2,8 +2,8 @@ import type { VNode } from 'preact';
 
 /** A star-shaped spool with a hole in its center. */
 const STAR =
-  'M16 4l3.4 6.1 7-.1-3.6 6 3.6 6-7-.1L16 28l-3.4-6.1-7 .1 3.6-6-3.6-6 7 .1z' +
-  'M16 13a3 3 0 100 6 3 3 0 000-6z';
+  'M16 4 18.5 10 24.5 7.5 22 13.5 28 16 22 18.5 24.5 24.5 18.5 22 ' +
+  '16 28 13.5 22 7.5 24.5 10 18.5 4 16 10 13.5 7.5 7.5 13.5 10zM16 13a3 3 0 100 6 3 3 0 000-6z';
 const COLOR = '#4f46e5';
 
 export function Logo(): VNode {

@@ -111,7 +111,7 @@ function plotOptions(
       { ...axis, grid: { show: false }, size: 26, space: 90, values: timeLabels },
       {
         ...axis,
-        size: 84,
+        size: ticks === 'bytes' ? 76 : 60,
         values: (_plot, values) => values.map((value) => format(value)),
         ...(ticks && { incrs: TICK_STEPS[ticks] }),
       },

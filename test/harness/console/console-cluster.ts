@@ -56,7 +56,8 @@ export class ConsoleCluster {
     this.registryUrl = gateway['schemaRegistry'] ?? '';
     this.commandConfig = cluster['commandConfig'] ?? null;
     const properties = this.commandConfig === null ? '' : readFileSync(this.commandConfig, 'utf8');
-    this.bootstrap = /^bootstrap\.servers=(.*)$/m.exec(properties)?.[1] ?? cluster['connectTo'] ?? '';
+    this.bootstrap =
+      /^bootstrap\.servers=(.*)$/m.exec(properties)?.[1]?.replaceAll('\\', '') ?? cluster['connectTo'] ?? '';
   }
 
   /** Starts three nodes, which stop when the scope ends. A secured console is served behind a path prefix. */
