@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { MAX_SCHEMA_BYTES } from '../../../schema/format.ts';
 import { isRegistryError, registryError } from '../errors.ts';
 import { guidOf } from '../state/content.ts';
-import { Metadata, optional, RuleSet, ruleSetProblem } from '../state/contract.ts';
+import { Metadata, optional, optionalObject, RuleSet, ruleSetProblem } from '../state/contract.ts';
 import { References, SchemaTypeName, type SchemaVersion } from '../state/records.ts';
 import type { Registration } from '../state/registration.ts';
 import { LATEST, type RegistryState, type StoredVersion } from '../state/registry-state.ts';
@@ -21,8 +21,8 @@ const SchemaBody = z.object({
   schema: optional(z.string()),
   schemaType: z.preprocess((type) => (type === '' ? null : type), SchemaTypeName),
   references: References,
-  metadata: optional(Metadata),
-  ruleSet: optional(RuleSet),
+  metadata: optionalObject(Metadata),
+  ruleSet: optionalObject(RuleSet),
   id: optional(z.int32()),
   version: optional(z.int32().min(LATEST)),
   schemaTagsToAdd: optional(z.array(z.unknown())),

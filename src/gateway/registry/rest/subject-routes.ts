@@ -70,7 +70,10 @@ async function registerVersion(call: Call): Promise<object> {
   const request = await readSchema(call, state, subject);
   if (request.id !== undefined) await call.requireAdmin();
   if (request.force) await call.require('ALTER_CONFIGS', [subject]);
-  const entry = await call.write((current) => register(current, call.parser, request));
+  // Most requests repeat a registration. They need no write and should not wait behind one.
+  const { records, response } = register(state, call.parser, request);
+  const entry =
+    records.length === 0 ? response : await call.write((current) => register(current, call.parser, request));
   const json = await schemaJson(call, call.reader.state, entry);
   return { id: entry.id, ...json, subject: undefined, ts: undefined, deleted: undefined };
 }

@@ -12,6 +12,14 @@ export function optional<T>(type: z.ZodType<T>): z.ZodOptional<z.ZodType<T | und
     .optional();
 }
 
+/** Unlike `optional`, keeps an empty object, with which a request declines to inherit metadata or rules. */
+export function optionalObject<T>(type: z.ZodType<T>): z.ZodOptional<z.ZodType<T | undefined>> {
+  return type
+    .nullish()
+    .transform((value) => value ?? undefined)
+    .optional();
+}
+
 const Text = z.union([z.string(), z.number(), z.boolean()]).transform(String);
 const TextSet = z.array(z.string()).transform((items) => [...new Set(items)].sort());
 const TextMap = z.record(z.string(), Text).transform(sortKeys);

@@ -10,6 +10,7 @@ import {
   type SchemaParser,
   type SubjectSchema,
 } from './schema-parser.ts';
+import { isImporting } from './settings.ts';
 import { contextOf, qualify } from './subjects.ts';
 
 export interface SchemaRequest extends SubjectSchema {
@@ -27,7 +28,8 @@ export interface Candidate extends SubjectSchema {
 export function canonicalize(state: RegistryState, parser: SchemaParser, request: SchemaRequest): Candidate {
   const { subject, schemaType, metadata, ruleSet } = request;
   if (request.schema.trim() === '') throw invalidSchema('the schema is empty');
-  const isNormalized = request.normalize || state.effectiveConfig(subject).normalize === true;
+  const wantsNormalized = request.normalize || state.effectiveConfig(subject).normalize === true;
+  const isNormalized = wantsNormalized && !isImporting(state, subject);
   const references = request.references.map((reference) => {
     if (reference.version !== LATEST) return reference;
     const target = qualify(reference.subject, contextOf(subject));

@@ -5,7 +5,7 @@
 import { z } from 'zod';
 import { SCHEMA_TYPES } from '../../../schema/format.ts';
 import type { SchemaContent } from './content.ts';
-import { Metadata, optional, RuleSet } from './contract.ts';
+import { Metadata, optional, optionalObject, RuleSet } from './contract.ts';
 import type { Scope } from './subjects.ts';
 
 export interface StoreRecord {
@@ -38,10 +38,10 @@ export const Config = z.object({
   compatibilityLevel: optional(z.enum(COMPATIBILITY_LEVELS)),
   compatibilityPolicy: optional(z.string()),
   compatibilityGroup: optional(z.string()),
-  defaultMetadata: optional(Metadata),
-  overrideMetadata: optional(Metadata),
-  defaultRuleSet: optional(RuleSet),
-  overrideRuleSet: optional(RuleSet),
+  defaultMetadata: optionalObject(Metadata),
+  overrideMetadata: optionalObject(Metadata),
+  defaultRuleSet: optionalObject(RuleSet),
+  overrideRuleSet: optionalObject(RuleSet),
 });
 export type Config = z.infer<typeof Config>;
 
@@ -59,8 +59,8 @@ const SchemaValue = z.object({
   id: z.int32().nonnegative(),
   schemaType: SchemaTypeName,
   references: References,
-  metadata: optional(Metadata),
-  ruleSet: optional(RuleSet),
+  metadata: optionalObject(Metadata),
+  ruleSet: optionalObject(RuleSet),
   schema: z.string(),
   deleted: z.boolean().nullish().transform(Boolean),
 });
@@ -136,6 +136,18 @@ export function decodeRecord({ key, value }: StoreRecord): DecodedRecord | strin
     if (error instanceof z.ZodError) return describeIssue(error);
     if (error instanceof SyntaxError) return 'the key or value is not JSON';
     throw error;
+  }
+}
+
+/** Returns the ID in a schema record that is otherwise unreadable, such as one with a custom schema type. */
+export function salvageId({ key, value }: StoreRecord): { subject: string; id: number } | null {
+  const decoded = decodeRecord({ key, value: null });
+  if (typeof decoded === 'string' || decoded?.type !== 'SCHEMA') return null;
+  try {
+    const { id } = SchemaValue.pick({ id: true }).parse(JSON.parse(String(value)));
+    return { subject: decoded.subject, id };
+  } catch {
+    return null;
   }
 }
 

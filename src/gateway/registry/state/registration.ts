@@ -58,7 +58,7 @@ export function register(
   const entry =
     id === undefined
       ? evolve(state, parser, inherited, { ...request, next })
-      : importVersion(state, sent, id, version === undefined || version === LATEST ? next : version);
+      : importVersion(state, parser, sent, { id, version: version === LATEST ? next : (version ?? next) });
   if (entry.id > MAX_INT32 || entry.version > MAX_INT32)
     throw registryError('OPERATION_NOT_PERMITTED', `No schema ID or version is left for subject ${subject}`);
   return store(state, entry);
@@ -99,21 +99,20 @@ function evolve(
 
 function importVersion(
   state: RegistryState,
+  parser: SchemaParser,
   candidate: Candidate,
-  id: number,
-  version: number,
+  { id, version }: Pick<SchemaVersion, 'id' | 'version'>,
 ): SchemaVersion {
-  const { subject, parsed, isNormalized } = candidate;
+  const { subject } = candidate;
   const [owner] = state.withId(contextOf(subject), id);
-  // An import preserves the source registry's text, so it is never normalized.
-  const content = isNormalized ? { ...candidate, schema: parsed.canonicalText } : candidate;
-  if (owner !== undefined && !isSameContent(owner, content))
+  if (owner !== undefined && findMatch(state, parser, candidate, [owner]) === undefined)
     throw registryError('OPERATION_NOT_PERMITTED', `Overwrite new schema with id ${id} is not permitted.`);
   if ((state.version(subject, version, true)?.id ?? id) !== id) {
     const message = `Version ${version} of subject ${subject} already has a different schema`;
     throw registryError('OPERATION_NOT_PERMITTED', message);
   }
-  return { ...content, id, version, deleted: false };
+  const { schemaType, schema, references, metadata, ruleSet } = owner ?? candidate;
+  return { subject, version, id, schemaType, schema, references, metadata, ruleSet, deleted: false };
 }
 
 function store(state: RegistryState, entry: SchemaVersion): Decision<SchemaVersion> {

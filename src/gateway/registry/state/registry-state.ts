@@ -11,6 +11,7 @@ import {
   encodeRecord,
   type Mode,
   type RecordKey,
+  salvageId,
   type SchemaVersion,
   type StoreRecord,
 } from './records.ts';
@@ -55,6 +56,8 @@ export class RegistryState {
   /** Applies a record. Returns the decoded record, or as a string the reason why it was skipped. */
   replay(record: StoreRecord, timestampMs: number): DecodedRecord | string | null {
     const decoded = decodeRecord(record);
+    const salvaged = typeof decoded === 'string' ? salvageId(record) : null;
+    if (salvaged !== null) this.#observeId(contextOf(salvaged.subject), salvaged.id);
     if (decoded === null || typeof decoded === 'string') return decoded;
     const name = encodeKey(decoded);
     const spelling = record.key.toString('latin1');

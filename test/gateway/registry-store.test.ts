@@ -1,0 +1,228 @@
+/** The schema registry's use of its topic: the record format, compaction, concurrent writers and outages. */
+import assert from 'node:assert/strict';
+import { after, type TestContext, test } from 'node:test';
+import { Broker } from '../../src/index.ts';
+import { avroRecord, startTestRegistry, type TestRegistry } from '../harness/gateway/registry.ts';
+import { registerConcurrently } from '../harness/gateway/registry-scenarios.ts';
+import { isEvent } from '../harness/logged-events.ts';
+import { eventually } from '../harness/wait.ts';
+
+const COMPACTED = { 'cleanup.policy': 'compact' };
+const A = avroRecord('A');
+const B = avroRecord('B');
+const C = avroRecord('C');
+const WAIT = { timeoutMs: 10_000 };
+
+const broker = await Broker.start({
+  topics: {
+    existing: { configs: COMPACTED },
+    spellings: { configs: COMPACTED },
+    purged: { configs: COMPACTED },
+    small: { configs: { ...COMPACTED, 'max.message.bytes': '2000' } },
+    partitioned: { partitions: 2, configs: COMPACTED },
+    expiring: {},
+  },
+});
+after(() => broker.close());
+
+function open(t: TestContext, topic: string, clientId = 'registry'): TestRegistry {
+  return startTestRegistry(t, broker.bootstrapServers, { topic, clientId });
+}
+
+async function append(
+  topic: string,
+  records: [key: object | string, value: object | string | null][],
+): Promise<void> {
+  const encode = (part: object | string): string => (typeof part === 'string' ? part : JSON.stringify(part));
+  await broker.produce(
+    topic,
+    records.map(([key, value]) => ({ key: encode(key), value: value === null ? null : encode(value) })),
+  );
+}
+
+function schemaRow(subject: string, version: number, value: object, magic = 1): [object, object] {
+  return [
+    { keytype: 'SCHEMA', subject, version, magic },
+    { subject, version, ...value },
+  ];
+}
+
+/** Returns each record as its key and value, without the NOOP records that Confluent ignores. */
+async function dump(topic: string): Promise<string[]> {
+  const records = await broker.records(topic);
+  return records
+    .map(({ key, value }) => `${String(key)} ${String(value)}`)
+    .filter((line) => !line.includes('NOOP'));
+}
+
+/** Compacts the topic until only tombstones mention `text`. */
+async function compactUntilGone(topic: string, text: string): Promise<void> {
+  const isGone = async (): Promise<boolean> => {
+    await broker.compact(topic);
+    return !(await dump(topic)).some((line) => line.includes(text) && !line.endsWith(' null'));
+  };
+  await eventually(`${text} is compacted away`, isGone, WAIT);
+}
+
+test("the registry creates a compacted topic and writes Confluent's records to it", async (t) => {
+  const { api, admin } = open(t, 'written');
+  await api.register('a', '"int"');
+  await api.register(':.c:j', '{}', { schemaType: 'JSON' });
+  await api.ok('PUT /config', { compatibility: 'FULL' });
+  await api.ok('PUT /mode/a', { mode: 'READWRITE' });
+  await api.ok('DELETE /subjects/a');
+  assert.deepEqual(await dump('written'), [
+    '{"keytype":"SCHEMA","subject":"a","version":1,"magic":1} ' +
+      '{"subject":"a","version":1,"id":1,"schema":"\\"int\\"","deleted":false}',
+    '{"keytype":"CONTEXT","tenant":"default","context":".c","magic":0} {"tenant":"default","context":".c"}',
+    '{"keytype":"SCHEMA","subject":":.c:j","version":1,"magic":1} ' +
+      '{"subject":":.c:j","version":1,"id":1,"schemaType":"JSON","schema":"{}","deleted":false}',
+    '{"keytype":"CONFIG","magic":0} {"compatibilityLevel":"FULL"}',
+    '{"keytype":"MODE","subject":"a","magic":0} {"subject":"a","mode":"READWRITE"}',
+    '{"keytype":"DELETE_SUBJECT","subject":"a","magic":0} {"subject":"a","version":1}',
+  ]);
+  const [described] = await admin.describeTopicConfigs(['written']);
+  assert.equal(described?.configs.find(({ name }) => name === 'cleanup.policy')?.value, 'compact');
+});
+
+test('an existing topic loads, whatever wrote it, and invalid records are skipped', async (t) => {
+  const spaced = JSON.stringify(JSON.parse(A), null, 1);
+  await append('existing', [
+    [{ keytype: 'NOOP', magic: 0 }, null],
+    [{ keytype: 'CONFIG', subject: null, magic: 0 }, { compatibilityLevel: 'FORWARD' }],
+    schemaRow('legacy', 1, { id: 1, schema: spaced }, 0),
+    schemaRow('cleared', 1, { id: 2, schema: B, deleted: true }),
+    [{ keytype: 'CLEAR_SUBJECT', subject: 'cleared', magic: 0 }, { subject: 'cleared' }],
+    schemaRow('deleted', 1, { id: 3, schema: C }),
+    [
+      { keytype: 'DELETE_SUBJECT', subject: 'deleted', magic: 0 },
+      { subject: 'deleted', version: 1 },
+    ],
+    schemaRow(':.other:legacy', 1, { id: 1, schema: B }),
+    schemaRow('cycle', 1, { id: 4, schema: B, references: [{ name: 'B', subject: 'cycle', version: 1 }] }),
+    schemaRow('unparsable', 1, { id: 5, schema: '{' }),
+    ['not JSON', '{}'],
+    [{ keytype: 'ASSOC', magic: 0 }, {}],
+    [{ keytype: 'MODE', magic: 0 }, '{'],
+    schemaRow('usurper', 1, { id: 1, schema: C }),
+    schemaRow('custom', 1, { id: 40, schemaType: 'THRIFT', schema: '' }),
+  ]);
+  const { api, logs } = open(t, 'existing');
+  assert.deepEqual(await api.ok('GET /subjects'), [':.other:legacy', 'cycle', 'legacy', 'unparsable']);
+  assert.deepEqual(await api.ok('GET /subjects?deletedOnly=true'), ['deleted']);
+  assert.deepEqual(await api.ok('GET /config'), { compatibilityLevel: 'FORWARD' });
+  const skipped = logs.filter(isEvent('registry.record_skipped')).map(({ fields }) => fields['offset']);
+  assert.deepEqual(skipped, [10, 11, 12, 13, 14]);
+  assert.equal((await api.ok('GET /schemas/ids/1')).schema, spaced);
+  assert.equal((await api.ok('GET /schemas/ids/1?subject=:.other:legacy')).schema, B);
+  assert.equal((await api.register('legacy', A)).id, 1);
+  assert.equal(await api.code('GET /schemas/ids/4?format=resolved'), 42201);
+  assert.equal((await api.ok('GET /schemas/ids/5')).schema, '{');
+  assert.equal(await api.code('POST /subjects/unparsable/versions', { schema: A }), 40901);
+  assert.equal((await api.register('new', avroRecord('New'))).id, 41);
+});
+
+test('a permanent deletion tombstones every spelling of its keys', async (t) => {
+  await append('spellings', [
+    schemaRow('gone', 1, { id: 1, schema: A }, 0),
+    ['{"magic":1, "version":1, "subject":"gone", "keytype":"SCHEMA", "seq":7}', { id: 1, schema: A }],
+    ['{"subject":"gone","keytype":"CONFIG","magic":0}', { compatibilityLevel: 'NONE' }],
+  ]);
+  const { api } = open(t, 'spellings');
+  await api.ok('DELETE /subjects/gone/versions/1');
+  await api.ok('DELETE /subjects/gone?permanent=true');
+  await compactUntilGone('spellings', 'gone');
+});
+
+test('an ID is not reused after a permanent deletion, compaction and a restart', async (t) => {
+  const first = open(t, 'purged');
+  await first.api.register('kept', A);
+  for (const subject of ['gone', ':.c:gone']) {
+    await first.api.register(subject, B);
+    await first.api.ok(`DELETE /subjects/${subject}`);
+    await first.api.ok(`DELETE /subjects/${subject}?permanent=true`);
+  }
+  await compactUntilGone('purged', 'gone');
+  const second = open(t, 'purged');
+  assert.equal((await second.api.register('new', C)).id, 3);
+  assert.equal((await first.api.register(':.c:new', C)).id, 2);
+});
+
+test('instances that register concurrently agree on IDs and versions', async (t) => {
+  await registerConcurrently([1, 2, 3].map(() => open(t, 'contended').api));
+});
+
+test('a write that was decided before another instance wrote is decided again', async (t) => {
+  const slow = open(t, 'overtaken', 'slow').api;
+  const fast = open(t, 'overtaken').api;
+  await Promise.all([slow.ok('GET /subjects'), fast.ok('GET /subjects')]);
+  const fault = broker.failNext('Produce', { delayMs: 300, clientId: 'slow' });
+  const delayed = slow.register('a', A);
+  await eventually('the write is in flight', () => fault.struck === 1, WAIT);
+  const ids = [(await fast.register('b', B)).id, (await delayed).id];
+  assert.deepEqual(
+    ids.toSorted((a, b) => a - b),
+    [1, 2],
+  );
+  assert.equal((await dump('overtaken')).length, 2);
+});
+
+test('a write whose request or response is lost is applied exactly once', async (t) => {
+  const { api } = open(t, 'lossy', 'lossy');
+  for (const disconnect of ['before', 'after'] as const) {
+    await api.register(disconnect, A);
+    const fault = broker.failNext('Produce', { disconnect, clientId: 'lossy' });
+    assert.deepEqual(await api.ok(`DELETE /subjects/${disconnect}`), [1]);
+    assert.equal(fault.struck, 1);
+  }
+  assert.equal((await dump('lossy')).length, 4);
+});
+
+test('an oversized write fails alone and consumes no ID', async (t) => {
+  const { api } = open(t, 'small');
+  const schemas = [A, JSON.stringify({ ...JSON.parse(A), doc: 'x'.repeat(2_000) }), B, C];
+  const codes = await Promise.all(
+    schemas.map((schema, i) => api.code(`POST /subjects/s${i}/versions`, { schema })),
+  );
+  assert.deepEqual(codes, [0, 42209, 0, 0]);
+  assert.equal((await api.ok('GET /schemas/ids/1?fetchMaxId=true'))['maxId'], 3);
+});
+
+test('a topic that could lose or reorder schemas is rejected', async (t) => {
+  for (const topic of ['partitioned', 'expiring']) {
+    const { api, logs } = open(t, topic);
+    assert.equal(await api.code('POST /subjects/a/versions', { schema: A }), 50001);
+    assert.equal(logs.filter(isEvent('registry.unavailable')).length, 1);
+  }
+});
+
+test('a read-only registry neither creates the topic nor changes it', async (t) => {
+  const { api, admin } = startTestRegistry(t, broker.bootstrapServers, { topic: 'watched', readOnly: true });
+  assert.deepEqual(await api.ok('GET /subjects'), []);
+  assert.ok(!(await admin.describeTopics(null)).some(({ name }) => name === 'watched'));
+  await open(t, 'watched').api.register('a', A);
+  assert.equal((await api.ok('POST /subjects/a', { schema: A })).id, 1);
+  assert.equal(await api.code('POST /subjects/b/versions', { schema: B }), 40301);
+  assert.equal(await api.code('DELETE /subjects/a'), 40301);
+});
+
+test('a recreated topic is loaded from the start', async (t) => {
+  const { api, admin, logs } = open(t, 'recreated');
+  await api.register('a', A);
+  await admin.deleteTopics(['recreated']);
+  await eventually('the registry reloads', () => logs.some(isEvent('registry.reloading')), WAIT);
+  await api.register('b', B);
+  assert.deepEqual(await api.ok('GET /subjects'), ['b']);
+});
+
+test('lookups by ID outlive the cluster, and closing ends the requests that wait for it', async (t) => {
+  const doomed = await Broker.start();
+  t.after(() => doomed.close());
+  const registry = startTestRegistry(t, doomed.bootstrapServers);
+  await registry.api.register('a', A);
+  await doomed.close();
+  const waiting = [registry.api.code('GET /subjects'), registry.api.code('PUT /config', { normalize: true })];
+  assert.equal((await registry.api.ok('GET /schemas/ids/1')).schema, A);
+  await registry.close();
+  assert.deepEqual(await Promise.all(waiting), [50001, 50001]);
+});
