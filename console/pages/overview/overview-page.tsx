@@ -1,4 +1,4 @@
-/** The overview. Each section loads on its own, so a missing ACL or a dead broker affects only that section. */
+/** Each section loads on its own, so a missing ACL or a dead broker affects only that section. */
 import './overview.css';
 import type { VNode } from 'preact';
 import type {

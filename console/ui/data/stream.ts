@@ -1,5 +1,5 @@
 /**
- * Streaming responses. Unlike `EventSource`, these report error responses, can send a body and never reconnect
+ * Streaming responses. Unlike `EventSource`, these report errors, can send a body and never reconnect
  * silently. Aborting the signal makes the iteration throw its reason; leaving the loop ends the request.
  */
 import { type ApiRequest, apiFetch, throwNetworkError } from './api.ts';

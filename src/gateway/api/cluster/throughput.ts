@@ -1,5 +1,5 @@
 /**
- * Samples the write rates of non-internal topics with ListOffsets and DescribeLogDirs, so it works against any
+ * Samples the write rates of non-internal topics with ListOffsets and DescribeLogDirs, which works with any
  * Kafka cluster. Samples are taken only on request: a console that is not open causes no load.
  */
 import { ErrorCode } from '../../../base/errors.ts';
@@ -123,7 +123,7 @@ export class ThroughputSampler {
     previous: Round | null,
     timeMs: number,
   ): Promise<{ key: string; before: PartitionReading | null; after: PartitionReading }[]> {
-    // A partition may be new, or only newly visible to the caller. Its timestamps tell which records are recent.
+    // A partition may be new, or only newly visible to the caller, so only its recent records count.
     const added = previous === null ? [] : partitions.filter(({ key }) => !previous.readings.has(key));
     const [sizes, starts, ends, firstRecent] = await Promise.all([
       this.#sizes(leader),
