@@ -21,7 +21,9 @@ export function scrollHeightPx(rowCount: number): number {
 /** The number of content pixels per scrolled pixel. */
 export function scrollScale(rowCount: number, viewportPx: number): number {
   const contentPx = rowCount * ROW_HEIGHT_PX;
-  return contentPx <= MAX_SCROLL_HEIGHT_PX ? 1 : (contentPx - viewportPx) / (MAX_SCROLL_HEIGHT_PX - viewportPx);
+  return contentPx <= MAX_SCROLL_HEIGHT_PX
+    ? 1
+    : (contentPx - viewportPx) / (MAX_SCROLL_HEIGHT_PX - viewportPx);
 }
 
 export function rowWindow(rowCount: number, scrollTopPx: number, viewportPx: number): RowWindow {

@@ -1,0 +1,181 @@
+/** A search of a topic, which always says how far it got and why it stopped. */
+import type { VNode } from 'preact';
+import type { PartitionError, SearchEvent, TopicRecord } from '../../../src/gateway/api/records/model.ts';
+import type { QueryParams } from '../../shell/paths.ts';
+import { ProgressBar } from '../../ui/badge.tsx';
+import { Button } from '../../ui/button.tsx';
+import { type ApiError, asApiError } from '../../ui/data/api.ts';
+import { streamJsonLines } from '../../ui/data/stream.ts';
+import { formatBytes, formatCount, formatInt } from '../../ui/format.ts';
+import { EmptyState, ErrorState, Notice } from '../../ui/states.tsx';
+import { PartitionErrors, RecordTable } from './record-table.tsx';
+import { useFeed } from './use-feed.ts';
+import {
+  filterParams,
+  formatParams,
+  type RecordView,
+  recordId,
+  recordsPath,
+  sourceParams,
+  startParams,
+} from './view-state.ts';
+
+const MATCHES_PER_RUN = 100;
+const MAX_RETAINED_MATCHES = 2_000;
+
+type End = Extract<SearchEvent, { type: 'end' }>;
+type Progress = Pick<
+  End,
+  'scannedRecords' | 'scannedBytes' | 'scannedOffsets' | 'totalOffsets' | 'undecodedRecords' | 'cursor'
+>;
+type Status = End['reason'] | 'running' | 'canceled' | 'interrupted';
+
+const STATUS_TEXT: Readonly<Record<Status, string>> = {
+  running: 'Searching…',
+  complete: 'Search complete.',
+  'match-limit': `Stopped at the limit of ${MATCHES_PER_RUN} matches per run.`,
+  'scan-limit': 'Stopped at the scan limit.',
+  canceled: 'Canceled before the end.',
+  interrupted: 'The connection was lost before the end.',
+  error: 'Stopped by an error.',
+};
+
+class SearchFeed {
+  status: Status = 'running';
+  matches: readonly TopicRecord[] = [];
+  droppedCount = 0;
+  error: Pick<ApiError, 'status' | 'code' | 'message'> | null = null;
+  errors: readonly PartitionError[] = [];
+  /** Totals of all runs. */
+  readonly scanned = { records: 0, bytes: 0, undecoded: 0, offsets: 0 };
+  remainingOffsets: number | null = null;
+  #cursor: string | null = null;
+  #controller = new AbortController();
+  readonly #path: string;
+  readonly #body: QueryParams;
+  readonly #onChange: () => void;
+
+  constructor(path: string, body: QueryParams, onChange: () => void) {
+    this.#path = path;
+    this.#body = body;
+    this.#onChange = onChange;
+  }
+
+  /** Starts the search, or continues it from where it stopped. */
+  start(): void {
+    this.#controller.abort();
+    this.#controller = new AbortController();
+    this.status = 'running';
+    this.error = null;
+    this.errors = [];
+    this.#onChange();
+    void this.#run(this.#controller.signal);
+  }
+
+  stop(): void {
+    this.#controller.abort();
+    if (this.status === 'running') this.status = 'canceled';
+    this.#onChange();
+  }
+
+  async #run(signal: AbortSignal): Promise<void> {
+    const body = { ...this.#body, limit: MATCHES_PER_RUN, cursor: this.#cursor ?? undefined };
+    const before = { ...this.scanned };
+    // A canceled run may have delivered matches after its last cursor.
+    const known = new Set(this.matches.map(recordId));
+    try {
+      for await (const event of streamJsonLines<SearchEvent>(this.#path, { body, signal })) {
+        if (event.type !== 'match') this.#advance(before, event);
+        else if (!known.has(recordId(event.record))) this.#add(event.record);
+        if (event.type === 'end') {
+          this.status = event.reason;
+          this.error = event.error && { status: 0, ...event.error };
+          this.errors = event.errors;
+        }
+        this.#onChange();
+      }
+      if (this.status === 'running' && !signal.aborted) this.status = 'interrupted';
+    } catch (error) {
+      if (signal.aborted) return;
+      this.status = 'error';
+      this.error = asApiError(error);
+    }
+    this.#onChange();
+  }
+
+  #add(record: TopicRecord): void {
+    if (this.matches.length === MAX_RETAINED_MATCHES) this.droppedCount++;
+    this.matches = [...this.matches, record].slice(-MAX_RETAINED_MATCHES);
+  }
+
+  #advance(before: SearchFeed['scanned'], progress: Progress): void {
+    this.scanned.records = before.records + progress.scannedRecords;
+    this.scanned.bytes = before.bytes + progress.scannedBytes;
+    this.scanned.undecoded = before.undecoded + progress.undecodedRecords;
+    this.scanned.offsets = before.offsets + Number(progress.scannedOffsets);
+    this.remainingOffsets = Number(BigInt(progress.totalOffsets) - BigInt(progress.scannedOffsets));
+    this.#cursor = progress.cursor ?? this.#cursor;
+  }
+}
+
+/** Runs one search. Give it a new key to run another. */
+export function Search({ topic, view }: { readonly topic: string; readonly view: RecordView }): VNode {
+  const body = {
+    ...sourceParams(view),
+    ...startParams(view, true),
+    ...filterParams(view),
+    ...formatParams(view),
+  };
+  const feed = useFeed((onChange) => new SearchFeed(`${recordsPath(topic)}/search`, body, onChange));
+  const { status, matches, scanned, error, droppedCount, remainingOffsets } = feed;
+  if (error !== null && remainingOffsets === null && matches.length === 0)
+    return <ErrorState error={error} onRetry={() => feed.start()} />;
+  const isRunning = status === 'running';
+  const isComplete = status === 'complete';
+  const fraction = isComplete ? 1 : scanned.offsets / (scanned.offsets + (remainingOffsets ?? 0));
+  return (
+    <>
+      <div class="records-status">
+        <span class="grow">
+          <strong role="status">{STATUS_TEXT[status]}</strong>{' '}
+          <span class="muted">
+            {formatCount(matches.length + droppedCount, 'match', 'matches')} in{' '}
+            {formatCount(scanned.records, 'record')} ({formatBytes(scanned.bytes)})
+          </span>
+        </span>
+        <ProgressBar
+          label="Search progress"
+          fraction={fraction}
+          tone={isComplete ? 'success' : isRunning ? 'info' : 'warning'}
+        />
+        {!isComplete && (
+          <Button
+            small
+            icon={isRunning ? 'stop' : 'play'}
+            onClick={() => (isRunning ? feed.stop() : feed.start())}
+          >
+            {isRunning ? 'Cancel' : 'Continue'}
+          </Button>
+        )}
+      </div>
+      {error && <Notice tone="danger">{error.message}</Notice>}
+      <PartitionErrors errors={feed.errors} />
+      {scanned.undecoded > 0 && (
+        <Notice tone="warning">
+          {formatCount(scanned.undecoded, 'record')} could not be decoded with a schema, so only the raw bytes
+          were searched.
+        </Notice>
+      )}
+      {droppedCount > 0 && (
+        <Notice>
+          The first {formatInt(droppedCount)} matches are no longer listed. Use Export to get all of them.
+        </Notice>
+      )}
+      {matches.length > 0 ? (
+        <RecordTable records={matches} />
+      ) : (
+        <EmptyState icon="search" title={isComplete ? 'No matches' : 'No matches so far'} />
+      )}
+    </>
+  );
+}
