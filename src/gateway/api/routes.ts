@@ -7,11 +7,13 @@ import { QUOTA_ROUTES } from './quotas/routes.ts';
 import { TOPIC_ROUTES } from './topics/routes.ts';
 import { TRANSACTION_ROUTES } from './transactions/routes.ts';
 import { USER_ROUTES } from './users/routes.ts';
+import { SCHEMA_ROUTES } from './schemas/routes.ts';
 
 export const ROUTES: readonly Route[] = [
   ...CLUSTER_ROUTES,
   ...TOPIC_ROUTES,
   ...GROUP_ROUTES,
+  ...SCHEMA_ROUTES,
   ...TRANSACTION_ROUTES,
   ...ACL_ROUTES,
   ...USER_ROUTES,
