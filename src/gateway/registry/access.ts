@@ -77,7 +77,7 @@ export class AccessControl {
     return (subject) => includes(operations.get(resourceOf(subject)) ?? NO_OPERATIONS, operation);
   }
 
-  /** A cluster without an authorizer has no ACLs to consult, so its schemas stay readable while it is down. */
+  /** A cluster without an authorizer has no ACLs, so its schemas stay readable while it is down. */
   async #isUnrestricted(caller: Caller): Promise<boolean> {
     const { clock } = this.#lifetime;
     if (this.#hasAuthorizer) return false;

@@ -9,8 +9,8 @@ import { checked, type SchemaParser } from './schema-parser.ts';
 const MAX_REASONS = 50;
 
 /**
- * Lists the reasons why the candidate may not follow `versions`, which are in ascending order. Only the latest
- * incompatible version is reported.
+ * Lists the reasons why the candidate may not follow `versions`, which are in ascending order. Only the
+ * latest incompatible version is reported.
  */
 export function incompatibilities(
   state: RegistryState,

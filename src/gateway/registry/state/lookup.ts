@@ -44,7 +44,7 @@ export function canonicalize(state: RegistryState, parser: SchemaParser, request
   return { subject, schemaType, schema, references: ordered, metadata, ruleSet, parsed, isNormalized };
 }
 
-/** Applies the config's defaults and overrides, and inherits what the request omits from the latest version. */
+/** Applies the config's defaults and overrides, and inherits omitted parts from the latest version. */
 export function inheritContract(state: RegistryState, candidate: Candidate): Candidate {
   const { defaultMetadata, overrideMetadata, defaultRuleSet, overrideRuleSet } = state.effectiveConfig(
     candidate.subject,

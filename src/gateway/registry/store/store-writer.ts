@@ -16,7 +16,7 @@ export const MAX_PENDING_WRITES = 1_000;
 const MAX_BATCH_WRITES = 100;
 /** A batch exceeds this size only if it holds a single write. */
 const MAX_BATCH_BYTES = 256 * 1024;
-/** After losing to another instance, the backoff is random below a limit that doubles between these values. */
+/** After a conflict, the backoff is random below a limit that doubles between these values. */
 const MIN_CONFLICT_BACKOFF_MS = 4;
 const MAX_CONFLICT_BACKOFF_MS = 64;
 
