@@ -16,12 +16,12 @@ let gateway: TestGateway;
 
 before(async () => {
   broker = await Broker.start();
-  gateway = await startTestGateway({ bootstrap: broker.bootstrap, schemaRegistry: true });
+  gateway = await startTestGateway({ bootstrap: broker.bootstrapServers, schemaRegistry: true });
 });
 
 after(async () => {
   await gateway.close();
-  await broker.stop();
+  await broker.close();
 });
 
 function avro(name: string, ...fields: object[]): string {
@@ -146,7 +146,7 @@ test('the subject list is complete when the registry returns shorter pages than 
 });
 
 test('without a registry, the error says how to configure one', async (t) => {
-  const bare = await startTestGateway({ bootstrap: broker.bootstrap });
+  const bare = await startTestGateway({ bootstrap: broker.bootstrapServers });
   t.after(() => bare.close());
   const { status, body } = await bare.api('GET', '/schemas/subjects');
   assert.deepEqual([status, body.error.code], [501, 'NO_SCHEMA_REGISTRY']);

@@ -1,6 +1,7 @@
 import type { Workflow } from '../../../harness/console/workflow.ts';
 import { GROUP_WORKFLOWS } from './groups.ts';
 import { OVERVIEW_WORKFLOWS } from './overview.ts';
+import { SCHEMA_WORKFLOWS } from './schemas.ts';
 import { SHELL_WORKFLOWS } from './shell.ts';
 import { SIGN_IN_WORKFLOWS } from './sign-in.ts';
 import { TOPIC_WORKFLOWS } from './topics.ts';
@@ -12,4 +13,5 @@ export const WORKFLOWS: readonly Workflow[] = [
   ...SHELL_WORKFLOWS,
   ...TOPIC_WORKFLOWS,
   ...GROUP_WORKFLOWS,
+  ...SCHEMA_WORKFLOWS,
 ];
