@@ -1,0 +1,102 @@
+import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import type { Transaction } from '../../../src/gateway/api/transactions/model.ts';
+import { withQuery } from '../../shell/paths.ts';
+import { useQueryParam } from '../../shell/router.ts';
+import { Button } from '../../ui/button.tsx';
+import { Card, Stat, Stats } from '../../ui/card.tsx';
+import { api } from '../../ui/data/api.ts';
+import { useQuery } from '../../ui/data/query.ts';
+import { ConfirmDialog } from '../../ui/dialog.tsx';
+import { formatCount, formatDuration, formatTime, MISSING } from '../../ui/format.ts';
+import { Page } from '../../ui/page.tsx';
+import { EmptyState, QueryView } from '../../ui/states.tsx';
+import type { Column } from '../../ui/table/column.ts';
+import { Table } from '../../ui/table/table.tsx';
+import { toast } from '../../ui/toast.tsx';
+import { StateBadge } from './state-badge.tsx';
+
+const REFRESH_MS = 3_000;
+
+const COLUMNS: readonly Column<Transaction['partitions'][number]>[] = [
+  { id: 'topic', header: 'Topic', cell: ({ topic }) => <a href={`topics/${topic}`}>{topic}</a> },
+  { id: 'partition', header: 'Partition', width: '120px', align: 'right', cell: (row) => row.partition },
+];
+
+export function TransactionPage(): VNode {
+  const [transactionalId] = useQueryParam('id');
+  const [isAborting, setAborting] = useState(false);
+  const query = useQuery<Transaction>(withQuery('transactions/describe', { transactionalId }), {
+    refreshMs: REFRESH_MS,
+  });
+  const state = query.data?.state;
+  const abort = async (): Promise<void> => {
+    await api.post('transactions/abort', { transactionalId });
+    toast(`Aborted the transaction of ${transactionalId}`);
+    query.refresh();
+  };
+  return (
+    <Page
+      title={transactionalId || 'Transaction'}
+      breadcrumbs={[{ label: 'Transactions', href: 'transactions' }]}
+      badges={state && <StateBadge state={state} />}
+      actions={
+        state === 'Ongoing' && (
+          <Button variant="danger" icon="stop" mutating onClick={() => setAborting(true)}>
+            Abort transaction
+          </Button>
+        )
+      }
+    >
+      <QueryView query={query}>{(transaction) => <Details transaction={transaction} />}</QueryView>
+      {isAborting && (
+        <ConfirmDialog
+          title="Abort transaction"
+          confirmLabel="Abort and fence producer"
+          onConfirm={abort}
+          onClose={() => setAborting(false)}
+        >
+          <p>
+            The open transaction of <strong>{transactionalId}</strong> is aborted, so{' '}
+            <code>read_committed</code> consumers will never see its records.
+          </p>
+          <p>Its producer is fenced. The application must create a new producer to continue.</p>
+        </ConfirmDialog>
+      )}
+    </Page>
+  );
+}
+
+function Details({ transaction }: { readonly transaction: Transaction }): VNode {
+  const { producerId, producerEpoch, coordinator, timeoutMs, startTimeMs, partitions } = transaction;
+  return (
+    <>
+      <Stats>
+        <Stat label="Producer ID" value={producerId} hint={`Epoch ${producerEpoch}`} />
+        <Stat label="Coordinator" value={`Broker ${coordinator}`} />
+        <Stat label="Timeout" value={formatDuration(timeoutMs)} />
+        <Stat
+          label="Open for"
+          value={startTimeMs === null ? MISSING : formatDuration(Math.max(0, Date.now() - startTimeMs))}
+          hint={startTimeMs !== null && `Since ${formatTime(startTimeMs)}`}
+        />
+      </Stats>
+      <Card
+        title="Partitions"
+        description={
+          partitions.length > 0 &&
+          `The open transaction includes ${formatCount(partitions.length, 'partition')}.`
+        }
+        flush
+      >
+        <Table
+          label="Partitions of the transaction"
+          rows={partitions}
+          columns={COLUMNS}
+          rowKey={({ topic, partition }) => `${topic}:${partition}`}
+          empty={<EmptyState icon="transactions" title="No open transaction" />}
+        />
+      </Card>
+    </>
+  );
+}
