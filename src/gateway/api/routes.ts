@@ -4,6 +4,7 @@ import { ACL_ROUTES } from './acls/routes.ts';
 import { CLUSTER_ROUTES } from './cluster/routes.ts';
 import { GROUP_ROUTES } from './groups/routes.ts';
 import { QUOTA_ROUTES } from './quotas/routes.ts';
+import { RECORD_ROUTES } from './records/routes.ts';
 import { TOPIC_ROUTES } from './topics/routes.ts';
 import { TRANSACTION_ROUTES } from './transactions/routes.ts';
 import { USER_ROUTES } from './users/routes.ts';
@@ -12,6 +13,7 @@ import { SCHEMA_ROUTES } from './schemas/routes.ts';
 export const ROUTES: readonly Route[] = [
   ...CLUSTER_ROUTES,
   ...TOPIC_ROUTES,
+  ...RECORD_ROUTES,
   ...GROUP_ROUTES,
   ...SCHEMA_ROUTES,
   ...TRANSACTION_ROUTES,

@@ -70,7 +70,7 @@ export const TopicRecord = z.object({
   key: Payload.nullable(),
   value: Payload.nullable().describe('Null for a tombstone'),
   headers: z.array(RecordHeader).describe('In their original order. Keys may repeat.'),
-  areHeadersTruncated: z.boolean().describe('Whether headers were omitted or a header key was shortened'),
+  areHeadersTruncated: z.boolean().describe('Whether some headers were omitted'),
   compression: z.enum(['none', 'gzip', 'snappy', 'lz4', 'zstd']),
   isTransactional: z.boolean(),
   producerId: Int64.nullable(),
@@ -96,8 +96,12 @@ const start = {
   from: z
     .enum(['beginning', 'end', 'offset', 'timestamp'])
     .optional()
-    .describe('Implied by `offset`, `timestamp` and `last`. Defaults to `beginning`, or `end` for a tail.'),
-  offset: NonNegativeInt64.optional().describe('The first offset to read in each partition'),
+    .describe(
+      'Implied by `offset`, `timestamp` and `last`. Defaults to `end` for a tail or a backward page.',
+    ),
+  offset: NonNegativeInt64.optional().describe(
+    'The first offset to read in each partition. A backward page ends before it.',
+  ),
   timestamp: NonNegativeInt64.optional().describe(
     'Starts each partition at its first record with this time or a later one, in milliseconds since the epoch',
   ),

@@ -1,0 +1,103 @@
+/** The Kafka and registry clients that the records routes use on behalf of a caller. */
+import { Cluster } from '../../../client/cluster.ts';
+import { SchemaSerde } from '../../../schema/serde.ts';
+import { type Caller, CLUSTER_TIMEOUT_MS } from '../../auth/caller.ts';
+import { ApiError } from '../../http/api-error.ts';
+import type { RouteContext } from '../../http/route.ts';
+import { describeTopic, type ReaderOptions, TopicReader } from './read/topic-reader.ts';
+import { SchemaLookup } from './schema-lookup.ts';
+
+export type ReadContext<Query = unknown> = RouteContext<
+  { readonly topic: string },
+  Query & Pick<ReaderOptions, 'isolation'>
+>;
+
+/** Maximum concurrent requests of one user for pages and single records. */
+export const MAX_CONCURRENT_READS = 16;
+/** How long a page waits for an unavailable partition before reporting it. */
+export const PAGE_RETRY_MS = 2000;
+
+class SharedClients {
+  /** For requests that the broker answers immediately. */
+  readonly cluster: Cluster;
+  serde: SchemaSerde | null = null;
+  activeReads = 0;
+
+  constructor(caller: Caller) {
+    this.cluster = newCluster(caller);
+  }
+
+  close(): void {
+    this.cluster.close();
+  }
+}
+
+function createSharedClients(caller: Caller): SharedClients {
+  return new SharedClients(caller);
+}
+
+function newCluster({ ports, clientOptions }: Caller): Cluster {
+  return new Cluster(ports, { ...clientOptions, requestTimeoutMs: CLUSTER_TIMEOUT_MS });
+}
+
+export function sharedCluster(caller: Caller): Cluster {
+  return caller.shared(createSharedClients).cluster;
+}
+
+/** Returns null if the gateway has no schema registry. */
+export function serdeOf({ caller, registry }: RouteContext): SchemaSerde | null {
+  if (registry === null) return null;
+  return (caller.shared(createSharedClients).serde ??= new SchemaSerde(registry));
+}
+
+export function schemaLookupOf(context: RouteContext): SchemaLookup | null {
+  const serde = serdeOf(context);
+  return serde === null ? null : new SchemaLookup(serde, context.caller.ports.clock);
+}
+
+/** Runs a short read on the caller's shared connections. */
+export async function withSharedReader<T>(
+  context: ReadContext,
+  use: (reader: TopicReader) => Promise<T>,
+): Promise<T> {
+  const shared = context.caller.shared(createSharedClients);
+  if (shared.activeReads >= MAX_CONCURRENT_READS) {
+    const message = `At most ${MAX_CONCURRENT_READS} record reads may run concurrently for one user`;
+    throw new ApiError(429, 'TOO_MANY_REQUESTS', message);
+  }
+  shared.activeReads++;
+  try {
+    return await use(await openReader(shared.cluster, context, PAGE_RETRY_MS));
+  } finally {
+    shared.activeReads--;
+  }
+}
+
+/**
+ * Opens a stream with connections of its own, so that its long or large fetches delay nothing else. They are
+ * closed when the request is cancelled or the stream ends.
+ */
+export async function withStreamReader(
+  context: ReadContext,
+  retryMs: number,
+  open: (reader: TopicReader) => Promise<AsyncIterable<string>>,
+): Promise<{ readonly chunks: AsyncIterable<string>; readonly close: () => void }> {
+  const cluster = newCluster(context.caller);
+  const close = (): void => {
+    context.signal.removeEventListener('abort', close);
+    cluster.close();
+  };
+  context.signal.addEventListener('abort', close);
+  try {
+    return { chunks: await open(await openReader(cluster, context, retryMs)), close };
+  } catch (error) {
+    close();
+    throw error;
+  }
+}
+
+async function openReader(cluster: Cluster, context: ReadContext, retryMs: number): Promise<TopicReader> {
+  const { params, query, signal } = context;
+  const info = await describeTopic(cluster, params.topic, PAGE_RETRY_MS);
+  return new TopicReader(cluster, info, { topic: params.topic, isolation: query.isolation, retryMs, signal });
+}

@@ -1,0 +1,127 @@
+/** A search pattern. It is data for a linear-time engine and is never evaluated as code. */
+import { RE2JS, RE2JSException } from 're2js';
+import { ApiError } from '../../../http/api-error.ts';
+import type { SearchQuery } from '../model.ts';
+import { MAX_PROBE_BYTES, probesOf } from './probes.ts';
+
+export const MAX_REGEX_INSTRUCTIONS = 2000;
+/** Limits a regex's instructions times the bytes of one field, because a single match cannot be paused. */
+export const MAX_REGEX_STEPS = 2 ** 30;
+/** Probes run on strings of this size, which stay in the CPU cache and in the young generation. */
+const WINDOW_BYTES = 64 * 1024;
+const NO_BYTES: Buffer = Buffer.alloc(0);
+
+export class Pattern {
+  readonly #text: string;
+  readonly #bytes: Buffer;
+  readonly #mode: SearchQuery['match'];
+  readonly #regex: RE2JS;
+  readonly #probes: ProbeScan[];
+
+  /** @throws ApiError `INVALID_PATTERN` */
+  constructor(text: string, mode: SearchQuery['match']) {
+    this.#text = text;
+    this.#bytes = Buffer.from(text);
+    this.#mode = mode;
+    this.#regex = compile(text, mode);
+    this.#probes = probesOf(this.#regex).map((probe) => new ProbeScan(probe));
+  }
+
+  /** Starts a new sequence of `mayOccurIn` calls. */
+  reset(): void {
+    for (const probe of this.#probes) probe.reset(NO_BYTES);
+  }
+
+  /**
+   * Returns false only if no part of `[start, end)` matches. For one buffer, `start` must not decrease between
+   * calls, which lets each byte be examined only once per probe.
+   */
+  mayOccurIn(buffer: Buffer, start: number, end: number): boolean {
+    const probes = this.#probes;
+    for (let i = 0; i < probes.length; i++) {
+      if ((probes[i] as ProbeScan).occursIn(buffer, start, end)) continue;
+      // The probe that excluded this range is the most likely to exclude the next one.
+      if (i > 0) probes.unshift(...probes.splice(i, 1));
+      return false;
+    }
+    return true;
+  }
+
+  /**
+   * @param field UTF-8 bytes, which may be invalid, or a string
+   * @throws ApiError `PATTERN_TOO_COMPLEX`
+   */
+  test(field: Buffer | string): boolean {
+    if (this.#mode === 'substring')
+      return typeof field === 'string' ? field.includes(this.#text) : field.includes(this.#bytes);
+    // The automaton of a literal is small, so only a regex can take many steps per byte.
+    if (this.#mode === 'regex' && field.length * this.#regex.programSize() > MAX_REGEX_STEPS) {
+      const message = `The regex is too complex for a field of ${field.length} bytes. Use a shorter one.`;
+      throw new ApiError(400, 'PATTERN_TOO_COMPLEX', message);
+    }
+    return this.#regex.test(field);
+  }
+}
+
+function compile(text: string, mode: SearchQuery['match']): RE2JS {
+  const invalid = (message: string): ApiError => new ApiError(400, 'INVALID_PATTERN', message);
+  if (!text.isWellFormed()) throw invalid('The pattern contains an unpaired surrogate');
+  if (mode !== 'regex')
+    return RE2JS.compile(RE2JS.quote(text), mode === 'case-insensitive' ? RE2JS.CASE_INSENSITIVE : 0);
+  let regex: RE2JS;
+  try {
+    regex = RE2JS.compile(text);
+  } catch (error) {
+    if (!(error instanceof RE2JSException)) throw error;
+    throw invalid(`Invalid RE2 regex: ${error.message}`);
+  }
+  if (regex.programSize() <= MAX_REGEX_INSTRUCTIONS) return regex;
+  throw invalid(`The regex compiles to more than ${MAX_REGEX_INSTRUCTIONS} instructions`);
+}
+
+/** Finds the occurrences of one probe in a buffer, in ascending order. */
+class ProbeScan {
+  readonly #probe: RegExp;
+  #buffer = NO_BYTES;
+  #window = '';
+  #windowStart = 0;
+  /** No occurrence starts between the latest `start` and this position. */
+  #next = 0;
+  /** Whether one starts at `#next`. */
+  #isFound = false;
+
+  constructor(probe: RegExp) {
+    this.#probe = probe;
+  }
+
+  reset(buffer: Buffer): void {
+    this.#buffer = buffer;
+    this.#window = '';
+    this.#windowStart = -WINDOW_BYTES;
+    this.#next = 0;
+    this.#isFound = false;
+  }
+
+  /** Whether an occurrence starts in `[start, end)`. */
+  occursIn(buffer: Buffer, start: number, end: number): boolean {
+    if (buffer !== this.#buffer) this.reset(buffer);
+    if (this.#next < start) {
+      this.#next = start;
+      this.#isFound = false;
+    }
+    while (!this.#isFound && this.#next < end) this.#searchWindow();
+    return this.#next < end;
+  }
+
+  #searchWindow(): void {
+    if (this.#next >= this.#windowStart + WINDOW_BYTES) {
+      this.#windowStart = this.#next;
+      // Windows overlap, so an occurrence is complete in the window in which it starts.
+      this.#window = this.#buffer.toString('latin1', this.#next, this.#next + WINDOW_BYTES + MAX_PROBE_BYTES);
+    }
+    this.#probe.lastIndex = this.#next - this.#windowStart;
+    const index = this.#probe.exec(this.#window)?.index ?? WINDOW_BYTES;
+    this.#isFound = index < WINDOW_BYTES;
+    this.#next = this.#windowStart + Math.min(index, WINDOW_BYTES);
+  }
+}

@@ -1,0 +1,127 @@
+/** Produces the records of one request. Nothing is sent unless all of them can be encoded. */
+import type { Random } from '../../../../base/random.ts';
+import type { ClientError } from '../../../../client/client-error.ts';
+import type { TopicInfo } from '../../../../client/metadata-cache.ts';
+import { partitionForKey } from '../../../../client/producer/partitioner.ts';
+import type { Producer, ProducerRecord } from '../../../../client/producer/producer.ts';
+import type { CompressionCodec } from '../../../../io/compute.ts';
+import type { RouteContext } from '../../../http/route.ts';
+import { PAGE_RETRY_MS, serdeOf, sharedCluster } from '../clients.ts';
+import type { ProduceRecord, ProduceRequest, ProduceResponse, ProduceResult } from '../model.ts';
+import { Pacer } from '../pacer.ts';
+import { problemOf } from '../problem.ts';
+import { describeTopic } from '../read/topic-reader.ts';
+import { COMPRESSION_NAMES } from '../render.ts';
+import { encodePlain, invalidRecord, PayloadEncoder } from './payload-encoder.ts';
+import { BATCH_BYTES, createProducerPool } from './producer-pool.ts';
+
+export const MAX_PRODUCE_BODY_BYTES = 32 * 1024 * 1024;
+
+interface EncodedRecord extends ProducerRecord {
+  readonly key: Buffer | null;
+  readonly sizeBytes: number;
+}
+
+export async function produce(
+  context: RouteContext<{ readonly topic: string }, unknown, ProduceRequest>,
+): Promise<ProduceResponse> {
+  const { caller, params, body } = context;
+  const topic = await describeTopic(sharedCluster(caller), params.topic, PAGE_RETRY_MS);
+  const encoder = new PayloadEncoder(serdeOf(context));
+  const pacer = new Pacer(caller.ports.clock);
+  const encoded: EncodedRecord[] = [];
+  for (const [i, record] of body.records.entries()) {
+    encoded.push(await encodeRecord(encoder, topic, record, `records[${i}]`));
+    if (pacer.isDue) await pacer.pause();
+  }
+  const records = assignPartitions(encoded, topic, caller.ports.random);
+
+  const compression = COMPRESSION_NAMES.indexOf(body.compression ?? 'none') as CompressionCodec;
+  const sizeBytes = encoded.reduce((sum, record) => sum + record.sizeBytes, 0);
+  const errors: ClientError[] = [];
+  let results: ProduceResult[] = [];
+  await caller
+    .shared(createProducerPool)
+    .withProducer({ topic, compression, sizeBytes }, async (producer) => {
+      results = await Promise.all(records.map((record) => send(producer, record, errors)));
+      return errors.length === 0;
+    });
+  if (errors.length === records.length) throw errors[0] as ClientError;
+  return { results, failed: errors.length };
+}
+
+async function encodeRecord(
+  encoder: PayloadEncoder,
+  topic: TopicInfo,
+  record: ProduceRecord,
+  path: string,
+): Promise<EncodedRecord> {
+  const { partition, timestamp } = record;
+  const count = topic.partitions.length;
+  if (partition !== undefined && partition >= count)
+    throw invalidRecord(`${path}.partition`, `topic ${topic.name} has partitions 0 to ${count - 1}`);
+  if (timestamp !== undefined && !Number.isSafeInteger(Number(timestamp)))
+    throw invalidRecord(`${path}.timestamp`, `expected at most ${Number.MAX_SAFE_INTEGER}`);
+  const key = await encoder.encode(record.key ?? null, `${path}.key`, `${topic.name}-key`);
+  const value = await encoder.encode(record.value, `${path}.value`, `${topic.name}-value`);
+  let sizeBytes = (key?.length ?? 0) + (value?.length ?? 0);
+  const headers = (record.headers ?? []).map((header, i) => {
+    const keyBytes = encodePlain(header.key, `${path}.headers[${i}].key`);
+    const valueBytes = encodePlain(header.value, `${path}.headers[${i}].value`);
+    sizeBytes += (keyBytes?.length ?? 0) + (valueBytes?.length ?? 0);
+    return { key: header.key, value: valueBytes };
+  });
+  return {
+    topic: topic.name,
+    key,
+    value,
+    headers,
+    sizeBytes,
+    ...(partition === undefined ? {} : { partition }),
+    ...(timestamp === undefined ? {} : { timestampMs: Number(timestamp) }),
+  };
+}
+
+/**
+ * Applies the Java client's default partitioner: a key is hashed, and records without one stick to a random
+ * available partition for a batch's worth of bytes. Each request starts on a new partition.
+ */
+function assignPartitions(
+  records: readonly EncodedRecord[],
+  topic: TopicInfo,
+  random: Random,
+): ProducerRecord[] {
+  const available = topic.partitions.filter(({ leader }) => leader >= 0);
+  const candidates = available.length > 0 ? available : topic.partitions;
+  let sticky = 0;
+  let stickyBytes = BATCH_BYTES;
+  return records.map((record) => {
+    if (record.partition !== undefined) return record;
+    if (record.key !== null)
+      return { ...record, partition: partitionForKey(record.key, topic.partitions.length) };
+    if (stickyBytes >= BATCH_BYTES) {
+      sticky = candidates[random.below(candidates.length)]?.partition ?? 0;
+      stickyBytes = 0;
+    }
+    stickyBytes += record.sizeBytes;
+    return { ...record, partition: sticky };
+  });
+}
+
+function send(producer: Producer, record: ProducerRecord, errors: ClientError[]): Promise<ProduceResult> {
+  return new Promise((resolve) => {
+    producer.produce(record, (error, offset, timestampMs, partition) => {
+      if (error === null) {
+        resolve({
+          partition,
+          offset: offset < 0 ? null : String(offset),
+          timestamp: String(timestampMs),
+          error,
+        });
+        return;
+      }
+      errors.push(error);
+      resolve({ partition: null, offset: null, timestamp: null, error: problemOf(error) });
+    });
+  });
+}

@@ -1,0 +1,216 @@
+/** The routes that read, tail, search, export and produce records. */
+import { ApiError } from '../../http/api-error.ts';
+import { jsonRoute, type Route, streamRoute } from '../../http/route.ts';
+import { MAX_CONCURRENT_READS, PAGE_RETRY_MS, schemaLookupOf } from './clients.ts';
+import { MAX_EXPORT_RECORD_BYTES, openExport } from './export.ts';
+import { MAX_REGEX_INSTRUCTIONS, MAX_REGEX_STEPS } from './filter/pattern.ts';
+import {
+  ExportedRecord,
+  ExportQuery,
+  MAX_PAGE_RECORDS,
+  MAX_PATTERN_LENGTH,
+  MAX_PRODUCE_HEADERS,
+  MAX_PRODUCE_RECORDS,
+  MAX_READ_PARTITIONS,
+  MAX_SEARCH_MATCHES,
+  PageQuery,
+  ProduceRequest,
+  ProduceResponse,
+  RawQuery,
+  RecordPage,
+  RecordParams,
+  RecordQuery,
+  SearchEvent,
+  SearchQuery,
+  TailEvent,
+  TailQuery,
+  TopicParams,
+  TopicRecord,
+} from './model.ts';
+import { MAX_PAGE_RESPONSE_BYTES, readPage, readRecord } from './page.ts';
+import { MAX_REQUEST_SCHEMAS } from './produce/payload-encoder.ts';
+import { MAX_PRODUCE_BODY_BYTES, produce } from './produce/produce.ts';
+import { DELIVERY_TIMEOUT_MS, MAX_PENDING_BYTES, MAX_PENDING_REQUESTS } from './produce/producer-pool.ts';
+import { fieldsOf } from './read/log-record.ts';
+import { MAX_PAGE_READ_BYTES } from './read/page-reader.ts';
+import { MAX_PAGE_RECORD_BYTES } from './read/page-selection.ts';
+import { MAX_TAIL_PARTITIONS } from './read/topic-follower.ts';
+import { LIST_LIMITS, RecordRenderer, SINGLE_RECORD_LIMITS } from './render.ts';
+import { MAX_SCAN_BYTES, MAX_SCAN_MS, openSearch } from './search.ts';
+import { HEARTBEAT_INTERVAL_MS, MAX_EVENT_RECORDS, openTail } from './tail.ts';
+
+const MAX_TAILS = { total: 64, perUser: 16 };
+/** Applies to each of the search and export routes. */
+const MAX_SCANS = { total: 8, perUser: 4 };
+const MAX_DOWNLOADS = { total: 16, perUser: 8 };
+
+const mebibytes = (bytes: number): string => `${bytes / 1024 ** 2} MiB`;
+const concurrency = ({ total, perUser }: typeof MAX_TAILS): string =>
+  `At most ${total} may run concurrently, ${perUser} per user.`;
+
+const TRUNCATION =
+  `Keys, values and headers are truncated at ${LIST_LIMITS.maxPayloadBytes / 1024} KiB, and at most ` +
+  `${LIST_LIMITS.maxHeaders} headers are listed.`;
+const FILTERING =
+  'A key or value with a registered schema is matched on its decoded JSON, and anything else on its bytes. ' +
+  `A pattern has at most ${MAX_PATTERN_LENGTH} characters. A regex has at most ${MAX_REGEX_INSTRUCTIONS} ` +
+  `instructions, and its instructions times the size of a field may not exceed ${MAX_REGEX_STEPS}.`;
+const PAGING =
+  'Following `next` or `previous` never skips or repeats a record. A backward page lists the records before ' +
+  `its start. A page has at most ${MAX_PAGE_RECORDS} records from ${MAX_READ_PARTITIONS} partitions, and ends ` +
+  `early at ${mebibytes(MAX_PAGE_RESPONSE_BYTES)} of JSON, ${mebibytes(MAX_PAGE_RECORD_BYTES)} of records or ` +
+  `${mebibytes(MAX_PAGE_READ_BYTES)} read. A partition that is unavailable for ${PAGE_RETRY_MS / 1000} s is ` +
+  `listed in \`errors\`. ${TRUNCATION} A user may have ${MAX_CONCURRENT_READS} concurrent reads.`;
+const SEARCHING =
+  'Scans up to the end offsets at the time of the request. The last line says why the search stopped and has ' +
+  `a cursor to continue. Disconnecting cancels it. It stops after ${MAX_SEARCH_MATCHES} matches at most, ` +
+  `${MAX_SCAN_BYTES / 1024 ** 3} GiB or ${MAX_SCAN_MS / 60_000} minutes. ${FILTERING} ${TRUNCATION} ` +
+  concurrency(MAX_SCANS);
+
+const topicRoute = { tag: 'Records', params: TopicParams };
+const searchRoute = {
+  ...topicRoute,
+  path: '/topics/{topic}/records/search',
+  description: SEARCHING,
+  produces: 'application/x-ndjson',
+  item: SearchEvent,
+  maxConcurrent: MAX_SCANS,
+} as const;
+
+export const RECORD_ROUTES: readonly Route[] = [
+  jsonRoute({
+    ...topicRoute,
+    id: 'readRecords',
+    method: 'GET',
+    path: '/topics/{topic}/records',
+    summary: 'Read a page of records',
+    description: PAGING,
+    query: PageQuery,
+    response: RecordPage,
+    handle: readPage,
+  }),
+  jsonRoute({
+    ...topicRoute,
+    id: 'queryRecords',
+    method: 'POST',
+    path: '/topics/{topic}/records/query',
+    summary: 'Read a page of records, with a cursor that is too long for a URL',
+    description: PAGING,
+    isReadOnly: true,
+    body: PageQuery,
+    response: RecordPage,
+    handle: (context) => readPage({ ...context, query: context.body }),
+  }),
+  streamRoute({
+    ...topicRoute,
+    id: 'tailRecords',
+    method: 'GET',
+    path: '/topics/{topic}/records/tail',
+    summary: 'Stream new records as server-sent events',
+    description:
+      `Sends \`records\` events with up to ${MAX_EVENT_RECORDS} records, a \`status\` event every ` +
+      `${HEARTBEAT_INTERVAL_MS / 1000} s, and an \`end\` event if the tail cannot continue. \`Last-Event-ID\` ` +
+      'resumes without gaps or duplicates. A slow client falls behind and loses nothing. A tail follows at ' +
+      `most ${MAX_TAIL_PARTITIONS} partitions, including those added later. ${FILTERING} ${TRUNCATION} ` +
+      concurrency(MAX_TAILS),
+    query: TailQuery,
+    produces: 'text/event-stream',
+    item: TailEvent,
+    maxConcurrent: MAX_TAILS,
+    open: openTail,
+  }),
+  streamRoute({
+    ...searchRoute,
+    id: 'searchRecords',
+    method: 'GET',
+    summary: 'Search keys, values and headers',
+    query: SearchQuery,
+    open: openSearch,
+  }),
+  streamRoute({
+    ...searchRoute,
+    id: 'searchRecordsWithBody',
+    method: 'POST',
+    summary: 'Search keys, values and headers, with a cursor that is too long for a URL',
+    isReadOnly: true,
+    body: SearchQuery,
+    open: (context) => openSearch({ ...context, query: context.body }),
+  }),
+  streamRoute({
+    ...topicRoute,
+    id: 'exportRecords',
+    method: 'GET',
+    path: '/topics/{topic}/records/export',
+    summary: 'Export records as JSON Lines',
+    description:
+      'Records are complete and keep their original bytes. If a partition fails or a record is larger than ' +
+      `${mebibytes(MAX_EXPORT_RECORD_BYTES)}, the last line is \`{"error":…}\` and the response is aborted. ` +
+      `${FILTERING} ${concurrency(MAX_SCANS)}`,
+    query: ExportQuery,
+    produces: 'application/x-ndjson',
+    item: ExportedRecord,
+    maxConcurrent: MAX_SCANS,
+    open: openExport,
+  }),
+  jsonRoute({
+    ...topicRoute,
+    id: 'getRecord',
+    method: 'GET',
+    path: '/topics/{topic}/records/{partition}/{offset}',
+    summary: 'Get a complete record',
+    description:
+      `Only payloads above ${mebibytes(SINGLE_RECORD_LIMITS.maxPayloadBytes)} and headers beyond the first ` +
+      `${SINGLE_RECORD_LIMITS.maxHeaders} are truncated. Counts toward a user's ${MAX_CONCURRENT_READS} ` +
+      'concurrent reads.',
+    params: RecordParams,
+    query: RecordQuery,
+    response: TopicRecord,
+    handle: async (context) => {
+      const record = await readRecord(context, context.params.partition, context.params.offset);
+      return await new RecordRenderer(context.query, schemaLookupOf(context), SINGLE_RECORD_LIMITS).render(
+        record,
+      );
+    },
+  }),
+  streamRoute({
+    ...topicRoute,
+    id: 'downloadRecord',
+    method: 'GET',
+    path: '/topics/{topic}/records/{partition}/{offset}/raw',
+    summary: "Download the bytes of a record's key or value",
+    description: `A null key or value is a 404. ${concurrency(MAX_DOWNLOADS)}`,
+    params: RecordParams,
+    query: RawQuery,
+    produces: 'application/octet-stream',
+    maxConcurrent: MAX_DOWNLOADS,
+    open: async (context) => {
+      const { topic, partition, offset } = context.params;
+      const { part } = context.query;
+      const bytes = fieldsOf(await readRecord(context, partition, offset))[part]();
+      if (bytes === null) throw new ApiError(404, 'NULL_PAYLOAD', `The record's ${part} is null`);
+      return { chunks: singleChunk(bytes), fileName: `${topic}-${partition}-${offset}-${part}.bin` };
+    },
+  }),
+  jsonRoute({
+    ...topicRoute,
+    id: 'produceRecords',
+    method: 'POST',
+    path: '/topics/{topic}/records',
+    summary: 'Produce records',
+    description:
+      'Produces idempotently with `acks=all`, and never creates the topic. If a record cannot be encoded, ' +
+      'nothing is written. The broker may still reject some batches, so check `failed`. A request has at most ' +
+      `${mebibytes(MAX_PRODUCE_BODY_BYTES)}, ${MAX_PRODUCE_RECORDS} records, ${MAX_PRODUCE_HEADERS} headers ` +
+      `per record and ${MAX_REQUEST_SCHEMAS} schemas, and the topic's \`max.message.bytes\` applies. Delivery ` +
+      `is retried for ${DELIVERY_TIMEOUT_MS / 1000} s; a record that times out may have been written. A user ` +
+      `may have ${MAX_PENDING_REQUESTS} requests or ${mebibytes(MAX_PENDING_BYTES)} awaiting acknowledgment.`,
+    body: ProduceRequest,
+    maxBodyBytes: MAX_PRODUCE_BODY_BYTES,
+    response: ProduceResponse,
+    handle: produce,
+  }),
+];
+
+async function* singleChunk(bytes: Buffer): AsyncGenerator<Buffer, void, void> {
+  yield bytes;
+}

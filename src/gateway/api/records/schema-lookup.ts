@@ -1,0 +1,62 @@
+/** One request's view of the schema registry. It bounds the lookups that arbitrary binary data can cause. */
+import type { Clock } from '../../../io/clock.ts';
+import { type ParsedSchema, SchemaError } from '../../../schema/format.ts';
+import { RegistryError } from '../../../schema/registry-client.ts';
+import { payloadOf, type SchemaSerde } from '../../../schema/serde.ts';
+
+export type Decoded = { readonly schema: ParsedSchema; readonly json: string } | { readonly error: string };
+
+/** After this many failed lookups, other uncached schemas fail without a request until the failures expire. */
+const MAX_FAILED_LOOKUPS = 100;
+const FAILURE_EXPIRY_MS = 30_000;
+
+export class SchemaLookup {
+  readonly #serde: SchemaSerde;
+  readonly #clock: Clock;
+  readonly #failures = new Map<number, string>();
+  #failuresExpireAtMs = 0;
+  /** Set if the registry is unreachable, in which case every other lookup would wait for a timeout too. */
+  #outage: string | null = null;
+
+  constructor(serde: SchemaSerde, clock: Clock) {
+    this.#serde = serde;
+    this.#clock = clock;
+  }
+
+  /** Must precede `decode`. Returns null if there is nothing to wait for. The promise fails only on a bug. */
+  load(schemaId: number): Promise<void> | null {
+    if (this.#serde.cachedSchema(schemaId) !== undefined) return null;
+    if (this.#clock.monotonicMs() >= this.#failuresExpireAtMs) {
+      this.#failures.clear();
+      this.#outage = null;
+    }
+    const isFutile = this.#outage !== null || this.#failures.size >= MAX_FAILED_LOOKUPS;
+    return isFutile || this.#failures.has(schemaId) ? null : this.#request(schemaId);
+  }
+
+  /** @param bytes a key or value in the wire format */
+  decode(schemaId: number, bytes: Buffer): Decoded {
+    const schema = this.#serde.cachedSchema(schemaId);
+    if (schema === undefined) {
+      const reason = this.#failures.get(schemaId) ?? this.#outage ?? 'too many schema lookups have failed';
+      return { error: `Cannot load schema ${schemaId}: ${reason}` };
+    }
+    try {
+      return { schema, json: schema.decode(payloadOf(bytes)) };
+    } catch (error) {
+      if (!(error instanceof SchemaError)) throw error;
+      return { error: `The data does not match schema ${schemaId}: ${error.message}` };
+    }
+  }
+
+  async #request(schemaId: number): Promise<void> {
+    try {
+      await this.#serde.schemaById(schemaId);
+    } catch (error) {
+      if (!(error instanceof RegistryError || error instanceof SchemaError)) throw error;
+      if (this.#failures.size === 0) this.#failuresExpireAtMs = this.#clock.monotonicMs() + FAILURE_EXPIRY_MS;
+      this.#failures.set(schemaId, error.message);
+      if (error instanceof RegistryError && error.status >= 500) this.#outage = error.message;
+    }
+  }
+}
