@@ -28,6 +28,11 @@ export const COMMANDS: readonly LazyCommand[] = [
     load: async () => (await import('./transactions/command.ts')).transactionsCommand(),
   },
   {
+    name: 'schemas',
+    summary: 'Register, inspect, check and delete schemas',
+    load: async () => (await import('./schemas/command.ts')).schemasCommand(),
+  },
+  {
     name: 'configs',
     summary: 'Describe and alter topic, broker, group and other configs',
     load: async () => (await import('./configs/command.ts')).configsCommand(),

@@ -24,11 +24,14 @@ const LOOKUP_TIMEOUT_MS = 1500;
 export const FIXED_VALUES: Readonly<Record<string, readonly string[]>> = {
   '--acks': ['all', '1', '0'],
   '--compression': ['none', 'gzip', 'snappy', 'lz4', 'zstd'],
+  '--decode-only': ['key', 'value'],
   '--isolation': ['read_uncommitted', 'read_committed'],
   '--log-format': ['human', 'json', 'auto'],
   '--log-level': ['debug', 'info', 'warn', 'error'],
   '--release-version': supportedReleases(),
 };
+
+const SCHEMA_PLACEHOLDERS: readonly string[] = ['subject', 'schema-type', 'compatibility', 'registry-mode'];
 
 /** Commands whose config options refer to broker configs. */
 const NODE_COMMANDS: readonly string[] = ['start', 'format'];
@@ -44,6 +47,8 @@ export async function completeValue(context: ValueContext): Promise<readonly Can
   if (option === '--feature') return ADVERTISED_FEATURES.map(({ name }) => ({ word: `${name}=` }));
   if (option === '--profile') return asCandidates(new ProfileStore().list());
   if (placeholder === 'resource-type') return asCandidates(CONFIG_KINDS);
+  if (SCHEMA_PLACEHOLDERS.includes(placeholder))
+    return asCandidates(await (await import('./schema-values.ts')).schemaValues(context, LOOKUP_TIMEOUT_MS));
   if (placeholder === 'shell') return asCandidates(SHELLS);
   if (option !== null && /^--(\w+-)?config$|^--set$/.test(option)) return configCandidates(context);
   if (placeholder.startsWith('topic')) return await topicCandidates(context);

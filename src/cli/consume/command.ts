@@ -2,6 +2,7 @@
 import { Command, Option } from 'commander';
 import { joinValues, withConnectionOptions } from '../command-options.ts';
 import { JSON_HELP } from '../produce/json-help.ts';
+import { withRegistryOptions } from '../schemas/registry-options.ts';
 import { consume } from './consume.ts';
 import { FORMAT_HELP } from './format.ts';
 import { type Example, withExamples } from '../help-examples.ts';
@@ -18,6 +19,7 @@ const EXAMPLES: readonly Example[] = [
   ],
   ['Consume as a member of a group', 'odradek consume orders --group billing --follow'],
   ['Take ten records from a queue', 'odradek consume jobs --share-group workers -n 10'],
+  ['Print Avro, Protobuf or JSON Schema records as JSON', 'odradek consume orders --decode'],
 ];
 
 export function consumeCommand(): Command {
@@ -64,7 +66,11 @@ export function consumeCommand(): Command {
     )
     .option('--rack <rack>', 'rack of this client (client.rack), to fetch from the closest replica')
     .option('--isolation <level>', 'isolation level: read_uncommitted or read_committed', 'read_uncommitted')
+    .option('--decode', 'print keys and values that start with a schema ID as JSON')
+    .addOption(
+      new Option('--decode-only <part>', 'like --decode, for only one part').choices(['key', 'value']),
+    )
     .addHelpText('after', `${FORMAT_HELP}\n${JSON_HELP}`)
     .action(consume);
-  return withExamples(command, EXAMPLES);
+  return withExamples(withRegistryOptions(command), EXAMPLES);
 }

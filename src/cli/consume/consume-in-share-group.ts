@@ -7,7 +7,7 @@ import { parseDurationMs, UsageError } from '../command-options.ts';
 import { showProgress } from '../output/progress.ts';
 import { CLIENT_ID, type Session } from '../session.ts';
 import { ShutdownSignal } from '../shutdown-signal.ts';
-import type { ConsumedRecord } from './format.ts';
+import type { ConsumedRecord, RecordDecoder } from './format.ts';
 import type { StartPositionFlags } from './offset-ranges.ts';
 import { POLL_TIMEOUT_MS } from './poll.ts';
 
@@ -39,6 +39,7 @@ export interface ShareConsumeOptions extends ShareGroupOptions {
   readonly topics: readonly string[];
   readonly maxMessages: number | null;
   readonly formatRecord: (consumed: ConsumedRecord) => Buffer;
+  readonly decode: RecordDecoder | null;
 }
 
 const MAX_RECORDS_PER_POLL = 500;
@@ -111,7 +112,7 @@ async function printRecords(
   consumer: ShareConsumer,
   options: ShareConsumeOptions,
 ): Promise<number> {
-  const { maxMessages, formatRecord, acknowledgeType } = options;
+  const { maxMessages, formatRecord, decode, acknowledgeType } = options;
   const shutdown = new ShutdownSignal();
   const write = confirmedOutput();
   const idle = new IdleTimer(session, consumer, options);
@@ -126,7 +127,8 @@ async function printRecords(
     );
     if (shutdown.isRequested || (records.length === 0 && idle.hasExpired())) break;
     if (records.length === 0) continue;
-    if (!(await unlessAborted(write(Buffer.concat(records.map(formatRecord))), shutdown.abortSignal))) break;
+    const decoded = decode === null ? records : await decode(records);
+    if (!(await unlessAborted(write(Buffer.concat(decoded.map(formatRecord))), shutdown.abortSignal))) break;
     count += records.length;
     for (const record of records) consumer.acknowledge(record, acknowledgeType);
     reportFailures(session, await consumer.commit());

@@ -3,10 +3,11 @@ import { responseError } from '../../client/client-error.ts';
 import { Consumer } from '../../client/consumer/consumer.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
 import { byteSink } from '../../io/process/streams.ts';
-import { type ConnectionFlags, parseDurationMs, UsageError, parseInteger } from '../command-options.ts';
+import { parseDurationMs, UsageError, parseInteger } from '../command-options.ts';
+import type { RegistryFlags } from '../schemas/registry-options.ts';
 import { ShutdownSignal } from '../shutdown-signal.ts';
 import { CLIENT_ID, withSession, type Session } from '../session.ts';
-import { compileFormat, formatJsonLine } from './format.ts';
+import { compileFormat, formatJsonLine, type RecordDecoder } from './format.ts';
 import { consumeInGroup } from './consume-in-group.ts';
 import {
   consumeInShareGroup,
@@ -22,7 +23,7 @@ import {
 import { RecordPrinter } from './printer.ts';
 import { assignRanges, hasReachedEnd, POLL_TIMEOUT_MS, type ConsumeContext, pollAndPrint } from './poll.ts';
 
-export interface ConsumeFlags extends ConnectionFlags, StartPositionFlags, ShareGroupFlags {
+export interface ConsumeFlags extends RegistryFlags, StartPositionFlags, ShareGroupFlags {
   readonly partition?: string;
   readonly follow?: boolean;
   readonly maxMessages?: string;
@@ -31,6 +32,8 @@ export interface ConsumeFlags extends ConnectionFlags, StartPositionFlags, Share
   readonly format: string;
   readonly isolation: string;
   readonly rack?: string;
+  readonly decode?: boolean;
+  readonly decodeOnly?: 'key' | 'value';
 }
 
 /** Implements `odradek consume`. */
@@ -51,10 +54,11 @@ export async function consume(topics: readonly string[], flags: ConsumeFlags): P
   const sessionTimeoutMs = parseDurationMs('--session-timeout', flags.sessionTimeout);
   const share = parseShareGroupOptions(flags);
   await withSession(flags, async (session) => {
+    const decode = await loadDecoder(session, flags);
     if (share !== null) {
       // With --follow, wait for a missing topic to be created.
       if (flags.follow !== true) await resolvePartitions(session, topics, null);
-      await consumeInShareGroup(session, { ...share, topics, maxMessages, formatRecord });
+      await consumeInShareGroup(session, { ...share, topics, maxMessages, formatRecord, decode });
       return;
     }
     const { ports, bootstrap, security, timeoutMs } = session;
@@ -67,7 +71,7 @@ export async function consume(topics: readonly string[], flags: ConsumeFlags): P
       maxWaitMs: POLL_TIMEOUT_MS,
       ...(flags.rack === undefined ? {} : { rack: flags.rack }),
     });
-    const printer = new RecordPrinter(byteSink(), formatRecord, maxMessages);
+    const printer = new RecordPrinter(byteSink(), formatRecord, maxMessages, decode);
     const shutdown = new ShutdownSignal();
     const context: ConsumeContext = {
       session,
@@ -87,6 +91,13 @@ export async function consume(topics: readonly string[], flags: ConsumeFlags): P
     if (printer.count === 0 && !context.follow && !session.json && maxMessages !== 0)
       session.note('No records found.');
   });
+}
+
+/** Returns null unless an option requests decoding, which naming a registry does too. */
+async function loadDecoder(session: Session, flags: ConsumeFlags): Promise<RecordDecoder | null> {
+  if ((flags.decode ?? flags.decodeOnly ?? flags.schemaRegistryUrl) === undefined) return null;
+  const { createRecordDecoder } = await import('../schemas/record-decoder.ts');
+  return createRecordDecoder(session, flags, flags.decodeOnly ?? null);
 }
 
 async function consumeWithoutGroup(

@@ -19,16 +19,28 @@ export interface ConsumedRecord {
   readonly record: RecordView;
   /** Present only in a share group. */
   readonly deliveryCount?: number;
+  readonly decodedKey?: Decoded | null;
+  readonly decodedValue?: Decoded | null;
 }
+
+/** A key or value that was decoded with its schema. */
+export interface Decoded {
+  readonly schemaId: number;
+  /** Has no line breaks. */
+  readonly json: string;
+}
+
+/** Returns the records with `decodedKey` and `decodedValue` set. */
+export type RecordDecoder = (records: readonly ConsumedRecord[]) => Promise<ConsumedRecord[]>;
 
 type FormatToken = Buffer | ((consumed: ConsumedRecord) => Buffer | string);
 
 const EMPTY_BUFFER = Buffer.alloc(0);
 
 const FIELDS: Readonly<Record<string, (consumed: ConsumedRecord) => Buffer | string>> = {
-  s: ({ record }) => record.value ?? EMPTY_BUFFER,
+  s: ({ record, decodedValue }) => decodedValue?.json ?? record.value ?? EMPTY_BUFFER,
   S: ({ record }) => String(record.value?.length ?? -1),
-  k: ({ record }) => record.key ?? EMPTY_BUFFER,
+  k: ({ record, decodedKey }) => decodedKey?.json ?? record.key ?? EMPTY_BUFFER,
   K: ({ record }) => String(record.key?.length ?? -1),
   t: ({ topic }) => topic,
   p: ({ partition }) => String(partition),
@@ -85,7 +97,8 @@ function parseEscape(escape: string): Buffer {
  * Formats a record as one line of JSON. Bytes that are not valid UTF-8 are base64-encoded under a separate
  * key, such as `valueBase64`, so the output is lossless.
  */
-export function formatJsonLine({ topic, partition, record, deliveryCount }: ConsumedRecord): Buffer {
+export function formatJsonLine(consumed: ConsumedRecord): Buffer {
+  const { topic, partition, record, deliveryCount, decodedKey, decodedValue } = consumed;
   const { offset, timestampMs, key, value, headers } = record;
   const line = {
     topic,
@@ -93,11 +106,14 @@ export function formatJsonLine({ topic, partition, record, deliveryCount }: Cons
     offset,
     deliveryCount,
     timestampMs,
-    ...bytesField('key', key),
-    ...bytesField('value', value),
+    ...(decodedKey ? { keySchemaId: decodedKey.schemaId } : bytesField('key', key)),
+    ...(decodedValue ? { valueSchemaId: decodedValue.schemaId } : bytesField('value', value)),
     headers: headers.map((header) => ({ key: header.key, ...bytesField('value', header.value) })),
   };
-  return Buffer.from(`${JSON.stringify(line)}\n`);
+  // Decoded JSON is inserted as text, because parsing it would round 64-bit integers.
+  const keyJson = decodedKey ? `,"key":${decodedKey.json}` : '';
+  const valueJson = decodedValue ? `,"value":${decodedValue.json}` : '';
+  return Buffer.from(`${JSON.stringify(line).slice(0, -1)}${keyJson}${valueJson}}\n`);
 }
 
 function bytesField(name: string, bytes: Buffer | null): Record<string, string | null> {

@@ -1,7 +1,7 @@
 import type { FetchedRecords } from '../../client/consumer/consumer.ts';
 import type { OffsetToCommit } from '../../client/consumer/group-member.ts';
 import type { ByteSink } from '../../io/process/streams.ts';
-import type { ConsumedRecord } from './format.ts';
+import type { ConsumedRecord, RecordDecoder } from './format.ts';
 
 /** Prints records up to an optional limit and tracks the next offset to commit for each partition. */
 export class RecordPrinter {
@@ -9,10 +9,17 @@ export class RecordPrinter {
   readonly #formatRecord: (consumed: ConsumedRecord) => Buffer;
   /** Null if there is no limit. */
   readonly #maxRecords: number | null;
+  readonly #decode: RecordDecoder | null;
   readonly #uncommitted = new Map<string, OffsetToCommit>();
   #count = 0;
 
-  constructor(sink: ByteSink, formatRecord: (consumed: ConsumedRecord) => Buffer, maxRecords: number | null) {
+  constructor(
+    sink: ByteSink,
+    formatRecord: (consumed: ConsumedRecord) => Buffer,
+    maxRecords: number | null,
+    decode: RecordDecoder | null,
+  ) {
+    this.#decode = decode;
     this.#sink = sink;
     this.#formatRecord = formatRecord;
     this.#maxRecords = maxRecords;
@@ -34,9 +41,9 @@ export class RecordPrinter {
     const last = toPrint.at(-1);
     if (last === undefined) return;
     this.#count += toPrint.length;
-    await this.#sink.write(
-      Buffer.concat(toPrint.map((record) => this.#formatRecord({ topic, partition, record }))),
-    );
+    const consumed = toPrint.map((record) => ({ topic, partition, record }));
+    const decoded = this.#decode === null ? consumed : await this.#decode(consumed);
+    await this.#sink.write(Buffer.concat(decoded.map(this.#formatRecord)));
     // The leader epoch is known only for the last fetched record.
     const leaderEpoch = toPrint.length === records.length ? epoch : -1;
     // If the output was closed, the records may not have been printed and must not be committed.

@@ -3,6 +3,7 @@ import { Command } from 'commander';
 import { collectValues, withConnectionOptions } from '../command-options.ts';
 import { JSON_HELP } from './json-help.ts';
 import { produce } from './produce.ts';
+import { withSchemaOptions } from './schema-options.ts';
 import { type Example, withExamples } from '../help-examples.ts';
 
 const EXAMPLES: readonly Example[] = [
@@ -11,6 +12,10 @@ const EXAMPLES: readonly Example[] = [
   [
     'Copy a topic, preserving keys, headers and timestamps',
     'odradek consume orders --json | odradek produce backup --json',
+  ],
+  [
+    'Encode JSON lines with the latest schema of orders-value',
+    'odradek produce orders --schema -f orders.jsonl',
   ],
 ];
 
@@ -61,5 +66,5 @@ export function produceCommand(): Command {
     .addHelpText('after', TRANSACTION_HELP)
     .addHelpText('after', JSON_HELP)
     .action(produce);
-  return withExamples(command, EXAMPLES);
+  return withExamples(withSchemaOptions(command), EXAMPLES);
 }

@@ -87,7 +87,8 @@ export class Input {
       }
     });
     const { kind, raw } = this.#options.format;
-    if (hasCrLineEndings && kind === 'lines' && !raw)
+    const hasBinaryValues = this.#options.template.encoder?.encodesValues === true;
+    if (hasCrLineEndings && kind === 'lines' && !raw && !hasBinaryValues)
       throw new InputError(
         "the input uses carriage returns as line endings; convert it with tr '\\r' '\\n', or use --raw " +
           'to send it unmodified',

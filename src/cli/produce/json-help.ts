@@ -8,4 +8,7 @@ input for produce --json):
   valueBase64    a binary record or header value, in Base64; replaces value
   keyBase64      a binary key, in Base64; replaces key
   topic, offset  printed by consume and ignored by produce
-  deliveryCount  printed by consume --share-group and ignored by produce`;
+  deliveryCount  printed by consume --share-group and ignored by produce
+
+  With a schema, value and key are nested JSON instead of strings, and consume
+  adds valueSchemaId and keySchemaId.`;

@@ -1,12 +1,6 @@
 import { Producer } from '../../client/producer/producer.ts';
 import { exit } from '../../io/process/process.ts';
-import {
-  type ConnectionFlags,
-  parseDurationMs,
-  parseKeyValuePairs,
-  UsageError,
-  parseInteger,
-} from '../command-options.ts';
+import { parseDurationMs, parseKeyValuePairs, UsageError, parseInteger } from '../command-options.ts';
 import { ShutdownSignal } from '../shutdown-signal.ts';
 import { showProgress } from '../output/progress.ts';
 import { CLIENT_ID, withSession, type Session } from '../session.ts';
@@ -15,9 +9,10 @@ import { TransactionBatcher } from './transaction-batcher.ts';
 import type { InputFormat } from './record-reader.ts';
 import { minBatchBytes, type RecordTemplate } from './record-template.ts';
 import { DeliveryTracker } from './delivery-tracker.ts';
+import { parseSchemaChoices, type SchemaChoices, type SchemaFlags } from './schema-options.ts';
 import { parseEncoding } from './text-encoding.ts';
 
-export interface ProduceFlags extends ConnectionFlags {
+export interface ProduceFlags extends SchemaFlags {
   readonly file?: string;
   readonly whole?: boolean;
   readonly raw?: boolean;
@@ -51,8 +46,9 @@ const MIN_TRANSACTION_TIMEOUT_MS = 60_000;
 
 /** Implements `odradek produce`. */
 export async function produce(topic: string, flags: ProduceFlags): Promise<void> {
-  const format = parseInputFormat(flags);
-  const template = parseRecordTemplate(topic, flags);
+  const schemas = parseSchemaChoices(topic, flags);
+  const format = parseInputFormat(flags, schemas);
+  const plainTemplate = parseRecordTemplate(topic, flags);
   const options = {
     acks: parseChoice('--acks', flags.acks, ACKS),
     compression: parseChoice('--compression', flags.compression, CODECS),
@@ -60,6 +56,7 @@ export async function produce(topic: string, flags: ProduceFlags): Promise<void>
   };
   const transactionDurationMs = parseTransactionDurationMs(flags);
   await withSession(flags, async (session) => {
+    const template = await withEncoder(plainTemplate, flags, schemas);
     const maxBatchBytes = await fetchMaxBatchBytes(session, topic);
     const tracker = new DeliveryTracker(session, topic, maxBatchBytes, transactionDurationMs !== null);
     const { ports, bootstrap, security, timeoutMs } = session;
@@ -107,6 +104,16 @@ export async function produce(topic: string, flags: ProduceFlags): Promise<void>
     tracker.interrupted(0);
     return exit(shutdown.exitCode);
   });
+}
+
+async function withEncoder(
+  template: RecordTemplate,
+  flags: ProduceFlags,
+  schemas: SchemaChoices | null,
+): Promise<RecordTemplate> {
+  if (schemas === null) return template;
+  const { createRecordEncoder } = await import('../schemas/record-encoder.ts');
+  return { ...template, encoder: await createRecordEncoder(flags, schemas) };
 }
 
 /** Sends the input records to the producer, applying backpressure when its buffer is full. */
@@ -168,7 +175,13 @@ async function fetchMaxBatchBytes(session: Session, topic: string): Promise<numb
   return text === undefined || text === null ? null : Number(text);
 }
 
-function parseInputFormat({ json, whole, raw, encoding, keySeparator }: ProduceFlags): InputFormat {
+function parseInputFormat(
+  { json, whole, raw, encoding, keySeparator }: ProduceFlags,
+  schemas: SchemaChoices | null,
+): InputFormat {
+  const hasJsonValues = schemas !== null && schemas.value !== null;
+  if (raw === true && hasJsonValues)
+    throw new UsageError('--raw cannot be combined with a value schema because it sends bytes unmodified');
   if (json === true && (whole === true || raw === true || keySeparator !== undefined))
     throw new UsageError(
       '--json cannot be combined with --whole, --raw or --key-separator because each line is a ' +
@@ -179,7 +192,7 @@ function parseInputFormat({ json, whole, raw, encoding, keySeparator }: ProduceF
   return {
     kind: json === true ? 'json' : whole === true ? 'whole' : 'lines',
     // `--whole` input may be binary, so it is converted only if an encoding is specified.
-    raw: raw === true || (whole === true && encoding === undefined),
+    raw: raw === true || (whole === true && encoding === undefined && !hasJsonValues),
     encoding: encoding === undefined ? null : parseEncoding('--encoding', encoding),
   };
 }

@@ -80,13 +80,19 @@ export class RecordReader {
   }
 
   *#parseLines(lines: Iterable<Buffer>): Generator<InputRecord, void, void> {
+    const { encoder, emptyIsNull } = this.#template;
+    // A blank line is not a JSON value, but it may stand for a tombstone.
+    const skipsBlankLines = encoder?.encodesValues === true && !emptyIsNull;
     for (const line of lines) {
       const lineNumber = this.#lineNumber;
       if (this.#format.kind === 'lines') {
         const hasValidEncoding = this.#format.raw || isUtf8(line);
-        yield { record: parseTextRecord(line, this.#template), lineNumber, hasValidEncoding };
+        if (!skipsBlankLines || !isBlank(line))
+          yield { record: parseTextRecord(line, this.#template), lineNumber, hasValidEncoding };
       } else if (!isBlank(line)) {
-        yield { record: parseJsonRecord(line, this.#template), lineNumber, hasValidEncoding: true };
+        const record =
+          encoder?.parseJsonRecord(line, this.#template) ?? parseJsonRecord(line, this.#template);
+        yield { record, lineNumber, hasValidEncoding: true };
       }
       this.#lineNumber++;
     }

@@ -10,6 +10,16 @@ export interface RecordTemplate {
   readonly keySeparator: Buffer | null;
   readonly headers: readonly { readonly key: string; readonly value: Buffer }[];
   readonly emptyIsNull: boolean;
+  /** Present if keys or values have a schema. */
+  readonly encoder?: RecordEncoder;
+}
+
+/** Encodes keys and values, which are given as JSON, with their schemas. Methods throw `InvalidLineError`. */
+export interface RecordEncoder {
+  readonly encodesValues: boolean;
+  encode(record: ProducerRecord): ProducerRecord;
+  /** Parses a `--json` line whose key and value are nested JSON. */
+  parseJsonRecord(line: Buffer, template: RecordTemplate): ProducerRecord;
 }
 
 /** Converts a text line to a record. A line without the key separator gets the template's key. */
@@ -18,13 +28,14 @@ export function parseTextRecord(line: Buffer, template: RecordTemplate): Produce
   const separatorIndex = keySeparator === null ? -1 : line.indexOf(keySeparator);
   const key = separatorIndex < 0 ? template.key : line.subarray(0, separatorIndex);
   const value = separatorIndex < 0 ? line : line.subarray(separatorIndex + (keySeparator?.length ?? 0));
-  return {
+  const record = {
     topic,
     key,
     value: emptyIsNull && value.length === 0 ? null : value,
     headers,
     ...(partition === null ? {} : { partition }),
   };
+  return template.encoder?.encode(record) ?? record;
 }
 
 /**

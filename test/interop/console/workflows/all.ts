@@ -1,15 +1,23 @@
 import type { Workflow } from '../../../harness/console/workflow.ts';
+import { ACL_WORKFLOWS } from './acls.ts';
 import { GROUP_WORKFLOWS } from './groups.ts';
 import { OVERVIEW_WORKFLOWS } from './overview.ts';
+import { QUOTA_WORKFLOWS } from './quotas.ts';
 import { SCHEMA_WORKFLOWS } from './schemas.ts';
 import { SHELL_WORKFLOWS } from './shell.ts';
 import { SIGN_IN_WORKFLOWS } from './sign-in.ts';
 import { TOPIC_WORKFLOWS } from './topics.ts';
+import { TRANSACTION_WORKFLOWS } from './transactions.ts';
+import { USER_WORKFLOWS } from './users.ts';
 
 // biome-ignore format: one area per line
 export const WORKFLOWS: readonly Workflow[] = [
   ...SIGN_IN_WORKFLOWS,
   ...OVERVIEW_WORKFLOWS,
+  ...TRANSACTION_WORKFLOWS,
+  ...ACL_WORKFLOWS,
+  ...USER_WORKFLOWS,
+  ...QUOTA_WORKFLOWS,
   ...SHELL_WORKFLOWS,
   ...TOPIC_WORKFLOWS,
   ...GROUP_WORKFLOWS,

@@ -1,0 +1,69 @@
+/** The options of `odradek produce` that select schemas. The code that uses them is loaded on demand. */
+import type { Command } from 'commander';
+import { UsageError } from '../command-options.ts';
+import { type RegistryFlags, withRegistryOptions } from '../schemas/registry-options.ts';
+
+type Prefix = 'schema' | 'keySchema';
+
+export type SchemaFlags = RegistryFlags &
+  Readonly<Partial<Record<Prefix, boolean>>> &
+  Readonly<Partial<Record<`${Prefix}${'Subject' | 'Version' | 'Id' | 'File' | 'Message'}`, string>>>;
+
+export interface SchemaChoice {
+  readonly subject: string;
+  readonly version: string | undefined;
+  readonly id: string | undefined;
+  readonly file: string | undefined;
+  readonly message: string | undefined;
+}
+
+export interface SchemaChoices {
+  readonly key: SchemaChoice | null;
+  readonly value: SchemaChoice | null;
+}
+
+export function withSchemaOptions(command: Command): Command {
+  for (const [option, part] of [
+    ['--schema', 'value'],
+    ['--key-schema', 'key'],
+  ])
+    command
+      .option(`${option}`, `read ${part}s as JSON and encode them with the subject TOPIC-${part}`)
+      .option(`${option}-subject <subject>`, `encode ${part}s with this subject instead`)
+      .option(`${option}-version <version>`, 'use this version of the subject (default: latest)')
+      .option(`${option}-id <id>`, `encode ${part}s with the schema that has this ID`)
+      .option(`${option}-file <file>`, `encode ${part}s with this schema, registering it if necessary`)
+      .option(`${option}-message <name>`, `Protobuf message of the ${part}s (default: the first one)`);
+  return withRegistryOptions(command);
+}
+
+/**
+ * Returns null if neither keys nor values have a schema.
+ * @throws UsageError
+ */
+export function parseSchemaChoices(topic: string, flags: SchemaFlags): SchemaChoices | null {
+  const key = parseChoice(flags, 'keySchema', '--key-schema', `${topic}-key`);
+  const value = parseChoice(flags, 'schema', '--schema', `${topic}-value`);
+  if (key !== null || value !== null) return { key, value };
+  if (flags.schemaRegistryUrl === undefined) return null;
+  throw new UsageError('--schema-registry-url requires an option that selects a schema, such as --schema');
+}
+
+function parseChoice(
+  flags: SchemaFlags,
+  prefix: Prefix,
+  option: string,
+  defaultSubject: string,
+): SchemaChoice | null {
+  const subject = flags[`${prefix}Subject`];
+  const version = flags[`${prefix}Version`];
+  const id = flags[`${prefix}Id`];
+  const file = flags[`${prefix}File`];
+  const message = flags[`${prefix}Message`];
+  if ((flags[prefix] ?? subject ?? version ?? id ?? file ?? message) === undefined) return null;
+  if (id !== undefined && (subject ?? version ?? file) !== undefined)
+    throw new UsageError(`${option}-id cannot be combined with a subject, version or file`);
+  if (file !== undefined && version !== undefined)
+    throw new UsageError(`${option}-file and ${option}-version are mutually exclusive`);
+  return { subject: subject ?? defaultSubject, version, id, file, message };
+}

@@ -1,0 +1,137 @@
+/** Creates a schema registry client from options, client properties and the environment. */
+import { JaasError, parseJaasEntry } from '../../config/sources/jaas-parser.ts';
+import { resolveProperties } from '../../config/sources/providers.ts';
+import { httpRegistryTransport } from '../../gateway/http-registry-transport.ts';
+import { NodeClock } from '../../io/node/clock.ts';
+import { environment } from '../../io/process/process.ts';
+import { providerSources } from '../../io/process/provider-sources.ts';
+import { RegistryClient, RegistryError, type RegistryTransport } from '../../schema/registry-client.ts';
+import { parseTimeoutMs, UsageError } from '../command-options.ts';
+import { type ClientProperties, readClientProperties } from '../profile/client-properties.ts';
+import { resolveInlineProperties } from '../profile/inline-properties.ts';
+import { ProfileStore } from '../profile/profile-store.ts';
+import { readTextFile } from '../text-file.ts';
+import { DEFAULT_REGISTRY_URL, type RegistryFlags } from './registry-options.ts';
+
+const URL_PROPERTY = 'schema.registry.url';
+const URL_ENV_VAR = 'ODRADEK_SCHEMA_REGISTRY_URL';
+const CREDENTIALS_SOURCE = 'basic.auth.credentials.source';
+const USER_INFO = 'basic.auth.user.info';
+const CA_PROPERTIES = ['schema.registry.ssl.ca.location', 'schema.registry.ssl.truststore.location'];
+
+/**
+ * Sends no request. The URL may be a comma-separated list, whose entries are tried in order.
+ * @throws BrokerError if the options or properties are invalid
+ */
+export function connectRegistry(flags: RegistryFlags): RegistryClient {
+  const { urls, properties } = resolveRegistry(flags);
+  const timeoutMs = parseTimeoutMs(flags);
+  const options = { authorization: authorizationOf(properties), ca: readCa(properties) };
+  const transports = urls.split(',').map((url) => httpRegistryTransport({ url: url.trim(), ...options }));
+  return new RegistryClient(async (method, path, body) => {
+    const response = await withTimeout(sendToFirstReachable(transports, [method, path, body]), timeoutMs);
+    if (response.status !== 401) return response;
+    const hint = `set the client property ${USER_INFO}=USER:PASSWORD or ${CREDENTIALS_SOURCE}=SASL_INHERIT`;
+    const problem =
+      options.authorization === undefined ? `requires credentials; ${hint}` : 'rejected the credentials';
+    throw new RegistryError(401, 401, `The schema registry ${problem}`);
+  });
+}
+
+/**
+ * Follows the order of `resolveConnection`. The current profile's credentials are used only with its own URL,
+ * and its URL only with its own cluster, because another registry has other schemas under the same IDs.
+ */
+function resolveRegistry(flags: RegistryFlags): {
+  readonly urls: string;
+  readonly properties: ClientProperties;
+} {
+  const { commandConfig, profile } = flags;
+  if (commandConfig !== undefined && profile !== undefined)
+    throw new UsageError('--profile and --command-config are mutually exclusive; specify only one');
+  const inline = [...(flags.property ?? []), ...(flags.registryProperty ?? [])];
+  const withInline = (base: ClientProperties): ClientProperties =>
+    resolveProperties(resolveInlineProperties(base, inline), providerSources());
+  const profiles = new ProfileStore();
+  const named = profile === undefined ? new Map<string, string>() : profiles.read(profile);
+  const explicit = withInline(
+    commandConfig === undefined ? named : readClientProperties('--command-config', commandConfig),
+  );
+  const urls = flags.schemaRegistryUrl ?? (explicit.get(URL_PROPERTY) || environment()[URL_ENV_VAR] || null);
+  if (urls !== null) return { urls, properties: explicit };
+  const selectsCluster =
+    (commandConfig ?? profile ?? flags.bootstrapServer ?? explicit.get('bootstrap.servers')) !== undefined ||
+    Boolean(environment()['ODRADEK_BOOTSTRAP_SERVERS']);
+  const currentName = selectsCluster ? null : profiles.current();
+  const current = currentName === null ? explicit : withInline(profiles.read(currentName));
+  const fromProfile = current.get(URL_PROPERTY);
+  return fromProfile
+    ? { urls: fromProfile, properties: current }
+    : { urls: DEFAULT_REGISTRY_URL, properties: explicit };
+}
+
+/** Returns undefined if there are no credentials, or if they are part of the URL. */
+function authorizationOf(properties: ClientProperties): string | undefined {
+  const get = (name: string): string | undefined =>
+    properties.get(name) || properties.get(`schema.registry.${name}`) || undefined;
+  const token = get('bearer.auth.token');
+  if (token !== undefined) return `Bearer ${token}`;
+  const userInfo = get(USER_INFO);
+  const source = get(CREDENTIALS_SOURCE)?.toUpperCase() ?? (userInfo === undefined ? 'URL' : 'USER_INFO');
+  if (source === 'URL') return undefined;
+  if (source !== 'USER_INFO' && source !== 'SASL_INHERIT')
+    throw new UsageError(`invalid ${CREDENTIALS_SOURCE}: expected URL, USER_INFO or SASL_INHERIT`);
+  const credentials = source === 'USER_INFO' ? userInfo : saslCredentials(properties);
+  if (credentials?.includes(':') !== true)
+    throw new UsageError(`invalid ${USER_INFO}: expected USER:PASSWORD`);
+  return `Basic ${Buffer.from(credentials).toString('base64')}`;
+}
+
+function saslCredentials(properties: ClientProperties): string {
+  try {
+    const { options } = parseJaasEntry(properties.get('sasl.jaas.config') ?? '');
+    if (options.has('username') && options.has('password'))
+      return `${options.get('username')}:${options.get('password')}`;
+  } catch (error) {
+    if (!(error instanceof JaasError)) throw error;
+  }
+  throw new UsageError('SASL_INHERIT requires a valid sasl.jaas.config with a username and a password');
+}
+
+function readCa(properties: ClientProperties): string | undefined {
+  const name = CA_PROPERTIES.find((candidate) => properties.get(candidate));
+  if (name === undefined) return undefined;
+  const pem = readTextFile(properties.get(name) ?? '', name);
+  if (pem.includes('-----BEGIN CERTIFICATE-----')) return pem;
+  throw new UsageError(`${name} must name a PEM file with CA certificates`);
+}
+
+async function sendToFirstReachable(
+  transports: readonly RegistryTransport[],
+  request: Parameters<RegistryTransport>,
+): ReturnType<RegistryTransport> {
+  const problems: string[] = [];
+  for (const transport of transports) {
+    try {
+      return await transport(...request);
+    } catch (error) {
+      if (!(error instanceof RegistryError)) throw error;
+      problems.push(error.message);
+    }
+  }
+  throw new RegistryError(
+    503,
+    503,
+    `${problems.join('; ')}; use --schema-registry-url to select another registry`,
+  );
+}
+
+function withTimeout<T>(response: Promise<T>, timeoutMs: number): Promise<T> {
+  const clock = new NodeClock();
+  return new Promise((resolve, reject) => {
+    const timer = clock.schedule(clock.monotonicMs() + timeoutMs, () =>
+      reject(new RegistryError(504, 504, `The schema registry did not respond within ${timeoutMs} ms`)),
+    );
+    void response.then(resolve, reject).finally(() => clock.cancel(timer));
+  });
+}

@@ -1,0 +1,191 @@
+// Tests `odradek schemas`, and `produce` and `consume` with schemas.
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import process from 'node:process';
+import { after, test } from 'node:test';
+import { Broker } from '../../src/index.ts';
+import { ODRADEK_PROGRAM } from '../harness/brokers/odradek-broker.ts';
+import { startTestGateway } from '../harness/gateway/in-process.ts';
+import { ACL_SETTINGS } from '../harness/gateway/registry-scenarios.ts';
+import { run, type RunResult } from '../harness/run.ts';
+import { reservePorts } from '../harness/system/port-reservation.ts';
+import { temporaryDirectory } from '../harness/temporary.ts';
+
+const [plainPort, saslPort] = await reservePorts(2);
+const bootstrap = `127.0.0.1:${plainPort}`;
+const broker = await Broker.start({
+  topics: ['avro', 'proto', 'json', 'copy', 'mixed'],
+  settings: {
+    ...ACL_SETTINGS,
+    'super.users': 'User:ANONYMOUS;User:app',
+    listeners: `PLAINTEXT://${bootstrap},SASL_PLAINTEXT://127.0.0.1:${saslPort}`,
+  },
+});
+const gateway = await startTestGateway({ bootstrap, schemaRegistry: true });
+const directory = temporaryDirectory('schemas');
+after(async () => {
+  await gateway.close();
+  await broker.close();
+  directory.remove();
+});
+
+/** The words of `line` must not contain spaces. */
+function odradek(line: string, input = '', code = 0, url = gateway.registryUrl): Promise<RunResult> {
+  const env = {
+    XDG_CONFIG_HOME: directory.path,
+    ODRADEK_BOOTSTRAP_SERVERS: bootstrap,
+    ODRADEK_SCHEMA_REGISTRY_URL: url,
+  };
+  return run(process.execPath, [ODRADEK_PROGRAM, ...line.split(' ')], {
+    timeoutMs: 60_000,
+    expectCodes: [code],
+    input,
+    env,
+  });
+}
+
+async function output(line: string, input = ''): Promise<string> {
+  return (await odradek(line, input)).stdout;
+}
+
+function file(name: string, content: string | Buffer): string {
+  writeFileSync(join(directory.path, name), content);
+  return join(directory.path, name);
+}
+
+function order(...fields: string[]): string {
+  return JSON.stringify(
+    { type: 'record', name: 'Order', fields: fields.map((name) => ({ name, type: 'long' })) },
+    null,
+    2,
+  );
+}
+
+test('schemas are registered, checked, listed and deleted', async () => {
+  assert.match(
+    await output('schemas register orders', order('id')),
+    /^Registered version 1 of orders with ID \d+\.\n$/,
+  );
+  const windows = file('order.json', Buffer.from(`\ufeff${order('id').replaceAll('\n', '\r\n')}`, 'utf16le'));
+  assert.match(await output(`schemas register orders ${windows}`), /^Already registered as version 1 /);
+  assert.match((await odradek('schemas check orders', order('id', 'total'), 1)).stdout, /total/);
+  assert.equal(
+    await output('schemas compatibility orders --set forward'),
+    'The compatibility of orders is FORWARD.\n',
+  );
+  assert.match(await output('schemas check orders', order('id', 'total')), /is compatible/);
+  assert.partialDeepStrictEqual(
+    JSON.parse(await output('schemas register orders --json', order('id', 'total'))),
+    { version: 2, created: true },
+  );
+  assert.match(
+    await output('schemas list --prefix ord'),
+    /^SUBJECT +TYPE +VERSION +ID\norders +AVRO +2 +\d+\n$/,
+  );
+  assert.match(
+    await output('schemas describe orders'),
+    /versions +1, 2\n +compatibility +FORWARD\n +mode +READWRITE\n\n.*"total"/,
+  );
+  assert.deepEqual(JSON.parse(await output('schemas get orders 1')), JSON.parse(order('id')));
+  assert.match(await output('schemas compatibility orders --reset'), /BACKWARD \(inherited\)/);
+  assert.match((await odradek('schemas get ordres', '', 1)).stderr, /did you mean orders\?/);
+  assert.match((await odradek('schemas delete orders', '', 2)).stderr, /use --yes/);
+  assert.equal(await output('schemas delete orders latest --yes'), 'Soft-deleted version 2 of orders.\n');
+  assert.match(await output('schemas versions orders --deleted'), /1 .* active\n +2 .* deleted\n$/);
+  assert.equal(
+    await output('schemas delete orders --permanent --yes'),
+    'Permanently deleted 2 versions of orders.\n',
+  );
+  await output('schemas mode imported --set import');
+  assert.match(
+    await output('schemas register imported --id 500 --schema-version 7', order('x')),
+    /version 7 of imported with ID 500/,
+  );
+});
+
+test('Avro keys and values keep 64-bit integers through a JSON copy, a group and a share group', async () => {
+  const schemas = `--schema-file ${file('v.avsc', order('id'))} --key-schema-file ${file('k.avsc', '"string"')}`;
+  await output(`produce avro ${schemas} -K | -Z`, '"a"|{"id":9007199254740993}\n"b"|\n');
+  const expected = '"a"={"id":9007199254740993}\n"b"=\n';
+  const lines = await output('consume avro --decode --json');
+  assert.match(lines, /"valueSchemaId":\d+,.*"key":"a","value":\{"id":9007199254740993\}\}\n.*"value":null/);
+  await output('produce copy --json --schema-subject avro-value --key-schema-subject avro-key', lines);
+  assert.equal(await output('consume copy -f %k=%s\\n'), await output('consume avro -f %k=%s\\n'));
+  assert.equal(await output('consume copy --decode -g readers -f %k=%s\\n'), expected);
+  await output('groups reset-offsets workers --type share --topic avro --to-earliest --execute');
+  assert.equal(await output('consume avro --decode --share-group workers -n 2 -F -f %k=%s\\n'), expected);
+});
+
+test('Protobuf with a reference and JSON Schema are encoded and decoded', async () => {
+  await output('schemas register money', 'syntax = "proto3"; message Money { string currency = 1; }');
+  const bill = file(
+    'bill.proto',
+    'syntax = "proto3";\r\nimport "money.proto";\r\nmessage Other {}\r\nmessage Bill { Money total = 1; }',
+  );
+  await output(`schemas register proto-value ${bill} -r money.proto=money:1`);
+  // The currency's length, 13, is encoded as a carriage return.
+  const line = '{"total":{"currency":"thirteen-long"}}\n';
+  await output(`produce proto --schema-message Bill -f ${file('bill.jsonl', `${line}\n`)}`);
+  assert.equal(await output('consume proto --decode-only value'), line);
+
+  const schema = file('s.json', '{"type":"object","properties":{"n":{"type":"integer"}}}');
+  await output(`produce json --schema-file ${schema} --whole`, '\ufeff{\r\n  "n":1\r\n}\r\n');
+  const { stderr } = await odradek(
+    `produce json --schema -f ${file('bad.jsonl', '{"n":2}\n{"n":"x"}\n')}`,
+    '',
+    2,
+  );
+  assert.match(
+    stderr,
+    /line 2 of the input has a value that does not match schema \d+: .*nothing was written/,
+  );
+  assert.equal(await output('consume json --decode'), '{"n":1}\n');
+});
+
+test('data that cannot be decoded is printed unmodified and reported once', async () => {
+  await output(
+    'produce mixed --json',
+    '{"value":"text"}\n{"valueBase64":"AH9/f394"}\n{"valueBase64":"AH9/f394"}\n',
+  );
+  const { stdout, stderr } = await odradek('consume mixed --decode', '', 1);
+  assert.equal(stdout, await output('consume mixed'));
+  assert.match(
+    stderr,
+    /^odradek: Cannot decode the value at offset 1 of mixed:0 with schema 2139062143 .*\n$/,
+  );
+});
+
+test('a secured registry takes credentials from client properties', async (t) => {
+  const properties = {
+    'security.protocol': 'SASL_PLAINTEXT',
+    'sasl.mechanism': 'PLAIN',
+    'sasl.jaas.config':
+      'org.apache.kafka.common.security.plain.PlainLoginModule required username="app" password="secret";',
+  };
+  const secured = await startTestGateway({
+    bootstrap: `127.0.0.1:${saslPort}`,
+    properties,
+    schemaRegistry: true,
+  });
+  t.after(() => secured.close());
+  const url = secured.registryUrl;
+  assert.match((await odradek('schemas mode', '', 1, url)).stderr, /requires credentials/);
+  assert.match(
+    (await odradek('schemas mode -X basic.auth.user.info=app:wrong', '', 1, url)).stderr,
+    /rejected the credentials/,
+  );
+  await odradek('schemas mode -X basic.auth.user.info=app:secret', '', 0, url);
+  await odradek(
+    'schemas mode -X user=app -X pass=secret -X basic.auth.credentials.source=SASL_INHERIT',
+    '',
+    0,
+    url,
+  );
+  // The property takes precedence over the environment, which names the registry without authentication.
+  await odradek(
+    `schemas mode --command-config ${file('client.properties', `schema.registry.url=${url}\n`)}`,
+    '',
+    1,
+  );
+});

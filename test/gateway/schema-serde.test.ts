@@ -1,0 +1,62 @@
+import assert from 'node:assert/strict';
+import { after, test } from 'node:test';
+import { httpRegistryTransport } from '../../src/gateway/http-registry-transport.ts';
+import { Broker } from '../../src/index.ts';
+import type { SchemaReference } from '../../src/schema/format.ts';
+import { RegistryClient } from '../../src/schema/registry-client.ts';
+import { schemaIdOf, SchemaSerde } from '../../src/schema/serde.ts';
+import { startTestGateway } from '../harness/gateway/in-process.ts';
+
+const broker = await Broker.start();
+const gateway = await startTestGateway({ bootstrap: broker.bootstrapServers, schemaRegistry: true });
+const transport = httpRegistryTransport({ url: gateway.registryUrl });
+let requestCount = 0;
+const registry = new RegistryClient((...request) => {
+  requestCount++;
+  return transport(...request);
+});
+after(async () => {
+  await gateway.close();
+  await broker.close();
+});
+
+function register(name: string, type: string, references: SchemaReference[] = []): Promise<number> {
+  const schema = JSON.stringify({ type: 'record', name, fields: [{ name: 'f', type }] });
+  return registry.register(`${name}/%`, { schemaType: 'AVRO', schema, references });
+}
+
+test('a schema with transitive references is fetched once, even after a soft deletion', async () => {
+  await register('A', 'long');
+  await register('B', 'A', [{ name: 'A', subject: 'A/%', version: 1 }]);
+  const schemaId = await register('C', 'B', [{ name: 'B', subject: 'B/%', version: 1 }]);
+  const json = '{"f":{"f":{"f":9007199254740993}}}';
+  const bytes = (await new SchemaSerde(registry).serializer({ subject: 'C/%' })).serialize(json);
+  assert.equal(schemaIdOf(bytes), schemaId);
+  for (const name of ['C', 'B', 'A']) await registry.deleteSubject(`${name}/%`);
+  const serde = new SchemaSerde(registry);
+  requestCount = 0;
+  await Promise.all([serde.deserialize(bytes), serde.deserialize(bytes)]);
+  assert.deepEqual(await serde.deserialize(bytes), { schemaId, type: 'AVRO', json });
+  assert.equal(requestCount, 3);
+});
+
+test('an unknown ID costs few requests, and resolves once it is registered', async () => {
+  const nextId = (await register('D', 'int')) + 1;
+  const serde = new SchemaSerde(registry);
+  requestCount = 0;
+  for (let i = 0; i < 1_000; i++) await assert.rejects(serde.schemaById(999_999), { errorCode: 40403 });
+  assert.equal(requestCount, 10);
+  await assert.rejects(serde.schemaById(nextId));
+  await register('E', 'int');
+  assert.equal((await serde.schemaById(nextId)).name, 'E');
+});
+
+test('a small 64-bit integer is not mistaken for the wire format', () => {
+  assert.equal(schemaIdOf(Buffer.from('000000000000002a', 'hex')), null);
+});
+
+test('a subject that a URL cannot express does not select the global setting', async () => {
+  for (const subject of ['', '.', '..'])
+    await assert.rejects(registry.setCompatibility(subject, 'NONE'), { status: 422 });
+  assert.equal((await registry.compatibility(null)).value, 'BACKWARD');
+});

@@ -1,0 +1,80 @@
+import assert from 'node:assert/strict';
+import { after, test } from 'node:test';
+import { Empty } from '../../src/gateway/api/common.ts';
+import {
+  HangingTransactions,
+  Transaction,
+  TransactionList,
+} from '../../src/gateway/api/transactions/model.ts';
+import { Broker } from '../../src/index.ts';
+import { ApiCalls } from '../harness/gateway/api-calls.ts';
+import { startTestGateway } from '../harness/gateway/in-process.ts';
+import { OpenTransactions } from '../harness/gateway/open-transactions.ts';
+
+const broker = await Broker.start({
+  topics: ['orders', 'bills'],
+  settings: { 'transaction.partition.verification.enable': false, 'transaction.state.log.num.partitions': 1 },
+});
+const gateway = await startTestGateway({ bootstrap: broker.bootstrapServers });
+const api = new ApiCalls(gateway);
+const open = new OpenTransactions({ bootstrap: [broker.bootstrapServers] });
+after(async () => {
+  await open.close();
+  await gateway.close();
+  await broker.close();
+});
+
+test('transactions are listed, filtered, described and aborted by fencing', async () => {
+  const transactionalId = 'shop/../100%';
+  const producer = await open.ongoing(transactionalId, 'orders');
+  await (await open.ongoing('Shop-done', 'orders')).commit();
+  const ids = async (query: string): Promise<string[]> =>
+    (await api.ok(TransactionList, `GET /transactions?${query}`)).transactions.map(
+      (each) => each.transactionalId,
+    );
+  assert.deepEqual(await ids('search=SHOP'), ['Shop-done', transactionalId]);
+  assert.deepEqual(await ids('search=done'), ['Shop-done']);
+  assert.deepEqual(await ids('state=Ongoing'), [transactionalId]);
+  assert.deepEqual(await ids(`producerId=${producer.producerId}`), [transactionalId]);
+  assert.deepEqual(await ids('olderThanMs=3600000'), []);
+  const limited = await api.ok(TransactionList, 'GET /transactions?limit=1');
+  assert.deepEqual([limited.transactions.length, limited.total], [1, 2]);
+
+  const describe = `GET /transactions/describe?transactionalId=${encodeURIComponent(transactionalId)}`;
+  assert.partialDeepStrictEqual(await api.ok(Transaction, describe), {
+    state: 'Ongoing',
+    producerId: String(producer.producerId),
+    partitions: [{ topic: 'orders', partition: 0 }],
+  });
+  await api.ok(Empty, 'POST /transactions/abort', { transactionalId });
+  assert.equal((await api.ok(Transaction, describe)).startTimeMs, null);
+  await assert.rejects(producer.commit(), { reason: 'PRODUCER_FENCED' });
+  await api.fails(/^409 INVALID_TXN_STATE/, 'POST /transactions/abort', { transactionalId });
+  await api.fails(/^404 TRANSACTIONAL_ID_NOT_FOUND/, 'POST /transactions/abort', { transactionalId: 'none' });
+});
+
+test('only a transaction that no coordinator tracks is found and aborted as hanging', async () => {
+  await open.hanging(9_000_001, 'bills');
+  const healthy = await open.ongoing('healthy', 'bills');
+  const find = async (query: string): Promise<HangingTransactions['transactions']> =>
+    (await api.ok(HangingTransactions, `GET /transactions/hanging?${query}`)).transactions;
+  const hanging = { topic: 'bills', partition: 0, producerId: '9000001', startOffset: '0' };
+  const found = await find('olderThanMs=0');
+  assert.equal(found.length, 1);
+  assert.partialDeepStrictEqual(found, [hanging]);
+  assert.deepEqual(await find('olderThanMs=7200000'), []);
+  assert.deepEqual(await find('topic=orders'), []);
+  await api.fails(/^404 UNKNOWN_TOPIC/, 'GET /transactions/hanging?topic=none');
+
+  const abort = 'POST /transactions/hanging/abort';
+  await api.fails(/^404 TRANSACTION_NOT_FOUND/, abort, { ...hanging, startOffset: '1' });
+  await api.fails(/^404 UNKNOWN_TOPIC/, abort, { ...hanging, partition: 7 });
+  await api.fails(/^409 .*not hanging/, abort, {
+    ...hanging,
+    producerId: String(healthy.producerId),
+    startOffset: '1',
+  });
+  await api.ok(Empty, abort, hanging);
+  assert.deepEqual(await find('olderThanMs=0'), []);
+  await healthy.commit();
+});
