@@ -117,7 +117,7 @@ test('Avro keys and values keep 64-bit integers through a JSON copy, a group and
   assert.equal(await output('consume avro --decode --share-group workers -n 2 -F -f %k=%s\\n'), expected);
 });
 
-test('Protobuf with a reference and JSON Schema are encoded and decoded', async () => {
+test('a named Protobuf message with a reference is encoded and decoded', async () => {
   await output('schemas register money', 'syntax = "proto3"; message Money { string currency = 1; }');
   const bill = file(
     'bill.proto',
@@ -128,7 +128,9 @@ test('Protobuf with a reference and JSON Schema are encoded and decoded', async 
   const line = '{"total":{"currency":"thirteen-long"}}\n';
   await output(`produce proto --schema-message Bill -f ${file('bill.jsonl', `${line}\n`)}`);
   assert.equal(await output('consume proto --decode-only value'), line);
+});
 
+test('JSON Schema validates the input before anything is written', async () => {
   const schema = file('s.json', '{"type":"object","properties":{"n":{"type":"integer"}}}');
   await output(`produce json --schema-file ${schema} --whole`, '\ufeff{\r\n  "n":1\r\n}\r\n');
   const { stderr } = await odradek(

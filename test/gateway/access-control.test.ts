@@ -77,7 +77,10 @@ test('ACLs are filtered, and deleting one leaves those that differ in a single f
 test('a cluster without an authorizer reports SECURITY_DISABLED', async (t) => {
   const open = await Broker.start();
   const other = await startTestGateway({ bootstrap: open.bootstrapServers });
-  t.after(() => other.close().finally(() => open.close()));
+  t.after(async () => {
+    await other.close();
+    await open.close();
+  });
   await new ApiCalls(other).fails(/^501 SECURITY_DISABLED/, 'GET /acls');
 });
 

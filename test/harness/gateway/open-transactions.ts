@@ -41,19 +41,15 @@ export class OpenTransactions {
     const records = batchOf(['hanging'], batch, Date.now() - 3_600_000);
     const topicData = [{ name: topic, partitionData: [{ index: 0, records }] }];
     const request = { transactionalId: 'unknown-to-the-coordinator', acks: -1, timeoutMs: 10_000, topicData };
-    await retryUntilPasses(
-      'the leader accepts the unverified batch',
-      async () => {
-        const [info] = await this.#admin.describeTopics([topic]);
-        const { responses } = await this.#admin.request(
-          UNVERIFIED_PRODUCE,
-          () => request,
-          info?.partitions[0]?.leader,
-        );
-        assert.equal(errorName(responses[0]?.partitionResponses[0]?.errorCode ?? -1), 'NONE');
-      },
-      { timeoutMs: 10_000 },
-    );
+    await retryUntilPasses(async () => {
+      const [info] = await this.#admin.describeTopics([topic]);
+      const { responses } = await this.#admin.request(
+        UNVERIFIED_PRODUCE,
+        () => request,
+        info?.partitions[0]?.leader,
+      );
+      assert.equal(errorName(responses[0]?.partitionResponses[0]?.errorCode ?? -1), 'NONE');
+    });
   }
 
   async close(): Promise<void> {
