@@ -1,4 +1,4 @@
-/** Encodes and decodes record keys and values in Confluent's wire format: a zero byte, a schema ID, a payload. */
+/** Encodes and decodes keys and values in Confluent's wire format: a zero byte, a schema ID, a payload. */
 import { type ParsedSchema, SchemaError, type SchemaReference, type SchemaType } from './format.ts';
 import { parseSchema } from './parse-schema.ts';
 import { type RegistryClient, RegistryError, type Schema, type VersionSelector } from './registry-client.ts';

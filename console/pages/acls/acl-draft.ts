@@ -69,7 +69,7 @@ export function emptyDraft(principal: string): AclDraft {
   };
 }
 
-/** The presets grant what `--producer` and `--consumer` of `kafka-acls.sh` do. Unnamed resources are skipped. */
+/** The presets match `--producer` and `--consumer` of `kafka-acls.sh`. Unnamed resources are skipped. */
 export function aclsOf(draft: AclDraft): Acl[] {
   if (draft.principal.trim() === '') return [];
   const entry = {

@@ -10,7 +10,7 @@ const NAMES_BY_PLACEHOLDER: Readonly<Record<string, readonly string[]>> = {
   'registry-mode': REGISTRY_MODES,
 };
 
-/** Returns the fixed values of a placeholder, or else the registry's subjects, or none if that request fails. */
+/** Returns the fixed values of a placeholder, or else the subjects, or none if listing them fails. */
 export async function schemaValues(
   { placeholder, options }: ValueContext,
   timeoutMs: number,

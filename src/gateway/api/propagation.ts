@@ -6,7 +6,7 @@ const MAX_WAIT_MS = 2_000;
 
 /**
  * Waits until a change can be read back. The controller acknowledges a change before the brokers have applied
- * it, so a page that reloads immediately would otherwise show the old state. The change has already succeeded,
+ * it, so a page that reloads immediately would otherwise show the old state. The change has succeeded,
  * so this returns normally on a timeout and if the caller may no longer read the state.
  */
 export async function awaitPropagation(caller: Caller, isVisible: () => Promise<boolean>): Promise<void> {
