@@ -1,7 +1,8 @@
 /** A search pattern. It is data for a linear-time engine and is never evaluated as code. */
-import { RE2JS, RE2JSException } from 're2js';
+import { RE2JS } from 're2js';
+import { compileBoundedPattern } from '../../../../base/bounded-pattern.ts';
 import { ApiError } from '../../../http/api-error.ts';
-import type { SearchQuery } from '../model.ts';
+import { MAX_PATTERN_LENGTH, type SearchQuery } from '../model.ts';
 import { MAX_PROBE_BYTES, probesOf } from './probes.ts';
 
 export const MAX_REGEX_INSTRUCTIONS = 2000;
@@ -68,15 +69,10 @@ function compile(text: string, mode: SearchQuery['match']): RE2JS {
   if (!text.isWellFormed()) throw invalid('The pattern contains an unpaired surrogate');
   if (mode !== 'regex')
     return RE2JS.compile(RE2JS.quote(text), mode === 'case-insensitive' ? RE2JS.CASE_INSENSITIVE : 0);
-  let regex: RE2JS;
-  try {
-    regex = RE2JS.compile(text);
-  } catch (error) {
-    if (!(error instanceof RE2JSException)) throw error;
-    throw invalid(`Invalid RE2 regex: ${error.message}`);
-  }
-  if (regex.programSize() <= MAX_REGEX_INSTRUCTIONS) return regex;
-  throw invalid(`The regex compiles to more than ${MAX_REGEX_INSTRUCTIONS} instructions`);
+  const bounds = { maxLength: MAX_PATTERN_LENGTH, maxProgramSize: MAX_REGEX_INSTRUCTIONS };
+  const regex = compileBoundedPattern(text, bounds);
+  if (typeof regex === 'string') throw invalid(`Invalid RE2 regex: ${regex}`);
+  return regex;
 }
 
 /** Finds the occurrences of one probe in a buffer, in ascending order. */

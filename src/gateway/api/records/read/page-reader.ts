@@ -99,6 +99,8 @@ export class PageReader {
   }
 
   async #advance(lane: Lane, result: Fetched | ClientError): Promise<void> {
+    // Another partition of the same fetch may have displaced this one's records.
+    if (!this.#isOpen(lane)) return;
     if (result instanceof ClientError) {
       this.errors.set(lane.partition, result);
       return;

@@ -5,6 +5,7 @@
  * backward). That merges the partitions by time and keeps each one in offset order even if its timestamps are
  * not, so the selection always holds a contiguous run of each partition that starts at the cut.
  */
+import { assert } from '../../../../base/assert.ts';
 import type { LogRecord } from './log-record.ts';
 
 /** Limit on the total size of a page's records in the log, after decompression. */
@@ -48,6 +49,7 @@ export class PageSelection {
   /** Offers a partition's next record in reading order. Its bytes are copied if it is selected. */
   offer(record: LogRecord): void {
     const { partition } = record;
+    assert(!this.#firstExcluded.has(partition), 'a page must not have a gap within a partition');
     const own = record.timestampMs * this.#sign;
     const latest = this.#latestRanks.get(partition) ?? own;
     const rank = own > latest ? own : latest;
