@@ -19,6 +19,7 @@ import { toast } from '../../ui/toast.tsx';
 import { ACL_COLUMNS, aclKey, describeAcl, labelOf } from './acl-columns.tsx';
 import { RESOURCE_TYPES, toPrincipal } from './acl-draft.ts';
 import { CreateAclsDialog } from './create-acls-dialog.tsx';
+import './acls.css';
 
 const REFRESH_MS = 30_000;
 const NO_FILTERS = { search: null, principal: null, type: null, resource: null, permission: null };
@@ -178,7 +179,7 @@ function NoAuthorizer(): VNode {
     <Page title="ACLs">
       <Card>
         <EmptyState icon="acls" title="This cluster has no authorizer">
-          <div class="stack">
+          <div class="stack acls-setup">
             <p>
               Every client may do anything. To use ACLs, add these settings to all nodes and restart them. The
               super users must include the nodes' own principals.
