@@ -5,6 +5,7 @@ import { clusterRows } from './rows/cluster.ts';
 import { codecRows } from './rows/codec.ts';
 import { coldRows } from './rows/cold.ts';
 import { compactionRows } from './rows/compaction.ts';
+import { CONSOLE_SEARCH_OPTIONS, consoleSearchRows } from './rows/console-search.ts';
 import { fetchRows } from './rows/fetch.ts';
 import { IDLE_PARTITION_OPTIONS, idlePartitionRows } from './rows/idle-partitions.ts';
 import { ingestRows } from './rows/ingest.ts';
@@ -157,6 +158,13 @@ export const BENCHES: readonly Bench[] = [
     title: 'Cost of a replicated write next to idle partitions',
     options: IDLE_PARTITION_OPTIONS,
     run: idlePartitionRows,
+  },
+  {
+    name: 'console-search',
+    title: 'Searching a topic, compared with kcat and grep',
+    measuresWallClock: true,
+    options: CONSOLE_SEARCH_OPTIONS,
+    run: consoleSearchRows,
   },
   { name: 'metadata', title: 'Loading the metadata of a large cluster', run: metadataRows },
   {

@@ -192,8 +192,8 @@ export const TailEvent = z.discriminatedUnion('type', [
     })
     .describe('The first event, which is repeated as a heartbeat and when `partitions` or `errors` changes'),
   z
-    .object({ type: z.literal('end'), reason: z.enum(['error', 'closed']), error: Problem.nullable() })
-    .describe('The last event. `closed` means that the session ended or the gateway is shutting down.'),
+    .object({ type: z.literal('end'), error: Problem })
+    .describe('The last event if the topic can no longer be read. Signing out just closes the connection.'),
 ]);
 export type TailEvent = z.infer<typeof TailEvent>;
 

@@ -60,9 +60,7 @@ class Tail {
       }
     } catch (error) {
       if (this.#records.length > 0) yield this.#takeRecords();
-      yield this.#reader.signal.aborted
-        ? this.#format({ type: 'end', reason: 'closed', error: null })
-        : this.#format({ type: 'end', reason: 'error', error: problemOf(error) });
+      yield this.#format({ type: 'end', error: problemOf(error) });
     }
   }
 

@@ -1,0 +1,174 @@
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { type AclBinding, AclPattern, createAcls, deleteAcls } from '../../src/client/admin/acls.ts';
+import { ProduceResponse } from '../../src/gateway/api/records/model.ts';
+import { Broker, type Cluster } from '../../src/index.ts';
+import { operationByName } from '../../src/security/acl/acl-names.ts';
+import { ApiCalls } from '../harness/gateway/api-calls.ts';
+import { basicAuth, startTestGateway } from '../harness/gateway/in-process.ts';
+import { idOf, RecordsFixture, TailClient, valuesOf, WAIT } from '../harness/gateway/records.ts';
+import { reservePorts } from '../harness/system/port-reservation.ts';
+import { eventually } from '../harness/wait.ts';
+
+let cluster: Cluster;
+let fixture: RecordsFixture;
+
+before(async () => {
+  cluster = await Broker.startCluster({ nodes: 3 });
+  fixture = await RecordsFixture.start(cluster.bootstrapServers);
+});
+
+after(async () => {
+  await fixture.close();
+  await cluster.close();
+});
+
+const inEachPartition = (value: string): { partition: number; value: string }[] =>
+  [0, 1, 2].map((partition) => ({ partition, value }));
+
+test('a tail starts at the end, filters, finds new partitions and resumes from its last event', async () => {
+  await fixture.createTopic('live', 3);
+  await fixture.write('live', inEachPartition('wanted but old'));
+  const url = fixture.url('live', '/tail?q=wanted');
+  let lastEventId: string;
+  {
+    await using tail = await TailClient.open(url);
+    await fixture.write('live', [...inEachPartition('other'), ...inEachPartition('wanted')]);
+    await tail.untilCount(3);
+    await fixture.admin.createPartitions(['live'], 4);
+    await tail.until('it has 4 partitions', (event) => event.type === 'status' && event.partitions === 4);
+    await fixture.write('live', [{ partition: 3, value: 'wanted' }], fixture.producer());
+    await tail.untilCount(4);
+    assert.deepEqual(tail.records.map(idOf).sort(), ['0@2', '1@2', '2@2', '3@0']);
+    lastEventId = tail.lastEventId;
+  }
+  const missed = await fixture.write('live', inEachPartition('wanted while away'));
+  await using resumed = await TailClient.open(url, { 'last-event-id': lastEventId });
+  await resumed.untilCount(3);
+  assert.deepEqual(resumed.records.map(idOf).sort(), missed);
+
+  await fixture.admin.deleteTopics(['live']);
+  const end = await resumed.until('it ends', ({ type }) => type === 'end');
+  assert.equal(end.type === 'end' && end.error.code, 'UNKNOWN_TOPIC_OR_PARTITION');
+});
+
+test('a tail does not fetch ahead of a client that is not reading', async () => {
+  await fixture.createTopic('slow', 1);
+  const count = 3000;
+  await fixture.write('slow', Array(count).fill({ value: 's'.repeat(16_000) }));
+  await using stalled = await TailClient.open(fixture.url('slow', '/tail?from=beginning'));
+  await using fast = await TailClient.open(fixture.url('slow', '/tail?from=beginning'));
+  await fast.untilCount(count);
+  assert.ok(fast.records.every(({ offset }, i) => offset === String(i)));
+  // Records that the stalled tail had buffered would still be delivered after their deletion.
+  await fixture.admin.deleteRecords([{ topic: 'slow', partition: 0, offset: count - 1 }]);
+  await stalled.until('it reaches the end', () => stalled.records.at(-1)?.offset === String(count - 1));
+  assert.ok(stalled.records.length < count / 2);
+});
+
+test('searches beyond the limit get a 429 until a client disconnects', async () => {
+  await fixture.createTopic('busy', 1);
+  await fixture.write('busy', Array(2000).fill({ value: 'b'.repeat(16_000) }));
+  const url = fixture.url('busy', '/search?q=b&limit=10000');
+  const unread = await Promise.all(Array.from({ length: 8 }, () => fetch(url)));
+  await fixture.api.fails(/^429 /, 'GET /topics/busy/records/search?q=none');
+  assert.equal((await fixture.page('busy', 'limit=1')).records.length, 1);
+  for (const response of unread) await response.body?.cancel();
+  const isAdmitted = async (): Promise<boolean> =>
+    (await fixture.gateway.api('GET', '/topics/busy/records/search?q=b&limit=1')).status === 200;
+  await eventually('the searches are cancelled', isAdmitted, WAIT);
+});
+
+test('reads continue after a leader change, and report an offline partition until it returns', async () => {
+  await fixture.createTopic('replicated', 3, {}, 3);
+  await fixture.createTopic('single', 3);
+  await fixture.write('replicated', inEachPartition('before'));
+  await fixture.write('single', inEachPartition('only'));
+  const firstPage = await fixture.page('replicated', 'limit=2');
+  await using tail = await TailClient.open(fixture.url('replicated', '/tail'));
+  await using singleTail = await TailClient.open(fixture.url('single', '/tail'));
+  const [single] = await fixture.admin.describeTopics(['single']);
+  const node = cluster.nodes.find(({ nodeId }) => nodeId === single?.partitions[1]?.leader) ?? assert.fail();
+  await node.stop();
+
+  const body = { records: inEachPartition('after') };
+  assert.equal((await fixture.api.ok(ProduceResponse, 'POST /topics/replicated/records', body)).failed, 0);
+  await tail.untilCount(3);
+  assert.deepEqual(tail.records.map(idOf).sort(), ['0@1', '1@1', '2@1']);
+  const pages = await fixture.pages('replicated', firstPage, 'next');
+  const ids = pages.flatMap(({ records }) => records.map(idOf));
+  assert.deepEqual(ids.sort(), ['0@0', '0@1', '1@0', '1@1', '2@0', '2@1']);
+
+  const partial = await fixture.page('single', 'from=end');
+  assert.deepEqual(partial.records.map(idOf).sort(), ['0@0', '2@0']);
+  assert.deepEqual(
+    partial.errors.map(({ partition }) => partition),
+    [1],
+  );
+  await singleTail.until(
+    'it reports the partition',
+    (event) => event.type === 'status' && event.errors.length === 1,
+  );
+  await node.start();
+  await fixture.write('single', [{ partition: 1, value: 'back' }]);
+  await singleTail.untilCount(1);
+  assert.deepEqual(valuesOf(singleTail.records), ['back']);
+  assert.deepEqual(valuesOf((await fixture.page('single', `cursor=${partial.next}`)).records), [
+    'back',
+    'only',
+  ]);
+});
+
+test('reading requires READ even on an empty topic, and revoking it ends a tail', async () => {
+  const [plainPort, saslPort] = await reservePorts(2);
+  await using broker = await Broker.start({
+    topics: ['guarded', 'writable'],
+    settings: {
+      listeners: `PLAINTEXT://127.0.0.1:${plainPort},SASL_PLAINTEXT://127.0.0.1:${saslPort}`,
+      'sasl.enabled.mechanisms': 'PLAIN',
+      'listener.name.sasl_plaintext.plain.sasl.jaas.config':
+        'org.apache.kafka.common.security.plain.PlainLoginModule required user_reader="secret";',
+      'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+      'super.users': 'User:ANONYMOUS',
+    },
+  });
+  const superUser = await RecordsFixture.start(`127.0.0.1:${plainPort}`);
+  const properties = { 'security.protocol': 'SASL_PLAINTEXT', 'sasl.mechanism': 'PLAIN' };
+  const gateway = await startTestGateway({ bootstrap: `127.0.0.1:${saslPort}`, properties });
+  const credentials = basicAuth('reader', 'secret');
+  const api = new ApiCalls(gateway, credentials);
+  try {
+    const denied = /^403 TOPIC_AUTHORIZATION_FAILED/;
+    await api.fails(denied, 'GET /topics/guarded/records');
+    await createAcls(superUser.admin, [allow('guarded', 'describe'), allow('writable', 'write')]);
+    const body = { records: [{ value: 'v' }] };
+    await api.fails(denied, 'POST /topics/guarded/records', body);
+    assert.equal((await api.ok(ProduceResponse, 'POST /topics/writable/records', body)).failed, 0);
+    for (const topic of ['guarded', 'writable'])
+      for (const route of ['', '/tail', '/search?q=v', '/export', '/0/0', '/0/0/raw'])
+        await api.fails(denied, `GET /topics/${topic}/records${route}`);
+
+    await createAcls(superUser.admin, [allow('guarded', 'read')]);
+    await using tail = await TailClient.open(`${gateway.url}api/v1/topics/guarded/records/tail`, credentials);
+    await superUser.write('guarded', [{ value: 'allowed' }]);
+    await tail.untilCount(1);
+    await deleteAcls(superUser.admin, allow('guarded', 'read'));
+    const end = await tail.until('it ends', ({ type }) => type === 'end');
+    assert.equal(end.type === 'end' && end.error.code, 'TOPIC_AUTHORIZATION_FAILED');
+  } finally {
+    await gateway.close();
+    await superUser.close();
+  }
+});
+
+function allow(topic: string, operation: string): AclBinding {
+  return {
+    resourceType: 2,
+    resourceName: topic,
+    patternType: AclPattern.LITERAL,
+    principal: 'User:reader',
+    host: '*',
+    operation: operationByName(operation) ?? assert.fail(operation),
+    permission: 'allow',
+  };
+}
