@@ -1,6 +1,6 @@
 /**
  * Compares the wall-clock time of a search through the HTTP API with `kcat | grep` on the same topic. The
- * gateway runs in its own process with the schema registry enabled, so it checks every record for a schema ID.
+ * gateway runs in its own process with the schema registry enabled, so it checks records for schema IDs.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -63,9 +63,9 @@ export async function consoleSearchRows(_baseline?: string, flags: readonly stri
       for (const search of SEARCHES)
         cells.push(await withGateway(broker, (gateway) => compareSearch(broker, gateway, search)));
       const caption =
-        `${megabytes} MB of uncompressed ${recordBytes}-byte JSON records in ${PARTITIONS} partitions, in the ` +
-        `page cache, with ${MATCHES} matches. The ratio is of wall-clock time. CPU time excludes the broker. ` +
-        'RSS is that of the `odradek console` process.';
+        `${megabytes} MB of uncompressed ${recordBytes}-byte JSON records in ${PARTITIONS} partitions, in ` +
+        `the page cache, with ${MATCHES} matches. The ratio is of wall-clock time. CPU time excludes the ` +
+        'broker. RSS is that of the `odradek console` process.';
       return { cells, caption };
     } finally {
       await broker.stop();
@@ -85,7 +85,8 @@ async function compareSearch(broker: Server, gateway: Gateway, search: Search): 
   const measured = (timings: Timing[], field: keyof Timing): number[] =>
     timings.slice(1).map((timing) => timing[field]);
   const format = (timings: Timing[]): string =>
-    `${median(measured(timings, 'seconds')).toFixed(2)} s (${median(measured(timings, 'cpuSeconds')).toFixed(2)} cpu-s)`;
+    `${median(measured(timings, 'seconds')).toFixed(2)} s ` +
+    `(${median(measured(timings, 'cpuSeconds')).toFixed(2)} cpu-s)`;
   const peakKilobytes = Number(
     /VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${gateway.pid}/status`, 'utf8'))?.[1],
   );
@@ -99,8 +100,9 @@ async function compareSearch(broker: Server, gateway: Gateway, search: Search): 
 }
 
 async function timeGateway({ url, pid }: Gateway, { q, match }: Search): Promise<Timing> {
+  const query = new URLSearchParams({ q, match }).toString();
   const [startMs, cpuBefore] = [performance.now(), cpuSeconds(pid)];
-  const response = await fetch(`${url}/topics/${TOPIC}/records/search?${new URLSearchParams({ q, match })}`);
+  const response = await fetch(`${url}/topics/${TOPIC}/records/search?${query}`);
   const lastLine = (await response.text()).trimEnd().split('\n').at(-1) ?? '';
   const timing = { seconds: (performance.now() - startMs) / 1000, cpuSeconds: cpuSeconds(pid) - cpuBefore };
   const end = JSON.parse(lastLine) as SearchEvent;
@@ -114,7 +116,8 @@ const KCAT_OPTIONS =
   '-X fetch.wait.max.ms=10 -X queued.min.messages=10000000 -X queued.max.messages.kbytes=2000000';
 
 async function timeKcat(broker: Server, { q, grep }: Search): Promise<Timing> {
-  const pipeline = `kcat -C -e -q -b 127.0.0.1:${broker.port} -t ${TOPIC} ${KCAT_OPTIONS} | grep -c ${grep} -e "$0"`;
+  const kcat = `kcat -C -e -q -b 127.0.0.1:${broker.port} -t ${TOPIC} ${KCAT_OPTIONS}`;
+  const pipeline = `${kcat} | grep -c ${grep} -e "$0"`;
   const child = spawn('bash', ['-c', `TIMEFORMAT='%R %U %S'; { time ${pipeline}; } 2>&1`, q], {
     env: { ...process.env, LC_ALL: 'C' },
     stdio: ['ignore', 'pipe', 'inherit'],

@@ -121,7 +121,7 @@ test('reads continue after a leader change, and report an offline partition unti
 
 test('reading requires READ even on an empty topic, and revoking it ends a tail', async () => {
   const [plainPort, saslPort] = await reservePorts(2);
-  await using broker = await Broker.start({
+  await using _broker = await Broker.start({
     topics: ['guarded', 'writable'],
     settings: {
       listeners: `PLAINTEXT://127.0.0.1:${plainPort},SASL_PLAINTEXT://127.0.0.1:${saslPort}`,

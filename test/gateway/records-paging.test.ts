@@ -54,7 +54,7 @@ const reads = fc.record({
   partitions: fc.subarray([0, 1, 2]),
 });
 
-test('the pages before and after any start contain every visible record exactly once, in offset order', async () => {
+test('the pages around any start contain every visible record once, in offset order', async () => {
   const plain = ([0, 1, 2, 3, 4] as const).map((compression) => fixture.producer({ compression }));
   const transactional = fixture.producer({ transactionalId: 'paging' });
   let run = 0;

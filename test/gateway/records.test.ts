@@ -214,7 +214,15 @@ test('an export is valid input for produce --json and reproduces the bytes', asy
     { key: null, value: binary, headers: [], timestampMs: 3 },
   ];
   await fixture.write('exported', records);
-  const template = { topic: 'copy', key: null, partition: null, repartition: false, headers: [] };
+  const template = {
+    topic: 'copy',
+    key: null,
+    partition: null,
+    repartition: false,
+    keySeparator: null,
+    emptyIsNull: false,
+    headers: [],
+  };
   const exported = async (query: string): Promise<unknown[]> => {
     const response = await fetch(fixture.url('exported', `/export?${query}`));
     assert.match(response.headers.get('content-disposition') ?? '', /"exported.jsonl"/);

@@ -103,13 +103,13 @@ const start = {
     'The first offset to read in each partition. A backward page ends before it.',
   ),
   timestamp: NonNegativeInt64.optional().describe(
-    'Starts each partition at its first record with this time or a later one, in milliseconds since the epoch',
+    'Starts each partition at its first record at or after this time, in milliseconds since the epoch',
   ),
   last: integer(0, Number.MAX_SAFE_INTEGER)
     .optional()
     .describe('Starts this many offsets before the end of each partition'),
   cursor: Cursor.optional().describe(
-    'From an earlier response. Overrides `partition`, `from`, `offset`, `timestamp`, `last` and `direction`; ' +
+    'From a response. Overrides `partition`, `from`, `offset`, `timestamp`, `last` and `direction`; ' +
       'send the other parameters again.',
   ),
   isolation,

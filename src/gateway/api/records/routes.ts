@@ -56,15 +56,16 @@ const FILTERING =
   `A pattern has at most ${MAX_PATTERN_LENGTH} characters. A regex has at most ${MAX_REGEX_INSTRUCTIONS} ` +
   `instructions, and its instructions times the size of a field may not exceed ${MAX_REGEX_STEPS}.`;
 const PAGING =
-  'Following `next` or `previous` never skips or repeats a record. A backward page lists the records before ' +
-  `its start. A page has at most ${MAX_PAGE_RECORDS} records from ${MAX_READ_PARTITIONS} partitions, and ends ` +
-  `early at ${mebibytes(MAX_PAGE_RESPONSE_BYTES)} of JSON, ${mebibytes(MAX_PAGE_RECORD_BYTES)} of records or ` +
-  `${mebibytes(MAX_PAGE_READ_BYTES)} read. A partition that is unavailable for ${PAGE_RETRY_MS / 1000} s is ` +
-  `listed in \`errors\`. ${TRUNCATION} A user may have ${MAX_CONCURRENT_READS} concurrent reads.`;
+  'Following `next` or `previous` never skips or repeats a record. A backward page lists the records ' +
+  `before its start. A page has at most ${MAX_PAGE_RECORDS} records from ${MAX_READ_PARTITIONS} ` +
+  `partitions, and ends early at ${mebibytes(MAX_PAGE_RESPONSE_BYTES)} of JSON, ` +
+  `${mebibytes(MAX_PAGE_RECORD_BYTES)} of records or ${mebibytes(MAX_PAGE_READ_BYTES)} read. A partition ` +
+  `that is unavailable for ${PAGE_RETRY_MS / 1000} s is listed in \`errors\`. ${TRUNCATION} A user may ` +
+  `have ${MAX_CONCURRENT_READS} concurrent reads.`;
 const SEARCHING =
-  'Scans up to the end offsets at the time of the request. The last line says why the search stopped and has ' +
-  `a cursor to continue. Disconnecting cancels it. It stops after ${MAX_SEARCH_MATCHES} matches at most, ` +
-  `${MAX_SCAN_BYTES / 1024 ** 3} GiB or ${MAX_SCAN_MS / 60_000} minutes. ${FILTERING} ${TRUNCATION} ` +
+  'Scans up to the end offsets at the time of the request. The last line says why the search stopped and ' +
+  `has a cursor to continue. Disconnecting cancels it. It stops after ${MAX_SEARCH_MATCHES} matches at ` +
+  `most, ${MAX_SCAN_BYTES / 1024 ** 3} GiB or ${MAX_SCAN_MS / 60_000} minutes. ${FILTERING} ${TRUNCATION} ` +
   concurrency(MAX_SCANS);
 
 const topicRoute = { tag: 'Records', params: TopicParams };
@@ -109,9 +110,10 @@ export const RECORD_ROUTES: readonly Route[] = [
     summary: 'Stream new records as server-sent events',
     description:
       `Sends \`records\` events with up to ${MAX_EVENT_RECORDS} records, a \`status\` event every ` +
-      `${HEARTBEAT_INTERVAL_MS / 1000} s, and an \`end\` event if the tail cannot continue. \`Last-Event-ID\` ` +
-      'resumes without gaps or duplicates. A slow client falls behind and loses nothing. A tail follows at ' +
-      `most ${MAX_TAIL_PARTITIONS} partitions, including those added later. ${FILTERING} ${TRUNCATION} ` +
+      `${HEARTBEAT_INTERVAL_MS / 1000} s, and an \`end\` event if the tail cannot continue. ` +
+      '`Last-Event-ID` resumes without gaps or duplicates. A slow client falls behind and loses nothing. ' +
+      `A tail follows at most ${MAX_TAIL_PARTITIONS} partitions, including those added later. ${FILTERING} ` +
+      `${TRUNCATION} ` +
       concurrency(MAX_TAILS),
     query: TailQuery,
     produces: 'text/event-stream',
@@ -144,8 +146,8 @@ export const RECORD_ROUTES: readonly Route[] = [
     summary: 'Export records as JSON Lines',
     description:
       'Records are complete and keep their original bytes. If a partition fails or a record is larger than ' +
-      `${mebibytes(MAX_EXPORT_RECORD_BYTES)}, the last line is \`{"error":…}\` and the response is aborted. ` +
-      `${FILTERING} ${concurrency(MAX_SCANS)}`,
+      `${mebibytes(MAX_EXPORT_RECORD_BYTES)}, the last line is \`{"error":…}\` and the response is ` +
+      `aborted. ${FILTERING} ${concurrency(MAX_SCANS)}`,
     query: ExportQuery,
     produces: 'application/x-ndjson',
     item: ExportedRecord,
@@ -198,12 +200,13 @@ export const RECORD_ROUTES: readonly Route[] = [
     path: '/topics/{topic}/records',
     summary: 'Produce records',
     description:
-      'Produces idempotently with `acks=all`, and never creates the topic. If a record cannot be encoded, ' +
-      'nothing is written. The broker may still reject some batches, so check `failed`. A request has at most ' +
-      `${mebibytes(MAX_PRODUCE_BODY_BYTES)}, ${MAX_PRODUCE_RECORDS} records, ${MAX_PRODUCE_HEADERS} headers ` +
-      `per record and ${MAX_REQUEST_SCHEMAS} schemas, and the topic's \`max.message.bytes\` applies. Delivery ` +
-      `is retried for ${DELIVERY_TIMEOUT_MS / 1000} s; a record that times out may have been written. A user ` +
-      `may have ${MAX_PENDING_REQUESTS} requests or ${mebibytes(MAX_PENDING_BYTES)} awaiting acknowledgment.`,
+      'Produces idempotently with `acks=all`, and never creates the topic. If a record cannot be ' +
+      'encoded, nothing is written. The broker may still reject some batches, so check `failed`. A ' +
+      `request has at most ${mebibytes(MAX_PRODUCE_BODY_BYTES)}, ${MAX_PRODUCE_RECORDS} records, ` +
+      `${MAX_PRODUCE_HEADERS} headers per record and ${MAX_REQUEST_SCHEMAS} schemas, and the topic's ` +
+      `\`max.message.bytes\` applies. Delivery is retried for ${DELIVERY_TIMEOUT_MS / 1000} s; a record ` +
+      `that times out may have been written. A user may have ${MAX_PENDING_REQUESTS} requests or ` +
+      `${mebibytes(MAX_PENDING_BYTES)} awaiting acknowledgment.`,
     body: ProduceRequest,
     maxBodyBytes: MAX_PRODUCE_BODY_BYTES,
     response: ProduceResponse,

@@ -6,7 +6,7 @@ import { payloadOf, type SchemaSerde } from '../../../schema/serde.ts';
 
 export type Decoded = { readonly schema: ParsedSchema; readonly json: string } | { readonly error: string };
 
-/** After this many failed lookups, other uncached schemas fail without a request until the failures expire. */
+/** After this many failed lookups, no more are sent until the failures expire. */
 const MAX_FAILED_LOOKUPS = 100;
 const FAILURE_EXPIRY_MS = 30_000;
 

@@ -34,8 +34,8 @@ export class Pattern {
   }
 
   /**
-   * Returns false only if no part of `[start, end)` matches. For one buffer, `start` must not decrease between
-   * calls, which lets each byte be examined only once per probe.
+   * Returns false only if no part of `[start, end)` matches. For one buffer, `start` must not decrease
+   * between calls, which lets each byte be examined only once per probe.
    */
   mayOccurIn(buffer: Buffer, start: number, end: number): boolean {
     const probes = this.#probes;

@@ -57,7 +57,7 @@ export class RangeScan {
   }
 
   /**
-   * Yields the matching records, and null whenever the scan has waited, so that the caller can report progress.
+   * Yields the matching records, and null whenever the scan has waited, to let the caller report progress.
    * A partition that fails is added to `errors`, and the scan continues with the others.
    */
   async *records(): AsyncGenerator<LogRecord | null, void, void> {

@@ -45,7 +45,7 @@ export async function cursorOf(
   const highest = Math.max(...cursor.positions.keys());
   if (highest >= reader.partitionCount) await reader.refresh();
   if (highest >= reader.partitionCount) {
-    const message = `Topic ${reader.topic} has no partition ${highest}; it has 0 to ${reader.partitionCount - 1}`;
+    const message = `Topic ${reader.topic} has no partition ${highest}`;
     throw kafkaError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, message);
   }
   const positions = new Map(cursor.positions);

@@ -116,7 +116,7 @@ export class TopicReader {
     });
   }
 
-  /** ListOffsets requires only DESCRIBE, so this checks READ with a fetch, unless one has already succeeded. */
+  /** ListOffsets requires only DESCRIBE, so this checks READ with a fetch, unless one has succeeded. */
   async authorize(partition: number, endOffset: number): Promise<void> {
     if (this.#isAuthorized) return;
     await this.fetchFrom(this.leaderOf(partition), [{ partition, offset: endOffset, maxBytes: 1 }], 0);
@@ -138,7 +138,7 @@ export class TopicReader {
     );
   }
 
-  /** Sends one Fetch request. A partition whose offset is below the log start gets an empty chunk up to it. */
+  /** Sends one Fetch request. An offset below the log start gets an empty chunk up to it. */
   async fetchFrom(
     leader: number,
     targets: readonly FetchTarget[],
