@@ -105,8 +105,6 @@ interface PayloadEditorProps {
 
 function PayloadEditor({ name, draft, onChange }: PayloadEditorProps): VNode {
   const { hasSchemaRegistry } = useSession();
-  const subjects = useQuery<SubjectList>(draft.encoding === 'schema' ? 'schemas/subjects' : null).data
-    ?.subjects;
   const change = (changes: Partial<PayloadDraft>): void => onChange({ ...draft, ...changes });
   const isKey = name === 'Key';
   const encodings = [
@@ -132,33 +130,7 @@ function PayloadEditor({ name, draft, onChange }: PayloadEditorProps): VNode {
           onChange={(encoding) => change({ encoding })}
         />
       </div>
-      {draft.encoding === 'schema' && (
-        <div class="field-row">
-          <TextField
-            label={`${name} subject`}
-            required
-            value={draft.subject}
-            suggestions={subjects?.map(({ subject }) => subject)}
-            onChange={(subject) => change({ subject })}
-          />
-          <TextField
-            label="Version"
-            type="number"
-            min={1}
-            placeholder="Latest"
-            value={draft.version}
-            onChange={(version) => change({ version })}
-          />
-          {subjects?.find(({ subject }) => subject === draft.subject)?.type === 'PROTOBUF' && (
-            <TextField
-              label="Message"
-              placeholder="The first message"
-              value={draft.messageName}
-              onChange={(messageName) => change({ messageName })}
-            />
-          )}
-        </div>
-      )}
+      {draft.encoding === 'schema' && <SchemaFields name={name} draft={draft} onChange={onChange} />}
       {draft.encoding === 'null' ? (
         <p class="muted">
           {isKey
@@ -173,6 +145,38 @@ function PayloadEditor({ name, draft, onChange }: PayloadEditorProps): VNode {
           placeholder={placeholders[draft.encoding]}
           value={draft.data}
           onChange={(data) => change({ data })}
+        />
+      )}
+    </div>
+  );
+}
+
+function SchemaFields({ name, draft, onChange }: PayloadEditorProps): VNode {
+  const subjects = useQuery<SubjectList>('schemas/subjects').data?.subjects;
+  const change = (changes: Partial<PayloadDraft>): void => onChange({ ...draft, ...changes });
+  return (
+    <div class="field-row">
+      <TextField
+        label={`${name} subject`}
+        required
+        value={draft.subject}
+        suggestions={subjects?.map(({ subject }) => subject)}
+        onChange={(subject) => change({ subject })}
+      />
+      <TextField
+        label="Version"
+        type="number"
+        min={1}
+        placeholder="Latest"
+        value={draft.version}
+        onChange={(version) => change({ version })}
+      />
+      {subjects?.find(({ subject }) => subject === draft.subject)?.type === 'PROTOBUF' && (
+        <TextField
+          label="Message"
+          placeholder="The first message"
+          value={draft.messageName}
+          onChange={(messageName) => change({ messageName })}
         />
       )}
     </div>

@@ -6,6 +6,13 @@ import { ConfirmDialog } from '../../ui/dialog.tsx';
 import { Checkbox } from '../../ui/form.tsx';
 import { toast } from '../../ui/toast.tsx';
 
+const PERMANENT_WARNING =
+  'This cannot be undone. Records written with a deleted schema can no longer be decoded, unless another ' +
+  'subject has the same schema.';
+const SOFT_WARNING =
+  'A soft-deleted version is hidden from clients and ignored by compatibility checks. Its schema ID stays ' +
+  'valid, so existing records can still be decoded.';
+
 interface DeleteDialogProps {
   readonly subject: string;
   /** Null deletes the subject. */
@@ -39,11 +46,7 @@ export function DeleteDialog({
       onConfirm={remove}
       onClose={onClose}
     >
-      <p>
-        {permanent
-          ? 'This cannot be undone. Records written with a deleted schema can no longer be decoded, unless another subject has the same schema.'
-          : 'A soft-deleted version is hidden from clients and ignored by compatibility checks. Its schema ID stays valid, so existing records can still be decoded.'}
-      </p>
+      <p>{permanent ? PERMANENT_WARNING : SOFT_WARNING}</p>
       <Checkbox
         label="Permanent deletion"
         checked={permanent}

@@ -21,6 +21,7 @@ import { Page } from '../../ui/page.tsx';
 import { Notice, QueryView } from '../../ui/states.tsx';
 import { toast } from '../../ui/toast.tsx';
 import { SCHEMAS_CRUMB, subjectLink, TYPE_LABELS } from './links.ts';
+import { readableReasons } from './reasons.ts';
 import { formatSchema } from './schema-text.tsx';
 
 const TYPES = (Object.keys(TYPE_LABELS) as SchemaType[]).map((value) => ({
@@ -68,16 +69,10 @@ function Editor({ initial }: { readonly initial: SchemaDraft }): VNode {
     toast(`${isNew ? 'Registered' : 'Already registered'} as version ${version} with ID ${id}`);
     navigate(subjectLink(draft.subject, version));
   });
-  const reset = (): void => {
+  const change = (changes: Partial<SchemaDraft>): void => setDraft({ ...draft, ...changes });
+  const run = (action: () => void): void => {
     check.reset();
     register.reset();
-  };
-  const change = (changes: Partial<SchemaDraft>): void => {
-    setDraft({ ...draft, ...changes });
-    reset();
-  };
-  const run = (action: () => void): void => {
-    reset();
     action();
   };
   const error = register.error ?? check.error;
@@ -135,7 +130,7 @@ function Verdict({ isCompatible, reasons }: CompatibilityCheck): VNode {
     <Notice tone="danger">
       The schema is not compatible.
       <ul>
-        {reasons.map((reason, index) => (
+        {reasons.flatMap(readableReasons).map((reason, index) => (
           <li key={index}>{reason}</li>
         ))}
       </ul>

@@ -18,8 +18,12 @@ type Schema = Pick<SchemaById, 'type' | 'schema' | 'references'>;
 const CONTEXT_LINES = 6;
 const MAX_DIFF_ROWS = 5_000;
 const SIGNS = { same: ' ', added: '+', removed: '-' } as const;
-const PROTOBUF_TOKEN =
-  /(\/\/.*)|("(?:[^"\\]|\\.)*")|\b(syntax|package|import|option|message|enum|oneof|map|repeated|optional|required|reserved|extend|service|rpc|returns)\b|\b(\d+)\b|\w+|\s+|./gsu;
+const PROTOBUF_KEYWORDS =
+  'syntax|package|import|option|message|enum|oneof|map|repeated|optional|required|reserved|extend|service|rpc';
+const PROTOBUF_TOKEN = new RegExp(
+  String.raw`(//.*)|("(?:[^"\\]|\\.)*")|\b(${PROTOBUF_KEYWORDS})\b|\b(\d+)\b|\w+|\s+|.`,
+  'gsu',
+);
 const PROTOBUF_KINDS: readonly TokenKind[] = ['comment', 'string', 'keyword', 'number'];
 
 export function formatSchema(type: SchemaType, schema: string): string {

@@ -31,6 +31,7 @@ export function SubjectPage(): VNode {
     query.refresh();
     settings.refresh();
   };
+  const newVersionLink = withQuery('schemas/register', { subject, version });
   const actions = query.data && (
     <>
       <Button icon="edit" mutating disabled={!settings.data} onClick={() => setDialog('settings')}>
@@ -39,12 +40,7 @@ export function SubjectPage(): VNode {
       <Button icon="trash" mutating onClick={() => setDialog('subject')}>
         Delete subject
       </Button>
-      <LinkButton
-        variant="primary"
-        icon="plus"
-        mutating
-        href={withQuery('schemas/register', { subject, version })}
-      >
+      <LinkButton variant="primary" icon="plus" mutating href={newVersionLink}>
         New version
       </LinkButton>
     </>
@@ -108,7 +104,9 @@ function Version({ detail: { subject, versions }, version, settings, children }:
   }));
   const others = [
     { value: '', label: 'No comparison' },
-    ...options.filter(({ value }) => value !== String(version)),
+    ...options
+      .filter(({ value }) => value !== String(version))
+      .map(({ value }) => ({ value, label: `Compared with version ${value}` })),
   ];
   const shown = query.data;
   const diff = (a: SchemaVersion, b: SchemaVersion): VNode =>

@@ -106,24 +106,12 @@ const FILTER = { label: 'Filter subjects', text: ({ subject }: SubjectSummary): 
 export function SubjectsPage(): VNode {
   const [deleted, setDeleted] = useQueryFlag('deleted');
   const [isEditing, setEditing] = useState(false);
-  const [id, setId] = useState('');
   const query = useQuery<SubjectList>(withQuery('schemas/subjects', { deleted: deleted || null }));
   const { data: settings, refresh } = useSettings(null);
   const columns = useMemo(() => columnsFor(new LevelLoader()), [settings?.compatibility?.value]);
   const actions = (
     <>
-      <Form class="row" onSubmit={() => navigate(`schemas/ids/${id}`)}>
-        <TextField
-          label="Go to schema ID"
-          hideLabel
-          placeholder="Go to schema ID"
-          inputMode="numeric"
-          pattern="\d{1,10}"
-          required
-          value={id}
-          onChange={setId}
-        />
-      </Form>
+      <IdLookup />
       <Button icon="edit" mutating disabled={!settings?.compatibility} onClick={() => setEditing(true)}>
         Global settings
       </Button>
@@ -172,5 +160,23 @@ export function SubjectsPage(): VNode {
         />
       )}
     </Page>
+  );
+}
+
+function IdLookup(): VNode {
+  const [id, setId] = useState('');
+  return (
+    <Form class="row" onSubmit={() => navigate(`schemas/ids/${id}`)}>
+      <TextField
+        label="Go to schema ID"
+        hideLabel
+        placeholder="Go to schema ID"
+        inputMode="numeric"
+        pattern="\d{1,10}"
+        required
+        value={id}
+        onChange={setId}
+      />
+    </Form>
   );
 }

@@ -99,9 +99,18 @@ test('a truncated fragment of JSON is highlighted', () => {
       ({ kind, text }) => `${kind} ${text}`,
     ),
     [
-      ...['punctuation {', 'key "id"', 'punctuation : ', 'number 18446744073709551615', 'punctuation ,'],
-      ...['key "ok"', 'punctuation : ', 'literal true', 'punctuation ,'],
-      ...['key "s"', 'punctuation : ', 'string "a\\"'],
+      'punctuation {',
+      'key "id"',
+      'punctuation : ',
+      'number 18446744073709551615',
+      'punctuation ,',
+      'key "ok"',
+      'punctuation : ',
+      'literal true',
+      'punctuation ,',
+      'key "s"',
+      'punctuation : ',
+      'string "a\\"',
     ],
   );
 });

@@ -1,6 +1,6 @@
 /**
- * Validates and indents JSON without parsing its values. Numbers, escapes, key order and duplicate keys appear
- * exactly as in the source.
+ * Validates and indents JSON without parsing its values. Numbers, escapes, key order and duplicate keys
+ * appear exactly as in the source.
  */
 import {
   finishLayout,

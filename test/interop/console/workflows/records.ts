@@ -67,10 +67,14 @@ function choose(page: Page, group: string, option: string): Promise<void> {
 /** Waits for a list of keys other than `previous`. */
 async function nextKeys(page: Page, previous: readonly string[] = []): Promise<string[]> {
   let keys: string[] = [];
-  await eventually('another page is shown', async () => {
-    keys = await rows(page).locator('td:nth-child(4)').allTextContents();
-    return keys.length > 0 && keys.join() !== previous.join();
-  });
+  await eventually(
+    'another page is shown',
+    async () => {
+      keys = await rows(page).locator('td:nth-child(4)').allTextContents();
+      return keys.length > 0 && keys.join() !== previous.join();
+    },
+    { timeoutMs: 15_000 },
+  );
   return keys;
 }
 
