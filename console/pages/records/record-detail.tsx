@@ -70,7 +70,7 @@ export function closePanel(): void {
 
 export function RecordPage({ params: { topic = '', partition = '', offset = '' } }: PageProps): VNode {
   const topicPath = `topics/${encodeURIComponent(topic)}`;
-  const inContext = withQuery(topicPath, {
+  const inContext = withQuery(recordsPath(topic), {
     from: 'offset',
     partition,
     offset,

@@ -1,9 +1,11 @@
 /** The records tab of a topic: a page, a search or a live tail, next to the selected record. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
+import type { PageProps } from '../../shell/page-definition.ts';
 import { useQueryParam } from '../../shell/router.ts';
 import { useReadOnly } from '../../shell/session.ts';
 import { useQuery } from '../../ui/data/query.ts';
+import { Page } from '../../ui/page.tsx';
 import { Browse } from './browse.tsx';
 import { ExportDialog } from './export-dialog.tsx';
 import { ProduceDialog } from './produce-dialog.tsx';
@@ -14,6 +16,19 @@ import { Tail } from './tail.tsx';
 import { SearchBar, SourceBar } from './toolbar.tsx';
 import { useRecordView } from './view-state.ts';
 import './records.css';
+
+/** The records alone, which leaves more room for them than the topic's tab does. */
+export function RecordsPage({ params: { topic = '' } }: PageProps): VNode {
+  const breadcrumbs = [
+    { label: 'Topics', href: 'topics' },
+    { label: topic, href: `topics/${encodeURIComponent(topic)}` },
+  ];
+  return (
+    <Page title="Records" breadcrumbs={breadcrumbs}>
+      <TopicRecords topic={topic} />
+    </Page>
+  );
+}
 
 export function TopicRecords({ topic }: { readonly topic: string }): VNode {
   const view = useRecordView();

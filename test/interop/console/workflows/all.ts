@@ -3,6 +3,7 @@ import { ACL_WORKFLOWS } from './acls.ts';
 import { GROUP_WORKFLOWS } from './groups.ts';
 import { OVERVIEW_WORKFLOWS } from './overview.ts';
 import { QUOTA_WORKFLOWS } from './quotas.ts';
+import { RECORD_WORKFLOWS } from './records.ts';
 import { SCHEMA_WORKFLOWS } from './schemas.ts';
 import { SHELL_WORKFLOWS } from './shell.ts';
 import { SIGN_IN_WORKFLOWS } from './sign-in.ts';
@@ -21,5 +22,6 @@ export const WORKFLOWS: readonly Workflow[] = [
   ...SHELL_WORKFLOWS,
   ...TOPIC_WORKFLOWS,
   ...GROUP_WORKFLOWS,
+  ...RECORD_WORKFLOWS,
   ...SCHEMA_WORKFLOWS,
 ];

@@ -83,7 +83,7 @@ async function paging(fixture: ConsoleFixture): Promise<void> {
   const records = orders(130);
   await createTopic(fixture, 'web-orders', 3);
   await produce(fixture, 'web-orders', records);
-  await goto('topics/web-orders');
+  await goto('topics/web-orders/records');
   const pages = [await nextKeys(page)];
   await checkPage('records');
   for (let turn = 0; turn < 2; turn++) {
@@ -99,12 +99,12 @@ async function paging(fixture: ConsoleFixture): Promise<void> {
   await rows(page).nth(2).press('Enter');
   await page.getByRole('group', { name: 'Value contents' }).waitFor();
   await checkPage('records-detail');
-  await goto('topics/web-orders?from=offset&partition=1');
+  await goto('topics/web-orders/records?from=offset&partition=1');
   const all = await nextKeys(page);
   await page.getByLabel('First offset').fill('41');
   await button(page, 'Go').click();
   assert.deepEqual(await nextKeys(page, all), ['order-124', 'order-127']);
-  await goto(`topics/web-orders?from=timestamp&timestamp=${EPOCH_MS + 12_000}`);
+  await goto(`topics/web-orders/records?from=timestamp&timestamp=${EPOCH_MS + 12_000}`);
   assert.deepEqual(
     (await nextKeys(page)).sort(),
     records.slice(120).map(({ key }) => key),
@@ -122,7 +122,7 @@ async function fidelity(fixture: ConsoleFixture): Promise<void> {
     { key: '', value: null },
     { key: 'a\u202eb', value: { encoding: 'hex', data: 'ff00fe' } },
   ]);
-  await goto('topics/exact?from=beginning&record=0-0');
+  await goto('topics/exact/records?from=beginning&record=0-0');
   assert.deepEqual(await nextKeys(page), [markup, 'null', 'empty', 'aU+202Eb']);
   assert.deepEqual((await rows(page).locator('td:nth-child(5)').allTextContents()).slice(1, 3), [
     'empty',
@@ -153,7 +153,7 @@ async function search(fixture: ConsoleFixture): Promise<void> {
   const { page, goto, checkPage } = fixture;
   await createTopic(fixture, 'searched', 3);
   await produce(fixture, 'searched', orders(300));
-  await goto('topics/searched');
+  await goto('topics/searched/records');
   // The first request is held, so that there is a running search to cancel.
   await page.route('**/records/search', () => {}, { times: 1 });
   await page.getByLabel('Search records').fill('SHIPPED');
@@ -177,7 +177,7 @@ async function search(fixture: ConsoleFixture): Promise<void> {
 async function tail(fixture: ConsoleFixture): Promise<void> {
   const { page, goto, checkPage } = fixture;
   await createTopic(fixture, 'tailed', 3);
-  await goto('topics/tailed');
+  await goto('topics/tailed/records');
   await page.getByText('No records yet').waitFor();
   await button(page, 'Live tail').click();
   await page.getByText('Live', { exact: true }).waitFor();
@@ -195,7 +195,7 @@ async function tail(fixture: ConsoleFixture): Promise<void> {
 async function produceDialog(fixture: ConsoleFixture): Promise<void> {
   const { page, goto, checkPage, api } = fixture;
   await createTopic(fixture, 'produced', 2);
-  await goto('topics/produced');
+  await goto('topics/produced/records');
   await button(page, 'Produce').click();
   await choose(page, 'Key encoding', 'Hex');
   await page.getByRole('textbox', { name: 'Key', exact: true }).fill('6b31');
@@ -228,7 +228,7 @@ async function schemaFormats(fixture: ConsoleFixture): Promise<void> {
   await createTopic(fixture, 'typed', 1);
   for (const [type, label, schema] of formats) {
     const { id } = await api<{ id: number }>('POST', 'schemas', { subject: `typed-${type}`, type, schema });
-    await goto('topics/typed?dialog=produce');
+    await goto('topics/typed/records?dialog=produce');
     await choose(page, 'Value encoding', 'Schema');
     await page.getByLabel('Value subject').fill(`typed-${type}`);
     await page.getByRole('textbox', { name: 'Value', exact: true }).fill('{"id":9007199254740993}');
@@ -255,7 +255,7 @@ async function largeRecord(fixture: ConsoleFixture): Promise<void> {
     [0, 'hex'],
     [1, 'text'],
   ]) {
-    await goto(`topics/large?record=0-${offset}&valueView=${view}`);
+    await goto(`topics/large/records?record=0-${offset}&valueView=${view}`);
     await value.press('End');
     const last = value.locator('.text-row', { hasText: /(ND|D"|D"\])$/ }).last();
     await last.waitFor();
@@ -277,6 +277,6 @@ async function unauthorized(fixture: ConsoleFixture): Promise<void> {
   await produce(fixture, 'unreadable', [{ value: 'secret' }]);
   const grant = { resource: 'topic', name: 'unreadable', operations: ['describe'] } as const;
   const { page, goto } = await fixture.openAs('records-describer', [grant]);
-  await goto('topics/unreadable');
+  await goto('topics/unreadable/records');
   await page.getByText('Not authorized', { exact: true }).waitFor();
 }
