@@ -1,6 +1,7 @@
 import type { VNode } from 'preact';
 import type { Payload } from '../../../src/gateway/api/records/model.ts';
 import { Badge } from '../../ui/badge.tsx';
+import type { Token } from './text/document.ts';
 import { tokenizeJson } from './text/json-tokens.ts';
 import { Tokens } from './text/tokens.tsx';
 
@@ -42,10 +43,14 @@ export function PayloadPreview({ payload, highlight, nullLabel = 'null' }: Paylo
       )}
       {isLabelled && <Badge tone={isJson(payload) ? 'info' : 'neutral'}>{ENCODING_LABELS[encoding]}</Badge>}
       <Tokens
-        tokens={isJson(payload) ? tokenizeJson(text) : [{ kind: 'plain', text }]}
+        tokens={isJson(payload) ? tokenizeJson(text).map(spaceAfterComma) : [{ kind: 'plain', text }]}
         highlight={highlight}
       />
       {(payload.isTruncated || text.length < data.length) && '…'}
     </span>
   );
+}
+
+function spaceAfterComma(token: Token): Token {
+  return token.text === ',' ? { ...token, text: ', ' } : token;
 }

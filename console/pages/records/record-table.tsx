@@ -21,7 +21,8 @@ export function RecordTable({ records }: { readonly records: readonly TopicRecor
     {
       id: 'time',
       header: 'Timestamp',
-      width: '192px',
+      width: '198px',
+      mono: true,
       cell: (r) => formatTime(r.timestamp, { milliseconds: true }),
     },
     { id: 'partition', header: 'Partition', width: '76px', align: 'right', cell: (r) => r.partition },
@@ -35,7 +36,7 @@ export function RecordTable({ records }: { readonly records: readonly TopicRecor
     {
       id: 'key',
       header: 'Key',
-      width: '17%',
+      width: '15%',
       mono: true,
       cell: (r) => <PayloadPreview payload={r.key} highlight={highlightIn('key')} />,
     },

@@ -133,7 +133,7 @@ export function SourceBar({
         onChange={(valueFormat) => changeView({ valueFormat, cursor: view.cursor })}
       />
       <Checkbox
-        label="Include uncommitted"
+        label="Uncommitted"
         checked={view.uncommitted}
         onChange={(uncommitted) => changeView({ uncommitted })}
       />
