@@ -26,7 +26,6 @@ const external = [
   ...nativePackages,
   '@hono/node-server',
   'ajv',
-  'ajv-draft-04',
   'ajv-formats',
   'avsc',
   'hono',
@@ -154,7 +153,7 @@ function programOptions(root, define = {}) {
   };
 }
 
-/** The files that `bundleGateway` writes. They are loaded only if the console or schema registry is enabled. */
+/** The files that `bundleGateway` writes. They are loaded only if the gateway is enabled. */
 export const gatewayFiles = ['gateway.cjs', 'console/app.js', 'console/app.css'];
 
 /** Bundles the gateway's worker script and the browser application into `directory`. */

@@ -7,6 +7,7 @@ const COMMAND_ALIASES: ReadonlyMap<string, string> = new Map([
   ['acl', 'acls'],
   ['user', 'users'],
   ['quota', 'quotas'],
+  ['schema', 'schemas'],
   ['config', 'configs'],
   ['transaction', 'transactions'],
   ['version', '--version'],

@@ -37,7 +37,7 @@ export interface StartOptions {
   readonly topics?: readonly string[] | Readonly<Record<string, TopicOptions>>;
   /** Whether to serve a schema registry, on a free port unless one is given. See `schemaRegistryUrl`. */
   readonly schemaRegistry?: boolean | { readonly port?: number };
-  /** Whether to serve the web console and the HTTP API, on a free port unless one is given. See `consoleUrl`. */
+  /** Whether to serve the console and HTTP API, on a free port unless one is given. See `consoleUrl`. */
   readonly console?: boolean | { readonly port?: number };
   /** Destination for the broker's logs, such as `console`. Logging is disabled by default. */
   readonly logger?: LoggerLike;

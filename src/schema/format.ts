@@ -1,4 +1,4 @@
-/** The interface that Avro, Protobuf and JSON Schema implement. The registry and the serializers use only this. */
+/** The interface that Avro, Protobuf and JSON Schema implement for the registry and the serializers. */
 
 export const SCHEMA_TYPES = ['AVRO', 'PROTOBUF', 'JSON'] as const;
 export type SchemaType = (typeof SCHEMA_TYPES)[number];

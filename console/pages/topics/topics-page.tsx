@@ -164,7 +164,7 @@ function Totals({
   );
 }
 
-/** Brokers flag only their own topics. By convention, those of other tools start with `_`, like `_schemas`. */
+/** Brokers flag only their own topics. By convention, those of other tools start with `_`. */
 function isInternal(topic: TopicSummary): boolean {
   return topic.isInternal || topic.name.startsWith('_');
 }

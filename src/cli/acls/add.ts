@@ -1,7 +1,7 @@
 import { type AclBinding, AclPattern, createAcls } from '../../client/admin/acls.ts';
 import { UsageError } from '../command-options.ts';
 import { withSession } from '../session.ts';
-import { pluralize } from '../output/table.ts';
+import { pluralize } from '../../base/units.ts';
 import {
   type AclFlags,
   toAclOutput,

@@ -1,7 +1,7 @@
 import { type AclBinding, deleteAcls } from '../../client/admin/acls.ts';
 import type { ConfirmationFlags } from '../command-options.ts';
 import { confirm, withSession } from '../session.ts';
-import { pluralize } from '../output/table.ts';
+import { pluralize } from '../../base/units.ts';
 import { type AclFlags, toAclOutput, buildAclFilters, findAcls, formatAclTable } from './acl-helpers.ts';
 
 /** Implements `odradek acls remove`. */

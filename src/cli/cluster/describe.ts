@@ -15,7 +15,8 @@ import {
   type UndersizedInternalTopic,
   findUndersizedInternalTopics,
 } from '../../client/admin/internal-replicas.ts';
-import { pluralize, formatTable } from '../output/table.ts';
+import { formatTable } from '../output/table.ts';
+import { pluralize } from '../../base/units.ts';
 import { type ControllerEndpointMap, tryFindControllers } from './controllers.ts';
 import { type NodeDescription, mergeNodeDescriptions } from './nodes.ts';
 

@@ -10,7 +10,8 @@ import { checkBrokersExist, parseConfigResources } from '../configs/resources.ts
 import { ResourceType } from '../../client/admin/configs.ts';
 import { collectValues, type ConnectionFlags, withConnectionOptions } from '../command-options.ts';
 import { withSession, type Session } from '../session.ts';
-import { pluralize, formatBytes, formatTable } from '../output/table.ts';
+import { formatTable } from '../output/table.ts';
+import { pluralize, formatBytes } from '../../base/units.ts';
 import { type Example, withExamples } from '../help-examples.ts';
 
 const EXAMPLES: readonly Example[] = [

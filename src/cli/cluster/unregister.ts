@@ -7,7 +7,7 @@ import {
   unregisterController,
 } from '../../client/admin/quorum-admin.ts';
 import { type ConnectionFlags, parseInteger } from '../command-options.ts';
-import { formatSomePartitions } from '../groups/topic-argument.ts';
+import { formatSomePartitions } from '../../client/format-partitions.ts';
 import { withSession, type Session } from '../session.ts';
 import { PreconditionError } from './precondition-error.ts';
 

@@ -13,7 +13,7 @@ import {
 } from '../../client/admin/quorum-admin.ts';
 import { type ConnectionFlags, UsageError, parseInteger } from '../command-options.ts';
 import { withSession, type Session } from '../session.ts';
-import { pluralize } from '../output/table.ts';
+import { pluralize } from '../../base/units.ts';
 import { findControllers, hasAutoJoinEnabled } from './controllers.ts';
 import { PreconditionError } from './precondition-error.ts';
 

@@ -1,20 +1,7 @@
 import { Command } from 'commander';
-import { type ConnectionFlags, withConnectionOptions } from '../command-options.ts';
+import { withConnectionOptions } from '../command-options.ts';
 import { type Example, withExamples } from '../help-examples.ts';
-
-/** Unparsed options of `odradek console`. */
-export interface ConsoleFlags extends ConnectionFlags {
-  readonly host: string;
-  readonly port: string;
-  readonly readOnly?: boolean;
-  readonly pathPrefix: string;
-  readonly allowedHosts?: string;
-  readonly tlsKeystore?: string;
-  readonly schemaRegistry?: boolean;
-  readonly schemaRegistryPort?: string;
-  readonly schemaRegistryTopic: string;
-  readonly schemaRegistryUrl?: string;
-}
+import type { ConsoleFlags } from './flags.ts';
 
 const EXAMPLES: readonly Example[] = [
   ['Serve the console for a cluster on http://127.0.0.1:8080', 'odradek console -b kafka1:9092'],

@@ -9,7 +9,7 @@ import { providerSources } from '../../io/process/provider-sources.ts';
 import { parseInteger, UsageError } from '../command-options.ts';
 import type { ClientProperties } from '../profile/client-properties.ts';
 import { resolveConnectionProperties } from '../profile/connection.ts';
-import type { ConsoleFlags } from './command.ts';
+import type { ConsoleFlags } from './flags.ts';
 
 const MAX_PORT = 65_535;
 const DEFAULT_REGISTRY_PORT = '8081';

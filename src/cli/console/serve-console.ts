@@ -6,7 +6,7 @@ import { ProcessKeepAlive } from '../../io/process/keep-alive.ts';
 import { exit, isTerminal, lineSink, setProcessTitle, supportsColor } from '../../io/process/process.ts';
 import { ShutdownSignal } from '../shutdown-signal.ts';
 import { gatewayHints } from '../start/gateway-hints.ts';
-import type { ConsoleFlags } from './command.ts';
+import type { ConsoleFlags } from './flags.ts';
 import { consoleGatewayConfig } from './gateway-config.ts';
 
 /** Serves until the process is signaled. The cluster need not be reachable yet. */

@@ -11,7 +11,8 @@ import {
 import { OffsetSpec } from '../../client/list-offsets.ts';
 import type { ConnectionFlags } from '../command-options.ts';
 import type { Session } from '../session.ts';
-import { pluralize, formatTable } from '../output/table.ts';
+import { formatTable } from '../output/table.ts';
+import { pluralize } from '../../base/units.ts';
 import { type GroupSession, withGroupSession } from './group-session.ts';
 
 export interface DescribeGroupsFlags extends ConnectionFlags {

@@ -5,8 +5,6 @@ import { UsageError, parseInteger } from '../command-options.ts';
 import type { Session } from '../session.ts';
 import { withTopicSuggestion } from '../output/suggestion.ts';
 
-export { formatPartitions, formatSomePartitions } from '../../client/format-partitions.ts';
-
 /**
  * Resolves arguments of the form `topic` (all partitions) or `topic:0,2` to distinct partitions.
  * @throws UsageError for an invalid partition

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { pluralize, formatBytes, formatTable } from './table.ts';
+import { formatTable } from './table.ts';
+import { pluralize, formatBytes } from '../../base/units.ts';
 
 test('sizes columns to fit, right-aligns numbers and shows empty cells as a dash', () => {
   assert.deepEqual(

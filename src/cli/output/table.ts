@@ -1,7 +1,5 @@
 import { printable } from '../../base/printable.ts';
 
-export { formatBytes, pluralize } from '../../base/units.ts';
-
 const MAX_CELL_LENGTH = 300;
 
 /** Null and the empty string are shown as a dash. */

@@ -4,7 +4,7 @@ import { printable } from '../../base/printable.ts';
 import { ClientError } from '../../client/client-error.ts';
 import { UsageError } from '../command-options.ts';
 import type { Session } from '../session.ts';
-import { pluralize } from '../output/table.ts';
+import { pluralize } from '../../base/units.ts';
 import { type InputError, recordTooLargeMessage } from './input.ts';
 
 /** Maximum number of failed records that are reported individually. */

@@ -46,7 +46,7 @@ export function resolveConnection(flags: ConnectionFlags): ConnectionSettings {
   return { ...addresses, security };
 }
 
-/** Like `resolveConnection`, but returns the client properties, if there are any, without interpreting them. */
+/** Like `resolveConnection`, but returns the client properties without interpreting them. */
 export function resolveConnectionProperties(
   flags: ConnectionFlags,
 ): Omit<ConnectionSettings, 'security'> & { readonly source: PropertiesSource | null } {

@@ -8,9 +8,9 @@ import {
 } from '../../client/admin/reassignments.ts';
 import { partitionKey, type TopicPartition } from '../../client/consumer-protocol.ts';
 import type { PartitionPlacement } from '../../client/placement/placement.ts';
-import { formatPartitions } from '../groups/topic-argument.ts';
+import { formatPartitions } from '../../client/format-partitions.ts';
 import { showProgress } from '../output/progress.ts';
-import { pluralize } from '../output/table.ts';
+import { pluralize } from '../../base/units.ts';
 import type { Session } from '../session.ts';
 import { ShutdownSignal } from '../shutdown-signal.ts';
 import { fetchAssignments, selectedReassignments } from './assignments.ts';

@@ -2,7 +2,8 @@ import type { BrokerDescription } from '../../client/admin/cluster-description.t
 import { partitionKey } from '../../client/consumer-protocol.ts';
 import { DiskUsage } from '../../client/placement/disk-usage.ts';
 import type { PartitionPlacement, PartitionState } from '../../client/placement/placement.ts';
-import { formatBytes, formatTable, pluralize } from '../output/table.ts';
+import { formatTable } from '../output/table.ts';
+import { formatBytes, pluralize } from '../../base/units.ts';
 import type { Session } from '../session.ts';
 
 const FIRST_PROGRESS_MS = 2_000;

@@ -4,7 +4,7 @@ import { DiskUsage } from '../../client/placement/disk-usage.ts';
 import { planPlacement } from '../../client/placement/placement-plan.ts';
 import type { PartitionPlacement, PartitionState } from '../../client/placement/placement.ts';
 import { parseInteger, UsageError } from '../command-options.ts';
-import { pluralize } from '../output/table.ts';
+import { pluralize } from '../../base/units.ts';
 import type { Session } from '../session.ts';
 
 /**

@@ -8,7 +8,7 @@ import {
   unlessNotFound,
 } from '../../schema/registry-client.ts';
 import { type ConfirmationFlags, parseInteger, UsageError } from '../command-options.ts';
-import { pluralize } from '../output/table.ts';
+import { pluralize } from '../../base/units.ts';
 import { confirm } from '../session.ts';
 import type { RegistryFlags } from './registry-options.ts';
 import { type RegistrySession, withRegistry } from './registry-session.ts';

@@ -7,7 +7,7 @@ import type { EligibleReplicas } from '../../client/admin/replica-states.ts';
 import type { ConnectionFlags } from '../command-options.ts';
 import { withSession, type Session } from '../session.ts';
 import { withTopicSuggestion } from '../output/suggestion.ts';
-import { pluralize } from '../output/table.ts';
+import { pluralize } from '../../base/units.ts';
 import { fetchEligibleReplicas, formatTableWithElr } from './eligible-replicas.ts';
 import { topicSummary } from './list.ts';
 import { type RegexFlags, selectTopics, visibleTopics } from './matching.ts';

@@ -1,6 +1,7 @@
 import { electLeaders, type ElectionType } from '../../client/admin/elections.ts';
 import { type ConfirmationFlags, type ConnectionFlags, UsageError } from '../command-options.ts';
-import { resolveTopicArguments, formatPartitions } from '../groups/topic-argument.ts';
+import { resolveTopicArguments } from '../groups/topic-argument.ts';
+import { formatPartitions } from '../../client/format-partitions.ts';
 import { confirm, withSession } from '../session.ts';
 
 export interface ElectLeadersFlags extends ConnectionFlags, ConfirmationFlags {

@@ -7,7 +7,8 @@ import { type ConfirmationFlags, type ConnectionFlags, UsageError } from '../com
 import { ShutdownSignal } from '../shutdown-signal.ts';
 import { showProgress } from '../output/progress.ts';
 import { confirm, withSession, type Session } from '../session.ts';
-import { pluralize, formatTable } from '../output/table.ts';
+import { formatTable } from '../output/table.ts';
+import { pluralize } from '../../base/units.ts';
 import { parseTrimTarget, type PlannedTrim, planTrim, type TrimTargetFlags } from './trim-target.ts';
 
 export interface TrimFlags extends ConnectionFlags, ConfirmationFlags, TrimTargetFlags {

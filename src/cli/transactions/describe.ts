@@ -1,8 +1,9 @@
 import { ClientError } from '../../client/client-error.ts';
 import type { TransactionDescription } from '../../client/admin/transaction-admin.ts';
 import type { ConnectionFlags } from '../command-options.ts';
-import { pluralize, formatTable } from '../output/table.ts';
-import { formatPartitions } from '../groups/topic-argument.ts';
+import { formatTable } from '../output/table.ts';
+import { pluralize } from '../../base/units.ts';
+import { formatPartitions } from '../../client/format-partitions.ts';
 import { formatDuration, formatTimestamp } from './time-format.ts';
 import { withTransactionSession } from './transaction-session.ts';
 

@@ -1,5 +1,5 @@
 /**
- * Samples the lag of the groups that a user has viewed recently. Kafka keeps no history of lag. The samples are
+ * Samples the lag of the groups that a user viewed recently. Kafka keeps no history of lag. The samples are
  * kept per user, because the total covers only the topics that the user may describe.
  */
 import type { Clock } from '../../../io/clock.ts';

@@ -1,5 +1,5 @@
 /**
- * The controller acknowledges a change before the brokers have applied it. Waiting for them lets a client read
+ * The controller acknowledges a change before the brokers apply it. Waiting for them lets a client read
  * its own write, whichever broker serves its next request.
  */
 import { metadataRequest, type TopicMetadata } from '../../../client/admin/best-effort-admin.ts';

@@ -105,7 +105,7 @@ export function toTopicConfig(config: DescribedConfig, brokerValues: BrokerValue
   };
 }
 
-/** A topic's synonyms omit broker configs in other units, such as `log.retention.hours` for `retention.ms`. */
+/** A topic's synonyms omit broker configs in other units, such as `log.retention.hours`. */
 function inheritedValue(
   { name, value, source, synonyms }: DescribedConfig,
   brokerValues: BrokerValues,
