@@ -13,6 +13,7 @@ import { TopicGroups } from '../groups/groups-page.tsx';
 import { TopicConfigsTab } from './configs.tsx';
 import { PartitionsTab } from './partitions.tsx';
 import { Warnings } from './problems.tsx';
+import { TopicRecords } from '../records/topic-records.tsx';
 import { DeleteRecordsDialog, DeleteTopicDialog } from './topic-dialogs.tsx';
 import { TopicHealth } from './topic-health.tsx';
 import { topicPath } from './values.ts';
@@ -69,6 +70,7 @@ export function TopicPage({ params }: PageProps): VNode {
 
 function tabsOf(topic: TopicDetail, refresh: () => void): Tab[] {
   return [
+    { id: 'records', label: 'Records', render: () => <TopicRecords topic={topic.name} /> },
     {
       id: 'partitions',
       label: 'Partitions',
