@@ -12,9 +12,9 @@ export interface Suite {
   readonly env?: Readonly<Record<string, string>>;
 }
 
-/** Tests that start processes or clusters, open data from released versions, or replay many simulations. */
+/** Tests that start processes, clusters or gateways, open released data, or replay many simulations. */
 const SYSTEM = [
-  'test/{cli,cluster,corruption,released,stress}/**/*.test.ts',
+  'test/{cli,cluster,corruption,gateway,released,stress}/**/*.test.ts',
   'test/conformance/addon-{network-threads,validation}.test.ts',
   'src/io/node/addon/network-threads.test.ts',
   'test/embedded/{cluster,manual,tls-limits,types}.test.ts',

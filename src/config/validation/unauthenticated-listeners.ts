@@ -47,3 +47,9 @@ function remedyFor(config: BrokerConfig, listener: ListenerEndpoint): string | n
   if (clientAuth === 'requested' && authorizerConfig(config)?.allowEveryoneIfNoAcl === false) return null;
   return `set listener.name.${listenerName.toLowerCase()}.ssl.client.auth=required`;
 }
+
+/** Whether the static configuration makes a listener identify clients by their certificates. */
+export function acceptsClientCertificates(config: BrokerConfig, listener: ListenerEndpoint): boolean {
+  const { listenerName, securityProtocol } = listener;
+  return securityProtocol === 'SSL' && config.getForListener(listenerName, 'ssl.client.auth') !== 'none';
+}

@@ -2,6 +2,7 @@
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { formatAddress, isWildcard, type ListenerEndpoint } from '../../config/endpoints.ts';
 import { type BrokerConfigName, brokerConfigNames } from '../../config/tables/broker.ts';
+import { acceptsClientCertificates } from '../../config/validation/unauthenticated-listeners.ts';
 import { Password } from '../../config/values.ts';
 import type { TlsKeyStore } from '../../io/tls.ts';
 import { MechanismSettings } from '../../security/sasl/mechanism-settings.ts';
@@ -63,10 +64,7 @@ function callerAccess(config: BrokerConfig, nodes: readonly HostNode[]): Cluster
     );
   const listener = (name: string): ClusterListener => withoutIdentity(clusterListener(config, nodes, name));
   const sasl = candidates.find(({ securityProtocol }) => securityProtocol.startsWith('SASL_'))?.listenerName;
-  const ssl = candidates.find(
-    ({ securityProtocol, listenerName }) =>
-      securityProtocol === 'SSL' && config.getForListener(listenerName, 'ssl.client.auth') !== 'none',
-  )?.listenerName;
+  const ssl = candidates.find((endpoint) => acceptsClientCertificates(config, endpoint))?.listenerName;
   if (sasl !== undefined || ssl !== undefined)
     return {
       sasl:
@@ -75,8 +73,11 @@ function callerAccess(config: BrokerConfig, nodes: readonly HostNode[]): Cluster
           : { ...listener(sasl), mechanisms: config.getForListener(sasl, 'sasl.enabled.mechanisms') },
       ssl: ssl === undefined ? null : listener(ssl),
     };
-  // The inter-broker listener sorts last, and is the only one that is certain to be reachable from here.
-  return { anonymous: listener(candidates.at(-1)?.listenerName ?? '') };
+  // An SSL listener comes first, so that callers are locked out if a dynamic config requires certificates on
+  // it. Otherwise the inter-broker listener, which sorts last, is the one that is certain to be reachable.
+  const anonymous =
+    candidates.find(({ securityProtocol }) => securityProtocol === 'SSL') ?? candidates.at(-1);
+  return { anonymous: listener(anonymous?.listenerName ?? '') };
 }
 
 /** Describes a listener as the node itself would connect to it. */

@@ -6,10 +6,12 @@ import process from 'node:process';
 import { after, before, type TestContext, test } from 'node:test';
 import { BrokerProcess } from '../../harness/brokers/broker-process.ts';
 import { ROOT_DIRECTORY, toolOrSkip } from '../../harness/environment.ts';
+import { jsonClient } from '../../harness/gateway/in-process.ts';
 import { isEvent } from '../../harness/logged-events.ts';
 import { run } from '../../harness/run.ts';
 import { reservePorts } from '../../harness/system/port-reservation.ts';
 import { temporaryDirectory } from '../../harness/temporary.ts';
+import { checkGateway, GATEWAY_FLAGS } from './gateway-check.ts';
 
 const TIMEOUT = { timeoutMs: 120_000 };
 const work = temporaryDirectory('executable');
@@ -18,7 +20,7 @@ const executable = join(work.path, 'odradek');
 before(() => run(process.execPath, [join(ROOT_DIRECTORY, 'tools/build-executable.ts'), work.path], TIMEOUT));
 after(work.remove);
 
-test('a three-node cluster serves every codec with the addon, and leaves no temporary files', async (t) => {
+test('a three-node cluster serves every codec with the addon, serves the gateway, and leaves no temporary files', async (t) => {
   if (toolOrSkip(t, 'kcat') === null) return;
   const [port = 0] = await reservePorts(3);
   const env = { PATH: '/nowhere', TMPDIR: join(work.path, 'tmp') };
@@ -26,7 +28,16 @@ test('a three-node cluster serves every codec with the addon, and leaves no temp
   const cluster = new BrokerProcess({
     name: 'the executable',
     command: executable,
-    args: ['start', '--nodes', '3', '--port', String(port), '--data-dir', join(work.path, 'cluster')],
+    args: [
+      'start',
+      '--nodes',
+      '3',
+      '--port',
+      String(port),
+      '--data-dir',
+      join(work.path, 'cluster'),
+      ...GATEWAY_FLAGS,
+    ],
     env,
     port,
     startTimeoutMs: 30_000,
@@ -44,6 +55,13 @@ test('a three-node cluster serves every codec with the addon, and leaves no temp
     assert.equal((await odradek('consume', codec)).stdout, input);
     assert.equal((await run('kcat', ['-C', '-e', '-q', ...kcat], TIMEOUT)).stdout, input);
   }
+  const cli = (...args: string[]) => run(executable, args, { ...TIMEOUT, env });
+  const consoleUrl = await checkGateway(cluster, cli, work.path);
+  // The gateway's thread loads the codecs separately.
+  for (const codec of ['snappy', 'lz4']) {
+    const { body } = await jsonClient(`${consoleUrl}api/v1`)('GET', `/topics/${codec}/records`);
+    assert.equal(body.records[0].value.sizeBytes, 200_000);
+  }
   assert.ok(!cluster.lines.some(isEvent('node.native_addon_unavailable')));
   assert.equal((await cluster.stop()).code, 0);
   assert.deepEqual(readdirSync(env.TMPDIR), []);
@@ -52,7 +70,17 @@ test('a three-node cluster serves every codec with the addon, and leaves no temp
 test('the bundled libraries work and come with their licenses', async () => {
   await run(executable, ['certificates'], { ...TIMEOUT, cwd: work.path, env: { PATH: '/nowhere' } });
   const licenses = readFileSync(join(work.path, 'licenses.txt'), 'utf8');
-  for (const name of ['Node.js', 'commander', 'jose', 'node-forge', 're2js', 'snappy', 'lz4-napi'])
+  for (const name of [
+    'Node.js',
+    'commander',
+    'jose',
+    'node-forge',
+    're2js',
+    'snappy',
+    'lz4-napi',
+    'hono',
+    'preact',
+  ])
     assert.match(licenses, new RegExp(`^${name} \\d`, 'm'));
 });
 

@@ -10,6 +10,7 @@ import { IN_CI, ROOT_DIRECTORY } from '../../harness/environment.ts';
 import { isEvent } from '../../harness/logged-events.ts';
 import { run } from '../../harness/run.ts';
 import { freePort } from '../../harness/temporary.ts';
+import { checkGateway, GATEWAY_FLAGS } from './gateway-check.ts';
 import {
   createProject,
   createRepository,
@@ -58,7 +59,7 @@ async function checkBrokerAndCli(
   const broker = new BrokerProcess({
     name: 'the installed broker',
     command: join(directory, 'node_modules/.bin/odradek'),
-    args: ['--port', String(port), '--data-dir', join(directory, 'data')],
+    args: ['--port', String(port), '--data-dir', join(directory, 'data'), ...GATEWAY_FLAGS],
     env: userEnvironment() as Record<string, string>,
     port,
     startTimeoutMs: 30_000,
@@ -68,6 +69,7 @@ async function checkBrokerAndCli(
     const server = ['--bootstrap-server', broker.bootstrap];
     const created = await runIn(directory, 'node', [...odradek, 'topics', 'create', 'orders', ...server]);
     assert.match(created.stdout, /Created topic orders/);
+    await checkGateway(broker, (...args) => runIn(directory, 'node', [...odradek, ...args]), directory);
     const usedFallback = broker.lines.some(isEvent('node.native_addon_unavailable'));
     assert.equal(usedFallback, implementation === 'portable', broker.lines.join('\n'));
   } finally {
@@ -82,6 +84,14 @@ async function checkPrograms(directory: string): Promise<void> {
   assert.match(program.stdout, /^listens on 127\.0\.0\.1:(\d+), port \1$/m);
   const tests = await runIn(directory, 'node', ['--test', 'orders.test.mjs']);
   assert.match(tests.stdout, /pass 3\n/);
+  // The broker is not closed, so this also shows that the registry does not keep the process alive.
+  const registry = `const { Broker } = require('odradek');
+    Broker.start({ schemaRegistry: true })
+      .then((broker) => fetch(broker.schemaRegistryUrl + '/config'))
+      .then((response) => response.text())
+      .then(console.log);`;
+  const { stdout } = await runIn(directory, 'node', ['--input-type=commonjs', '--eval', registry]);
+  assert.equal(JSON.parse(stdout).compatibilityLevel, 'BACKWARD');
 }
 
 /** Checks that the type declarations resolve under each module resolution mode. */
@@ -123,7 +133,7 @@ suite('npm package', () => {
     for (const name of names)
       assert.match(
         name,
-        /^(dist\/.*\.([cm]?js|node|d\.c?ts)|dist\/licenses\.txt|package\.json|README\.md|CHANGELOG\.md|LICENSE)$/,
+        /^(dist\/.*\.([cm]?js|css|node|d\.c?ts)|dist\/licenses\.txt|package\.json|README\.md|CHANGELOG\.md|LICENSE)$/,
       );
     const arches = IN_CI ? ['x64', 'arm64'] : [process.arch];
     const binaries = arches.map((arch) => `dist/odradek-linux-${arch}.node`);

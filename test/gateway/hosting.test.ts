@@ -1,0 +1,88 @@
+// The gateway in its worker thread, next to an embedded broker or cluster.
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import type { Worker } from 'node:worker_threads';
+import { Broker } from '../../src/index.ts';
+import { sendHttpRequest } from '../../src/io/node/http-client.ts';
+import { jsonClient } from '../harness/gateway/in-process.ts';
+import { certificateFor, testCa } from '../harness/security/tls.ts';
+import { freePort, temporaryDirectory } from '../harness/temporary.ts';
+import { eventually } from '../harness/wait.ts';
+
+const SCHEMA = { schema: '"string"' };
+
+test('without the options, no thread starts and the URLs explain what is missing', async (t) => {
+  const workers: Worker[] = [];
+  const onWorker = (worker: Worker) => workers.push(worker);
+  process.on('worker', onWorker);
+  t.after(() => process.off('worker', onWorker));
+  await using broker = await Broker.start();
+  assert.throws(() => broker.schemaRegistryUrl, /schemaRegistry: true/);
+  assert.throws(() => broker.consoleUrl, /console: true/);
+  assert.deepEqual(workers, []);
+});
+
+test('the registry of a cluster keeps working when a node is killed', async () => {
+  await using cluster = await Broker.startCluster({ schemaRegistry: true });
+  const registry = jsonClient(cluster.schemaRegistryUrl);
+  assert.deepEqual((await registry('POST', '/subjects/a/versions', SCHEMA)).body.id, 1);
+  await cluster.nodes[0]?.stop();
+  assert.deepEqual((await registry('POST', '/subjects/b/versions', { schema: '"int"' })).body.id, 2);
+});
+
+test('a crashed gateway restarts on the same port, and an unreachable advertised address is not used', async () => {
+  const started = new Promise<Worker>((resolve) => process.once('worker', resolve));
+  const errors: string[] = [];
+  const ignore = () => {};
+  await using broker = await Broker.start({
+    schemaRegistry: true,
+    settings: { 'advertised.listeners': `PLAINTEXT://127.0.0.1:${await freePort()}` },
+    logger: { debug: ignore, info: ignore, warn: ignore, error: (message) => errors.push(message) },
+  });
+  const registry = jsonClient(broker.schemaRegistryUrl);
+  assert.equal((await registry('POST', '/subjects/a/versions', SCHEMA)).status, 200);
+  await (await started).terminate();
+  await eventually('the registry responds', () => registry('GET', '/subjects').then(Boolean, () => false), {
+    timeoutMs: 10_000,
+  });
+  assert.deepEqual((await registry('GET', '/subjects')).body, ['a']);
+  assert.deepEqual(errors, ['The gateway stopped unexpectedly; restarting it']);
+});
+
+test('with a keystore both servers use HTTPS, and a port in use fails startup', async (t) => {
+  const directory = temporaryDirectory('gateway');
+  t.after(directory.remove);
+  const { key, certificate } = certificateFor('console');
+  const keyStore = join(directory.path, 'console.pem');
+  writeFileSync(keyStore, key + certificate);
+  const settings = { 'odradek.gateway.ssl.keystore.location': keyStore };
+  await using broker = await Broker.start({ console: true, schemaRegistry: true, settings });
+  for (const url of [
+    new URL('api/v1/session', broker.consoleUrl),
+    new URL('/subjects', broker.schemaRegistryUrl),
+  ]) {
+    assert.equal(url.protocol, 'https:');
+    const request = { url, path: url.pathname, method: 'GET', headers: {}, body: undefined };
+    const limits = { timeoutMs: 30_000, maxResponseBytes: 1_000 };
+    assert.equal((await sendHttpRequest({ ...request, ...limits, ca: testCa.certificate })).status, 200);
+  }
+  const port = Number(new URL(broker.consoleUrl).port);
+  await assert.rejects(Broker.start({ console: { port } }), {
+    code: 'LISTEN_FAILED',
+    message: `Cannot serve the console on 127.0.0.1:${port}: the port is in use; choose another one`,
+  });
+});
+
+test('invalid gateway settings fail startup', async () => {
+  for (const [name, value] of [
+    ['odradek.console.path.prefix', '/a"><b'],
+    ['odradek.console.path.prefix', '/kafka/'],
+    ['odradek.gateway.listener.name', 'MISSING'],
+  ] as const)
+    await assert.rejects(Broker.start({ console: true, settings: { [name]: value } }), {
+      code: 'CONFIG_INVALID',
+      message: new RegExp(name),
+    });
+});

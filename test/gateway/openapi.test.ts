@@ -1,0 +1,50 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Ajv2020 } from 'ajv/dist/2020.js';
+import { ROUTES } from '../../src/gateway/api/routes.ts';
+import { openApiDocument } from '../../src/gateway/http/openapi.ts';
+
+interface Operation {
+  operationId: string;
+  parameters: { name: string; in: string; required: boolean; schema: object }[];
+  requestBody?: { content: Record<string, { schema: object }> };
+  responses: { 200: { content: Record<string, { schema?: object }> } };
+}
+
+const text = JSON.stringify(openApiDocument(ROUTES, '/api/v1'));
+const operations = Object.entries<Record<string, Operation>>(JSON.parse(text).paths).flatMap(
+  ([path, methods]) => Object.values(methods).map((operation) => ({ path, ...operation })),
+);
+
+test('every route is described under a unique operation ID', () => {
+  const ids = operations.map(({ operationId }) => operationId);
+  assert.deepEqual(ids.toSorted(), [...ROUTES.map(({ id }) => id), 'getSession', 'signIn', 'signOut'].sort());
+  assert.equal(new Set(ids).size, ids.length);
+});
+
+test('the parameters in each path are declared and required', () => {
+  for (const { path, parameters } of operations) {
+    const declared = parameters.filter((parameter) => parameter.in === 'path' && parameter.required);
+    assert.deepEqual(
+      declared.map(({ name }) => `{${name}}`).sort(),
+      [...(path.match(/\{\w+\}/g) ?? [])].sort(),
+      path,
+    );
+  }
+});
+
+test('every schema is valid JSON Schema, and every reference resolves', () => {
+  const ajv = new Ajv2020();
+  for (const { operationId, parameters, requestBody, responses } of operations) {
+    const parts = [
+      ...parameters,
+      ...Object.values(requestBody?.content ?? {}),
+      ...Object.values(responses[200].content),
+    ];
+    for (const { schema = {} } of parts) assert.equal(ajv.validateSchema(schema), true, operationId);
+  }
+  assert.deepEqual(
+    new Set(text.match(/"\$ref":"[^"]*"/g)),
+    new Set(['"$ref":"#/components/responses/Error"']),
+  );
+});
