@@ -7,9 +7,10 @@ import {
   TransactionList,
 } from '../../src/gateway/api/transactions/model.ts';
 import { Broker } from '../../src/index.ts';
-import { ApiCalls } from '../harness/gateway/api-calls.ts';
+import { ApiCalls, startRestricted } from '../harness/gateway/api-calls.ts';
 import { startTestGateway } from '../harness/gateway/in-process.ts';
 import { OpenTransactions } from '../harness/gateway/open-transactions.ts';
+import { retryUntilPasses } from '../harness/wait.ts';
 
 const broker = await Broker.start({
   topics: ['orders', 'bills'],
@@ -77,4 +78,66 @@ test('only a transaction that no coordinator tracks is found and aborted as hang
   await api.ok(Empty, abort, hanging);
   assert.deepEqual(await find('olderThanMs=0'), []);
   await healthy.commit();
+});
+
+test('a caller to whom some transactional IDs are hidden cannot abort a transaction as hanging', async (t) => {
+  const { bootstrap, api: limited } = await startRestricted(
+    t,
+    ['bills'],
+    [
+      ['topic', '*', 'READ'],
+      ['cluster', 'kafka-cluster', 'ALTER'],
+    ],
+  );
+  const superUser = await startTestGateway({ bootstrap });
+  const owner = new OpenTransactions({ bootstrap: [bootstrap] });
+  const acls = new ApiCalls(superUser);
+  const grant = (permission: string, patternType: string, resourceName: string): Promise<unknown> => {
+    const subject = { principal: 'User:limited', host: '*', operation: 'DESCRIBE' };
+    const acl = { ...subject, permission, resourceType: 'TRANSACTIONAL_ID', patternType, resourceName };
+    return acls.ok(Empty, 'POST /acls', { acls: [acl] });
+  };
+  try {
+    const healthy = await owner.ongoing('pay-1', 'bills');
+    const request = { topic: 'bills', partition: 0, producerId: `${healthy.producerId}`, startOffset: '0' };
+    const abort = (expected: RegExp): Promise<void> =>
+      limited.fails(expected, 'POST /transactions/hanging/abort', request);
+    await abort(/^403 TRANSACTIONAL_ID_AUTH/);
+    await grant('ALLOW', 'LITERAL', '*');
+    await abort(/^409 .*not hanging/);
+    await grant('DENY', 'PREFIXED', 'pay-');
+    await abort(/^403 TRANSACTIONAL_ID_AUTH/);
+    await healthy.commit();
+  } finally {
+    await owner.close();
+    await superUser.close();
+  }
+});
+
+test('a transaction whose coordinator is offline cannot be aborted as hanging', async (t) => {
+  const cluster = await Broker.startCluster({
+    nodes: 3,
+    settings: {
+      'transaction.state.log.num.partitions': 1,
+      'transaction.state.log.replication.factor': 1,
+      'transaction.state.log.min.isr': 1,
+    },
+    topics: ['bills'],
+  });
+  const other = await startTestGateway({ bootstrap: cluster.bootstrapServers });
+  const owner = new OpenTransactions({ bootstrap: cluster.bootstrapServers.split(',') });
+  t.after(async () => {
+    await owner.close();
+    await other.close();
+    await cluster.close();
+  });
+  const calls = new ApiCalls(other);
+  const { producerId } = await owner.ongoing('stranded', 'bills');
+  const { coordinator } = await calls.ok(Transaction, 'GET /transactions/describe?transactionalId=stranded');
+  await cluster.nodes.find(({ nodeId }) => nodeId === coordinator)?.stop();
+  await retryUntilPasses(async () => {
+    assert.equal((await calls.ok(TransactionList, 'GET /transactions')).total, 0);
+  });
+  const request = { topic: 'bills', partition: 0, producerId: String(producerId), startOffset: '0' };
+  await calls.fails(/^503 COORDINATOR_NOT_AVAILABLE/, 'POST /transactions/hanging/abort', request);
 });

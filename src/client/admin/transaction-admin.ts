@@ -23,7 +23,7 @@ import { withRetries } from '../retry.ts';
 import { WRITE_TXN_MARKERS } from '../transaction-apis.ts';
 
 const LIST_TRANSACTIONS = defineCall(ListTransactionsRequest, ListTransactionsResponse);
-const DESCRIBE_TRANSACTIONS = defineCall(DescribeTransactionsRequest, DescribeTransactionsResponse);
+export const DESCRIBE_TRANSACTIONS = defineCall(DescribeTransactionsRequest, DescribeTransactionsResponse);
 const DESCRIBE_PRODUCERS = defineCall(DescribeProducersRequest, DescribeProducersResponse);
 
 /** The first ListTransactions version that filters by transactional ID pattern (KIP-1152). */

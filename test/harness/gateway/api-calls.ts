@@ -14,7 +14,7 @@ import { startTestGateway } from './in-process.ts';
 type Gateway = Awaited<ReturnType<typeof startTestGateway>>;
 type Grant = readonly [resource: keyof typeof RESOURCE_TYPES, name: string, operation: string];
 
-const RESOURCE_TYPES = { topic: 2, group: 3 } as const;
+const RESOURCE_TYPES = { topic: 2, group: 3, cluster: 4, transactionalId: 5 } as const;
 
 export class ApiCalls {
   readonly #gateway: Gateway;

@@ -7,6 +7,7 @@ import { type Caller, CLUSTER_TIMEOUT_MS } from '../../auth/caller.ts';
 import { ApiError, kafkaError } from '../../http/api-error.ts';
 import { jsonRoute, type Route } from '../../http/route.ts';
 import { Empty } from '../common.ts';
+import { withAllTransactionsVisible } from './coordinator-visibility.ts';
 import {
   AbortHangingRequest,
   AbortRequest,
@@ -82,7 +83,7 @@ export const TRANSACTION_ROUTES: readonly Route[] = [
     summary: 'Find open transactions that are unknown to their coordinator',
     description:
       'Requires Read on the searched topics. A transaction also appears to hang if the caller may not ' +
-      'describe its transactional ID.',
+      'describe its transactional ID or its coordinator is offline.',
     query: HangingQuery,
     response: HangingTransactions,
     handle: ({ caller, query }) => findHanging(caller, query.topic ?? [], query.olderThanMs),
@@ -93,7 +94,10 @@ export const TRANSACTION_ROUTES: readonly Route[] = [
     path: '/transactions/hanging/abort',
     tag,
     summary: 'Abort a hanging transaction on one partition',
-    description: 'Requires Alter on the cluster. Fails with 409 if a coordinator tracks the transaction.',
+    description:
+      'Fails with 409 if a coordinator tracks the transaction, and with 503 if a coordinator is offline. ' +
+      'Requires Alter on the cluster, Read on the topic, and Describe on all transactional IDs and on ' +
+      '`__transaction_state`.',
     body: AbortHangingRequest,
     response: Empty,
     handle: ({ caller, body }) => abortHanging(caller, body),
@@ -148,7 +152,10 @@ async function abortHanging(caller: Caller, request: AbortHangingRequest): Promi
     throw new ApiError(404, 'TRANSACTION_NOT_FOUND', message);
   };
   // Aborting one partition of a transaction that its coordinator later commits would break atomicity.
-  if ((await filterUntracked(transactions, [await findOpen()])).length === 0) {
+  const untracked = await withAllTransactionsVisible(caller, async () =>
+    filterUntracked(transactions, [await findOpen()]),
+  );
+  if (untracked.length === 0) {
     const message = 'The transaction is not hanging: its coordinator will commit or abort it';
     throw kafkaError(ErrorCode.INVALID_TXN_STATE, message);
   }

@@ -1,0 +1,62 @@
+/**
+ * ListTransactions silently omits the IDs that the caller may not describe and those whose coordinator is
+ * offline. Either makes a healthy transaction appear to hang, so both must be ruled out before aborting one.
+ */
+import { assert } from '../../../base/assert.ts';
+import { ErrorCode } from '../../../base/errors.ts';
+import { AclPattern, describeAcls } from '../../../client/admin/acls.ts';
+import { DESCRIBE_TRANSACTIONS } from '../../../client/admin/transaction-admin.ts';
+import { ClientError } from '../../../client/client-error.ts';
+import { resourceTypeByName } from '../../../security/acl/acl-names.ts';
+import type { Caller } from '../../auth/caller.ts';
+import { kafkaError } from '../../http/api-error.ts';
+
+const STATE_TOPIC = '__transaction_state';
+/** Stands for the transactional IDs, or their remainders after a prefix, that no ACL names. */
+const UNNAMED_ID = 'odradek-authorization-probe';
+const CANNOT_VERIFY = 'Cannot verify that the transaction is hanging';
+
+/**
+ * Runs `list`, and returns its result only if ListTransactions was complete during that time.
+ * @throws ApiError or ClientError
+ */
+export async function withAllTransactionsVisible<T>(caller: Caller, list: () => Promise<T>): Promise<T> {
+  await checkAllIdsAuthorized(caller);
+  const before = await coordinatorEpochs(caller);
+  const result = await list();
+  // The brokers are queried in turn, so a coordinator that moves can be missed by all of them.
+  if ((await coordinatorEpochs(caller)) === before) return result;
+  throw kafkaError(ErrorCode.COORDINATOR_NOT_AVAILABLE, `${CANNOT_VERIFY}: a coordinator has moved; retry`);
+}
+
+/** IDs that match the same ACLs are authorized alike, so one probe for each resource pattern covers all. */
+async function checkAllIdsAuthorized({ admin }: Caller): Promise<void> {
+  const resourceType = resourceTypeByName('TRANSACTIONAL_ID');
+  assert(resourceType !== null, 'TRANSACTIONAL_ID is a resource type');
+  const acls = await describeAcls(admin, { resourceType }).catch((error: unknown) => {
+    if (error instanceof ClientError && error.errorCode === ErrorCode.SECURITY_DISABLED) return [];
+    throw error;
+  });
+  const probes = acls.map(({ resourceName, patternType }) =>
+    patternType === AclPattern.PREFIXED ? resourceName + UNNAMED_ID : resourceName,
+  );
+  const transactionalIds = [...new Set([UNNAMED_ID, ...probes])];
+  // Any broker will do, because authorization precedes the check that it is the coordinator.
+  const { transactionStates } = await admin.request(DESCRIBE_TRANSACTIONS, () => ({ transactionalIds }));
+  const denied = ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
+  if (transactionStates.some(({ errorCode }) => errorCode === denied))
+    throw kafkaError(denied, `${CANNOT_VERIFY} without Describe on all transactional IDs`);
+}
+
+async function coordinatorEpochs({ admin }: Caller): Promise<string> {
+  const [topic] = await admin.describeTopics([STATE_TOPIC]);
+  if (topic === undefined || topic.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return '';
+  if (topic.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+    throw kafkaError(topic.errorCode, `${CANNOT_VERIFY} without Describe on topic ${STATE_TOPIC}`);
+  if (topic.errorCode !== ErrorCode.NONE || topic.partitions.some(({ leader }) => leader < 0))
+    throw kafkaError(
+      ErrorCode.COORDINATOR_NOT_AVAILABLE,
+      `${CANNOT_VERIFY} while ${STATE_TOPIC} has offline partitions`,
+    );
+  return topic.partitions.map(({ leaderEpoch }) => leaderEpoch).join();
+}
