@@ -129,6 +129,24 @@ test('all three schema formats are produced, decoded and searched as JSON', asyn
   await fixture.api.fails(/^404 /, path, request({ subject: 'missing', data: '{}' }));
 });
 
+test('binary keys that resemble schema IDs do not prevent the decoding of values', async () => {
+  await fixture.createTopic('binary-keys', 1);
+  const keyed = Array.from({ length: 150 }, (_, i) => ({ key: Buffer.from([0, 9, 9, 9, i, 1]), value: 'x' }));
+  const id = await register('binary-keys-value', 'AVRO', '"long"');
+  await fixture.write('binary-keys', [...keyed, { value: Buffer.from([0, 0, 0, 0, id, 84]) }]);
+  assert.deepEqual(valuesOf((await fixture.search('binary-keys', 'q=42')).matches), ['42']);
+});
+
+test('a failed schema lookup does not affect later requests', async () => {
+  await fixture.createTopic('late-schema', 1);
+  const nextId = (await register('late-schema-key', 'AVRO', '"float"')) + 1;
+  await fixture.write('late-schema', [{ value: Buffer.from([0, 0, 0, 0, nextId, 84]) }]);
+  for (let i = 0; i < 2; i++)
+    assert.match((await fixture.page('late-schema')).records[0]?.value?.error ?? '', /Cannot load schema/);
+  assert.equal(await register('late-schema-value', 'AVRO', '"int"'), nextId);
+  assert.deepEqual(valuesOf((await fixture.page('late-schema')).records), ['42']);
+});
+
 test('search and pages read every compression codec', async () => {
   await fixture.createTopic('codecs', 1);
   const codecs = ['none', 'gzip', 'snappy', 'lz4', 'zstd'];

@@ -3,7 +3,7 @@ import { isUtf8 } from 'node:buffer';
 import { schemaIdOf } from '../../../schema/serde.ts';
 import type { Format, Payload, RecordHeader, RecordQuery, TopicRecord } from './model.ts';
 import { fieldsOf, headersOf, type LogRecord, type RawHeader } from './read/log-record.ts';
-import type { SchemaLookup } from './schema-lookup.ts';
+import type { Part, SchemaLookup } from './schema-lookup.ts';
 
 export interface RenderLimits {
   /** Applies to the key and the value separately, and to all headers together. */
@@ -45,8 +45,8 @@ export class RecordRenderer {
       offset: String(record.offset),
       timestamp: String(record.timestampMs),
       timestampType: record.isLogAppendTime ? 'LogAppendTime' : 'CreateTime',
-      key: await this.#payload(fields.key(), this.#formats.keyFormat),
-      value: await this.#payload(fields.value(), this.#formats.valueFormat),
+      key: await this.#payload(fields.key(), 'key'),
+      value: await this.#payload(fields.value(), 'value'),
       ...this.#headers(headersOf(fields)),
       compression: COMPRESSION_NAMES[record.codec] ?? 'none',
       isTransactional: record.isTransactional,
@@ -54,8 +54,9 @@ export class RecordRenderer {
     };
   }
 
-  async #payload(bytes: Buffer | null, format: Format): Promise<Payload | null> {
+  async #payload(bytes: Buffer | null, part: Part): Promise<Payload | null> {
     if (bytes === null) return null;
+    const format = this.#formats[`${part}Format`];
     const { maxPayloadBytes } = this.#limits;
     if (format !== 'auto' && format !== 'schema') return renderBytes(bytes, format, maxPayloadBytes);
     const schemaId = schemaIdOf(bytes);
@@ -68,7 +69,7 @@ export class RecordRenderer {
           : 'No schema registry is configured';
       return { ...fallback, schemaId, error };
     }
-    await this.#schemas.load(schemaId);
+    await this.#schemas.load(schemaId, part);
     const decoded = this.#schemas.decode(schemaId, bytes);
     if ('error' in decoded)
       return { ...renderBytes(bytes, 'auto', maxPayloadBytes), schemaId, error: decoded.error };

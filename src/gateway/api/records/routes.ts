@@ -111,7 +111,8 @@ export const RECORD_ROUTES: readonly Route[] = [
     description:
       `Sends \`records\` events with up to ${MAX_EVENT_RECORDS} records, a \`status\` event every ` +
       `${HEARTBEAT_INTERVAL_MS / 1000} s, and an \`end\` event if the tail cannot continue. ` +
-      '`Last-Event-ID` resumes without gaps or duplicates. A slow client falls behind and loses nothing. ' +
+      '`Last-Event-ID` resumes without gaps or duplicates. A slow client falls behind, and misses ' +
+      'only the records that are deleted before it reaches them. ' +
       `A tail follows at most ${MAX_TAIL_PARTITIONS} partitions, including those added later. ${FILTERING} ` +
       `${TRUNCATION} ` +
       concurrency(MAX_TAILS),

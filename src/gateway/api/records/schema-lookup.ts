@@ -6,7 +6,12 @@ import { payloadOf, type SchemaSerde } from '../../../schema/serde.ts';
 
 export type Decoded = { readonly schema: ParsedSchema; readonly json: string } | { readonly error: string };
 
-/** After this many failed lookups, no more are sent until the failures expire. */
+export type Part = 'key' | 'value';
+
+/**
+ * After this many failed lookups, no more are sent until the failures expire. Keys and values are counted
+ * separately, because binary keys such as UUIDs often accompany values that have a schema.
+ */
 const MAX_FAILED_LOOKUPS = 100;
 const FAILURE_EXPIRY_MS = 30_000;
 
@@ -14,6 +19,7 @@ export class SchemaLookup {
   readonly #serde: SchemaSerde;
   readonly #clock: Clock;
   readonly #failures = new Map<number, string>();
+  #failureCounts = { key: 0, value: 0 };
   #failuresExpireAtMs = 0;
   /** Set if the registry is unreachable, in which case every other lookup would wait for a timeout too. */
   #outage: string | null = null;
@@ -24,14 +30,15 @@ export class SchemaLookup {
   }
 
   /** Must precede `decode`. Returns null if there is nothing to wait for. The promise fails only on a bug. */
-  load(schemaId: number): Promise<void> | null {
+  load(schemaId: number, part: Part): Promise<void> | null {
     if (this.#serde.cachedSchema(schemaId) !== undefined) return null;
     if (this.#clock.monotonicMs() >= this.#failuresExpireAtMs) {
       this.#failures.clear();
+      this.#failureCounts = { key: 0, value: 0 };
       this.#outage = null;
     }
-    const isFutile = this.#outage !== null || this.#failures.size >= MAX_FAILED_LOOKUPS;
-    return isFutile || this.#failures.has(schemaId) ? null : this.#request(schemaId);
+    const isFutile = this.#outage !== null || this.#failureCounts[part] >= MAX_FAILED_LOOKUPS;
+    return isFutile || this.#failures.has(schemaId) ? null : this.#request(schemaId, part);
   }
 
   /** @param bytes a key or value in the wire format */
@@ -49,13 +56,15 @@ export class SchemaLookup {
     }
   }
 
-  async #request(schemaId: number): Promise<void> {
+  async #request(schemaId: number, part: Part): Promise<void> {
     try {
-      await this.#serde.schemaById(schemaId);
+      // Unlike `schemaById`, this does not reuse the failures of earlier requests, which never expire.
+      await this.#serde.serializer({ id: schemaId });
     } catch (error) {
       if (!(error instanceof RegistryError || error instanceof SchemaError)) throw error;
       if (this.#failures.size === 0) this.#failuresExpireAtMs = this.#clock.monotonicMs() + FAILURE_EXPIRY_MS;
       this.#failures.set(schemaId, error.message);
+      this.#failureCounts[part]++;
       if (error instanceof RegistryError && error.status >= 500) this.#outage = error.message;
     }
   }

@@ -6,7 +6,7 @@ import type { RecordBlock } from '../../../../records/reader.ts';
 import type { RecordCursor } from '../../../../records/record-cursor.ts';
 import type { Format, TailQuery } from '../model.ts';
 import { headersOf } from '../read/log-record.ts';
-import type { SchemaLookup } from '../schema-lookup.ts';
+import type { Part, SchemaLookup } from '../schema-lookup.ts';
 import { Pattern } from './pattern.ts';
 
 export type FilterQuery = Pick<TailQuery, 'q' | 'match' | 'in'> & {
@@ -65,8 +65,8 @@ export class RecordFilter {
 
   /** Must precede `matches`. Returns null if there is nothing to wait for. */
   loadSchemas(record: RecordCursor): Promise<void> | null {
-    const key = this.#load(this.#keySchemaId(record));
-    const value = this.#load(this.#valueSchemaId(record));
+    const key = this.#load(this.#keySchemaId(record), 'key');
+    const value = this.#load(this.#valueSchemaId(record), 'value');
     return key === null || value === null ? (key ?? value) : Promise.all([key, value]).then(() => undefined);
   }
 
@@ -96,8 +96,8 @@ export class RecordFilter {
     return false;
   }
 
-  #load(schemaId: number): Promise<void> | null {
-    return schemaId > 0 ? (this.#schemas?.load(schemaId) ?? null) : null;
+  #load(schemaId: number, part: Part): Promise<void> | null {
+    return schemaId > 0 ? (this.#schemas?.load(schemaId, part) ?? null) : null;
   }
 
   #keySchemaId({ buffer, keyStart, keyEnd }: RecordCursor): number {
