@@ -18,7 +18,7 @@ import {
   TopicParams,
 } from './model.ts';
 import { checkAnySucceeded, createBestEffortAdmin, toProblem } from './partial-results.ts';
-import { waitForTopic } from './propagation.ts';
+import { waitForTopic } from '../propagation.ts';
 import { describeTopic, requireTopic, selectPartitions } from './topic-state.ts';
 
 /** The controller commits the elections of one request as one batch of limited size. */

@@ -15,7 +15,7 @@ import {
   TopicParams,
 } from './model.ts';
 import { checkAnySucceeded, createBestEffortAdmin, parseInt64 } from './partial-results.ts';
-import { waitForTopic } from './propagation.ts';
+import { waitForTopic } from '../propagation.ts';
 import { REPLICA_ROUTES, toPartitionResults } from './replica-routes.ts';
 import { alterTopicConfigs, configDefinitions, describeTopicConfigs } from './topic-configs.ts';
 import { describeTopic, listTopics, requireTopic, selectPartitions } from './topic-state.ts';

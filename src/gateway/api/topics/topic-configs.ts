@@ -14,7 +14,7 @@ import type { Caller } from '../../auth/caller.ts';
 import { ApiError, kafkaError } from '../../http/api-error.ts';
 import type { ConfigChanges, ConfigDefinitions, TopicConfig } from './model.ts';
 import { checkAnySucceeded, createBestEffortAdmin } from './partial-results.ts';
-import { waitForBrokers } from './propagation.ts';
+import { waitForBrokers } from '../propagation.ts';
 
 type BrokerValues = ReadonlyMap<string, string | null>;
 
