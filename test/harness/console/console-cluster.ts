@@ -105,7 +105,7 @@ export async function startConsole(scope: Scope, args: readonly string[]): Promi
   return baseUrl(await loggedEvent(launch(scope, ['console', '--port', '0', ...args]), 'gateway.ready'));
 }
 
-function launch(scope: Scope, args: readonly string[]): BrokerProcess {
+export function launch(scope: Scope, args: readonly string[]): BrokerProcess {
   const child = new BrokerProcess({
     name: `odradek ${args[0]}`,
     command: process.execPath,
@@ -118,7 +118,7 @@ function launch(scope: Scope, args: readonly string[]): BrokerProcess {
   return child;
 }
 
-async function loggedEvent(child: BrokerProcess, event: string): Promise<LogFields> {
+export async function loggedEvent(child: BrokerProcess, event: string): Promise<LogFields> {
   const find = (): string | undefined => child.lines.find((line) => eventOf(line) === event);
   await eventually(`${event} is logged`, () => find() ?? !child.running, { timeoutMs: START_TIMEOUT_MS });
   const line = find();
