@@ -180,6 +180,7 @@ export type LogEvent =
   | 'registry.request_failed'
   | 'registry.topic_created'
   | 'registry.unavailable'
+  | 'registry.waiting_for_brokers'
   | 'replica.alter_partition_failed'
   | 'replica.corrupt'
   | 'replica.corruption_marker_delete_failed'

@@ -1,6 +1,6 @@
 /** Encodes and decodes keys and values in Confluent's wire format: a zero byte, a schema ID, a payload. */
 import { type ParsedSchema, SchemaError, type SchemaReference, type SchemaType } from './format.ts';
-import { parseSchema } from './parse-schema.ts';
+import { parseStoredSchema } from './parse-schema.ts';
 import { type RegistryClient, RegistryError, type Schema, type VersionSelector } from './registry-client.ts';
 
 const MAGIC_BYTE = 0;
@@ -111,7 +111,10 @@ export class SchemaSerde {
     } else {
       const registered = await this.#registry.version(selector.subject, selector.version);
       schemaId = registered.id;
-      schema = this.cachedSchema(schemaId) ?? this.#cache(schemaId, await this.#parse(registered));
+      const context = contextPrefixOf(registered.subject);
+      // Each context has its own IDs, and the cache holds those of the default context.
+      if (context !== '') schema = (await this.#parse(registered, context)).parsed;
+      else schema = this.cachedSchema(schemaId) ?? this.#cache(schemaId, await this.#parse(registered));
     }
     const header = Buffer.alloc(HEADER_BYTES, MAGIC_BYTE);
     header.writeInt32BE(schemaId, 1);
@@ -127,10 +130,10 @@ export class SchemaSerde {
     }
   }
 
-  async #parse({ schemaType, schema: text, references }: Schema): Promise<LoadedSchema> {
-    const dependencies = await resolveReferences(this.#registry, references);
+  async #parse({ schemaType, schema: text, references }: Schema, context = ''): Promise<LoadedSchema> {
+    const dependencies = await resolveReferences(this.#registry, references, context);
     const textLength = [...dependencies.values()].reduce((sum, { length }) => sum + length, text.length);
-    return { parsed: parseSchema(schemaType, { text, dependencies }), textLength };
+    return { parsed: parseStoredSchema(schemaType, { text, dependencies }), textLength };
   }
 
   #cache(id: number, schema: LoadedSchema): ParsedSchema {
@@ -159,29 +162,39 @@ export function payloadOf(bytes: Buffer): Buffer {
   return bytes.subarray(HEADER_BYTES);
 }
 
-/** Fetches references transitively and returns them in the form of `SchemaSource.dependencies`. */
+/** Returns the `:.name:` that starts a subject in a context, or else the empty string. */
+function contextPrefixOf(subject: string): string {
+  return /^:\.[^:]*:/.exec(subject)?.[0] ?? '';
+}
+
+/**
+ * Fetches references transitively and returns them in the form of `SchemaSource.dependencies`. An unqualified
+ * subject is in the context of the schema that references it.
+ */
 async function resolveReferences(
   registry: RegistryClient,
   references: readonly SchemaReference[],
+  rootContext: string,
 ): Promise<Map<string, string>> {
   const dependencies = new Map<string, string>();
   const visited = new Set<string>();
   let textLength = 0;
-  const visit = async ({ name, subject, version }: SchemaReference): Promise<void> => {
+  const visit = async ({ name, subject, version }: SchemaReference, context: string): Promise<void> => {
     if (visited.has(name)) return;
     visited.add(name);
     if (visited.size > MAX_REFERENCES)
       throw new SchemaError('SCHEMA_INVALID', `The schema has more than ${MAX_REFERENCES} references`);
+    const qualified = contextPrefixOf(subject) === '' ? context + subject : subject;
     // Records outlive the soft deletion of their schema and of its references.
-    const referenced = await registry.version(subject, version, { deleted: true });
+    const referenced = await registry.version(qualified, version, { deleted: true });
     textLength += referenced.schema.length;
     if (textLength > MAX_REFERENCED_TEXT_LENGTH) {
       const message = `The schema's references are longer than ${MAX_REFERENCED_TEXT_LENGTH} characters`;
       throw new SchemaError('SCHEMA_INVALID', message);
     }
-    for (const reference of referenced.references) await visit(reference);
+    for (const reference of referenced.references) await visit(reference, contextPrefixOf(qualified));
     dependencies.set(name, referenced.schema);
   };
-  for (const reference of references) await visit(reference);
+  for (const reference of references) await visit(reference, rootContext);
   return dependencies;
 }

@@ -18,6 +18,7 @@ const broker = await Broker.start({
     existing: { configs: COMPACTED },
     spellings: { configs: COMPACTED },
     purged: { configs: COMPACTED },
+    legacy: { configs: COMPACTED },
     small: { configs: { ...COMPACTED, 'max.message.bytes': '2000' } },
     partitioned: { partitions: 2, configs: COMPACTED },
     expiring: {},
@@ -225,4 +226,30 @@ test('lookups by ID outlive the cluster, and closing ends the requests that wait
   assert.equal((await registry.api.ok('GET /schemas/ids/1')).schema, A);
   await registry.close();
   assert.deepEqual(await Promise.all(waiting), [50001, 50001]);
+});
+
+test('a legacy schema stays usable, but a new one like it needs validateNewSchemas=false', async (t) => {
+  const field = { name: 'a', type: 'string', default: null };
+  const legacy = JSON.stringify({ type: 'record', name: 'R', namespace: 'my-app', fields: [field] });
+  await append('legacy', [schemaRow('old', 1, { id: 1, schema: legacy })]);
+  const { api } = open(t, 'legacy');
+  assert.equal((await api.ok('GET /schemas/ids/1?format=resolved')).schema, legacy);
+  assert.equal((await api.ok('POST /subjects/old?normalize=true', { schema: legacy })).id, 1);
+  assert.equal((await api.register('old', legacy)).id, 1);
+  assert.equal((await api.register('old', avroRecord('R', 'a?'))).version, 2);
+  assert.equal(await api.code('POST /subjects/new/versions', { schema: legacy }), 42201);
+  assert.equal(await api.code('POST /compatibility/subjects/new/versions', { schema: legacy }), 42201);
+  await api.ok('PUT /config/new', { validateNewSchemas: false });
+  assert.equal((await api.register('new', legacy)).id, 1);
+  await api.ok('PUT /mode/imported', { mode: 'IMPORT' });
+  assert.equal((await api.register('imported', legacy, { id: 9 })).id, 9);
+});
+
+test('the topic is not created with fewer replicas than the offsets topic needs', async (t) => {
+  const first = await Broker.start({ settings: { 'offsets.topic.replication.factor': '3' } });
+  t.after(() => first.close());
+  const { admin, logs } = startTestRegistry(t, first.bootstrapServers);
+  await eventually('the registry reports its decision', () => logs.length > 0, WAIT);
+  assert.equal(logs[0]?.fields['event'], 'registry.waiting_for_brokers');
+  assert.deepEqual(await admin.describeTopics(null), []);
 });

@@ -3,7 +3,7 @@ import { after, test } from 'node:test';
 import { httpRegistryTransport } from '../../src/gateway/http-registry-transport.ts';
 import { Broker } from '../../src/index.ts';
 import type { SchemaReference } from '../../src/schema/format.ts';
-import { RegistryClient } from '../../src/schema/registry-client.ts';
+import { RegistryClient, type Schema } from '../../src/schema/registry-client.ts';
 import { schemaIdOf, SchemaSerde } from '../../src/schema/serde.ts';
 import { startTestGateway } from '../harness/gateway/in-process.ts';
 
@@ -59,4 +59,30 @@ test('a subject that a URL cannot express does not select the global setting', a
   for (const subject of ['', '.', '..'])
     await assert.rejects(registry.setCompatibility(subject, 'NONE'), { status: 422 });
   assert.equal((await registry.compatibility(null)).value, 'BACKWARD');
+});
+
+test('a schema that only an older registry accepts still encodes and decodes', async () => {
+  await registry.request('PUT', '/config/legacy', { validateNewSchemas: false });
+  const schema = '{"type":"record","name":"R","fields":[{"name":"a","type":"string","default":null}]}';
+  await registry.register('legacy', { schemaType: 'AVRO', schema, references: [] });
+  const bytes = (await new SchemaSerde(registry).serializer({ subject: 'legacy' })).serialize('{"a":"x"}');
+  assert.equal((await new SchemaSerde(registry).deserialize(bytes)).json, '{"a":"x"}');
+});
+
+test("a subject in a context uses that context's IDs and references", async () => {
+  await register('F', 'int');
+  const avro = (name: string, type: string, references: SchemaReference[] = []): Schema => {
+    const schema = JSON.stringify({ type: 'record', name, fields: [{ name: 'g', type }] });
+    return { schemaType: 'AVRO', schema, references };
+  };
+  await registry.register(':.c:F/%', avro('F', 'string'));
+  await registry.register(':.c:G', avro('G', 'F', [{ name: 'F', subject: 'F/%', version: 1 }]));
+  const serde = new SchemaSerde(registry);
+  const nested = await serde.serializer({ subject: ':.c:G' });
+  assert.equal(nested.serialize('{"g":{"g":"x"}}').toString('hex'), '00000000020278');
+  const cached = await serde.schemaById(1);
+  const plain = await serde.serializer({ subject: ':.c:F/%' });
+  assert.equal(plain.serialize('{"g":"x"}').toString('hex'), '00000000010278');
+  assert.equal(serde.cachedSchema(1), cached);
+  assert.equal(serde.cachedSchema(2), undefined);
 });

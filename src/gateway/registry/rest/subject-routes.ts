@@ -2,7 +2,7 @@
 import { isRegistryError, registryError, subjectNotFound, versionNotFound } from '../errors.ts';
 import { incompatibilities } from '../state/compatibility.ts';
 import { deleteSubject, deleteVersion } from '../state/deletion.ts';
-import { canonicalize, lookUpSchema } from '../state/lookup.ts';
+import { canonicalize, lookUpSchema, validateAsNew } from '../state/lookup.ts';
 import { register } from '../state/registration.ts';
 import { LATEST, type RegistryState, type StoredVersion } from '../state/registry-state.ts';
 import {
@@ -137,12 +137,9 @@ async function testCompatibility(call: Call): Promise<object> {
   if (versions.length === 0 && version !== null && version !== LATEST) throw versionNotFound(version);
   const verbose = call.flag('verbose');
   try {
-    const messages = incompatibilities(
-      state,
-      call.parser,
-      canonicalize(state, call.parser, request),
-      versions,
-    );
+    const candidate = canonicalize(state, call.parser, request);
+    validateAsNew(state, call.parser, candidate);
+    const messages = incompatibilities(state, call.parser, candidate, versions);
     return { is_compatible: messages.length === 0, messages: verbose ? messages : undefined };
   } catch (error) {
     if (!verbose || !isRegistryError(error, 'INVALID_SCHEMA')) throw error;

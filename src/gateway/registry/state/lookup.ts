@@ -21,10 +21,15 @@ export interface SchemaRequest extends SubjectSchema {
 /** A requested schema in the form in which it would be stored. */
 export interface Candidate extends SubjectSchema {
   readonly parsed: ParsedSchema;
+  /** The text before canonicalization. */
+  readonly sentText: string;
   readonly isNormalized: boolean;
 }
 
-/** @throws RegistryError if the schema is invalid */
+/**
+ * Accepts whatever may already be stored, so that it can be found. See `validateAsNew`.
+ * @throws RegistryError if the schema is invalid
+ */
 export function canonicalize(state: RegistryState, parser: SchemaParser, request: SchemaRequest): Candidate {
   const { subject, schemaType, metadata, ruleSet } = request;
   if (request.schema.trim() === '') throw invalidSchema('the schema is empty');
@@ -41,7 +46,14 @@ export function canonicalize(state: RegistryState, parser: SchemaParser, request
   const schema = isNormalized ? checked(() => parsed.normalizedText()) : parsed.canonicalText;
   // The order of Avro references matters, because each may use the types of those before it.
   const ordered = isNormalized && schemaType !== 'AVRO' ? sortReferences(references) : references;
-  return { subject, schemaType, schema, references: ordered, metadata, ruleSet, parsed, isNormalized };
+  const content = { schemaType, schema, references: ordered, metadata, ruleSet };
+  return { ...content, subject, parsed, sentText: request.schema, isNormalized };
+}
+
+/** @throws RegistryError for a mistake that is tolerated only in stored and imported schemas */
+export function validateAsNew(state: RegistryState, parser: SchemaParser, candidate: Candidate): void {
+  if (state.effectiveConfig(candidate.subject).validateNewSchemas === false) return;
+  parser.parse(state, { ...candidate, schema: candidate.sentText }, true);
 }
 
 /** Applies the config's defaults and overrides, and inherits omitted parts from the latest version. */

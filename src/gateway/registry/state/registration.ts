@@ -1,9 +1,17 @@
 /** Decides the ID and version of a schema that is registered or imported. */
+import { MAX_SCHEMA_BYTES } from '../../../schema/format.ts';
 import { registryError } from '../errors.ts';
 import { incompatibilities } from './compatibility.ts';
 import { guidOf, isSameContent } from './content.ts';
 import { pinnedVersion, withPinnedVersion } from './contract.ts';
-import { type Candidate, canonicalize, findMatch, inheritContract, type SchemaRequest } from './lookup.ts';
+import {
+  type Candidate,
+  canonicalize,
+  findMatch,
+  inheritContract,
+  type SchemaRequest,
+  validateAsNew,
+} from './lookup.ts';
 import { encodeRecord, schemaKey, schemaRecord, type SchemaVersion, TENANT } from './records.ts';
 import { type Decision, LATEST, type RegistryState } from './registry-state.ts';
 import { invalidSchema, missingReference, type SchemaParser } from './schema-parser.ts';
@@ -61,6 +69,9 @@ export function register(
       : importVersion(state, parser, sent, { id, version: version === LATEST ? next : (version ?? next) });
   if (entry.id > MAX_INT32 || entry.version > MAX_INT32)
     throw registryError('OPERATION_NOT_PERMITTED', `No schema ID or version is left for subject ${subject}`);
+  // A longer text could be stored, but never parsed again.
+  if (Buffer.byteLength(entry.schema) > MAX_SCHEMA_BYTES)
+    throw registryError('SCHEMA_TOO_LARGE', `The canonical schema is larger than ${MAX_SCHEMA_BYTES} bytes`);
   return store(state, entry);
 }
 
@@ -72,6 +83,7 @@ function evolve(
 ): SchemaVersion {
   const { subject } = candidate;
   const context = contextOf(subject);
+  validateAsNew(state, parser, candidate);
   if (version !== undefined && version !== LATEST && version !== next)
     throw invalidSchema(`the next version of subject '${subject}' is ${next}, not ${version}`);
   for (const reference of candidate.references) {

@@ -1,6 +1,6 @@
 /** Resolves a schema's references against the registry's state, and parses it. */
 import { MAX_SCHEMA_BYTES, type ParsedSchema, SchemaError } from '../../../schema/format.ts';
-import { parseSchema } from '../../../schema/parse-schema.ts';
+import { parseSchema, parseStoredSchema } from '../../../schema/parse-schema.ts';
 import { isRegistryError, registryError } from '../errors.ts';
 import type { SchemaContent } from './content.ts';
 import { LATEST, type RegistryState, type StoredVersion } from './registry-state.ts';
@@ -76,16 +76,20 @@ export class SchemaParser {
   /** Spares each lookup from parsing every version of its subject. */
   readonly #texts = new WeakMap<StoredVersion, Partial<Record<TextForm, string | null>>>();
 
-  /** @throws RegistryError if the schema is invalid */
-  parse(state: RegistryState, source: SubjectSchema): ParsedSchema {
+  /**
+   * @param isNew also rejects the mistakes that older registries accepted
+   * @throws RegistryError if the schema is invalid
+   */
+  parse(state: RegistryState, source: SubjectSchema, isNew = false): ParsedSchema {
     const dependencies = [...resolveReferences(state, source)].map(
       ([name, { schema }]) => [name, schema] as const,
     );
-    const key = JSON.stringify([source.schemaType, source.schema, dependencies]);
+    const key = JSON.stringify([isNew, source.schemaType, source.schema, dependencies]);
     let parsed = this.#cache.get(key);
     if (parsed === undefined) {
       const text = source.schema;
-      parsed = checked(() => parseSchema(source.schemaType, { text, dependencies: new Map(dependencies) }));
+      const parse = isNew ? parseSchema : parseStoredSchema;
+      parsed = checked(() => parse(source.schemaType, { text, dependencies: new Map(dependencies) }));
       this.#cachedLength += key.length;
     }
     this.#cache.delete(key);

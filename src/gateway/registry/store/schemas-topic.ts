@@ -3,6 +3,7 @@ import { ErrorCode } from '../../../base/errors.ts';
 import type { Logger } from '../../../base/logger.ts';
 import { Admin } from '../../../client/admin/admin.ts';
 import { describeBrokers } from '../../../client/admin/cluster-description.ts';
+import { describeConfigs, ResourceType } from '../../../client/admin/configs.ts';
 import { describeQuorum } from '../../../client/admin/quorum-admin.ts';
 import { ClientError, responseError } from '../../../client/client-error.ts';
 import type { TopicInfo } from '../../../client/metadata-cache.ts';
@@ -13,6 +14,8 @@ import type { RegistryOptions } from '../service.ts';
 const REPLICATION_FACTOR = 3;
 /** How long to wait for brokers that may still be starting before settling for fewer replicas. */
 const BROKER_WAIT_MS = 15_000;
+/** States how many brokers the operator expects, even before they have registered. */
+const OFFSETS_REPLICATION = 'offsets.topic.replication.factor';
 const ADMIN_TIMEOUT_MS = 5_000;
 /** Leaves room for a schema of the maximum size after JSON escaping. */
 const MAX_MESSAGE_BYTES = 8 * 1024 * 1024;
@@ -23,6 +26,7 @@ export class SchemasTopic {
   readonly #clock: Clock;
   readonly #logger: Logger;
   #brokerDeadlineMs: number | null = null;
+  #hasLoggedWait = false;
 
   constructor({ ports, clientOptions, topic, logger }: RegistryOptions) {
     this.#name = topic;
@@ -78,14 +82,35 @@ export class SchemasTopic {
 
   async #chooseReplicationFactor(): Promise<number> {
     const brokers = await describeBrokers(this.#admin);
-    const active = brokers.filter(({ isFenced }) => !isFenced).length;
-    if (active >= REPLICATION_FACTOR) return REPLICATION_FACTOR;
+    const active = brokers.filter(({ isFenced }) => !isFenced);
+    if (active.length >= REPLICATION_FACTOR) return REPLICATION_FACTOR;
+    if (active[0] === undefined) throw this.#waitingForBrokers();
+    const required = Math.min(REPLICATION_FACTOR, await this.#offsetsReplicationFactor(active[0].nodeId));
+    if (brokers.length < required) {
+      const reason = `${OFFSETS_REPLICATION} requires ${required} brokers, but the cluster has ${brokers.length}`;
+      if (!this.#hasLoggedWait)
+        this.#logger.info('Waiting for brokers before creating the schemas topic', {
+          event: 'registry.waiting_for_brokers',
+          topic: this.#name,
+          reason,
+        });
+      this.#hasLoggedWait = true;
+      throw this.#waitingForBrokers(reason);
+    }
     this.#brokerDeadlineMs ??= this.#clock.monotonicMs() + BROKER_WAIT_MS;
     const isWaitOver = this.#clock.monotonicMs() >= this.#brokerDeadlineMs;
     // A broker that has not registered yet is visible only if it is also a voter.
-    if (active === 0 || (!isWaitOver && active < Math.max(brokers.length, await this.#countVoters())))
+    if (!isWaitOver && active.length < Math.max(brokers.length, await this.#countVoters()))
       throw this.#waitingForBrokers();
     return Math.min(REPLICATION_FACTOR, brokers.length);
+  }
+
+  /** Returns 0 if the broker does not describe its configs to this client. */
+  async #offsetsReplicationFactor(brokerId: number): Promise<number> {
+    const broker = { type: ResourceType.BROKER, name: String(brokerId) };
+    const [result] = await describeConfigs(this.#admin, [broker], [OFFSETS_REPLICATION]);
+    if (result?.error?.retriable) throw result.error;
+    return Number(result?.configs.find(({ name }) => name === OFFSETS_REPLICATION)?.value ?? 0);
   }
 
   /** Returns 0 if the cluster does not describe its quorum to this client. */
@@ -99,11 +124,7 @@ export class SchemasTopic {
     }
   }
 
-  #waitingForBrokers(): ClientError {
-    return responseError(
-      `create topic ${this.#name}`,
-      ErrorCode.NOT_ENOUGH_REPLICAS,
-      'waiting for brokers to start',
-    );
+  #waitingForBrokers(reason = 'waiting for brokers to start'): ClientError {
+    return responseError(`create topic ${this.#name}`, ErrorCode.NOT_ENOUGH_REPLICAS, reason);
   }
 }
