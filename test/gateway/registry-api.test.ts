@@ -74,8 +74,8 @@ test('invalid requests get the error codes that Confluent returns', async (t) =>
     [40403, 'POST /subjects/a', { schema: V2 }],
     [40408, 'GET /config/a'],
     [40409, 'GET /mode/a'],
-    [40901, 'POST /subjects/a/versions', { schema: BREAKING }],
-    [40901, 'POST /subjects/a/versions', { schema: '{}', schemaType: 'JSON' }],
+    [409, 'POST /subjects/a/versions', { schema: BREAKING }],
+    [409, 'POST /subjects/a/versions', { schema: '{}', schemaType: 'JSON' }],
     [42201, 'POST /subjects/a/versions', { schema: '{"type":"nothing"}' }],
     [42201, 'POST /subjects/a/versions', { schema: V1, schemaType: 'THRIFT' }],
     [42201, 'POST /subjects/a/versions', { schema: V2, version: 5 }],
@@ -175,7 +175,7 @@ test('each compatibility level checks its own directions and versions', async (t
   });
   const verbose = await api.ok('POST /compatibility/subjects/s/versions/1?verbose=true', body);
   assert.match(String(verbose['messages']), /oldSchemaVersion: 1/);
-  assert.equal(await api.code('POST /subjects/s/versions', body), 40901);
+  assert.equal(await api.code('POST /subjects/s/versions', body), 409);
   assert.equal(await api.code('POST /subjects/s/versions?force=true', body), 0);
   await api.ok('DELETE /subjects/s/versions/1');
   assert.deepEqual(await accepted('s', 'FULL_TRANSITIVE'), ['optional']);
@@ -223,6 +223,13 @@ test('Protobuf schemas can be sent and requested as serialized descriptors', asy
   const { schema } = await api.ok(`GET /schemas/ids/${id}?format=serialized`);
   assert.match(schema, /^[\w+/]+=*$/);
   assert.equal((await api.ok('POST /subjects/p', { schemaType: 'PROTOBUF', schema })).id, id);
+
+  const relative = 'syntax = "proto3"; package shop; message C {} message O { C c = 1; }';
+  const nested = await api.register('nested', relative, { schemaType: 'PROTOBUF' });
+  const descriptor = await api.ok(`GET /schemas/ids/${nested.id}?format=serialized`);
+  const body = { schemaType: 'PROTOBUF', schema: descriptor.schema };
+  assert.equal((await api.ok('POST /subjects/nested', body)).id, nested.id);
+  assert.equal((await api.ok('POST /subjects/nested/versions', body)).id, nested.id);
 });
 
 test('a version must be soft-deleted before it is deleted permanently', async (t) => {
@@ -344,7 +351,7 @@ test('metadata and rules are part of a schema and are inherited by the next vers
   assert.equal((await api.ok('POST /subjects/a', { schema: V2 })).id, second.id);
   assert.equal((await api.register('a', V2)).id, second.id);
 
-  assert.equal(await api.code('POST /subjects/a/versions', { schema: BREAKING }), 40901);
+  assert.equal(await api.code('POST /subjects/a/versions', { schema: BREAKING }), 409);
   await api.register('a', BREAKING, { metadata: { properties: { major: '2' } }, ruleSet: {} });
   assert.equal((await api.ok('GET /subjects/a/metadata?key=major&value=1')).version, 2);
   assert.equal((await api.ok<unknown[]>('GET /schemas?ruleType=CEL')).length, 2);

@@ -119,7 +119,7 @@ test('an existing topic loads, whatever wrote it, and invalid records are skippe
   assert.equal((await api.register('legacy', A)).id, 1);
   assert.equal(await api.code('GET /schemas/ids/4?format=resolved'), 42201);
   assert.equal((await api.ok('GET /schemas/ids/5')).schema, '{');
-  assert.equal(await api.code('POST /subjects/unparsable/versions', { schema: A }), 40901);
+  assert.equal(await api.code('POST /subjects/unparsable/versions', { schema: A }), 409);
   assert.equal((await api.register('new', avroRecord('New'))).id, 41);
 });
 

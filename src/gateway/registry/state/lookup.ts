@@ -13,6 +13,9 @@ import {
 import { isImporting } from './settings.ts';
 import { contextOf, qualify } from './subjects.ts';
 
+/** A Protobuf schema that is sent as a descriptor. */
+const BASE64 = /^\s*[A-Za-z\d+/]+={0,2}\s*$/;
+
 export interface SchemaRequest extends SubjectSchema {
   /** If false, the subject's config decides. */
   readonly normalize: boolean;
@@ -82,13 +85,18 @@ export function findMatch(
     (entry) => entry.schema === schema && isSameJson(entry.references, references),
   );
   if (identical !== undefined) return identical;
+  const isDescriptor = candidate.schemaType === 'PROTOBUF' && BASE64.test(candidate.sentText);
+  const descriptor = isDescriptor ? candidate.parsed.formattedText('serialized') : null;
   // Another registry may have stored a different spelling, so compare both in this registry's form.
   return comparable.findLast((entry) => {
     // Avro serializers send the schema with its references inlined.
     if (entry.schemaType === 'AVRO' && references.length === 0 && entry.references.length > 0)
       return parser.textOf(state, entry, 'resolved') === candidate.parsed.canonicalText;
-    if (!isNormalized)
-      return isSameJson(entry.references, references) && parser.textOf(state, entry, 'canonical') === schema;
+    // A descriptor has fully qualified type names, so it does not print as the text that it came from.
+    const hasSameReferences = isSameJson(entry.references, references);
+    if (descriptor !== null && hasSameReferences && parser.textOf(state, entry, 'serialized') === descriptor)
+      return true;
+    if (!isNormalized) return hasSameReferences && parser.textOf(state, entry, 'canonical') === schema;
     return (
       isSameJson(sortReferences(entry.references), sortReferences(references)) &&
       parser.textOf(state, entry, 'normalized') === schema

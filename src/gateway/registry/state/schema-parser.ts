@@ -67,7 +67,7 @@ export function missingReference(subject: string, version: number): Error {
 }
 
 /** The forms of a stored schema that a lookup compares against. */
-export type TextForm = 'canonical' | 'normalized' | 'resolved';
+export type TextForm = 'canonical' | 'normalized' | 'resolved' | 'serialized';
 
 export class SchemaParser {
   /** Keyed by the complete source, so an entry is never stale. The least recently used entry is first. */
