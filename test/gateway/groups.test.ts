@@ -13,7 +13,11 @@ import { retryUntilPasses } from '../harness/wait.ts';
 const cluster = await Broker.startCluster({
   nodes: 3,
   topics: { orders: { partitions: 2 }, payments: { partitions: 1 } },
-  settings: { 'offsets.topic.num.partitions': 3, 'share.coordinator.state.topic.num.partitions': 1 },
+  settings: {
+    'offsets.topic.num.partitions': 3,
+    'share.coordinator.state.topic.num.partitions': 1,
+    'share.coordinator.state.topic.replication.factor': 3,
+  },
 });
 const gateway = await startTestGateway({ bootstrap: cluster.bootstrapServers });
 const api = new ApiCalls(gateway);
@@ -242,6 +246,48 @@ test('a user sees only the groups and the topics that the ACLs allow', async (t)
     results.map(({ error }) => error?.code),
     [undefined, 'TOPIC_AUTHORIZATION_FAILED'],
   );
+});
+
+test('an offline share coordinator blocks neither other groups nor topics', async (t) => {
+  const degraded = await Broker.startCluster({
+    nodes: 3,
+    topics: ['jobs'],
+    settings: {
+      'offsets.topic.num.partitions': 1,
+      'share.coordinator.state.topic.num.partitions': 1,
+      'share.coordinator.state.topic.replication.factor': 1,
+    },
+  });
+  const other = await startTestGateway({ bootstrap: degraded.bootstrapServers });
+  const owner = new GroupMembers(degraded.bootstrapServers);
+  const abandon = new AbortController();
+  t.after(async () => {
+    abandon.abort();
+    await owner.close();
+    await other.close();
+    await degraded.close();
+  });
+  const calls = new ApiCalls(other);
+  await owner.commit('classic', 'jobs', [0]);
+  await owner.commit('share', 'jobs', [0], true);
+  const { partitions } = await calls.ok(TopicDetail, 'GET /topics/__share_group_state');
+  await degraded.nodes.find(({ nodeId }) => nodeId === partitions[0]?.replicas[0])?.stop();
+  await retryUntilPasses(async () => {
+    assert.equal((await calls.ok(GroupDetail, on('classic', 'GET /group'))).lag, '0');
+  });
+
+  let answered = 0;
+  for (const path of ['groups', on('share', 'group')])
+    fetch(`${other.url}api/v1/${path}`, { signal: abandon.signal }).then(
+      () => answered++,
+      () => undefined,
+    );
+  // The blocked requests take a few round trips to reach the group coordinator.
+  for (let i = 0; i < 5; i++) {
+    assert.equal((await calls.ok(GroupDetail, on('classic', 'GET /group'))).lag, '0');
+    await calls.ok(TopicDetail, 'GET /topics/jobs');
+  }
+  assert.equal(answered, 0);
 });
 
 // This test comes last because it kills a broker.

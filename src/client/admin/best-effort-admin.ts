@@ -48,6 +48,11 @@ export class BestEffortAdmin {
     return response;
   }
 
+  /** Adopts the brokers that another client has fetched, in place of a call to `metadata`. */
+  useBrokers(response: MetadataResponse): void {
+    this.#cluster.metadata.applyNodes(response);
+  }
+
   /** Sends a request once. A broker ID must come from an earlier call to `metadata`. */
   send<Request, Response>(
     target: Target,

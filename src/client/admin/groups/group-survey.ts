@@ -50,8 +50,13 @@ interface Batch {
   readonly groups: ReadonlyMap<string, SurveyedGroup>;
 }
 
-export async function surveyGroups(admin: BestEffortAdmin, brokers: readonly number[]): Promise<GroupSurvey> {
-  const results = await Promise.all(brokers.map((broker) => surveyBroker(admin, broker)));
+/** @param shareAdmin fetches the offsets of share groups, which can block a connection until it times out */
+export async function surveyGroups(
+  admin: BestEffortAdmin,
+  shareAdmin: BestEffortAdmin,
+  brokers: readonly number[],
+): Promise<GroupSurvey> {
+  const results = await Promise.all(brokers.map((broker) => surveyBroker(admin, shareAdmin, broker)));
   // Both brokers can list a group while its coordinator is moving.
   const byId = new Map(results.flatMap(({ groups }) => groups).map((group) => [group.groupId, group]));
   return {
@@ -64,6 +69,7 @@ export async function surveyGroups(admin: BestEffortAdmin, brokers: readonly num
 /** Stops at the first failed request, so that an unresponsive broker costs a single timeout. */
 async function surveyBroker(
   admin: BestEffortAdmin,
+  shareAdmin: BestEffortAdmin,
   broker: number,
 ): Promise<{ readonly groups: readonly SurveyedGroup[]; readonly failure: ClientError | null }> {
   const response = await admin.send(broker, LIST_GROUPS, () => ({ statesFilter: [], typesFilter: [] }));
@@ -88,8 +94,9 @@ async function surveyBroker(
     for (let start = 0; start < all.length; start += MAX_GROUPS_PER_REQUEST) {
       const chunk = all.slice(start, start + MAX_GROUPS_PER_REQUEST);
       const batch = { admin, broker, groups: new Map(chunk.map((group) => [group.groupId, group])) };
-      const fetchOffsets = type === 'share' ? fetchShareOffsets : fetchCommittedOffsets;
-      const failure = (await describe(batch, type)) ?? (await fetchOffsets(batch));
+      const fetchOffsets = (): Promise<ClientError | null> =>
+        type === 'share' ? fetchShareOffsets({ ...batch, admin: shareAdmin }) : fetchCommittedOffsets(batch);
+      const failure = (await describe(batch, type)) ?? (await fetchOffsets());
       if (failure !== null) return { groups, failure };
     }
   }

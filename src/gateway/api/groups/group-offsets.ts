@@ -23,7 +23,7 @@ import {
   toProblem,
 } from '../topics/partial-results.ts';
 import { requireTopic, selectPartitions } from '../topics/topic-state.ts';
-import { createGroupAdmin, requireGroup, topicsOf } from './group-state.ts';
+import { createGroupAdmin, offsetsAdminFor, requireGroup, topicsOf } from './group-state.ts';
 import {
   MAX_OFFSETS,
   type NewOffsets,
@@ -41,7 +41,7 @@ export async function previewReset(
 ): Promise<ResetPreview> {
   const target = toOffsetTarget(request.target);
   const group = await requireGroup(caller, groupId);
-  const stored = await fetchStoredOffsets(caller.shared(createGroupAdmin), group);
+  const stored = await fetchStoredOffsets(offsetsAdminFor(caller, group.type), group);
   const partitions = await resolve(caller, request.topics ?? toSelections(stored), { requireLeader: true });
   const plan = await planOffsetReset(caller.admin, partitions, target, stored).catch((error: unknown) => {
     throw error instanceof BrokerError ? new ApiError(409, error.code, error.message) : error;
@@ -66,10 +66,10 @@ export async function commitOffsets(
   request: NewOffsets,
 ): Promise<OffsetResults> {
   const offsets = request.offsets.map((entry) => ({ ...entry, offset: parseInt64('offset', entry.offset) }));
-  const groups = caller.shared(createGroupAdmin);
-  const type = await checkGroupInactive(groups, groupId);
+  const type = await checkGroupInactive(caller.shared(createGroupAdmin), groupId);
   // A commit would recreate a deleted share or streams group as a classic group, and block its ID.
   if (type === null) throw kafkaError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} does not exist`);
+  const groups = offsetsAdminFor(caller, type);
   return toResults(
     await (type === 'share'
       ? groups.shareOffsets.alter(groupId, offsets)
@@ -82,8 +82,9 @@ export async function deleteOffsets(
   groupId: string,
   topics: readonly TopicSelection[],
 ): Promise<OffsetResults> {
-  const groups = caller.shared(createGroupAdmin);
-  const isShare = (await requireGroup(caller, groupId)).type === 'share';
+  const { type } = await requireGroup(caller, groupId);
+  const groups = offsetsAdminFor(caller, type);
+  const isShare = type === 'share';
   if (isShare && topics.some(({ partitions }) => partitions !== undefined))
     throw new ApiError(
       400,

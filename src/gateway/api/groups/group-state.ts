@@ -1,5 +1,6 @@
 /** Describes groups and their lag. An unavailable broker makes the result partial instead of failing it. */
 import { ErrorCode } from '../../../base/errors.ts';
+import type { BestEffortAdmin } from '../../../client/admin/best-effort-admin.ts';
 import { GroupAdmin } from '../../../client/admin/group-admin.ts';
 import type { GroupDescription, MemberDescription } from '../../../client/admin/group-description.ts';
 import {
@@ -34,12 +35,31 @@ export function createGroupAdmin({ ports, clientOptions }: Caller): GroupAdmin {
   return new GroupAdmin(ports, { ...clientOptions, ...timeouts });
 }
 
+/**
+ * A broker holds a request for a share group's offsets while a share coordinator is offline, and with it all
+ * later requests on the connection. Such requests therefore use separate clients.
+ */
+export function offsetsAdminFor(caller: Caller, type: GroupDescription['type']): GroupAdmin {
+  return caller.shared(type === 'share' ? createShareGroupAdmin : createGroupAdmin);
+}
+
+function createShareGroupAdmin(caller: Caller): GroupAdmin {
+  return createGroupAdmin(caller);
+}
+
+function createShareSurveyAdmin(caller: Caller): BestEffortAdmin {
+  return createBestEffortAdmin(caller);
+}
+
 /** @param topic restricts the result to the groups that consume it, and their lag to its partitions */
 export async function listGroups(caller: Caller, topic: string | undefined): Promise<GroupList> {
   const admin = caller.shared(createBestEffortAdmin);
   const cluster = await admin.metadata([OFFSETS_TOPIC]);
+  const shareAdmin = caller.shared(createShareSurveyAdmin);
+  shareAdmin.useBrokers(cluster);
   const survey = await surveyGroups(
     admin,
+    shareAdmin,
     cluster.brokers.map(({ nodeId }) => nodeId),
   );
   const isSelected = (entry: TopicPartition): boolean => topic === undefined || entry.topic === topic;
@@ -90,7 +110,7 @@ export async function describeGroup(
   const groups = caller.shared(createGroupAdmin);
   const group = await requireGroup(caller, groupId);
   const [stored, coordinator] = await Promise.all([
-    fetchStoredOffsets(groups, group),
+    fetchStoredOffsets(offsetsAdminFor(caller, group.type), group),
     groups.coordinator(groupId),
   ]);
   const partitions = consumedPartitions({ group, stored });
