@@ -95,7 +95,7 @@ async function checkCompatibility(call: Call, schemas: ClientSchemas): Promise<v
     assert.deepEqual([isCompatible, messages.length > 0], [false, true]);
   }
   const incompatible = { ...base, schema: schemas.incompatible };
-  await assert.rejects(call('CreateSchema', incompatible), { status: 409 });
+  await assert.rejects(call('CreateSchema', incompatible), { status: 409, errorCode: 409 });
   await assert.rejects(call('Compatibility', { subject }), { errorCode: 40408 });
   assert.equal(await call('SetCompatibility', { subject, level: 'NONE' }), 'NONE');
   assert.equal(await call('Compatibility', { subject }), 'NONE');
