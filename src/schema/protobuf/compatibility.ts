@@ -1,6 +1,6 @@
 /**
- * Backward compatibility by the rules of Confluent Schema Registry. Fields are matched by number and messages by
- * name. Enums are encoded as integers, so no change within an enum is incompatible.
+ * Backward compatibility by the rules of Confluent Schema Registry. Fields are matched by number and messages
+ * by name. Enums are encoded as integers, so no change within an enum is incompatible.
  */
 import { MAX_SCHEMA_DEPTH } from '../format.ts';
 import type { OneofNode } from './syntax/ast.ts';
@@ -173,7 +173,10 @@ class Comparison {
   }
 }
 
-/** Returns the writer's oneofs that the reader keeps, by name or through a field. Removing a whole oneof is safe. */
+/**
+ * Returns the writer's oneofs that the reader keeps, by name or through a field. Removing a whole oneof is
+ * safe.
+ */
 function survivingOneofs(reader: MessageType, writer: MessageType): Set<OneofNode> {
   const names = new Set(reader.node.oneofs.map(({ name }) => name));
   const survives = ({ name, fields }: OneofNode): boolean =>

@@ -1,4 +1,6 @@
-/** Builds a message from the proto3 JSON mapping. Errors name the path of the offending field, as in `$.a[0]`. */
+/**
+ * Builds a message from the proto3 JSON mapping. Errors name the path of the offending field, as in `$.a[0]`.
+ */
 import { MAX_SCHEMA_DEPTH, type SchemaError } from '../../format.ts';
 import { excerpt, type Json, JsonNumber, type JsonObject } from '../../json-tree.ts';
 import type { Pool } from '../pool.ts';

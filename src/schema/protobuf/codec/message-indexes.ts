@@ -1,6 +1,7 @@
 /**
- * Confluent's message indexes, which precede a Protobuf record: the path from the file to the record's message,
- * as a count and that many positions, all in zigzag varints. A single zero byte stands for the first message.
+ * Confluent's message indexes, which precede a Protobuf record: the path from the file to the record's
+ * message, as a count and that many positions, all in zigzag varints. A single zero byte stands for the first
+ * message.
  */
 import protobuf from 'protobufjs';
 import { MAX_SCHEMA_DEPTH } from '../../format.ts';
@@ -56,12 +57,13 @@ export function findMessage(file: LinkedFile, name: string | undefined): Indexed
 }
 
 /**
- * Map entries that `.proto` text implies are numbered last, as in Confluent Schema Registry. A record is never a
- * map entry, so such an index comes from generated code, in which the maps precede the nested messages.
+ * Clients disagree on whether map entries count. A record is never a map entry, so an index that names one
+ * comes from a client that skips the entries of a descriptor, or that counts them first where `.proto` text
+ * implies them last.
  */
 function messageAt({ messages }: Container, index: number): MessageType | undefined {
   const type = messages[index];
   if (type?.isMapEntry !== true) return type;
   const declared = messages.filter((message) => !message.isMapEntry);
-  return declared[index - (messages.length - declared.length)];
+  return declared[index] ?? declared[index - (messages.length - declared.length)];
 }

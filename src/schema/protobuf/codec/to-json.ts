@@ -89,7 +89,9 @@ class JsonPrinter {
     return field === undefined ? 'null' : this.#field(field, message.values.get(field) ?? []);
   }
 
-  /** The bytes of a type that the schema does not know are shown in base64, so that the record stays readable. */
+  /**
+   * The bytes of a type that the schema does not know are shown in base64, so that the record stays readable.
+   */
   #any(any: Message): string {
     const typeUrl = any.string('type_url');
     const bytes = any.get('value');

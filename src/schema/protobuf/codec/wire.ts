@@ -81,7 +81,9 @@ export function encodeMessage(message: Message): Buffer {
   return Buffer.from(writer.finish());
 }
 
-/** Finds the oneof members other than `except` that a message has already, which happens when it is merged. */
+/**
+ * Finds the oneof members other than `except` that a message has already, which happens when it is merged.
+ */
 function oneofsOf(message: Message, except: Field): Map<OneofNode, Field> {
   const oneofs = new Map<OneofNode, Field>();
   for (const field of message.values.keys()) {

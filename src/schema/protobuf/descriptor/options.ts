@@ -29,7 +29,9 @@ export type OptionsKind =
 
 export interface InterpretedOptions {
   readonly message: Message;
-  /** Options that no imported file defines. Like Confluent, we keep them in the text but not the descriptor. */
+  /**
+   * Options that no imported file defines. Like Confluent, we keep them in the text but not the descriptor.
+   */
   readonly unknown: OptionNode[];
 }
 

@@ -1,4 +1,6 @@
-/** Prints a syntax tree in the layout of Confluent Schema Registry, blank lines and statement order included. */
+/**
+ * Prints a syntax tree in the layout of Confluent Schema Registry, blank lines and statement order included.
+ */
 import { isUtf8 } from 'node:buffer';
 import { MAX_SCHEMA_BYTES } from '../../format.ts';
 import {
@@ -23,7 +25,18 @@ import {
 } from './ast.ts';
 import { octalEscape } from './tokens.ts';
 
-const ESCAPES = new Map([...'\x07\b\f\n\r\t\v\\\'"'].map((char, i) => [char, `\\${'abfnrtv\\\'"'[i]}`]));
+const ESCAPES = new Map([
+  ['\x07', '\\a'],
+  ['\b', '\\b'],
+  ['\f', '\\f'],
+  ['\n', '\\n'],
+  ['\r', '\\r'],
+  ['\t', '\\t'],
+  ['\v', '\\v'],
+  ['\\', '\\\\'],
+  ["'", "\\'"],
+  ['"', '\\"'],
+]);
 
 /**
  * @param ignoreExtensions omit extensions, extension ranges, and custom options other than Confluent's

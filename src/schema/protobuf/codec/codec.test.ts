@@ -1,0 +1,159 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { MAX_SCHEMA_DEPTH, type ParsedSchema } from '../../format.ts';
+import { EXAMPLES, parse, proto3 } from '../testing/examples.ts';
+
+const IMPORTS = ['any', 'duration', 'field_mask', 'struct', 'timestamp', 'wrappers']
+  .map((name) => `import "google/protobuf/${name}.proto";`)
+  .join('');
+
+/** Returns a schema whose only message has the field `v = 1`. */
+function withField(type: string): ParsedSchema {
+  return proto3(`package google.protobuf; ${IMPORTS} message M { ${type} v = 1; } enum E { A = 0; B = 1; }`);
+}
+
+function decodeHex(schema: ParsedSchema, hex: string): string {
+  return schema.decode(Buffer.from(hex, 'hex'));
+}
+
+/** A type, a JSON value and the encoding of the field. */
+const VALUES = [
+  ['int32', '-1', '08ffffffffffffffffff01'],
+  ['uint32', '4294967295', '08ffffffff0f'],
+  ['sint32', '-2', '0803'],
+  ['int64', '"-9223372036854775808"', '0880808080808080808001'],
+  ['uint64', '"18446744073709551615"', '08ffffffffffffffffff01'],
+  ['sint64', '"-9007199254740993"', '088180808080808020'],
+  ['fixed64', '"18446744073709551614"', '09feffffffffffffff'],
+  ['sfixed64', '"-2"', '09feffffffffffffff'],
+  ['sfixed32', '-2', '0dfeffffff'],
+  ['float', '0.1', '0dcdcccc3d'],
+  ['double', '"-Infinity"', '09000000000000f0ff'],
+  ['double', '-0', '090000000000000080'],
+  ['string', '"é"', '0a02c3a9'],
+  ['bytes', '"AP8="', '0a0200ff'],
+  ['E', '"B"', '0801'],
+  ['E', '7', '0807'],
+  ['optional bool', 'false', '0800'],
+  ['repeated int32', '[1,2]', '0a020102'],
+  ['map<bool, int32>', '{"false":0}', '0a0408001000'],
+  ['map<string, int32>', '{"__proto__":1}', '0a0d0a095f5f70726f746f5f5f1001'],
+  ['Timestamp', '"1970-01-01T00:00:01.000000002Z"', '0a0408011002'],
+  ['Duration', '"-0.000000001s"', '0a0b10ffffffffffffffffff01'],
+  ['FieldMask', '"aB,c"', '0a080a03615f620a0163'],
+  ['Int64Value', '"0"', '0a00'],
+  ['Value', 'null', '0a020800'],
+  ['Struct', '{"a":[true]}', '0a0d0a0b0a0161120632040a022001'],
+  ['Any', '{"@type":"x/y","@bytes":"AQ=="}', '0a080a03782f79120101'],
+] as const;
+
+test('values follow the wire format and the proto3 JSON mapping', () => {
+  for (const [type, json, hex] of VALUES) {
+    const schema = withField(type);
+    assert.equal(schema.encode(`{"v":${json}}`).toString('hex'), `00${hex}`, type);
+    assert.equal(decodeHex(schema, `00${hex}`), `{"v":${json}}`, type);
+  }
+});
+
+test('other spellings of a value are accepted', () => {
+  const anyDuration = '{"@type":"t/google.protobuf.Duration","value":"1.500s"}';
+  const anyMessage = '{"@type":"t/google.protobuf.M","v":{}}';
+  for (const [type, input, output] of [
+    ['int64', '9007199254740993', '{"v":"9007199254740993"}'],
+    ['int32', '"1.5e2"', '{"v":150}'],
+    ['int32', '0', '{}'],
+    ['M', 'null', '{}'],
+    ['bytes', '"-_8"', '{"v":"+/8="}'],
+    ['Timestamp', '"2024-01-01T01:00:00.5+01:00"', '{"v":"2024-01-01T00:00:00.500Z"}'],
+    ['Any', anyDuration, `{"v":${anyDuration}}`],
+    ['Any', anyMessage, `{"v":${anyMessage}}`],
+  ] as const) {
+    const schema = withField(type);
+    assert.equal(schema.decode(schema.encode(`{"v":${input}}`)), output);
+  }
+});
+
+test('a value that does not match is rejected with its path', () => {
+  for (const [type, json, message] of [
+    ['int32', '2147483648', /^\$\.v: expected int32/],
+    ['uint64', '-1', /expected uint64/],
+    ['int64', '1.5', /expected int64/],
+    ['float', '1e39', /expected float/],
+    ['bytes', '"*"', /base64/],
+    ['E', '"C"', /a value of google.protobuf.E/],
+    ['repeated string', '["a",null]', /^\$\.v\[1\]: expected string/],
+    ['M', '{"w":1}', /^\$\.v: google.protobuf.M has no field "w"/],
+    ['Timestamp', '"2023-02-30T00:00:00Z"', /RFC 3339/],
+    ['Any', '{"@type":"t/Unknown"}', /a message of this schema/],
+  ] as const) {
+    assert.throws(() => withField(type).encode(`{"v":${json}}`), { code: 'VALUE_INVALID', message });
+  }
+  const oneof = proto3('message M { oneof o { int32 a = 1; int32 b = 2; } }');
+  assert.throws(() => oneof.encode('{"a":1,"b":2}'), /only one of a and b/);
+  assert.throws(() => parse(EXAMPLES['proto2.proto'] ?? '').encode('{}'), /required field id is missing/);
+});
+
+test('groups, extensions and edition features determine the encoding', () => {
+  for (const [name, json, hex] of [
+    [
+      'proto2.proto',
+      '{"id":"0","item":[{"sku":"a"}],"[acme.legacy.notes]":["n"]}',
+      '000800530a016154a206016e',
+    ],
+    [
+      'edition2023.proto',
+      '{"explicit":0,"expanded":[1,2],"packed":[1],"child":{}}',
+      '001000180118022201012b2c',
+    ],
+  ] as const) {
+    const schema = parse(EXAMPLES[name] ?? '');
+    assert.equal(schema.encode(json).toString('hex'), hex);
+    assert.equal(decodeHex(schema, hex), json);
+  }
+});
+
+test('decoding skips unknown fields, merges messages and keeps the last member of a oneof', () => {
+  const schema = proto3('message M { M m = 1; repeated int32 r = 2; oneof o { int32 a = 3; int32 b = 4; } }');
+  assert.equal(decodeHex(schema, '007801' + '0a0410011805' + '0a051201022006'), '{"m":{"r":[1,2],"b":6}}');
+});
+
+test('message indexes select the message', () => {
+  const schema = proto3(`package p; message A { int32 a = 1; }
+    message B { map<string, string> m = 1; message C { int32 c = 1; } }`);
+  assert.equal(decodeHex(schema, '02000801'), '{"a":1}');
+  for (const name of ['p.B.C', '.p.B.C', 'B.C']) {
+    assert.equal(schema.encode('{"c":1}', name).toString('hex'), '0402000801');
+  }
+  // With and without counting the map entry.
+  for (const hex of ['0402000801', '0402020801']) assert.equal(decodeHex(schema, hex), '{"c":1}');
+  const entryFirst = proto3(
+    'message B { message E { option map_entry = true; int32 key = 1; int32 value = 2; } message C { int32 c = 1; } }',
+  );
+  for (const hex of ['0400000801', '0400020801']) assert.equal(decodeHex(entryFirst, hex), '{"c":1}');
+  assert.throws(() => schema.encode('{}', 'D'), /no message D/);
+  for (const hex of ['', '01', '0204', '04', 'feffffff0f', '0008', '000a05', '000000']) {
+    assert.throws(() => decodeHex(schema, hex), { code: 'VALUE_INVALID' }, hex);
+  }
+});
+
+test('names of Object.prototype are ordinary names', () => {
+  const schema =
+    proto3(`package __proto__; message constructor { toString __proto__ = 1 [json_name = "__proto__"]; }
+    message toString { int32 hasOwnProperty = 1; }`);
+  const json = '{"__proto__":{"hasOwnProperty":1}}';
+  assert.equal(schema.decode(schema.encode(json)), json);
+});
+
+test('the nesting of values is limited', () => {
+  const schema = parse(EXAMPLES['edition2023.proto'] ?? '');
+  const hex = (depth: number): string => `00${'2b'.repeat(depth - 1)}${'2c'.repeat(depth - 1)}`;
+  assert.equal(
+    schema.encode(decodeHex(schema, hex(MAX_SCHEMA_DEPTH))).toString('hex'),
+    hex(MAX_SCHEMA_DEPTH),
+  );
+  assert.throws(() => decodeHex(schema, hex(MAX_SCHEMA_DEPTH + 1)), /nested more than 100 levels/);
+  assert.throws(
+    () => withField('Value').encode(`{"v":${'['.repeat(60)}${']'.repeat(60)}}`),
+    /nested more than/,
+  );
+});

@@ -1,0 +1,69 @@
+/** Installs the third-party schema registry clients on first use and caches them outside the repository. */
+import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import process from 'node:process';
+import { findTool } from '../environment.ts';
+import { run } from '../run.ts';
+
+const PYTHON_PACKAGES = [
+  'confluent-kafka[avro,json,protobuf,schemaregistry]==2.16.2',
+  'grpcio-tools==1.86.0',
+];
+const NPM_PACKAGES = ['@confluentinc/schemaregistry@1.10.1', '@bufbuild/protobuf@2.17.0'];
+const GO_SOURCE = join(import.meta.dirname, 'go');
+const STEP_TIMEOUT_MS = 300_000;
+
+/** Returns a Python interpreter that has confluent-kafka, its serializers, and protoc. */
+export async function providePythonClient(): Promise<string> {
+  const directory = await cached('python', PYTHON_PACKAGES, async (cwd) => {
+    await step(cwd, tool('python3'), ['-m', 'venv', 'venv']);
+    await step(cwd, join(cwd, 'venv', 'bin', 'python'), ['-m', 'pip', 'install', '-q', ...PYTHON_PACKAGES]);
+  });
+  return join(directory, 'venv', 'bin', 'python');
+}
+
+/** Returns the directory in which @confluentinc/schemaregistry is installed. */
+export function provideJavaScriptClient(): Promise<string> {
+  return cached('javascript', NPM_PACKAGES, async (cwd) => {
+    writeFileSync(join(cwd, 'package.json'), JSON.stringify({ private: true }));
+    await step(cwd, tool('npm'), ['install', '--ignore-scripts', ...NPM_PACKAGES]);
+  });
+}
+
+/** Returns the path of the program that drives franz-go. */
+export async function provideGoClient(): Promise<string> {
+  const sources = readdirSync(GO_SOURCE).map((file) => readFileSync(join(GO_SOURCE, file), 'utf8'));
+  const directory = await cached('go', sources, async (cwd) => {
+    cpSync(GO_SOURCE, cwd, { recursive: true });
+    await step(cwd, tool('go'), ['build', '-o', 'client', '.']);
+  });
+  return join(directory, 'client');
+}
+
+async function cached(
+  name: string,
+  inputs: readonly string[],
+  install: (directory: string) => Promise<void>,
+): Promise<string> {
+  const digest = createHash('sha256').update(inputs.join('\n')).digest('hex').slice(0, 8);
+  const cache = process.env['ODRADEK_CACHE'] ?? join(homedir(), '.cache', 'odradek');
+  const directory = join(cache, `registry-client-${name}-${digest}`);
+  if (existsSync(join(directory, '.complete'))) return directory;
+  mkdirSync(directory, { recursive: true });
+  await install(directory);
+  writeFileSync(join(directory, '.complete'), '');
+  return directory;
+}
+
+async function step(cwd: string, command: string, args: readonly string[]): Promise<void> {
+  await run(command, args, { timeoutMs: STEP_TIMEOUT_MS, cwd });
+}
+
+function tool(name: string): string {
+  const path = findTool(name);
+  assert.ok(path !== null, `${name} is not installed`);
+  return path;
+}
