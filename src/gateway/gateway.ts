@@ -17,13 +17,16 @@ import {
 } from './auth/access-control.ts';
 import { Authenticator, clientOptionsFor } from './auth/authenticator.ts';
 import type { GatewayPorts } from './auth/caller.ts';
+import { AuthorizingRegistryClient } from './auth/registry-acls.ts';
 import type { BindAddress, ExternalRegistryConfig, GatewayConfig, GatewayUrls } from './config.ts';
 import { httpRegistryTransport } from './http-registry-transport.ts';
 import { createConsoleApp } from './http/console-app.ts';
 import { createRegistryApp } from './http/registry-app.ts';
 import { RequestGuard } from './http/request-guard.ts';
+import { AccessControl as RegistryAccessControl } from './registry/access.ts';
 import { startRegistry } from './registry/registry.ts';
 import type { RegistryService } from './registry/service.ts';
+import { Lifetime } from './registry/store/lifetime.ts';
 
 /** Rate limit for log lines that clients can trigger. */
 const LOG_LIMIT = { maxPerInterval: 20, intervalMs: 10_000 };
@@ -45,7 +48,8 @@ export async function startGateway(
   const { logger } = limitRepeats(baseLogger, { ...LOG_LIMIT, monotonicMs: () => ports.clock.monotonicMs() });
   const report: TlsReport = (level, message, fields) => logger[level](message, fields);
   const access = new AccessControl(new Authenticator(config.access, ports, report), ports, logger);
-  const resources: { close(): unknown }[] = [access];
+  const lifetime = new Lifetime(ports.clock);
+  const resources: { close(): unknown }[] = [access, lifetime];
   const close = async (): Promise<void> => {
     for (const resource of resources.splice(0).reverse()) await resource.close();
   };
@@ -72,7 +76,7 @@ export async function startGateway(
       console: null,
       schemaRegistry: null,
     };
-    let registryFor = config.externalRegistry && externalRegistryClients(config.externalRegistry);
+    let registryFor = config.externalRegistry && externalRegistryClients(config.externalRegistry, lifetime);
     if (config.registry !== null) {
       const { store, topic, readOnly } = config.registry;
       const security = clientSecurity(ports, store.properties, report);
@@ -104,13 +108,23 @@ function localRegistryClient(registry: RegistryService, { caller }: Identity): R
   });
 }
 
-function externalRegistryClients(config: ExternalRegistryConfig): (identity: Identity) => RegistryClient {
-  const { url, userInfo, inheritsCredentials } = config;
+function externalRegistryClients(
+  { url, userInfo, inheritsCredentials }: ExternalRegistryConfig,
+  lifetime: Lifetime,
+): (identity: Identity) => RegistryClient {
   const authorization = userInfo === null ? undefined : basicAuthorization(userInfo);
-  const shared = new RegistryClient(httpRegistryTransport({ url, authorization }));
-  if (!inheritsCredentials) return () => shared;
-  return ({ credentials }) =>
-    new RegistryClient(httpRegistryTransport({ url, authorization: formatAuthorization(credentials) }));
+  const shared = httpRegistryTransport({ url, authorization });
+  if (inheritsCredentials) {
+    // Credentials in the URL would apply to every user who signed in with a certificate.
+    const bareUrl = Object.assign(new URL(url), { username: '', password: '' }).href;
+    return ({ credentials }) =>
+      new RegistryClient(
+        httpRegistryTransport({ url: bareUrl, authorization: formatAuthorization(credentials) }),
+      );
+  }
+  const acls = new RegistryAccessControl(lifetime);
+  return ({ caller, credentials }) =>
+    credentials === null ? new RegistryClient(shared) : new AuthorizingRegistryClient(shared, acls, caller);
 }
 
 function explainListenError(error: unknown, name: string, address: BindAddress): unknown {

@@ -3,14 +3,50 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { test, type TestContext } from 'node:test';
+import { after, test, type TestContext } from 'node:test';
 import { streamResponse } from '../../src/gateway/http/streams.ts';
+import { Broker } from '../../src/index.ts';
+import { createCa, type KeyPair } from '../../src/io/node/tls/certificate-generator.ts';
 import { startWebServer } from '../../src/io/node/web-server.ts';
+import { type ApiResponse, basicAuth, jsonClient, startTestGateway } from '../harness/gateway/in-process.ts';
+import { certificateFor, testCa } from '../harness/security/tls.ts';
+import { reservePorts } from '../harness/system/port-reservation.ts';
 import { eventually } from '../harness/wait.ts';
 
 const GET = 'GET / HTTP/1.1\r\nHost: localhost\r\n\r\n';
 const WAIT = { timeoutMs: 5_000 };
 const LAST_CHUNK = /\r\n0\r\n\r\n$/;
+
+const SCHEMA = { type: 'AVRO', schema: '"string"', references: [], normalize: false };
+const NODE_PASSWORD = 'n"o\\de';
+const NODE = basicAuth('node', NODE_PASSWORD);
+const ALICE = basicAuth('alice', 'alice-secret');
+
+const [saslPort, sslPort] = await reservePorts(2);
+const nodeKeys = certificateFor('node');
+const broker = await Broker.start({
+  console: true,
+  schemaRegistry: true,
+  settings: {
+    listeners: `SASL_PLAINTEXT://127.0.0.1:${saslPort},SSL://127.0.0.1:${sslPort}`,
+    'inter.broker.listener.name': 'SASL_PLAINTEXT',
+    'sasl.enabled.mechanisms': 'PLAIN',
+    'sasl.mechanism.inter.broker.protocol': 'PLAIN',
+    'listener.name.sasl_plaintext.plain.sasl.jaas.config':
+      'org.apache.kafka.common.security.plain.PlainLoginModule required username="node" ' +
+      String.raw`password="n\"o\\de" user_node="n\"o\\de" user_alice="alice-secret";`,
+    'ssl.client.auth': 'requested',
+    'ssl.keystore.type': 'PEM',
+    'ssl.keystore.key': nodeKeys.key,
+    'ssl.keystore.certificate.chain': nodeKeys.certificate,
+    'ssl.truststore.type': 'PEM',
+    'ssl.truststore.certificates': testCa.certificate,
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'super.users': 'User:node;User:CN=node;User:ANONYMOUS',
+  },
+});
+after(() => broker.close());
+const api = jsonClient(`${broker.consoleUrl}api/v1`);
 
 interface StreamServer {
   readonly counts: { opened: number; ended: number };
@@ -99,4 +135,95 @@ test('pipelined requests are all answered, up to a limit', async (t) => {
   assert.equal(response.split('line\n\r\n0\r\n\r\n').length - 1, 3);
   const flooded = await serveStream(t, endless);
   await once(flooded.send(GET.repeat(100)).resume(), 'close');
+});
+
+test("no kind of sign-in yields the node's identity", async () => {
+  const statusAfterSignIn = async (credentials: object): Promise<number> => {
+    const { status, headers } = await api('POST', '/session', credentials);
+    const cookie = headers.get('set-cookie')?.split(';')[0] ?? '';
+    return status === 200 ? (await api('GET', '/acls', undefined, { cookie })).status : status;
+  };
+  const pem = ({ certificate, key }: KeyPair): object => ({ method: 'certificate', pem: certificate + key });
+  assert.deepEqual(
+    [
+      (await api('GET', '/acls')).status,
+      await statusAfterSignIn({ method: 'password', username: 'node', password: 'wrong' }),
+      await statusAfterSignIn(pem(createCa('node', 1))),
+      await statusAfterSignIn(pem({ ...nodeKeys, key: testCa.key })),
+      await statusAfterSignIn(pem({ ...nodeKeys, key: '' })),
+      await statusAfterSignIn({ method: 'password', username: 'alice', password: 'alice-secret' }),
+      await statusAfterSignIn(pem(certificateFor('alice'))),
+      await statusAfterSignIn(pem(nodeKeys)),
+    ],
+    [401, 401, 401, 401, 401, 403, 403, 200],
+  );
+});
+
+test("an external registry's shared credentials do not exceed a user's ACLs", async (t) => {
+  const gateway = await startTestGateway({
+    bootstrap: `127.0.0.1:${saslPort}`,
+    properties: { 'security.protocol': 'SASL_PLAINTEXT', 'sasl.mechanism': 'PLAIN' },
+    overrides: {
+      externalRegistry: {
+        url: broker.schemaRegistryUrl,
+        userInfo: `node:${NODE_PASSWORD}`,
+        inheritsCredentials: false,
+      },
+    },
+  });
+  t.after(() => gateway.close());
+  const asAlice = (method: string, path: string, body?: object): Promise<ApiResponse> =>
+    gateway.api(method, path, body, ALICE);
+  const acl = { principal: 'User:alice', host: '*', permission: 'ALLOW', resourceType: 'TOPIC' };
+  const acls = [{ ...acl, operation: 'WRITE', resourceName: 'mine', patternType: 'LITERAL' }];
+  assert.equal((await api('POST', '/acls', { acls }, NODE)).status, 200);
+  const hidden = await gateway.api(
+    'POST',
+    '/schemas',
+    { ...SCHEMA, subject: 'a-value', schema: '"int"' },
+    NODE,
+  );
+  const mine = await asAlice('POST', '/schemas', { ...SCHEMA, subject: 'mine-value' });
+  assert.deepEqual([hidden.status, mine.status], [200, 200]);
+  const references = [{ name: 'a', subject: 'a-value', version: 1 }];
+  const denied: [string, string, object?][] = [
+    ['GET', '/schemas/subject?subject=a-value'],
+    ['GET', `/schemas/ids/${hidden.body.id}`],
+    ['POST', '/schemas', { ...SCHEMA, subject: 'b-value' }],
+    ['POST', '/schemas', { ...SCHEMA, subject: 'mine-key', references }],
+    ['POST', '/schemas/check', { ...SCHEMA, subject: 'a-value' }],
+    ['PATCH', '/schemas/settings', { compatibility: 'NONE' }],
+    ['PATCH', '/schemas/settings?subject=mine-value', { mode: 'READONLY' }],
+    ['DELETE', '/schemas/version?subject=mine-value&version=1'],
+    ['DELETE', '/schemas/subject?subject=a-value'],
+  ];
+  for (const request of denied) assert.equal((await asAlice(...request)).status, 403, request.join(' '));
+  for (const path of [`/schemas/ids/${mine.body.id}`, '/schemas/version?subject=mine-value&version=1'])
+    assert.equal((await asAlice('GET', path)).status, 200, path);
+  const { subjects } = (await asAlice('GET', '/schemas/subjects?deleted=true')).body;
+  assert.deepEqual(subjects, [
+    { subject: 'mine-value', type: 'AVRO', latestVersion: 1, latestId: mine.body.id, isDeleted: false },
+  ]);
+});
+
+test("a user who has no password to inherit does not get the credentials in the registry's URL", async (t) => {
+  const url = broker.schemaRegistryUrl.replace('//', `//node:${encodeURIComponent(NODE_PASSWORD)}@`);
+  const gateway = await startTestGateway({
+    bootstrap: `127.0.0.1:${sslPort}`,
+    properties: {
+      'security.protocol': 'SSL',
+      'ssl.keystore.key': nodeKeys.key,
+      'ssl.truststore.type': 'PEM',
+      'ssl.truststore.certificates': testCa.certificate,
+    },
+    overrides: { externalRegistry: { url, userInfo: null, inheritsCredentials: true } },
+  });
+  t.after(() => gateway.close());
+  const { certificate, key } = certificateFor('alice');
+  const { headers } = await gateway.api('POST', '/session', {
+    method: 'certificate',
+    pem: certificate + key,
+  });
+  const cookie = headers.get('set-cookie')?.split(';')[0] ?? '';
+  assert.equal((await gateway.api('GET', '/schemas/subjects', undefined, { cookie })).status, 403);
 });
