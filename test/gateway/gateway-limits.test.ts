@@ -1,15 +1,16 @@
 // How streams end, and what a caller of a secured cluster can reach.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { connect, type Socket } from 'node:net';
+import { type AddressInfo, connect, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { after, test, type TestContext } from 'node:test';
+import { createServer } from 'node:tls';
 import { streamResponse } from '../../src/gateway/http/streams.ts';
 import { Broker } from '../../src/index.ts';
 import { createCa, type KeyPair } from '../../src/io/node/tls/certificate-generator.ts';
 import { startWebServer } from '../../src/io/node/web-server.ts';
 import { type ApiResponse, basicAuth, jsonClient, startTestGateway } from '../harness/gateway/in-process.ts';
-import { certificateFor, testCa } from '../harness/security/tls.ts';
+import { certificateFor, keyStoreOf, testCa } from '../harness/security/tls.ts';
 import { reservePorts } from '../harness/system/port-reservation.ts';
 import { eventually } from '../harness/wait.ts';
 
@@ -24,6 +25,12 @@ const ALICE = basicAuth('alice', 'alice-secret');
 
 const [saslPort, sslPort] = await reservePorts(2);
 const nodeKeys = certificateFor('node');
+const MUTUAL_TLS = {
+  'security.protocol': 'SSL',
+  'ssl.keystore.key': nodeKeys.key,
+  'ssl.truststore.type': 'PEM',
+  'ssl.truststore.certificates': testCa.certificate,
+};
 const broker = await Broker.start({
   console: true,
   schemaRegistry: true,
@@ -210,12 +217,7 @@ test("a user who has no password to inherit does not get the credentials in the 
   const url = broker.schemaRegistryUrl.replace('//', `//node:${encodeURIComponent(NODE_PASSWORD)}@`);
   const gateway = await startTestGateway({
     bootstrap: `127.0.0.1:${sslPort}`,
-    properties: {
-      'security.protocol': 'SSL',
-      'ssl.keystore.key': nodeKeys.key,
-      'ssl.truststore.type': 'PEM',
-      'ssl.truststore.certificates': testCa.certificate,
-    },
+    properties: MUTUAL_TLS,
     overrides: { externalRegistry: { url, userInfo: null, inheritsCredentials: true } },
   });
   t.after(() => gateway.close());
@@ -226,4 +228,39 @@ test("a user who has no password to inherit does not get the credentials in the 
   });
   const cookie = headers.get('set-cookie')?.split(';')[0] ?? '';
   assert.equal((await gateway.api('GET', '/schemas/subjects', undefined, { cookie })).status, 403);
+});
+
+test('a broker that shuts down during a sign-in has not rejected the certificate', async (t) => {
+  const dying = createServer({ key: nodeKeys.key, cert: nodeKeys.certificate }, (socket) =>
+    socket.once('data', () => {
+      dying.close();
+      socket.destroy();
+    }),
+  );
+  await once(dying.listen(0, '127.0.0.1'), 'listening');
+  const bootstrap = `127.0.0.1:${(dying.address() as AddressInfo).port}`;
+  const gateway = await startTestGateway({ bootstrap, properties: MUTUAL_TLS });
+  t.after(() => gateway.close());
+  const pem = nodeKeys.certificate + nodeKeys.key;
+  assert.equal((await gateway.api('POST', '/session', { method: 'certificate', pem })).status, 503);
+});
+
+test('closing does not wait for a TLS handshake', { timeout: 8_000 }, async () => {
+  const server = await startWebServer({
+    host: '127.0.0.1',
+    port: 0,
+    keyStore: keyStoreOf(nodeKeys),
+    report: () => undefined,
+    handle: () => new Response(),
+  });
+  await once(connect(server.port, '127.0.0.1'), 'connect');
+  // The server has accepted the first connection once it rejects a second one.
+  await once(
+    connect(server.port, '127.0.0.1')
+      .end(GET)
+      .on('error', () => undefined)
+      .resume(),
+    'end',
+  );
+  await server.close();
 });

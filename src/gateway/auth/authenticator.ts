@@ -90,7 +90,11 @@ export class Authenticator {
   }
 
   #candidates(credentials: Credentials): (() => Caller)[] {
-    if (credentials.method === 'certificate') return [() => this.#certificateCaller(credentials.pem)];
+    if (credentials.method === 'certificate') {
+      // A rejection looks like a broker that shuts down, which a second attempt tells apart.
+      const certificateCaller = (): Caller => this.#certificateCaller(credentials.pem);
+      return [certificateCaller, certificateCaller];
+    }
     const options = this.#sasl as ClientOptions;
     const saslCaller = (name: string, createSaslClient: () => SaslClient): Caller =>
       new Caller(name, this.#ports, {
