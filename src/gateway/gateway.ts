@@ -102,7 +102,8 @@ export async function startGateway(
 function localRegistryClient(registry: RegistryService, { caller }: Identity): RegistryClient {
   const headers = { 'content-type': 'application/json' };
   return new RegistryClient(async (method, path, body) => {
-    const request = new Request(`http://localhost${path}`, { method, headers, body: body ?? null });
+    const init = { method, headers, body: body ?? null };
+    const request = new Request(`http://localhost${path}`, init);
     const response = await registry.handle(request, caller);
     return { status: response.status, body: await response.text() };
   });

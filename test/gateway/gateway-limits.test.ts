@@ -204,7 +204,7 @@ test("an external registry's shared credentials do not exceed a user's ACLs", as
     ['DELETE', '/schemas/version?subject=mine-value&version=1'],
     ['DELETE', '/schemas/subject?subject=a-value'],
   ];
-  for (const request of denied) assert.equal((await asAlice(...request)).status, 403, request.join(' '));
+  for (const request of denied) assert.equal((await asAlice(...request)).status, 403, request[1]);
   for (const path of [`/schemas/ids/${mine.body.id}`, '/schemas/version?subject=mine-value&version=1'])
     assert.equal((await asAlice('GET', path)).status, 200, path);
   const { subjects } = (await asAlice('GET', '/schemas/subjects?deleted=true')).body;
