@@ -2,13 +2,15 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { Button, IconButton } from './button.tsx';
+import { asApiError } from './data/api.ts';
 import { useMutation } from './data/query.ts';
 import { Form, TextField } from './form.tsx';
 import { Notice } from './states.tsx';
+import { toast } from './toast.tsx';
 
 interface DialogProps {
   readonly title: string;
-  /** Called for Escape and the close button. It must stop rendering the dialog. */
+  /** Called for Escape, the close button, Back and Forward. It must stop rendering the dialog. */
   readonly onClose: () => void;
   readonly wide?: boolean | undefined;
   /** The buttons at the bottom. */
@@ -33,6 +35,12 @@ export function Dialog({ title, onClose, wide, footer, onSubmit, children }: Dia
       ?.focus();
     // The browser restores the focus when a dialog is closed, but not when it is removed.
     return () => queueMicrotask(() => restoreFocus(opener));
+  }, []);
+  // Back and Forward can change the query parameters that name the dialog's target.
+  useLayoutEffect(() => {
+    const close = (): void => ref.current?.close();
+    addEventListener('popstate', close);
+    return () => removeEventListener('popstate', close);
   }, []);
   const content = (
     <>
@@ -73,9 +81,17 @@ interface FormDialogProps extends Pick<DialogProps, 'title' | 'onClose' | 'wide'
 
 export function FormDialog(props: FormDialogProps): VNode {
   const { submitLabel, onSubmit, canSubmit = true, danger, children, ...dialog } = props;
+  const isOpen = useRef(true);
+  useLayoutEffect(() => () => void (isOpen.current = false), []);
+  // Closing the dialog does not cancel its request, and another dialog may be open when that ends.
   const submit = useMutation(async () => {
-    await onSubmit();
-    dialog.onClose();
+    try {
+      await onSubmit();
+    } catch (error) {
+      if (!isOpen.current) toast(`${submitLabel} failed: ${asApiError(error).message}`, 'danger');
+      throw error;
+    }
+    if (isOpen.current) dialog.onClose();
   });
   const footer = (
     <>

@@ -75,6 +75,7 @@ export function RecordPage({ params: { topic = '', partition = '', offset = '' }
     partition,
     offset,
     record: `${partition}-${offset}`,
+    uncommitted: useRecordView().uncommitted || null,
   });
   return (
     <Page

@@ -21,6 +21,8 @@ import {
 } from './view-state.ts';
 
 const MAX_TAIL_RECORDS = 1_000;
+/** The server sends its status every few seconds, so this much silence means that the connection is dead. */
+const MAX_SILENCE_MS = 60_000;
 
 class TailFeed {
   /** Newest first. */
@@ -29,9 +31,11 @@ class TailFeed {
   /** Null until the tail has its starting offsets. */
   status: Extract<TailEvent, { type: 'status' }> | null = null;
   error: ApiError | null = null;
+  isConnected = false;
   /** Null if the tail can only reconnect at the end of the topic. */
   cursor: string | null = null;
   #controller = new AbortController();
+  #silenceTimer: ReturnType<typeof setTimeout> | undefined;
   readonly #path: string;
   readonly #params: QueryParams;
   readonly #onChange: () => void;
@@ -46,12 +50,23 @@ class TailFeed {
     this.stop();
     this.#controller = new AbortController();
     this.error = null;
+    this.isConnected = false;
+    this.#expectEvent();
     this.#onChange();
     void this.#run(this.#controller.signal);
   }
 
   stop(): void {
+    clearTimeout(this.#silenceTimer);
     this.#controller.abort();
+  }
+
+  #expectEvent(): void {
+    clearTimeout(this.#silenceTimer);
+    this.#silenceTimer = setTimeout(() => {
+      this.error ??= new ApiError(0, 'TAIL_SILENT', 'The server stopped responding.');
+      this.stop();
+    }, MAX_SILENCE_MS);
   }
 
   async #run(signal: AbortSignal): Promise<void> {
@@ -60,6 +75,8 @@ class TailFeed {
       const path = withQuery(this.#path, { ...this.#params, cursor: this.cursor });
       for await (const { id, data } of streamEvents(path, { signal })) {
         const event = JSON.parse(data) as TailEvent;
+        this.isConnected = true;
+        this.#expectEvent();
         this.cursor = id !== null && id.length <= MAX_QUERY_CURSOR_LENGTH ? id : null;
         if (event.type === 'records') {
           this.records = [...event.records.reverse(), ...this.records].slice(0, MAX_TAIL_RECORDS);
@@ -84,7 +101,7 @@ export function Tail({ topic, view }: { readonly topic: string; readonly view: R
   const { status, error } = feed;
   const { records, receivedCount } = paused ?? feed;
   if (error !== null && status === null) return <ErrorState error={error} onRetry={() => feed.start()} />;
-  const state = error ? 'Disconnected' : paused ? 'Paused' : status ? 'Live' : 'Connecting…';
+  const state = error ? 'Disconnected' : paused ? 'Paused' : feed.isConnected ? 'Live' : 'Connecting…';
   const droppedCount = receivedCount - records.length;
   const reconnect = (
     <Button small onClick={() => feed.start()}>

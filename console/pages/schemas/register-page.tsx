@@ -12,6 +12,7 @@ import type {
 } from '../../../src/gateway/api/schemas/model.ts';
 import { withQuery } from '../../shell/paths.ts';
 import { navigate, useQueryParam } from '../../shell/router.ts';
+import { useReadOnly } from '../../shell/session.ts';
 import { Button, IconButton } from '../../ui/button.tsx';
 import { Card } from '../../ui/card.tsx';
 import { api } from '../../ui/data/api.ts';
@@ -75,10 +76,12 @@ function Editor({ initial }: { readonly initial: SchemaDraft }): VNode {
     register.reset();
     action();
   };
+  // Enter submits the form even while the Register button is hidden.
+  const submit = useReadOnly() ? check : register;
   const error = register.error ?? check.error;
   return (
     <Card>
-      <Form onSubmit={() => run(register.run)}>
+      <Form onSubmit={() => run(submit.run)}>
         <div class="field-row">
           <TextField
             label="Subject"

@@ -10,10 +10,10 @@ import { Page } from '../../ui/page.tsx';
 import { QueryView } from '../../ui/states.tsx';
 import { type Tab, Tabs } from '../../ui/tabs.tsx';
 import { TopicGroups } from '../groups/groups-page.tsx';
+import { TopicRecords } from '../records/topic-records.tsx';
 import { TopicConfigsTab } from './configs.tsx';
 import { PartitionsTab } from './partitions.tsx';
 import { Warnings } from './problems.tsx';
-import { TopicRecords } from '../records/topic-records.tsx';
 import { DeleteRecordsDialog, DeleteTopicDialog } from './topic-dialogs.tsx';
 import { TopicHealth } from './topic-health.tsx';
 import { topicPath } from './values.ts';
@@ -26,6 +26,11 @@ export function TopicPage({ params }: PageProps): VNode {
   const query = useQuery<TopicDetail>(topicPath(name), { refreshMs: REFRESH_MS });
   const [dialog, setDialog] = useState<'records' | 'topic' | null>(null);
   const close = (): void => setDialog(null);
+  const [deletionCount, setDeletionCount] = useState(0);
+  const onRecordsDeleted = (): void => {
+    query.refresh();
+    setDeletionCount((count) => count + 1);
+  };
   const topic = query.data;
   const badges = topic && (
     <>
@@ -56,9 +61,9 @@ export function TopicPage({ params }: PageProps): VNode {
         {(loaded) => (
           <>
             <Warnings warnings={loaded.warnings} />
-            <Tabs label="Topic" tabs={tabsOf(loaded, query.refresh)} />
+            <Tabs key={deletionCount} label="Topic" tabs={tabsOf(loaded, query.refresh)} />
             {dialog === 'records' && (
-              <DeleteRecordsDialog topic={loaded} onChange={query.refresh} onClose={close} />
+              <DeleteRecordsDialog topic={loaded} onChange={onRecordsDeleted} onClose={close} />
             )}
             {dialog === 'topic' && <DeleteTopicDialog topic={loaded} onClose={close} />}
           </>

@@ -8,7 +8,7 @@ import { startConsole } from '../../harness/console/console-cluster.ts';
 import { toolOrSkip } from '../../harness/environment.ts';
 import { temporaryDirectory } from '../../harness/temporary.ts';
 
-test('the console shows the overview, topics and groups of an Apache Kafka cluster', async (t) => {
+test('the console shows the overview, topics, records and groups of an Apache Kafka cluster', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   const chromium = toolOrSkip(t, 'chromium');
   if (tools === null || chromium === null) return;
@@ -39,6 +39,14 @@ test('the console shows the overview, topics and groups of an Apache Kafka clust
     await page.getByRole('link', { name: 'Topics' }).click();
     await page.getByRole('link', { name: 'orders' }).click();
     await page.getByRole('heading', { name: 'orders', level: 1 }).waitFor();
+    const records = page.getByRole('table', { name: 'Records' });
+    await records.getByText('second order').waitFor();
+    await page.getByRole('button', { name: 'Produce', exact: true }).click();
+    await page.getByRole('textbox', { name: 'Value', exact: true }).fill('third order');
+    await page.getByRole('button', { name: 'Produce record' }).click();
+    await page.getByRole('heading', { name: 'Partition 0, offset 2' }).waitFor();
+    await page.getByRole('group', { name: 'Value contents' }).getByText('third order').waitFor();
+    await records.getByText('third order').waitFor();
     await checkPage('topic');
 
     await goto('groups');

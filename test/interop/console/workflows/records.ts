@@ -14,6 +14,12 @@ export const RECORD_WORKFLOWS: readonly Workflow[] = [
   },
   { name: 'records: a search says why it stopped, continues, and is exported', run: search },
   { name: 'records: the live tail pauses and reports dropped rows', run: tail },
+  {
+    name: 'records: a silent tail is reported, and reconnects without a gap',
+    only: 'plain',
+    run: silentTail,
+  },
+  { name: 'records: deleted records leave the list', only: 'plain', run: deletedRecords },
   { name: 'records: the produce dialog writes encodings, headers and tombstones', run: produceDialog },
   { name: 'records: each schema format is produced and decoded', run: schemaFormats },
   { name: 'records: the end of a 10 MB record is reachable in every view', only: 'plain', run: largeRecord },
@@ -190,6 +196,33 @@ async function tail(fixture: ConsoleFixture): Promise<void> {
   await button(page, 'Resume').click();
   await page.getByText('101 dropped').waitFor();
   await checkPage('records-tail');
+}
+
+async function silentTail(fixture: ConsoleFixture): Promise<void> {
+  const { page, goto } = fixture;
+  await createTopic(fixture, 'resumed', 1);
+  await page.clock.install();
+  await goto('topics/resumed?live=true');
+  await page.getByText('Live', { exact: true }).waitFor();
+  await produce(fixture, 'resumed', [{ key: 'before', value: '' }]);
+  assert.deepEqual(await nextKeys(page), ['before']);
+  await page.clock.fastForward('02:00');
+  await page.getByText('Disconnected').waitFor();
+  await produce(fixture, 'resumed', [{ key: 'during', value: '' }]);
+  await button(page, 'Reconnect').click();
+  assert.deepEqual(await nextKeys(page, ['before']), ['during', 'before']);
+}
+
+async function deletedRecords(fixture: ConsoleFixture): Promise<void> {
+  const { page, goto } = fixture;
+  await createTopic(fixture, 'emptied', 1);
+  await produce(fixture, 'emptied', [{ key: 'old', value: '' }]);
+  await goto('topics/emptied');
+  assert.deepEqual(await nextKeys(page), ['old']);
+  await button(page, 'Delete records').click();
+  await page.getByLabel('Type emptied to confirm').fill('emptied');
+  await page.keyboard.press('Enter');
+  await page.getByText('No records yet').waitFor();
 }
 
 async function produceDialog(fixture: ConsoleFixture): Promise<void> {

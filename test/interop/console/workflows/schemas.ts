@@ -1,5 +1,6 @@
 /** Registering, comparing, configuring and deleting schemas. */
 import assert from 'node:assert/strict';
+import type { Route } from 'playwright-core';
 import { startConsole } from '../../../harness/console/console-cluster.ts';
 import type { ConsoleFixture, Workflow } from '../../../harness/console/workflow.ts';
 
@@ -7,6 +8,11 @@ export const SCHEMA_WORKFLOWS: readonly Workflow[] = [
   { name: 'schemas: a subject is registered, evolved after a failed check, and compared', run: evolve },
   { name: 'schemas: references link both ways, and an ID is a deep link', run: references },
   { name: 'schemas: a subject is configured, soft-deleted and deleted permanently', run: configureAndDelete },
+  {
+    name: 'schemas: a dialog neither changes its target nor hides a failure',
+    only: 'plain',
+    run: leftDialog,
+  },
   { name: 'schemas: a console without a registry says how to get one', only: 'plain', run: noRegistry },
 ];
 
@@ -94,6 +100,27 @@ async function configureAndDelete({ page, goto, api, checkPage }: ConsoleFixture
   await page.getByRole('button', { name: 'Delete permanently' }).click();
   await page.getByText('Permanently deleted retired').waitFor();
   await assert.rejects(api('GET', 'schemas/subject?subject=retired'), /status 404/);
+}
+
+async function leftDialog({ page, goto, api }: ConsoleFixture): Promise<void> {
+  for (const schema of [payment(), payment({ name: 'note', type: 'string', default: '' })])
+    await api('POST', 'schemas', { subject: 'kept', type: 'AVRO', schema });
+  await goto('schemas/subject?subject=kept');
+  await page.getByLabel('Version', { exact: true }).selectOption('1');
+  await page.getByRole('button', { name: 'Delete version' }).click();
+  await page.getByRole('dialog', { name: 'Delete version 1 of kept?' }).waitFor();
+  await page.goBack();
+  await page.getByRole('dialog').waitFor({ state: 'hidden' });
+
+  await api('PATCH', 'schemas/settings?subject=kept', { mode: 'READONLY' });
+  const held = Promise.withResolvers<Route>();
+  await page.route('**/schemas/subject?*permanent=*', (route) => held.resolve(route));
+  await page.getByRole('button', { name: 'Delete subject' }).click();
+  await page.getByRole('button', { name: 'Soft-delete' }).click();
+  const route = await held.promise;
+  await page.getByRole('button', { name: 'Cancel' }).click();
+  await route.continue();
+  await page.getByText('Soft-delete failed').waitFor();
 }
 
 async function noRegistry({ t, cluster, openAnonymous }: ConsoleFixture): Promise<void> {
