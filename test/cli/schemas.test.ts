@@ -15,7 +15,7 @@ import { temporaryDirectory } from '../harness/temporary.ts';
 const [plainPort, saslPort] = await reservePorts(2);
 const bootstrap = `127.0.0.1:${plainPort}`;
 const broker = await Broker.start({
-  topics: ['avro', 'proto', 'json', 'copy', 'mixed'],
+  topics: ['avro', 'proto', 'json', 'copy', 'mixed', 'kept'],
   settings: {
     ...ACL_SETTINGS,
     'super.users': 'User:ANONYMOUS;User:app',
@@ -156,6 +156,20 @@ test('data that cannot be decoded is printed unmodified and reported once', asyn
     stderr,
     /^odradek: Cannot decode the value at offset 1 of mixed:0 with schema 2139062143 .*\n$/,
   );
+});
+
+test('a URL that is not a registry stops a group member, which leaves without skipping the record', async () => {
+  await output('produce kept --json', '{"valueBase64":"AAAAAAF4"}\n');
+  const { stdout } = await odradek(
+    'consume kept --decode --group kept',
+    '',
+    1,
+    `${gateway.registryUrl}/typo`,
+  );
+  assert.equal(stdout, '');
+  const { body } = await gateway.api('GET', '/group?groupId=kept');
+  assert.partialDeepStrictEqual(body, { state: 'Empty', memberCount: 0 });
+  assert.equal(await output('consume kept --group kept --format %o'), '0');
 });
 
 test('a secured registry takes credentials from client properties', async (t) => {

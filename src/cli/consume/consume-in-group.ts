@@ -57,6 +57,13 @@ export async function consumeInGroup(
       consumer.assign([]);
     }
     await member.leave();
+  } catch (error) {
+    // Only the registry failed. Without leaving, the next run would wait for this member's session to expire.
+    if (printer.hasDecodingFailed) {
+      await member.commit(printer.takeOffsetsToCommit());
+      await member.leave();
+    }
+    throw error;
   } finally {
     groups.close();
     member.close();

@@ -12,6 +12,7 @@ export class RecordPrinter {
   readonly #decode: RecordDecoder | null;
   readonly #uncommitted = new Map<string, OffsetToCommit>();
   #count = 0;
+  #isDecoding = false;
 
   constructor(
     sink: ByteSink,
@@ -35,6 +36,11 @@ export class RecordPrinter {
     return !this.#sink.open || (this.#maxRecords !== null && this.#count >= this.#maxRecords);
   }
 
+  /** Whether the last call of `print` threw because its records could not be decoded. */
+  get hasDecodingFailed(): boolean {
+    return this.#isDecoding;
+  }
+
   /** Prints the fetched records of one partition, up to the remaining limit. */
   async print({ topic, partition, records, leaderEpoch: epoch }: FetchedRecords): Promise<void> {
     const toPrint = this.#maxRecords === null ? records : records.slice(0, this.#maxRecords - this.#count);
@@ -42,7 +48,9 @@ export class RecordPrinter {
     if (last === undefined) return;
     this.#count += toPrint.length;
     const consumed = toPrint.map((record) => ({ topic, partition, record }));
+    this.#isDecoding = true;
     const decoded = this.#decode === null ? consumed : await this.#decode(consumed);
+    this.#isDecoding = false;
     await this.#sink.write(Buffer.concat(decoded.map(this.#formatRecord)));
     // The leader epoch is known only for the last fetched record.
     const leaderEpoch = toPrint.length === records.length ? epoch : -1;

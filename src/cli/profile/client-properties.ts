@@ -51,7 +51,8 @@ export function createSecurity(properties: ClientProperties, origin: string): Pe
   }
 }
 
-/** Masks the value if the property is sensitive. */
+/** Masks the value if the property is sensitive, and the credentials in a schema registry's URL. */
 export function redactValue(name: string, value: string): string {
+  if (name === 'schema.registry.url') return value.replaceAll(/(?<=:\/\/)[^/]*@/g, '(hidden)@');
   return SENSITIVE_KEY_PATTERN.test(name) ? '(hidden)' : value;
 }

@@ -36,8 +36,7 @@ export function createRecordDecoder(
       // In valid JSON, a line break can only be whitespace between tokens.
       return { schemaId, json: (await serde.deserialize(bytes)).json.replaceAll(/[\r\n]\s*/g, '') };
     } catch (cause) {
-      if (!(cause instanceof SchemaError || (cause instanceof RegistryError && cause.status === 404)))
-        throw cause;
+      if (!(cause instanceof SchemaError || isMissingSchema(cause))) throw cause;
       if (reportedIds.has(schemaId) || reportedIds.size >= MAX_REPORTS) return null;
       reportedIds.add(schemaId);
       const message = `Cannot decode the ${part} at offset ${record.offset} of ${topic}:${partition} with schema ${schemaId}`;
@@ -55,4 +54,9 @@ export function createRecordDecoder(
       });
     return decoded;
   };
+}
+
+/** A 404 without one of the registry's own error codes comes from a wrong URL or a proxy. */
+function isMissingSchema(error: unknown): boolean {
+  return error instanceof RegistryError && error.status === 404 && error.errorCode !== 404;
 }

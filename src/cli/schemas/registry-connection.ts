@@ -1,6 +1,7 @@
 /** Creates a schema registry client from options, client properties and the environment. */
 import { JaasError, parseJaasEntry } from '../../config/sources/jaas-parser.ts';
 import { resolveProperties } from '../../config/sources/providers.ts';
+import { isLoopback } from '../../config/validation/unauthenticated-listeners.ts';
 import { httpRegistryTransport } from '../../gateway/http-registry-transport.ts';
 import { NodeClock } from '../../io/node/clock.ts';
 import { environment } from '../../io/process/process.ts';
@@ -8,6 +9,7 @@ import { providerSources } from '../../io/process/provider-sources.ts';
 import { RegistryClient, RegistryError, type RegistryTransport } from '../../schema/registry-client.ts';
 import { parseTimeoutMs, UsageError } from '../command-options.ts';
 import { type ClientProperties, readClientProperties } from '../profile/client-properties.ts';
+import { resolveConnectionProperties } from '../profile/connection.ts';
 import { resolveInlineProperties } from '../profile/inline-properties.ts';
 import { ProfileStore } from '../profile/profile-store.ts';
 import { readTextFile } from '../text-file.ts';
@@ -67,7 +69,19 @@ function resolveRegistry(flags: RegistryFlags): {
   const fromProfile = current.get(URL_PROPERTY);
   return fromProfile
     ? { urls: fromProfile, properties: current }
-    : { urls: DEFAULT_REGISTRY_URL, properties: explicit };
+    : { urls: defaultUrl(flags), properties: explicit };
+}
+
+/** A local registry's IDs mean nothing on a remote cluster, and it must not get that cluster's password. */
+function defaultUrl(flags: RegistryFlags): string {
+  const remote = resolveConnectionProperties(flags).bootstrap.find(
+    (address) => !isLoopback(address.replaceAll(/^\[|\]?:\d+$/g, '')),
+  );
+  if (remote === undefined) return DEFAULT_REGISTRY_URL;
+  throw new UsageError(
+    `no schema registry is configured for the cluster at ${remote}; use --schema-registry-url, or set ` +
+      `${URL_PROPERTY} in its profile`,
+  );
 }
 
 /** Returns undefined if there are no credentials, or if they are part of the URL. */

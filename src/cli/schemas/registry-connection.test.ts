@@ -1,0 +1,23 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { redactValue } from '../profile/client-properties.ts';
+import { connectRegistry } from './registry-connection.ts';
+
+test('the default registry is used only with a local cluster', () => {
+  // Creating a client sends no request.
+  const connect = (address: string, extra = {}): unknown =>
+    connectRegistry({ bootstrapServer: [address], timeout: '1s', ...extra });
+  for (const address of ['localhost', '127.0.0.1:19092', '[::1]:9092']) connect(address);
+  assert.throws(
+    () => connect('kafka.invalid:9092'),
+    /no schema registry is configured .* kafka\.invalid:9092/,
+  );
+  connect('kafka.invalid:9092', { schemaRegistryUrl: 'https://registry.invalid' });
+});
+
+test("a profile is shown without the credentials in a registry's URL", () => {
+  assert.equal(
+    redactValue('schema.registry.url', 'https://app:p@ss@a.invalid/x,http://b.invalid,http://k:s@c.invalid'),
+    'https://(hidden)@a.invalid/x,http://b.invalid,http://(hidden)@c.invalid',
+  );
+});
