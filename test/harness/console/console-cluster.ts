@@ -105,7 +105,7 @@ export async function startConsole(scope: Scope, args: readonly string[]): Promi
   return baseUrl(await loggedEvent(launch(scope, ['console', '--port', '0', ...args]), 'gateway.ready'));
 }
 
-export function launch(scope: Scope, args: readonly string[]): BrokerProcess {
+function launch(scope: Scope, args: readonly string[]): BrokerProcess {
   const child = new BrokerProcess({
     name: `odradek ${args[0]}`,
     command: process.execPath,
@@ -118,7 +118,7 @@ export function launch(scope: Scope, args: readonly string[]): BrokerProcess {
   return child;
 }
 
-export async function loggedEvent(child: BrokerProcess, event: string): Promise<LogFields> {
+async function loggedEvent(child: BrokerProcess, event: string): Promise<LogFields> {
   const find = (): string | undefined => child.lines.find((line) => eventOf(line) === event);
   await eventually(`${event} is logged`, () => find() ?? !child.running, { timeoutMs: START_TIMEOUT_MS });
   const line = find();

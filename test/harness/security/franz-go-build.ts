@@ -1,11 +1,13 @@
 import { createHash } from 'node:crypto';
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { findTool } from '../environment.ts';
 import { run } from '../run.ts';
 
+const SOURCE = join(import.meta.dirname, '../franz-go');
+const FILES = ['go.mod', 'go.sum', 'main.go'];
 /** Covers downloading and compiling franz-go and Go's TLS packages. */
 const BUILD_TIMEOUT_MS = 300_000;
 
@@ -13,20 +15,12 @@ const BUILD_TIMEOUT_MS = 300_000;
  * Returns the path of the Go test client, or the reason why it is unavailable. The client is built once and
  * cached outside the repository.
  * @param allowBuild if false, only a cached build is used.
- * @param module the folder in test/harness/ with the client's source.
  */
-export async function provideFranzGo(
-  allowBuild: boolean,
-  module: 'franz-go' | 'franz-go-sr' = 'franz-go',
-): Promise<{ program: string } | { reason: string }> {
-  const source = join(import.meta.dirname, '..', module);
-  const files = readdirSync(source)
-    .filter((file) => /\.(go|mod|sum)$/.test(file))
-    .sort();
+export async function provideFranzGo(allowBuild: boolean): Promise<{ program: string } | { reason: string }> {
   const digest = createHash('sha256');
-  for (const file of files) digest.update(readFileSync(join(source, file)));
+  for (const file of FILES) digest.update(readFileSync(join(SOURCE, file)));
   const cache = process.env['ODRADEK_CACHE'] ?? join(homedir(), '.cache', 'odradek');
-  const directory = join(cache, `${module}-${digest.digest('hex').slice(0, 8)}`);
+  const directory = join(cache, `franz-go-${digest.digest('hex').slice(0, 8)}`);
   const program = join(directory, 'client');
   if (existsSync(program)) return { program };
   const go = findTool('go');
@@ -35,7 +29,7 @@ export async function provideFranzGo(
   const partial = `${directory}.${process.pid}`;
   mkdirSync(partial, { recursive: true });
   try {
-    for (const file of files) cpSync(join(source, file), join(partial, file));
+    for (const file of FILES) cpSync(join(SOURCE, file), join(partial, file));
     await run(go, ['build', '-o', 'client', '.'], { timeoutMs: BUILD_TIMEOUT_MS, cwd: partial });
     if (!existsSync(directory)) renameSync(partial, directory);
   } finally {
