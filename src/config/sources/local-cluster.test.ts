@@ -74,6 +74,12 @@ test('the default replication factor depends on the node count and can be overri
   assert.equal(nodeConfigs(3, { 'min.insync.replicas': '3' })[0]?.get('min.insync.replicas'), 3);
 });
 
+test('the state of share groups survives the loss of a node', () => {
+  const [first] = nodeConfigs(3);
+  assert.equal(first?.get('share.coordinator.state.topic.replication.factor'), 3);
+  assert.equal(first?.get('share.coordinator.state.topic.min.isr'), 2);
+});
+
 test('each listener with port 0 gets a different free port', () => {
   const nodes = nodeConfigs(4, { listeners: 'PLAINTEXT://127.0.0.1:0' });
   const ports = nodes.flatMap(({ listeners }) => [...listeners.broker, ...listeners.controller]);

@@ -72,6 +72,8 @@ function replicationSettings(nodeCount: number): Readonly<Record<string, string>
     'default.replication.factor': replicas,
     'min.insync.replicas': minInSync,
     'offsets.topic.replication.factor': replicas,
+    'share.coordinator.state.topic.min.isr': minInSync,
+    'share.coordinator.state.topic.replication.factor': replicas,
     'transaction.state.log.min.isr': minInSync,
     'transaction.state.log.replication.factor': replicas,
   };
