@@ -20,6 +20,8 @@ const FIXED32 = 5;
 export class WireDecoder {
   readonly #pool: Pool;
   readonly #maxDepth: number;
+  /** The member that each oneof of a message has set. A merged message is read in several parts. */
+  readonly #oneofs = new Map<Message, Map<OneofNode, Field>>();
   #messageCount = 0;
 
   constructor(pool: Pool, maxDepth = MAX_SCHEMA_DEPTH) {
@@ -39,7 +41,6 @@ export class WireDecoder {
       throw invalidValue(`Messages are nested more than ${this.#maxDepth} levels deep`);
     if (++this.#messageCount > MAX_MESSAGES)
       throw invalidValue(`The value has more than ${MAX_MESSAGES} messages`);
-    let oneofs: Map<OneofNode, Field> | undefined;
     while (reader.pos < reader.len) {
       const tag = reader.tag();
       const number = tag >>> 3;
@@ -49,7 +50,8 @@ export class WireDecoder {
       if (field !== undefined && wireType === wireTypeOf(field)) {
         message.add(field, this.#readValue(reader, message, field, depth));
         if (field.oneof === null) continue;
-        oneofs ??= oneofsOf(message, field);
+        const oneofs = this.#oneofs.get(message) ?? new Map<OneofNode, Field>();
+        this.#oneofs.set(message, oneofs);
         const previous = oneofs.get(field.oneof);
         if (previous !== undefined && previous !== field) message.values.delete(previous);
         oneofs.set(field.oneof, field);
@@ -79,17 +81,6 @@ export function encodeMessage(message: Message): Buffer {
   const writer = protobuf.Writer.create();
   writeFields(writer, message);
   return Buffer.from(writer.finish());
-}
-
-/**
- * Finds the oneof members other than `except` that a message has already, which happens when it is merged.
- */
-function oneofsOf(message: Message, except: Field): Map<OneofNode, Field> {
-  const oneofs = new Map<OneofNode, Field>();
-  for (const field of message.values.keys()) {
-    if (field.oneof !== null && field !== except) oneofs.set(field.oneof, field);
-  }
-  return oneofs;
 }
 
 /** Reads a length prefix and confines the reader to that many bytes. Returns the previous end. */
