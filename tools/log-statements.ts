@@ -75,7 +75,9 @@ function fromCall(call: Node): StatementParts | null {
   const args = children(call, 'arguments');
   const name = nameOf(callee) ?? nameOf(child(callee, 'property'));
   if (name === 'report' && LEVELS.has(stringOf(args[0]))) return partsOf(stringOf(args[0]), args.slice(1));
-  if (callee?.type !== 'MemberExpression' || nameOf(child(callee, 'object')) === 'console') return null;
+  if (callee?.type !== 'MemberExpression') return null;
+  // A web stream's controller also has an `error` method.
+  if (/^(console|controller)$/.test(nameOf(child(callee, 'object')) ?? '')) return null;
   if (callee['computed'] === true) {
     // A call without a literal code only forwards a line that is defined elsewhere.
     const parts = partsOf(null, args);

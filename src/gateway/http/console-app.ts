@@ -53,7 +53,7 @@ export function createConsoleApp(options: ConsoleAppOptions): (request: Request)
     if (response.status === 401)
       response.headers.set(
         'www-authenticate',
-        `${/^Mozilla/.test(req.header('user-agent') ?? '') ? 'Bearer' : 'Basic'} realm="odradek"`,
+        `${req.header('user-agent')?.startsWith('Mozilla') ? 'Bearer' : 'Basic'} realm="odradek"`,
       );
     return response;
   });

@@ -29,13 +29,14 @@ function parseOption(tokens: Tokens): OptionNode {
   const parts = name.match(/\([^()]*\)|[^.()]+/g) ?? [];
   const [first, ...rest] = parts;
   const isValid = parts.every((part) => TYPE_NAME.test(part.replace(/[()]/g, '')));
-  if (first === undefined || !isValid || parts.join('.') !== name) throw tokens.error('invalid option name');
+  if (first === undefined || !isValid || parts.join('.') !== name)
+    throw tokens.syntaxError('invalid option name');
   return { path: [first, ...rest], value: parseValue(tokens, parts.length) };
 }
 
 function parseValue(tokens: Tokens, depth: number): OptionValue {
   if (depth > MAX_SCHEMA_DEPTH) {
-    throw tokens.error(`an option is nested more than ${MAX_SCHEMA_DEPTH} levels deep`);
+    throw tokens.syntaxError(`an option is nested more than ${MAX_SCHEMA_DEPTH} levels deep`);
   }
   if (tokens.isAtString) return { kind: 'string', bytes: tokens.string() };
   if (tokens.accept('{')) return parseMessageValue(tokens, '}', depth);

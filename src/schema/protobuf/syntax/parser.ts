@@ -46,7 +46,7 @@ class Parser {
   parse(): FileNode {
     const tokens = this.#tokens;
     const file = this.#file;
-    if (tokens.isAtEnd) throw tokens.error('the schema is empty');
+    if (tokens.isAtEnd) throw tokens.syntaxError('the schema is empty');
     if (tokens.accept('syntax')) file.syntax = this.#syntax(['proto2', 'proto3']);
     else if (tokens.accept('edition')) file.syntax = this.#syntax(EDITIONS);
     while (!tokens.isAtEnd) {
@@ -65,18 +65,18 @@ class Parser {
     const tokens = this.#tokens;
     tokens.expect('=');
     const syntax = tokens.string().toString();
-    if (!supported.includes(syntax)) throw tokens.error(`expected "${supported.join('" or "')}"`);
+    if (!supported.includes(syntax)) throw tokens.syntaxError(`expected "${supported.join('" or "')}"`);
     tokens.expect(';');
     return syntax;
   }
 
   #package(): void {
     const tokens = this.#tokens;
-    if (this.#file.packageName !== '') throw tokens.error('the schema has more than one package');
+    if (this.#file.packageName !== '') throw tokens.syntaxError('the schema has more than one package');
     if (tokens.peek().startsWith('.')) throw tokens.unexpected('a package name');
     this.#file.packageName = tokens.typeName();
     if (this.#file.packageName.split('.').length > MAX_SCHEMA_DEPTH) {
-      throw tokens.error(`the package is nested more than ${MAX_SCHEMA_DEPTH} levels deep`);
+      throw tokens.syntaxError(`the package is nested more than ${MAX_SCHEMA_DEPTH} levels deep`);
     }
     tokens.expect(';');
   }
@@ -106,7 +106,7 @@ class Parser {
   #message(name: string, visibility: Visibility): MessageNode {
     const tokens = this.#tokens;
     if (++this.#depth > MAX_SCHEMA_DEPTH) {
-      throw tokens.error(`messages are nested more than ${MAX_SCHEMA_DEPTH} levels deep`);
+      throw tokens.syntaxError(`messages are nested more than ${MAX_SCHEMA_DEPTH} levels deep`);
     }
     const message = emptyMessage(name, visibility);
     this.#block(() => {
@@ -130,7 +130,7 @@ class Parser {
     if (syntax === 'proto2') {
       if (label === null) throw tokens.unexpected("'optional', 'required' or 'repeated'");
     } else if (label === 'required' || (label === 'optional' && syntax !== 'proto3')) {
-      throw tokens.error(`'${label}' is not allowed in ${syntax === 'proto3' ? syntax : 'editions'}`);
+      throw tokens.syntaxError(`'${label}' is not allowed in ${syntax === 'proto3' ? syntax : 'editions'}`);
     }
     return label;
   }
@@ -154,14 +154,16 @@ class Parser {
 
   #field(label: Label | null): FieldNode {
     const tokens = this.#tokens;
-    if (this.#isAtMap()) throw tokens.error('a map cannot have a label, be in a oneof or be an extension');
+    if (this.#isAtMap())
+      throw tokens.syntaxError('a map cannot have a label, be in a oneof or be an extension');
     const field = this.#fieldTail(label, tokens.typeName());
     if (field.type !== 'group' || tokens.peek() !== '{') {
       tokens.expect(';');
       return field;
     }
-    if ((this.#file.syntax ?? 'proto2') !== 'proto2') throw tokens.error('groups are allowed only in proto2');
-    if (!/^[A-Z]/.test(field.name)) throw tokens.error('a group name must start with a capital letter');
+    if ((this.#file.syntax ?? 'proto2') !== 'proto2')
+      throw tokens.syntaxError('groups are allowed only in proto2');
+    if (!/^[A-Z]/.test(field.name)) throw tokens.syntaxError('a group name must start with a capital letter');
     const group = this.#message(field.name, null);
     return { ...field, type: field.name, name: field.name.toLowerCase(), group };
   }
@@ -175,12 +177,12 @@ class Parser {
     const special = new Map<string, OptionValue>();
     for (const option of parseOptionList(tokens)) {
       const key = option.path.join('.');
-      if (special.has(key)) throw tokens.error(`option ${key} is set twice`);
+      if (special.has(key)) throw tokens.syntaxError(`option ${key} is set twice`);
       if (key === 'default' || key === 'json_name') special.set(key, option.value);
       else field.options.push(option);
     }
     const json = special.get('json_name');
-    if (json !== undefined && json.kind !== 'string') throw tokens.error('json_name must be a string');
+    if (json !== undefined && json.kind !== 'string') throw tokens.syntaxError('json_name must be a string');
     // Some clients' descriptors spell out every JSON name. They must get the same ID as the others.
     const jsonName = json?.bytes.toString() ?? null;
     const isDefault = jsonName === defaultJsonName(type === 'group' ? name.toLowerCase() : name);
@@ -194,9 +196,9 @@ class Parser {
       if (tokens.accept('option')) oneof.options.push(parseOptionStatement(tokens));
       else if (tokens.acceptOneOf(['optional', 'required', 'repeated']) === null) {
         oneof.fields.push(this.#field(null));
-      } else throw tokens.error('a field in a oneof cannot have a label');
+      } else throw tokens.syntaxError('a field in a oneof cannot have a label');
     });
-    if (oneof.fields.length === 0) throw tokens.error(`oneof ${oneof.name} has no fields`);
+    if (oneof.fields.length === 0) throw tokens.syntaxError(`oneof ${oneof.name} has no fields`);
     return oneof;
   }
 

@@ -83,7 +83,8 @@ export class Tokens {
     while (name.length <= MAX_NAME_LENGTH && (name.endsWith('.') || this.peek().startsWith('.'))) {
       name += this.word(/^[\w.]+$/, 'a type name');
     }
-    if (name.length > MAX_NAME_LENGTH || !TYPE_NAME.test(name)) throw this.error(`invalid name '${name}'`);
+    if (name.length > MAX_NAME_LENGTH || !TYPE_NAME.test(name))
+      throw this.syntaxError(`invalid name '${name}'`);
     return name;
   }
 
@@ -106,10 +107,12 @@ export class Tokens {
   unexpected(expected: string): SchemaError {
     const word = Buffer.from(this.peek(), 'latin1').toString();
     const found = this.isAtString ? 'a string' : `'${word}'`;
-    return this.error(`expected ${expected} but found ${this.isAtEnd ? 'the end of the schema' : found}`);
+    return this.syntaxError(
+      `expected ${expected} but found ${this.isAtEnd ? 'the end of the schema' : found}`,
+    );
   }
 
-  error(problem: string): SchemaError {
+  syntaxError(problem: string): SchemaError {
     return syntaxError((this.#tokens[this.#position] ?? this.#tokens.at(-1))?.line ?? 1, problem);
   }
 }
