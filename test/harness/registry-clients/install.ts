@@ -1,7 +1,15 @@
 /** Installs the third-party schema registry clients on first use and caches them outside the repository. */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  writeFileSync,
+} from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
@@ -50,9 +58,14 @@ async function cached(
 ): Promise<string> {
   const digest = createHash('sha256').update(inputs.join('\n')).digest('hex').slice(0, 8);
   const cache = process.env['ODRADEK_CACHE'] ?? join(homedir(), '.cache', 'odradek');
-  const directory = join(cache, `registry-client-${name}-${digest}`);
-  if (existsSync(join(directory, '.complete'))) return directory;
-  mkdirSync(directory, { recursive: true });
+  const prefix = `registry-client-${name}-${digest}-`;
+  mkdirSync(cache, { recursive: true });
+  const complete = readdirSync(cache).find(
+    (entry) => entry.startsWith(prefix) && existsSync(join(cache, entry, '.complete')),
+  );
+  if (complete !== undefined) return join(cache, complete);
+  // Test files run concurrently, so each installation gets its own directory.
+  const directory = mkdtempSync(join(cache, prefix));
   await install(directory);
   writeFileSync(join(directory, '.complete'), '');
   return directory;
