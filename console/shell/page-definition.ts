@@ -9,7 +9,7 @@ export interface PageProps {
 export interface PageDefinition {
   /** Relative to the base URL, such as `topics/:topic`. */
   readonly path: string;
-  /** Mounted anew whenever the path changes, but not when only the query does. */
+  /** Remounted when the path changes, but not when only the query string does. */
   readonly component: ComponentType<PageProps>;
   /** Adds a sidebar entry, which is highlighted on every page with the same first path segment. */
   readonly nav?: { readonly label: string; readonly icon: IconName };

@@ -24,7 +24,7 @@ test('without the options, no thread starts and the URLs explain what is missing
   assert.deepEqual(workers, []);
 });
 
-test('the registry of a cluster keeps working when a node is killed', async () => {
+test('the registry of a cluster keeps working when a node stops', async () => {
   await using cluster = await Broker.startCluster({ schemaRegistry: true });
   const registry = jsonClient(cluster.schemaRegistryUrl);
   assert.deepEqual((await registry('POST', '/subjects/a/versions', SCHEMA)).body.id, 1);

@@ -121,7 +121,7 @@ export class CallerPool {
     this.#timer ??= clock.schedule(clock.monotonicMs() + REVERIFY_INTERVAL_MS, () => void this.#sweep());
   }
 
-  /** Verifies one entry at a time. An unreachable cluster signs nobody out. */
+  /** Verifies one entry at a time. An entry stays valid if the cluster is unreachable. */
   async #sweep(): Promise<void> {
     for (const [key, { credentials, leaseCount, lastUsedMs }] of this.#entries) {
       const isIdle = leaseCount === 0 && this.#ports.clock.monotonicMs() - lastUsedMs >= MAX_IDLE_MS;

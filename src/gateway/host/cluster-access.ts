@@ -1,14 +1,8 @@
 /** Derives the callers' access to a cluster from Kafka client properties. */
-import { SCRAM_MECHANISMS } from '../../security/sasl/scram.ts';
 import type { ClusterAccess, ClusterListener } from '../config.ts';
 
 /** In order of preference. */
-export const PASSWORD_MECHANISMS: readonly string[] = [
-  ...SCRAM_MECHANISMS.map(({ name }) => name)
-    .sort()
-    .reverse(),
-  'PLAIN',
-];
+export const PASSWORD_MECHANISMS: readonly string[] = ['SCRAM-SHA-512', 'SCRAM-SHA-256', 'PLAIN'];
 const KEY_PROPERTY = /^ssl\.key(store)?\./;
 
 /** Removes the SASL credentials and the client certificate. */

@@ -38,7 +38,7 @@ test('a viewed group is sampled in the background, with gaps for failures and pa
   );
 });
 
-test('a history covers a bounded time, and sampling stops when nobody views the group', async () => {
+test('a history covers a bounded time, and sampling stops when the group is no longer viewed', async () => {
   const { clock, history, runRounds } = setUp();
   const rounds = HISTORY_MS / SAMPLE_INTERVAL_MS;
   for (let view = 0; view < 3; view++) {

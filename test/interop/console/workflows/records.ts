@@ -23,7 +23,7 @@ export const RECORD_WORKFLOWS: readonly Workflow[] = [
   { name: 'records: the produce dialog writes encodings, headers and tombstones', run: produceDialog },
   { name: 'records: each schema format is produced and decoded', run: schemaFormats },
   { name: 'records: the end of a 10 MB record is reachable in every view', only: 'plain', run: largeRecord },
-  { name: 'records: a user who may not read the topic is told so', only: 'secured', run: unauthorized },
+  { name: 'records: a user without READ sees an authorization error', only: 'secured', run: unauthorized },
 ];
 
 const EPOCH_MS = Date.now() - 3_600_000;
