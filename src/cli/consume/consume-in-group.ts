@@ -1,5 +1,5 @@
 import type { Assignment } from '../../client/consumer/consumer.ts';
-import type { TopicPartition } from '../../client/consumer-protocol.ts';
+import { partitionKey, type TopicPartition } from '../../client/consumer-protocol.ts';
 import { GroupAdmin } from '../../client/admin/group-admin.ts';
 import { GroupMember } from '../../client/consumer/group-member.ts';
 import { CLIENT_ID } from '../session.ts';
@@ -91,8 +91,4 @@ async function resolveGroupOffsets(
     ...withOffsets,
     ...(await resolveStartOffsets(session, withoutOffsets, start ?? { kind: 'earliest' }, follow)),
   ];
-}
-
-function partitionKey({ topic, partition }: TopicPartition): string {
-  return `${topic}-${partition}`;
 }
