@@ -1,0 +1,10 @@
+/** The one spelling of a partition in map keys and messages. */
+
+/**
+ * Kafka's notation, as in `orders-3`. It is unambiguous only for non-negative partitions, so a negative one
+ * from a client's request is set apart: `a-` 1 and `a` -1 must not share a key.
+ * @param topic a topic name or ID
+ */
+export function partitionKey(topic: string, partition: number): string {
+  return partition < 0 ? `${topic}-(${partition})` : `${topic}-${partition}`;
+}
