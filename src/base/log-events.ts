@@ -115,6 +115,7 @@ export type LogEvent =
   | 'log.start_offset_checkpoint_ignored'
   | 'log.stray_renamed'
   | 'log.swap_delayed'
+  | 'log.task_failed'
   | 'log.transactional_batch_corrupt'
   | 'log.truncated'
   | 'log_dir.boot_id_delete_failed'

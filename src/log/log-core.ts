@@ -12,6 +12,7 @@ import type { LogDirectory } from './directory/log-directory.ts';
 import type { LogOffsets } from './log-offsets.ts';
 import type { LogLocation } from './directory/log-location.ts';
 import type { LogResources } from './log-resources.ts';
+import { LogTasks } from './log-tasks.ts';
 import type { ProducerStateManager } from './producer/producer-state-manager.ts';
 import { produceRules } from './append/produce-rules.ts';
 import type { SegmentList } from './segment/segment-list.ts';
@@ -125,6 +126,7 @@ export class LogCore implements IndexOwner {
     this.epochs.onDecrease = () => this.irregularities.add('epoch-decrease');
     this.producers = parts.producers;
     this.snapshots = parts.snapshots;
+    this.snapshots.owner = this;
     this.offsets = parts.offsets;
     this.#config = parts.config;
     this.#isDirectorySyncDeferred = parts.directoryEntriesDirty;
@@ -202,6 +204,10 @@ export class LogCore implements IndexOwner {
    */
   get failureLogger(): Logger {
     return this.resources.failureLimiter.logger.child({ topic: this.topic, partition: this.partition });
+  }
+
+  get tasks(): LogTasks {
+    return new LogTasks(this, this.resources.quarantine);
   }
 
   get offline(): boolean {
@@ -331,8 +337,8 @@ export class LogCore implements IndexOwner {
           segment: segment.file.path,
           error: error ?? undefined,
         });
+      if (error !== null && !(error instanceof DiskError)) this.tasks.contain('index-rebuild', error);
       this.background.end();
-      if (error !== null && !(error instanceof DiskError)) throw error;
     });
   }
 

@@ -17,6 +17,7 @@ import { LogFactory } from './manager/log-factory.ts';
 import { LogRegistry } from './manager/log-registry.ts';
 import { LogSchedule } from './manager/log-schedule.ts';
 import { type LogResources, createLogResources } from './log-resources.ts';
+import type { QuarantinedTask } from './log-tasks.ts';
 import { LogStartup, type LogStartupOptions } from './manager/log-startup.ts';
 import { type LogSummary, LogTotals } from './manager/log-totals.ts';
 import type { PartitionLog } from './partition-log.ts';
@@ -161,6 +162,10 @@ export class LogManager {
   diskSpace(directory: LogDirectory): { readonly totalBytes: number; readonly usableBytes: number } {
     const { disk } = this.#environment;
     return { totalBytes: disk.totalBytes(directory.path), usableBytes: disk.freeBytes(directory.path) };
+  }
+
+  quarantinedTasks(): QuarantinedTask[] {
+    return this.#resources.quarantine.list();
   }
 
   get indexMemory(): IndexMemory {

@@ -9,6 +9,7 @@ import type { CorruptionListener } from './repair/corruption-report.ts';
 import { IndexMemory, MAX_INDEX_BYTES } from './index/index-memory.ts';
 import type { LogEnvironment } from './log-environment.ts';
 import type { LogFailureListener } from './log-failure.ts';
+import { TaskQuarantine } from './log-tasks.ts';
 import type { ProducerExpiration } from './producer/producer-state-manager.ts';
 import { VerificationQueue } from './repair/verification-queue.ts';
 
@@ -35,6 +36,7 @@ export interface LogResources {
   /** Notified when corruption is found in any log. */
   readonly corruption: { listener: CorruptionListener | null };
   readonly verifications: VerificationQueue;
+  readonly quarantine: TaskQuarantine;
   /** Notified of every `LogFailure`. */
   readonly logFailure: { listener: LogFailureListener | null };
 }
@@ -73,6 +75,7 @@ export function createLogResources(
     isShuttingDown: false,
     corruption: { listener: null },
     verifications: new VerificationQueue(environment.clock),
+    quarantine: new TaskQuarantine(),
     logFailure: { listener: null },
   };
 }

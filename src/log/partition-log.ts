@@ -10,6 +10,7 @@ import { LogCore, type LogParts } from './log-core.ts';
 import { LogFlusher } from './flush/log-flusher.ts';
 import { LogLifecycle } from './log-lifecycle.ts';
 import type { LogResources } from './log-resources.ts';
+import type { LogTasks } from './log-tasks.ts';
 import { LogStartDeletion } from './segment/log-start-deletion.ts';
 import { LogTruncation } from './segment/log-truncation.ts';
 import { LogWriter } from './append/log-writer.ts';
@@ -337,6 +338,10 @@ export class PartitionLog extends ReadableLog {
   /** Operations to report, verify and repair corrupt batches. */
   get corruption(): LogCorruption {
     return new LogCorruption(this.#core, { seal: () => this.sealActive() });
+  }
+
+  get tasks(): LogTasks {
+    return this.#core.tasks;
   }
 
   /** Updates the paths after the partition directory has been renamed. */

@@ -101,10 +101,6 @@ export class LogCleaner {
   readonly #belowThreshold = new PriorityQueue<PartitionLog>();
   readonly #inProgress = new Set<PartitionLog>();
   /**
-   * Logs that are skipped until a restart or repair, each with its repair count at the time of the failure.
-   */
-  readonly #uncleanable = new Map<PartitionLog, number>();
-  /**
    * The next retry time and current backoff of each log whose last pass failed, was aborted or made no
    * progress.
    */
@@ -179,6 +175,7 @@ export class LogCleaner {
   get gauges(): CleanerGauges {
     const nowMs = this.#environment.clock.monotonicMs();
     const [last, durationMs] = this.#lastPass ?? [null, 0];
+    const uncleanable = [...this.#candidates].filter((log) => log.tasks.isQuarantined('compaction'));
     return {
       maxDirtyPercent: Math.trunc(this.#maxDirtyRatio * 100),
       timeSinceLastRunMs: nowMs - this.#lastRunMs,
@@ -186,8 +183,8 @@ export class LogCleaner {
       cleanerRecopyPercent: Math.trunc((last?.recopyRatio ?? 0) * 100),
       maxCleanTimeMs: durationMs,
       maxCompactionDelayMs: this.#maxDelayMs,
-      uncleanablePartitions: this.#uncleanable.size,
-      uncleanableBytes: [...this.#uncleanable.keys()].reduce((sum, log) => sum + log.sizeBytes, 0),
+      uncleanablePartitions: uncleanable.length,
+      uncleanableBytes: uncleanable.reduce((sum, log) => sum + log.sizeBytes, 0),
     };
   }
 
@@ -273,9 +270,6 @@ export class LogCleaner {
     let maxRatio = 0;
     let maxDelayMs = 0;
     let examined = 0;
-    // A log that has been repaired since its failure may be cleanable again.
-    for (const [log, repairCount] of this.#uncleanable)
-      if (log.offline || log.corruption.repairCount > repairCount) this.#uncleanable.delete(log);
     for (const log of yield* this.#logs.schedule.takeDue(nowMs)) this.#candidates.add(log);
     for (const log of this.#candidates) {
       if (++examined % LOGS_PER_STEP === 0) yield;
@@ -311,7 +305,7 @@ export class LogCleaner {
       log.config.cleanupPolicy.includes('compact') &&
       !log.offline &&
       !this.#inProgress.has(log) &&
-      !this.#uncleanable.has(log) &&
+      !log.tasks.isQuarantined('compaction') &&
       (this.#retries.get(log)?.retryAtMs ?? 0) <= this.#environment.clock.monotonicMs() &&
       this.#logs.canClean(log)
     );
@@ -321,8 +315,7 @@ export class LogCleaner {
     try {
       return log.cleaningRange(nowMs);
     } catch (error) {
-      if (!(error instanceof DiskError)) throw error;
-      if (isResourceExhausted(error)) this.#handleFailure(log, error);
+      if (!(error instanceof DiskError) || isResourceExhausted(error)) this.#handleFailure(log, error);
       else this.#markUncleanable(log, error);
       return null;
     }
@@ -383,7 +376,7 @@ export class LogCleaner {
       });
     else if (error instanceof DiskError) {
       log.directory.fail(error);
-    } else throw error;
+    } else this.#markUncleanable(log, log.tasks.contain('compaction', error));
   }
 
   /**
@@ -402,6 +395,7 @@ export class LogCleaner {
       'Log compaction failed; the partition is uncleanable until it is repaired or the broker restarts',
       { event: 'cleaner.uncleanable', path: log.path, error },
     );
-    this.#uncleanable.set(log, log.corruption.repairCount);
+    log.tasks.quarantine('compaction', error);
+    this.#candidates.add(log);
   }
 }

@@ -70,7 +70,8 @@ function* completeSwap(core: LogCore, deleter: SegmentDeleter, cleaned: Segment)
   } catch (error) {
     // Only the next startup can complete the swap. The log must not stay online until then: a second swap or
     // a truncation would use the names of the files that are left.
-    if (error instanceof DiskError && !core.closed) {
+    if (!(error instanceof DiskError)) core.tasks.contain('segment-swap', error);
+    else if (!core.closed) {
       if (isResourceExhausted(error)) core.takeOffline(error);
       else core.directory.fail(error);
     }

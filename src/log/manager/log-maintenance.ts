@@ -2,6 +2,7 @@ import { runSteps, type Steps } from '../../base/steps.ts';
 import { DiskError } from '../../io/disk.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import type { LogResources } from '../log-resources.ts';
+import type { LogTask } from '../log-tasks.ts';
 import type { ProducerExpiration } from '../producer/producer-state-manager.ts';
 import type { LogRegistry } from './log-registry.ts';
 import { LogSchedule } from './log-schedule.ts';
@@ -68,8 +69,9 @@ export class LogMaintenance {
       checkpointHighWatermarks: () => this.#checkpointAll('highWatermarks'),
       checkDirectoriesExist: () => this.#checkDirectoriesExist(),
       expireProducers: () => this.#expireProducers(),
-      applyRetention: () => this.#visit(this.#retention, 0, (log, nowMs) => this.#applyRetention(log, nowMs)),
-      saveTopicIds: () => this.#visit(this.#unsavedTopicIds, 0, (log) => log.saveTopicId()),
+      applyRetention: () =>
+        this.#visit('retention', this.#retention, 0, (log, nowMs) => this.#applyRetention(log, nowMs)),
+      saveTopicIds: () => this.#visit('topic-id-write', this.#unsavedTopicIds, 0, (log) => log.saveTopicId()),
     });
   }
 
@@ -89,12 +91,12 @@ export class LogMaintenance {
       if (directory.offline || this.#environment.disk.exists(directory.path)) continue;
       directory.fail(new DiskError('ENOENT', directory.path, 'access'));
     }
-    this.#visit(this.#directoryChecks, 0, (log) => log.checkDirectoryExists());
+    this.#visit('directory-check', this.#directoryChecks, 0, (log) => log.checkDirectoryExists());
   }
 
   #expireProducers(): void {
     const schedule = this.#idleProducers;
-    this.#visit(schedule, this.#producerExpiration.afterMs, function* (log, nowMs) {
+    this.#visit('producer-expiration', schedule, this.#producerExpiration.afterMs, function* (log, nowMs) {
       schedule.revisitAt(log, yield* log.expireProducers(nowMs));
     });
   }
@@ -122,15 +124,19 @@ export class LogMaintenance {
    * event loop between logs.
    */
   #visit(
+    name: LogTask,
     schedule: LogSchedule,
     delayMs: number,
     task: (log: PartitionLog, nowMs: number) => Steps<void> | undefined | void,
   ): void {
     const { clock } = this.#environment;
+    function* run(log: PartitionLog): Steps<void> {
+      const steps = task(log, clock.wallMs());
+      if (steps !== undefined) yield* steps;
+    }
     function* visit(): Steps<void> {
       for (const log of yield* schedule.takeDue(clock.wallMs() - delayMs)) {
-        const steps = task(log, clock.wallMs());
-        if (steps !== undefined) yield* steps;
+        yield* log.tasks.guard(name, run(log));
         yield;
       }
     }

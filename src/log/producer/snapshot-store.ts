@@ -1,8 +1,9 @@
-import type { Disk, DiskError } from '../../io/disk.ts';
+import { type Disk, DiskError } from '../../io/disk.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Compute } from '../../io/compute.ts';
 import { CheckpointFormatError } from '../directory/checkpoint-file.ts';
 import { offsetFileName, SNAPSHOT_SUFFIX } from '../directory/file-names.ts';
+import type { LogTasks } from '../log-tasks.ts';
 import type { LogLocation } from '../directory/log-location.ts';
 import type { ProducerEntry } from './producer-entry.ts';
 import { decodeInSteps, encodeInSteps } from './producer-snapshot.ts';
@@ -11,6 +12,8 @@ import { runSteps, type Steps } from '../../base/steps.ts';
 
 /** Lists, writes and deletes the producer snapshot files of one log. */
 export class SnapshotStore {
+  /** Null while the log is being loaded. */
+  owner: { readonly tasks: LogTasks } | null = null;
   readonly #disk: Disk;
   readonly #compute: Compute;
   readonly #location: LogLocation;
@@ -43,10 +46,13 @@ export class SnapshotStore {
     const writing = (this.#writing ??= new Map<number, boolean>());
     if (writing.has(offset)) return done(null);
     writing.set(offset, true);
-    return runSteps(clock, encodeInSteps(producers.freeze(), this.#compute), (error, bytes) => {
+    const encode = encodeInSteps(producers.freeze(), this.#compute);
+    return runSteps(clock, this.owner?.tasks.guard('producer-snapshot', encode) ?? encode, (error, bytes) => {
       producers.unfreeze();
-      if (bytes === undefined) throw error;
-      this.#replace(offset, bytes, writing, done);
+      if (error !== null) throw error;
+      if (bytes !== undefined) return this.#replace(offset, bytes, writing, done);
+      writing.delete(offset);
+      return done(new DiskError('EIO', this.#pathOf(offset), 'write', { detail: 'the task is quarantined' }));
     });
   }
 

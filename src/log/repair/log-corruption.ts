@@ -91,7 +91,7 @@ export class LogCorruption {
    */
   verifyInBackground(offset: number, maxBytes: number): void {
     const core = this.#core;
-    core.resources.verifications.add(verifyBatches(core, offset, maxBytes));
+    core.resources.verifications.add(core.tasks.guard('verification', verifyBatches(core, offset, maxBytes)));
   }
 
   /** Creates a repair for the corrupt batches from `offset` on. */

@@ -168,7 +168,7 @@ export class LogRepair {
       if (error instanceof CleaningAbortedError) return done(ErrorCode.NONE, null);
       if (error instanceof DiskError || error instanceof LegacyFormatError)
         return done(ErrorCode.KAFKA_STORAGE_ERROR, error.message);
-      throw error;
+      return done(ErrorCode.KAFKA_STORAGE_ERROR, this.#core.tasks.contain('repair', error).message);
     });
   }
 

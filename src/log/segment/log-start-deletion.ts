@@ -107,7 +107,7 @@ export class LogStartDeletion {
   }
 
   #onDeletionFailed(error: unknown): void {
-    if (!(error instanceof DiskError)) throw error;
+    if (!(error instanceof DiskError)) return void this.#core.tasks.contain('segment-deletion', error);
     this.#needsRetry = true;
     this.#core.logger.warn('Failed to delete segment file', { event: 'log.segment_delete_failed', error });
   }

@@ -187,9 +187,13 @@ export class LogTruncation {
   #rebuildProducers(done: DiskCallback): void {
     const { background, resources } = this.#core;
     background.begin();
-    runSteps(resources.environment.clock, this.#replayProducers(), (error) => {
+    runSteps(resources.environment.clock, this.#replayProducers(), (thrown) => {
       this.#isRebuilding = false;
-      if (error !== null && !(error instanceof DiskError)) throw error;
+      const { location, tasks } = this.#core;
+      const error =
+        thrown === null || thrown instanceof DiskError
+          ? thrown
+          : new DiskError('EIO', location.path, 'read', { cause: tasks.contain('producer-replay', thrown) });
       if (error !== null) this.#host.takeOffline(error);
       background.end();
       done(error);
