@@ -17,7 +17,7 @@ import type { StreamsGroupHeartbeatResponse } from '../../src/protocol/messages/
 import { AclOperation, ResourceType } from '../../src/security/authorizer.ts';
 import { ClusterFixture } from '../requests/cluster-fixture.ts';
 import { errorsIn, fill, type Values } from '../requests/schema-values.ts';
-import { apiByName, BROKER_NODE, VirtualCluster } from '../requests/virtual-cluster.ts';
+import { apiByName, BROKER_NODE, AclCluster } from '../requests/acl-cluster.ts';
 import { PermissionType, UpgradeType } from './helpers/protocol-constants.ts';
 import type { TestClient } from './helpers/test-client.ts';
 
@@ -39,8 +39,8 @@ class Application {
     t.after(() => fixture.cluster.stop());
     const input = { name: 'input', numPartitions: 2, replicationFactor: 1, assignments: [], configs: [] };
     await fixture.send('CreateTopics', input);
-    await fixture.cluster.advance(PROPAGATION_MS);
-    return new Application(fixture, await fixture.cluster.connect(BROKER_NODE, user));
+    await fixture.cluster.runFor(PROPAGATION_MS);
+    return new Application(fixture, await fixture.cluster.connectAs(BROKER_NODE, user));
   }
 
   async heartbeat(
@@ -56,7 +56,7 @@ class Application {
       request,
     )) as StreamsGroupHeartbeatResponse;
     if (response.errorCode === ErrorCode.NONE) member.accept(response);
-    await cluster.advance(PROPAGATION_MS);
+    await cluster.runFor(PROPAGATION_MS);
     return response;
   }
 
@@ -77,7 +77,7 @@ class Application {
     const entry = { principal: 'User:nobody', host: '*', operation, permissionType: PermissionType.ALLOW };
     const resource = { resourceType, resourceName, resourcePatternType: PatternType.LITERAL };
     await this.fixture.send('CreateAcls', { ...entry, ...resource });
-    await this.fixture.cluster.advance(PROPAGATION_MS);
+    await this.fixture.cluster.runFor(PROPAGATION_MS);
   }
 }
 
@@ -98,15 +98,15 @@ test('an application needs ACLs for its group and topics, and creates internal t
         'Internal topics are missing: changelog, repartition; Unauthorized to CREATE on topics changelog.',
     },
   ]);
-  assert.equal(cluster.image().topics.byName('repartition'), undefined);
+  assert.equal(cluster.image.topics.byName('repartition'), undefined);
 
   await app.allow(AclOperation.CREATE, ResourceType.TOPIC, 'changelog');
   await app.heartbeat(a);
   assert.deepEqual((await app.heartbeat(a)).status, []);
   assert.equal(a.owned.active.size, 4);
-  assert.equal(cluster.image().topics.byName('changelog')?.partitionCount, 2);
+  assert.equal(cluster.image.topics.byName('changelog')?.partitionCount, 2);
   assert.equal(
-    cluster.image().configs.of(ConfigResourceType.TOPIC, 'changelog').get('cleanup.policy'),
+    cluster.image.configs.of(ConfigResourceType.TOPIC, 'changelog').get('cleanup.policy'),
     'compact',
   );
   assert.partialDeepStrictEqual(await app.describe(), {
@@ -119,7 +119,7 @@ test('an application needs ACLs for its group and topics, and creates internal t
   const filter = { resourceTypeFilter: ResourceType.TOPIC, resourceNameFilter: '*' };
   const anyone = { principalFilter: null, hostFilter: null, operation: AclOperation.DESCRIBE };
   await app.fixture.send('DeleteAcls', { ...filter, ...anyone, permissionType: PermissionType.ALLOW });
-  await cluster.advance(PROPAGATION_MS);
+  await cluster.runFor(PROPAGATION_MS);
   assert.partialDeepStrictEqual(await app.describe(), {
     errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED,
     topology: null,
@@ -134,7 +134,9 @@ test('a failed topic creation is reported to members and retried after a backoff
   });
   const { cluster } = app.fixture;
   const attempts = (): number =>
-    cluster.lines.filter(({ event }) => event === 'streams.internal_topic_creation_failed').length;
+    cluster.nodes
+      .flatMap(({ log }) => log)
+      .filter(({ event }) => event === 'streams.internal_topic_creation_failed').length;
   await app.heartbeat(a);
   for (let i = 0; i < 3; i++) {
     const { status } = await app.heartbeat(a);
@@ -144,7 +146,7 @@ test('a failed topic creation is reported to members and retried after a backoff
     );
   }
   assert.equal(attempts(), 1);
-  await cluster.advance(BACKOFF_MS);
+  await cluster.runFor(BACKOFF_MS);
   assert.equal((await app.heartbeat(a)).status?.[0]?.statusDetail, 'Internal topics are missing: changelog');
   assert.match((await app.heartbeat(a)).status?.[0]?.statusDetail ?? '', /Creation failed/);
 });
@@ -205,17 +207,17 @@ test('internal and invalid topic names are rejected, and so is everything once s
     upgradeType: UpgradeType.SAFE_DOWNGRADE,
   };
   await app.fixture.send('UpdateFeatures', downgrade);
-  await app.fixture.cluster.advance(PROPAGATION_MS);
+  await app.fixture.cluster.runFor(PROPAGATION_MS);
   assert.equal((await app.heartbeat(a)).errorCode, ErrorCode.UNSUPPORTED_VERSION);
   assert.equal((await app.describe()).errorCode, ErrorCode.UNSUPPORTED_VERSION);
 });
 
 test('group.coordinator.rebalance.protocols can disable streams groups', async (t) => {
-  const cluster = await VirtualCluster.start(1, {
+  const cluster = await AclCluster.start({
     'group.coordinator.rebalance.protocols': 'classic,consumer',
   });
   t.after(() => cluster.stop());
-  const client = await cluster.connect(BROKER_NODE, 'admin');
+  const client = await cluster.connectAs(BROKER_NODE, 'admin');
   const response = await cluster.call(
     client,
     'StreamsGroupHeartbeat',

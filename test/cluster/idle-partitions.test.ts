@@ -1,7 +1,6 @@
 // Replication of idle partitions, which fetch sessions and the ISR check skip. Runs in virtual time.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { hostOf } from '../../sim/cluster/cluster-node.ts';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { FollowerSession } from '../../src/broker/replicas/fetching/follower-session.ts';
 import type { Follower } from '../../src/replication/follower.ts';
@@ -10,7 +9,8 @@ import { Partition } from '../../src/replication/partition.ts';
 import { DeleteRecords, Fetch, Produce } from '../broker/helpers/apis.ts';
 import { batchOf } from '../broker/helpers/broker-harness.ts';
 import type { TestClient } from '../broker/helpers/test-client.ts';
-import { Cluster, CONTROLLER } from '../broker/helpers/virtual-cluster.ts';
+import { createTopic } from '../control/requests.ts';
+import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 
 const LAG_MS = 4000;
 /** The ISR check runs every half `LAG_MS`; the rest is for the controller to commit the change. */
@@ -18,26 +18,28 @@ const SHRINK_MS = 1.5 * LAG_MS + 200;
 
 /** Broker 1 leads the topics `a` and `b`, and broker 2 follows. */
 class TwoTopics {
-  readonly cluster: Cluster;
+  readonly cluster: VirtualBrokers;
   readonly client: TestClient;
 
-  private constructor(cluster: Cluster, client: TestClient) {
+  private constructor(cluster: VirtualBrokers, client: TestClient) {
     this.cluster = cluster;
     this.client = client;
   }
 
   /** Returns once both topics have a record and have been idle for longer than the maximum lag. */
   static async start(): Promise<TwoTopics> {
-    const cluster = await Cluster.start({
+    const settings = {
       'replica.lag.time.max.ms': String(LAG_MS),
       'min.insync.replicas': '1',
-    });
+    };
+    const cluster = await VirtualBrokers.startWith({ brokers: [1, 2], controllers: [9], settings });
     const topics = new TwoTopics(cluster, await cluster.connect(1));
     for (const topic of ['a', 'b']) {
-      await cluster.createTopic(topics.client, topic, [1, 2]);
+      await createTopic(cluster, topic, [1, 2]);
+      await cluster.runFor(600);
       await topics.write(topic, -1);
     }
-    await cluster.advance(2 * LAG_MS);
+    await cluster.runFor(2 * LAG_MS);
     return topics;
   }
 
@@ -50,20 +52,22 @@ class TwoTopics {
   }
 
   isrOf(topic: string): number[] {
-    const leader = this.cluster.machines.nodes.find(({ id }) => id === 1)?.machine.broker;
-    return [...(leader?.partition(topic, 0)?.isr ?? [])].sort((a, b) => a - b);
+    const leader = this.cluster.broker(1);
+    return [...(leader.partition(topic, 0)?.isr ?? [])].sort((a, b) => a - b);
   }
 
   async waitForIsr(topic: string, isr: readonly number[]): Promise<void> {
-    await this.cluster.machines.expectEventually(() =>
-      this.isrOf(topic).length === isr.length ? null : `the ISR of ${topic} has not changed`,
+    await this.cluster.waitUntil(
+      `the ISR of ${topic} changes`,
+      () => this.isrOf(topic).length === isr.length,
     );
+    this.cluster.broker(1).checkInvariants();
     assert.deepEqual(this.isrOf(topic), isr);
   }
 
   /** Broker 2 stays registered, because it still reaches the controller. */
   disconnectFollower(): void {
-    this.cluster.machines.internet.block(hostOf(1), hostOf(2));
+    this.cluster.internet.block('n1', 'n2');
   }
 
   /** Opens a session as broker 2, at offset 1 of both topics. Returns a function that fetches in it. */
@@ -90,13 +94,13 @@ test('writes to one partition cause no fetch work or ISR check for an idle one',
   const reads = t.mock.method(Partition.prototype, 'read');
   const includes = t.mock.method(FollowerSession.prototype, 'include');
   const checks = t.mock.method(PartitionLeader.prototype, 'maybeShrinkIsr');
-  await topics.cluster.advance(LAG_MS);
+  await topics.cluster.runFor(LAG_MS);
   assert.deepEqual(
     [reads, includes, checks].map(({ mock }) => mock.callCount()),
     [0, 0, 0],
   );
   for (let i = 0; i < 5; i++) await topics.write('a', -1);
-  await topics.cluster.advance(2 * LAG_MS);
+  await topics.cluster.runFor(2 * LAG_MS);
   const readTopics = reads.mock.calls.map((call) => (call.this as Partition).topic);
   const includedTopics = includes.mock.calls.map((call) => (call.arguments[0] as Follower).topic);
   assert.deepEqual(new Set(readTopics), new Set(['a']));
@@ -106,15 +110,16 @@ test('writes to one partition cause no fetch work or ISR check for an idle one',
 
 test("another node's registration causes no fetch work for an idle partition", async (t) => {
   const { cluster } = await TwoTopics.start();
-  const { machines } = cluster;
-  const [leader, , controller] = machines.nodes;
-  assert.ok(leader !== undefined && controller !== undefined);
-  const registrations = leader.image?.cluster;
+  const leader = cluster.node(1);
+  const registrations = leader.image.cluster;
   const reads = t.mock.method(Partition.prototype, 'read');
-  machines.takeDown(controller, 'kill')();
-  await machines.expectEventually(() => (leader.image?.cluster === registrations ? 'unchanged' : null));
-  assert.notEqual(leader.image?.cluster, registrations);
-  await cluster.advance(LAG_MS);
+  cluster.node(9).kill();
+  await cluster.startNode(9);
+  await cluster.waitUntil(
+    'the controller has registered again',
+    () => leader.image.cluster !== registrations,
+  );
+  await cluster.runFor(LAG_MS);
   assert.equal(reads.mock.callCount(), 0);
 });
 
@@ -125,12 +130,12 @@ test('a follower that stops fetching leaves the ISR on time, counted from the la
   await topics.write('a', 1);
   // The last fetch may have arrived up to `replica.fetch.wait.max.ms` before the disconnect.
   const graceMs = LAG_MS - 600;
-  await cluster.advance(graceMs);
+  await cluster.runFor(graceMs);
   assert.deepEqual(topics.isrOf('a'), [1, 2]);
-  await cluster.advance(SHRINK_MS - graceMs);
+  await cluster.runFor(SHRINK_MS - graceMs);
   assert.deepEqual(topics.isrOf('a'), [1]);
   assert.deepEqual(topics.isrOf('b'), [1, 2], 'the follower has all records of the idle partition');
-  cluster.machines.internet.heal();
+  cluster.internet.heal();
   await topics.waitForIsr('a', [1, 2]);
 });
 
@@ -151,16 +156,16 @@ test('a follower that the controller removes from the ISR rejoins on an idle par
   const topics = await TwoTopics.start();
   const { cluster } = topics;
   // Broker 2 is fenced, but keeps fetching in the same session.
-  cluster.machines.internet.block(hostOf(CONTROLLER), hostOf(2));
+  cluster.internet.block('n9', 'n2');
   await topics.waitForIsr('a', [1]);
-  await cluster.advance(2000);
-  cluster.machines.internet.heal();
+  await cluster.runFor(2000);
+  cluster.internet.heal();
   await topics.waitForIsr('a', [1, 2]);
 });
 
 test('the high watermark and the log start offset of an idle partition reach the follower', async () => {
   const { cluster, client } = await TwoTopics.start();
-  const follower = cluster.machines.nodes.find(({ id }) => id === 2)?.machine.broker?.partition('a', 0);
+  const follower = cluster.broker(2).partition('a', 0);
   assert.equal(follower?.highWatermark, 1);
   const topics = [{ name: 'a', partitions: [{ partitionIndex: 0, offset: 1 }] }];
   const response = await cluster.wait(client.call(DeleteRecords, 2, { topics, timeoutMs: 2000 }));

@@ -3,7 +3,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
-import { produce, type VirtualNode, VirtualNodes } from './virtual-nodes.ts';
+import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
+import type { VirtualNode } from '../harness/cluster/virtual-node.ts';
+import { createTopic, produce } from './requests.ts';
 
 const COMBINED = { brokers: [1, 2, 3], controllers: [1, 2, 3] };
 
@@ -12,17 +14,17 @@ function leaderSeenBy({ image }: VirtualNode): number | undefined {
 }
 
 test('leadership moves immediately even though an acks=all write is pending', async () => {
-  const cluster = await VirtualNodes.start({ brokers: [1, 2], controllers: [9] });
-  await cluster.createTopic('t', [1, 2]);
+  const cluster = await VirtualBrokers.startWith({ brokers: [1, 2], controllers: [9] });
+  await createTopic(cluster, 't', [1, 2]);
   const [oldLeaderClient, newLeaderClient] = [await cluster.connect(1), await cluster.connect(2)];
   assert.equal(await cluster.wait(produce(oldLeaderClient, 't')), ErrorCode.NONE);
   cluster.node(2).freeze();
   const pendingProduce = produce(oldLeaderClient, 't');
-  await cluster.advance(50);
+  await cluster.runFor(50);
   const stopped = cluster.node(1).stop();
-  await cluster.advance(50);
+  await cluster.runFor(50);
   cluster.node(2).thaw();
-  await cluster.waitUntil(() => leaderSeenBy(cluster.node(2)) === 2, 200);
+  await cluster.waitUntil('leadership moves', () => leaderSeenBy(cluster.node(2)) === 2, 200);
   assert.equal(await cluster.wait(produce(newLeaderClient, 't')), ErrorCode.NONE);
   assert.notEqual(await pendingProduce, ErrorCode.NETWORK_EXCEPTION);
   assert.ok((await cluster.timed(stopped)) < 500);
@@ -30,23 +32,26 @@ test('leadership moves immediately even though an acks=all write is pending', as
 
 test('without controlled shutdown, a broker stops while still the leader and is fenced later', async () => {
   const settings = { 'controlled.shutdown.enable': 'false' };
-  const cluster = await VirtualNodes.start({ brokers: [1, 2], controllers: [9], settings });
-  await cluster.createTopic('t', [1, 2]);
+  const cluster = await VirtualBrokers.startWith({ brokers: [1, 2], controllers: [9], settings });
+  await createTopic(cluster, 't', [1, 2]);
   await cluster.wait(cluster.node(1).stop());
-  await cluster.waitUntil(() => leaderSeenBy(cluster.node(2)) === 2, 12_000);
+  await cluster.waitUntil('leadership moves', () => leaderSeenBy(cluster.node(2)) === 2, 12_000);
   assert.ok(cluster.node(9).images.every((image) => image.cluster.broker(1)?.inControlledShutdown !== true));
   assert.deepEqual(cluster.node(1).loggedEvents('warn'), []);
 
   await cluster.wait(cluster.node(1).start());
-  await cluster.waitUntil(() => cluster.node(9).image.topics.byName('t')?.partition(0)?.isr.length === 2);
+  await cluster.waitUntil(
+    'the ISR is complete',
+    () => cluster.node(9).image.topics.byName('t')?.partition(0)?.isr.length === 2,
+  );
   cluster.node(9).freeze();
   assert.ok((await cluster.timed(cluster.node(2).stop())) < 500, 'shutdown does not wait for the controller');
 });
 
 test('a single node restarts promptly without controlled shutdown', async () => {
   const settings = { 'controlled.shutdown.enable': 'false' };
-  const cluster = await VirtualNodes.start({ brokers: [1], controllers: [1], settings });
-  await cluster.createTopic('t', [1]);
+  const cluster = await VirtualBrokers.startWith({ brokers: [1], controllers: [1], settings });
+  await createTopic(cluster, 't', [1]);
   await cluster.wait(cluster.node(1).stop());
   assert.ok(
     (await cluster.timed(cluster.node(1).start())) < 3000,
@@ -57,18 +62,18 @@ test('a single node restarts promptly without controlled shutdown', async () => 
 });
 
 test('the active controller shuts down within a second and hands over to a successor', async () => {
-  const cluster = await VirtualNodes.start(COMBINED);
+  const cluster = await VirtualBrokers.startWith(COMBINED);
   const active = await cluster.activeController();
   const others = cluster.nodes.filter((node) => node !== active).map(({ id }) => id);
-  await cluster.createTopic('t', [active.id, ...others]);
+  await createTopic(cluster, 't', [active.id, ...others]);
   assert.ok((await cluster.timed(active.stop())) < 1000);
-  assert.ok((await cluster.timed(cluster.createTopic('next', others))) < 300);
+  assert.ok((await cluster.timed(createTopic(cluster, 'next', others))) < 300);
   assert.deepEqual(active.loggedEvents('warn'), []);
 });
 
 test('controlled shutdown completes after a frozen broker is fenced', async () => {
-  const cluster = await VirtualNodes.start({ brokers: [1, 2, 3], controllers: [9] });
-  await cluster.createTopic('t', [1, 2]);
+  const cluster = await VirtualBrokers.startWith({ brokers: [1, 2, 3], controllers: [9] });
+  await createTopic(cluster, 't', [1, 2]);
   cluster.node(3).freeze();
   assert.ok((await cluster.timed(cluster.node(1).stop())) < 10_000);
   assert.deepEqual(cluster.node(1).loggedEvents('warn'), []);
@@ -76,22 +81,22 @@ test('controlled shutdown completes after a frozen broker is fenced', async () =
 });
 
 test('the last node of a quorum does not wait for a controller that cannot be elected', async () => {
-  const cluster = await VirtualNodes.start(COMBINED);
-  await cluster.createTopic('t', [1, 2, 3]);
+  const cluster = await VirtualBrokers.startWith(COMBINED);
+  await createTopic(cluster, 't', [1, 2, 3]);
   for (const node of cluster.nodes) assert.ok((await cluster.timed(node.stop())) < 3000, node.host);
 });
 
 test('nodes that are signaled together all shut down promptly', async () => {
   for (let seed = 1; seed <= 3; seed++) {
-    const cluster = await VirtualNodes.start({ ...COMBINED, seed });
-    await cluster.createTopic('t', [1, 2, 3]);
+    const cluster = await VirtualBrokers.startWith({ ...COMBINED, seed });
+    await createTopic(cluster, 't', [1, 2, 3]);
     assert.ok((await cluster.timed(Promise.all(cluster.nodes.map((node) => node.stop())))) < 3000);
   }
 });
 
 test('an unresponsive controller delays shutdown by about one session timeout at most', async () => {
-  const cluster = await VirtualNodes.start({ brokers: [1, 2], controllers: [9] });
-  await cluster.createTopic('t', [1, 2]);
+  const cluster = await VirtualBrokers.startWith({ brokers: [1, 2], controllers: [9] });
+  await createTopic(cluster, 't', [1, 2]);
   const client = await cluster.connect(1);
   cluster.node(9).freeze();
   cluster.node(2).freeze();

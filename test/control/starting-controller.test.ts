@@ -8,16 +8,17 @@ import {
   BrokerHeartbeatResponse,
 } from '../../src/protocol/messages/broker-heartbeat.ts';
 import { CreateTopics, Envelope } from '../broker/helpers/apis.ts';
-import { createTopicsRequest, VirtualNodes } from './virtual-nodes.ts';
+import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
+import { createTopicsRequest } from './requests.ts';
 
 const BrokerHeartbeat = { request: BrokerHeartbeatRequest, response: BrokerHeartbeatResponse };
 
 test('a controller that has not loaded its ACLs returns NOT_CONTROLLER instead of denying requests', async () => {
   const settings = { 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' };
-  const cluster = new VirtualNodes({ brokers: [], controllers: [7, 8, 9], settings });
+  const cluster = new VirtualBrokers({ brokers: [], controllers: [7, 8, 9], settings });
   // Without a majority, the controller never loads any metadata.
   void cluster.node(7).start();
-  await cluster.advance(1000);
+  await cluster.runFor(1000);
   const client = await cluster.connect(7, 9093);
   const frame = Buffer.concat(
     encodeRequest(CreateTopics, 7, 1, 'test', createTopicsRequest('t', [1])) as Buffer[],

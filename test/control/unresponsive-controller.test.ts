@@ -4,7 +4,9 @@ import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { encodeRequest } from '../../src/protocol/headers.ts';
 import { CreateTopics } from '../broker/helpers/apis.ts';
-import { produce, createTopicsRequest, type VirtualNode, VirtualNodes } from './virtual-nodes.ts';
+import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
+import type { VirtualNode } from '../harness/cluster/virtual-node.ts';
+import { createTopic, produce, createTopicsRequest } from './requests.ts';
 
 const COMBINED = { brokers: [1, 2, 3], controllers: [1, 2, 3] };
 const DEDICATED = { brokers: [1, 2, 3], controllers: [7, 8, 9] };
@@ -15,7 +17,7 @@ function watchFencing(observer: VirtualNode, ids: readonly number[]): () => numb
   return () => ids.filter((id) => observer.images.slice(from).some(({ cluster }) => !cluster.isUnfenced(id)));
 }
 
-async function activeAndOthers(cluster: VirtualNodes): Promise<[VirtualNode, VirtualNode, VirtualNode]> {
+async function activeAndOthers(cluster: VirtualBrokers): Promise<[VirtualNode, VirtualNode, VirtualNode]> {
   const active = await cluster.activeController();
   const [first, second] = cluster.nodes.filter((node) => node !== active);
   assert.ok(first && second);
@@ -24,35 +26,39 @@ async function activeAndOthers(cluster: VirtualNodes): Promise<[VirtualNode, Vir
 
 for (const [name, topology] of Object.entries({ combined: COMBINED, dedicated: DEDICATED })) {
   test(`no healthy broker is fenced when the active controller freezes (${name})`, async () => {
-    const cluster = await VirtualNodes.start(topology);
+    const cluster = await VirtualBrokers.startWith(topology);
     const [active, first, second] = await activeAndOthers(cluster);
     const fenced = watchFencing(first, [first.id, second.id]);
     active.freeze();
-    await cluster.advance(20_000);
+    await cluster.runFor(20_000);
     assert.deepEqual(fenced(), []);
   });
 
   test(`a forwarded request is retried on the new quorum leader (${name})`, async () => {
-    const cluster = await VirtualNodes.start(topology);
+    const cluster = await VirtualBrokers.startWith(topology);
     const [active, first] = await activeAndOthers(cluster);
     active.freeze();
-    assert.ok((await cluster.timed(cluster.createTopic('t', [first.id]))) < 5000);
+    assert.ok((await cluster.timed(createTopic(cluster, 't', [first.id]))) < 5000);
   });
 }
 
 test('writes resume within 7 s when the leader of a partition is the frozen active controller', async () => {
-  const cluster = await VirtualNodes.start(COMBINED);
+  const cluster = await VirtualBrokers.startWith(COMBINED);
   const [active, first, second] = await activeAndOthers(cluster);
-  await cluster.createTopic('t', [active.id, first.id, second.id]);
+  await createTopic(cluster, 't', [active.id, first.id, second.id]);
   const client = await cluster.connect(first.id);
   active.freeze();
-  await cluster.waitUntil(() => first.image.topics.byName('t')?.partition(0)?.leader === first.id, 7000);
+  await cluster.waitUntil(
+    'leadership moves',
+    () => first.image.topics.byName('t')?.partition(0)?.leader === first.id,
+    7000,
+  );
   assert.ok((await cluster.timed(produce(client, 't'))) < 500);
 });
 
 test('heartbeats are not blocked by forwarded requests', async () => {
   const settings = { 'broker.heartbeat.interval.ms': '100', 'broker.session.timeout.ms': '450' };
-  const cluster = await VirtualNodes.start({ brokers: [1], controllers: [9], settings });
+  const cluster = await VirtualBrokers.startWith({ brokers: [1], controllers: [9], settings });
   const fenced = watchFencing(cluster.node(9), [1]);
   const clients = [];
   for (let i = 0; i < 200; i++) clients.push(await cluster.connect(1));
@@ -68,31 +74,39 @@ test('heartbeats are not blocked by forwarded requests', async () => {
 });
 
 test('a forwarded request fails at its own timeout and is not retried afterward', async () => {
-  const cluster = await VirtualNodes.start({ brokers: [1], controllers: [9] });
+  const cluster = await VirtualBrokers.startWith({ brokers: [1], controllers: [9] });
   const client = await cluster.connect(1);
   cluster.node(9).kill();
   const creation = client.call(CreateTopics, 7, createTopicsRequest('t', [1], 3000));
   assert.ok((await cluster.timed(creation)) < 3100);
   assert.equal((await creation).topics[0]?.errorCode, ErrorCode.REQUEST_TIMED_OUT);
   await cluster.wait(cluster.node(9).start());
-  await cluster.advance(3000);
+  await cluster.runFor(3000);
   assert.equal(cluster.node(9).image.topics.byName('t'), undefined);
 });
 
 // The outcome depends on how the brokers' fetch timeouts and the election interleave.
 for (const seed of [1, 2, 3])
   test(`brokers find the successor of a frozen quorum leader as soon as it is elected (seed ${seed})`, async () => {
-    const cluster = await VirtualNodes.start({ brokers: [1, 2, 3, 4, 5, 6], controllers: [7, 8, 9], seed });
+    const cluster = await VirtualBrokers.startWith({
+      brokers: [1, 2, 3, 4, 5, 6],
+      controllers: [7, 8, 9],
+      seed,
+    });
     const active = await cluster.activeController();
     const epoch = active.image.provenance.epoch;
     const hasNewEpoch = ({ image }: VirtualNode): boolean => image.provenance.epoch > epoch;
     active.freeze();
-    await cluster.waitUntil(() => cluster.nodes.some(hasNewEpoch));
-    await cluster.waitUntil(() => cluster.nodes.every((node) => node === active || hasNewEpoch(node)), 300);
+    await cluster.waitUntil('a controller is elected', () => cluster.nodes.some(hasNewEpoch));
+    await cluster.waitUntil(
+      'every node knows the new controller',
+      () => cluster.nodes.every((node) => node === active || hasNewEpoch(node)),
+      300,
+    );
   });
 
 test('a request that cannot be re-encoded fails immediately, whichever broker receives it', async () => {
-  const cluster = await VirtualNodes.start({ brokers: [1, 2], controllers: [1] });
+  const cluster = await VirtualBrokers.startWith({ brokers: [1, 2], controllers: [1] });
   const value = 'v'.repeat(20_000);
   const configs = [{ name: 'cleanup.policy', value }];
   const topics = [{ name: 't', numPartitions: 1, replicationFactor: 1, assignments: [], configs }];

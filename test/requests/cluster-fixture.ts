@@ -6,7 +6,8 @@ import { stableVersions } from '../../src/protocol/versions.ts';
 import { batchOf } from '../broker/helpers/broker-harness.ts';
 import type { TestClient } from '../broker/helpers/test-client.ts';
 import { errorsIn, fill, toJson, type Values, valuesIn } from './schema-values.ts';
-import { apiByName, CLUSTER_ID, NODES, VirtualCluster } from './virtual-cluster.ts';
+import { CLUSTER_ID } from '../harness/cluster/virtual-node.ts';
+import { apiByName, NODES, AclCluster } from './acl-cluster.ts';
 
 /** Long enough that no session or transaction expires during a test. */
 const LONG_TIMEOUT_MS = 900_000;
@@ -20,13 +21,13 @@ export interface AdvertisedApi {
 
 /** A cluster in which one node leads all partitions and coordinates all groups and transactions. */
 export class ClusterFixture {
-  readonly cluster: VirtualCluster;
+  readonly cluster: AclCluster;
   readonly nodeId: number;
   readonly admin: TestClient;
   #count = 0;
   #topics: string[] = [];
 
-  private constructor(cluster: VirtualCluster, nodeId: number, admin: TestClient) {
+  private constructor(cluster: AclCluster, nodeId: number, admin: TestClient) {
     this.cluster = cluster;
     this.nodeId = nodeId;
     this.admin = admin;
@@ -34,8 +35,8 @@ export class ClusterFixture {
 
   /** Starts a cluster and loads the coordinators on the node. */
   static async open(seed: number, nodeId: number): Promise<ClusterFixture> {
-    const cluster = await VirtualCluster.start(seed);
-    const fixture = new ClusterFixture(cluster, nodeId, await cluster.connect(nodeId, 'admin'));
+    const cluster = await new AclCluster({}, seed).startAll();
+    const fixture = new ClusterFixture(cluster, nodeId, await cluster.connectAs(nodeId, 'admin'));
     const configs = [{ name: 'cleanup.policy', value: 'compact' }];
     for (const name of ['__consumer_offsets', '__transaction_state'])
       await fixture.send('CreateTopics', { name, configs, numPartitions: -1, replicationFactor: -1 });
@@ -45,7 +46,7 @@ export class ClusterFixture {
       numPartitions: -1,
       replicationFactor: -1,
     });
-    await cluster.advance(COORDINATOR_LOAD_MS);
+    await cluster.runFor(COORDINATOR_LOAD_MS);
     return fixture;
   }
 
@@ -118,7 +119,7 @@ export class ClusterFixture {
 
   /** Deletes the topics created so far, to keep the cluster small. */
   async deleteTopics(): Promise<void> {
-    const { topics } = this.cluster.image();
+    const { topics } = this.cluster.image;
     const topicNames = this.#topics.splice(0).filter((name) => topics.byName(name) !== undefined);
     if (topicNames.length > 0)
       await this.send('DeleteTopics', { topics: topicNames.map((name) => ({ name })) });
@@ -172,9 +173,9 @@ export class ClusterFixture {
     // Brokers report the directories of new replicas in the background.
     await cluster.clock.driveUntilTrue(() => !this.#hasUnassignedReplica(), 5_000);
     const entries = new Set(
-      Array.from(cluster.image().toRecords(false), ({ type, value }) => `${type} ${toJson(value)}`),
+      Array.from(cluster.image.toRecords(false), ({ type, value }) => `${type} ${toJson(value)}`),
     );
-    for (const { name, id, partitions } of cluster.image().topics.all()) {
+    for (const { name, id, partitions } of cluster.image.topics.all()) {
       for (const [index, partition] of partitions) {
         entries.add(`Partition ${name}-${index} ${id} ${toJson(partition)}`);
         const log = cluster.broker(this.nodeId).partition(name, index)?.log;
@@ -196,7 +197,7 @@ export class ClusterFixture {
   }
 
   #hasUnassignedReplica(): boolean {
-    const partitions = [...this.cluster.image().topics.all()].flatMap((topic) => [
+    const partitions = [...this.cluster.image.topics.all()].flatMap((topic) => [
       ...topic.partitions.values(),
     ]);
     return partitions.some(({ directories }) => directories.some(isReservedDirectory));

@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CLUSTER_EVENTS } from '../../src/controller/cluster-events.ts';
-import { BROKER_NODE, CONTROLLER_NODE, VirtualCluster } from './virtual-cluster.ts';
+import { BROKER_NODE, CONTROLLER_NODE, AclCluster } from './acl-cluster.ts';
 
 /** Clears the captured log and returns its controller events, formatted as strings. */
-function takeEvents(cluster: VirtualCluster): string[] {
-  return cluster.lines
-    .splice(0)
+function takeEvents(cluster: AclCluster): string[] {
+  return cluster
+    .node(CONTROLLER_NODE)
+    .log.splice(0)
     .filter(({ event = '', component }) => component === 'controller' && event in CLUSTER_EVENTS)
     .map(({ level, event, reason, brokerId, topic, partition, count }) => {
       const subject = brokerId ?? topic ?? partition ?? (count === undefined ? '-' : `x${count}`);
@@ -20,16 +21,16 @@ function topicOn(name: string, ...partitions: number[][]) {
 }
 
 test('the controller logs each change to brokers, topics and partitions with its reason', async () => {
-  const cluster = await VirtualCluster.start();
+  const cluster = await AclCluster.start();
   assert.deepEqual(takeEvents(cluster).slice(-2), [
     'info controller.broker_registered: 2 (BrokerRegistration request from broker 2)',
     'info controller.broker_unfenced: 2 (heartbeat from broker 2)',
   ]);
-  const admin = await cluster.connect(CONTROLLER_NODE, 'admin');
+  const admin = await cluster.connectAs(CONTROLLER_NODE, 'admin');
   await cluster.call(admin, 'CreateTopics', 7, { topics: [topicOn('t', [2])], timeoutMs: 5_000 });
   const topics = [{ name: 't', partitions: [{ partitionIndex: 0, replicas: [2, 1] }] }];
   await cluster.call(admin, 'AlterPartitionReassignments', 0, { topics, timeoutMs: 5_000 });
-  await cluster.advance(2_000);
+  await cluster.runFor(2_000);
   await cluster.stopNode(BROKER_NODE);
   await cluster.call(admin, 'DeleteTopics', 5, { topicNames: ['t'], timeoutMs: 5_000 });
   await cluster.call(admin, 'UnregisterBroker', 0, { brokerId: BROKER_NODE });
@@ -48,13 +49,13 @@ test('the controller logs each change to brokers, topics and partitions with its
 });
 
 test('fencing logs a warning and summarizes many partitions in one line', async () => {
-  const cluster = await VirtualCluster.start();
-  const admin = await cluster.connect(CONTROLLER_NODE, 'admin');
+  const cluster = await AclCluster.start();
+  const admin = await cluster.connectAs(CONTROLLER_NODE, 'admin');
   const topics = [topicOn('many', ...Array.from({ length: 11 }, () => [2])), topicOn('replicated', [1, 2])];
   await cluster.call(admin, 'CreateTopics', 7, { topics, timeoutMs: 5_000 });
   takeEvents(cluster);
-  cluster.isolate(BROKER_NODE);
-  await cluster.advance(10_000);
+  cluster.internet.freeze(cluster.node(BROKER_NODE).host);
+  await cluster.runFor(10_000);
   assert.deepEqual(takeEvents(cluster).sort(), [
     'info controller.isr_shrunk: replicated-0 (broker session expired)',
     'warn controller.broker_fenced: 2 (broker session expired)',

@@ -19,7 +19,7 @@ import {
   toJson,
   type Values,
 } from './schema-values.ts';
-import { BROKER_NODE, CONTROLLER_NODE } from './virtual-cluster.ts';
+import { BROKER_NODE, CONTROLLER_NODE } from './acl-cluster.ts';
 
 /** Time allowed for background work after a response, such as markers and replica moves. */
 const SETTLE_MS = 100;
@@ -91,20 +91,20 @@ async function run(
   const title = `${api.name} v${version} through node ${nodeId}`;
   const request = fill(api.request.fields(), version, values);
   const client = api.name.startsWith('Sasl')
-    ? await cluster.connect(nodeId, null, 'INTERNAL')
+    ? await cluster.connectAs(nodeId, null, 'INTERNAL')
     : fixture.admin;
   const before = await fixture.state();
-  const offsetBefore = cluster.image().provenance.offset;
+  const offsetBefore = cluster.image.provenance.offset;
   const response = await cluster.call(client, api.name, version, request);
   const error = EXPECTED_ERRORS[`${api.name} v${version}`] ?? EXPECTED_ERRORS[api.name];
   assert.deepEqual(errorsIn(response), error === undefined ? [] : [error], title);
   const isChange = error === undefined && !READ_ONLY.test(api.name);
   if (api.forwardable && isChange)
     assert.ok(
-      cluster.image(nodeId).provenance.offset > offsetBefore,
+      cluster.node(nodeId).image.provenance.offset > offsetBefore,
       `${title} responded before it applied the change`,
     );
-  await cluster.advance(SETTLE_MS);
+  await cluster.runFor(SETTLE_MS);
   const changed = await fixture.changesSince(before);
   const effects = [...new Set(Array.from(changed, (entry) => entry.split(' ')[0] ?? ''))].sort();
   if (error === undefined) assert.equal(effects.length > 0, isChange, `${title} changed [${effects.join()}]`);

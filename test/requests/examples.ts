@@ -16,7 +16,7 @@ import { PermissionType, UpgradeType } from '../broker/helpers/protocol-constant
 import type { ClusterFixture } from './cluster-fixture.ts';
 import { type Values, valuesIn } from './schema-values.ts';
 import { SHARE_GROUPS } from './share-examples.ts';
-import { BROKER_NODE, CONTROLLER_NODE, LOG_DIRECTORIES } from './virtual-cluster.ts';
+import { BROKER_NODE, CONTROLLER_NODE, LOG_DIRECTORIES } from './acl-cluster.ts';
 
 type Example = (fixture: ClusterFixture) => Values | Promise<Values>;
 
@@ -154,7 +154,7 @@ const CLUSTER: Readonly<Record<string, Example>> = {
   UpdateFeatures({ cluster }) {
     // Toggle the feature, so that every request changes it.
     const feature = 'share.version';
-    const isEnabled = cluster.image().features.level(feature) > 1;
+    const isEnabled = cluster.image.features.level(feature) > 1;
     return {
       feature,
       maxVersionLevel: isEnabled ? 1 : 2,
@@ -163,13 +163,13 @@ const CLUSTER: Readonly<Record<string, Example>> = {
     };
   },
   async UnregisterController(fixture) {
-    const controller = await fixture.cluster.connect(CONTROLLER_NODE, 'admin', 'ADMIN');
+    const controller = await fixture.cluster.connectAs(CONTROLLER_NODE, 'admin', 'ADMIN');
     const values = { ...registration(), controllerId: UNUSED_NODE_ID };
     await fixture.send('ControllerRegistration', values, undefined, controller);
     return values;
   },
   async UnregisterBroker(fixture) {
-    const controller = await fixture.cluster.connect(CONTROLLER_NODE, 'admin', 'ADMIN');
+    const controller = await fixture.cluster.connectAs(CONTROLLER_NODE, 'admin', 'ADMIN');
     await fixture.send('BrokerRegistration', registration(), undefined, controller);
     return registration();
   },
@@ -186,7 +186,7 @@ const NODE_REQUESTS: Readonly<Record<string, Example>> = {
     ...asBroker(fixture),
   }),
   async AssignReplicasToDirs(fixture) {
-    const id = fixture.cluster.image().cluster.broker(fixture.nodeId)?.logDirs[0];
+    const id = fixture.cluster.image.cluster.broker(fixture.nodeId)?.logDirs[0];
     return { ...(await fixture.topic()), ...asBroker(fixture), id };
   },
   async Envelope(fixture) {
@@ -311,7 +311,7 @@ function registration(): Values {
 
 /** Returns the field values that identify the node under test as a registered broker. */
 function asBroker({ cluster, nodeId }: ClusterFixture): Values {
-  return { '#brokerId': nodeId, brokerEpoch: cluster.image().cluster.broker(nodeId)?.epoch };
+  return { '#brokerId': nodeId, brokerEpoch: cluster.image.cluster.broker(nodeId)?.epoch };
 }
 
 function raftPeer(): Values {

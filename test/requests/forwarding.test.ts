@@ -13,20 +13,20 @@ import { DeleteTopics, SaslHandshake } from '../broker/helpers/apis.ts';
 import { PermissionType } from '../broker/helpers/protocol-constants.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 import { ARBITRARY_UUID, envelope } from './examples.ts';
-import { apiByName, BROKER_NODE, CONTROLLER_NODE, NODES, VirtualCluster } from './virtual-cluster.ts';
+import { apiByName, BROKER_NODE, CONTROLLER_NODE, NODES, AclCluster } from './acl-cluster.ts';
 
-async function createTopics(cluster: VirtualCluster, names: readonly string[]): Promise<void> {
-  const admin = await cluster.connect(BROKER_NODE, 'admin');
+async function createTopics(cluster: AclCluster, names: readonly string[]): Promise<void> {
+  const admin = await cluster.connectAs(BROKER_NODE, 'admin');
   const topics = names.map((name) => ({ name, numPartitions: 1, replicationFactor: 1 }));
   await cluster.call(admin, 'CreateTopics', 7, { topics, timeoutMs: 5_000 });
 }
 
-function topicNames(cluster: VirtualCluster): string[] {
-  return [...cluster.image().topics.all()].map(({ name }) => name).sort();
+function topicNames(cluster: AclCluster): string[] {
+  return [...cluster.image.topics.all()].map(({ name }) => name).sort();
 }
 
 test('DeleteTopics authorizes every entry, including duplicate and malformed ones', async () => {
-  const cluster = await VirtualCluster.start();
+  const cluster = await AclCluster.start();
   await createTopics(cluster, ['orders', 'own-1', 'own-2']);
   const acl = {
     resourceType: ResourceType.TOPIC,
@@ -39,12 +39,12 @@ test('DeleteTopics authorizes every entry, including duplicate and malformed one
     operation: AclOperation.DELETE,
     permissionType: PermissionType.ALLOW,
   };
-  const admin = await cluster.connect(BROKER_NODE, 'admin');
+  const admin = await cluster.connectAs(BROKER_NODE, 'admin');
   await cluster.call(admin, 'CreateAcls', 3, { creations: [{ ...acl, ...grant }] });
   const byName = { name: 'orders', topicId: ZERO_UUID };
-  const byId = { name: null, topicId: cluster.image().topics.byName('orders')?.id ?? '' };
+  const byId = { name: null, topicId: cluster.image.topics.byName('orders')?.id ?? '' };
   for (const nodeId of NODES) {
-    const client = await cluster.connect(nodeId, 'nobody');
+    const client = await cluster.connectAs(nodeId, 'nobody');
     const errors = async (...topics: { name: string | null; topicId: string }[]): Promise<string[]> => {
       const { responses } = await cluster.wait(client.call(DeleteTopics, 6, { topics, timeoutMs: 5_000 }));
       return responses.map(({ errorCode }) => errorName(errorCode));
@@ -61,8 +61,8 @@ test('DeleteTopics authorizes every entry, including duplicate and malformed one
 });
 
 test('DeleteTopics by name works through a broker that is not the controller', async () => {
-  const cluster = await VirtualCluster.start();
-  const client = await cluster.connect(BROKER_NODE, 'admin');
+  const cluster = await AclCluster.start();
+  const client = await cluster.connectAs(BROKER_NODE, 'admin');
   for (let version = 1; version <= 5; version++) {
     await createTopics(cluster, ['orders']);
     const request = { topicNames: ['orders'], timeoutMs: 5_000 };
@@ -74,13 +74,13 @@ test('DeleteTopics by name works through a broker that is not the controller', a
 });
 
 test('a PLAINTEXT controller listener accepts token requests only if they are forwarded', async () => {
-  const cluster = await VirtualCluster.start();
+  const cluster = await AclCluster.start();
   const api = { request: CreateDelegationTokenRequest, response: CreateDelegationTokenResponse };
   const request = { ownerPrincipalType: null, ownerPrincipalName: null, renewers: [], maxLifetimeMs: -1 };
   const clients = [
-    await cluster.connect(BROKER_NODE, 'admin'),
-    await cluster.connect(BROKER_NODE, null, 'INTERNAL'),
-    await cluster.connect(CONTROLLER_NODE, null, 'CONTROLLER'),
+    await cluster.connectAs(BROKER_NODE, 'admin'),
+    await cluster.connectAs(BROKER_NODE, null, 'INTERNAL'),
+    await cluster.connectAs(CONTROLLER_NODE, null, 'CONTROLLER'),
   ];
   const responses = await cluster.wait(Promise.all(clients.map((client) => client.call(api, 3, request))));
   assert.deepEqual(
@@ -91,12 +91,12 @@ test('a PLAINTEXT controller listener accepts token requests only if they are fo
 });
 
 test('a token that the metadata log cannot store is rejected', async () => {
-  const cluster = await VirtualCluster.start();
+  const cluster = await AclCluster.start();
   const renewer = { principalType: 'User', principalName: 'x'.repeat(32_767) };
   // One principal that is too long for a string field, and a list of principals that is too large in total.
   const oversized = [[renewer], Array(300).fill({ ...renewer, principalName: 'x'.repeat(30_000) })];
   for (const renewers of oversized) {
-    const client = await cluster.connect(BROKER_NODE, 'nobody');
+    const client = await cluster.connectAs(BROKER_NODE, 'nobody');
     const request = { ownerPrincipalType: null, ownerPrincipalName: null, renewers, maxLifetimeMs: -1 };
     const response = await cluster.call(client, 'CreateDelegationToken', 3, request);
     assert.equal(errorName(Number(response['errorCode'])), 'INVALID_REQUEST');
@@ -107,8 +107,8 @@ test('a token that the metadata log cannot store is rejected', async () => {
 
 test('a handler failure in a forwarded request returns UNKNOWN_SERVER_ERROR instead of closing the connection', async () => {
   expectErrors('request.forwarded_failed');
-  const cluster = await VirtualCluster.start();
-  const broker = await cluster.connect(CONTROLLER_NODE, null, 'CONTROLLER');
+  const cluster = await AclCluster.start();
+  const broker = await cluster.connectAs(CONTROLLER_NODE, null, 'CONTROLLER');
   const name = 'x'.repeat(20_000);
   const request = envelope(
     encodeRequest(DeleteTopics, 5, 1, 'test', { topicNames: [name], timeoutMs: 5_000 }),
@@ -127,20 +127,20 @@ test('a handler failure in a forwarded request returns UNKNOWN_SERVER_ERROR inst
 
 test('a controller without any SASL listener responds to SaslHandshake with ILLEGAL_SASL_STATE', async () => {
   const protocols = 'CLIENT:PLAINTEXT,INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT,ADMIN:PLAINTEXT';
-  const cluster = await VirtualCluster.start(1, { 'listener.security.protocol.map': protocols });
-  const client = await cluster.connect(CONTROLLER_NODE, null, 'CONTROLLER');
+  const cluster = await AclCluster.start({ 'listener.security.protocol.map': protocols });
+  const client = await cluster.connectAs(CONTROLLER_NODE, null, 'CONTROLLER');
   const { errorCode } = await cluster.wait(client.call(SaslHandshake, 1, { mechanism: 'PLAIN' }));
   assert.equal(errorName(errorCode), 'ILLEGAL_SASL_STATE');
   await cluster.stop();
 });
 
 test('a forwarded request is counted once on each node that receives it', async () => {
-  const cluster = await VirtualCluster.start();
+  const cluster = await AclCluster.start();
   const { key } = apiByName('CreateTopics');
   const requests = (): number[] => NODES.map((id) => cluster.broker(id).counters.api(key).requests);
   const create = async (nodeId: number, name: string): Promise<void> => {
     const topics = [{ name, numPartitions: 1, replicationFactor: 1 }];
-    await cluster.call(await cluster.connect(nodeId, 'admin'), 'CreateTopics', 7, {
+    await cluster.call(await cluster.connectAs(nodeId, 'admin'), 'CreateTopics', 7, {
       topics,
       timeoutMs: 5_000,
     });

@@ -10,7 +10,7 @@ import { exampleValues } from './examples.ts';
 import { Mutator } from './mutator.ts';
 import { ClusterFixture, type AdvertisedApi } from './cluster-fixture.ts';
 import { toJson } from './schema-values.ts';
-import { CONTROLLER_NODE, type ListenerName, NODES, type User } from './virtual-cluster.ts';
+import { CONTROLLER_NODE, type ListenerName, NODES, type User } from './acl-cluster.ts';
 
 const REQUESTS_PER_API = 25;
 /** A request that takes longer is abandoned, and its connection is closed. */
@@ -82,7 +82,7 @@ function connect(
   user: User,
   listener: ListenerName,
 ): Promise<TestClient> {
-  return cluster.connect(listener === 'ADMIN' ? CONTROLLER_NODE : nodeId, user, listener);
+  return cluster.connectAs(listener === 'ADMIN' ? CONTROLLER_NODE : nodeId, user, listener);
 }
 
 /** Sends mutations of one API's example and returns the state entries that they added or removed. */
@@ -95,12 +95,12 @@ async function sendMutations(
   const { cluster } = fixture;
   const { api, versions, listener } = target;
   const values = await exampleValues(fixture, api.name);
-  const topics = [...cluster.image().topics.all()];
+  const topics = [...cluster.image.topics.all()];
   const existing = {
     names: [...topics.map(({ name }) => name), ...Object.values(values).filter((v) => typeof v === 'string')],
     topicIds: topics.map(({ id }) => id),
   };
-  await cluster.advance(SETTLE_MS);
+  await cluster.runFor(SETTLE_MS);
   const before = await fixture.state();
   let client = await connect(fixture, user, listener);
   for (let i = 0; i < REQUESTS_PER_API; i++) {
@@ -120,7 +120,7 @@ async function sendMutations(
     client = await connect(fixture, user, listener);
   }
   client.close();
-  await cluster.advance(SETTLE_MS);
+  await cluster.runFor(SETTLE_MS);
   const changes = await fixture.changesSince(before);
   for (const nodeId of NODES) cluster.broker(nodeId).checkInvariants();
   assert.deepEqual(cluster.errors, [], api.name);
@@ -129,10 +129,10 @@ async function sendMutations(
 
 /** Lets pending timers fire, then checks that both nodes can restart from the data that was written. */
 async function restartAndStop({ cluster }: ClusterFixture): Promise<void> {
-  await cluster.advance(TIMER_DRAIN_MS);
+  await cluster.runFor(TIMER_DRAIN_MS);
   await cluster.stop();
   for (const nodeId of NODES) await cluster.startNode(nodeId);
-  await cluster.advance(SETTLE_MS);
+  await cluster.runFor(SETTLE_MS);
   await cluster.stop();
   assert.deepEqual(cluster.errors, []);
 }

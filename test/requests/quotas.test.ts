@@ -8,7 +8,7 @@ import {
 import { Fetch } from '../broker/helpers/apis.ts';
 import { batchOf, BrokerHarness } from '../broker/helpers/broker-harness.ts';
 import { createVirtualEnv } from '../broker/helpers/test-env.ts';
-import { NODES, VirtualCluster } from './virtual-cluster.ts';
+import { NODES, AclCluster } from './acl-cluster.ts';
 
 const AlterClientQuotas = { request: AlterClientQuotasRequest, response: AlterClientQuotasResponse };
 
@@ -43,10 +43,10 @@ test('a fetch response holds at most one quota window of records, but at least o
 });
 
 test('setting a quota for a host that does not resolve is rejected, but removing one is accepted', async () => {
-  const cluster = await VirtualCluster.start();
+  const cluster = await AclCluster.start();
   const key = 'connection_creation_rate';
   for (const nodeId of NODES) {
-    const client = await cluster.connect(nodeId, 'admin');
+    const client = await cluster.connectAs(nodeId, 'admin');
     const entries = [
       quota('ip', `n${nodeId}`, key, 100),
       quota('ip', 'gone.invalid', key, null),
@@ -58,6 +58,6 @@ test('setting a quota for a host that does not resolve is rejected, but removing
       [`n${nodeId} NONE`, 'gone.invalid NONE', 'typo.invalid INVALID_REQUEST'],
     );
   }
-  assert.equal(cluster.image().clientQuotas.records.size, NODES.length);
+  assert.equal(cluster.image.clientQuotas.records.size, NODES.length);
   await cluster.stop();
 });

@@ -16,7 +16,8 @@ for (const corruptOffsets of [[4], [3, 4], [1, 4]])
     for (let offset = 0; offset < BATCHES; offset++) {
       // The fetch that is already waiting still delivers the next batch.
       if (offset === 3) {
-        await cluster.runFor(1000);
+        // An idle follower sends a fetch every 500 ms, so this is halfway through one.
+        await cluster.runFor(1250);
         cluster.internet.block('n1', 'n2');
       }
       await cluster.wait(producer.send({ topic: 't', value: 'v'.repeat(100) }));

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { VirtualNodes } from '../../../test/control/virtual-nodes.ts';
+import { VirtualBrokers } from '../../../test/harness/cluster/virtual-brokers.ts';
 import { clearElrEpochBump, directoryReportClearsElr } from './clear-elr.ts';
 import type { ClusterImage } from '../cluster/cluster-image.ts';
 import { MetadataImage } from '../metadata-image.ts';
@@ -48,8 +48,10 @@ test('a released Odradek controller is mistaken for Kafka once a Kafka snapshot 
 });
 
 test('a controller of the current version is recognized regardless of its feature order', async () => {
-  const cluster = await VirtualNodes.start({ brokers: [1], controllers: [9] });
-  await cluster.waitUntil(() => cluster.node(1).image.cluster.controllers.has(9));
+  const cluster = await VirtualBrokers.startWith({ brokers: [1], controllers: [9] });
+  await cluster.waitUntil('the controller is registered', () =>
+    cluster.node(1).image.cluster.controllers.has(9),
+  );
   const registration = cluster.node(1).image.cluster.controllers.get(9);
   assert.ok(registration);
   assert.equal(clearElrEpochBump([{ ...registration, features: registration.features.toReversed() }]), 0);

@@ -1,96 +1,112 @@
+/** Runs a cluster of unmodified nodes on simulated machines in virtual time, with default timeouts. */
 import assert from 'node:assert/strict';
 import { VirtualClock } from '../../../sim/virtual/clock.ts';
 import { VirtualCompute } from '../../../sim/virtual/compute.ts';
-import { SSD_LATENCY, VirtualDisk } from '../../../sim/virtual/disk.ts';
-import { VirtualHttpServer } from '../../../sim/virtual/http.ts';
+import type { VirtualDisk } from '../../../sim/virtual/disk.ts';
 import { VirtualInternet } from '../../../sim/virtual/network.ts';
-import { virtualSecurityPorts } from '../../../sim/virtual/secrets.ts';
-import { createLogger } from '../../../src/base/logger.ts';
 import { Random } from '../../../src/base/random.ts';
 import { Admin } from '../../../src/client/admin/admin.ts';
+import { describeQuorum } from '../../../src/client/admin/quorum-admin.ts';
 import type { ClientPorts } from '../../../src/client/cluster.ts';
 import { Producer, type ProducerOptions } from '../../../src/client/producer/producer.ts';
-import { developmentConfig } from '../../../src/config/sources/development-profile.ts';
-import { initialFeatureLevels } from '../../../src/metadata/features/initial-features.ts';
 import type { HttpResponse } from '../../../src/io/http.ts';
-import { MetadataImage } from '../../../src/metadata/metadata-image.ts';
+import type { MetadataImage } from '../../../src/metadata/metadata-image.ts';
 import type { PartitionRegistration } from '../../../src/metadata/topics/partition-registration.ts';
-import { Broker } from '../../../src/node/broker.ts';
-import { formatNode } from '../../../src/node/format/format-node.ts';
-import { reportOutputLine } from '../error-guard.ts';
+import type { Broker } from '../../../src/node/broker.ts';
+import { TestClient } from '../../broker/helpers/test-client.ts';
+import { type LogEntry, type Settings, type Topology, VirtualNode } from './virtual-node.ts';
 
-const CONTROLLER_ID = 9;
-const BROKER_IDS = [1, 2, 3];
-const CLUSTER_ID = 'q1Sh-9_ISia_zwGINzRvyQ';
+export { LOG_DIR } from './virtual-node.ts';
 
-/** The log directory of each broker. */
-export const LOG_DIR = '/data';
+/** Longer than a controlled shutdown can take. */
+const SHUTDOWN_LIMIT_MS = 600_000;
 
-type Settings = Readonly<Record<string, string>>;
-
-/**
- * Brokers 1 to 3 and a dedicated controller in virtual time, with default timeouts. Each broker has a
- * separate metadata directory, so that faults can target only the partition logs.
- */
 export class VirtualBrokers {
   readonly clock = new VirtualClock();
+  readonly random: Random;
+  readonly internet: VirtualInternet;
+  readonly nodes: readonly VirtualNode[];
   /** JSON log lines of all nodes. */
   readonly lines: string[] = [];
-  readonly admin: Admin;
   readonly clientPorts: ClientPorts;
-  readonly clientOptions = { bootstrap: BROKER_IDS.map((id) => `n${id}:9092`) };
-  /** The controller's metadata. */
-  image = MetadataImage.EMPTY;
-  readonly #random = new Random(1);
-  readonly internet = new VirtualInternet({ clock: this.clock, random: this.#random.fork() });
-  readonly #disks = new Map<number, VirtualDisk>();
-  readonly #httpServers = new Map<number, VirtualHttpServer>();
-  readonly #running = new Map<number, { readonly broker: Broker; readonly stop: () => Promise<void> }>();
-  readonly #settings: Settings;
+  readonly clientOptions: { bootstrap: string[] };
+  readonly #topology: Topology;
+  #admin: Admin | null = null;
 
-  private constructor(settings: Settings) {
+  /** Creates the machines without starting their nodes. */
+  constructor(topology: Topology) {
     const { clock } = this;
-    this.#settings = settings;
+    this.#topology = topology;
+    this.random = new Random(topology.seed ?? 1);
+    this.internet = new VirtualInternet({ clock, random: this.random.fork() });
     const network = this.internet.host('client');
-    this.clientPorts = { clock, network, compute: new VirtualCompute(clock), random: this.#random.fork() };
-    this.admin = new Admin(this.clientPorts, this.clientOptions);
+    this.clientPorts = { clock, network, compute: new VirtualCompute(clock), random: this.random.fork() };
+    this.clientOptions = { bootstrap: topology.brokers.map((id) => `n${id}:9092`) };
+    const ids = new Set([...topology.brokers, ...topology.controllers]);
+    this.nodes = [...ids].map((id) => new VirtualNode(this, id, topology));
   }
 
   /**
-   * Formats and starts all nodes.
-   * @param features initial feature levels by feature name.
+   * Starts brokers 1 to 3 and the dedicated controller 9. Each has a separate metadata directory, so that
+   * faults can target only the partition logs.
    */
-  static async start(
-    settings: Settings = {},
-    features: Record<string, number> = {},
-  ): Promise<VirtualBrokers> {
-    const cluster = new VirtualBrokers(settings);
-    const ids = [CONTROLLER_ID, ...BROKER_IDS];
-    for (const id of ids) await cluster.#format(id, features);
-    for (const id of ids) await cluster.startNode(id);
-    return cluster;
+  static start(settings: Settings = {}, features: Record<string, number> = {}): Promise<VirtualBrokers> {
+    return VirtualBrokers.startWith({
+      brokers: [1, 2, 3],
+      controllers: [9],
+      settings: { 'metadata.log.dir': '/metadata', ...settings },
+      features,
+    });
+  }
+
+  static startWith(topology: Topology): Promise<VirtualBrokers> {
+    return new VirtualBrokers(topology).startAll();
+  }
+
+  get admin(): Admin {
+    return (this.#admin ??= new Admin(this.clientPorts, this.clientOptions));
+  }
+
+  /** The newest metadata that a controller has applied. */
+  get image(): MetadataImage {
+    return this.#topology.controllers
+      .map((id) => this.node(id).image)
+      .reduce((a, b) => (b.provenance.offset > a.provenance.offset ? b : a));
+  }
+
+  /** Log lines at level `error`, which include failed assertions in handlers. */
+  get errors(): LogEntry[] {
+    return this.nodes.flatMap(({ log }) => log.filter(({ level }) => level === 'error'));
+  }
+
+  get nowMs(): number {
+    return this.clock.monotonicMs();
+  }
+
+  node(id: number): VirtualNode {
+    return this.nodes.find((node) => node.id === id) ?? assert.fail(`node ${id} does not exist`);
   }
 
   disk(id: number): VirtualDisk {
-    return this.#disks.get(id) ?? assert.fail(`node ${id} does not exist`);
+    return this.node(id).disk;
   }
 
   broker(id: number): Broker {
-    return this.#running.get(id)?.broker ?? assert.fail(`node ${id} is not running`);
+    return this.node(id).broker ?? assert.fail(`node ${id} is not running`);
   }
 
-  /** Returns the metrics page of a node. Requires `odradek.admin.port`. */
+  async activeController(): Promise<VirtualNode> {
+    return this.node((await this.wait(describeQuorum(this.admin))).leaderId);
+  }
+
+  /** Returns the metrics page of a node. */
   async metrics(id: number): Promise<string> {
     return (await this.get(id, '/metrics')).body;
   }
 
   /** Sends a request to a node's admin port. */
-  async get(id: number, path: string): Promise<HttpResponse> {
-    const port = this.broker(id).adminAddress?.port ?? assert.fail(`node ${id} has no admin port`);
-    const response = new Promise<HttpResponse | null>((resolve) => {
-      this.#httpServers.get(id)?.request(port, 'GET', path, resolve);
-    });
-    return (await this.wait(response)) ?? assert.fail(`node ${id} did not respond`);
+  get(id: number, path: string): Promise<HttpResponse> {
+    return this.node(id).http(path);
   }
 
   /** The controller's view of a partition. */
@@ -112,9 +128,22 @@ export class VirtualBrokers {
     return new Producer(this.clientPorts, { ...this.clientOptions, ...options });
   }
 
+  async connect(id: number, port = 9092): Promise<TestClient> {
+    const client = new TestClient(this.clientPorts.network, { host: this.node(id).host, port });
+    await this.wait(client.open());
+    return client;
+  }
+
   /** Runs the cluster until the promise settles. */
   wait<T>(promise: Promise<T>, limitMs = 120_000): Promise<T> {
     return this.clock.drive(promise, limitMs);
+  }
+
+  /** Like `wait`, but returns the elapsed virtual time in milliseconds. */
+  async timed(promise: Promise<unknown>): Promise<number> {
+    const startMs = this.nowMs;
+    await this.wait(promise, SHUTDOWN_LIMIT_MS);
+    return this.nowMs - startMs;
   }
 
   /** Runs the cluster until `condition` holds; fails if that takes more than `limitMs` of virtual time. */
@@ -126,81 +155,33 @@ export class VirtualBrokers {
   }
 
   /** Runs the cluster for `durationMs` of virtual time. */
-  async runFor(durationMs: number): Promise<void> {
-    await this.clock.driveUntilTrue(() => false, durationMs);
+  runFor(durationMs: number): Promise<void> {
+    const elapsed = new Promise<void>((resolve) => this.clock.schedule(this.nowMs + durationMs, resolve));
+    return this.wait(elapsed, durationMs + 1);
   }
 
-  async startNode(id: number): Promise<void> {
-    const clock = this.clock.forHost();
-    const network = this.internet.host(`n${id}`);
-    const http = new VirtualHttpServer(clock);
-    this.#httpServers.set(id, http);
-    const startup = Broker.start({
-      config: this.#config(id),
-      ports: {
-        clock,
-        network,
-        disk: this.disk(id),
-        compute: new VirtualCompute(clock),
-        http,
-        ...virtualSecurityPorts(clock, `n${id}`),
-        random: this.#random.fork(),
-      },
-      logger: createLogger({
-        sink: (line) => {
-          this.lines.push(line);
-          reportOutputLine(`node ${id}`, line);
-        },
-        wallMs: () => clock.wallMs(),
-        format: 'json',
-      }).child({ node: id }),
-      metadataObserver: {
-        onMetadata: (_delta, image) => {
-          if (id === CONTROLLER_ID) this.image = image;
-        },
-      },
-    });
-    const broker = await this.wait(startup);
-    const stop = async (): Promise<void> => {
-      await broker.close();
-      await new Promise<void>((done) => network.shutdown(done));
-      clock.stop();
-    };
-    this.#running.set(id, { broker, stop });
+  startNode(id: number): Promise<void> {
+    return this.wait(this.node(id).start());
   }
 
   /** Shuts a node down gracefully. */
-  async stopNode(id: number): Promise<void> {
-    await this.wait(this.#running.get(id)?.stop() ?? assert.fail(`node ${id} is not running`), 600_000);
-    this.#running.delete(id);
+  stopNode(id: number): Promise<void> {
+    return this.wait(this.node(id).stop(), SHUTDOWN_LIMIT_MS);
   }
 
-  async #format(id: number, features: Record<string, number>): Promise<void> {
-    const { clock } = this;
-    const disk = new VirtualDisk({ clock, random: this.#random.fork(), latency: SSD_LATENCY });
-    this.#disks.set(id, disk);
-    const ports = { clock, disk, compute: new VirtualCompute(clock), random: this.#random.fork() };
-    const levels = initialFeatureLevels({
-      levels: new Map(Object.entries(features)),
-      hasDynamicQuorum: false,
-    });
-    const config = this.#config(id);
-    await this.wait(formatNode({ ports, config, clusterId: CLUSTER_ID, levels, ignoreFormatted: false }));
+  /** Resolves once all nodes have started and see every broker as unfenced. */
+  async startAll(): Promise<this> {
+    await this.wait(Promise.all(this.nodes.map((node) => node.start())));
+    await this.waitUntil('every broker is unfenced', () =>
+      this.nodes.every(({ image }) => this.#topology.brokers.every((id) => image.cluster.isUnfenced(id))),
+    );
+    return this;
   }
 
-  #config(id: number): ReturnType<typeof developmentConfig> {
-    const isController = id === CONTROLLER_ID;
-    const settings = {
-      'node.id': String(id),
-      'process.roles': isController ? 'controller' : 'broker',
-      listeners: isController ? `CONTROLLER://n${id}:9093` : `PLAINTEXT://n${id}:9092`,
-      'controller.listener.names': 'CONTROLLER',
-      'controller.quorum.voters': `${CONTROLLER_ID}@n${CONTROLLER_ID}:9093`,
-      'odradek.auto.format': 'false',
-      'log.dirs': LOG_DIR,
-      'metadata.log.dir': '/metadata',
-      ...this.#settings,
-    };
-    return developmentConfig(settings, { hostName: `n${id}`, workingDirectory: '/' });
+  /** Shuts the running nodes down gracefully, the controllers last. */
+  async stop(): Promise<void> {
+    const { brokers, controllers } = this.#topology;
+    for (const id of [...brokers.filter((broker) => !controllers.includes(broker)), ...controllers])
+      if (this.node(id).broker !== null) await this.stopNode(id);
   }
 }

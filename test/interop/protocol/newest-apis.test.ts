@@ -20,7 +20,7 @@ import { ODRADEK_NODE } from '../../harness/cluster/node-program.ts';
 import { waitForCoordinators } from '../../harness/tables/transaction-table.ts';
 import { temporaryDirectory } from '../../harness/temporary.ts';
 import { eventually } from '../../harness/wait.ts';
-import { apiByName } from '../../requests/virtual-cluster.ts';
+import { apiByName } from '../../requests/acl-cluster.ts';
 import { RawConnection } from '../../harness/clients/raw-connection.ts';
 
 const SETTINGS = {
