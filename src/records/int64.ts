@@ -29,6 +29,11 @@ export function writeInt64(buffer: Buffer, position: number, value: number): voi
   buffer.writeUInt32BE(value - high * TWO_POW_32, position + 4);
 }
 
+/** Converts a result of `readInt64` to a bigint. The largest values round to 2^63, which is out of range. */
+export function toInt64(value: number): bigint {
+  return value >= 2 ** 63 ? 2n ** 63n - 1n : BigInt(value);
+}
+
 /** Combines two halves into a number, rounding like `readInt64`. */
 export function fromHalves(high: number, low: number): number {
   return high * TWO_POW_32 + low;

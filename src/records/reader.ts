@@ -1,7 +1,8 @@
 import { readVarint, varintEnd } from '../base/varint.ts';
 import type { Compute } from '../io/compute.ts';
 import { BATCH_HEADER_BYTES, BatchView, isKnownCodec } from './batch.ts';
-import { RecordCursor } from './record-cursor.ts';
+import { BatchCursor } from './batch-cursor.ts';
+import type { RecordCursor } from './record-cursor.ts';
 
 /** A record header. Keys need not be unique. */
 export interface RecordHeader {
@@ -120,14 +121,14 @@ function* recordsInBlock(
   start: number,
   end: number,
 ): Generator<RecordView, void, void> {
-  const { baseOffset, baseTimestamp, maxTimestamp, isLogAppendTime, recordCount } = batch;
-  const cursor = new RecordCursor().reset(block, start, end);
+  const { baseOffset, recordCount } = batch;
+  const cursor = new BatchCursor(batch, block, start, end);
   let count = 0;
   while (cursor.next()) {
     count++;
     yield {
       offset: baseOffset + cursor.offsetDelta,
-      timestampMs: isLogAppendTime ? maxTimestamp : baseTimestamp + cursor.timestampDelta,
+      timestampMs: Number(cursor.timestamp),
       key: cursor.key(),
       value: cursor.value(),
       headers: readHeaders(cursor),

@@ -1,7 +1,8 @@
 import { assert } from '../base/assert.ts';
 import { varintSize, writeVarint } from '../base/varint.ts';
-import { BatchField, type BatchView, NONE } from './batch.ts';
-import { RecordCursor } from './record-cursor.ts';
+import { type BatchView, NONE } from './batch.ts';
+import { BatchCursor } from './batch-cursor.ts';
+import type { RecordCursor } from './record-cursor.ts';
 import type { RecordError } from './record-error.ts';
 import type { Steps } from '../base/steps.ts';
 
@@ -49,18 +50,14 @@ export function* inspectRecords(
   rules: InspectionRules,
   nowMs: number,
 ): Steps<Inspection> {
-  const base = batch.buffer.readBigInt64BE(batch.start + BatchField.baseTimestamp);
-  const batchMax = batch.buffer.readBigInt64BE(batch.start + BatchField.maxTimestamp);
-  const cursor = new RecordCursor().reset(block, 0, block.length);
+  const cursor = new BatchCursor(batch, block);
   const recordErrors: RecordError[] = [];
   let max = -1n;
   let invalidTimestamp = false;
   let sequentialOffsets = true;
   for (let index = 0; recordErrors.length < MAX_RECORD_ERRORS && cursor.next(); index++) {
     if (index % RECORDS_PER_STEP === RECORDS_PER_STEP - 1) yield;
-    const delta = cursor.wideTimestampDelta ?? BigInt(cursor.timestampDelta);
-    // The sum wraps around like a Java long.
-    const timestamp = batch.isLogAppendTime ? batchMax : BigInt.asIntN(64, base + delta);
+    const timestamp = BigInt(cursor.timestamp);
     if (timestamp > max) max = timestamp;
     if (cursor.offsetDelta !== index) sequentialOffsets = false;
     let message = checkKey(cursor, rules);
@@ -103,21 +100,21 @@ function checkTimestamp(
 }
 
 /**
- * Copies `count` well-formed records, renumbering their offset deltas to 0, 1, 2, … All other bytes are
- * preserved.
+ * Copies the well-formed records of `batch` with their effective offset deltas, which are 0, 1, 2, … unless
+ * the batch has been compacted. All other bytes are preserved.
  */
-export function* renumberOffsets(block: Buffer, count: number): Steps<Buffer> {
-  const cursor = new RecordCursor().reset(block, 0, block.length);
-  const out = Buffer.allocUnsafe(block.length + MAX_GROWTH_BYTES * count);
+export function* renumberOffsets(batch: BatchView, block: Buffer): Steps<Buffer> {
+  const cursor = new BatchCursor(batch, block);
+  const out = Buffer.allocUnsafe(block.length + MAX_GROWTH_BYTES * batch.recordCount);
   let position = 0;
   let stepStart = 0;
   for (let index = 0; cursor.next(); index++) {
     const start = bodyStart(cursor);
     const headBytes = cursor.offsetDeltaStart - start;
     const tailBytes = cursor.recordEnd - cursor.offsetDeltaEnd;
-    position = writeVarint(out, position, headBytes + varintSize(index) + tailBytes);
+    position = writeVarint(out, position, headBytes + varintSize(cursor.effectiveOffsetDelta) + tailBytes);
     position += block.copy(out, position, start, cursor.offsetDeltaStart);
-    position = writeVarint(out, position, index);
+    position = writeVarint(out, position, cursor.effectiveOffsetDelta);
     position += block.copy(out, position, cursor.offsetDeltaEnd, cursor.recordEnd);
     if (index % RECORDS_PER_STEP === RECORDS_PER_STEP - 1 || position - stepStart > BYTES_PER_STEP) {
       stepStart = position;

@@ -141,8 +141,7 @@ export class ProduceValidator {
 
   readonly #onBatchWalked = (walk: RecordWalk | null): void => {
     const rules = this.#rules as ProduceRules;
-    const needsRenumbering = walk?.sequentialOffsets === false && this.#view.codec !== 0;
-    if (walk === null || needsRenumbering || !this.#passesFastPath(rules, walk))
+    if (walk === null || !walk.sequentialOffsets || !this.#passesFastPath(rules, walk))
       return this.#validateFully(rules);
     this.#applyWalk(walk);
     return this.#finish(rules);
@@ -402,8 +401,7 @@ export class ProduceValidator {
   #accept(rules: ProduceRules, buffer: Buffer, start: number, end: number): void {
     const source = this.#view.codec as CompressionCodec;
     const target = rules.targetCodec ?? source;
-    // As in Apache Kafka, offset deltas are not corrected in a batch that stays uncompressed.
-    if (target === source && (source === 0 || this.#hasSequentialOffsets)) {
+    if (target === source && this.#hasSequentialOffsets) {
       this.#block = EMPTY;
       this.#shrinkReservation(0);
       return this.#finish(rules);
@@ -418,7 +416,7 @@ export class ProduceValidator {
     if (this.#hasSequentialOffsets) return this.#recompress(target, this.#block);
     return runStepsDeferred(
       this.#defer,
-      renumberOffsets(this.#block, this.#view.recordCount),
+      renumberOffsets(this.#view, this.#block),
       (error, records) => {
         if (records === undefined) throw error;
         this.#block = records;

@@ -9,9 +9,12 @@ import {
   isKnownCodec,
   NONE,
 } from '../../records/batch.ts';
+import { BatchCursor } from '../../records/batch-cursor.ts';
 import { BLOCK_BUDGET_BYTES } from '../../records/block-budget.ts';
 import { replaceBlock } from '../../records/builder.ts';
+import type { RecordBlock } from '../../records/reader.ts';
 import { RecordCursor } from '../../records/record-cursor.ts';
+import { renumberOffsets } from '../../records/record-inspection.ts';
 import type { Steps } from '../../base/steps.ts';
 import { UncleanableLogError } from './cleaning-error.ts';
 
@@ -69,7 +72,7 @@ export function deleteHorizonOf(batch: BatchView): number | null {
 export function* decompressRecords(
   batch: BatchView,
   compute: Compute,
-): Steps<{ readonly buffer: Buffer; readonly start: number; readonly end: number }> {
+): Steps<RecordBlock> {
   const { buffer, start, codec, sizeBytes } = batch;
   const recordsStart = start + BATCH_HEADER_BYTES;
   const end = start + sizeBytes;
@@ -95,7 +98,7 @@ export function* filterBatch(
 ): Steps<FilteredBatch> {
   const { recordCount } = batch;
   const kept =
-    retention.discardRecords || recordCount === 0 ? null : yield* selectRecords(batch, rules, compute);
+    retention.discardRecords || recordCount === 0 ? null : yield* selectRecords(batch, yield* decompressRecords(batch, compute), rules);
   if (kept === null || kept.count === 0) {
     const counts = { recordsRead: recordCount, recordsKept: 0 };
     if (!retention.retainIfEmpty) return { kind: 'dropped', bytes: NO_BLOCK, ...counts };
@@ -104,10 +107,10 @@ export function* filterBatch(
   }
   const counts = { recordsRead: recordCount, recordsKept: kept.count };
   const needsHorizon = (kept.hasTombstone || retention.isObsoleteMarker) && deleteHorizonOf(batch) === null;
-  if (!needsHorizon && kept.count === recordCount) return { kind: 'kept', bytes: NO_BLOCK, ...counts };
+  if (!needsHorizon && !kept.isRenumbered && kept.count === recordCount) return { kind: 'kept', bytes: NO_BLOCK, ...counts };
   const header = Buffer.from(batch.buffer.subarray(batch.start, batch.start + BATCH_HEADER_BYTES));
   header.writeInt32BE(kept.count, BatchField.recordCount);
-  if (kept.maxTimestamp !== null && !batch.isLogAppendTime)
+  if (!batch.isLogAppendTime)
     header.writeBigInt64BE(kept.maxTimestamp, BatchField.maxTimestamp);
   let block: Buffer = Buffer.concat(kept.parts);
   if (needsHorizon) {
@@ -133,18 +136,16 @@ interface RetainedRecords {
   readonly parts: Buffer[];
   readonly count: number;
   readonly hasTombstone: boolean;
-  /**
-   * Null if no record is retained or a timestamp delta is not a safe integer. The batch then keeps its max
-   * timestamp.
-   */
-  readonly maxTimestamp: bigint | null;
+  /** At least -1 (no timestamp). */
+  readonly maxTimestamp: bigint;
+  /** Whether invalid offset deltas were corrected. */
+  readonly isRenumbered: boolean;
 }
 
-function* selectRecords(batch: BatchView, rules: FilterRules, compute: Compute): Steps<RetainedRecords> {
-  const block = yield* decompressRecords(batch, compute);
-  const { baseOffset, recordCount } = batch;
+function* selectRecords(batch: BatchView, block: RecordBlock, rules: FilterRules): Steps<RetainedRecords> {
+  const { lastOffsetDelta, recordCount } = batch;
   const horizonMs = deleteHorizonOf(batch);
-  const cursor = new RecordCursor().reset(block.buffer, block.start, block.end);
+  const cursor = new BatchCursor(batch, block.buffer, block.start, block.end);
   const parts: Buffer[] = [];
   // The current run of adjacent retained records is `[runStart, runEnd)`.
   let runStart = -1;
@@ -152,14 +153,15 @@ function* selectRecords(batch: BatchView, rules: FilterRules, compute: Compute):
   let recordsRead = 0;
   let count = 0;
   let hasTombstone = false;
-  let maxDelta = Number.NEGATIVE_INFINITY;
-  let hasWideDelta = false;
+  let maxTimestamp: number | bigint = NONE;
+  let hasInvalidOffsets = false;
   while (cursor.next()) {
-    if (rules.shouldRetain(cursor, baseOffset + cursor.offsetDelta, horizonMs)) {
+    if (cursor.offsetDelta !== cursor.effectiveOffsetDelta) hasInvalidOffsets = true;
+    if (rules.shouldRetain(cursor, cursor.effectiveOffset, horizonMs)) {
       count++;
       if (cursor.valueStart < 0) hasTombstone = true;
-      if (cursor.wideTimestampDelta !== null) hasWideDelta = true;
-      if (cursor.timestampDelta > maxDelta) maxDelta = cursor.timestampDelta;
+      const { timestamp } = cursor;
+      if (timestamp > maxTimestamp) maxTimestamp = timestamp;
       if (runEnd !== cursor.recordStart) {
         if (runStart >= 0) parts.push(block.buffer.subarray(runStart, runEnd));
         runStart = cursor.recordStart;
@@ -168,15 +170,15 @@ function* selectRecords(batch: BatchView, rules: FilterRules, compute: Compute):
     }
     if (++recordsRead % RECORDS_PER_STEP === 0) yield;
   }
-  if (cursor.corrupt || recordsRead !== recordCount) throw corruptBatchError(batch, 'malformed records');
+  if (cursor.corrupt || recordsRead !== recordCount || recordCount > lastOffsetDelta + 1) throw corruptBatchError(batch, 'malformed records');
+  // Effective offsets depend on the neighboring records, so they must be stored before any is removed.
+  if (hasInvalidOffsets) {
+    const buffer = yield* renumberOffsets(batch, block.buffer.subarray(block.start, block.end));
+    const retained = yield* selectRecords(batch, { buffer, start: 0, end: buffer.length }, rules);
+    return { ...retained, isRenumbered: true };
+  }
   if (runStart >= 0) parts.push(block.buffer.subarray(runStart, runEnd));
-  const base = batch.buffer.readBigInt64BE(batch.start + BatchField.baseTimestamp);
-  return {
-    parts,
-    count,
-    hasTombstone,
-    maxTimestamp: count === 0 || hasWideDelta ? null : base + BigInt(maxDelta),
-  };
+  return { parts, count, hasTombstone, maxTimestamp: BigInt(maxTimestamp), isRenumbered: false };
 }
 
 /** Builds a header-only batch that preserves the offsets, producer and sequence, as Kafka does. */
@@ -242,6 +244,6 @@ export function* awaitBytes(
   return result as Buffer | ComputeError;
 }
 
-function corruptBatchError(batch: BatchView, reason: string): UncleanableLogError {
+export function corruptBatchError(batch: BatchView, reason: string): UncleanableLogError {
   return new UncleanableLogError(`Cannot clean the batch at offset ${batch.baseOffset}: ${reason}`);
 }

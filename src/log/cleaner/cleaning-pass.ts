@@ -1,7 +1,7 @@
 import { DiskError } from '../../io/disk.ts';
 import { BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
-
-import { RecordCursor } from '../../records/record-cursor.ts';
+import { BatchCursor } from '../../records/batch-cursor.ts';
+import type { RecordCursor } from '../../records/record-cursor.ts';
 import type { LogCore } from '../log-core.ts';
 import { findOffset } from '../read/offset-lookup.ts';
 import type { Segment } from '../segment/segment.ts';
@@ -10,6 +10,7 @@ import type { Steps } from '../../base/steps.ts';
 import type { AbortedTransaction } from '../index/transaction-index.ts';
 import {
   type BatchRetention,
+  corruptBatchError,
   deleteHorizonOf,
   filterBatch,
   type FilterRules,
@@ -221,17 +222,19 @@ export class CleaningPass {
     // transaction.
     if (view.isControl) transactions.isObsoleteMarker(view);
     else if (!transactions.isAborted(view) && view.recordCount > 0) {
-      const { baseOffset } = view;
+      const { lastOffset } = view;
       const block = yield* decompressRecords(view, this.#core.resources.environment.compute);
-      const cursor = new RecordCursor().reset(block.buffer, block.start, block.end);
+      const cursor = new BatchCursor(view, block.buffer, block.start, block.end);
       for (let read = 1; cursor.next(); read++) {
-        const offset = baseOffset + cursor.offsetDelta;
+        const offset = cursor.effectiveOffset;
+        if (offset > lastOffset) throw corruptBatchError(view, 'more records than offsets');
         if (cursor.keyStart >= 0 && offset >= firstDirtyOffset) {
           if (!map.put(block.buffer, cursor.keyStart, cursor.keyEnd, offset)) return false;
         }
         if (offset >= firstDirtyOffset) map.latestOffset = offset;
         if (read % RECORDS_PER_STEP === 0) yield;
       }
+      if (cursor.corrupt) throw corruptBatchError(view, 'malformed records');
     }
     if (view.lastOffset >= firstDirtyOffset) map.latestOffset = view.lastOffset;
     return true;

@@ -4,7 +4,7 @@ import { DiskError } from '../../io/disk.ts';
 import { BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
 import { compareHalves } from '../../records/int64.ts';
 import { openBlock, type RecordBlock } from '../../records/reader.ts';
-import { RecordCursor } from '../../records/record-cursor.ts';
+import { BatchCursor } from '../../records/batch-cursor.ts';
 import type { BatchScanner } from '../segment/batch-scanner.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import type { TimestampAndOffset } from './read-types.ts';
@@ -219,11 +219,11 @@ function findRecord(
   from: number,
   timestampMs: number,
 ): TimestampAndOffset | null {
-  const { baseOffset, baseTimestamp, maxTimestamp, isLogAppendTime, partitionLeaderEpoch } = view;
-  const cursor = new RecordCursor().reset(block.buffer, block.start, block.end);
+  const { partitionLeaderEpoch } = view;
+  const cursor = new BatchCursor(view, block.buffer, block.start, block.end);
   while (cursor.next()) {
-    const timestamp = isLogAppendTime ? maxTimestamp : baseTimestamp + cursor.timestampDelta;
-    const offset = baseOffset + cursor.offsetDelta;
+    const timestamp = Number(cursor.timestamp);
+    const offset = cursor.effectiveOffset;
     if (timestamp >= timestampMs && offset >= from) {
       return { offset, timestampMs: timestamp, leaderEpoch: partitionLeaderEpoch };
     }

@@ -10,6 +10,7 @@ import { runSteps, type Steps, type Wait } from '../../../base/steps.ts';
 import type { TimestampAndOffset } from '../../../log/read/read-types.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
 import { ListOffsetsRequest, ListOffsetsResponse } from '../../../protocol/messages/list-offsets.ts';
+import { toInt64 } from '../../../records/int64.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
 import type { Partition } from '../../../replication/partition.ts';
 import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
@@ -207,7 +208,7 @@ class ListOffsetsCall {
       if (this.#isHighWatermarkLagging(partition)) this.#setOffsetNotAvailable(result);
       return;
     }
-    result.timestamp = found.timestampMs;
+    result.timestamp = toInt64(found.timestampMs);
     result.offset = found.offset;
     this.#setEpoch(result, found.leaderEpoch);
   }

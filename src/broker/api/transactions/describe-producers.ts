@@ -10,6 +10,7 @@ import {
   DescribeProducersRequest,
   DescribeProducersResponse,
 } from '../../../protocol/messages/describe-producers.ts';
+import { toInt64 } from '../../../records/int64.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
 import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
@@ -83,7 +84,7 @@ function toProducerState(entry: ProducerEntry): ProducerState {
     producerId: entry.producerId,
     producerEpoch: entry.epoch,
     lastSequence: entry.lastSequence,
-    lastTimestamp: BigInt(entry.lastTimestampMs),
+    lastTimestamp: toInt64(entry.lastTimestampMs),
     coordinatorEpoch: entry.coordinatorEpoch,
     currentTxnStartOffset: entry.currentTxnFirstOffset,
   };
