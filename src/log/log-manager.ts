@@ -1,5 +1,5 @@
 import { assert } from '../base/assert.ts';
-import type { BrokerError } from '../base/broker-error.ts';
+import { BrokerError } from '../base/broker-error.ts';
 import type { Uuid } from '../base/uuid.ts';
 import { DiskError } from '../io/disk.ts';
 import { type CleanerSettings, LogCleaner } from './cleaner/log-cleaner.ts';
@@ -134,7 +134,8 @@ export class LogManager {
    * with its name.
    */
   isLazy(topic: string, partition: number): boolean {
-    return this.#registry.lazyLogs.get(partitionDirectoryName(topic, partition)) !== undefined;
+    const log = this.#registry.lazyLogs.get(partitionDirectoryName(topic, partition));
+    return log !== undefined && log.isQuarantined !== true;
   }
 
   /** Returns the partitions whose logs are not loaded yet. */
@@ -143,7 +144,7 @@ export class LogManager {
   }
 
   /**
-   * Loads a lazy log. Calls `done` once `get` returns it or its directory is offline, synchronously unless
+   * Loads a lazy log. Calls `done` once `get` returns it or the load has failed, synchronously unless
    * its files need recovery.
    */
   load(topic: string, partition: number, done: () => void): void {
@@ -214,6 +215,12 @@ export class LogManager {
       this.get(topic, partition) === null && !this.isLazy(topic, partition),
       'the log must not exist yet',
     );
+    const quarantined = this.#registry.lazyLogs.get(partitionDirectoryName(topic, partition));
+    if (quarantined !== undefined)
+      throw new BrokerError(
+        'DISK_FAILED',
+        `Failed to load ${quarantined.location.path}; see the log.task_failed event`,
+      );
     const config = options.config ?? this.#options.configOf(topic);
     const log = this.factory.create({ topic, partition, topicId }, config, options.directoryId);
     this.#registry.add(log);

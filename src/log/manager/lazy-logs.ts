@@ -7,6 +7,7 @@ import type { LogDirectory } from '../directory/log-directory.ts';
 import { loadLog } from '../recovery/log-loader.ts';
 import type { LoadRequest } from '../recovery/load-context.ts';
 import { type LogResources, newScanner } from '../log-resources.ts';
+import { LogTasks } from '../log-tasks.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import { isResourceExhausted } from '../disk-errors.ts';
 import { runSteps } from '../../base/steps.ts';
@@ -23,7 +24,20 @@ const FIRST_SLICE_FACTOR = 16;
 const RETRY_MS = 1000;
 
 /** A log that has been discovered but not loaded. */
-export type LazyLog = Omit<LoadRequest, 'config'>;
+export type LazyLog = Omit<LoadRequest, 'config'> & {
+  /** Whether loading it threw an exception. Its files and checkpoint entries are kept for the next startup. */
+  readonly isQuarantined?: boolean;
+};
+
+/** Contains an unexpected exception from `loadLog`, and returns the entry that stands in for the log. */
+export function quarantineUnloadable(resources: LogResources, log: LazyLog, error: unknown): LazyLog {
+  const { topic, partition, directory } = log;
+  const logger = resources.environment.logger.child({ topic, partition });
+  const takeOffline = (): void => void (directory.hasFailedLog = true);
+  const owner = { topic, partition, logger, closed: false, repairCount: 0, takeOffline };
+  new LogTasks(owner, resources.quarantine).contain('load', error);
+  return { ...log, isQuarantined: true };
+}
 
 /**
  * Cleanly closed logs that have not been used since startup and are loaded on demand. Until then they have no
@@ -117,7 +131,7 @@ export class LazyLogs {
       this.#remove(name, directory);
       if (log !== undefined) this.#onLoaded(log);
       else if (error instanceof DiskError) directory.fail(error);
-      else throw error;
+      else this.add(quarantineUnloadable(this.#resources, lazyLog, error));
       for (const callback of waiting) callback();
       const next = this.#queue.shift();
       if (next !== undefined) this.#startLoad(next, this.#byName.get(next) as LazyLog);

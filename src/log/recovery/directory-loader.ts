@@ -1,4 +1,4 @@
-import type { DirectoryEntry } from '../../io/disk.ts';
+import { type DirectoryEntry, DiskError } from '../../io/disk.ts';
 import {
   CheckpointFormatError,
   type OffsetEntry,
@@ -20,7 +20,7 @@ import type { LoadProgress } from './load-progress.ts';
 import { loadLog } from './log-loader.ts';
 import { type LogResources, newScanner } from '../log-resources.ts';
 import type { PartitionLog } from '../partition-log.ts';
-import type { LazyLog } from '../manager/lazy-logs.ts';
+import { type LazyLog, quarantineUnloadable } from '../manager/lazy-logs.ts';
 import type { StepRunner } from '../../base/step-runner.ts';
 import type { Steps } from '../../base/steps.ts';
 import { bytesToRecover } from './unflushed-segments.ts';
@@ -74,7 +74,7 @@ export function* loadDirectory(
   const logs: PartitionLog[] = [];
   const logsWithGaps: PartitionLog[] = [];
   const keepAfterGaps = directory.mayHaveLostWrites ? 'compacted' : 'all';
-  const tiered = discovered.flatMap((log): LazyLog[] =>
+  const lazyLogs = discovered.flatMap((log): LazyLog[] =>
     options.isTiered(log.topic) ? [{ ...log, keepAfterGaps }] : [],
   );
   const toLoad = discovered.filter(({ topic }) => !options.isTiered(topic));
@@ -87,9 +87,14 @@ export function* loadDirectory(
       let hasGap = false;
       const onGap = (): void => void (hasGap = true);
       const config = options.configOf(request.topic);
-      const log = yield* loadLog(resources, scanner, { ...request, config, keepAfterGaps, onGap });
-      logs.push(log);
-      if (hasGap) logsWithGaps.push(log);
+      try {
+        const log = yield* loadLog(resources, scanner, { ...request, config, keepAfterGaps, onGap });
+        logs.push(log);
+        if (hasGap) logsWithGaps.push(log);
+      } catch (error) {
+        if (error instanceof DiskError) throw error;
+        lazyLogs.push(quarantineUnloadable(resources, request, error));
+      }
       options.progress.onLogLoaded();
       yield;
     }
@@ -103,7 +108,7 @@ export function* loadDirectory(
       });
     }
   };
-  if (failure === null) return { ...found, logs, lazyLogs: tiered, logsWithGaps };
+  if (failure === null) return { ...found, logs, lazyLogs, logsWithGaps };
   for (const log of logs) log.abandon(() => {});
   throw failure;
 }
