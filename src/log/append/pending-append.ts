@@ -94,7 +94,8 @@ export class PendingAppend {
       recordErrors: NO_RECORD_ERRORS,
       baseOffset: original.baseOffset,
       endOffset: original.endOffset,
-      logAppendTimeMs: original.timestampMs,
+      // The producer may have chosen a timestamp that the response cannot encode.
+      logAppendTimeMs: Number.isSafeInteger(original.timestampMs) ? original.timestampMs : -1,
       logStartOffset,
       duplicate: true,
     });
