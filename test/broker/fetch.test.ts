@@ -7,7 +7,7 @@ import { DeleteTopics, Fetch } from './helpers/apis.ts';
 import { batchOf, BrokerHarness, recordsIn, valuesOf } from './helpers/broker-harness.ts';
 import { testInEnvs, createVirtualEnv } from './helpers/test-env.ts';
 
-test('a response has records for at most 512 partitions, and the next fetch in the session returns the rest', async () => {
+test('a response has records for at most 512 partitions, and the next fetch returns the rest, with or without a session', async () => {
   const env = createVirtualEnv();
   try {
     const harness = await BrokerHarness.open(env);
@@ -39,8 +39,36 @@ test('a response has records for at most 512 partitions, and the next fetch in t
     assert.equal(first.withRecords, 512);
     await fetch(first.sessionId, 1, []);
     assert.equal(remaining.size, 0);
+    const all = Array.from({ length: count }, (_, partition) => partition);
+    for (const partition of all) remaining.add(partition);
+    await fetch(0, -1, all);
+    await fetch(0, -1, all);
+    assert.equal(remaining.size, 0);
   } finally {
     await env.end();
+  }
+});
+
+test('a backlog counts toward minBytes although reads stop at batch and segment boundaries', async (t) => {
+  const env = createVirtualEnv();
+  t.after(() => env.end());
+  const harness = await BrokerHarness.open(env);
+  const reader = await env.connect(harness.broker);
+  const batch = batchOf(['x'.repeat(16_000)]);
+  const options = { minBytes: 1 << 20, maxBytes: 50 << 20, maxWaitMs: 500 };
+  const { counters } = harness.broker;
+  for (const segmentBytes of [1 << 30, 1 << 20]) {
+    const topic = `t${segmentBytes}`;
+    await harness.createTopic(topic, 1, { 'segment.bytes': `${segmentBytes}` });
+    for (let i = 0; i < 70; i++) await harness.produce(topic, batch);
+    const { fetchesDelayed } = counters;
+    assert.equal(recordsIn((await harness.fetch(topic, 0, options)).records).length, 65);
+    assert.equal(counters.fetchesDelayed, fetchesDelayed);
+    // A short backlog waits, but only until it has grown.
+    const delayed = harness.sendFetch(topic, 65, { ...options, maxWaitMs: 2 ** 30 }, reader);
+    for (let i = 0; i < 61; i++) await harness.produce(topic, batch);
+    const { responses } = await env.wait(delayed);
+    assert.equal(recordsIn(responses[0]?.partitions[0]?.records ?? null).length, 65);
   }
 });
 

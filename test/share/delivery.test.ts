@@ -34,6 +34,13 @@ test('a session has room for few partitions that do not exist', async () => {
   assert.equal(await a.fetch(withPartitions(1002)), 'SHARE_SESSION_LIMIT_REACHED');
 });
 
+test('a backlog satisfies minBytes although the response ends at a batch boundary below it', async () => {
+  await cluster.createQueue('backlog');
+  await cluster.produce('backlog', 500, 500, 500, 500, 500);
+  const a = await cluster.member('backlog');
+  assert.equal(await a.fetch({ minBytes: 16_384, maxBytes: 16_384, maxWaitMs: 2 ** 30 }), '0-499');
+});
+
 test('members get different records, and only released ones are redelivered', async () => {
   await cluster.createQueue('basic');
   await cluster.produce('basic', 5, 5, 5);

@@ -22,15 +22,16 @@ class FollowerFixture {
   readonly partition: Partition;
   readonly moves: ReplicaMoves;
   readonly random: Random;
+  readonly quota = new ReplicationQuota(11, 1000);
   readonly #host = new FakeReplicaHost();
   #epoch = 1;
   truncations = 0;
   /** The records that the log should contain. */
   expected: ReadRecord[] = [];
 
-  constructor(seed: number) {
+  constructor(seed: number, segmentBytes = 1_500_000) {
     this.random = new Random(seed);
-    const config = { segmentBytes: 1_500_000 };
+    const config = { segmentBytes };
     this.harness = new LogHarness({
       seed,
       paths: ['/a', '/b'],
@@ -52,7 +53,7 @@ class FollowerFixture {
       logger: nullLogger,
       find: () => this.partition,
       onMoved: () => undefined,
-      quota: new ReplicationQuota(11, 1000),
+      quota: this.quota,
     });
   }
 
@@ -126,6 +127,21 @@ test('a follower that is truncated during a move has the same records in its new
     assert.deepEqual(readAll(replica.log), replica.expected, `seed ${seed}`);
   }
   assert.ok(truncations > 30, `only ${truncations} truncations`);
+});
+
+test('the copy of a large active segment is throttled and does not pause appends', () => {
+  const replica = new FollowerFixture(1, 1 << 30);
+  const { harness, moves, quota } = replica;
+  const batch = harness.batchOf(100_000);
+  for (let i = 0; i < 50; i++) harness.produce(replica.log, batch);
+  quota.setLimit(100_000);
+  const to = replica.log.directory.path === '/a' ? '/b' : '/a';
+  assert.equal(moves.move('t', 0, to), ErrorCode.NONE);
+  harness.clock.runFor(20_000);
+  assert.notEqual(replica.log.directory.path, to);
+  replica.append();
+  harness.clock.runFor(60_000);
+  assert.deepEqual([replica.log.directory.path, replica.log.logEndOffset], [to, 51]);
 });
 
 test('a move preserves a log start offset below the offset of the first batch', () => {

@@ -191,20 +191,8 @@ export class ReplicaMoves {
       move.timer = clock.schedule(nowMs + waitMs, () => this.#step(move));
       return;
     }
-    if (log.logEndOffset === future.logEndOffset || this.#isNearlyCaughtUp(move)) return this.#finish(move);
+    if (log.backlogBytes(future.logEndOffset, log.logEndOffset) <= FINISH_BYTES) return this.#finish(move);
     this.#copyChunk(move, onStep);
-  }
-
-  /** Whether the future log has reached the last segment and at most `FINISH_BYTES` remain to be copied. */
-  #isNearlyCaughtUp({ log, future }: Move): boolean {
-    const read = log.read(future.logEndOffset, {
-      maxBytes: FINISH_BYTES + 1,
-      upperBoundOffset: log.logEndOffset,
-      minOneBatch: true,
-    });
-    read.range?.release();
-    const isLastSegment = future.logEndOffset >= (log.segments.at(-1)?.baseOffset ?? 0);
-    return isLastSegment && read.lengthBytes <= FINISH_BYTES;
   }
 
   #copyChunk({ log, future }: Move, done: StepCallback): void {

@@ -24,7 +24,7 @@ export interface ReadBatches {
 }
 
 /** Locates the records at an offset on the leader. The caller must release the range. */
-export function readRange(replica: Partition, query: BatchQuery): PartitionRead {
+function readRange(replica: Partition, query: BatchQuery): PartitionRead {
   const { fetchOffset, maxBytes, minOneBatch, nonBlocking } = query;
   const isolation = query.isReadCommitted ? 'last-stable' : 'high-watermark';
   const read: PartitionRead = {

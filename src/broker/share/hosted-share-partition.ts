@@ -17,7 +17,7 @@ import type { Partition } from '../../replication/partition.ts';
 import { ProgressLink, type ProgressWatcher } from '../../replication/progress-watcher.ts';
 import type { ShareStateClient } from '../coordinators/share-state-client.ts';
 import type { DelayedOperation, WakeQueue } from '../replicas/wake-queue.ts';
-import { type BatchQuery, readBatches, readRange } from './batch-reader.ts';
+import { type BatchQuery, readBatches } from './batch-reader.ts';
 import { CoordinatorLink } from './coordinator-link.ts';
 import type { DeadLetterWriter } from './dead-letter-writer.ts';
 import { findStartOffset } from './offset-reset.ts';
@@ -175,10 +175,9 @@ export class HostedSharePartition implements DelayedOperation, ProgressWatcher {
   /** Returns the size of the log from the next acquirable record on, up to `maxBytes`. */
   availableBytes(maxBytes: number): number {
     if (!this.hasRecords) return 0;
-    const { range, cold, errorCode, lengthBytes } = readRange(this.replica, this.#query(maxBytes, true));
-    range?.release();
-    // Records that are no longer in the page cache are not worth waiting on.
-    return cold !== null || errorCode !== ErrorCode.NONE ? maxBytes : lengthBytes;
+    const { fetchOffset, isReadCommitted } = this.#query(maxBytes, true);
+    const upperBound = this.replica.upperBound(isReadCommitted ? 'last-stable' : 'high-watermark');
+    return Math.min(this.replica.log?.backlogBytes(fetchOffset, upperBound) ?? maxBytes, maxBytes);
   }
 
   /** Returns null if nothing could be acquired, in which case the partition may have been closed. */

@@ -1,6 +1,7 @@
 import type { Uuid } from '../../base/uuid.ts';
 import type { ColdRead, FileRange } from '../../io/disk.ts';
 import { findAbortedTransactions } from './aborted-transactions.ts';
+import { backlogBytes } from './backlog.ts';
 import { checkedRead } from './checked-read.ts';
 import type { LogConfig } from '../log-config.ts';
 import type { LogCore } from '../log-core.ts';
@@ -110,6 +111,14 @@ export abstract class ReadableLog {
   /** Reads one byte range at `fetchOffset`. The caller must release its lease. */
   read(fetchOffset: number, options: ReadOptions): ReadResult {
     return checkedRead(this.#core, fetchOffset, options);
+  }
+
+  /**
+   * The size of the batches from `fetchOffset` up to `upperBoundOffset`, which a size-limited read does not
+   * reveal. Infinity if they span segments or cannot be located without waiting for the disk.
+   */
+  backlogBytes(fetchOffset: number, upperBoundOffset: number): number {
+    return backlogBytes(this.#core, fetchOffset, upperBoundOffset);
   }
 
   /**

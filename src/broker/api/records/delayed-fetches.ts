@@ -1,4 +1,5 @@
 import { LastFetchResponses } from './last-fetch-responses.ts';
+import { SkippedPartitions } from './range-limit.ts';
 
 /** A fetch that is waiting for records. */
 export interface DelayedFetch {
@@ -10,6 +11,7 @@ export interface DelayedFetch {
 export class DelayedFetches {
   /** The most recent fetch responses sent to consumers. */
   readonly lastResponses: LastFetchResponses = new LastFetchResponses();
+  readonly skipped: SkippedPartitions = new SkippedPartitions();
   readonly #fetches = new Set<DelayedFetch>();
   #stopped = false;
 

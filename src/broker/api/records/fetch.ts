@@ -25,11 +25,13 @@ import type { DelayedOperation } from '../../replicas/wake-queue.ts';
 import type { Services } from '../services.ts';
 import type { FetchWaiter } from './active-partitions.ts';
 import type { DelayedFetches } from './delayed-fetches.ts';
+import { FetchBacklog } from './fetch-backlog.ts';
 import type { FetchPartition } from './fetch-partition.ts';
 import { DEFERRED_ERRORS, type Response, buildTopicResponses } from './fetch-response.ts';
 import type { FetchPlan } from './fetch-session.ts';
 import type { Fetcher } from './fetcher.ts';
 import { canReplicate, PartitionFetcher } from './partition-fetcher.ts';
+import { MAX_RANGES } from './range-limit.ts';
 
 /** The first version in which consumers can be redirected to followers and fetch from them. */
 const FIRST_VERSION_WITH_READ_REPLICAS = 11;
@@ -47,11 +49,6 @@ const MAX_COLD_READS = 8;
  * queue. The remaining partitions are read by the next fetch.
  */
 const MAX_COLD_PARTITIONS = 64;
-/**
- * Maximum partitions with records in one response, since each holds a file open until it is sent. The
- * remaining partitions are read by the next fetch.
- */
-const MAX_RANGES = 512;
 const NO_PARTITIONS: readonly FetchPartition[] = [];
 
 type Context = RequestContext<Response>;
@@ -107,6 +104,10 @@ class FetchCall extends Timer implements FetchWaiter, DelayedOperation {
   #availableBytes = 0;
   /** Whether the last full read found partitions that need a disk read. */
   #hasColdPartitions = false;
+  /** Created when the reads first fall short of `minBytes` although there are records. */
+  #backlog: FetchBacklog | null = null;
+  /** The first partition whose records the last full read left out because of `MAX_RANGES`. */
+  #firstSkipped: FetchPartition | null = null;
   wakePending = false;
 
   constructor(
@@ -157,7 +158,7 @@ class FetchCall extends Timer implements FetchWaiter, DelayedOperation {
       mustRespond ||
       this.#hasColdPartitions ||
       this.#maxWaitMs <= 0 ||
-      this.#availableBytes >= this.#minBytes ||
+      this.#hasMinBytes(this.#plan.partitions) ||
       this.#delayedFetches.stopped
     ) {
       this.#respond();
@@ -165,6 +166,20 @@ class FetchCall extends Timer implements FetchWaiter, DelayedOperation {
     }
     this.#releaseAll();
     this.#wait(nowMs);
+  }
+
+  /** @param changed the partitions that have been read since the previous call */
+  #hasMinBytes(changed: readonly FetchPartition[]): boolean {
+    if (this.#availableBytes >= this.#minBytes) return true;
+    // Any backlog is then throttled or withheld, and an empty response would make the client spin.
+    if (this.#availableBytes === 0) return false;
+    this.#backlog ??= new FetchBacklog(this.#plan.active.fetcher.isolation, this.#minBytes);
+    return this.#backlog.update(changed);
+  }
+
+  /** Whether this is a full fetch that `MAX_RANGES` may cut short. */
+  get #isWideFullFetch(): boolean {
+    return this.#plan.session === null && this.#plan.partitions.length > MAX_RANGES;
   }
 
   /** Loads the data that the offset lookups need on the thread pool, then calls `resume`. */
@@ -252,7 +267,7 @@ class FetchCall extends Timer implements FetchWaiter, DelayedOperation {
         partition.releaseRange();
         this.#availableBytes += partition.lengthBytes - previousBytes;
       }
-      if (mustRespond || this.#availableBytes >= this.#minBytes) this.#forceComplete();
+      if (mustRespond || this.#hasMinBytes(advanced)) this.#forceComplete();
     } catch (error) {
       this.#fail(error);
     }
@@ -309,8 +324,8 @@ class FetchCall extends Timer implements FetchWaiter, DelayedOperation {
   /**
    * Reads all active partitions within the size limits. Returns true if the fetch must complete now because
    * of an error outside `DEFERRED_ERRORS`, a diverging epoch, a redirect, a new high watermark for a
-   * follower, a closed or superseded session, or no partition to wait for. If `nonBlocking` is false, reads
-   * may block on the disk until one of them returns records.
+   * follower, a closed or superseded session, `MAX_RANGES`, or no partition to wait for. If `nonBlocking` is
+   * false, reads may block on the disk until one of them returns records.
    */
   #readAll(nonBlocking: boolean): boolean {
     const plan = this.#plan;
@@ -322,7 +337,11 @@ class FetchCall extends Timer implements FetchWaiter, DelayedOperation {
     let waitableCount = plan.active.idleCount;
     let remainingBytes = this.#maxBytes;
     let rangeCount = 0;
-    for (const partition of plan.partitions) {
+    this.#firstSkipped = null;
+    const partitions = this.#isWideFullFetch
+      ? this.#delayedFetches.skipped.readOrder(this.#context.connection, plan.partitions)
+      : plan.partitions;
+    for (const partition of partitions) {
       const isFirst = rangeCount === 0;
       const cannotWait = this.#reader.read(partition, remainingBytes, isFirst, nonBlocking || !isFirst);
       const { errorCode, lengthBytes } = partition;
@@ -333,11 +352,12 @@ class FetchCall extends Timer implements FetchWaiter, DelayedOperation {
       // A deferred error that the client has already received does not trigger another immediate response.
       if (!isDeferredError || errorCode === partition.sentErrorCode) waitableCount++;
       if (partition.cold !== null) this.#hasColdPartitions = true;
+      if (rangeCount === MAX_RANGES && this.#reader.hasRecords(partition)) this.#firstSkipped ??= partition;
       if (lengthBytes === 0) continue;
       this.#availableBytes += lengthBytes;
       remainingBytes = ++rangeCount < MAX_RANGES ? Math.max(0, remainingBytes - lengthBytes) : 0;
     }
-    return mustRespond || waitableCount === 0;
+    return mustRespond || waitableCount === 0 || this.#firstSkipped !== null;
   }
 
   /** Whether the follower could advance its high watermark, which cannot pass its own log end offset. */
@@ -362,6 +382,8 @@ class FetchCall extends Timer implements FetchWaiter, DelayedOperation {
       context.respond({ throttleTimeMs: throttleMs, errorCode: ErrorCode.NONE, sessionId, responses: [] });
       return;
     }
+    if (this.#isWideFullFetch)
+      this.#delayedFetches.skipped.onResponse(context.connection, this.#firstSkipped);
     // The time is needed only when a session is created.
     const finished = fetchSessions.finish(this.#plan, this.#plan.createSession ? clock.monotonicMs() : 0);
     const hints =

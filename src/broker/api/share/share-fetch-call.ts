@@ -15,14 +15,13 @@ import type {
 } from '../../share/hosted-share-partition.ts';
 import { attach, type SessionPartition, type ShareSession } from '../../share/share-sessions.ts';
 import type { DelayedFetches } from '../records/delayed-fetches.ts';
+import { MAX_RANGES } from '../records/range-limit.ts';
 import { findLeader, type ShareApiServices, shareError } from './share-access.ts';
 import { MAX_WRITE_WAIT_MS, type PartitionResult, type ShareResponse } from './share-response.ts';
 
 export type ShareFetchContext = RequestContext<InputOf<typeof ShareFetchResponse>>;
 
 export const RECORD_LIMIT_MODE = 1;
-/** Maximum partitions with records in one response, since each holds a file open until it is sent. */
-const MAX_RANGES = 512;
 const NO_RECORDS = Buffer.alloc(0);
 
 interface CallInput {
