@@ -10,6 +10,7 @@
  *
  * `beginControlledShutdown` moves a registered or active broker to shutting-down.
  */
+import { assert } from '../../base/assert.ts';
 import { BrokerError } from '../../base/broker-error.ts';
 import { ErrorCode, errorName } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
@@ -65,6 +66,14 @@ export interface BrokerLifecycleOptions {
 
 /** The broker's membership state. The transitions are listed at the top of this file. */
 export type LifecycleState = 'starting' | 'registered' | 'active' | 'shutting-down' | 'stopped';
+
+const NEXT_STATES: Readonly<Record<LifecycleState, readonly LifecycleState[]>> = {
+  starting: ['registered', 'stopped'],
+  registered: ['active', 'shutting-down', 'stopped'],
+  active: ['registered', 'shutting-down', 'stopped'],
+  'shutting-down': ['stopped'],
+  stopped: [],
+};
 
 export class BrokerLifecycle implements MetadataPublisher {
   readonly #options: BrokerLifecycleOptions;
@@ -150,7 +159,7 @@ export class BrokerLifecycle implements MetadataPublisher {
       done(false);
       return;
     }
-    this.#state = 'shutting-down';
+    this.#transitionTo('shutting-down');
     this.#onShutdown = done;
     this.#shutdownStartMs = this.#options.monotonicMs();
     this.#options.timerWheel.cancel(this.#timer);
@@ -177,8 +186,14 @@ export class BrokerLifecycle implements MetadataPublisher {
     this.#end(false);
   }
 
+  #transitionTo(state: LifecycleState): void {
+    if (state === this.#state) return;
+    assert(NEXT_STATES[this.#state].includes(state), `a broker cannot go from ${this.#state} to ${state}`);
+    this.#state = state;
+  }
+
   #end(isApproved: boolean): void {
-    this.#state = 'stopped';
+    this.#transitionTo('stopped');
     this.#options.timerWheel.cancel(this.#timer);
     const done = this.#onShutdown;
     this.#onShutdown = null;
@@ -259,7 +274,7 @@ export class BrokerLifecycle implements MetadataPublisher {
       const code = response?.errorCode ?? errorCode;
       if (code === ErrorCode.NONE && response !== null) {
         this.#brokerEpoch = response.brokerEpoch ?? -1;
-        this.#state = 'registered';
+        this.#transitionTo('registered');
         this.#heartbeat();
       } else {
         this.#onRegistrationFailed(code);
@@ -293,7 +308,7 @@ export class BrokerLifecycle implements MetadataPublisher {
       timerWheel.schedule(this.#timer, nowMs + RETRY_MS);
       return;
     }
-    this.#state = 'stopped';
+    this.#transitionTo('stopped');
     const advice =
       code === ErrorCode.DUPLICATE_BROKER_REGISTRATION
         ? `; another broker with node.id ${this.#options.brokerId} is running, and each node needs a ` +
@@ -332,6 +347,10 @@ export class BrokerLifecycle implements MetadataPublisher {
   }
 
   #heartbeat(): void {
+    assert(
+      this.#state !== 'starting' && this.#state !== 'stopped',
+      'only a registered broker sends heartbeats',
+    );
     if (this.#heartbeatInFlight) {
       this.#hasPendingUpdate = true;
       this.#scheduleTick(RETRY_MS);
@@ -353,6 +372,7 @@ export class BrokerLifecycle implements MetadataPublisher {
     this.#sentCordonedDirs = request.cordonedLogDirs ?? this.#sentCordonedDirs;
     const sentMs = this.#options.monotonicMs();
     this.#options.channel.heartbeat(request, (errorCode, response) => {
+      assert(this.#heartbeatInFlight, 'a heartbeat must complete only once');
       this.#heartbeatInFlight = false;
       if (this.#state === 'stopped') return;
       const code = response?.errorCode ?? errorCode;
@@ -391,11 +411,11 @@ export class BrokerLifecycle implements MetadataPublisher {
           event: 'broker.fenced',
           brokerEpoch: this.#brokerEpoch,
         });
-      this.#state = 'registered';
+      this.#transitionTo('registered');
       this.#scheduleTick(Math.min(RETRY_MS, heartbeatIntervalMs));
       return;
     }
-    this.#state = 'active';
+    this.#transitionTo('active');
     // The delay is measured from the last heartbeat's send time so that slow responses do not stretch the
     // interval.
     const delayMs = this.#hasPendingUpdate ? Math.min(RETRY_MS, heartbeatIntervalMs) : heartbeatIntervalMs;

@@ -1,3 +1,4 @@
+import { assert } from '../../base/assert.ts';
 import { ErrorCode } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { Call } from '../../client/call.ts';
@@ -147,6 +148,7 @@ export class ControllerRequestSender {
         pending.retryTimer = clock.schedule(nextMs, () => this.#attempt(request, pending, complete));
       }
     };
+    assert(this.#pending.has(pending), 'a completed request must not be retried');
     pending.retryTimer = null;
     this.checkLeaderChange();
     if (location === null) return clock.defer(() => onAttemptComplete(ErrorCode.NOT_CONTROLLER, null));

@@ -1,3 +1,4 @@
+import { assert } from '../../base/assert.ts';
 import { ErrorCode } from '../../base/errors.ts';
 import type { ControllerChannel } from '../../metadata/channel/controller-channel.ts';
 
@@ -62,6 +63,7 @@ export class ProducerIdManager {
     this.#requestInFlight = true;
     const request = { brokerId: this.#brokerId, brokerEpoch: this.#brokerEpoch() };
     this.#channel.allocateProducerIds(request, (errorCode, response) => {
+      assert(this.#nextBlock === null, 'a new block must not replace an unused one');
       this.#requestInFlight = false;
       const code = response?.errorCode ?? errorCode;
       if (code === ErrorCode.NONE && response !== null) {

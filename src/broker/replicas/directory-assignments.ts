@@ -1,3 +1,4 @@
+import { assert } from '../../base/assert.ts';
 import { ErrorCode, errorName } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { Uuid } from '../../base/uuid.ts';
@@ -101,6 +102,7 @@ export class DirectoryAssignments {
       event: 'replica.directory_assignment_failed',
       error: errorName(errorCode),
     });
+    assert(!this.#inFlight && this.#retryTimer === null, 'only one request may be in flight or backing off');
     this.#retryTimer = clock.schedule(clock.monotonicMs() + RETRY_BACKOFF_MS, () => {
       this.#retryTimer = null;
       this.#send();

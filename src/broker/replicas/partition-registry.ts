@@ -1,3 +1,4 @@
+import { assert } from '../../base/assert.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { TopicTraffic } from '../../replication/topic-traffic.ts';
@@ -38,6 +39,7 @@ export class PartitionRegistry {
 
   /** Removing the last partition removes the topic. */
   remove(topic: TopicPartitions, partition: number): void {
+    assert(topic.partitions.get(partition)?.stopped, 'a replica must be stopped before it is removed');
     topic.partitions.delete(partition);
     if (topic.partitions.size > 0) return;
     if (this.#byId.delete(topic.id)) this.pastTraffic.add(topic.traffic);

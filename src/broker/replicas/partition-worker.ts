@@ -1,3 +1,4 @@
+import { assert } from '../../base/assert.ts';
 import { BrokerError } from '../../base/broker-error.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { Uuid } from '../../base/uuid.ts';
@@ -63,6 +64,7 @@ export class PartitionWorker {
   }
 
   scheduleAssignment(work: Assignment): void {
+    assert(!this.#pending.has(work.partition), 'a replica must have at most one pending assignment');
     this.#pending.set(work.partition, work);
     this.#queue.add(work);
   }
@@ -148,6 +150,7 @@ export class PartitionWorker {
     this.#pending.delete(partition);
     if (partition.stopped) return this.#options.logs.factory.cancelPrepare(topic.name, partition.partition);
     if (partition.log === null && !this.#attachLog(work)) return;
+    assert(partition.log?.topicId === topic.id, 'the log of a replica must have its topic ID');
     if (this.#deferredRoles === null) applyRole(work);
     else {
       this.#deferredRoles.set(partition, work);

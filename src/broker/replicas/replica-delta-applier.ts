@@ -1,3 +1,4 @@
+import { assert } from '../../base/assert.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { Steps } from '../../base/steps.ts';
 import type { Uuid } from '../../base/uuid.ts';
@@ -117,6 +118,7 @@ export class ReplicaDeltaApplier {
       host: this.#options.host,
       topicTraffic: topic.traffic,
     });
+    assert(!topic.partitions.has(index), 'a broker must have at most one replica of a partition');
     topic.partitions.set(index, partition);
     return partition;
   }

@@ -234,6 +234,7 @@ export class ReplicaMoves {
   /** Pauses appends and copies the remaining bytes. */
   #finish(move: Move): void {
     const { partition, log, future } = move;
+    assert(move.running && !move.isFinishing, 'only a running move can finish, and only once');
     move.isFinishing = true;
     partition.replaceLog((swapLog) => {
       const done = (replacement: PartitionLog | null): void => {
@@ -260,6 +261,7 @@ export class ReplicaMoves {
   #replace(move: Move, done: (replacement: PartitionLog | null) => void): void {
     const { logs, logger, onMoved } = this.#options;
     const { partition, log, future } = move;
+    assert(move.isFinishing, 'appends must be paused while a log is replaced');
     future.updateConfig(log.config);
     // An epoch without records was not copied with the batches.
     if (log.latestEpoch > future.latestEpoch) future.assignEpoch(log.latestEpoch, log.logEndOffset);

@@ -70,6 +70,7 @@ export class ActivePartitions implements ProgressWatcher, FollowerSessionClock {
   activate(partition: FetchPartition): void {
     if (partition.activity !== 'idle') return;
     partition.activity = 'active';
+    assert(this.#idleCount > 0, 'every idle partition must be counted');
     this.#idleCount--;
     const { replicaId } = this.fetcher;
     if (replicaId >= 0) partition.replica?.markFollowerActive(replicaId, this);
@@ -120,6 +121,7 @@ export class ActivePartitions implements ProgressWatcher, FollowerSessionClock {
 
   /** Notifies `waiter` of progress on any partition, active or idle, until `waiter` is reset. */
   wait(waiter: FetchWaiter): void {
+    assert(this.waiter === null && !this.#isClosed, 'only one fetch may wait, and only in an open session');
     this.waiter = waiter;
     for (const partition of this.#partitions) watch(partition);
   }

@@ -3,6 +3,7 @@
  * until the new offset is checkpointed, so that deleted records cannot reappear, and until the live followers
  * have advanced their own log start offsets.
  */
+import { assert } from '../../../base/assert.ts';
 import { ErrorCode } from '../../../base/errors.ts';
 import { Timer } from '../../../base/timer-wheel.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
@@ -94,6 +95,7 @@ class DeleteRecordsCall extends Timer {
    * on this broker, but it may not be durable or replicated yet.
    */
   override onDeadline(): void {
+    assert(this.#pendingCount > 0, 'a completed request must not time out');
     this.#pendingCount = 0;
     this.#respond();
   }

@@ -13,6 +13,7 @@
  * Consumers may fetch from followers (KIP-392, v11). If this is enabled, the leader redirects a consumer to a
  * suitable follower in its rack, and propagates high watermark changes to followers immediately.
  */
+import { assert } from '../../../base/assert.ts';
 import { ErrorCode } from '../../../base/errors.ts';
 import { Timer } from '../../../base/timer-wheel.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
@@ -199,6 +200,7 @@ class FetchCall extends Timer implements FetchWaiter, DelayedOperation {
   }
 
   #wait(nowMs: number): void {
+    assert(!this.#isWaiting, 'a fetch must not be delayed twice');
     if (this.#deadlineMs === 0) {
       this.#services.counters.fetchesDelayed++;
       this.#deadlineMs = nowMs + this.#maxWaitMs;
@@ -370,6 +372,7 @@ class FetchCall extends Timer implements FetchWaiter, DelayedOperation {
   }
 
   #respond(): void {
+    assert(!this.#isWaiting, 'a fetch must stop waiting before it responds');
     const { counters, quotas, fetchSessions, clock, metadataCache } = this.#services;
     const context = this.#context;
     const throttleMs = quotas.fetchThrottleMs(context, this.#availableBytes);

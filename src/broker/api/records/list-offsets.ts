@@ -4,6 +4,7 @@
  * v11).
  * Not supported: tiered storage, so -4 returns the earliest offset and -5 and -6 return no offset.
  */
+import { assert } from '../../../base/assert.ts';
 import { ErrorCode } from '../../../base/errors.ts';
 import { StepRunner } from '../../../base/step-runner.ts';
 import { runSteps, type Steps, type Wait } from '../../../base/steps.ts';
@@ -182,6 +183,7 @@ class ListOffsetsCall {
   #search(partition: Partition, timestampMs: number, result: Result): void {
     const { log } = partition;
     if (log === null) return;
+    assert(this.#pendingSearches < MAX_CONCURRENT_SEARCHES, 'a search must wait for a free slot');
     this.#pendingSearches++;
     const done = (errorCode: ErrorCode, found: TimestampAndOffset | null): void =>
       this.#context.guard(() => {

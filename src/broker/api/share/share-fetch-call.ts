@@ -1,3 +1,4 @@
+import { assert } from '../../../base/assert.ts';
 import { ErrorCode } from '../../../base/errors.ts';
 import { CallbackTimer, Timer } from '../../../base/timer-wheel.ts';
 import type { AcquiredRange } from '../../../coordinator/share/acquisition.ts';
@@ -89,6 +90,7 @@ export class ShareFetchCall extends Timer implements ShareWaiter {
     if (!wantsRecords || session.partitions.size === 0) return this.#finish();
     this.#resolvePartitions();
     if (this.#tryAcquire(request.maxWaitMs <= 0)) return this.#finish();
+    assert(this.#acquired.length === 0, 'a fetch must not wait while it holds acquired records');
     this.#isWaiting = true;
     this.#delayedFetches.add(this);
     for (const { hosted } of this.#sources) hosted.waiters.add(this);
@@ -233,6 +235,7 @@ export class ShareFetchCall extends Timer implements ShareWaiter {
   }
 
   #finish(): void {
+    assert(!this.#isWaiting, 'a fetch must stop waiting before it responds');
     const { context, session, response } = this.#input;
     const { lockDurationMs } = this.#services.share.settings.of(session.groupId);
     // The consumer needs most of the lock duration for itself.

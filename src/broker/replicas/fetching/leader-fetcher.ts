@@ -1,3 +1,4 @@
+import { assert } from '../../../base/assert.ts';
 import { ErrorCode, errorName } from '../../../base/errors.ts';
 import type { Logger } from '../../../base/logger.ts';
 import { FETCH, LIST_OFFSETS } from '../../../client/apis.ts';
@@ -277,6 +278,7 @@ export class LeaderFetcher {
     const throttleMs = this.#throttle.update(this.#options.clock.monotonicMs());
     if (this.#session.isEmpty) return this.#becomeIdle(throttleMs);
     if (address === null || brokerEpoch < 0) return this.#backOff();
+    assert(this.#state === 'scheduled', 'only one fetch may be in flight');
     this.#state = 'fetching';
     this.#fetchAddress = address;
     const { sessionId, sessionEpoch, topics, forgottenTopicsData } = this.#session.nextRequest();
@@ -346,6 +348,7 @@ export class LeaderFetcher {
     const { clock } = this.#options;
     if (!this.#session.onResponse(response.errorCode, response.sessionId)) return this.#backOff();
     this.#failures = 0;
+    assert(this.#state === 'fetching' && this.#round === null, 'responses must be written one at a time');
     this.#state = 'writing';
     // The extra count keeps synchronous completions from ending the round early.
     const round: WriteRound = {
@@ -381,6 +384,7 @@ export class LeaderFetcher {
   }
 
   #onWriteDone(round: WriteRound): void {
+    assert(round.pendingWrites > 0, 'a write must complete only once');
     round.pendingWrites--;
     if (round.pendingWrites === 0 && round.records !== null && !round.hasFailed)
       this.#options.peerConnections.recycle(round.records);
