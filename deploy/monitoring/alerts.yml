@@ -77,6 +77,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} cannot compact {{ $value }} partitions. See its cleaner.uncleanable events.'
+      - alert: OdradekQuarantinedLogTasks
+        expr: odradek_log_quarantined_tasks > odradek_log_cleaner_uncleanable_partitions
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} has stopped {{ $value }} log tasks. See its log.task_failed events.'
       - alert: OdradekHangingTransaction
         expr: odradek_partitions_with_late_transactions_count > 0
         for: 5m

@@ -19,6 +19,8 @@ const QUARANTINE_SCOPES = {
   'producer-snapshot': 'task',
   'directory-check': 'task',
   load: 'replica',
+  // The owner is the future log.
+  move: 'replica',
   repair: 'replica',
   'index-rebuild': 'replica',
   'producer-replay': 'replica',

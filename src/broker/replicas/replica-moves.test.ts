@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SSD_LATENCY } from '../../../sim/virtual/disk.ts';
+import { expectErrors } from '../../../test/harness/error-guard.ts';
 import { ErrorCode } from '../../base/errors.ts';
 import { nullLogger } from '../../base/logger.ts';
 import { Random } from '../../base/random.ts';
@@ -142,6 +143,21 @@ test('the copy of a large active segment is throttled and does not pause appends
   replica.append();
   harness.clock.runFor(60_000);
   assert.deepEqual([replica.log.directory.path, replica.log.logEndOffset], [to, 51]);
+});
+
+test('an exception while copying abandons the move and resumes appends', (t) => {
+  expectErrors(/injected/);
+  const replica = new FollowerFixture(1);
+  const { harness, moves, log } = replica;
+  harness.produce(log, harness.batch(1));
+  assert.equal(moves.move('t', 0, log.directory.path === '/a' ? '/b' : '/a'), ErrorCode.NONE);
+  t.mock.method(harness.manager?.futures.get('t', 0) as PartitionLog, 'append', () => {
+    throw new RangeError('injected');
+  });
+  harness.clock.runFor(1000);
+  assert.equal(harness.manager?.futures.get('t', 0), null);
+  replica.append();
+  assert.equal(log.logEndOffset, 2);
 });
 
 test('a move preserves a log start offset below the offset of the first batch', () => {

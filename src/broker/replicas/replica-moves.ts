@@ -192,10 +192,24 @@ export class ReplicaMoves {
       return;
     }
     if (log.backlogBytes(future.logEndOffset, log.logEndOffset) <= FINISH_BYTES) return this.#finish(move);
-    this.#copyChunk(move, onStep);
+    this.#copyChunk(move, (failure) => (failure === null ? this.#step(move) : this.#fail(move, failure)));
   }
 
-  #copyChunk({ log, future }: Move, done: StepCallback): void {
+  /** Calls `done` in a later event loop iteration. An exception fails only this move. */
+  #copyChunk(move: Move, done: StepCallback): void {
+    let isFinished = false;
+    const finish: StepCallback = (failure) => {
+      if (!isFinished) this.#options.clock.defer(() => done(failure));
+      isFinished = true;
+    };
+    try {
+      this.#appendChunk(move, finish);
+    } catch (error) {
+      finish(move.future.tasks.contain('move', error).message);
+    }
+  }
+
+  #appendChunk({ log, future }: Move, done: StepCallback): void {
     if (log.logStartOffset === log.logEndOffset) {
       // Retention has deleted the records that were still to be copied.
       return future.truncateFullyAndStartAt(log.logEndOffset, (error) => done(error?.message ?? null));

@@ -49,6 +49,7 @@ export interface Gauges {
   readonly logBytes: number;
   readonly offlineLogDirectories: number;
   readonly metadataOffset: number;
+  readonly quarantinedLogTasks: number;
   readonly cleaner: CleanerGauges;
   readonly replicas: ReplicaGauges;
   /** Null until the node has joined the quorum. */

@@ -324,6 +324,12 @@ export const NODE_METRICS: readonly Metric[] = [
   },
   {
     kind: 'gauge',
+    name: 'log_quarantined_tasks',
+    help: 'Background tasks of individual logs, such as compaction or retention, that are stopped after a failure.',
+    value: (_, gauges) => gauges.quarantinedLogTasks,
+  },
+  {
+    kind: 'gauge',
     name: 'metadata_offset',
     help: 'Offset of the last applied metadata record.',
     value: (_, gauges) => gauges.metadataOffset,
