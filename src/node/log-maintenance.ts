@@ -23,7 +23,7 @@ export class LogMaintenance {
     const steps = (function* (): Steps<void> {
       for (const log of logs) {
         // An append in flight would prevent the active segment from being deleted.
-        yield (resume) => log.whenIdle(resume);
+        yield (resume) => log.whenAppendsDrained(resume);
         yield* log.applyRetentionInSteps(nowMs);
       }
     })();

@@ -5,6 +5,8 @@ import type { ErrorCode } from '../base/errors.ts';
 export abstract class AcknowledgementWaiter {
   /** Exclusive end offset of the appended records. */
   endOffset = 0;
+  /** False for acks=1, which waits only for a flush that is due on the leader. */
+  needsReplication = true;
   /** Intrusive list links, owned by `WaiterQueue`. */
   nextWaiter: AcknowledgementWaiter | null = null;
   previousWaiter: AcknowledgementWaiter | null = null;

@@ -48,6 +48,8 @@ export class PartitionLeader implements IsrCheck {
   #pausedWrites: (() => void)[] | null = null;
   /** Operations waiting for the high watermark. */
   readonly #delayedProduces = new WaiterQueue();
+  /** Appends with acks=1 that are waiting for a local flush. Created lazily. */
+  #delayedFlushes: WaiterQueue | null = null;
   /** Operations waiting for the low watermark. */
   readonly #delayedDeletions = new WaiterQueue();
 
@@ -86,6 +88,7 @@ export class PartitionLeader implements IsrCheck {
   resign(errorCode: ErrorCode): void {
     this.#state = null;
     this.#delayedProduces.complete(Number.POSITIVE_INFINITY, errorCode);
+    this.#delayedFlushes?.complete(Number.POSITIVE_INFINITY, errorCode);
     this.#delayedDeletions.complete(Number.POSITIVE_INFINITY, errorCode);
     this.#onProgress();
   }
@@ -160,7 +163,8 @@ export class PartitionLeader implements IsrCheck {
   }
 
   /**
-   * Waits for the high watermark to reach `waiter.endOffset`. `leaderEpoch` is the epoch of the append.
+   * Waits for the high watermark or, without replication, the acknowledged end of the local log to reach
+   * `waiter.endOffset`. `leaderEpoch` is the epoch of the append.
    * @returns the result if it is already known; null if it will be passed to `waiter.onAcknowledged`
    */
   awaitAcknowledgement(waiter: AcknowledgementWaiter, leaderEpoch: number): ErrorCode | null {
@@ -169,13 +173,18 @@ export class PartitionLeader implements IsrCheck {
       const { stopped } = this.#partition;
       return stopped ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : ErrorCode.NOT_LEADER_OR_FOLLOWER;
     }
+    if (!waiter.needsReplication) {
+      if (state.localEndOffset >= waiter.endOffset) return ErrorCode.NONE;
+      (this.#delayedFlushes ??= new WaiterQueue()).add(waiter);
+      return null;
+    }
     if (state.highWatermark >= waiter.endOffset) return acknowledgementCode(state);
     this.#delayedProduces.add(waiter);
     return null;
   }
 
   cancelAcknowledgement(waiter: AcknowledgementWaiter): void {
-    this.#delayedProduces.remove(waiter);
+    (waiter.needsReplication ? this.#delayedProduces : this.#delayedFlushes)?.remove(waiter);
   }
 
   /**
@@ -222,6 +231,7 @@ export class PartitionLeader implements IsrCheck {
     // Followers read up to the log end offset, so wake delayed fetches even if the high watermark is
     // unchanged.
     else this.#onProgress();
+    this.#delayedFlushes?.complete(log.acknowledgedEndOffset, ErrorCode.NONE);
   }
 
   /** Records a follower's position, which may advance the watermarks or expand the ISR. */
@@ -299,6 +309,7 @@ export class PartitionLeader implements IsrCheck {
     const { log } = this.#partition;
     state?.checkInvariants();
     this.#delayedProduces.checkInvariants(state?.highWatermark ?? null);
+    this.#delayedFlushes?.checkInvariants(state?.localEndOffset ?? null);
     if (state === null || log === null) return;
     assert(
       this.#isIsrCheckScheduled ||

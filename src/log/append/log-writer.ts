@@ -93,7 +93,7 @@ export class LogWriter implements AppendHost {
     core.tail.clear();
     core.directoryDirty = true;
     background.run(
-      (done) => sealed.indexes.persist(true, done),
+      (done) => sealed.persistIndexes(done),
       (error) => this.#onIndexWriteFailed(error),
     );
     background.run(

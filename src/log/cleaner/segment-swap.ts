@@ -37,9 +37,8 @@ export function* swapSegments(core: LogCore, deleter: SegmentDeleter, swap: Segm
   const { background } = core;
   const { sources, output, check } = swap;
   const cleaned = output.segment;
-  // The swap needs exclusive access to the log's files: truncation, close and index rebuilds wait for it.
-  while (!background.isIdle) yield (resume) => background.whenIdle(resume);
-  background.begin();
+  // Truncation, deletion and close wait for the swap.
+  yield (resume) => background.beginExclusive(resume);
   core.isSwappingSegments = true;
   try {
     check();

@@ -1,6 +1,7 @@
 import type { DiskCallback, DiskError } from '../../io/disk.ts';
 import { isResourceExhausted, mostSevereError } from '../disk-errors.ts';
 import type { Segment } from '../segment/segment.ts';
+import type { BackgroundWork } from './background-work.ts';
 
 /** The operations that `GroupFlusher` needs from its log. */
 export interface FlushHost {
@@ -14,10 +15,6 @@ export interface FlushHost {
   flushAuxiliaryFiles(done: DiskCallback): void;
   /** Called when everything below `endOffset` is durable. */
   onFlushSucceeded(endOffset: number): void;
-  /** Called when a flush starts on an idle flusher. */
-  onBusy(): void;
-  /** Called when no flush is in flight any more and all callbacks have run. */
-  onIdle(): void;
   /**
    * Called when a flush fails for lack of disk space or file descriptors. No data is lost, and the flush may
    * be retried.
@@ -36,15 +33,17 @@ export interface FlushHost {
  */
 export class GroupFlusher {
   readonly #host: FlushHost;
+  readonly #background: BackgroundWork;
   #waiting: DiskCallback[] = [];
   #inFlight = false;
   #isStarting = false;
-  /** True from the start of a flush until no further flush is requested. */
-  #busy = false;
+  /** The `BackgroundWork` ticket of the latest flush, or null once no further flush is requested. */
+  #ticket: number | null = null;
   /** The first fatal error. No flush is attempted after it. */
   #failure: DiskError | null = null;
 
-  constructor(host: FlushHost) {
+  constructor(host: FlushHost, background: BackgroundWork) {
+    this.#background = background;
     this.#host = host;
   }
 
@@ -64,17 +63,21 @@ export class GroupFlusher {
     this.#isStarting = true;
     try {
       while (!this.#inFlight && this.#waiting.length > 0) {
-        if (!this.#busy) this.#host.onBusy();
-        this.#busy = true;
         this.#inFlight = true;
+        // Each flush is a separate write, but the log must not look idle between two of them.
+        this.#replaceTicket(this.#background.beginWrite());
         this.#startFlush();
       }
     } finally {
       this.#isStarting = false;
     }
-    if (!this.#busy || this.#inFlight) return;
-    this.#busy = false;
-    this.#host.onIdle();
+    if (!this.#inFlight) this.#replaceTicket(null);
+  }
+
+  #replaceTicket(ticket: number | null): void {
+    const previous = this.#ticket;
+    this.#ticket = ticket;
+    if (previous !== null) this.#background.endWrite(previous);
   }
 
   #startFlush(): void {

@@ -38,7 +38,7 @@ export class LogFlusher implements FlushHost {
     dirty: { readonly epochs: boolean; readonly txnChecksums: boolean; readonly metadata: boolean },
   ) {
     this.#core = core;
-    this.#groupFlusher = new GroupFlusher(this);
+    this.#groupFlusher = new GroupFlusher(this, core.background);
     this.#txnChecksumText = dirty.txnChecksums ? null : formatTxnChecksums(core.segments.all());
     this.#epochText = dirty.epochs ? null : this.#epochContent();
     this.#metadataDirty = dirty.metadata;
@@ -158,14 +158,6 @@ export class LogFlusher implements FlushHost {
     return this.#core.offsets.end;
   }
 
-  onBusy(): void {
-    this.#core.background.begin();
-  }
-
-  onIdle(): void {
-    this.#core.background.end();
-  }
-
   unflushedSegments(): Segment[] {
     return this.#core.segments.all().filter((segment) => segment.needsFlush(this.isSealed(segment)));
   }
@@ -252,8 +244,9 @@ export class LogFlusher implements FlushHost {
   }
 
   onFlushPostponed(error: DiskError): void {
-    // With flush.messages=1 nothing is acknowledged until the flush succeeds, so report it as a failed write.
-    if (this.#core.config.flushMessages <= 1) this.#core.reportFailure(error);
+    // Nothing is acknowledged until a due flush succeeds, so report it as a failed write.
+    const { config, offsets } = this.#core;
+    if (Math.max(offsets.end - offsets.flushedEnd, 1) >= config.flushMessages) this.#core.reportFailure(error);
     this.#core.resources.flushTimer.schedule(this, FLUSH_RETRY_MS);
   }
 

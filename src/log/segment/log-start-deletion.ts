@@ -53,7 +53,7 @@ export class LogStartDeletion {
 
   #checkpointThenDelete(): void {
     this.#saveLogStart((error) => {
-      if (error === null) this.#core.background.whenIdle(() => this.#startDeletion());
+      if (error === null) this.#core.background.beginExclusive(() => this.#startDeletion());
       else if (isResourceExhausted(error) && !isOutOfDescriptors(error)) this.#freeSpace();
       else this.#needsRetry = true;
     });
@@ -68,8 +68,7 @@ export class LogStartDeletion {
     this.#needsRetry = true;
     if (this.#isFreeingSpace || this.#deleter.isQueueEmpty) return;
     this.#isFreeingSpace = true;
-    background.whenIdle(() => {
-      background.begin();
+    background.beginExclusive(() => {
       runSteps(resources.environment.clock, this.#unlinkOldest(), (error, isUnlinked) => {
         if (error !== null) this.#onDeletionFailed(error);
         this.#isFreeingSpace = false;
@@ -99,7 +98,6 @@ export class LogStartDeletion {
    */
   #startDeletion(): void {
     const { background, resources } = this.#core;
-    background.begin();
     runSteps(resources.environment.clock, this.#deleteSegments(), (error) => {
       if (error !== null) this.#onDeletionFailed(error);
       background.end();

@@ -358,13 +358,22 @@ export class Segment {
    * without an fsync and errors are ignored, since recovery rebuilds them.
    */
   flush(sealed: boolean, done: DiskCallback): void {
+    this.#flush(sealed, this.#beginFlush(done));
+  }
+
+  /** Writes the indexes of a newly sealed segment without an fsync. Counts as a flush for `whenFlushed`. */
+  persistIndexes(done: DiskCallback): void {
+    this.indexes.persist(true, this.#beginFlush(done));
+  }
+
+  #beginFlush(done: DiskCallback): DiskCallback {
     this.#flushesInFlight++;
-    this.#flush(sealed, (error) => {
+    return (error) => {
       this.#flushesInFlight--;
       done(error);
       const waiters = this.#flushWaiters ?? [];
       while (!this.isFlushing && waiters.length > 0) waiters.shift()?.();
-    });
+    };
   }
 
   #flush(sealed: boolean, done: DiskCallback): void {

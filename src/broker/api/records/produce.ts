@@ -336,7 +336,7 @@ class ProduceCall extends Timer {
     this.context.onCancelled = () => this.#abandonPendingAcks(ErrorCode.NONE);
   }
 
-  /** Registers an acks=all append that is waiting for the high watermark. */
+  /** Registers an append that is waiting for a flush or the high watermark. */
   addPendingAck(append: PartitionAppend): void {
     this.#ackWaiters.push(append);
     this.#pendingAcks++;
@@ -409,7 +409,7 @@ class ProduceCall extends Timer {
   }
 }
 
-/** The append to one partition and, for acks=all, its wait for the high watermark. */
+/** The append to one partition and its wait for a due flush or, with acks=all, the high watermark. */
 class PartitionAppend extends AcknowledgementWaiter {
   readonly #call: ProduceCall;
   readonly partition: Partition;
@@ -428,8 +428,12 @@ class PartitionAppend extends AcknowledgementWaiter {
 
   /** Whether the append is waiting for a local flush. */
   get isFlushing(): boolean {
+    return this.queued && this.#isFlushDue;
+  }
+
+  get #isFlushDue(): boolean {
     const { log } = this.partition;
-    return this.queued && log !== null && log.acknowledgedEndOffset < this.endOffset;
+    return log !== null && log.acknowledgedEndOffset < this.endOffset;
   }
 
   onAppended(outcome: AppendResult): void {
@@ -471,8 +475,10 @@ class PartitionAppend extends AcknowledgementWaiter {
 
   #onAccepted(outcome: AppendResult): void {
     if (!outcome.duplicate) this.#recordTraffic(outcome.endOffset - outcome.baseOffset);
-    if (this.#call.acks !== ACKS_ALL) return;
+    const { acks } = this.#call;
     this.endOffset = outcome.endOffset;
+    this.needsReplication = acks === ACKS_ALL;
+    if (acks === 0 || !(this.needsReplication || this.#isFlushDue)) return;
     const immediateResult = this.partition.awaitAcknowledgement(this, this.#leaderEpoch);
     if (immediateResult === null) this.#call.addPendingAck(this);
     else if (immediateResult !== ErrorCode.NONE) this.#call.onPartitionError(this, immediateResult);
