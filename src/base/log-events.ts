@@ -129,6 +129,7 @@ export type LogEvent =
   | 'log_dir.id_assigned'
   | 'log_dir.open_failed'
   | 'log_dir.shutdown_marker_write_failed'
+  | 'log_dir.stalled'
   | 'log_dir.stray_directory_ignored'
   | 'logger.level_changed'
   | 'logger.repeats_suppressed'

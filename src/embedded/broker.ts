@@ -235,7 +235,7 @@ export class Broker {
     this.#client.close();
     await this.#gateway?.close();
     await this.#resources.node.close();
-    await closePorts(this.#resources.ports);
+    await closePorts(this.#resources.ports, this.#resources.node.hasHungDiskCalls);
     this.#removeData();
     this.#removeExitHooks();
   }

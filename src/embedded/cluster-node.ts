@@ -147,7 +147,7 @@ export class ClusterNode {
   async #close(incarnation: Incarnation): Promise<void> {
     const node = await incarnation.node.catch(() => null);
     if (node !== null) await Promise.race([node.close(), incarnation.killed.promise]);
-    await closePorts(incarnation.ports);
+    await closePorts(incarnation.ports, node?.hasHungDiskCalls);
   }
 
   #crash({ ports, killed }: Incarnation): Promise<void> {

@@ -10,10 +10,14 @@ export function temporaryDirectory(random: Random): string {
   return `${systemTemporaryDirectory()}/odradek-${randomUuid(random)}`;
 }
 
-/** Shuts down the network and disk interfaces of a stopped node. */
-export async function closePorts(ports: { readonly network: Network; readonly disk: Disk }): Promise<void> {
+/** Shuts down the network and disk interfaces of a stopped node. Does not wait for a hung disk. */
+export async function closePorts(
+  ports: { readonly network: Network; readonly disk: Disk },
+  isDiskHung = false,
+): Promise<void> {
   await new Promise<void>((done) => ports.network.shutdown(done));
-  await new Promise<void>((done) => ports.disk.close(done));
+  const closed = new Promise<void>((done) => ports.disk.close(done));
+  if (!isDiskHung) await closed;
 }
 
 /**

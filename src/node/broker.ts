@@ -106,6 +106,11 @@ export class Broker {
     return this.#parts.admin === null ? null : { host: this.#parts.admin.host, port: this.#parts.admin.port };
   }
 
+  /** Whether a thread is blocked on a hung disk. The owner must then not wait for `Disk.close`. */
+  get hasHungDiskCalls(): boolean {
+    return this.#context.storage.watchdog.hasHungCalls;
+  }
+
   get counters(): Counters {
     return this.#context.counters;
   }
@@ -163,7 +168,9 @@ export class Broker {
     const { groupAssignmentStepSize, onStorageLost, signal } = options;
     const context = this.#context;
     const parts = this.#parts;
+    parts.storage = context.storage;
     parts.directories = await openNodeDirectories(context.environment, context.ports.disk, context.config);
+    context.storage.start(parts.directories);
     parts.admin = await openAdminServer(context, parts);
     const threadPools = new ThreadPools(context.ports, context.dynamicConfigs);
     const quorumMember = await this.#joinQuorum(options);
@@ -207,7 +214,7 @@ export class Broker {
       clock: ports.clock,
       onLost,
     });
-    void quorumMember.failed.then((error) => {
+    void Promise.race([quorumMember.failed, this.#context.storage.stuck]).then((error) => {
       this.#shutdown.halt();
       this.#parts.storageWatch?.report(error);
     });

@@ -10,6 +10,7 @@ import { createPeerSecurity } from '../security/create-peer-security.ts';
 import { nodeTls } from '../security/tls/node-tls.ts';
 import { Counters } from '../server/counters.ts';
 import type { BrokerPorts } from './broker-ports.ts';
+import { NodeStorage } from './node-storage.ts';
 
 /** The dependencies that a node's components share. Unlike `NodeParts`, they exist before startup. */
 export interface NodeContext {
@@ -18,6 +19,7 @@ export interface NodeContext {
   readonly topicSettings: TopicSettingsCache;
   readonly ports: BrokerPorts;
   readonly logger: Logger;
+  readonly storage: NodeStorage;
   readonly environment: LogEnvironment;
   readonly timerWheel: TimerWheel;
   readonly counters: Counters;
@@ -26,7 +28,9 @@ export interface NodeContext {
 }
 
 export function createNodeContext(config: BrokerConfig, ports: BrokerPorts, logger: Logger): NodeContext {
-  const { clock, disk, compute, random } = ports;
+  const { clock, compute, random } = ports;
+  const storage = new NodeStorage(config, ports, logger);
+  const { disk } = storage;
   const dynamicConfigs = new DynamicBrokerConfigs(config);
   nodeTls(config).setLogger(logger, () => clock.monotonicMs());
   return {
@@ -35,6 +39,7 @@ export function createNodeContext(config: BrokerConfig, ports: BrokerPorts, logg
     topicSettings: new TopicSettingsCache(dynamicConfigs),
     ports,
     logger,
+    storage,
     environment: { clock, disk, compute, logger, random: random.fork() },
     timerWheel: new TimerWheel(clock),
     counters: new Counters(),

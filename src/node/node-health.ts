@@ -14,6 +14,8 @@ export function notReadyReason(parts: NodeParts): string | null {
   if (quorumProblem !== null) return `no contact with the metadata quorum leader: ${quorumProblem}`;
   const unhealthy = unhealthyReason(parts);
   if (unhealthy !== null) return unhealthy;
+  const stalled = parts.directories.find(({ path }) => (parts.storage?.watchdog.stalledMs(path) ?? 0) > 0);
+  if (stalled !== undefined) return `the disk of the log directory ${stalled.path} is not responding`;
   const heartbeatProblem = parts.lifecycle?.heartbeatError ?? null;
   return heartbeatProblem === null ? null : `heartbeats to the controller are failing: ${heartbeatProblem}`;
 }

@@ -6,6 +6,7 @@ import type { HttpListener } from '../io/http.ts';
 import type { LogDirectory } from '../log/directory/log-directory.ts';
 import type { LogManager } from '../log/log-manager.ts';
 import type { BoundListener, RequestServer } from '../server/request-server.ts';
+import type { NodeStorage } from './node-storage.ts';
 import type { QuorumMember } from './quorum-member.ts';
 import type { RequestHandling } from './startup/request-handling.ts';
 import type { StorageWatch } from './storage-watch.ts';
@@ -18,6 +19,7 @@ export type NodeState = 'starting' | 'serving' | 'stopping' | 'stopped';
  */
 export class NodeParts {
   state: NodeState = 'starting';
+  storage: NodeStorage | null = null;
   directories: LogDirectory[] = [];
   admin: HttpListener | null = null;
   quorumMember: QuorumMember | null = null;

@@ -116,7 +116,7 @@ export class NodeShutdown {
       () => quorumMember.abort(),
       DRAIN_TIMEOUT_MS,
     );
-    await new Promise<void>((resolve) => quorumMember.writeFinalSnapshot(resolve));
+    await this.#unlessStuck(new Promise((resolve) => quorumMember.writeFinalSnapshot(resolve)));
   }
 
   /** Runs `drain`, and calls `abort` if it takes longer than `timeoutMs`. */
@@ -136,7 +136,7 @@ export class NodeShutdown {
       abort();
     });
     this.#options.timerWheel.schedule(timer, this.#options.clock.monotonicMs() + timeoutMs);
-    await new Promise<void>(drain);
+    await this.#unlessStuck(new Promise(drain));
     this.#options.timerWheel.cancel(timer);
   }
 
@@ -146,6 +146,16 @@ export class NodeShutdown {
   }
 
   async #closeStorage(clean: boolean): Promise<void> {
+    await this.#unlessStuck(this.#closeLogs(clean));
+    this.#parts.storage?.close();
+  }
+
+  /** Gives up if a write hangs. The directories then stay locked, because that write may still complete. */
+  async #unlessStuck(work: Promise<void>): Promise<void> {
+    await Promise.race([work, this.#parts.storage?.stuck ?? work]);
+  }
+
+  async #closeLogs(clean: boolean): Promise<void> {
     const brokerEpoch = this.#parts.lifecycle?.brokerEpoch ?? -1;
     // Stopping a follower waits for its truncation or repair, which may be waiting for a retry.
     this.#parts.logs?.beginShutdown();

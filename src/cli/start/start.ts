@@ -9,6 +9,7 @@ import { saveCodeCache } from '../../io/process/code-cache.ts';
 import { entropy } from '../../io/node/entropy.ts';
 import { tuneV8 } from '../../io/process/v8-flags.ts';
 import { deprioritizeV8Threads } from '../../io/process/v8-threads.ts';
+import { killOnHungExit } from '../../io/process/hung-exit.ts';
 import { trimMemoryWhenIdle } from '../../io/process/idle-memory.ts';
 import { hasSoleVoter, isFormatted, isLocalHost } from '../../io/process/host-info.ts';
 import { createPorts, type Ports } from '../../io/node/ports.ts';
@@ -95,6 +96,7 @@ async function startWithPorts(
   const onStorageLost = storageFailure.resolve;
   const broker = await Broker.start({ config, ports: { ...ports, random }, logger, onStorageLost, signal });
   const gateway = config.hasGateway ? await startGateway(broker, ports, { config, logger }) : null;
+  killOnHungExit(() => broker.hasHungDiskCalls);
   trimMemoryWhenIdle();
   saveCodeCache(tuneV8);
   return {
@@ -108,7 +110,7 @@ async function startWithPorts(
       await gateway?.close();
       await broker.close();
       await new Promise<void>((done) => ports.network.shutdown(done));
-      await new Promise<void>((done) => ports.disk.close(done));
+      if (!broker.hasHungDiskCalls) await new Promise<void>((done) => ports.disk.close(done));
     },
   };
 }

@@ -33,6 +33,14 @@ export const odradekConfigs = {
       'Whether empty data directories are formatted at startup. If false, an unformatted directory is ' +
       'rejected because it may be a disk that failed to mount.',
   }),
+  'odradek.disk.timeout.ms': int({
+    default: 30_000,
+    rule: atLeast(0),
+    importance: 'LOW',
+    doc:
+      'How long a disk operation may make no progress before its log directory goes offline and leadership ' +
+      'moves to other brokers; 0 disables the deadline.',
+  }),
   'odradek.cluster.id': string({
     default: null,
     rule: nonEmptyString,

@@ -246,7 +246,8 @@ export class LogFlusher implements FlushHost {
   onFlushPostponed(error: DiskError): void {
     // Nothing is acknowledged until a due flush succeeds, so report it as a failed write.
     const { config, offsets } = this.#core;
-    if (Math.max(offsets.end - offsets.flushedEnd, 1) >= config.flushMessages) this.#core.reportFailure(error);
+    if (Math.max(offsets.end - offsets.flushedEnd, 1) >= config.flushMessages)
+      this.#core.reportFailure(error);
     this.#core.resources.flushTimer.schedule(this, FLUSH_RETRY_MS);
   }
 

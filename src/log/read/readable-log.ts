@@ -82,9 +82,12 @@ export abstract class ReadableLog {
     return this.#core.offsets.flushedEnd;
   }
 
-  /** The local bound on the high watermark. With `flush.messages=1`, only flushed records count. */
+  /** The local bound on acknowledgments. It stays behind while a flush is due by `flush.messages`. */
   get acknowledgedEndOffset(): number {
-    return this.config.flushMessages <= 1 ? this.flushedEndOffset : this.logEndOffset;
+    const { end, flushedEnd, highWatermark } = this.#core.offsets;
+    const { flushMessages } = this.config;
+    if (end - flushedEnd < flushMessages) return end;
+    return flushMessages <= 1 ? flushedEnd : Math.max(flushedEnd, highWatermark);
   }
 
   /**
