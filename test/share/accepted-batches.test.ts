@@ -10,10 +10,16 @@ import { PortableCompute } from '../../src/io/node/portable/compute.ts';
 import { produceRules } from '../../src/log/append/produce-rules.ts';
 import type { PartitionLog } from '../../src/log/partition-log.ts';
 import { readBatches } from '../../src/log/testing/log-harness.ts';
-import { assignOffsetAndEpoch, BatchField, BatchView } from '../../src/records/batch.ts';
+import {
+  assignOffsetAndEpoch,
+  BATCH_HEADER_BYTES,
+  BatchField,
+  BatchView,
+  isCrcValid,
+} from '../../src/records/batch.ts';
 import { BLOCK_BUDGET_BYTES, BlockBudget } from '../../src/records/block-budget.ts';
 import { buildBatch } from '../../src/records/builder.ts';
-import { openRecords } from '../../src/records/reader.ts';
+import { openBlock, openRecords } from '../../src/records/reader.ts';
 import { ProduceValidator } from '../../src/records/validate.ts';
 import { DescribeProducers, ListOffsets, Produce } from '../broker/helpers/apis.ts';
 import { compute } from '../broker/helpers/broker-harness.ts';
@@ -67,8 +73,8 @@ class ModeledPartition {
       });
       assert.equal(responses[0]?.partitionResponses[0]?.errorCode, errorCode);
     }
-    const stored = batchesOf(log, baseOffset)[0]?.subarray(BatchField.magic) ?? errorCode;
-    for (const result of results) assert.deepEqual(result, stored);
+    const stored = batchesOf(log, baseOffset)[0] ?? errorCode;
+    for (const result of results) assert.deepEqual(contentOf(result), contentOf(stored));
     if (errorCode === ErrorCode.NONE) this.#expect(records, baseOffset);
   }
 
@@ -172,7 +178,19 @@ function batchesOf(log: PartitionLog, offset = 0): Buffer[] {
   return [...batches, ...batchesOf(log, new BatchView().moveTo(batches.at(-1) as Buffer, 0).endOffset)];
 }
 
-/** Returns the accepted batch from its magic byte on, or the error code. */
+/** Decompresses a batch, because synchronous and streaming compression may yield different bytes. */
+function contentOf(batch: Buffer | ErrorCode): unknown {
+  if (typeof batch === 'number') return batch;
+  assert.ok(isCrcValid(compute, batch, 0, batch.length));
+  const parts = [batch.subarray(BatchField.attributes, BATCH_HEADER_BYTES)];
+  openBlock(batch, 0, compute, (error, block) => {
+    const { buffer, start, end } = block ?? assert.fail(error as Error);
+    parts.push(buffer.subarray(start, end));
+  });
+  return parts;
+}
+
+/** Returns the accepted batch or the error code. */
 async function validate(
   implementation: Compute,
   bytes: Buffer,
@@ -185,7 +203,7 @@ async function validate(
   await new Promise<void>((resolve) =>
     validator.validate(produced, produceRules(log.topic, 0, log.config), resolve),
   );
-  return validator.errorCode || validator.buffer.subarray(BatchField.magic, validator.end);
+  return validator.errorCode || validator.buffer.subarray(0, validator.end);
 }
 
 for (let seed = SEED; seed < SEED + (IS_FULL ? 30 : 1); seed++) {
