@@ -9,6 +9,7 @@
  * The first batch of a transaction in a partition waits for verification by the coordinator, which also
  * blocks later requests on the connection.
  */
+import { assert } from '../../../base/assert.ts';
 import { ErrorCode } from '../../../base/errors.ts';
 import { StepRunner } from '../../../base/step-runner.ts';
 import type { Steps, Wait } from '../../../base/steps.ts';
@@ -314,6 +315,7 @@ class ProduceCall extends Timer {
 
   /** Called when an append completes, and once when `start` finishes. */
   onAppendComplete(): void {
+    assert(this.#pendingAppends > 0, 'an append must complete only once');
     this.#pendingAppends--;
     const resume = this.#resumeSteps;
     this.#resumeSteps = null;
@@ -338,6 +340,7 @@ class ProduceCall extends Timer {
 
   /** Registers an append that is waiting for a flush or the high watermark. */
   addPendingAck(append: PartitionAppend): void {
+    assert(!this.#appendsComplete, 'an acknowledgment must be awaited before its append completes');
     this.#ackWaiters.push(append);
     this.#pendingAcks++;
   }
