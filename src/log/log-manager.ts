@@ -138,6 +138,12 @@ export class LogManager {
     return log !== undefined && log.isQuarantined !== true;
   }
 
+  /** Whether the partition has a log, even one that is not loaded yet or has failed to load. */
+  has(topic: string, partition: number): boolean {
+    const name = partitionDirectoryName(topic, partition);
+    return this.get(topic, partition) !== null || this.#registry.lazyLogs.get(name) !== undefined;
+  }
+
   /** Returns the partitions whose logs are not loaded yet. */
   lazyLogs(): IterableIterator<{ readonly topic: string; readonly partition: number }> {
     return this.#registry.lazyLogs.all();

@@ -76,7 +76,7 @@ export class ReplicaLogs {
    */
   prepare(spec: ReplicaLogSpec, done: () => void): void {
     const { topic, partition, registration, existedAtStartup } = spec;
-    const exists = this.#logs.get(topic, partition) !== null || this.#logs.isLazy(topic, partition);
+    const exists = this.#logs.has(topic, partition);
     const placement = exists ? null : this.#placementFor(registration, existedAtStartup);
     if (placement === null) return done();
     return this.#logs.factory.prepare(topic, partition, placement.directoryId, done);
