@@ -1,13 +1,17 @@
 // Runs a suite from `test-suites.ts` with Node's test runner. The default is `unit`; a flag such as
 // `--system` selects another. Positional arguments filter files by path substring, and search both `unit` and
-// `system` if no suite is given. `--shard=I/N` runs every Nth file. Failed tests are never retried.
-import { spawnSync } from 'node:child_process';
+// `system` if no suite is given. `--shard=I/N` runs every Nth file, and `--isolate` gives each
+// file its own process. Failed tests are never retried.
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
+import { run } from 'node:test';
+import { spec } from 'node:test/reporters';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { sanitizerEnvironment } from './sanitizers.ts';
-import { filesOf, type Suite, SUITES } from './test-suites.ts';
+import { filesOf, groupIntoProcesses, type Suite, SUITES } from './test-suites.ts';
 import { ROOT } from './tidy/source.ts';
 
 const TEST_TIMEOUT_MS = 1_800_000;
@@ -22,6 +26,7 @@ const { values, positionals: filters } = parseArgs({
     'third-party': flag,
     sanitized: flag,
     tsan: flag,
+    isolate: flag,
     shard: { type: 'string' },
   },
 });
@@ -31,35 +36,51 @@ const candidates =
   selectedSuite === undefined && filters.length > 0
     ? [SUITES.unit, SUITES.system].flatMap(filesOf)
     : filesOf(suite);
-const files = candidates.filter(
-  (file) => filters.length === 0 || filters.some((filter) => file.includes(filter)),
-);
+const [shard = 1, shardCount = 1] = values.shard?.split('/').map(Number) ?? [];
+const files = candidates
+  .filter((file) => filters.length === 0 || filters.some((filter) => file.includes(filter)))
+  .filter((_, index) => index % shardCount === shard - 1);
 if (files.length === 0) {
   console.error(`no test file matches ${filters.join(' ')}: nothing was tested`);
   process.exit(1);
 }
 
-const { status } = spawnSync(
-  process.execPath,
-  [
-    `--import=${pathToFileURL(join(import.meta.dirname, 'test-setup.mjs')).href}`,
-    '--test',
-    `--test-concurrency=${suite.concurrency}`,
-    `--test-timeout=${TEST_TIMEOUT_MS}`,
-    '--test-reporter=spec',
-    ...(values.shard === undefined ? [] : [`--test-shard=${values.shard}`]),
-    ...files,
-  ],
-  {
-    cwd: ROOT,
-    stdio: 'inherit',
-    env: {
-      NODE_COMPILE_CACHE: join(ROOT, 'node_modules/.cache/compile'),
-      ...suite.env,
-      ...process.env,
-      ...(values.sanitized === true ? sanitizerEnvironment('address') : {}),
-      ...(values.tsan === true ? sanitizerEnvironment('thread') : {}),
-    },
-  },
-);
-process.exit(status === 0 ? 0 : 1);
+process.chdir(ROOT);
+Object.assign(process.env, {
+  NODE_COMPILE_CACHE: join(ROOT, 'node_modules/.cache/compile'),
+  ...suite.env,
+  ...process.env,
+  ...(values.sanitized === true ? sanitizerEnvironment('address') : {}),
+  ...(values.tsan === true ? sanitizerEnvironment('thread') : {}),
+});
+const entryDirectory = mkdtempSync(join(tmpdir(), 'odradek-tests-'));
+process.once('exit', () => rmSync(entryDirectory, { recursive: true, force: true }));
+const interruption = new AbortController();
+for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => interruption.abort());
+
+let hasFailed = false;
+process.exitCode = 1;
+run({
+  files: values.isolate === true ? files : groupIntoProcesses(files).map(entryPointOf),
+  execArgv: [`--import=${urlOf('test-setup.mjs')}`],
+  concurrency: suite.concurrency,
+  timeout: TEST_TIMEOUT_MS,
+  signal: interruption.signal,
+})
+  .on('test:fail', () => (hasFailed = true))
+  .on('end', () => (process.exitCode = hasFailed ? 1 : 0))
+  .compose(spec)
+  .pipe(process.stdout);
+
+function entryPointOf(group: readonly string[]): string {
+  const [first = ''] = group;
+  if (group.length === 1) return first;
+  const path = join(entryDirectory, `${first.replaceAll('/', '-')}-and-others.mjs`);
+  const [module, root, list] = [urlOf('shared-process.ts'), ROOT, group].map((value) => JSON.stringify(value));
+  writeFileSync(path, `import { runFiles } from ${module};\nrunFiles(${root}, ${list});\n`);
+  return path;
+}
+
+function urlOf(tool: string): string {
+  return pathToFileURL(join(import.meta.dirname, tool)).href;
+}

@@ -40,6 +40,28 @@ const ON_CLUSTER = [
   'test/interop/migration/rolling-migration.test.ts',
 ];
 
+/**
+ * Each entry lists files that share a process. Other files get their own: they mostly wait, or depend on
+ * process-wide state such as the addon's threads.
+ */
+const SHARED_PROCESSES = [
+  ['test/broker/[a-l]*.test.ts'],
+  ['test/broker/[m-z]*.test.ts'],
+  ['test/{control,requests,share,storage}/**/*.test.ts'],
+  ['src/{log,records,replication}/**/*.test.ts'],
+  ['src/{controller,controller-server,metadata,quorum,raft}/**/*.test.ts'],
+  ['src/{broker,coordinator,node}/**/*.test.ts'],
+  ['src/{base,cli,client,config,embedded,gateway,protocol,schema,security}/**/*.test.ts'],
+  ['{bench,console,tools}/**/*.test.ts', 'sim/{checkers,core,replication,virtual}/**/*.test.ts'],
+];
+/** These measure the memory or the threads of their process. */
+const NEVER_SHARED = [
+  'src/broker/api/records/produce.test.ts',
+  'src/protocol/codec-properties.test.ts',
+  'src/records/validate.test.ts',
+  'test/broker/{produce-fuzz,threads}.test.ts',
+];
+
 /** The suites, keyed by the flag that selects them. */
 export const SUITES = {
   unit: {
@@ -82,10 +104,19 @@ export const SUITES = {
 } as const satisfies Record<string, Suite>;
 
 /** Returns the files of a suite as `/`-separated paths relative to the repository root. */
-export function filesOf({ patterns, exclude = [] }: Suite): string[] {
+export function filesOf({ patterns, exclude = [] }: Pick<Suite, 'patterns' | 'exclude'>): string[] {
   const excluded = new Set(globSync([...exclude], { cwd: ROOT }));
   return globSync([...patterns], { cwd: ROOT })
     .filter((file) => !excluded.has(file))
     .map((file) => file.replaceAll(sep, '/'))
     .sort();
+}
+
+/** Returns the files of each test process. The shared ones take longest, so they come first. */
+export function groupIntoProcesses(files: readonly string[]): string[][] {
+  const remaining = new Set(files);
+  const groups = SHARED_PROCESSES.map((patterns) =>
+    filesOf({ patterns, exclude: NEVER_SHARED }).filter((file) => remaining.delete(file)),
+  );
+  return [...groups.filter((group) => group.length > 0), ...[...remaining].map((file) => [file])];
 }

@@ -25,6 +25,7 @@ export type ExpectedError = LogEvent | RegExp | { readonly event: LogEvent; read
 const unexpected = new Map<unknown, string>();
 const expectedInFile: ExpectedError[] = [];
 let expectedInTest: ExpectedError[] | null = null;
+let runningTests = 0;
 /** Benchmarks and chaos runs use the harness without the guard. */
 let isInstalled = false;
 
@@ -34,6 +35,13 @@ let isInstalled = false;
  */
 export function expectErrors(...expected: ExpectedError[]): void {
   (expectedInTest ?? expectedInFile).push(...expected);
+}
+
+/** Discards the declarations of the previous test file in this process. */
+export function resetExpectedErrors(): void {
+  expectedInFile.length = 0;
+  expectedInTest = null;
+  runningTests = 0;
 }
 
 /** Declares that the test itself provoked and caught this assertion failure. */
@@ -61,7 +69,6 @@ export function installErrorGuard(): void {
   for (const level of ['debug', 'info', 'warn', 'error'] as const)
     nullLogger[level] = (message, fields) => reportLog(level, message, fields);
   observeAssertionFailures();
-  let runningTests = 0;
   let fileContext: TestContext | null = null;
   before((context) => {
     if ('after' in context) fileContext = context;
@@ -69,14 +76,14 @@ export function installErrorGuard(): void {
   beforeEach(() => {
     // `after` hooks run in registration order. Register this check at the first test, so that it runs after
     // the file's own `after` hooks, which may stop brokers.
-    fileContext?.after(check);
+    fileContext?.after(checkErrors);
     fileContext = null;
     // Subtests share the declarations of their top-level test.
     if (runningTests++ === 0) expectedInTest = [];
   });
   afterEach(() => {
     runningTests--;
-    check();
+    checkErrors();
   });
 }
 
@@ -94,7 +101,8 @@ function report(key: unknown, description: string, event?: unknown): void {
   if (isInstalled && !isExpected) unexpected.set(key, description);
 }
 
-function check(): void {
+/** Fails if an unexpected error has been reported since the last check. */
+export function checkErrors(): void {
   const descriptions = [...new Set(unexpected.values())];
   unexpected.clear();
   if (descriptions.length > 0)
