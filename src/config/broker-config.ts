@@ -8,12 +8,19 @@ import type { JaasFile } from './sources/jaas-file.ts';
 import { deriveListeners, type NodeListeners } from './listener-config.ts';
 import { unknownListenerWarnings } from './validation/common-mistakes.ts';
 import { missingPlugins } from './validation/plugins.ts';
-import { type ProviderSources, resolveDynamicVariables } from './sources/providers.ts';
+import { type ProviderSources, rereadVariables, resolveDynamicVariables } from './sources/providers.ts';
 import { type ParsedSettings, parseSettings, suggestsSetting } from './validation/parse-settings.ts';
 import { checkConstraints } from './validation/constraints.ts';
 import { checkGateway } from './validation/gateway-rules.ts';
 import { parseServers, parseVoters, type QuorumServer, type QuorumVoter } from './quorum-voters.ts';
-import { formatProblem, configError, DEVELOPMENT_ORIGIN, type Settings, redactSecrets } from './settings.ts';
+import {
+  formatProblem,
+  configError,
+  DEVELOPMENT_ORIGIN,
+  type Setting,
+  type Settings,
+  redactSecrets,
+} from './settings.ts';
 import { defaultThreadCount, isIoThreadConfig } from './thread-counts.ts';
 import { findUnsupported } from './validation/unsupported-features.ts';
 import { NO_VALUE, Password, type TypedValue } from './values.ts';
@@ -64,6 +71,7 @@ export class BrokerConfig implements ConfigReader {
   readonly maxConnectionsPerIp: ReadonlyMap<string, number>;
 
   readonly #settings: Settings;
+  readonly #rereadValues = new Map<Setting, string>();
   readonly #hostInfo: HostInfo;
   readonly #values: ReadonlyMap<string, TypedValue>;
 
@@ -186,6 +194,20 @@ export class BrokerConfig implements ConfigReader {
   getForListener<K extends BrokerConfigName>(listenerName: string, name: K): BrokerConfigValue<K> {
     const override = this.#values.get(`listener.name.${listenerName.toLowerCase()}.${name}`);
     return override === undefined ? this.get(name) : (override.value as BrokerConfigValue<K>);
+  }
+
+  /**
+   * Returns the current value of a listener's setting that comes from a config provider, or the last one that
+   * could be read. Returns null for other settings.
+   */
+  rereadForListener(listenerName: string, name: BrokerConfigName): string | null {
+    const { providers } = this.#hostInfo;
+    const setting =
+      this.#settings.get(`listener.name.${listenerName.toLowerCase()}.${name}`) ?? this.#settings.get(name);
+    if (providers === undefined || setting === undefined) return null;
+    const text = rereadVariables(setting, this.#settings, providers);
+    if (text !== null) this.#rereadValues.set(setting, text.trim());
+    return this.#rereadValues.get(setting) ?? null;
   }
 
   /** Whether `listener.name.{listener}.{name}` is set. */

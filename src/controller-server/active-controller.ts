@@ -209,7 +209,7 @@ export class ActiveController {
     while (raftClient() !== null) {
       const deadlineMs = controller.nextDeadlineMs();
       if (deadlineMs === null || deadlineMs > nowMs) break;
-      const result = controller.tick(nowMs);
+      const result = controller.tick(nowMs, environment.clock.wallMs());
       const batches = yield* this.#whileLeader(this.#buildBatches(result));
       assert(batches !== null, 'the records of a timed task must be splittable into batches');
       this.#appendAll(batches ?? [], internalCause(result));

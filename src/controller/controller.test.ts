@@ -55,7 +55,7 @@ test('after random requests and rollbacks, the state equals a fresh replay of th
     const snapshotOffsets = [committed];
     for (let i = 0; i < 150; i++) {
       nowMs += random.below(1500);
-      append(controller, log, controller.tick(nowMs).records);
+      append(controller, log, controller.tick(nowMs, nowMs).records);
       append(controller, log, controller.handle(requests.next(controller.image), nowMs).records);
       if (
         snapshotOffsets.at(-1) !== log.length - 1 &&

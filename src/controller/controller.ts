@@ -226,13 +226,13 @@ export class Controller {
   }
 
   /** Runs the next task that is due. Call it repeatedly while `nextDeadlineMs() <= nowMs`. */
-  tick(nowMs: number): ControllerResult<null> {
+  tick(nowMs: number, wallMs: number): ControllerResult<null> {
     assert(this.#active, 'only the active controller can run periodic tasks');
     const { heartbeats, configRules } = this.#context;
     const electionRecords = this.#elections.run(nowMs);
     if (electionRecords !== null)
       return { records: electionRecords, reason: 'periodic leader election', response: null };
-    const tokenRecords = this.#tokenSweeper.run(nowMs);
+    const tokenRecords = this.#tokenSweeper.run(nowMs, wallMs);
     if (tokenRecords !== null) return { records: tokenRecords, response: null };
     const deadlineMs = heartbeats.nextDeadlineMs(this.#state.image);
     if (deadlineMs === null || deadlineMs > nowMs) return { records: [], response: null };

@@ -64,6 +64,8 @@ export type TlsValidator<Settings> = (next: Settings, isInterNode: boolean) => s
 export interface TlsEndpoint<Settings extends TlsSettings> {
   /** Returns the current settings, as the same object until they change. */
   settings(): Settings;
+  /** Rereads the keys and passwords that come from config providers. Called whenever files are checked. */
+  refresh?(): void;
   readonly report: TlsReport;
   /** Settings to try, in order, if the initial `settings()` cannot be loaded. */
   fallbacks?(): readonly Settings[];

@@ -207,6 +207,7 @@ export class RequestServer {
   }
 
   #closeListeners(): void {
+    this.#authenticator.close();
     for (const listener of this.#listeners.values()) listener.close();
     this.#listeners.clear();
   }

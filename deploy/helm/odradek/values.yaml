@@ -24,7 +24,7 @@ tls:
   # A secret with tls.crt, tls.key and ca.crt. Setting it enables TLS on all listeners.
   secretName: ''
   # A key of that secret with both the private key and the certificate chain, such as cert-manager's
-  # tls-combined.pem. With it, brokers load a renewed certificate without a restart.
+  # tls-combined.pem. It is used instead of tls.key and tls.crt.
   combinedKey: ''
   # Whether clients need a certificate: none, requested or required. Nodes always need one.
   clientAuth: none

@@ -4,6 +4,7 @@
  * variable without a value is left unchanged.
  */
 import { isAbsolute, posix, sep } from 'node:path';
+import { BrokerError } from '../../base/broker-error.ts';
 import { normalizePath } from '../../base/paths.ts';
 import { fullMatchRegExp } from '../../base/java-regex.ts';
 import { decodePropertiesFile, parseProperties } from './properties.ts';
@@ -87,16 +88,38 @@ export function resolveDynamicVariables(
   staticSettings: Settings,
   sources: ProviderSources,
 ): Settings {
+  const resolved = new Map(dynamic);
+  for (const [name, setting] of dynamic) {
+    if (!LISTENER_KEYSTORE_SETTING.test(name) || !setting.text.includes('${')) continue;
+    resolved.set(name, resolve(setting, createProviders(staticSettings, regularFilesOnly(sources))));
+  }
+  return resolved;
+}
+
+/** Resolves a setting's variables again. Returns null if it has none, or if one of them has no value now. */
+export function rereadVariables(
+  setting: Setting,
+  settings: Settings,
+  sources: ProviderSources,
+): string | null {
+  if (setting.unresolvedText === undefined) return null;
+  try {
+    const providers = createProviders(settings, regularFilesOnly(sources));
+    const current = resolve({ ...setting, text: setting.unresolvedText }, providers);
+    return unresolvedVariables(settings, current).length === 0 ? current.text : null;
+  } catch (error) {
+    if (error instanceof BrokerError) return null;
+    throw error;
+  }
+}
+
+/** Reading a pipe or a device could block a running node. */
+function regularFilesOnly(sources: ProviderSources): ProviderSources {
   const readFile = (path: string): Buffer => {
     if (sources.kindOf(path) !== 'file') throw new Error('not a regular file');
     return sources.readFile(path);
   };
-  const resolved = new Map(dynamic);
-  for (const [name, setting] of dynamic) {
-    if (!LISTENER_KEYSTORE_SETTING.test(name) || !setting.text.includes('${')) continue;
-    resolved.set(name, resolve(setting, createProviders(staticSettings, { ...sources, readFile })));
-  }
-  return resolved;
+  return { ...sources, readFile };
 }
 
 /**

@@ -148,7 +148,7 @@ test('a disconnected broker is fenced after 1.5 heartbeat intervals unless it se
 test('broker sessions restart after a controller stall', () => {
   const harness = cluster();
   harness.nowMs += 60_000;
-  assert.deepEqual(harness.controller.tick(harness.nowMs).records, []);
+  assert.deepEqual(harness.controller.tick(harness.nowMs, harness.nowMs).records, []);
   assert.equal(harness.controller.nextDeadlineMs(), harness.nowMs + 9000);
 });
 

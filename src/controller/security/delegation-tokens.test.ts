@@ -79,9 +79,9 @@ test('requests are rejected without a secret key, for other principals and for u
 });
 
 test('a token that has expired according to the log timestamp is removed within a minute', () => {
-  // The harness gives every batch the timestamp 0.
+  // The first token expires after the last metadata record has been written.
   const harness = new ControllerHarness();
-  create(harness, { tokenId: 'old', nowMs: -2 * HOUR_MS });
+  create(harness, { tokenId: 'old', nowMs: 30_000 - HOUR_MS });
   create(harness, { tokenId: 'new', nowMs: 0 });
   const records = harness.advance(60_000).filter((record) => record.includes('Token'));
   assert.deepEqual(records.length, 1, records.join());

@@ -5,11 +5,7 @@ import { isExpired } from './delegation-tokens.ts';
 const SWEEP_INTERVAL_MS = 60_000;
 const MAX_REMOVALS_PER_BATCH = 1000;
 
-/**
- * Removes expired delegation tokens. The controller has no wall clock, so it uses the timestamp of the latest
- * metadata record. If the log has followers, no-op records keep that timestamp current (see `IdleRecords`).
- * Otherwise an expired token is removed only after the next metadata change.
- */
+/** Periodically removes expired delegation tokens. */
 export class ExpiredTokenSweeper {
   readonly #context: ControllerContext;
   #nextSweepMs = 0;
@@ -29,12 +25,12 @@ export class ExpiredTokenSweeper {
   }
 
   /** Returns the next batch of removal records, which may be empty, or null if no sweep is due. */
-  run(nowMs: number): MetadataRecord[] | null {
+  run(nowMs: number, wallMs: number): MetadataRecord[] | null {
     if (this.nextDeadlineMs() > nowMs) return null;
-    const { delegationTokens, provenance } = this.#context.state.image;
+    const { delegationTokens } = this.#context.state.image;
     const removals: MetadataRecord[] = [];
     for (const { value } of delegationTokens.records.values())
-      if (isExpired(value, provenance.timestampMs) && removals.length < MAX_REMOVALS_PER_BATCH)
+      if (isExpired(value, wallMs) && removals.length < MAX_REMOVALS_PER_BATCH)
         removals.push(metadataRecord('RemoveDelegationTokenRecord', { tokenId: value.tokenId }));
     // After a full batch, more expired tokens may remain, so the sweep stays due.
     this.#nextSweepMs = removals.length < MAX_REMOVALS_PER_BATCH ? nowMs + SWEEP_INTERVAL_MS : nowMs;

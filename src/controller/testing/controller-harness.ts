@@ -67,7 +67,7 @@ export class ControllerHarness {
       const deadlineMs = this.controller.nextDeadlineMs();
       if (deadlineMs === null || deadlineMs > endMs) break;
       this.nowMs = Math.max(this.nowMs, deadlineMs);
-      records.push(...this.#commit(this.controller.tick(this.nowMs)));
+      records.push(...this.#commit(this.controller.tick(this.nowMs, this.nowMs)));
     }
     this.nowMs = endMs;
     return records;
@@ -75,7 +75,7 @@ export class ControllerHarness {
 
   /** Runs at most one due task, commits its records and returns them. */
   tick(): string[] {
-    return this.#commit(this.controller.tick(this.nowMs));
+    return this.#commit(this.controller.tick(this.nowMs, this.nowMs));
   }
 
   /** Appends and commits records as if another controller had written them. */

@@ -5,6 +5,7 @@ import { SCRAM_MECHANISMS } from './scram.ts';
 import { configError } from '../../config/settings.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { MechanismSettings } from './mechanism-settings.ts';
+import type { KeySetHost } from './oauth/key-set.ts';
 import { createListenerValidator } from './oauth/listener-validator.ts';
 import { OAuthServer } from './oauth/oauth-server.ts';
 import { PlainServer, plainUsers } from './plain-server.ts';
@@ -32,14 +33,14 @@ export interface ListenerSaslDependencies {
   readonly ports: SecurityPorts;
   /** The latest metadata, which contains the SCRAM credentials. */
   readonly image: () => MetadataImage;
-  /** Called at runtime when the identity provider's keys cannot be fetched. */
-  readonly onProblem?: (problem: string) => void;
+  /** Omitted if the configuration is only being validated. */
+  readonly keySetHost?: KeySetHost;
 }
 
 interface MechanismDependencies {
   readonly ports: SecurityPorts;
   readonly accounts: AccountLookup;
-  readonly onProblem: (problem: string) => void;
+  readonly keySetHost: KeySetHost | undefined;
 }
 
 const ENABLED_MECHANISMS = 'sasl.enabled.mechanisms';
@@ -52,7 +53,7 @@ const ENABLED_MECHANISMS = 'sasl.enabled.mechanisms';
 export function createListenerSasl(
   config: BrokerConfig,
   endpoint: ListenerEndpoint,
-  { ports, image, onProblem = () => {} }: ListenerSaslDependencies,
+  { ports, image, keySetHost }: ListenerSaslDependencies,
 ): ListenerSasl | null {
   const { listenerName, securityProtocol } = endpoint;
   if (!securityProtocol.startsWith('SASL_')) return null;
@@ -71,7 +72,7 @@ export function createListenerSasl(
   }
   const secretKey = config.get('delegation.token.secret.key');
   const tokenKeys = secretKey === null ? null : new DelegationTokenKeys(ports.secrets, secretKey.reveal());
-  const dependencies = { ports, accounts: createAccountLookup(ports, image, tokenKeys), onProblem };
+  const dependencies = { ports, accounts: createAccountLookup(ports, image, tokenKeys), keySetHost };
   return {
     mechanisms: new Map(
       names.map((name) => {
@@ -86,12 +87,12 @@ export function createListenerSasl(
 function serverFactory(
   name: string,
   settings: MechanismSettings,
-  { ports, accounts, onProblem }: MechanismDependencies,
+  { ports, accounts, keySetHost }: MechanismDependencies,
 ): () => ServerMechanism {
   const scram = SCRAM_MECHANISMS.find((candidate) => candidate.name === name);
   if (scram !== undefined) return () => new ScramServer(ports.secrets, scram, accounts);
   if (name === 'OAUTHBEARER') {
-    const validateToken = createListenerValidator(ports, settings, onProblem);
+    const validateToken = createListenerValidator(ports, settings, keySetHost);
     return () => new OAuthServer(validateToken);
   }
   const loginModule = settings.serverLoginModule();

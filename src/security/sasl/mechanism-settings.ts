@@ -30,6 +30,13 @@ export class MechanismSettings {
     return scope === undefined ? this.#config.get(name) : this.#config.getForListener(scope, name);
   }
 
+  /** Returns the unparsed value of a client config that Kafka does not define for brokers. */
+  text(name: string): string | undefined {
+    return [...this.#scopes.map(prefixOf), '']
+      .map((prefix) => this.#config.settingText(`${prefix}${name}`))
+      .find((text) => text !== undefined);
+  }
+
   /** Whether the config is set explicitly, with or without a prefix. */
   isSet(name: BrokerConfigName): boolean {
     return this.#scopeOf(name) !== undefined || this.#config.isSet(name);

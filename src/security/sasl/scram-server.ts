@@ -31,11 +31,13 @@ export type AccountLookup = (
   done: (account: ScramAccount | null, samples?: readonly ScramSalting[]) => void,
 ) => void;
 
-/** The client-first message: `n,[a=authorization ID],[m=…,]n=user,r=nonce[,extension=value]…`. */
+// RFC 5802 reserves `m=` for mandatory extensions, so it must fail the authentication.
+/** The client-first message: `n,[a=authorization ID],n=user,r=nonce[,extension=value]…`. */
 const CLIENT_FIRST =
-  /^(n,(?:a=((?:[^,=\0]|=2C|=3D)+))?,)((?:m=[^,\0]+,)?n=((?:[^,=\0]|=2C|=3D)+),r=([!-+\--~]+)((?:,[A-Za-z]+=[^,\0]+)*))$/;
+  /^(n,(?:a=((?:[^,=\0]|=2C|=3D)+))?,)(n=((?:[^,=\0]|=2C|=3D)+),r=([!-+\--~]+)((?:,(?!m=)[A-Za-z]+=[^,\0]+)*))$/;
 /** The client-final message: `c=header,r=nonce[,extension=value]…,p=proof`. */
-const CLIENT_FINAL = /^(c=([A-Za-z0-9+/=]*),r=([!-+\--~]+)(?:,[A-Za-z]+=[^,\0]+)*),p=([A-Za-z0-9+/]+={0,2})$/;
+const CLIENT_FINAL =
+  /^(c=([A-Za-z0-9+/=]*),r=([!-+\--~]+)(?:,(?!m=)[A-Za-z]+=[^,\0]+)*),p=([A-Za-z0-9+/]+={0,2})$/;
 
 const DUPLICATED_NONCE_DETAIL =
   'the client prepended its nonce to the server nonce, as librdkafka does before version 2.6.1';

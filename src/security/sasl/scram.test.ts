@@ -129,7 +129,15 @@ test('rejects a different authorization ID and malformed client-first messages',
     runStep(new ScramServer(nodeSecrets, SHA_256, findAccount), 'n,a=anna,n=anna,r=abc').kind,
     'challenge',
   );
-  for (const text of ['y,,n=anna,r=abc', 'p=tls-unique,,n=anna,r=abc', 'n,,n=anna', '', 'n,,n=a=b,r=abc'])
+  for (const text of [
+    'y,,n=anna,r=abc',
+    'p=tls-unique,,n=anna,r=abc',
+    'n,,n=anna',
+    '',
+    'n,,n=a=b,r=abc',
+    'n,,m=x,n=anna,r=abc',
+    'n,,n=anna,r=abc,m=x',
+  ])
     assert.equal(runStep(new ScramServer(nodeSecrets, SHA_256, findAccount), text).kind, 'rejected', text);
 });
 

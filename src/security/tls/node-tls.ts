@@ -92,8 +92,13 @@ export class NodeTls implements MetadataPublisher {
 
   /** Returns the client-side TLS configuration for connecting to the named listener on other nodes. */
   client(listenerName: string): TlsClient {
-    const read = (effectiveConfig: BrokerConfig) =>
-      clientSettings(effectiveConfig, this.#config, listenerName);
+    // If the listener keeps its old stores, so must this side, or nodes would reject each other.
+    const { broker, controller } = this.#config.listeners;
+    const isServed = [...broker, ...controller].some((endpoint) => endpoint.listenerName === listenerName);
+    const read = (effectiveConfig: BrokerConfig) => ({
+      ...clientSettings(effectiveConfig, this.#config, listenerName),
+      ...(isServed && { allowedChanges: allowedChanges(this.#config, listenerName) }),
+    });
     return { side: 'client', ...this.#createSide('client', listenerName, read) };
   }
 
@@ -114,11 +119,12 @@ export class NodeTls implements MetadataPublisher {
     listener: string,
     read: (effectiveConfig: BrokerConfig) => Settings,
   ): TlsEndpoint<Settings> {
-    const settings = this.#trackSettings(read);
+    const { settings, refresh } = this.#trackSettings(read);
     const { listeners, controllerListenerNames } = this.#config;
     const isInterNode = listener === listeners.interBrokerName || listener === controllerListenerNames[0];
     return {
       settings,
+      refresh,
       report: (level, message, details) => {
         if (details.event === 'tls.handshake_failed')
           this.#failedHandshakes.set(listener, (this.#failedHandshakes.get(listener) ?? 0) + 1);
@@ -135,6 +141,7 @@ export class NodeTls implements MetadataPublisher {
       onLoaded: (validate, expiresAtMs) => {
         if (side === 'server') this.#certificateExpiries.set(listener, expiresAtMs);
         this.#validators.set(`${side} ${listener}`, (config) => {
+          refresh();
           const next = read(config);
           const problem = isEqual(next, settings()) ? null : validate(next, isInterNode);
           return problem === null ? null : `Invalid TLS configuration for listener ${listener}: ${problem}`;
@@ -143,20 +150,22 @@ export class NodeTls implements MetadataPublisher {
     };
   }
 
-  /** Returns a getter for the current settings. It returns the same object until a setting changes. */
+  /** `settings` returns the same object until a setting or, after `refresh`, a provider's value changes. */
   #trackSettings<Settings extends TlsSettings>(
     read: (effectiveConfig: BrokerConfig) => Settings,
-  ): () => Settings {
+  ): { readonly settings: () => Settings; readonly refresh: () => void } {
     let lastConfig = effectiveBrokerConfig(this.#dynamic, this.#dynamicConfigsImage);
-    let settings = read(lastConfig);
-    return () => {
-      const effectiveConfig = effectiveBrokerConfig(this.#dynamic, this.#dynamicConfigsImage);
-      if (lastConfig === effectiveConfig) return settings;
-      lastConfig = effectiveConfig;
+    let current = read(lastConfig);
+    const refresh = (): void => {
+      lastConfig = effectiveBrokerConfig(this.#dynamic, this.#dynamicConfigsImage);
       const next = read(lastConfig);
-      if (!isEqual(next, settings)) settings = next;
-      return settings;
+      if (!isEqual(next, current)) current = next;
     };
+    const settings = (): Settings => {
+      if (lastConfig !== effectiveBrokerConfig(this.#dynamic, this.#dynamicConfigsImage)) refresh();
+      return current;
+    };
+    return { settings, refresh };
   }
 }
 
@@ -177,10 +186,17 @@ function serverSettings(
   return {
     ...tlsSettings(createReader(effectiveConfig, staticConfig, listenerName)),
     clientAuth: clientAuth as TlsServerSettings['clientAuth'],
-    allowedChanges: {
-      subject: staticConfig.getForListener(listenerName, 'ssl.allow.dn.changes'),
-      names: staticConfig.getForListener(listenerName, 'ssl.allow.san.changes'),
-    },
+    allowedChanges: allowedChanges(staticConfig, listenerName),
+  };
+}
+
+function allowedChanges(
+  staticConfig: BrokerConfig,
+  listenerName: string,
+): TlsServerSettings['allowedChanges'] {
+  return {
+    subject: staticConfig.getForListener(listenerName, 'ssl.allow.dn.changes'),
+    names: staticConfig.getForListener(listenerName, 'ssl.allow.san.changes'),
   };
 }
 
@@ -204,7 +220,8 @@ function createReader(
   return {
     text(name) {
       const value: string | Password | null = effectiveConfig.getForListener(listenerName, name);
-      if (value instanceof Password) return value.reveal();
+      if (value instanceof Password)
+        return effectiveConfig.rereadForListener(listenerName, name) ?? value.reveal();
       // The controller cannot validate store paths for this node, so a disallowed path falls back to the
       // static value.
       const isDisallowedPath =

@@ -1,3 +1,4 @@
+import { CallbackTimer } from '../../base/timer-wheel.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { ListenerEndpoint } from '../../config/endpoints.ts';
 import type { Peer } from '../../io/network.ts';
@@ -23,6 +24,8 @@ export class ConnectionAuthenticator {
   readonly #options: ConnectionAuthenticatorOptions;
   /** Has entries only for listeners that authenticate clients. */
   readonly #byListener = new Map<string, ListenerAuthenticator>();
+  readonly #timers = new Set<CallbackTimer>();
+  #isClosed = false;
 
   constructor(options: ConnectionAuthenticatorOptions) {
     this.#options = options;
@@ -40,15 +43,18 @@ export class ConnectionAuthenticator {
     const sasl = createListenerSasl(config, endpoint, {
       ports: securityPorts,
       image: () => table.metadata,
-      onProblem: (problem) =>
-        peerLogger.warn(
-          'Failed to load the JWKS from sasl.oauthbearer.jwks.endpoint.url; OAUTHBEARER authentication may fail',
-          {
-            event: 'sasl.identity_provider_failed',
-            problem,
-            listener: listenerName,
-          },
-        ),
+      keySetHost: {
+        schedule: (delayMs, callback) => this.#schedule(delayMs, callback),
+        onProblem: (problem) =>
+          peerLogger.warn(
+            'Failed to load the JWKS from sasl.oauthbearer.jwks.endpoint.url; OAUTHBEARER authentication may fail',
+            {
+              event: 'sasl.identity_provider_failed',
+              problem,
+              listener: listenerName,
+            },
+          ),
+      },
     });
     if (sasl !== null) {
       const services: SaslServices = {
@@ -82,6 +88,24 @@ export class ConnectionAuthenticator {
   /** Starts authenticating a new connection. Returns false if it must be closed. */
   authenticate(connection: Connection, peer: Peer): boolean {
     return this.#byListener.get(connection.listener)?.(connection, peer) ?? true;
+  }
+
+  /** Stops refreshing the keys of identity providers. */
+  close(): void {
+    this.#isClosed = true;
+    for (const timer of this.#timers) this.#options.timerWheel.cancel(timer);
+    this.#timers.clear();
+  }
+
+  #schedule(delayMs: number, callback: () => void): void {
+    if (this.#isClosed) return;
+    const { timerWheel, monotonicMs } = this.#options;
+    const timer = new CallbackTimer(() => {
+      this.#timers.delete(timer);
+      callback();
+    });
+    this.#timers.add(timer);
+    timerWheel.schedule(timer, monotonicMs() + delayMs);
   }
 
   #logUnmappedCertificate({ listener, peerHost, peerPort }: Connection, subject: string | undefined): void {

@@ -153,6 +153,7 @@ test('a client authenticates, is served under its principal, and cannot immediat
   assert.equal(client.connection.principal, 'User:anna');
   assert.equal(typeof client.request(METADATA, NO_TOPICS), 'object');
   assert.equal(errorCodeOf(client.request(AUTHENTICATE, ANNA)), ErrorCode.ILLEGAL_SASL_STATE);
+  client.advance(2000);
   assert.equal(errorCodeOf(client.request(HANDSHAKE, { mechanism: 'PLAIN' })), ErrorCode.ILLEGAL_SASL_STATE);
   assert.equal(client.isClosed, false);
 });
@@ -207,6 +208,11 @@ test('an expiring session closes unless the same user re-authenticates with the 
   const client = new Client(lifetimeMs);
   const first = client.authenticate();
   assert.equal(typeof first === 'string' ? first : Number(first.sessionLifetimeMs), lifetimeMs);
+  assert.equal(
+    errorCodeOf(client.authenticate()),
+    ErrorCode.NONE,
+    'the first re-authentication may be immediate',
+  );
   assert.equal(
     errorCodeOf(client.request(HANDSHAKE, { mechanism: 'PLAIN' })),
     ErrorCode.ILLEGAL_SASL_STATE,

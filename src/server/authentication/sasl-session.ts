@@ -38,8 +38,8 @@ type AuthenticateContext = RequestContext<InputOf<typeof SaslAuthenticateRespons
 const SIZE_BYTES = 4;
 const API_KEY_BYTES = 2;
 const EMPTY_BYTES = Buffer.alloc(0);
-/** Minimum session age before re-authentication is allowed. */
-const MIN_SESSION_MS = 1000;
+/** Minimum time between two re-authentications. The first may follow the authentication immediately. */
+const MIN_REAUTHENTICATION_INTERVAL_MS = 1000;
 
 /** An authentication in progress with a negotiated mechanism. */
 interface AuthenticationAttempt {
@@ -60,7 +60,7 @@ export class SaslSession implements Dispatcher, SaslExchange {
   #failure: string | null = null;
   /** Mechanism of the current session, or null before the first authentication. */
   #sessionMechanism: string | null = null;
-  #sessionStartMs = 0;
+  #lastReauthenticationMs = Number.NEGATIVE_INFINITY;
   #expiresAtMs = Number.POSITIVE_INFINITY;
 
   constructor(services: SaslServices, connection: Connection) {
@@ -128,6 +128,7 @@ export class SaslSession implements Dispatcher, SaslExchange {
         'the mechanism is not enabled',
       );
     const current = this.#sessionMechanism;
+    if (current !== null) this.#lastReauthenticationMs = this.#services.monotonicMs();
     const handshakeError =
       current === null || current === mechanismName
         ? null
@@ -225,12 +226,11 @@ export class SaslSession implements Dispatcher, SaslExchange {
     this.#attempt = null;
     this.#sessionMechanism = mechanismName;
     this.#state = 'complete';
-    this.#sessionStartMs = monotonicMs();
     const lifetimes: number[] = [];
     if (mechanism.maxSessionMs > 0) lifetimes.push(mechanism.maxSessionMs);
     if (identity.expiresAtMs !== null) lifetimes.push(Math.max(0, identity.expiresAtMs - nowMs()));
-    const lifetimeMs = Math.min(...lifetimes, Number.MAX_SAFE_INTEGER);
-    this.#expiresAtMs = this.#sessionStartMs + lifetimeMs;
+    const lifetimeMs = Math.floor(Math.min(...lifetimes, Number.MAX_SAFE_INTEGER));
+    this.#expiresAtMs = lifetimes.length === 0 ? Number.POSITIVE_INFINITY : monotonicMs() + lifetimeMs;
     // A session that expires stays the dispatcher so that it can check the expiry on every request.
     connection.dispatcher = lifetimes.length === 0 ? table : this;
     return lifetimes.length === 0 ? 0 : lifetimeMs;
@@ -239,7 +239,7 @@ export class SaslSession implements Dispatcher, SaslExchange {
   #canReauthenticate(): boolean {
     return (
       this.#expiresAtMs < Number.POSITIVE_INFINITY &&
-      this.#services.monotonicMs() - this.#sessionStartMs >= MIN_SESSION_MS
+      this.#services.monotonicMs() - this.#lastReauthenticationMs >= MIN_REAUTHENTICATION_INTERVAL_MS
     );
   }
 

@@ -63,9 +63,23 @@ function generate(
   certificate.validity.notBefore = new Date(nowMs - BACKDATE_MS);
   certificate.validity.notAfter = new Date(nowMs + days * DAY_MS);
   certificate.setSubject(subject);
-  certificate.setIssuer(ca === null ? subject : pki.certificateFromPem(ca.certificate).subject.attributes);
-  certificate.setExtensions([...extensions, { name: 'subjectKeyIdentifier' }]);
+  const issuer = ca === null ? certificate : pki.certificateFromPem(ca.certificate);
+  certificate.setIssuer(issuer.subject.attributes);
+  certificate.setExtensions([
+    ...extensions,
+    { name: 'subjectKeyIdentifier' },
+    ...authorityKeyIdentifier(issuer),
+  ]);
   const key = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
   certificate.sign(pki.privateKeyFromPem(ca?.key ?? key), forge.md.sha256.create());
   return { key, certificate: pki.certificateToPem(certificate).replaceAll('\r', '') };
+}
+
+/** RFC 5280 requires the issuer's key identifier, and strict verifiers such as Python's enforce that. */
+function authorityKeyIdentifier(issuer: forge.pki.Certificate): object[] {
+  const extension = issuer.getExtension('subjectKeyIdentifier') as { subjectKeyIdentifier: string } | null;
+  if (extension === null) return [];
+  return [
+    { name: 'authorityKeyIdentifier', keyIdentifier: forge.util.hexToBytes(extension.subjectKeyIdentifier) },
+  ];
 }

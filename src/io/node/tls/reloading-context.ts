@@ -54,6 +54,7 @@ export class ReloadingContext<Settings extends TlsSettings> {
   /** @throws BrokerError `TLS_INVALID` */
   constructor(endpoint: TlsEndpoint<Settings>) {
     this.#endpoint = endpoint;
+    endpoint.refresh?.();
     this.#lastSettings = endpoint.settings();
     this.#fingerprint = storeFingerprint(this.#lastSettings);
     this.#lastCheckMs = Date.now();
@@ -67,11 +68,12 @@ export class ReloadingContext<Settings extends TlsSettings> {
 
   /** Returns the same object until the settings or files change. */
   get current(): LoadedContext<Settings> {
-    const settings = this.#endpoint.settings();
     const nowMs = Date.now();
     // The absolute value keeps a backward clock step from suspending the checks.
-    if (settings === this.#lastSettings && Math.abs(nowMs - this.#lastCheckMs) < FILE_CHECK_INTERVAL_MS)
-      return this.#loaded;
+    const isDue = Math.abs(nowMs - this.#lastCheckMs) >= FILE_CHECK_INTERVAL_MS;
+    if (isDue) this.#endpoint.refresh?.();
+    const settings = this.#endpoint.settings();
+    if (settings === this.#lastSettings && !isDue) return this.#loaded;
     this.#lastCheckMs = nowMs;
     const fingerprint = storeFingerprint(settings);
     if (settings !== this.#lastSettings || fingerprint !== this.#fingerprint)
@@ -224,7 +226,7 @@ function checkIdentityChange(before: LoadedContext<TlsSettings>, after: LoadedCo
   const [old] = before.identity?.chain ?? [];
   const [next] = after.identity?.chain ?? [];
   const { allowedChanges } = after.settings as Partial<TlsServerSettings>;
-  // Only listeners have `allowedChanges`; a client may change its certificate freely.
+  // A client that does not share its stores with a listener may change its certificate freely.
   if (old === undefined || allowedChanges === undefined) return;
   if (next === undefined) throw new BrokerError('TLS_INVALID', 'A TLS listener requires a keystore');
   if (!allowedChanges.subject && old.subject !== next.subject) {

@@ -2,22 +2,32 @@ import type { JSONWebKeySet, JWTVerifyGetKey } from 'jose';
 import { readResource, type ResourceRequest, type Resources } from '../../../io/resources.ts';
 import type { SecurityPorts } from '../../../io/secrets.ts';
 
+/** What a running listener provides to its key set. */
+export interface KeySetHost {
+  /** Calls back after the delay, unless the listener has been closed. */
+  readonly schedule: (delayMs: number, callback: () => void) => void;
+  /** Called with the reason for each failed fetch. */
+  readonly onProblem: (problem: string) => void;
+}
+
 export interface KeySetSettings {
   readonly request: ResourceRequest;
   /** How long fetched keys are used before they are refreshed. */
   readonly refreshMs: number;
-  /** Called with the reason for each failed fetch. */
-  readonly onProblem?: ((problem: string) => void) | undefined;
+  /** Omitted if the configuration is only being validated. */
+  readonly host?: KeySetHost | undefined;
 }
 
 /** A key set with more keys than this is rejected. Providers normally publish only a few. */
 const MAX_KEYS = 100;
 /** Minimum time between fetches triggered by an unknown key ID, since clients can make up key IDs. */
 const MIN_REFETCH_INTERVAL_MS = 5000;
+const RETRY_INTERVAL_MS = 10_000;
+const MIN_REFRESH_MS = 1000;
 
 /**
- * Caches an identity provider's public keys (JWKS). Fetches are triggered by authentication and normally
- * block only clients that need a missing key. Cached keys remain in use while the provider is unavailable.
+ * Caches an identity provider's public keys (JWKS). They are fetched at startup and on a timer, so only
+ * clients that need a missing key wait. Cached keys remain in use while the provider is unavailable.
  */
 export class KeySet {
   readonly #ports: SecurityPorts;
@@ -30,6 +40,7 @@ export class KeySet {
   constructor(ports: SecurityPorts, settings: KeySetSettings) {
     this.#ports = ports;
     this.#settings = settings;
+    if (settings.host !== undefined) void this.#refreshPeriodically(settings.host);
   }
 
   /** The error of the last fetch, or empty if it succeeded. */
@@ -37,18 +48,9 @@ export class KeySet {
     return this.#problem;
   }
 
-  /**
-   * Returns the keys, or null if none could be fetched. Waits for a fetch only if there are no keys or the
-   * last fetch is more than two refresh intervals old; otherwise refreshes in the background.
-   */
+  /** Returns the keys, or null if none could be fetched. Waits for a fetch only if there are none. */
   async current(): Promise<JWTVerifyGetKey | null> {
-    const { refreshMs, request } = this.#settings;
-    // The absolute value also triggers a refresh if the wall clock has been set back.
-    const ageMs = Math.abs(this.#ports.clock.wallMs() - this.#lastFetchMs);
-    // After a failed fetch, try again sooner than the regular refresh interval.
-    const isDue = ageMs >= (this.#problem === '' ? refreshMs : Math.min(refreshMs, request.maxRetryMs));
-    if (this.#keys === null || ageMs > 2 * refreshMs) await this.#fetch();
-    else if (isDue) void this.#fetch();
+    if (this.#keys === null) await this.#fetch();
     return this.#keys;
   }
 
@@ -59,6 +61,13 @@ export class KeySet {
       return null;
     await this.#fetch();
     return this.#problem === '' ? this.#keys : null;
+  }
+
+  async #refreshPeriodically(host: KeySetHost): Promise<void> {
+    await this.#fetch();
+    const { refreshMs } = this.#settings;
+    const delayMs = this.#problem === '' ? refreshMs : Math.min(refreshMs, RETRY_INTERVAL_MS);
+    host.schedule(Math.max(delayMs, MIN_REFRESH_MS), () => void this.#refreshPeriodically(host));
   }
 
   #fetch(): Promise<void> {
@@ -77,7 +86,7 @@ export class KeySet {
       this.#problem = '';
     } catch (error) {
       this.#problem = `cannot load the JWKS: ${(error as Error).message}`;
-      this.#settings.onProblem?.(this.#problem);
+      this.#settings.host?.onProblem(this.#problem);
     }
   }
 }
@@ -90,6 +99,9 @@ async function fetchKeys(resources: Resources, request: ResourceRequest): Promis
   if (keys === null) throw new Error('expected a JSON object with a "keys" array');
   if (keys.length === 0) throw new Error('the "keys" array is empty');
   if (keys.length > MAX_KEYS) throw new Error(`found ${keys.length} keys; the maximum is ${MAX_KEYS}`);
+  // RFC 7517 allows "sign" together with "verify", but WebCrypto does not import such a public key.
+  for (const key of keys)
+    if (Array.isArray(key.key_ops) && key.key_ops.includes('verify')) key.key_ops = ['verify'];
   return { keys };
 }
 

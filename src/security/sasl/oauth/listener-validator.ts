@@ -1,7 +1,7 @@
 import { configError } from '../../../config/settings.ts';
 import type { SecurityPorts } from '../../../io/secrets.ts';
 import type { MechanismSettings } from '../mechanism-settings.ts';
-import { KeySet } from './key-set.ts';
+import { KeySet, type KeySetHost } from './key-set.ts';
 import { providerRequest } from './settings-reader.ts';
 import { createSignedValidator } from './signed-validator.ts';
 import type { TokenValidator } from './token-validator.ts';
@@ -20,13 +20,12 @@ const FILE_REFRESH_MS = 1000;
 /**
  * Creates a listener's token validator. If a JWKS endpoint is configured, the validator verifies signatures
  * against the provider's keys. Otherwise it accepts unsigned tokens, which requires a JAAS login module.
- * @param onProblem called whenever the keys cannot be fetched.
  * @throws BrokerError `CONFIG_INVALID`
  */
 export function createListenerValidator(
   ports: SecurityPorts,
   settings: MechanismSettings,
-  onProblem: (problem: string) => void,
+  host: KeySetHost | undefined,
 ): TokenValidator {
   const handler = settings.get(HANDLER_CLASS_CONFIG);
   const loginModule = settings.serverLoginModule();
@@ -64,7 +63,7 @@ export function createListenerValidator(
   const problem = isFile ? ports.resources.fileProblem(request.url) : null;
   if (problem !== null) throw configError([`${settings.nameOf(JWKS_ENDPOINT)} cannot be read: ${problem}`]);
   const refreshMs = isFile ? FILE_REFRESH_MS : settings.get('sasl.oauthbearer.jwks.endpoint.refresh.ms');
-  return createSignedValidator(ports.clock, new KeySet(ports, { request, refreshMs, onProblem }), {
+  return createSignedValidator(ports.clock, new KeySet(ports, { request, refreshMs, host }), {
     expectedAudience: settings.get('sasl.oauthbearer.expected.audience'),
     allowUnverifiedAudience: settings.get('sasl.oauthbearer.allow.unverified.audience'),
     expectedIssuer: settings.get('sasl.oauthbearer.expected.issuer'),

@@ -12,6 +12,8 @@ export interface SettingsReader {
   get<K extends BrokerConfigName>(name: K): BrokerConfigValue<K>;
   /** Returns the name under which the setting is defined, for error messages. */
   nameOf(name: BrokerConfigName): string;
+  /** Returns the unparsed value of a client config that Kafka does not define for brokers. */
+  text(name: string): string | undefined;
 }
 
 /** Reads settings from a client's properties. */
@@ -34,6 +36,10 @@ export class ClientSettings implements SettingsReader {
 
   nameOf(name: BrokerConfigName): string {
     return name;
+  }
+
+  text(name: string): string | undefined {
+    return this.#properties.get(name);
   }
 }
 

@@ -9,9 +9,10 @@ import { before, test, type TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { exportJWK, exportSPKI, generateKeyPair, type JWTPayload, SignJWT } from 'jose';
 import { freePort, temporaryDirectory } from '../../../../test/harness/temporary.ts';
+import { eventually } from '../../../../test/harness/wait.ts';
 import { nodeSecurityPorts } from '../../../io/node/security-ports.ts';
 import { MAX_RESOURCE_BYTES, type ResourceRequest } from '../../../io/resources.ts';
-import { KeySet } from './key-set.ts';
+import { KeySet, type KeySetHost } from './key-set.ts';
 import { createSignedValidator, type TokenRules } from './signed-validator.ts';
 import type { TokenRejection, TokenValidator, ValidToken } from './token-validator.ts';
 
@@ -61,11 +62,31 @@ async function keySetOf(keys: Readonly<Record<string, KeyPair>>): Promise<string
   return JSON.stringify({ keys: await Promise.all(all) });
 }
 
+/** Runs a key set's periodic refresh on demand. */
+class ManualHost implements KeySetHost {
+  readonly problems: string[] = [];
+  readonly delaysMs: number[] = [];
+  readonly #timers: (() => void)[] = [];
+  readonly onProblem = (problem: string) => void this.problems.push(problem);
+  readonly schedule = (delayMs: number, callback: () => void) => {
+    this.delaysMs.push(delayMs);
+    this.#timers.push(callback);
+  };
+
+  async settle(): Promise<void> {
+    await eventually('the fetch has ended', () => this.#timers.length > 0, { timeoutMs: 10_000 });
+  }
+
+  fire(): void {
+    this.#timers.pop()?.();
+  }
+}
+
 function createValidator(
   url: string,
   rules: Partial<TokenRules> = {},
   overrides: Partial<ResourceRequest> = {},
-  onProblem?: (problem: string) => void,
+  host?: KeySetHost,
 ): TokenValidator {
   const request: ResourceRequest = {
     url,
@@ -78,7 +99,7 @@ function createValidator(
     maxRetryMs: 0,
     ...overrides,
   };
-  return createSignedValidator(ports.clock, new KeySet(ports, { request, refreshMs: 60_000, onProblem }), {
+  return createSignedValidator(ports.clock, new KeySet(ports, { request, refreshMs: 60_000, host }), {
     ...RULES,
     ...rules,
   });
@@ -202,15 +223,17 @@ test('keeps using cached keys while the provider is down', async (t) => {
     t,
     (response) => void response.writeHead(isDown ? 503 : 200).end(isDown ? '' : keys),
   );
-  const problems: string[] = [];
-  const validator = createValidator(url, {}, {}, (problem) => problems.push(problem));
-  assert.equal(await subjectOrError(validator, await sign(claims())), 'anna');
+  const host = new ManualHost();
+  const validator = createValidator(url, {}, {}, host);
+  await host.settle();
   isDown = true;
-  nowMs += 200_000;
+  host.fire();
+  await host.settle();
+  assert.deepEqual(host.delaysMs, [60_000, 10_000]);
   assert.equal(await subjectOrError(validator, await sign(claims())), 'anna');
   assert.equal(count(), 2);
   assert.deepEqual(
-    problems,
+    host.problems,
     ['cannot load the JWKS: the endpoint responded with status 503'],
     'the failure is reported',
   );
@@ -281,4 +304,37 @@ test('reloads a key set file after it changes', async (t) => {
   nowMs += 200_000;
   assert.equal(await subjectOrError(validator, await sign(claims(), second, 'second')), 'anna');
   assert.match(await subjectOrError(validator, await sign(claims())), /not in the JWKS/);
+});
+
+test('a key is withdrawn without a login, and a silent provider delays none', async (t) => {
+  let keys: string | null = await keySetOf({ first, second });
+  const { url } = await serve(t, (response) => void (keys === null || response.end(keys)));
+  const host = new ManualHost();
+  const validator = createValidator(url, {}, {}, host);
+  await host.settle();
+  keys = await keySetOf({ second });
+  host.fire();
+  await host.settle();
+  assert.match(await subjectOrError(validator, await sign(claims())), /not in the JWKS/);
+  keys = null;
+  nowMs += 200_000;
+  host.fire();
+  assert.equal(await subjectOrError(validator, await sign(claims(), second, 'second')), 'anna');
+  assert.deepEqual(host.problems, [], 'the fetch has not timed out yet');
+});
+
+test('accepts a fractional expiry and a key that may also sign, but not a key for encryption', async (t) => {
+  const jwk = await exportJWK(first.publicKey);
+  const keys = [
+    { ...jwk, kid: 'first', key_ops: ['sign', 'verify'] },
+    { ...jwk, kid: 'other', key_ops: ['encrypt'] },
+  ];
+  const validator = createValidator(
+    (await serve(t, (response) => response.end(JSON.stringify({ keys })))).url,
+  );
+  assert.deepEqual(await validate(validator, await sign(claims({ exp: nowMs / 1000 + 600.123456 }))), {
+    subject: 'anna',
+    expiresAtMs: nowMs + 600_123,
+  });
+  assert.match(await subjectOrError(validator, await sign(claims(), first, 'other')), /not in the JWKS/);
 });

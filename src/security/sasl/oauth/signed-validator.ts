@@ -108,5 +108,5 @@ function validateClaims(claims: JWTPayload, rules: TokenRules): ValidToken | Tok
   const areValidScopes = scopes.every((entry) => typeof entry === 'string' && entry.trim() !== '');
   if (!areValidScopes || new Set(scopes).size < scopes.length)
     return invalidToken(`the token's ${rules.scopeClaimName} claim is not a list of distinct names`);
-  return { subject: subject.trim(), expiresAtMs: exp * 1000 };
+  return { subject: subject.trim(), expiresAtMs: Math.round(exp * 1000) };
 }

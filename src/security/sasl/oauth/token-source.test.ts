@@ -241,3 +241,15 @@ test('the refresh time respects the minimum period and the buffer when both fit'
   assert.equal(refreshAt(2_000_000, 1_600_000), 1_660_000, 'a minute from now');
   assert.equal(refreshAt(100_000), 80_000, 'the lifetime is too short for both limits');
 });
+
+test('sasl.oauthbearer.header.urlencode encodes the client ID and secret', async (t) => {
+  const { url, requests } = await serve(t, 200, JSON.stringify({ access_token: createToken(600_000) }));
+  for (const value of ['false', 'true']) {
+    const properties = { [ENDPOINT]: url, 'sasl.oauthbearer.header.urlencode': value };
+    await initialResponseOf(clientFactory(properties, 'clientId="a:b" clientSecret="c d+~"')());
+  }
+  assert.deepEqual(
+    requests.map(({ authorization = '' }) => atob(authorization.slice('Basic '.length))),
+    ['a:b:c d+~', 'a%3Ab:c+d%2B%7E'],
+  );
+});

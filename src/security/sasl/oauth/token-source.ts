@@ -11,6 +11,7 @@ import { ownField, type JsonFields, parseJwt } from './jwt.ts';
 
 const TOKEN_ENDPOINT_CONFIG = 'sasl.oauthbearer.token.endpoint.url';
 const RETRIEVER_CLASS_CONFIG = 'sasl.oauthbearer.jwt.retriever.class';
+const URL_ENCODE_CONFIG = 'sasl.oauthbearer.header.urlencode';
 const JAVA_PACKAGE = 'org.apache.kafka.common.security.oauthbearer';
 const JWT_BEARER_RETRIEVER = 'JwtBearerJwtRetriever';
 const SUPPORTED_RETRIEVERS = ['DefaultJwtRetriever', 'ClientCredentialsJwtRetriever', JWT_BEARER_RETRIEVER];
@@ -87,8 +88,19 @@ function clientCredentialsGrant(settings: SettingsReader, options: ReadonlyMap<s
     ]);
   const scope = (settings.get('sasl.oauthbearer.scope') ?? options.get('scope') ?? '').trim();
   const form = new URLSearchParams({ grant_type: 'client_credentials', ...(scope !== '' && { scope }) });
-  const authorization = `Basic ${Buffer.from(`${clientId}:${clientSecret}`).toString('base64')}`;
+  const urlEncode = settings.text(URL_ENCODE_CONFIG)?.trim().toLowerCase() ?? 'false';
+  if (urlEncode !== 'true' && urlEncode !== 'false')
+    throw configError([`${URL_ENCODE_CONFIG} must be true or false`]);
+  const credentials = [clientId, clientSecret].map((part) =>
+    urlEncode === 'true' ? formEncode(part) : part,
+  );
+  const authorization = `Basic ${Buffer.from(credentials.join(':')).toString('base64')}`;
   return async () => ({ form: form.toString(), authorization });
+}
+
+/** The encoding of RFC 6749, section 2.3.1. */
+function formEncode(text: string): string {
+  return new URLSearchParams({ '': text }).toString().slice('='.length);
 }
 
 /**
