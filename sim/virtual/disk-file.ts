@@ -128,6 +128,11 @@ export class VirtualFile implements DiskFile, LeasedFile, WriteTarget {
     return lease;
   }
 
+  revokeLeases(): void {
+    this.#checkUsable(false);
+    for (const lease of this.#leases) lease.revoke();
+  }
+
   renameTo(path: string): void {
     this.#checkUsable(false);
     this.#disk.renameNode(this.node, this.path, path);

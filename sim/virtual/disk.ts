@@ -26,6 +26,9 @@ const LIST_SUBDIRECTORIES_MS = 2;
 /** Time for a worker thread to create a directory. */
 const MAKE_DIRECTORY_MS = 0.1;
 
+/** Time for a worker thread to remove a file or directory. */
+const REMOVE_MS = 0.2;
+
 /** An inclusive range in milliseconds. */
 export type LatencyRange = readonly [number, number];
 
@@ -246,6 +249,22 @@ export class VirtualDisk implements Disk, FileOwner {
     this.throwOnFault('remove', path);
     const node = this.tree.find(path);
     if (node !== null) this.tree.remove(node);
+  }
+
+  removeAsync(path: string, done: DiskCallback): void {
+    const remove = (): void => {
+      try {
+        this.removeTree(path);
+      } catch (error) {
+        return done(asDiskError(error));
+      }
+      return done(null);
+    };
+    if ((this.#options.latency ?? 'inline') === 'inline') return remove();
+    const { boot } = this;
+    this.clock.schedule(this.nowMs + REMOVE_MS, () => {
+      if (boot === this.boot) remove();
+    });
   }
 
   readFile(path: string): Buffer {

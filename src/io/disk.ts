@@ -153,6 +153,8 @@ export interface DiskFile {
   flush(done: DiskCallback): void;
   /** Takes a lease on a range, which must be within `sizeBytes`. */
   lease(position: number, lengthBytes: number): FileRange;
+  /** Revokes every lease taken through this handle. */
+  revokeLeases(): void;
   /**
    * Renames the file within the same directory tree. This handle and its leases stay valid.
    * @throws DiskError
@@ -230,10 +232,15 @@ export interface Disk {
   makeDirectoryAsync(path: string, done: DiskCallback): void;
   /** Renames a file or directory. Affected open `DiskFile`s keep working, and their `path` is updated. */
   rename(from: string, to: string): void;
-  /** Unlinks a file. */
+  /** Unlinks a file. The space of a large file may be freed later, on a worker thread. */
   remove(path: string): void;
   /** Recursively removes a directory if it exists. Leases on its files stay readable. */
   removeTree(path: string): void;
+  /**
+   * Removes a file or a directory tree, if it exists, on a worker thread. The name must not be reused for
+   * data that is needed until `done` is called. Leases stay readable.
+   */
+  removeAsync(path: string, done: DiskCallback): void;
   /** Reads a small file in full. */
   readFile(path: string): Buffer;
   /** Makes a directory's entries durable (`fsync` on a worker thread). */

@@ -14,7 +14,7 @@ import {
 /** An asynchronous call that has not started yet. */
 export interface DiskCall {
   /** Calls of one kind may queue behind each other. */
-  readonly kind: 'write' | 'flush' | 'read' | 'list' | 'make directory';
+  readonly kind: 'write' | 'flush' | 'read' | 'list' | 'make directory' | 'remove';
   readonly path: string;
   /** The number of bytes that the call may have to transfer, if that can be large. */
   readonly sizeBytes?: number;
@@ -82,6 +82,10 @@ export abstract class ForwardingDisk implements Disk {
 
   removeTree(path: string): void {
     this.disk.removeTree(path);
+  }
+
+  removeAsync(path: string, done: DiskCallback): void {
+    this.run({ kind: 'remove', path, start: (end) => this.disk.removeAsync(path, end) }, done);
   }
 
   readFile(path: string): Buffer {
@@ -169,6 +173,10 @@ export abstract class ForwardingFile implements DiskFile {
 
   lease(position: number, lengthBytes: number): FileRange {
     return this.file.lease(position, lengthBytes);
+  }
+
+  revokeLeases(): void {
+    this.file.revokeLeases();
   }
 
   renameTo(path: string): void {

@@ -17,7 +17,11 @@ export function isReadOnly(error: DiskError): boolean {
  * operation.
  */
 export function isResourceExhausted(error: DiskError): boolean {
-  return OUT_OF_SPACE_CODES.has(error.code) || isOutOfDescriptors(error);
+  return isOutOfSpace(error) || isOutOfDescriptors(error);
+}
+
+export function isOutOfSpace(error: DiskError): boolean {
+  return OUT_OF_SPACE_CODES.has(error.code);
 }
 
 /**

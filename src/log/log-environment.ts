@@ -3,6 +3,7 @@ import type { Random } from '../base/random.ts';
 import type { Clock } from '../io/clock.ts';
 import type { Compute } from '../io/compute.ts';
 import type { Disk } from '../io/disk.ts';
+import type { DiskHeadroom } from './volume/disk-headroom.ts';
 
 /** The dependencies of the log module: the I/O ports, a logger and a seeded random number generator. */
 export interface LogEnvironment {
@@ -11,4 +12,6 @@ export interface LogEnvironment {
   readonly compute: Compute;
   readonly logger: Logger;
   readonly random: Random;
+  /** Returns the headroom that writes to `path` must respect. The metadata log is exempt. */
+  readonly headroomOf?: (path: string) => DiskHeadroom | undefined;
 }

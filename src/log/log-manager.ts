@@ -175,6 +175,11 @@ export class LogManager {
     return this.#resources.quarantine.list();
   }
 
+  /** The part of the directory's free space that produce requests may not use. */
+  headroomBytes(directory: LogDirectory): number {
+    return this.#environment.headroomOf?.(directory.path)?.headroomBytes ?? 0;
+  }
+
   get indexMemory(): IndexMemory {
     return this.#resources.indexMemory;
   }

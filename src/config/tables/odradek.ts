@@ -1,4 +1,4 @@
-import { boolean, int, list, password, string } from '../definition.ts';
+import { boolean, int, list, long, password, string } from '../definition.ts';
 import { atLeast, between, nonEmptyString, oneOf, orExactly, pathPrefix } from '../validation/value-rules.ts';
 
 /** Odradek-specific configs. All names start with `odradek.`. */
@@ -32,6 +32,14 @@ export const odradekConfigs = {
     doc:
       'Whether empty data directories are formatted at startup. If false, an unformatted directory is ' +
       'rejected because it may be a disk that failed to mount.',
+  }),
+  'odradek.disk.headroom.bytes': long({
+    default: -1,
+    rule: atLeast(-1),
+    importance: 'MEDIUM',
+    doc:
+      'Free space on the volume of a log directory below which produce requests are rejected. -1 selects 1% ' +
+      'of the volume, at most 256 MiB; 0 disables the headroom and the reserve file.',
   }),
   'odradek.disk.timeout.ms': int({
     default: 30_000,

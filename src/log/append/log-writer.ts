@@ -12,6 +12,7 @@ import type { LogFlusher } from '../flush/log-flusher.ts';
 import { type RollParams, MAX_INDEX_VALUE, shouldRoll } from '../segment/roll-policy.ts';
 import { createSegment, type Segment } from '../segment/segment.ts';
 import { isReadOnly, isResourceExhausted } from '../disk-errors.ts';
+import type { DiskHeadroom, WriteClass } from '../volume/disk-headroom.ts';
 
 /**
  * Performs the log operations of the `AppendPipeline`: choosing and rolling segments, and publishing written
@@ -21,6 +22,7 @@ export class LogWriter implements AppendHost {
   readonly #core: LogCore;
   readonly #flusher: LogFlusher;
   readonly #takeOffline: (cause: Error) => void;
+  readonly #headroom: DiskHeadroom | undefined;
   /** Called after each group of appends is published. */
   onAppended: (() => void) | null = null;
 
@@ -28,6 +30,7 @@ export class LogWriter implements AppendHost {
     this.#core = core;
     this.#flusher = flusher;
     this.#takeOffline = takeOffline;
+    this.#headroom = core.resources.environment.headroomOf?.(core.location.path);
   }
 
   get offline(): boolean {
@@ -52,6 +55,10 @@ export class LogWriter implements AppendHost {
 
   segmentFor(entry: PendingAppend): Segment {
     const { segments, config, scanner, offsets } = this.#core;
+    if (this.#headroom?.hasCredit(entry.sizeBytes) === false) {
+      const error = this.#headroom.admit(this.#writeClassOf(entry), entry.sizeBytes);
+      if (error !== null) throw error;
+    }
     if (!shouldRoll(segments.active, rollParamsOf(entry), config, scanner)) return segments.active;
     // Start the new segment at the log end offset rather than at the batch's base offset, so that recovery
     // can distinguish a lost tail from a compaction gap. That is impossible if the gap is too large for the
@@ -60,10 +67,18 @@ export class LogWriter implements AppendHost {
     return this.roll(fitsIndex ? offsets.end : entry.baseOffset, entry.request.nowMs);
   }
 
+  #writeClassOf({ request: { origin } }: PendingAppend): WriteClass {
+    if (origin === 'client') return 'produce';
+    if (this.#core.location.path.endsWith('-future')) return 'move';
+    return origin === 'replica' && !this.#core.topic.startsWith('__') ? 'replication' : 'internal';
+  }
+
   hasRoom(segment: Segment, pendingBytes: number, entry: PendingAppend): boolean {
     const { config, scanner } = this.#core;
     const limitBytes = Math.min(config.segmentBytes, MAX_INDEX_VALUE);
     if (segment.sizeBytes + pendingBytes + entry.sizeBytes > limitBytes) return false;
+    // Close to the headroom, each append is admitted separately.
+    if (this.#headroom?.hasCredit(pendingBytes + entry.sizeBytes) === false) return false;
     return !shouldRoll(segment, rollParamsOf(entry), config, scanner);
   }
 

@@ -1,5 +1,7 @@
-import type { TimerHandle } from '../../io/clock.ts';
+import { Fifo } from '../../base/fifo.ts';
 import { DiskError } from '../../io/disk.ts';
+import { awaitDisk } from '../../io/disk-steps.ts';
+import { afterDeletionDelay } from '../volume/deletion-delay.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import { runSteps, type Steps } from '../../base/steps.ts';
 
@@ -9,7 +11,9 @@ import { runSteps, type Steps } from '../../base/steps.ts';
  */
 export class DirectoryDeleter {
   readonly #environment: LogEnvironment;
-  readonly #timers = new Set<TimerHandle>();
+  readonly #cancelDelays = new Set<() => void>();
+  readonly #due = new Fifo<string>();
+  #isRemoving = false;
   #closed = false;
 
   constructor(environment: LogEnvironment) {
@@ -19,38 +23,53 @@ export class DirectoryDeleter {
   /** Removes the directory after `delayMs`, unless the broker shuts down first. */
   schedule(path: string, delayMs: number): void {
     if (this.#closed) return;
-    const { clock, logger } = this.#environment;
-    const timer = clock.schedule(clock.monotonicMs() + delayMs, () => {
-      this.#timers.delete(timer);
-      runSteps(clock, this.#remove(path), (error) => {
-        if (error === null) return;
-        if (!(error instanceof DiskError)) throw error;
-        logger.warn('Failed to delete partition directory; will retry at the next startup', {
-          event: 'log.directory_delete_failed',
-          path,
-          error,
-        });
+    const cancel = afterDeletionDelay(this.#environment, path, delayMs, () => {
+      this.#cancelDelays.delete(cancel);
+      this.#due.push(path);
+      if (this.#isRemoving) return;
+      this.#isRemoving = true;
+      runSteps(this.#environment.clock, this.#removeDue(), (error) => {
+        this.#isRemoving = false;
+        if (error !== null) throw error;
       });
     });
-    this.#timers.add(timer);
+    this.#cancelDelays.add(cancel);
   }
 
-  /** Yields after each file, because there may be many large ones. */
+  *#removeDue(): Steps<void> {
+    for (let path = this.#due.shift(); path !== undefined && !this.#closed; path = this.#due.shift()) {
+      try {
+        yield* this.#remove(path);
+      } catch (error) {
+        if (!(error instanceof DiskError)) throw error;
+        this.#environment.logger.warn(
+          'Failed to delete partition directory; will retry at the next startup',
+          {
+            event: 'log.directory_delete_failed',
+            path,
+            error,
+          },
+        );
+      }
+    }
+  }
+
+  /** Removes one file at a time, so that neither a shutdown nor other disk work waits for all of them. */
   *#remove(path: string): Steps<void> {
     const { disk } = this.#environment;
     const entries = disk.exists(path) ? disk.list(path) : [];
-    for (const { name, kind } of entries) {
+    for (const target of [...entries.map(({ name }) => `${path}/${name}`), path]) {
       if (this.#closed) return;
-      if (kind === 'file') disk.remove(`${path}/${name}`);
+      const error = yield* awaitDisk((done) => disk.removeAsync(target, done));
+      if (error !== null) throw error;
       yield;
     }
-    if (!this.#closed) disk.removeTree(path);
   }
 
   /** Cancels all pending removals. */
   close(): void {
     this.#closed = true;
-    for (const timer of this.#timers) this.#environment.clock.cancel(timer);
-    this.#timers.clear();
+    for (const cancel of this.#cancelDelays) cancel();
+    this.#cancelDelays.clear();
   }
 }

@@ -183,7 +183,7 @@ test('a truncation that fails halfway takes the log offline, and a restart recov
   const log = harness.log();
   for (let i = 0; i < 32; i++) harness.produce(log, harness.batch(2));
   const before = readAll(log);
-  harness.disk.faults.add({ operation: 'truncate', pathPrefix: log.segments[1]?.file.path ?? '', times: 1 });
+  harness.disk.faults.add({ operation: 'remove', pathPrefix: log.segments[1]?.file.path ?? '', times: 1 });
   assert.equal(truncateLog(harness, log, 4)?.code, 'EIO');
   assert.equal(log.offline, true);
   harness.crash('process');

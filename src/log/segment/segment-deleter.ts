@@ -1,5 +1,7 @@
+import { assert } from '../../base/assert.ts';
 import { DiskError, type DiskFile } from '../../io/disk.ts';
-import type { TimerHandle } from '../../io/clock.ts';
+import { awaitDisk } from '../../io/disk-steps.ts';
+import { afterDeletionDelay } from '../volume/deletion-delay.ts';
 import { DELETED_SUFFIX } from '../directory/file-names.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import type { Segment } from './segment.ts';
@@ -22,7 +24,7 @@ export class SegmentDeleter {
   #queued: Segment[] = [];
   /** Segments that are renamed but not yet unlinked. Created lazily. */
   #renamed: Set<RenamedSegment> | null = null;
-  #timers: Set<TimerHandle> | null = null;
+  #cancelDelays: Set<() => void> | null = null;
 
   constructor(environment: LogEnvironment, deleteDelayMs: () => number) {
     this.#environment = environment;
@@ -81,36 +83,38 @@ export class SegmentDeleter {
     const [segment] = this.#queued;
     while (segment?.isFlushing === true) yield (resume) => segment.whenFlushed(resume);
     if (segment === undefined || this.#queued[0] !== segment) return;
-    this.#unlink(this.#rename(segment, true));
+    const renamed = this.#rename(segment, true);
     this.#queued.shift();
+    yield* this.#unlink(renamed);
   }
 
   /** Closes all files. Those not yet unlinked are left for the next startup. */
   close(): void {
     for (const segment of this.#queued.splice(0)) segment.close();
-    for (const timer of this.#timers ?? []) this.#environment.clock.cancel(timer);
+    for (const cancel of this.#cancelDelays ?? []) cancel();
     for (const renamed of this.#renamed ?? []) renamed.file?.close();
-    this.#timers = null;
+    this.#cancelDelays = null;
     this.#renamed = null;
   }
 
   #unlinkLater(renamedSegments: readonly RenamedSegment[]): void {
     const { clock } = this.#environment;
-    const timers = (this.#timers ??= new Set());
-    const timer = clock.schedule(clock.monotonicMs() + this.#deleteDelayMs(), () => {
-      timers.delete(timer);
+    const cancelDelays = (this.#cancelDelays ??= new Set());
+    const path = renamedSegments.find(({ file }) => file !== null)?.file?.path ?? '';
+    const cancel = afterDeletionDelay(this.#environment, path, this.#deleteDelayMs(), () => {
+      cancelDelays.delete(cancel);
       runSteps(clock, this.#unlinkAll(renamedSegments), (error) => {
         if (error !== null) throw error;
       });
     });
-    timers.add(timer);
+    cancelDelays.add(cancel);
   }
 
   *#unlinkAll(renamedSegments: readonly RenamedSegment[]): Steps<void> {
     for (const renamed of renamedSegments) {
       // Stop if the deleter has been closed.
       if (this.#renamed?.delete(renamed) !== true) return;
-      this.#unlink(renamed);
+      yield* this.#unlink(renamed);
       yield;
     }
   }
@@ -135,10 +139,15 @@ export class SegmentDeleter {
     return { file, indexPaths };
   }
 
-  #unlink(renamed: RenamedSegment): void {
+  *#unlink({ file, indexPaths }: RenamedSegment): Steps<void> {
     const { disk } = this.#environment;
-    this.#tryFileOperation(() => renamed.file?.unlink());
-    for (const path of renamed.indexPaths) this.#tryFileOperation(() => disk.remove(path));
+    const paths = file === null ? indexPaths : [file.path, ...indexPaths];
+    file?.close();
+    for (const path of paths) {
+      assert(path.endsWith(DELETED_SUFFIX), 'a live segment may reuse any other name');
+      const error = yield* awaitDisk((done) => disk.removeAsync(path, done));
+      if (error !== null) this.#logFailure(error);
+    }
   }
 
   #tryFileOperation(action: () => void): void {
@@ -146,14 +155,15 @@ export class SegmentDeleter {
       action();
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      // Expected if a segment was cleaned twice within the delay: the second `.deleted` file replaced the
-      // first.
-      if (error.code === 'ENOENT') return;
-      this.#environment.logger.warn('Failed to delete segment file', {
-        event: 'log.segment_delete_failed',
-        error,
-      });
+      if (error.code !== 'ENOENT') this.#logFailure(error);
     }
+  }
+
+  #logFailure(error: DiskError): void {
+    this.#environment.logger.warn('Failed to delete segment file', {
+      event: 'log.segment_delete_failed',
+      error,
+    });
   }
 }
 
@@ -168,9 +178,9 @@ function releaseName(file: DiskFile, mayUnlink: boolean): DiskFile | null {
     return file;
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
-    if (error.code === 'ENOENT') return file;
-    if (!mayUnlink) throw error;
-    file.unlink();
+    if (error.code === 'ENOENT') file.close();
+    else if (mayUnlink) file.unlink();
+    else throw error;
     return null;
   }
 }

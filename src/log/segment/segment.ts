@@ -404,15 +404,15 @@ export class Segment {
    * @throws DiskError
    */
   discard(): void {
-    // Truncating revokes the leases; unlinking alone would leave them readable.
-    this.file.truncate(0);
+    // Unlinking alone would leave the leases readable.
+    this.file.revokeLeases();
     this.file.unlink();
     this.indexes.remove();
   }
 
   /**
-   * Deletes a segment that was never part of a log. The batch file is unlinked first and without truncation,
-   * so a crash cannot leave it incomplete. No I/O may be in flight.
+   * Deletes a segment that was never part of a log. The batch file is unlinked first, so a crash cannot
+   * leave it incomplete. No I/O may be in flight.
    * @throws DiskError
    */
   removeFiles(): void {

@@ -111,10 +111,15 @@ export class ScrapeSampler {
   }
 
   #sampleDirectories(): DirectorySpace[] {
-    const { disk } = this.#context.ports;
+    const { disk, headrooms, watchdog } = this.#context.storage;
     return this.#parts.directories.flatMap(({ path, offline }) => {
+      const headroom = headrooms.get(path);
+      if (offline || headroom === undefined) return [];
+      const { headroomBytes, reserveBytes, isFull, rejectedWrites } = headroom;
+      const stalledMs = watchdog.stalledMs(path);
       try {
-        return offline ? [] : [{ path, freeBytes: disk.freeBytes(path), totalBytes: disk.totalBytes(path) }];
+        const space = { freeBytes: disk.freeBytes(path), totalBytes: disk.totalBytes(path) };
+        return [{ path, ...space, headroomBytes, reserveBytes, isFull, rejectedWrites, stalledMs }];
       } catch (error) {
         // The storage watch reports a failed directory.
         if (error instanceof DiskError) return [];

@@ -11,6 +11,11 @@ export interface DirectorySpace {
   readonly path: string;
   readonly freeBytes: number;
   readonly totalBytes: number;
+  readonly headroomBytes: number;
+  readonly reserveBytes: number;
+  readonly isFull: boolean;
+  readonly rejectedWrites: number;
+  readonly stalledMs: number;
 }
 
 /** Everything that one scrape reads. */

@@ -1,23 +1,49 @@
 /** Metrics of the process, its disks and its certificates. */
 import type { ProcessUsage } from '../../io/process-usage.ts';
-import { type ScrapeFamily, seriesByKey, single } from './scrape.ts';
+import { type DirectorySpace, type ScrapeFamily, seriesByKey, single } from './scrape.ts';
 
 export const SYSTEM_FAMILIES: readonly ScrapeFamily[] = [
   {
     kind: 'gauge',
     name: 'odradek_log_directory_free_bytes',
     help: 'Usable space on the file system of an online log directory.',
-    labels: ['path'],
-    series: ({ directories }) =>
-      directories.map(({ path, freeBytes }) => ({ labels: [path], value: freeBytes })),
+    ...byDirectory(({ freeBytes }) => freeBytes),
   },
   {
     kind: 'gauge',
     name: 'odradek_log_directory_capacity_bytes',
     help: 'Size of the file system of an online log directory.',
-    labels: ['path'],
-    series: ({ directories }) =>
-      directories.map(({ path, totalBytes }) => ({ labels: [path], value: totalBytes })),
+    ...byDirectory(({ totalBytes }) => totalBytes),
+  },
+  {
+    kind: 'gauge',
+    name: 'odradek_log_directory_headroom_bytes',
+    help: 'Free space below which a log directory rejects produce requests.',
+    ...byDirectory(({ headroomBytes }) => headroomBytes),
+  },
+  {
+    kind: 'gauge',
+    name: 'odradek_log_directory_reserve_bytes',
+    help: 'Size of the file that holds disk space for metadata and checkpoints.',
+    ...byDirectory(({ reserveBytes }) => reserveBytes),
+  },
+  {
+    kind: 'gauge',
+    name: 'odradek_log_directory_full',
+    help: '1 while a log directory rejects produce requests for lack of space, otherwise 0.',
+    ...byDirectory(({ isFull }) => Number(isFull)),
+  },
+  {
+    kind: 'counter',
+    name: 'odradek_log_directory_rejected_writes_total',
+    help: 'Writes rejected to preserve the headroom of a log directory.',
+    ...byDirectory(({ rejectedWrites }) => rejectedWrites),
+  },
+  {
+    kind: 'gauge',
+    name: 'odradek_log_directory_stalled_seconds',
+    help: 'Age of a disk operation that has used a third of its deadline, or 0 if there is none.',
+    ...byDirectory(({ stalledMs }) => stalledMs / 1000),
   },
   {
     kind: 'gauge',
@@ -66,4 +92,12 @@ function seconds(
   field: keyof ProcessUsage & `${string}Ms`,
 ): ScrapeFamily {
   return single(kind, name, help, ({ usage }) => (usage === null ? null : usage[field] / 1000));
+}
+
+function byDirectory(valueOf: (directory: DirectorySpace) => number) {
+  return {
+    labels: ['path'],
+    series: ({ directories }: { readonly directories: readonly DirectorySpace[] }) =>
+      directories.map((directory) => ({ labels: [directory.path], value: valueOf(directory) })),
+  };
 }

@@ -2,11 +2,12 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { DiskFile, FileRange } from '../../../src/io/disk.ts';
 import { append, type DiskFactory, type DiskEnv, withDisk } from '../support/disk-helpers.ts';
-import { pattern } from '../support/conformance-env.ts';
+import { awaitCallback, pattern } from '../support/conformance-env.ts';
 
 /** Conformance tests for the lifetime and revocation of file leases. */
 export function diskLeasesSuite(name: string, factory: DiskFactory): void {
   lifetimeSuite(name, factory);
+  removalSuite(name, factory);
   revocationSuite(name, factory);
   descriptorSuite(name, factory);
 }
@@ -58,6 +59,32 @@ function lifetimeSuite(name: string, factory: DiskFactory): void {
         assert.equal(range.revoked, false);
         range.release();
       });
+    }));
+}
+
+function removalSuite(name: string, factory: DiskFactory): void {
+  test(`${name} disk: removeAsync removes files and trees, accepts missing paths and keeps leases readable`, (context) =>
+    withDisk(context, factory, {}, async (env) => {
+      const { disk, root } = env;
+      disk.makeDirectory(`${root}/d`);
+      (await createFile(env, 'a', 10)).close();
+      const range = (await createFile(env, 'd/b', 300)).lease(0, 300);
+      for (const path of ['a', 'd', 'missing']) {
+        assert.equal(await awaitCallback(env, (done) => disk.removeAsync(`${root}/${path}`, done)), null);
+        assert.equal(disk.exists(`${root}/${path}`), false);
+      }
+      assert.deepEqual(bytesOf(range), pattern(300));
+      range.release();
+    }));
+
+  test(`${name} disk: revokeLeases revokes every lease, even if each is released meanwhile`, (context) =>
+    withDisk(context, factory, {}, async (env) => {
+      const file = await createFile(env, 'a', 300);
+      const ranges = [0, 1, 2].map((position) => file.lease(position, 10));
+      for (const range of ranges) range.onRevoked(() => range.release());
+      file.revokeLeases();
+      assert.ok(ranges.every(({ revoked }) => revoked));
+      assert.equal(file.sizeBytes, 300);
     }));
 }
 

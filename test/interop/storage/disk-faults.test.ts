@@ -1,10 +1,12 @@
 // Injects disk faults into a running broker and checks the error codes that clients get, that the failure is
 // logged, that the fault loses no acknowledged record, and that partitions on other disks stay available.
 import assert from 'node:assert/strict';
-import { rmSync, writeFileSync } from 'node:fs';
+import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { ErrorCode } from '../../../src/base/errors.ts';
+import { RESERVE_FILE } from '../../../src/log/volume/reserve-file.ts';
+import { Cli } from '../../harness/clients/cli.ts';
 import { toolOrSkip } from '../../harness/environment.ts';
 import { expectErrors } from '../../harness/error-guard.ts';
 import { FaultFixture } from '../../harness/faults/fault-fixture.ts';
@@ -12,10 +14,13 @@ import { FaultInjection } from '../../harness/faults/fault-injection.ts';
 import { type FaultyDisk, mountFaultyDisk, mountSmallDisk } from '../../harness/faults/mounts.ts';
 import { eventually } from '../../harness/wait.ts';
 
-expectErrors(/\b(ENOSPC|EIO|EROFS|ENOENT)\b/, 'replica.unrepairable');
+expectErrors(/\b(ENOSPC|EIO|EROFS|ENOENT|ETIMEDOUT)\b/, 'replica.unrepairable');
 
 const WRITE_SYSCALLS = 'write,writev,pwrite64,pwritev,pwritev2';
 const { KAFKA_STORAGE_ERROR, NONE } = ErrorCode;
+/** One minute, in microseconds. Detaching ends the delay. */
+const HANG = 'delay_enter=60000000';
+const WAIT = { timeoutMs: 15_000 };
 const MEGABYTE = 1 << 20;
 
 /** Injects the fault with strace until the test ends. Returns null if strace is not installed. */
@@ -64,7 +69,7 @@ test('when a disk is full, writes fail and reads succeed until space is freed', 
   await fixture.checkAcknowledged(fixture.partitionIn(other));
 });
 
-test('a full metadata disk rejects metadata changes until space is freed', async (t) => {
+test('a full metadata disk without a reserve rejects metadata changes until space is freed', async (t) => {
   let unmount: (() => void) | null = null;
   const fixture = await FaultFixture.start(t, (parent) => {
     unmount = mountSmallDisk(t, join(parent, 'metadata'), 4);
@@ -73,6 +78,7 @@ test('a full metadata disk rejects metadata changes until space is freed', async
   if (unmount === null) return;
   await fixture.createTopic();
   const fillerFile = join(fixture.directories[0], '..', 'metadata', 'ballast');
+  rmSync(join(fillerFile, '..', RESERVE_FILE));
   assert.throws(() => writeFileSync(fillerFile, Buffer.alloc(8 * MEGABYTE)), { code: 'ENOSPC' });
   // A topic with 80 partitions needs more metadata records than fit in the last allocated page of the log.
   await assert.rejects(fixture.createNamedTopic('later', 80), { errorCode: ErrorCode.NOT_CONTROLLER });
@@ -261,6 +267,47 @@ test('a slow disk delays only the partitions stored on it', async (t) => {
   await fixture.killAndRestart();
   await fixture.checkAcknowledged(slowPartition);
   await fixture.checkAcknowledged(fastPartition);
+});
+
+test('a hung fsync takes only the affected directory offline', async (t) => {
+  const fixture = await FaultFixture.start(t, undefined, { 'odradek.disk.timeout.ms': '5000' });
+  await fixture.createTopic({ 'flush.messages': '1' });
+  const [bad, good] = fixture.directories;
+  const partition = fixture.partitionIn(bad);
+  await fixture.mustProduce(partition, 'before');
+  const injection = await injectFault(t, fixture, {
+    calls: 'fdatasync',
+    action: HANG,
+    paths: [fixture.logFile(bad)],
+  });
+  if (injection === null) return;
+  assert.equal((await fixture.produce(partition, 'not durable')).errorCode, KAFKA_STORAGE_ERROR);
+  await eventually(
+    'the partition has no leader',
+    async () => (await fixture.leaderOf(partition)) === -1,
+    WAIT,
+  );
+  await fixture.mustProduce(fixture.partitionIn(good), 'good');
+  await injection.detach();
+  await fixture.killAndRestart();
+  await fixture.checkAcknowledged(partition);
+});
+
+test('the broker keeps serving while the unlinks of a deleted topic are blocked', async (t) => {
+  const fixture = await FaultFixture.start(t, undefined, { 'log.segment.delete.delay.ms': '0' });
+  await fixture.createTopic();
+  await fixture.createNamedTopic('deleted', 1);
+  const remains = () =>
+    fixture.directories.flatMap((path) => readdirSync(path)).filter((name) => name.startsWith('deleted'));
+  await eventually('the partition exists', () => remains().length === 1, WAIT);
+  const injection = await injectFault(t, fixture, { calls: '?unlink,unlinkat', action: HANG });
+  if (injection === null) return;
+  await new Cli(fixture.broker.bootstrap).text(['topics', 'delete', 'deleted', '--yes']);
+  await eventually('the deletion has begun', () => remains()[0]?.endsWith('-delete'), WAIT);
+  for (let i = 0; i < 10; i++) await fixture.mustProduce(0, `during ${i}`);
+  assert.equal(remains().length, 1);
+  await injection.detach();
+  await eventually('the partition is gone', () => remains().length === 0, WAIT);
 });
 
 test('the broker detects a deleted log directory and stops acknowledging writes to it', async (t) => {

@@ -43,7 +43,7 @@ const MAX_BACKOFF_MS = 30_000;
 const BACKOFF_RESET_MS = 300_000;
 /**
  * Free space that a replica needs to be electable again: the smaller of this and `MIN_FREE_FRACTION` of the
- * disk.
+ * disk, in addition to the headroom.
  */
 const MIN_FREE_BYTES = 64 * 1024 * 1024;
 const MIN_FREE_FRACTION = 0.05;
@@ -235,7 +235,8 @@ export class FailedReplicas {
     if (hasSpace !== undefined) return hasSpace;
     try {
       const { totalBytes, usableBytes } = this.#options.logs.diskSpace(directory);
-      hasSpace = usableBytes >= Math.min(MIN_FREE_BYTES, totalBytes * MIN_FREE_FRACTION);
+      const spareBytes = usableBytes - this.#options.logs.headroomBytes(directory);
+      hasSpace = spareBytes >= Math.min(MIN_FREE_BYTES, totalBytes * MIN_FREE_FRACTION);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       hasSpace = false;

@@ -1,4 +1,5 @@
 import type { DirectoryEntry, SubdirectoryListing, OpenMode } from '../../disk.ts';
+import type { JobQueue } from './job-queue.ts';
 
 /** I/O queue for the directories passed to `Disk.prioritize`. Devices use the higher queue numbers. */
 export const PRIORITY_QUEUE_ID = 0;
@@ -14,6 +15,9 @@ export const PRIORITY_QUEUE_ID = 0;
  */
 export interface FileOperations {
   readonly name: 'addon' | 'portable';
+
+  /** Admits jobs to libuv's pool, if the prioritized queue depends on a free thread there. */
+  readonly pool?: JobQueue;
 
   /**
    * Opens read-write, or read-only for mode `read`, with close-on-exec and permissions 0666 minus the umask.

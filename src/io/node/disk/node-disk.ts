@@ -20,6 +20,7 @@ import { describeLockHolder } from './lock-holder.ts';
 import { NodeFile, type NodeFileOwner } from './node-file.ts';
 import { OpenPaths } from './open-paths.ts';
 import { processLocks } from './process-locks.ts';
+import { SpaceReclaimer } from './space-reclaimer.ts';
 import { systemCode } from '../system-code.ts';
 
 const IS_WINDOWS = process.platform === 'win32';
@@ -46,6 +47,7 @@ export class NodeDisk implements Disk, NodeFileOwner {
   readonly operations: FileOperations;
   readonly descriptors: DescriptorCache;
   readonly leases: LeaseTable;
+  readonly reclaimer: SpaceReclaimer;
   readonly appendCache = new AppendCache();
   readonly paths = new OpenPaths<NodeFile>();
   isNonBlocking = false;
@@ -61,6 +63,7 @@ export class NodeDisk implements Disk, NodeFileOwner {
 
   constructor(options: NodeDiskOptions) {
     this.operations = options.operations;
+    this.reclaimer = new SpaceReclaimer(options.operations);
     const maxDescriptors = options.maxDescriptors ?? defaultMaxDescriptors();
     this.descriptors = new DescriptorCache(maxDescriptors);
     this.operations.reserveDescriptors(maxDescriptors);
@@ -112,18 +115,24 @@ export class NodeDisk implements Disk, NodeFileOwner {
   rename(from: string, to: string): void {
     // Windows cannot rename a directory that contains an open file, or replace an open file.
     if (IS_WINDOWS) this.descriptors.closeUnpinned();
-    wrapErrors(from, 'rename', () => fs.renameSync(from, to));
+    wrapErrors(from, 'rename', () => this.reclaimer.deferFreeing(to, () => fs.renameSync(from, to)));
     for (const file of this.paths.rename(from, to)) file.markUnlinked();
   }
 
   remove(path: string): void {
-    wrapErrors(path, 'remove', () => fs.unlinkSync(path));
+    wrapErrors(path, 'remove', () => this.reclaimer.deferFreeing(path, () => fs.unlinkSync(path)));
     for (const file of this.paths.detach(path)) file.markUnlinked();
   }
 
   removeTree(path: string): void {
-    if (fs.existsSync(path)) this.#withDescriptor(path, 'remove tree', () => removeTree(path));
+    if (fs.existsSync(path))
+      this.#withDescriptor(path, 'remove tree', () => removeTree(path, this.reclaimer));
     for (const file of this.paths.detach(path)) file.markUnlinked();
+  }
+
+  removeAsync(path: string, done: DiskCallback): void {
+    for (const file of this.paths.detach(path)) file.markUnlinked();
+    this.reclaimer.remove(path, (code) => done(code === null ? null : new DiskError(code, path, 'remove')));
   }
 
   readFile(path: string): Buffer {
@@ -201,7 +210,7 @@ export class NodeDisk implements Disk, NodeFileOwner {
       for (const file of files) file.close();
       this.leases.close();
       this.operations.shutdown();
-      done();
+      this.reclaimer.onIdle(done);
     };
     for (const file of files) file.onIdle(onIdle);
     this.#tasks.onIdle(onIdle);
@@ -310,11 +319,11 @@ function registerLock(registry: Map<string, object>, key: string, lock: FileLock
 }
 
 /** Avoids `fs.rmSync`, which throws an error without a `code` when there are too many open files. */
-function removeTree(path: string): void {
+function removeTree(path: string, reclaimer: SpaceReclaimer): void {
   for (const entry of fs.readdirSync(path, { withFileTypes: true })) {
     const childPath = `${path}/${entry.name}`;
-    if (entry.isDirectory()) removeTree(childPath);
-    else fs.unlinkSync(childPath);
+    if (entry.isDirectory()) removeTree(childPath, reclaimer);
+    else reclaimer.deferFreeing(childPath, () => fs.unlinkSync(childPath));
   }
   fs.rmdirSync(path);
 }

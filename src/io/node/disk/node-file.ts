@@ -13,6 +13,7 @@ import { type AppendCache, MAX_APPENDS_PER_READ, MAX_CACHED_BYTES, NOT_CACHED } 
 import { CachedDescriptor, type DescriptorCache } from './descriptor-cache.ts';
 import { type DescriptorRange, type FileOperations, PRIORITY_QUEUE_ID } from './file-operations.ts';
 import type { OpenPaths, PathNode } from './open-paths.ts';
+import { LARGE_FILE_BYTES, type SpaceReclaimer } from './space-reclaimer.ts';
 import { systemCode } from '../system-code.ts';
 
 /** Number of bytes of a lease to load into the page cache after a miss. */
@@ -23,6 +24,7 @@ export interface NodeFileOwner {
   readonly operations: FileOperations;
   readonly descriptors: DescriptorCache;
   readonly leases: LeaseTable;
+  readonly reclaimer: SpaceReclaimer;
   readonly appendCache: AppendCache;
   readonly paths: OpenPaths<NodeFile>;
   /** Returns the size of an open file and the queue of its device. */
@@ -114,6 +116,8 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
   #pathVersion: number;
   #isOpen = true;
   #isLinked = true;
+  /** Whether a lease kept the descriptor open after `close`. The file may since have been unlinked. */
+  #hasOutlivedHandle = false;
 
   /**
    * @param listed directory entry of a file to open lazily
@@ -221,6 +225,12 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
     return range;
   }
 
+  revokeLeases(): void {
+    this.#assertUsable(false);
+    // A revoked lease may be released, which reorders the array.
+    for (const lease of this.#leases.slice()) lease.revoke();
+  }
+
   renameTo(path: string): void {
     this.#assertUsable(false);
     this.#owner.rename(this.path, path);
@@ -236,6 +246,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
     if (!this.#isOpen) return;
     assert(!this.#writer.appending, 'cannot close a file with appends in flight');
     this.#isOpen = false;
+    this.#hasOutlivedHandle = this.pins > 0;
     if (this.#isLinked) this.#owner.paths.remove(this.#pathNode, this);
     this.#writer.onIdle(() => {
       this.#owner.unregister(this);
@@ -397,7 +408,9 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
 
   closeDescriptor(descriptor: number): void {
     this.#isUsedForSend = false;
-    this.#owner.operations.close(descriptor);
+    const mayFreeFile = !this.#isLinked || this.#hasOutlivedHandle;
+    if (mayFreeFile && this.sizeBytes >= LARGE_FILE_BYTES) this.#owner.reclaimer.close(descriptor);
+    else this.#owner.operations.close(descriptor);
   }
 
   #read(position: number, target: Buffer, targetStart: number, lengthBytes: number): number {

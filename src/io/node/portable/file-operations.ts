@@ -25,7 +25,7 @@ const DEFAULT_POOL_THREADS = 4;
 export class PortableFileOperations implements FileOperations {
   readonly name = 'portable';
   /** Reserves one pool thread for the prioritized I/O queue. */
-  readonly #pool = new JobQueue(Math.max(1, poolThreads() - 1));
+  readonly pool = new JobQueue(Math.max(1, poolThreads() - 1));
   /** Reserves another thread for reads, so that slow syncs do not stall consumers and followers. */
   readonly #syncs = new JobQueue(Math.max(1, poolThreads() - 2));
 
@@ -96,7 +96,7 @@ export class PortableFileOperations implements FileOperations {
     done: (code: string | null, readBytes: number) => void,
   ): void {
     let readBytes = 0;
-    this.#pool.run(
+    this.pool.run(
       (_slot, onFinished) =>
         fs.read(descriptor, target, 0, target.length, position, (error, count) => {
           readBytes = count;
@@ -157,7 +157,7 @@ export class PortableFileOperations implements FileOperations {
   sync(descriptor: number, queueId: number, done: JobCallback): void {
     const start: StartJob = (_slot, onFinished) => syncInPool(descriptor, onFinished);
     if (queueId === PRIORITY_QUEUE_ID) syncInPool(descriptor, done);
-    else this.#syncs.run((_slot, onFinished) => this.#pool.run(start, onFinished), done);
+    else this.#syncs.run((_slot, onFinished) => this.pool.run(start, onFinished), done);
   }
 
   lock(path: string): FileLock | null {
