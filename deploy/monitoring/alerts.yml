@@ -71,6 +71,17 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.path }} on {{ $labels.instance }} has {{ $value | humanizePercentage }} free.'
+      - alert: OdradekLogDirectoryFull
+        expr: odradek_log_directory_full > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.path }} on {{ $labels.instance }} is full and rejects produce requests.'
+      - alert: OdradekDiskStalled
+        expr: max_over_time(odradek_log_directory_stalled_seconds[5m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.path }} on {{ $labels.instance }} did not respond for {{ $value }} seconds.'
       - alert: OdradekUncleanablePartitions
         expr: odradek_log_cleaner_uncleanable_partitions > 0
         for: 30m
