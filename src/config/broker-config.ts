@@ -202,12 +202,23 @@ export class BrokerConfig implements ConfigReader {
    */
   rereadForListener(listenerName: string, name: BrokerConfigName): string | null {
     const { providers } = this.#hostInfo;
-    const setting =
-      this.#settings.get(`listener.name.${listenerName.toLowerCase()}.${name}`) ?? this.#settings.get(name);
+    const setting = this.#listenerSetting(listenerName, name);
     if (providers === undefined || setting === undefined) return null;
     const text = rereadVariables(setting, this.#settings, providers);
     if (text !== null) this.#rereadValues.set(setting, text.trim());
     return this.#rereadValues.get(setting) ?? null;
+  }
+
+  /** Returns a listener's setting with its provider variables, if they can be resolved again. */
+  unresolvedForListener(listenerName: string, name: BrokerConfigName): string | undefined {
+    const canReread = this.rereadForListener(listenerName, name) !== null;
+    return canReread ? this.#listenerSetting(listenerName, name)?.unresolvedText : undefined;
+  }
+
+  #listenerSetting(listenerName: string, name: BrokerConfigName): Setting | undefined {
+    return (
+      this.#settings.get(`listener.name.${listenerName.toLowerCase()}.${name}`) ?? this.#settings.get(name)
+    );
   }
 
   /** Whether `listener.name.{listener}.{name}` is set. */

@@ -266,6 +266,10 @@ function buildSettings(options: ClusterOptions, directory: string, nodeCount: nu
 
 async function buildConfig(settings: Settings): Promise<BrokerConfig> {
   const createConfig = (name: string) =>
-    new BrokerConfig(settings, { hostName: name, workingDirectory: workingDirectory() });
+    new BrokerConfig(settings, {
+      hostName: name,
+      workingDirectory: workingDirectory(),
+      providers: providerSources(),
+    });
   return await configureForHost(createConfig, { local: hostName(), canonical: canonicalHostName });
 }

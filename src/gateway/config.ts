@@ -4,7 +4,7 @@ import type { TlsKeyStore } from '../io/tls.ts';
 /** How to connect to one listener of a cluster. */
 export interface ClusterListener {
   readonly bootstrap: readonly string[];
-  /** Kafka client properties, with config providers already resolved. */
+  /** Kafka client properties. Only the TLS settings may contain config provider variables. */
   readonly properties: ReadonlyMap<string, string>;
   /** See `ClientOptions.brokerAddresses`. */
   readonly brokerAddresses?: ReadonlyMap<number, string>;

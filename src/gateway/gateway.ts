@@ -7,6 +7,7 @@ import { isLoopback } from '../config/validation/unauthenticated-listeners.ts';
 import { startWebServer, type WebServerOptions } from '../io/node/web-server.ts';
 import type { TlsReport } from '../io/tls.ts';
 import { RegistryClient } from '../schema/registry-client.ts';
+import { providerSources } from '../io/process/provider-sources.ts';
 import { clientSecurity } from '../security/client-security.ts';
 import { ROUTES } from './api/routes.ts';
 import {
@@ -79,7 +80,7 @@ export async function startGateway(
     let registryFor = config.externalRegistry && externalRegistryClients(config.externalRegistry, lifetime);
     if (config.registry !== null) {
       const { store, topic, readOnly } = config.registry;
-      const security = clientSecurity(ports, store.properties, report);
+      const security = clientSecurity(ports, store.properties, report, providerSources());
       const clientOptions = { ...clientOptionsFor(store, security), clientId: 'odradek-schema-registry' };
       const registry = startRegistry({ ports, clientOptions, topic, readOnly, logger });
       resources.push(registry);

@@ -7,10 +7,12 @@ import { developmentConfig } from '../../src/config/sources/development-profile.
 import { createCa, issueCertificate } from '../../src/io/node/tls/certificate-generator.ts';
 import { ReloadingContext } from '../../src/io/node/tls/reloading-context.ts';
 import { providerSources } from '../../src/io/process/provider-sources.ts';
+import { nodeSecurityPorts } from '../../src/io/node/security-ports.ts';
+import { clientSecurity } from '../../src/security/client-security.ts';
 import { nodeTls } from '../../src/security/tls/node-tls.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 
-test('both sides of a node reload the key, the chain and the CA as one set', (t) => {
+test('a listener, its peers and clients reload the key, the chain and the CA as one set', (t) => {
   t.mock.timers.enable({ apis: ['Date'], now: Date.now() });
   const { path, remove } = temporaryDirectory('secret');
   t.after(remove);
@@ -39,7 +41,13 @@ test('both sides of a node reload the key, the chain and the CA as one set', (t)
   const tls = nodeTls(
     developmentConfig(settings, { hostName: 'h', workingDirectory: '/' }, providerSources()),
   );
-  const sides = [new ReloadingContext(tls.server('SSL', 'SSL')), new ReloadingContext(tls.client('SSL'))];
+  const properties = new Map(Object.entries({ ...settings, 'security.protocol': 'SSL' }));
+  const client = clientSecurity(nodeSecurityPorts, properties, () => undefined, providerSources());
+  const sides = [
+    new ReloadingContext(tls.server('SSL', 'SSL')),
+    new ReloadingContext(tls.client('SSL')),
+    new ReloadingContext(client.tls ?? assert.fail()),
+  ];
   const assertInUse = (certificate: string): void => {
     t.mock.timers.tick(1000);
     for (const { current } of sides) {
@@ -52,6 +60,8 @@ test('both sides of a node reload the key, the chain and the CA as one set', (t)
   assertInUse(second);
   for (const file of ['tls.key', 'tls.crt']) rmSync(join(path, file));
   assertInUse(second);
+  // Unlike a node, a client may change its subject.
+  sides.pop();
   renew('another subject');
   assertInUse(second);
 });

@@ -1,5 +1,5 @@
 /** Converts the options of `odradek console` to the gateway's configuration. */
-import { resolveProperties } from '../../config/sources/providers.ts';
+import { rereadProperties, resolveProperties } from '../../config/sources/providers.ts';
 import { pathPrefix } from '../../config/validation/value-rules.ts';
 import type { ExternalRegistryConfig, GatewayConfig } from '../../gateway/config.ts';
 import { accessFromProperties } from '../../gateway/host/cluster-access.ts';
@@ -26,7 +26,11 @@ export function consoleGatewayConfig(flags: ConsoleFlags): GatewayConfig {
   if (!pathPrefix.accepts(flags.pathPrefix))
     throw new UsageError(`--path-prefix is not valid; allowed: ${pathPrefix.allowed}`);
   const { bootstrap, source } = resolveConnectionProperties(flags);
-  const properties = resolveProperties(source?.properties ?? new Map(), providerSources());
+  const unresolved = source?.properties ?? new Map<string, string>();
+  const properties = resolveProperties(unresolved, providerSources());
+  // The gateway resolves TLS settings itself, so that it follows a renewed secret.
+  for (const [name] of rereadProperties(unresolved, providerSources()))
+    if (name.startsWith('ssl.')) properties.set(name, unresolved.get(name) ?? '');
   const store = { bootstrap, properties };
   const registryPort = schemaRegistryPort ?? DEFAULT_REGISTRY_PORT;
   const password = environment()['ODRADEK_TLS_KEYSTORE_PASSWORD'] ?? null;

@@ -113,6 +113,19 @@ export function rereadVariables(
   }
 }
 
+/** Returns the current values of the client properties that `rereadVariables` can resolve. */
+export function rereadProperties(
+  properties: ReadonlyMap<string, string>,
+  sources: ProviderSources,
+): [string, string][] {
+  const settings = settingsFrom(Object.fromEntries(properties), 'client properties');
+  return [...settings].flatMap(([name, setting]): [string, string][] => {
+    if (!setting.text.includes('${')) return [];
+    const text = rereadVariables({ ...setting, unresolvedText: setting.text }, settings, sources);
+    return text === null ? [] : [[name, text]];
+  });
+}
+
 /** Reading a pipe or a device could block a running node. */
 function regularFilesOnly(sources: ProviderSources): ProviderSources {
   const readFile = (path: string): Buffer => {

@@ -5,6 +5,7 @@ import { ClientError } from '../../client/client-error.ts';
 import type { ClientOptions } from '../../client/cluster.ts';
 import { readIdentity, subjectLine } from '../../io/node/tls/keystores.ts';
 import type { TlsKeyStore, TlsReport } from '../../io/tls.ts';
+import { providerSources } from '../../io/process/provider-sources.ts';
 import { clientSecurity } from '../../security/client-security.ts';
 import type { PeerSecurity, SaslClient } from '../../security/peer-security.ts';
 import { OAuthClient } from '../../security/sasl/oauth/oauth-client.ts';
@@ -42,7 +43,7 @@ export class Authenticator {
         'security.protocol',
         protocol.replace(/SASL_/i, ''),
       );
-      return clientOptionsFor(listener, clientSecurity(ports, properties, report));
+      return clientOptionsFor(listener, clientSecurity(ports, properties, report, providerSources()));
     };
     this.#ports = ports;
     if ('anonymous' in access) this.anonymous = new Caller(null, ports, transport(access.anonymous));

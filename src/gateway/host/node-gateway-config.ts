@@ -109,11 +109,17 @@ function clientProperties(config: BrokerConfig, listenerName: string): Map<strin
   const mechanism = config.get('sasl.mechanism.inter.broker.protocol');
   const settings = new MechanismSettings(config, listenerName, mechanism);
   const properties = new Map([['sasl.mechanism', mechanism]]);
+  let hasVariables = false;
   for (const name of brokerConfigNames() as Iterable<BrokerConfigName>) {
     if (!/^(ssl|sasl)\./.test(name) || !settings.isSet(name)) continue;
-    const value = settings.get(name);
+    // The gateway resolves TLS settings itself, so that it follows a renewed secret as the node does.
+    const unresolved = name.startsWith('ssl.') ? config.unresolvedForListener(listenerName, name) : undefined;
+    const value = unresolved ?? settings.get(name);
+    hasVariables ||= unresolved !== undefined;
     if (value !== null) properties.set(name, value instanceof Password ? value.reveal() : String(value));
   }
+  for (const name of hasVariables ? config.settingNames() : [])
+    if (name.startsWith('config.providers')) properties.set(name, config.settingText(name) ?? '');
   const login = settings.clientLoginModule();
   if (login === null) return properties;
   const options = [...login.options].map(([name, value]) => `${quoteJaas(name)}=${quoteJaas(value)}`);
