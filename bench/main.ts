@@ -74,7 +74,6 @@ for (const bench of selected) {
       report,
     );
 }
-baseline?.remove();
 if (profileDirectory !== null) {
   const { topFunctions, topSymbols } = await import('./profiling.ts');
   console.log(topFunctions(profileDirectory, 40).join('\n'));

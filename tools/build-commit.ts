@@ -1,9 +1,9 @@
 /** Builds an earlier commit of this project with the same commands that a user would run. */
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
+import { CACHE_DIRECTORY } from '../test/harness/environment.ts';
 
 const ROOT = join(import.meta.dirname, '..');
 /** Buffer limit for the output of `git archive`. The tree is only a few megabytes. */
@@ -15,13 +15,10 @@ export interface BuiltCommit {
   readonly commit: string;
   /** Root of the checkout, which is not a git repository. */
   readonly directory: string;
-  /** Deletes the checkout. Also called on process exit. */
-  remove(): void;
 }
 
 /**
- * Extracts a commit into a temporary directory and runs `npm ci` and `npm run build`, which takes about a
- * minute.
+ * Extracts a commit into the cache and runs `npm ci` and `npm run build`, unless it is already there.
  * @param revision any git revision
  * @throws Error if the commit does not exist or fails to build
  */
@@ -30,11 +27,20 @@ export function buildCommit(revision: string): BuiltCommit {
     cwd: ROOT,
     encoding: 'utf8',
   }).trim();
-  const parent = mkdtempSync(join(tmpdir(), 'odradek-commit-'));
-  const remove = () => rmSync(parent, { recursive: true, force: true, maxRetries: 3 });
-  process.once('exit', remove);
-  const directory = join(parent, 'odradek');
-  mkdirSync(directory);
+  const directory = join(CACHE_DIRECTORY, `commit-${commit}`);
+  if (existsSync(directory)) return { commit, directory };
+  mkdirSync(CACHE_DIRECTORY, { recursive: true });
+  const partial = mkdtempSync(`${directory}.`);
+  try {
+    build(commit, partial);
+    if (!existsSync(directory)) renameSync(partial, directory);
+  } finally {
+    rmSync(partial, { recursive: true, force: true, maxRetries: 3 });
+  }
+  return { commit, directory };
+}
+
+function build(commit: string, directory: string): void {
   const tree = execFileSync('git', ['archive', '--format=tar', commit], {
     cwd: ROOT,
     maxBuffer: MAX_ARCHIVE_BYTES,
@@ -45,5 +51,4 @@ export function buildCommit(revision: string): BuiltCommit {
     ['run', 'build', '--silent'],
   ])
     execFileSync('npm', args, { cwd: directory, stdio: ['ignore', process.stderr, process.stderr] });
-  return { commit, directory, remove };
 }

@@ -1,9 +1,13 @@
 import { accessSync, constants } from 'node:fs';
+import { homedir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import process from 'node:process';
 import type { TestContext } from 'node:test';
 
 export const ROOT_DIRECTORY = join(import.meta.dirname, '..', '..');
+
+/** Holds downloads and builds that do not depend on the working tree. */
+export const CACHE_DIRECTORY = process.env['ODRADEK_CACHE'] ?? join(homedir(), '.cache', 'odradek');
 
 /** In CI, a missing third-party tool fails the test instead of skipping it. */
 export const IN_CI = process.env['CI'] === 'true' || process.env['CI'] === '1';

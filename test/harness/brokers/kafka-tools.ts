@@ -1,10 +1,9 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import type { TestContext } from 'node:test';
-import { findTool, IN_CI, ROOT_DIRECTORY, skipOrFail, toolOrSkip } from '../environment.ts';
+import { CACHE_DIRECTORY, findTool, IN_CI, ROOT_DIRECTORY, skipOrFail, toolOrSkip } from '../environment.ts';
 import { type RunOptions, type RunResult, run } from '../run.ts';
 
 const JAVA_DIRECTORY = join(ROOT_DIRECTORY, 'test', 'java');
@@ -127,8 +126,7 @@ async function provideJars(pomName: string, version: KafkaVersion): Promise<stri
   const pom = join(JAVA_DIRECTORY, pomName);
   const content = readFileSync(pom);
   const digest = createHash('sha256').update(content).digest('hex').slice(0, 8);
-  const cache = process.env['ODRADEK_CACHE'] ?? join(homedir(), '.cache', 'odradek');
-  const directory = join(cache, `kafka-${version}-${digest}`);
+  const directory = join(CACHE_DIRECTORY, `kafka-${version}-${digest}`);
   if (existsSync(directory)) return directory;
 
   const maven = findTool('mvn');

@@ -1,17 +1,14 @@
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
-import process from 'node:process';
-import { findTool } from '../environment.ts';
+import { CACHE_DIRECTORY, findTool } from '../environment.ts';
 import { run } from '../run.ts';
 
 const VERSION = '2.16.1';
 
 /** Returns a Python interpreter that has confluent-kafka. It is cached outside the repository. */
 export async function provideConfluentPython(): Promise<string> {
-  const cache = process.env['ODRADEK_CACHE'] ?? join(homedir(), '.cache', 'odradek');
-  const directory = join(cache, `confluent-kafka-${VERSION}`);
+  const directory = join(CACHE_DIRECTORY, `confluent-kafka-${VERSION}`);
   const python = join(directory, 'venv', 'bin', 'python');
   if (existsSync(join(directory, '.complete'))) return python;
   const systemPython = findTool('python3');

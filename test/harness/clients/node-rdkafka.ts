@@ -4,10 +4,8 @@
  */
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
-import process from 'node:process';
-import { findTool } from '../environment.ts';
+import { CACHE_DIRECTORY, findTool } from '../environment.ts';
 import { run } from '../run.ts';
 
 const VERSION = '3.6.1';
@@ -18,8 +16,7 @@ export async function provideNodeRdkafka(): Promise<{ readonly node: string; rea
   const npm = findTool('npm');
   assert.ok(npm !== null, 'npm is not installed');
   const node = join(dirname(npm), 'node');
-  const cache = process.env['ODRADEK_CACHE'] ?? join(homedir(), '.cache', 'odradek');
-  const directory = join(cache, `node-rdkafka-${VERSION}`);
+  const directory = join(CACHE_DIRECTORY, `node-rdkafka-${VERSION}`);
   if (existsSync(join(directory, '.complete'))) return { node, directory };
   mkdirSync(directory, { recursive: true });
   // npm 11 and later run a dependency's build scripts only if they are explicitly allowed.

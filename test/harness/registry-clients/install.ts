@@ -10,10 +10,8 @@ import {
   readFileSync,
   writeFileSync,
 } from 'node:fs';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
-import process from 'node:process';
-import { findTool } from '../environment.ts';
+import { CACHE_DIRECTORY, findTool } from '../environment.ts';
 import { run } from '../run.ts';
 
 const PYTHON_PACKAGES = [
@@ -57,15 +55,14 @@ async function cached(
   install: (directory: string) => Promise<void>,
 ): Promise<string> {
   const digest = createHash('sha256').update(inputs.join('\n')).digest('hex').slice(0, 8);
-  const cache = process.env['ODRADEK_CACHE'] ?? join(homedir(), '.cache', 'odradek');
   const prefix = `registry-client-${name}-${digest}-`;
-  mkdirSync(cache, { recursive: true });
-  const complete = readdirSync(cache).find(
-    (entry) => entry.startsWith(prefix) && existsSync(join(cache, entry, '.complete')),
+  mkdirSync(CACHE_DIRECTORY, { recursive: true });
+  const complete = readdirSync(CACHE_DIRECTORY).find(
+    (entry) => entry.startsWith(prefix) && existsSync(join(CACHE_DIRECTORY, entry, '.complete')),
   );
-  if (complete !== undefined) return join(cache, complete);
+  if (complete !== undefined) return join(CACHE_DIRECTORY, complete);
   // Test files run concurrently, so each installation gets its own directory.
-  const directory = mkdtempSync(join(cache, prefix));
+  const directory = mkdtempSync(join(CACHE_DIRECTORY, prefix));
   await install(directory);
   writeFileSync(join(directory, '.complete'), '');
   return directory;

@@ -7,11 +7,10 @@ import {
   stringDeserializers,
 } from '@platformatic/kafka';
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
-import process from 'node:process';
 import { Kafka, logLevel, type SASLOptions } from 'kafkajs';
 import '../clients/kafkajs-stop.ts';
+import { CACHE_DIRECTORY } from '../environment.ts';
 import { provideFranzGo } from './franz-go-build.ts';
 import type { KafkaTools } from '../brokers/kafka-tools.ts';
 import { run, type RunOptions, type RunResult } from '../run.ts';
@@ -139,8 +138,7 @@ export async function kcatClient(program: string): Promise<AuthClient> {
  * installed it.
  */
 export function confluentClient(): AuthClient | null {
-  const cache = process.env['ODRADEK_CACHE'] ?? join(homedir(), '.cache', 'odradek');
-  const [found] = globSync(join(cache, 'confluent-kafka-*', '.complete'))
+  const [found] = globSync(join(CACHE_DIRECTORY, 'confluent-kafka-*', '.complete'))
     .sort()
     .reverse();
   if (found === undefined) return null;

@@ -1,9 +1,8 @@
 import { createHash } from 'node:crypto';
 import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { findTool } from '../environment.ts';
+import { CACHE_DIRECTORY, findTool } from '../environment.ts';
 import { run } from '../run.ts';
 
 const SOURCE = join(import.meta.dirname, '../franz-go');
@@ -19,8 +18,7 @@ const BUILD_TIMEOUT_MS = 300_000;
 export async function provideFranzGo(allowBuild: boolean): Promise<{ program: string } | { reason: string }> {
   const digest = createHash('sha256');
   for (const file of FILES) digest.update(readFileSync(join(SOURCE, file)));
-  const cache = process.env['ODRADEK_CACHE'] ?? join(homedir(), '.cache', 'odradek');
-  const directory = join(cache, `franz-go-${digest.digest('hex').slice(0, 8)}`);
+  const directory = join(CACHE_DIRECTORY, `franz-go-${digest.digest('hex').slice(0, 8)}`);
   const program = join(directory, 'client');
   if (existsSync(program)) return { program };
   const go = findTool('go');
