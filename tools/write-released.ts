@@ -1,23 +1,21 @@
 /**
  * Builds the release that defines a data format and uses it to write `testdata/released/format-N/`.
  *
- * Usage: node tools/write-released.ts 2
+ * Usage: node tools/write-released.ts 3
  *
  * First add the format and its commit to `testdata/released/formats.json`. Copy programs written against that
  * release, including its examples, into `programs/` manually. The fixtures of a format must never change
  * afterwards. `ODRADEK_CHECKOUT` can point to an existing build of the commit.
  */
-import { join } from 'node:path';
 import process from 'node:process';
 import { temporaryDirectory } from '../test/harness/temporary.ts';
 import { writeCluster } from '../test/released/write-cluster.ts';
-import { FORMATS, writeFixture, archiveDirectories } from '../test/released/fixtures.ts';
-import { STEPS, STEP_BROKER_SETTINGS, runSteps } from '../test/released/command-steps.ts';
+import { type Archive, FORMATS, writeFixture, archiveDirectories } from '../test/released/fixtures.ts';
+import { STEPS, runSteps } from '../test/released/command-steps.ts';
+import { writeServices } from '../test/released/services-content.ts';
 import { readSurface } from '../test/released/surface.ts';
-import { prepareBroker, type ExitMode, writeDirectories } from '../test/released/write-directories.ts';
+import { writeDirectories } from '../test/released/write-directories.ts';
 import { buildCommit } from './build-commit.ts';
-
-const EXIT_MODES: readonly ExitMode[] = ['stopped', 'killed'];
 
 const release = FORMATS.find(({ format }) => String(format) === process.argv[2]);
 if (release === undefined) {
@@ -27,25 +25,17 @@ if (release === undefined) {
 console.log(`building ${release.commit}`);
 const checkout = process.env['ODRADEK_CHECKOUT'] ?? buildCommit(release.commit).directory;
 writeFixture(release.format, 'surface.json', await readSurface(checkout));
-await saveCommands(release.format, checkout);
-for (const exitMode of EXIT_MODES) {
-  console.log(`writing the data directories of a ${exitMode} broker`);
+writeFixture(release.format, 'commands.json', await runSteps(STEPS, checkout));
+const writers: readonly [Archive, (root: string) => Promise<unknown>][] = [
+  ['services', (root) => writeServices(checkout, root)],
+  ['stopped', (root) => writeDirectories(checkout, root, 'stopped')],
+  ['killed', (root) => writeDirectories(checkout, root, 'killed')],
+  ['cluster', (root) => writeCluster(checkout, root)],
+];
+for (const [archive, write] of writers) {
+  console.log(`writing the archive "${archive}"`);
   const { path, remove } = temporaryDirectory('released');
-  archiveDirectories(release.format, exitMode, path, await writeDirectories(checkout, path, exitMode));
+  archiveDirectories(release.format, archive, path, await write(path));
   remove();
 }
-console.log('writing the data directories of a cluster');
-const root = temporaryDirectory('released');
-archiveDirectories(release.format, 'cluster', root.path, await writeCluster(checkout, root.path));
-root.remove();
 process.exit(0);
-
-async function saveCommands(format: number, checkout: string): Promise<void> {
-  const { path, remove } = temporaryDirectory('released');
-  const broker = await prepareBroker(checkout, join(path, 'data'), STEP_BROKER_SETTINGS);
-  await broker.start();
-  const target = { bootstrap: broker.bootstrap, directory: path };
-  writeFixture(format, 'commands.json', await runSteps(STEPS, checkout, target));
-  await broker.stop();
-  remove();
-}

@@ -6,6 +6,9 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { run } from '../harness/run.ts';
+import { temporaryDirectory } from '../harness/temporary.ts';
+import { prepareGatewayBroker } from './gateway-broker.ts';
+import { prepareBroker } from './write-directories.ts';
 
 /** A command line to run. */
 export interface Step {
@@ -28,6 +31,9 @@ export interface StepResult extends Step {
 const FILES: Readonly<Record<string, string>> = {
   'lines.txt': 'from a file\nin two lines\n',
   'offsets.csv': 't,0,1\nt,1,0\n',
+  'plan.json': '{"version":1,"partitions":[{"topic":"s","partition":0,"replicas":[1]}]}',
+  'money.proto': 'syntax = "proto3"; message Money { int32 cents = 1; }',
+  'payment.proto': 'syntax = "proto3"; import "money.proto"; message Payment { Money amount = 1; }',
   'password.txt': 'secret\n',
   'client.properties': 'security.protocol=PLAINTEXT\n',
   'server.properties': [
@@ -42,14 +48,15 @@ const FILES: Readonly<Record<string, string>> = {
 
 /** JSON keys whose values vary between runs or are human-readable text. Only their type is compared. */
 const VOLATILE =
-  /^(error|topicId|clusterId|timestampMs|memberId|host|address|coordinator|epoch|leaderEpoch|port|path|directoryId|\w+(Time|time|Timestamp|Fetch|CaughtUp)Ms|totalBytes|usableBytes)$/;
+  /^(error|findings|topicId|clusterId|timestampMs|memberId|host|address|coordinator|epoch|leaderEpoch|port|path|directoryId|\w+(Time|time|Timestamp|Fetch|CaughtUp)Ms|totalBytes|usableBytes)$/;
 const TIMEOUT_MS = 60_000;
 /** Commands that do not connect to a broker. */
-const OFFLINE = /^(start|format|random-uuid|certificates|profile|completion)\b/;
+const OFFLINE = /^(start|format|random-uuid|certificates|profile|completion|schemas)\b/;
+const USES_REGISTRY = /^(schemas |produce .*-schema|consume .*--decode)/;
 const UUID = 'q1Sh-9_ISia_zwGINzRvyQ';
 
 /** Settings of the broker that the steps run against. */
-export const STEP_BROKER_SETTINGS = {
+const STEP_BROKER_SETTINGS = {
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'super.users': 'User:ANONYMOUS',
 };
@@ -196,38 +203,92 @@ export const STEPS: readonly Step[] = [
   { line: 'profile delete local' },
   { line: 'start --check --nodes 3 --racks a,b' },
   { line: 'start --check --secure' },
+  { line: 'topics list -X security.protocol=PLAINTEXT --json' },
+  { line: 'topics create s -p 1 --json' },
+  { line: 'topics reassign --from-file plan.json --dry-run --json' },
+  { line: 'topics reassign --remove-throttle --json' },
+  { line: 'cluster health --json' },
+  { line: 'cluster rebalance --throttle 1000000 --dry-run --no-wait --yes --json' },
+  { line: 'cluster decommission 1 --throttle 1000000 --dry-run --no-wait --yes' },
+  { line: 'cluster unregister-controller 1' },
+  { line: 'acls add topic s --user anna --operation read --allow --dry-run --json' },
+  { line: 'acls list --allow --json' },
+  { line: 'acls remove topic app- --prefixed --user anna --allow --dry-run --json' },
+  { line: 'schemas register money money.proto --json' },
+  {
+    line: 'schemas register s-value payment.proto --type protobuf -r money.proto=money:1 --normalize --json',
+  },
+  {
+    line: 'schemas check s-value payment.proto --type protobuf -r money.proto=money:1 --normalize --against 1 --json',
+  },
+  { line: 'schemas mode old --set import --force --json' },
+  { line: 'schemas register old money.proto --id 1 --schema-version 3 --json' },
+  { line: 'schemas mode old --reset --json' },
+  { line: 'schemas compatibility old --set full --json' },
+  { line: 'schemas compatibility old --reset --json' },
+  { line: 'schemas delete old --yes --json' },
+  { line: 'schemas list --prefix o --deleted --json' },
+  { line: 'schemas versions old --deleted --json' },
+  { line: 'schemas describe old 3 --deleted --json' },
+  { line: 'schemas get old 3 --deleted --json' },
+  { line: 'schemas get --id 2 --json' },
+  { line: 'schemas delete old --permanent --yes --json' },
+  {
+    line: 'produce s -K = --schema --schema-message Payment --key-schema-file money.proto --key-schema-message Money',
+    input: '{"cents":1}={"amount":{"cents":2}}\n',
+  },
+  {
+    line: 'produce s -K = --schema-subject money --schema-version 1 --key-schema',
+    input: '{"cents":3}={"cents":4}\n',
+  },
+  {
+    line: 'produce s -K = --schema-id 1 --key-schema-subject money --key-schema-version 1',
+    input: '{"cents":5}={"cents":6}\n',
+  },
+  { line: 'produce w2 -K = --schema-file money.proto --key-schema-id 1', input: '{"cents":7}={"cents":8}\n' },
+  { line: 'consume s --from-beginning --decode --json' },
+  { line: 'consume s --decode-only value' },
+  { line: 'groups reset-offsets q --type share --topic s --to-earliest --execute --json' },
+  { line: 'consume s --share-group q --release -n 1 --format %o\\n' },
+  { line: 'consume s --share-group q --reject -n 3 --idle-timeout 30s --format %o\\n' },
+  { line: 'groups describe q --offsets --json' },
+  { line: 'start --check --console --console-port 8181 --schema-registry --schema-registry-port 8182' },
+  // The keystore does not exist, which ends the command after its options have been accepted.
+  {
+    line: 'console --host 127.0.0.1 -p 0 --read-only --path-prefix /k --allowed-hosts a --tls-keystore none.p12 --schema-registry --schema-registry-port 0 --schema-registry-topic r',
+  },
 ];
 
-/**
- * Runs the steps with a checkout's CLI against a broker that has no topics.
- * @param directory an empty working directory
- */
-export async function runSteps(
-  steps: readonly Step[],
-  checkout: string,
-  { bootstrap, directory }: { readonly bootstrap: string; readonly directory: string },
-): Promise<StepResult[]> {
-  for (const [name, content] of Object.entries(FILES)) writeFileSync(join(directory, name), content);
-  const results: StepResult[] = [];
-  for (const { line, input } of steps) {
-    const commandWords = line.split(' ').map((word) => word.replaceAll('~', ' '));
-    const connection = OFFLINE.test(line) ? [] : ['--bootstrap-server', bootstrap];
-    const args = [join(checkout, 'dist/odradek.mjs'), ...commandWords, ...connection];
-    const { code, stdout } = await run(process.execPath, args, {
-      timeoutMs: TIMEOUT_MS,
-      cwd: directory,
-      env: { HOME: directory, XDG_CONFIG_HOME: directory },
-      expectCodes: 'any',
-      ...(input === undefined ? {} : { input }),
-    });
-    results.push({
-      line,
-      ...(input === undefined ? {} : { input }),
-      code,
-      output: outputOf(commandWords, stdout),
-    });
+/** Runs the steps with a checkout's CLI against a new broker of that checkout. */
+export async function runSteps(steps: readonly Step[], checkout: string): Promise<StepResult[]> {
+  const { path, remove } = temporaryDirectory('commands');
+  for (const [name, content] of Object.entries(FILES)) writeFileSync(join(path, name), content);
+  const broker = await prepareBroker(checkout, join(path, 'data'), STEP_BROKER_SETTINGS);
+  // The registry has its own broker, so that its topic and producer ID do not appear in the output.
+  const registry = await prepareGatewayBroker(checkout, join(path, 'registry'), {});
+  try {
+    await Promise.all([broker.start(), registry.start()]);
+    const results: StepResult[] = [];
+    for (const { line, input } of steps) {
+      const commandWords = line.split(' ').map((word) => word.replaceAll('~', ' '));
+      const args = [join(checkout, 'dist/odradek.mjs'), ...commandWords];
+      if (!OFFLINE.test(line)) args.push('--bootstrap-server', broker.bootstrap);
+      if (USES_REGISTRY.test(line)) args.push('--schema-registry-url', registry.registryUrl);
+      const stdin = input === undefined ? {} : { input };
+      const { code, stdout } = await run(process.execPath, args, {
+        timeoutMs: TIMEOUT_MS,
+        cwd: path,
+        env: { HOME: path, XDG_CONFIG_HOME: path },
+        expectCodes: 'any',
+        ...stdin,
+      });
+      results.push({ line, ...stdin, code, output: outputOf(commandWords, stdout) });
+    }
+    return results;
+  } finally {
+    await Promise.all([broker.dispose(), registry.broker.dispose()]);
+    remove();
   }
-  return results;
 }
 
 function outputOf(commandWords: readonly string[], stdout: string): unknown {
@@ -260,7 +321,9 @@ function maskVolatile(value: unknown): unknown {
   return Object.fromEntries(
     Object.entries(value).map(([name, member]) => [
       name,
-      VOLATILE.test(name) ? typeof member : maskVolatile(member),
+      VOLATILE.test(name) || (name === 'assignmentEpoch' && member !== null)
+        ? typeof member
+        : maskVolatile(member),
     ]),
   );
 }

@@ -12,15 +12,14 @@ import { withClient } from '../harness/brokers/metadata-fixtures.ts';
 import { freePort, temporaryDirectory } from '../harness/temporary.ts';
 import { FORMATS, readFixture } from './fixtures.ts';
 import { findIncompatibilities } from './incompatibilities.ts';
-import { type StepResult, STEP_BROKER_SETTINGS, runSteps } from './command-steps.ts';
+import { type StepResult, runSteps } from './command-steps.ts';
 import type { Surface } from './surface.ts';
-import { prepareBroker } from './write-directories.ts';
 
 /** Set ODRADEK_CHECKOUT to validate this test against a released build. */
 const CHECKOUT = process.env['ODRADEK_CHECKOUT'] ?? ROOT_DIRECTORY;
 /** Options shared by many commands need not be exercised with each one. */
 const SHARED_OPTIONS =
-  /^--(help|version|bootstrap-server|bootstrap-controller|profile|command-config|timeout|json)$/;
+  /^--(help|version|bootstrap-server|bootstrap-controller|profile|command-config|property|schema-registry-url|timeout|json)$/;
 const CLUSTER_ID = 'promise-promise-promis';
 
 /** Broker command lines. `FILE`, `DATA`, `PORT`, `ADMIN` and `CLUSTER` are placeholders. */
@@ -30,17 +29,9 @@ const START_COMMANDS = {
   long: 'start -c FILE --data-dir DATA --format --port PORT --log-level warn',
 } as const;
 
-test('command output is compatible with every released version', async (t) => {
-  const directory = temporaryDirectory('commands');
-  const broker = await prepareBroker(CHECKOUT, join(directory.path, 'data'), STEP_BROKER_SETTINGS);
-  t.after(async () => {
-    await broker.dispose();
-    directory.remove();
-  });
-  await broker.start();
+test('command output is compatible with every released version', async () => {
   const recordings = FORMATS.map(({ format }) => readFixture<StepResult[]>(format, 'commands.json'));
-  const setup = { bootstrap: broker.bootstrap, directory: directory.path };
-  const current = await runSteps(recordings.at(-1) ?? [], CHECKOUT, setup);
+  const current = await runSteps(recordings.at(-1) ?? [], CHECKOUT);
   for (const released of recordings)
     assert.deepEqual(
       released.flatMap((step, i) => findIncompatibilities(step, current[i], step.line)),

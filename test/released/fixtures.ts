@@ -12,9 +12,10 @@ const MAX_UNPACKED_BYTES = 256 * 1024 * 1024;
 const WINDOW_BITS = 24;
 
 /**
- * Identifies an archive: the data of a single node that was stopped or killed, or of a three-node cluster.
+ * Identifies an archive: the data of a single node that was stopped or killed, of a three-node cluster, or
+ * of a node with share groups, streams groups and schemas.
  */
-export type Archive = ExitMode | 'cluster';
+export type Archive = ExitMode | 'cluster' | 'services';
 
 /** The released version that represents an on-disk format. */
 export interface ReleasedFormat {

@@ -1,5 +1,5 @@
 // Tests that nothing offered by a released version is removed: exports, commands, options, settings and their
-// defaults, API versions and metrics.
+// defaults, API versions, metrics and HTTP routes.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ROOT_DIRECTORY } from '../harness/environment.ts';

@@ -1,5 +1,5 @@
 /**
- * Inventories the public surface of a build: exports, commands and their options, settings, APIs and metrics.
+ * Inventories the public surface of a build: exports, commands, options, settings, APIs, metrics and routes.
  */
 import { join } from 'node:path';
 import process from 'node:process';
@@ -15,6 +15,8 @@ import type { TestClient } from '../broker/helpers/test-client.ts';
 import { withClient } from '../harness/brokers/metadata-fixtures.ts';
 import { run } from '../harness/run.ts';
 import { freePort, temporaryDirectory } from '../harness/temporary.ts';
+import { prepareGatewayBroker } from './gateway-broker.ts';
+import { readRoutes, type RouteSurface } from './routes.ts';
 import { prepareBroker } from './write-directories.ts';
 
 type Table<T> = Readonly<Record<string, T>>;
@@ -41,6 +43,8 @@ export interface Surface {
   readonly apis: Table<readonly [number, number]>;
   /** Metric types by metric name. */
   readonly metrics: Table<string>;
+  /** The HTTP API, by method and path. Formats 1 and 2 have none. */
+  readonly routes?: Table<RouteSurface>;
 }
 
 const HELP_TIMEOUT_MS = 30_000;
@@ -61,10 +65,22 @@ export async function readSurface(checkout: string): Promise<Surface> {
       settings: await settingsOf(client),
       apis: await apisOf(client),
       metrics: await metricsOf(adminPort),
+      routes: await routesOf(checkout, join(directory.path, 'gateway')),
     }));
   } finally {
     await broker.dispose();
     directory.remove();
+  }
+}
+
+/** Uses a second broker, so that the first has the default settings. */
+async function routesOf(checkout: string, root: string): Promise<Table<RouteSurface>> {
+  const { broker, consoleUrl, start } = await prepareGatewayBroker(checkout, root, {});
+  try {
+    await start();
+    return await readRoutes(consoleUrl);
+  } finally {
+    await broker.dispose();
   }
 }
 

@@ -103,10 +103,10 @@ function chaosRuns(seedArgs: readonly string[]): Stage[] {
       name: 'upgrade-eceb4b5',
       args: ['test/chaos/main.ts', ...seedArgs, '--from', 'eceb4b5', '--replicas', '1', '--minutes', '2'],
     },
-    {
-      name: 'upgrade-9546be5',
-      args: ['test/chaos/main.ts', ...seedArgs, '--from', '9546be5', '--minutes', '2'],
-    },
+    ...['9546be5', 'd9c3d0b7'].map((commit) => ({
+      name: `upgrade-${commit}`,
+      args: ['test/chaos/main.ts', ...seedArgs, '--from', commit, '--minutes', '2'],
+    })),
     { name: 'scale', args: ['test/scale/main.ts'] },
     { name: 'chaos-combined', args: ['test/chaos/main.ts', ...seedArgs, '--minutes=15', '--sasl'] },
     {

@@ -11,15 +11,13 @@ import { ROOT_DIRECTORY } from '../../harness/environment.ts';
 import { temporaryDirectory } from '../../harness/temporary.ts';
 import { eventually, retryUntilPasses } from '../../harness/wait.ts';
 import { errorsIn } from '../../requests/schema-values.ts';
+import { park, PARKED, resume } from '../../share/parked-group.ts';
 import { QUEUE, QueueCluster, WAIT } from '../../share/queue-cluster.ts';
 import { AlterShareGroupOffsets, ShareGroupDescribe } from '../../share/share-apis.ts';
 import { ShareSessionClient } from '../../share/share-member.ts';
 import { javaWorkers, ShareWorkers } from '../../share/share-workers.ts';
 
 const HEAP_MEGABYTES = 400;
-const PATIENT = { maxWaitMs: 20_000 };
-/** Has four batches of five records. */
-const PARKED = 'parked';
 const WORDS = ['a', 'b', 'c', 'd', 'e', 'f'];
 
 async function openSession(queue: QueueCluster, groupId: string): Promise<ShareSessionClient> {
@@ -28,37 +26,15 @@ async function openSession(queue: QueueCluster, groupId: string): Promise<ShareS
   return new ShareSessionClient(client, { groupId, memberId: 'member', topicId });
 }
 
-/**
- * Leaves a group with its start inside a batch, completed ranges in the window, and different delivery
- * counts.
- */
-async function park(queue: QueueCluster, groupId: string): Promise<void> {
+async function parkGroup(queue: QueueCluster, groupId: string): Promise<void> {
   const topics = [{ topicName: PARKED, partitions: [{ partitionIndex: 0, startOffset: 0 }] }];
   const altered = await queue.callCoordinator(AlterShareGroupOffsets, 0, { groupId, topics });
   assert.deepEqual(errorsIn(altered), [], groupId);
-  const session = await openSession(queue, groupId);
-  assert.equal(await session.fetch({ ...PATIENT, maxRecords: 15 }), '0-14', groupId);
-  assert.equal(
-    await session.acknowledge('accept 0-2, release 3-4, accept 5-7, reject 8, accept 10-14'),
-    'NONE',
-  );
-  assert.equal(await session.fetch({ ...PATIENT, maxRecords: 1, shareAcquireMode: 1 }), '3#2');
-  assert.equal(await session.acknowledge('release 3, release 9'), 'NONE');
-  assert.equal(await session.close(), 'NONE');
+  await park(await openSession(queue, groupId));
 }
 
-/** Checks that a group is as `park` has left it, and completes it. */
-async function resume(queue: QueueCluster, groupId: string): Promise<void> {
-  const session = await openSession(queue, groupId);
-  const deliveries: string[] = [];
-  while (!deliveries.at(-1)?.endsWith('19')) {
-    const fetched = await session.fetch(PATIENT);
-    assert.match(fetched, /^\d/, `${groupId} after ${deliveries.join(' ')}`);
-    deliveries.push(fetched);
-  }
-  assert.equal(deliveries.join(' '), '3#3 4#2 9#2 15-19', groupId);
-  assert.equal(await session.acknowledge('accept 3-4, accept 9, accept 15-19'), 'NONE');
-  assert.equal(await session.close(), 'NONE');
+async function resumeGroup(queue: QueueCluster, groupId: string): Promise<void> {
+  await resume(await openSession(queue, groupId));
   assert.equal((await queue.offsets(groupId))[0]?.lag, 0, groupId);
 }
 
@@ -128,10 +104,10 @@ test('a rolling migration from Apache Kafka 4.4.0 and back preserves share group
     return groups;
   });
 
-  await park(queue, 'round trip');
+  await parkGroup(queue, 'round trip');
   for (const program of [ODRADEK_NODE, kafka]) {
     // One group is resumed after each node, so that every mix of implementations loads stored state.
-    for (const { id } of queue.cluster.nodes) await park(queue, `${program.name} ${id}`);
+    for (const { id } of queue.cluster.nodes) await parkGroup(queue, `${program.name} ${id}`);
     for (const node of queue.cluster.nodes) {
       await node.process.stop();
       node.changeProgram(program);
@@ -142,10 +118,10 @@ test('a rolling migration from Apache Kafka 4.4.0 and back preserves share group
       await retryUntilPasses(async () => assert.deepEqual(await describe(), membership));
       const groupId = `${program.name} ${node.id}`;
       await retryUntilPasses(async () => assert.equal((await queue.offsets(groupId))[0]?.lag, 8, groupId));
-      await resume(queue, groupId);
+      await resumeGroup(queue, groupId);
     }
   }
-  await resume(queue, 'round trip');
+  await resumeGroup(queue, 'round trip');
   await queue.finish([workers]);
   t.diagnostic(workers.summary);
 });
