@@ -4,6 +4,7 @@ import type { Clock } from '../../io/clock.ts';
 import type { Network } from '../../io/network.ts';
 import type { SecurityPorts } from '../../io/secrets.ts';
 import type { ControllerChannel } from '../../metadata/channel/controller-channel.ts';
+import type { Finding } from '../../protocol/extensions/node-findings.ts';
 import type { Counters } from '../../server/counters.ts';
 import type { FetchSessionCache } from './records/fetch-session.ts';
 import type { ReadReplicaSelector } from './records/read-replica-selector.ts';
@@ -46,6 +47,8 @@ export interface Services {
   readonly quotas: Quotas;
   /** Quota for follower fetches of throttled replicas. */
   readonly replicationQuota: ReplicationQuota;
+  /** Returns this broker's current health problems. */
+  readonly findings: () => readonly Finding[];
   readonly counters: Counters;
   readonly logger: Logger;
 }

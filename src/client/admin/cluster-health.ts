@@ -1,5 +1,11 @@
 /** The health checks behind `odradek cluster health` and the console's overview. */
 import { formatBytes, pluralize } from '../../base/units.ts';
+import {
+  type Finding,
+  NodeFindingsRequest,
+  NodeFindingsResponse,
+} from '../../protocol/extensions/node-findings.ts';
+import { defineCall } from '../apis.ts';
 import { ClientError } from '../client-error.ts';
 import { formatSomePartitions } from '../format-partitions.ts';
 import type { TopicInfo } from '../metadata-cache.ts';
@@ -17,15 +23,7 @@ import { describeQuorum, isSilent, type QuorumDescription } from './quorum-admin
 
 const MIN_FREE_DISK_SHARE = 0.05;
 const MAX_TOPICS_PER_REQUEST = 1_000;
-
-export interface Finding {
-  /** A warning does not make the cluster unhealthy. */
-  readonly severity: 'error' | 'warning';
-  /** Stable, for scripts. */
-  readonly code: string;
-  readonly message: string;
-  readonly action: string;
-}
+const NODE_FINDINGS = defineCall(NodeFindingsRequest, NodeFindingsResponse);
 
 /** Supplies the descriptions that the checks read, so that a caller can share them with other work. */
 export interface HealthSource {
@@ -117,13 +115,31 @@ async function checkBroker(
     const action = `Start it, or run "odradek cluster decommission ${nodeId}" if it is permanently lost.`;
     return [{ severity: 'error', code: 'broker_fenced', message: `${name} is fenced.`, action }];
   }
-  return await checkLogDirs(source, nodeId).catch(
-    asFinding(
-      'broker_unreachable',
-      `${name} does not respond`,
-      'Check the process and its advertised.listeners.',
-    ),
+  const onError = asFinding(
+    'broker_unreachable',
+    `${name} does not respond`,
+    'Check the process and its advertised.listeners.',
   );
+  const findings: Finding[] = [];
+  try {
+    // In this order, because describing the directories may wait for a disk.
+    findings.push(...(await describeFindings(source.admin, nodeId)));
+    findings.push(...(await checkLogDirs(source, nodeId)));
+  } catch (error) {
+    findings.push(...onError(error));
+  }
+  return findings;
+}
+
+/** Returns the problems that a broker reports about itself. Apache Kafka reports none. */
+async function describeFindings(admin: Admin, broker: number): Promise<Finding[]> {
+  const { findings } = await admin.request(NODE_FINDINGS, () => ({ topics: [], findingsOnly: true }), broker);
+  return findings.map(({ severity, code, message, action }) => ({
+    severity: severity === 'error' ? 'error' : 'warning',
+    code,
+    message,
+    action,
+  }));
 }
 
 async function checkLogDirs(source: HealthSource, broker: number): Promise<Finding[]> {

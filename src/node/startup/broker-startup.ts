@@ -4,6 +4,7 @@ import type { LogDirectory } from '../../log/directory/log-directory.ts';
 import type { LogManager } from '../../log/log-manager.ts';
 import { RequestServer } from '../../server/request-server.ts';
 import { unlessAborted } from './startup-abort.ts';
+import { nodeFindings } from '../findings/node-findings.ts';
 import type { NodeContext } from '../node-context.ts';
 import type { NodeParts } from '../node-parts.ts';
 import type { QuorumMember } from '../quorum-member.ts';
@@ -119,6 +120,7 @@ export class BrokerStartup {
     });
     this.#parts.server = server;
     this.#parts.apis = new RequestHandling(this.#context, {
+      findings: () => nodeFindings(this.#parts, this.#context),
       server,
       clusterId: this.#parts.clusterId,
       random: random.fork(),

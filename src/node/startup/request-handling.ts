@@ -27,6 +27,7 @@ export interface RequestHandlingOptions extends CoordinatorsOptions {
   readonly replicas: Replicas;
   readonly channel: ControllerChannel;
   readonly quorum: QuorumChannel;
+  readonly findings: Services['findings'];
 }
 
 /** The stateful components behind a broker's request handlers. */
@@ -111,6 +112,7 @@ function createServices(context: NodeContext, options: RequestHandlingOptions, r
     authorizer,
     quotas: createClientQuotas(config, metadataCache, clock, canActAsBroker),
     replicationQuota: options.replicas.replication.quotas.leader,
+    findings: options.findings,
     counters,
     logger,
   };

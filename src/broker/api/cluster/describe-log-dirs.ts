@@ -8,7 +8,8 @@ import type { LogDirectory } from '../../../log/directory/log-directory.ts';
 import type { LogManager } from '../../../log/log-manager.ts';
 import type { PartitionLog } from '../../../log/partition-log.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
-import {
+import { NodeFindingsRequest, NodeFindingsResponse } from '../../../protocol/extensions/node-findings.ts';
+import type {
   DescribeLogDirsRequest,
   DescribeLogDirsResponse,
 } from '../../../protocol/messages/describe-log-dirs.ts';
@@ -26,8 +27,8 @@ export function describeLogDirsApi(services: Services, logs: LogManager): ApiHan
     apiKey: ApiKey.DESCRIBE_LOG_DIRS,
     minVersion: 1,
     maxVersion: 5,
-    request: DescribeLogDirsRequest,
-    response: DescribeLogDirsResponse,
+    request: NodeFindingsRequest,
+    response: NodeFindingsResponse,
     handle(context, request) {
       const canDescribe = services.authorizer.authorize(
         context,
@@ -41,6 +42,10 @@ export function describeLogDirsApi(services: Services, logs: LogManager): ApiHan
           errorCode: ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
           results: [],
         });
+        return;
+      }
+      if (request.findingsOnly) {
+        context.respond({ throttleTimeMs: 0, results: [], findings: services.findings() });
         return;
       }
       const isRequested = requestedLogFilter(request);

@@ -1,0 +1,13 @@
+/** The problems that only a broker itself can see. `odradek cluster health` collects them from all brokers. */
+import type { Finding } from '../../protocol/extensions/node-findings.ts';
+import type { NodeContext } from '../node-context.ts';
+import type { NodeParts } from '../node-parts.ts';
+
+/** A check reads only memory, since the disk may be the problem. Its messages name the broker. */
+type Check = (parts: NodeParts, context: NodeContext) => readonly Finding[];
+
+const CHECKS: readonly Check[] = [];
+
+export function nodeFindings(parts: NodeParts, context: NodeContext): Finding[] {
+  return CHECKS.flatMap((check) => check(parts, context));
+}
