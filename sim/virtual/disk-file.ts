@@ -136,6 +136,7 @@ export class VirtualFile implements DiskFile, LeasedFile, WriteTarget {
   renameTo(path: string): void {
     this.#checkUsable(false);
     this.#disk.renameNode(this.node, this.path, path);
+    this.#lastPath = path;
   }
 
   unlink(): void {

@@ -77,6 +77,13 @@ function removalSuite(name: string, factory: DiskFactory): void {
       range.release();
     }));
 
+  test(`${name} disk: a file that a rename replaces keeps its last path`, (context) =>
+    withDisk(context, factory, {}, async (env) => {
+      const files = [await createFile(env, 'a', 1), await createFile(env, 'b', 1)];
+      for (const file of files) file.renameTo(`${env.root}/c`);
+      assert.equal(files[0]?.path, `${env.root}/c`);
+    }));
+
   test(`${name} disk: revokeLeases revokes every lease, even if each is released meanwhile`, (context) =>
     withDisk(context, factory, {}, async (env) => {
       const file = await createFile(env, 'a', 300);
