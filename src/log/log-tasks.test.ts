@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectErrors } from '../../test/harness/error-guard.ts';
 import { AssertionFailure } from '../base/assert.ts';
+import { ErrorCode } from '../base/errors.ts';
 import { DEFAULT_CLEANER_SETTINGS } from './cleaner/log-cleaner.ts';
 import type { LogConfig } from './log-config.ts';
 import type { PartitionLog } from './partition-log.ts';
@@ -94,6 +95,16 @@ for (const isClean of [true, false]) {
     assert.equal(readAll(harness.open().log('bad')).length, 4);
   });
 }
+
+test('an exception in a timestamp lookup becomes an error code', (t) => {
+  const { harness, bad, good } = open();
+  t.mock.method(bad.segments[0] as Segment, 'verifyMaxTimestamp', fail);
+  const errorCodes: ErrorCode[] = [];
+  for (const log of [bad, good]) log.offsetForTimestamp(0, (errorCode) => errorCodes.push(errorCode));
+  harness.clock.runFor(1000);
+  assert.deepEqual(errorCodes, [ErrorCode.KAFKA_STORAGE_ERROR, ErrorCode.NONE]);
+  assert.deepEqual(quarantined(harness), ['bad timestamp-lookup task']);
+});
 
 test('a failed assertion is not contained', (t) => {
   const { harness, bad } = open();

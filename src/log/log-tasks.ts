@@ -18,6 +18,8 @@ const QUARANTINE_SCOPES = {
   'producer-expiration': 'task',
   'producer-snapshot': 'task',
   'directory-check': 'task',
+  'timestamp-lookup': 'task',
+  'dead-letter': 'task',
   load: 'replica',
   // The owner is the future log.
   move: 'replica',

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { findHealthProblems, uncachedSource } from '../../src/client/admin/cluster-health.ts';
 import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 import { expectErrors } from '../harness/error-guard.ts';
+import { ShareCluster } from '../share/share-cluster.ts';
 
 test('a broker serves its other logs while one fails to load, reports it, and loads it after a restart', async (t) => {
   expectErrors(/injected/, 'replica.offline');
@@ -22,6 +24,11 @@ test('a broker serves its other logs while one fails to load, reports it, and lo
   await cluster.runFor(5000);
   assert.deepEqual(cluster.partition('bad').isr, [2, 3]);
   assert.match(await cluster.metrics(1), /^odradek_log_quarantined_tasks 1$/m);
+  const findings = await cluster.wait(findHealthProblems(uncachedSource(cluster.admin)));
+  assert.deepEqual(
+    findings.filter(({ code }) => code === 'log_task_quarantined').map(({ message }) => message),
+    ['Broker 1 has stopped the load task of bad:0 (injected).'],
+  );
   assert.equal(['/a', '/b', '/c'].filter((path) => disk.exists(`${path}/bad-0`)).length, 1);
 
   await cluster.stopNode(1);
@@ -30,4 +37,32 @@ test('a broker serves its other logs while one fails to load, reports it, and lo
   await cluster.waitUntil('the replica is in sync', () => cluster.partition('bad').isr.includes(1));
   assert.match(await cluster.metrics(1), /^odradek_log_quarantined_tasks 0$/m);
   await cluster.stop();
+});
+
+test('after an exception in a dead-letter write, the record waits for the next leader', async (t) => {
+  expectErrors(/injected/);
+  const cluster = await ShareCluster.start();
+  const { brokers } = cluster;
+  const group = {
+    'errors.deadletterqueue.topic.name': 'dlq.q',
+    'errors.deadletterqueue.copy.record.enable': 'true',
+  };
+  await brokers.createTopic('dlq.q', [[2]], { 'errors.deadletterqueue.group.enable': 'true' });
+  await cluster.createQueue('q', { group });
+  await cluster.produce('q', 1);
+  const member = await cluster.member('q');
+  assert.equal(await member.fetch(), '0');
+  t.mock.method(brokers.broker(1).partition('q', 0)?.log ?? assert.fail(), 'batchHeaders', () => {
+    throw new RangeError('injected');
+  });
+  await member.acknowledge('reject 0');
+  await brokers.runFor(5000);
+  assert.match(await brokers.metrics(1), /^odradek_log_quarantined_tasks 1$/m);
+  await brokers.stopNode(1);
+  await (await cluster.member('q')).fetch();
+  await brokers.waitUntil(
+    'the record is written',
+    () => brokers.broker(2).partition('dlq.q', 0)?.highWatermark === 1,
+  );
+  await brokers.stop();
 });

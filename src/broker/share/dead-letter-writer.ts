@@ -62,12 +62,14 @@ export class DeadLetterWriter {
   /** Handles a prefix of `letters`, and passes its end offset to `done` unless the source has been closed. */
   write(source: DeadLetterSource, letters: readonly DeadLetters[], done: (endOffset: number) => void): void {
     const { clock } = this.#options;
+    const steps = this.#writeWithRetries(source, letters);
     runStepsDeferred(
       (callback) => clock.defer(callback),
-      this.#writeWithRetries(source, letters),
+      source.replica.log?.tasks.guard('dead-letter', steps) ?? steps,
       (error, endOffset) => {
-        if (endOffset === undefined) throw error;
-        if (source.isCurrent()) done(endOffset);
+        if (error !== null) throw error;
+        // The records of a quarantined task wait for the partition's next leader.
+        if (endOffset !== undefined && source.isCurrent()) done(endOffset);
       },
     );
   }

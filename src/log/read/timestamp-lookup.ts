@@ -7,6 +7,7 @@ import { openBlock, type RecordBlock } from '../../records/reader.ts';
 import { BatchCursor } from '../../records/batch-cursor.ts';
 import type { BatchScanner } from '../segment/batch-scanner.ts';
 import type { LogEnvironment } from '../log-environment.ts';
+import type { LogTasks } from '../log-tasks.ts';
 import type { TimestampAndOffset } from './read-types.ts';
 import type { ReadContext } from './range-lookup.ts';
 import { findOffset, verifyTimeIndexEntry } from './offset-lookup.ts';
@@ -23,7 +24,7 @@ export type LookupCallback = (errorCode: ErrorCode, found: TimestampAndOffset | 
 /** A lookup tracks its progress by offset rather than position, because the log may change between steps. */
 interface Lookup {
   /** Returns null once the log is offline. */
-  readonly log: () => ReadContext | null;
+  readonly log: () => (ReadContext & { readonly tasks: LogTasks }) | null;
   readonly environment: LogEnvironment;
 }
 
@@ -43,25 +44,25 @@ const STORAGE_ERROR: LookupResult = { errorCode: ErrorCode.KAFKA_STORAGE_ERROR, 
 
 /** Finds the first record with a timestamp >= `timestampMs`. `log` returns null once the log is offline. */
 export function lookUpTimestamp(
-  log: () => ReadContext | null,
+  log: Lookup['log'],
   environment: LogEnvironment,
   timestampMs: number,
   done: LookupCallback,
 ): void {
-  run(environment, search({ log, environment }, timestampMs, 0), done);
+  run({ log, environment }, search({ log, environment }, timestampMs, 0), done);
 }
 
 /** Finds the first record with the largest timestamp. */
 export function lookUpMaxTimestamp(
-  log: () => ReadContext | null,
+  log: Lookup['log'],
   environment: LogEnvironment,
   done: LookupCallback,
 ): void {
-  run(environment, searchMax({ log, environment }), done);
+  run({ log, environment }, searchMax({ log, environment }), done);
 }
 
-function run({ clock }: LogEnvironment, steps: Steps<LookupResult>, done: LookupCallback): void {
-  runSteps(clock, steps, (error, result) => {
+function run({ log, environment }: Lookup, steps: Steps<LookupResult>, done: LookupCallback): void {
+  runSteps(environment.clock, log()?.tasks.guard('timestamp-lookup', steps) ?? steps, (error, result) => {
     if (error !== null && !(error instanceof DiskError)) throw error;
     const { errorCode, found } = result ?? STORAGE_ERROR;
     done(errorCode, found);

@@ -2,11 +2,12 @@
 import type { Finding } from '../../protocol/extensions/node-findings.ts';
 import type { NodeContext } from '../node-context.ts';
 import type { NodeParts } from '../node-parts.ts';
+import { quarantinedTaskFindings } from './quarantined-tasks.ts';
 
 /** A check reads only memory, since the disk may be the problem. Its messages name the broker. */
 type Check = (parts: NodeParts, context: NodeContext) => readonly Finding[];
 
-const CHECKS: readonly Check[] = [];
+const CHECKS: readonly Check[] = [quarantinedTaskFindings];
 
 export function nodeFindings(parts: NodeParts, context: NodeContext): Finding[] {
   return CHECKS.flatMap((check) => check(parts, context));
