@@ -1,4 +1,4 @@
-// Whatever Produce accepts, here or in Kafka, can be replicated, searched, delivered, compacted and recovered.
+// Whatever Odradek or Kafka accepts can be replicated, searched, delivered, compacted and recovered.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';

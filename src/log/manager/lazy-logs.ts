@@ -25,7 +25,7 @@ const RETRY_MS = 1000;
 
 /** A log that has been discovered but not loaded. */
 export type LazyLog = Omit<LoadRequest, 'config'> & {
-  /** Whether loading it threw an exception. Its files and checkpoint entries are kept for the next startup. */
+  /** Whether it failed to load. Its files and checkpoint entries are kept for the next startup. */
   readonly isQuarantined?: boolean;
 };
 
