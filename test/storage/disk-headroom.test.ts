@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { VirtualDisk } from '../../sim/virtual/disk.ts';
 import { ErrorCode } from '../../src/base/errors.ts';
+import { findHealthProblems, uncachedSource } from '../../src/client/admin/cluster-health.ts';
 import { produce } from '../control/requests.ts';
 import { LOG_DIR, VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 import { expectErrors } from '../harness/error-guard.ts';
@@ -42,6 +43,8 @@ test('within the headroom, produce is rejected while a transaction commits and t
   );
   assert.equal((await cluster.get(1, '/readyz')).status, 200);
   assert.match(await cluster.metrics(1), /^odradek_log_directory_full\{.*\} 1$/m);
+  const findings = await cluster.wait(findHealthProblems(uncachedSource(cluster.admin)));
+  assert.ok(findings.some(({ code }) => code === 'log_dir_full'));
   cluster.disk(1).remove('/filler');
   assert.equal(await cluster.wait(produce(client, 't')), ErrorCode.NONE);
 });

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
+import { findHealthProblems, uncachedSource } from '../../src/client/admin/cluster-health.ts';
 import { produce } from '../control/requests.ts';
 import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 import type { VirtualNode } from '../harness/cluster/virtual-node.ts';
@@ -44,6 +45,9 @@ test('a hung fsync fails readiness, then moves the leaderships of its directory 
   const response = produce(client, 'bad', -1);
   await cluster.runFor(12_000);
   assert.match((await node.http('/readyz')).body, /is not responding/);
+  const findings = await cluster.wait(findHealthProblems(uncachedSource(cluster.admin)));
+  assert.ok(findings.some(({ code }) => code === 'log_dir_stalled'));
+  assert.match(await cluster.metrics(1), /^odradek_log_directory_stalled_seconds\{.*\} 1\d$/m);
   assert.ok(node.loggedEvents('warn').includes('log_dir.stalled'));
   await cluster.waitUntil('leadership moves', () => cluster.partition('bad').leader === 2, 21_000);
   assert.notEqual(await cluster.wait(response), ErrorCode.NONE);

@@ -69,6 +69,28 @@ test('when a disk is full, writes fail and reads succeed until space is freed', 
   await fixture.checkAcknowledged(fixture.partitionIn(other));
 });
 
+test('a move between directories fails rather than use the headroom of its destination', async (t) => {
+  expectErrors('replica.move_failed');
+  let unmount: (() => void) | null = null;
+  const mount = (parent: string) => {
+    unmount = mountSmallDisk(t, join(parent, 'a'), 16);
+    return () => unmount?.();
+  };
+  const fixture = await FaultFixture.start(t, mount, {
+    'odradek.disk.headroom.bytes': String(12 * MEGABYTE),
+  });
+  if (unmount === null) return;
+  await fixture.createTopic();
+  const [small, large] = fixture.directories;
+  const [resident, moving] = [fixture.partitionIn(small), fixture.partitionIn(large)];
+  for (let i = 0; i < 6; i++) await fixture.mustProduce(moving, 'x'.repeat(1_000_000));
+  assert.equal(await fixture.moveReplica(moving, small), NONE);
+  await eventually('the copy is removed', () => fixture.lines('log_dir.space_restored').length > 0, WAIT);
+  await fixture.mustProduce(resident, 'x'.repeat(1_000_000));
+  assert.equal(fixture.partitionIn(large), moving);
+  await fixture.checkAcknowledged(moving);
+});
+
 test('a full metadata disk without a reserve rejects metadata changes until space is freed', async (t) => {
   let unmount: (() => void) | null = null;
   const fixture = await FaultFixture.start(t, (parent) => {
