@@ -131,6 +131,8 @@ function commonOptions(root) {
     plugins: [lazyModules],
     minifySyntax: true,
     minifyWhitespace: true,
+    // Node prints the whole source line of an uncaught error.
+    lineLimit: 200,
     logLevel: 'warning',
     define: { ODRADEK_VERSION: JSON.stringify(version) },
   };

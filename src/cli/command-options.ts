@@ -1,5 +1,7 @@
 import type { Command } from 'commander';
+import { parseAddress } from '../base/address.ts';
 import { BrokerError } from '../base/broker-error.ts';
+import { formatAddress } from '../config/endpoints.ts';
 
 /** Options shared by all commands that connect to a cluster. */
 export interface ConnectionFlags {
@@ -110,10 +112,8 @@ export function parseAddresses(
   return entries
     .filter((text) => text !== '')
     .map((text) => {
-      // The host is either a bracketed IPv6 address or a name without colons.
-      const address = /^(\[[^\]]+\]|[^:[\]]+)$/.test(text) ? `${text}:${defaultPort}` : text;
-      const port = Number(/^(?:\[[^\]]+\]|[^:[\]]+):(\d{1,5})$/.exec(address)?.[1]);
-      if (port >= 1 && port <= 65_535) return address;
+      const address = parseAddress(text, defaultPort);
+      if (address !== null) return formatAddress(address);
       throw new UsageError(`invalid address "${text}" in ${origin}: expected host:port`);
     });
 }

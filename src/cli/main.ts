@@ -78,8 +78,8 @@ async function main(): Promise<void> {
   }
   addAliases(program);
   program.hook('preAction', async (_program, command) => {
-    if (command.getOptionValue('property') !== undefined)
-      (await import('./profile/inline-properties.ts')).applyOptionProperties(command);
+    if (command.options.some(({ long }) => long === '--property'))
+      (await import('./profile/option-properties.ts')).applyOptionProperties(command);
   });
   configureOutput(program, out, err);
   unquoteDefaults(program);

@@ -2,6 +2,7 @@
  * A client's view of the cluster: cached metadata and one lazily opened connection per broker. Each producer,
  * consumer and admin client has a separate instance, so a long-polling fetch cannot block the others.
  */
+import { parseAddress } from '../base/address.ts';
 import { ErrorCode } from '../base/errors.ts';
 import type { Random } from '../base/random.ts';
 import type { Clock } from '../io/clock.ts';
@@ -97,10 +98,10 @@ export class Cluster {
     this.retryBackoffMs = options.retryBackoffMs ?? DEFAULT_RETRY_BACKOFF_MS;
     this.#clientId = options.clientId ?? 'odradek';
     this.#maxResponseBytes = options.maxResponseBytes ?? DEFAULT_MAX_RESPONSE_BYTES;
-    this.#bootstrap = options.bootstrap.map(parseAddress);
+    this.#bootstrap = options.bootstrap.map(requireAddress);
     this.#ignoreAdvertisedListeners = options.ignoreAdvertisedListeners ?? false;
     this.#brokerAddresses = new Map(
-      [...(options.brokerAddresses ?? [])].map(([nodeId, address]) => [nodeId, parseAddress(address)]),
+      [...(options.brokerAddresses ?? [])].map(([nodeId, address]) => [nodeId, requireAddress(address)]),
     );
     this.#bootstrapsFromControllers = options.bootstrapsFromControllers ?? false;
     this.#isDryRun = options.dryRun ?? false;
@@ -350,12 +351,9 @@ function keyOf(address: Address): string {
   return `${address.host}:${address.port}`;
 }
 
-/** Parses `host:port`. An IPv6 address must be enclosed in brackets. */
-function parseAddress(text: string): Address {
-  const match = /^(?:\[([^\]]+)\]|([^:[\]]+)):(\d{1,5})$/.exec(text.trim());
-  const port = Number(match?.[3]);
-  if (match === null || port < 1 || port > 65_535) {
+function requireAddress(text: string): Address {
+  const address = parseAddress(text);
+  if (address === null)
     throw new ClientError('CONNECT_FAILED', `invalid address "${text}": expected host:port`);
-  }
-  return { host: (match[1] ?? match[2]) as string, port };
+  return { host: address.host, port: address.port };
 }

@@ -32,6 +32,7 @@ import { closePorts, removeTree, temporaryDirectory } from './node-ports.ts';
 import { EmbeddedClient } from './embedded-client.ts';
 import { gatewayUrl } from './gateway-url.ts';
 import type { ProducedRecord, Producible, RecordsOptions, TopicRecord } from './records.ts';
+import { checkClockRuns, checkNodesAuthorized } from './start-checks.ts';
 import {
   gatewaySettings,
   toNewTopics,
@@ -232,6 +233,8 @@ async function prepareCluster(
     origin: 'startCluster',
   });
   const configs = await Promise.all(nodeSettings.map(buildConfig));
+  checkNodesAuthorized(configs);
+  if (nodeCount > 1) checkClockRuns();
   const prefer = sharedConfig.get('odradek.io') === 'portable' ? 'portable' : 'addon';
   const ports = createPorts({ prefer, background: true });
   const dataDirectory = sharedConfig.logDirs[0] ?? directory;

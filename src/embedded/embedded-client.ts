@@ -18,6 +18,7 @@ import {
   type RecordsOptions,
   type TopicRecord,
 } from './records.ts';
+import { checkClockRuns } from './start-checks.ts';
 import { topicConfigError } from './start-options.ts';
 import { type OptionNames, warnUnknownOptions } from './unknown-options.ts';
 
@@ -105,6 +106,7 @@ export class EmbeddedClient {
    * @throws BrokerError for the first failure
    */
   async produce(topic: string, records: readonly ProducerRecord[]): Promise<ProducedRecord[]> {
+    checkClockRuns();
     // Without auto-creation, fail immediately for an unknown topic instead of retrying until the timeout.
     if (!this.#autoCreateTopics) await this.#listPartitions(topic);
     return await asBrokerErrors(() => {

@@ -241,3 +241,12 @@ for (const [options, message] of INVALID_OPTIONS)
       return true;
     });
   });
+
+test('a cluster whose nodes could not authorize each other is rejected, with a short uncaught error', async () => {
+  const settings = { 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' };
+  const source = `import { Broker } from 'odradek'; await Broker.startCluster(${JSON.stringify({ settings })});`;
+  const options = { timeoutMs: 30_000, cwd: ROOT_DIRECTORY, expectCodes: [1] };
+  const { stderr } = await run(process.execPath, ['--input-type=module', '--eval', source], options);
+  assert.match(stderr, /super\.users must include the nodes' own principal, User:ANONYMOUS/);
+  assert.ok(stderr.length < 4000, `${stderr.length} characters`);
+});

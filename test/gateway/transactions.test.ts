@@ -103,6 +103,7 @@ test('a caller to whom some transactional IDs are hidden cannot abort a transact
     const abort = (expected: RegExp): Promise<void> =>
       limited.fails(expected, 'POST /transactions/hanging/abort', request);
     await abort(/^403 TRANSACTIONAL_ID_AUTH/);
+    await limited.fails(/^403 TRANSACTIONAL_ID_AUTH/, 'GET /transactions/hanging?topic=bills&olderThanMs=0');
     await grant('ALLOW', 'LITERAL', '*');
     await abort(/^409 .*not hanging/);
     await grant('DENY', 'PREFIXED', 'pay-');

@@ -1,7 +1,7 @@
 /** Inventories the HTTP API from its OpenAPI description. */
 
 export interface RouteSurface {
-  /** Parameters, body fields and response fields with their types, such as `response.topics[].name: string`. */
+  /** Parameters and fields with their types, such as `response.topics[].name: string`. */
   readonly fields: readonly string[];
   /** The parameters and top-level body fields that a request must have. */
   readonly required: string;

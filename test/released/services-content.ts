@@ -82,7 +82,7 @@ const REGISTRY_READS: readonly RegistryRequest[] = [
 
 export type ServicesContent = Awaited<ReturnType<typeof readServices>>;
 
-/** Populates log directories under `root` with a released build, and kills it while the groups have members. */
+/** Populates `root` with a released build, and kills it while the groups have members. */
 export async function writeServices(checkout: string, root: string): Promise<ServicesContent> {
   const node = await prepareGatewayBroker(checkout, root, SETTINGS);
   try {

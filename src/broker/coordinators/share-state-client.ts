@@ -1,3 +1,4 @@
+import { backoffMsFor } from '../../base/backoff.ts';
 import { ErrorCode, errorName } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { limitRepeats } from '../../base/repeat-limiter.ts';
@@ -210,7 +211,7 @@ export class ShareStateClient {
       return attempt.done(result);
     }
     if (this.#closed) return attempt.done(UNAVAILABLE);
-    const backoffMs = Math.min(MIN_BACKOFF_MS * 2 ** attempt.failures++, MAX_BACKOFF_MS);
+    const backoffMs = backoffMsFor(attempt.failures++, MIN_BACKOFF_MS, MAX_BACKOFF_MS);
     return void clock.schedule(clock.monotonicMs() + backoffMs, () => {
       if (this.#closed || !attempt.shouldRetry()) attempt.done(UNAVAILABLE);
       else this.#route(attempt);

@@ -1,3 +1,4 @@
+import { nextBackoffMs } from '../../base/backoff.ts';
 import { ErrorCode } from '../../base/errors.ts';
 import { ClientError } from '../../client/client-error.ts';
 import {
@@ -112,11 +113,7 @@ export class TransactionVerifier {
   /** `done` is called once, in a later event loop iteration. */
   verify(verification: VerificationRequest, done: (codes: VerificationCodes) => void): void {
     const { clock, maxRetryMs } = this.#options;
-    this.#send(
-      verification,
-      { backoffMs: INITIAL_BACKOFF_MS, deadlineMs: clock.monotonicMs() + maxRetryMs },
-      done,
-    );
+    this.#send(verification, { backoffMs: 0, deadlineMs: clock.monotonicMs() + maxRetryMs }, done);
   }
 
   #coordinatorOf({ transactionalId }: VerificationRequest): PeerAddress | null {
@@ -162,11 +159,12 @@ export class TransactionVerifier {
   #onResponse({ verification, retry, done }: Attempt, response: Response): void {
     const { clock, maxBackoffMs } = this.#options;
     const codes = errorCodesByPartition(response);
-    const { backoffMs, deadlineMs } = retry;
-    const nextMs = clock.monotonicMs() + Math.min(backoffMs, maxBackoffMs);
+    const { deadlineMs } = retry;
+    const backoffMs = nextBackoffMs(retry.backoffMs, INITIAL_BACKOFF_MS, maxBackoffMs);
+    const nextMs = clock.monotonicMs() + backoffMs;
     // The markers of the previous transaction are still being written.
     if (nextMs < deadlineMs && [...codes.values()].includes(ErrorCode.CONCURRENT_TRANSACTIONS)) {
-      clock.schedule(nextMs, () => this.#send(verification, { backoffMs: backoffMs * 2, deadlineMs }, done));
+      clock.schedule(nextMs, () => this.#send(verification, { backoffMs, deadlineMs }, done));
       return;
     }
     const defaultCode =

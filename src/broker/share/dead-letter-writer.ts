@@ -1,3 +1,4 @@
+import { backoffMsFor } from '../../base/backoff.ts';
 import { ErrorCode, errorName, isRetriable } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { limitRepeats } from '../../base/repeat-limiter.ts';
@@ -98,7 +99,7 @@ export class DeadLetterWriter {
         for (const { first, end } of letters) counters.deadLettersDropped += end - first;
         break;
       }
-      const backoffMs = Math.min(MIN_BACKOFF_MS * 2 ** attempt, MAX_BACKOFF_MS);
+      const backoffMs = backoffMsFor(attempt, MIN_BACKOFF_MS, MAX_BACKOFF_MS);
       yield (resume) => void clock.schedule(clock.monotonicMs() + backoffMs, resume);
     }
     return Infinity;

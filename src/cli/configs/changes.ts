@@ -61,8 +61,8 @@ export function parseConfigChanges(flags: ConfigChangeFlags): ConfigChange[] {
   const changes = [
     ...parseChanges('--config', flags.config, ConfigOperation.SET),
     ...deleted,
-    ...parseChanges('--append-config', flags.appendConfig, ConfigOperation.APPEND),
-    ...parseChanges('--subtract-config', flags.subtractConfig, ConfigOperation.SUBTRACT),
+    ...parseChanges('--append-config', joinLists(flags.appendConfig), ConfigOperation.APPEND),
+    ...parseChanges('--subtract-config', joinLists(flags.subtractConfig), ConfigOperation.SUBTRACT),
   ];
   const seen = new Set<string>();
   for (const { name } of changes) {
@@ -73,6 +73,16 @@ export function parseConfigChanges(flags: ConfigChangeFlags): ConfigChange[] {
     seen.add(name);
   }
   return changes;
+}
+
+/** Turns `a=x` and `a=y` into `a=x,y`. */
+function joinLists(pairs: readonly string[] = []): string[] {
+  const byName = Map.groupBy(pairs, (pair) => pair.slice(0, pair.indexOf('=') + 1).replaceAll(' ', ''));
+  return [...byName].flatMap(([prefix, group]) =>
+    prefix === ''
+      ? group
+      : `${prefix}${group.map((pair) => pair.slice(pair.indexOf('=') + 1).trim()).join(',')}`,
+  );
 }
 
 /** Returns the config names that Apache Kafka 4.2 defines for a resource type. */

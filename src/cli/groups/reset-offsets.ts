@@ -54,9 +54,9 @@ export async function resetOffsets(groupId: string, flags: ResetOffsetsFlags): P
       return type === null ? [] : await groups.shareOffsets.describe(groupId);
     };
     const committed = await readOffsets();
+    const topicArguments = file?.map(({ topic, partition }) => `${topic}:${partition}`) ?? flags.topic ?? [];
     const partitions =
-      file ??
-      (flags.allTopics === true ? committed : await resolveTopicArguments(session, flags.topic ?? []));
+      flags.allTopics === true ? committed : await resolveTopicArguments(session, topicArguments);
     const offsetTarget = toOffsetTarget(target, file ?? [], session.ports.clock.wallMs());
     const plan = await planOffsetReset(session.admin, partitions, offsetTarget, committed);
     for (const entry of plan.filter(({ requested, offset }) => requested !== offset))

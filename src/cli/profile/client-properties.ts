@@ -14,7 +14,10 @@ export type ClientProperties = ReadonlyMap<string, string>;
 
 export const BOOTSTRAP_SERVERS = 'bootstrap.servers';
 
-const SENSITIVE_KEY_PATTERN = /password|passphrase|secret|jaas|\.key$|token|user\.info$/i;
+const SENSITIVE_KEY_PATTERN = /^pass$|password|passphrase|secret|jaas|\.key$|token|user\.info$/i;
+
+/** A pipe, as in `--command-config <(decrypt)`, can be read only once. */
+const pipeContents = new Map<string, Buffer>();
 
 /** @throws BrokerError with the line number if the file is malformed */
 export function parseClientProperties(content: Buffer, path: string): ClientProperties {
@@ -29,7 +32,8 @@ export function parseClientProperties(content: Buffer, path: string): ClientProp
 export function readClientProperties(option: string, path: string): ClientProperties {
   let content: Buffer;
   try {
-    content = readSmallFile(path);
+    content = pipeContents.get(path) ?? readSmallFile(path);
+    if (providerSources().kindOf(path) !== 'file') pipeContents.set(path, content);
   } catch (cause) {
     throw new BrokerError('FILE_UNREADABLE', `Cannot read ${path} (${option})`, { cause });
   }

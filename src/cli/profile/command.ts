@@ -1,11 +1,13 @@
 /** Defines `odradek profile`, which manages named sets of connection settings. */
 import { Command } from 'commander';
+import { BrokerError } from '../../base/broker-error.ts';
 import { lineSink } from '../../io/process/process.ts';
 import { collectValues, parseAddresses, parseKeyValuePairs, UsageError } from '../command-options.ts';
 import { formatTable } from '../output/table.ts';
 import { BOOTSTRAP_SERVERS, readClientProperties, createSecurity, redactValue } from './client-properties.ts';
 import { ProfileStore } from './profile-store.ts';
 import { type Example, withExamples } from '../help-examples.ts';
+import { resolveClientProperties } from './property-names.ts';
 
 const EXAMPLES: readonly Example[] = [
   ['Create a profile for a local broker', 'odradek profile create local -b localhost:9092'],
@@ -78,7 +80,9 @@ function createProfile(name: string, flags: CreateProfileFlags): void {
   const addresses =
     fromFlag.length > 0
       ? fromFlag
-      : parseAddresses(BOOTSTRAP_SERVERS, [properties.get(BOOTSTRAP_SERVERS) ?? '']);
+      : parseAddresses(BOOTSTRAP_SERVERS, [
+          resolveClientProperties(properties, []).get(BOOTSTRAP_SERVERS) ?? '',
+        ]);
   if (addresses.length === 0)
     throw new UsageError('no bootstrap servers specified; use --bootstrap-server host:port');
   properties.set(BOOTSTRAP_SERVERS, addresses.join(','));
@@ -87,9 +91,9 @@ function createProfile(name: string, flags: CreateProfileFlags): void {
   lineSink('stdout')(`Created profile ${name} and set it as the current profile.`);
   try {
     // Invalid security settings only cause a warning; the profile has already been saved.
-    createSecurity(properties, `profile ${name}`);
+    createSecurity(resolveClientProperties(properties, []), `profile ${name}`);
   } catch (error) {
-    if (!(error instanceof UsageError)) throw error;
+    if (!(error instanceof BrokerError)) throw error;
     lineSink('stderr')(`odradek: ${error.message}`);
   }
 }

@@ -15,7 +15,7 @@ import {
   readClientProperties,
   createSecurity,
 } from './client-properties.ts';
-import { resolveInlineProperties } from './inline-properties.ts';
+import { resolveClientProperties } from './property-names.ts';
 import { ProfileStore } from './profile-store.ts';
 
 const BOOTSTRAP_ENV_VAR = 'ODRADEK_BOOTSTRAP_SERVERS';
@@ -55,11 +55,11 @@ export function resolveConnectionProperties(
     throw new UsageError('--profile and --command-config are mutually exclusive; specify only one');
   const inline = flags.property ?? [];
   const withInline = (source: PropertiesSource | null): PropertiesSource | null =>
-    inline.length === 0
-      ? source
+    source === null && inline.length === 0
+      ? null
       : {
-          properties: resolveInlineProperties(source?.properties ?? new Map(), inline),
-          origin: source === null ? '-X' : `${source.origin} with -X`,
+          properties: resolveClientProperties(source?.properties ?? new Map(), inline),
+          origin: source === null ? '-X' : `${source.origin}${inline.length === 0 ? '' : ' with -X'}`,
         };
   const explicit = withInline(readExplicitProperties(flags));
   const fromFlag = parseAddresses('--bootstrap-server', bootstrapServer);

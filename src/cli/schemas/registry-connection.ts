@@ -10,7 +10,7 @@ import { RegistryClient, RegistryError, type RegistryTransport } from '../../sch
 import { parseTimeoutMs, UsageError } from '../command-options.ts';
 import { type ClientProperties, readClientProperties } from '../profile/client-properties.ts';
 import { resolveConnectionProperties } from '../profile/connection.ts';
-import { resolveInlineProperties } from '../profile/inline-properties.ts';
+import { resolveClientProperties } from '../profile/property-names.ts';
 import { ProfileStore } from '../profile/profile-store.ts';
 import { readTextFile } from '../text-file.ts';
 import { DEFAULT_REGISTRY_URL, type RegistryFlags } from './registry-options.ts';
@@ -53,7 +53,7 @@ function resolveRegistry(flags: RegistryFlags): {
     throw new UsageError('--profile and --command-config are mutually exclusive; specify only one');
   const inline = [...(flags.property ?? []), ...(flags.registryProperty ?? [])];
   const withInline = (base: ClientProperties): ClientProperties =>
-    resolveProperties(resolveInlineProperties(base, inline), providerSources());
+    resolveProperties(resolveClientProperties(base, inline), providerSources());
   const profiles = new ProfileStore();
   const named = profile === undefined ? new Map<string, string>() : profiles.read(profile);
   const explicit = withInline(

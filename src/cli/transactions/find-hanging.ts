@@ -17,7 +17,7 @@ export async function findHanging(args: readonly string[], flags: FindHangingFla
       args.length > 0 ? args : (await session.admin.describeTopics(null)).map(({ name }) => name);
     const partitions = await resolveTopicArguments(session, topics);
     const cutoffMs = session.ports.clock.wallMs() - olderThanMs;
-    const hanging = await findHangingTransactions(session.transactions, partitions, cutoffMs);
+    const hanging = await findHangingTransactions(session.admin, session.transactions, partitions, cutoffMs);
     if (hanging.length === 0 && !session.json) {
       session.note('No hanging transactions found.');
       return;

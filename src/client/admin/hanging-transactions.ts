@@ -2,6 +2,8 @@
 import { ErrorCode } from '../../base/errors.ts';
 import { ClientError } from '../client-error.ts';
 import type { TopicPartition } from '../consumer-protocol.ts';
+import type { Admin } from './admin.ts';
+import { withAllTransactionsVisible } from './coordinator-visibility.ts';
 import type { PartitionProducer, TransactionAdmin } from './transaction-admin.ts';
 
 /**
@@ -10,6 +12,7 @@ import type { PartitionProducer, TransactionAdmin } from './transaction-admin.ts
  * @throws ClientError
  */
 export async function findHangingTransactions(
+  admin: Admin,
   transactions: TransactionAdmin,
   partitions: readonly TopicPartition[],
   cutoffMs: number,
@@ -17,7 +20,7 @@ export async function findHangingTransactions(
   const open = (await transactions.producers(partitions)).filter(
     ({ transactionStart, lastTimeMs }) => transactionStart !== null && lastTimeMs <= cutoffMs,
   );
-  const untracked = await filterUntracked(transactions, open);
+  const untracked = await filterUntracked(admin, transactions, open);
   if (untracked.length === 0) return [];
   // A transaction that completed after the first lookup is no longer listed by its coordinator either.
   const affected = new Map(
@@ -29,9 +32,19 @@ export async function findHangingTransactions(
 
 /**
  * Returns the open transactions that no coordinator tracks.
- * @throws ClientError
+ * @throws ClientError, also if an ACL or an offline coordinator may hide one of them
  */
 export async function filterUntracked(
+  admin: Admin,
+  transactions: TransactionAdmin,
+  open: readonly PartitionProducer[],
+): Promise<PartitionProducer[]> {
+  const suspects = await filterUnlisted(transactions, open);
+  if (suspects.length === 0) return [];
+  return await withAllTransactionsVisible(admin, () => filterUnlisted(transactions, suspects));
+}
+
+async function filterUnlisted(
   transactions: TransactionAdmin,
   open: readonly PartitionProducer[],
 ): Promise<PartitionProducer[]> {

@@ -1,3 +1,4 @@
+import { parseAddress } from '../../base/address.ts';
 import { assert } from '../../base/assert.ts';
 import { ErrorCode } from '../../base/errors.ts';
 import type { Uuid } from '../../base/uuid.ts';
@@ -135,10 +136,9 @@ export function formatEndpoint({ name, host, port }: ControllerEndpoint): string
 
 /** The inverse of `formatEndpoint`. Returns null for invalid input. */
 export function parseEndpoint(text: string): ControllerEndpoint | null {
-  const match = /^([\w.-]+):\/\/(?:\[([^\]]+)\]|([^:[\]/]+)):(\d{1,5})$/.exec(text.trim());
-  const [, name = '', ipv6Host, plainHost = '', port] = match ?? [];
-  const isValidPort = Number(port) >= 1 && Number(port) <= 65_535;
-  return isValidPort ? { name, host: ipv6Host ?? plainHost, port: Number(port) } : null;
+  const address = parseAddress(text);
+  if (address === null || address.listenerName === null) return null;
+  return { name: address.listenerName, host: address.host, port: address.port };
 }
 
 /** Identifies a voter. The metadata directory ID distinguishes controllers that reuse a node ID. */

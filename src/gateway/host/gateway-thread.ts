@@ -1,4 +1,5 @@
 /** Runs the gateway in a worker thread, so that it never delays the broker's event loop. */
+import { nextBackoffMs } from '../../base/backoff.ts';
 import { BrokerError } from '../../base/broker-error.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { Clock, TimerHandle } from '../../io/clock.ts';
@@ -99,7 +100,7 @@ export class GatewayThread {
     this.#restartTimer = this.#clock.schedule(this.#clock.monotonicMs() + delayMs, () => {
       const restart = async (): Promise<unknown> => await this.#spawn();
       restart().catch((next: unknown) =>
-        this.#scheduleRestart(next, Math.min(2 * delayMs, MAX_RESTART_DELAY_MS)),
+        this.#scheduleRestart(next, nextBackoffMs(delayMs, RESTART_DELAY_MS, MAX_RESTART_DELAY_MS)),
       );
     });
   }

@@ -1,6 +1,7 @@
 import type * as http from 'node:http';
 import { accessSync, constants, statSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { backoffMsFor } from '../../base/backoff.ts';
 import {
   MAX_RESOURCE_BYTES,
   type Resource,
@@ -83,7 +84,8 @@ const RETRIABLE_STATUSES: ReadonlySet<number> = new Set([408, 429, 500, 502, 503
 
 async function fetchWithRetries(url: URL, request: ResourceRequest): Promise<Resource> {
   const deadlineMs = monotonicMs() + request.maxRetryMs;
-  for (let backoffMs = request.retryBackoffMs; ; backoffMs *= 2) {
+  for (let retry = 0; ; retry++) {
+    const backoffMs = backoffMsFor(retry, request.retryBackoffMs, Infinity);
     const isLastAttempt = backoffMs <= 0 || monotonicMs() + backoffMs > deadlineMs;
     try {
       const response = await fetchOnce(url, request);

@@ -1,3 +1,4 @@
+import { nextBackoffMs } from '../../base/backoff.ts';
 import { BrokerError } from '../../base/broker-error.ts';
 import { PriorityQueue } from '../../base/priority-queue.ts';
 import { DiskError } from '../../io/disk.ts';
@@ -386,7 +387,8 @@ export class LogCleaner {
    */
   #backOff(log: PartitionLog, exponential: boolean): void {
     const previousMs = exponential ? (this.#retries.get(log)?.backoffMs ?? 0) : 0;
-    const backoffMs = Math.max(Math.min(2 * previousMs, MAX_RETRY_BACKOFF_MS), this.#settings.backoffMs, 1);
+    const initialMs = Math.max(this.#settings.backoffMs, 1);
+    const backoffMs = nextBackoffMs(previousMs, initialMs, Math.max(initialMs, MAX_RETRY_BACKOFF_MS));
     this.#retries.set(log, { retryAtMs: this.#environment.clock.monotonicMs() + backoffMs, backoffMs });
   }
 

@@ -1,4 +1,4 @@
-/** The problems that only a broker itself can see. `odradek cluster health` collects them from all brokers. */
+/** The problems that only a broker itself can see. `odradek cluster health` collects them. */
 import type { Finding } from '../../protocol/extensions/node-findings.ts';
 import type { NodeContext } from '../node-context.ts';
 import type { NodeParts } from '../node-parts.ts';

@@ -26,7 +26,7 @@ for (const [name, command, args, success] of [
     /Tests: +5 passed, 5 total/,
   ],
   ['Vitest', 'node_modules/.bin/vitest', ['run', 'vitest'], /Tests +6 passed \(6\)/],
-  ['Bun', toolPath('bun'), ['test', './bun.test.mjs'], /3 pass\n 0 fail/],
+  ['Bun', toolPath('bun'), ['test', './bun.test.mjs'], /4 pass\n 0 fail/],
 ] as const) {
   test(`${name} runs brokers and clusters`, async () => {
     const { stdout, stderr } = await runIn(project, command, args, { NO_COLOR: '1' });

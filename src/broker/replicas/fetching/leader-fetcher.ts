@@ -1,4 +1,5 @@
 import { assert } from '../../../base/assert.ts';
+import { backoffMsFor } from '../../../base/backoff.ts';
 import { ErrorCode, errorName } from '../../../base/errors.ts';
 import type { Logger } from '../../../base/logger.ts';
 import { FETCH, LIST_OFFSETS } from '../../../client/apis.ts';
@@ -339,7 +340,7 @@ export class LeaderFetcher {
   #backOff(): void {
     const { clock, limits } = this.#options;
     this.#state = 'backoff';
-    const delayMs = backoffMs(this.#failures++, limits.backoffMs);
+    const delayMs = backoffMsFor(this.#failures++, INITIAL_BACKOFF_MS, limits.backoffMs);
     this.#timer = clock.schedule(clock.monotonicMs() + delayMs, () => this.#fetch());
     if (this.#onHandover !== null) this.#completeHandover();
   }
@@ -479,7 +480,7 @@ export class LeaderFetcher {
     // An offline log cannot be written until the broker restarts.
     if (follower.isOffline) return;
     fetchState.timer = clock.schedule(
-      clock.monotonicMs() + backoffMs(fetchState.failures++, limits.backoffMs),
+      clock.monotonicMs() + backoffMsFor(fetchState.failures++, INITIAL_BACKOFF_MS, limits.backoffMs),
       () => {
         fetchState.timer = null;
         this.#include(fetchState);
@@ -546,11 +547,6 @@ export class LeaderFetcher {
       },
     );
   }
-}
-
-function backoffMs(failures: number, maxMs: number): number {
-  // The exponent is capped to keep the product finite.
-  return Math.min(maxMs, INITIAL_BACKOFF_MS * 2 ** Math.min(failures, 16));
 }
 
 function lagOf({ follower, highWatermark }: PartitionFetchState): number {

@@ -14,6 +14,7 @@
  * withdraw, so that concurrent reports cannot empty the ISR, and a replica stays LOST while another replica
  * is eligible for election.
  */
+import { nextBackoffMs } from '../../../base/backoff.ts';
 import type { Logger } from '../../../base/logger.ts';
 import type { Uuid } from '../../../base/uuid.ts';
 import type { Clock, TimerHandle } from '../../../io/clock.ts';
@@ -154,7 +155,7 @@ export class FailedReplicas {
     // If a report clears the ELR, only leaders withdraw; see the top of the file.
     if (registration.leader !== brokerId && !this.#isLost(registration) && this.#reportClearsElr) return;
     if (!this.#withdrawn.has(partition)) {
-      history.backoffMs = Math.min(Math.max(2 * history.backoffMs, INITIAL_BACKOFF_MS), MAX_BACKOFF_MS);
+      history.backoffMs = nextBackoffMs(history.backoffMs, INITIAL_BACKOFF_MS, MAX_BACKOFF_MS);
       const { topic, partition: index } = partition;
       logger.warn(
         'Replica is leaving the ISR after a storage error; check the disk and the open file limit',

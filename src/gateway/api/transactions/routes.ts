@@ -7,7 +7,6 @@ import { type Caller, CLUSTER_TIMEOUT_MS } from '../../auth/caller.ts';
 import { ApiError, kafkaError } from '../../http/api-error.ts';
 import { jsonRoute, type Route } from '../../http/route.ts';
 import { Empty } from '../common.ts';
-import { withAllTransactionsVisible } from './coordinator-visibility.ts';
 import {
   AbortHangingRequest,
   AbortRequest,
@@ -82,8 +81,8 @@ export const TRANSACTION_ROUTES: readonly Route[] = [
     tag,
     summary: 'Find open transactions that are unknown to their coordinator',
     description:
-      'Requires Read on the searched topics. A transaction also appears to hang if the caller may not ' +
-      'describe its transactional ID or its coordinator is offline.',
+      'Requires Read on the searched topics. Fails with 403 or 503 if a transaction may only appear to ' +
+      'hang, because an ACL hides its transactional ID or its coordinator is offline.',
     query: HangingQuery,
     response: HangingTransactions,
     handle: ({ caller, query }) => findHanging(caller, query.topic ?? [], query.olderThanMs),
@@ -121,7 +120,12 @@ async function findHanging(
   );
   const online = all.filter(({ leader }) => leader >= 0);
   const cutoffMs = caller.ports.clock.wallMs() - olderThanMs;
-  const hanging = await findHangingTransactions(caller.shared(createTransactionAdmin), online, cutoffMs);
+  const hanging = await findHangingTransactions(
+    caller.admin,
+    caller.shared(createTransactionAdmin),
+    online,
+    cutoffMs,
+  );
   return {
     transactions: hanging.map((producer) => ({
       topic: producer.topic,
@@ -152,9 +156,7 @@ async function abortHanging(caller: Caller, request: AbortHangingRequest): Promi
     throw new ApiError(404, 'TRANSACTION_NOT_FOUND', message);
   };
   // Aborting one partition of a transaction that its coordinator later commits would break atomicity.
-  const untracked = await withAllTransactionsVisible(caller, async () =>
-    filterUntracked(transactions, [await findOpen()]),
-  );
+  const untracked = await filterUntracked(caller.admin, transactions, [await findOpen()]);
   if (untracked.length === 0) {
     const message = 'The transaction is not hanging: its coordinator will commit or abort it';
     throw kafkaError(ErrorCode.INVALID_TXN_STATE, message);

@@ -2,6 +2,7 @@
  * Appends the registry's decisions to the schemas topic. A batch carries the sequence number that follows the
  * state it was decided on, so the partition rejects it if any instance has written since (ADR 47).
  */
+import { nextBackoffMs } from '../../../base/backoff.ts';
 import { ErrorCode } from '../../../base/errors.ts';
 import { ClientError } from '../../../client/client-error.ts';
 import type { GatewayPorts } from '../../auth/caller.ts';
@@ -97,7 +98,7 @@ export class StoreWriter {
           backoffMs = MIN_CONFLICT_BACKOFF_MS;
         } else {
           await this.#lifetime.sleep(this.#ports.random.below(backoffMs));
-          backoffMs = Math.min(2 * backoffMs, MAX_CONFLICT_BACKOFF_MS);
+          backoffMs = nextBackoffMs(backoffMs, MIN_CONFLICT_BACKOFF_MS, MAX_CONFLICT_BACKOFF_MS);
         }
       } catch (error) {
         const failed = batch === null ? [oldest] : [...batch.writes.keys()];

@@ -1,15 +1,14 @@
 /**
  * ListTransactions silently omits the IDs that the caller may not describe and those whose coordinator is
- * offline. Either makes a healthy transaction appear to hang, so both must be ruled out before aborting one.
+ * offline. Either makes a healthy transaction appear to hang, so both must be ruled out before reporting one.
  */
-import { assert } from '../../../base/assert.ts';
-import { ErrorCode } from '../../../base/errors.ts';
-import { AclPattern, describeAcls } from '../../../client/admin/acls.ts';
-import { DESCRIBE_TRANSACTIONS } from '../../../client/admin/transaction-admin.ts';
-import { ClientError } from '../../../client/client-error.ts';
-import { resourceTypeByName } from '../../../security/acl/acl-names.ts';
-import type { Caller } from '../../auth/caller.ts';
-import { kafkaError } from '../../http/api-error.ts';
+import { assert } from '../../base/assert.ts';
+import { ErrorCode } from '../../base/errors.ts';
+import { AclPattern, describeAcls } from './acls.ts';
+import { DESCRIBE_TRANSACTIONS } from './transaction-admin.ts';
+import { ClientError } from '../client-error.ts';
+import { resourceTypeByName } from '../../security/acl/acl-names.ts';
+import type { Admin } from './admin.ts';
 
 const STATE_TOPIC = '__transaction_state';
 /** Stands for the transactional IDs, or their remainders after a prefix, that no ACL names. */
@@ -18,19 +17,19 @@ const CANNOT_VERIFY = 'Cannot verify that the transaction is hanging';
 
 /**
  * Runs `list`, and returns its result only if ListTransactions was complete during that time.
- * @throws ApiError or ClientError
+ * @throws ClientError
  */
-export async function withAllTransactionsVisible<T>(caller: Caller, list: () => Promise<T>): Promise<T> {
-  await checkAllIdsAuthorized(caller);
-  const before = await coordinatorEpochs(caller);
+export async function withAllTransactionsVisible<T>(admin: Admin, list: () => Promise<T>): Promise<T> {
+  await checkAllIdsAuthorized(admin);
+  const before = await coordinatorEpochs(admin);
   const result = await list();
   // The brokers are queried in turn, so a coordinator that moves can be missed by all of them.
-  if ((await coordinatorEpochs(caller)) === before) return result;
-  throw kafkaError(ErrorCode.COORDINATOR_NOT_AVAILABLE, `${CANNOT_VERIFY}: a coordinator has moved; retry`);
+  if ((await coordinatorEpochs(admin)) === before) return result;
+  throw unverifiable(ErrorCode.COORDINATOR_NOT_AVAILABLE, `${CANNOT_VERIFY}: a coordinator has moved; retry`);
 }
 
 /** IDs that match the same ACLs are authorized alike, so one probe for each resource pattern covers all. */
-async function checkAllIdsAuthorized({ admin }: Caller): Promise<void> {
+async function checkAllIdsAuthorized(admin: Admin): Promise<void> {
   const resourceType = resourceTypeByName('TRANSACTIONAL_ID');
   assert(resourceType !== null, 'TRANSACTIONAL_ID is a resource type');
   const acls = await describeAcls(admin, { resourceType }).catch((error: unknown) => {
@@ -45,18 +44,22 @@ async function checkAllIdsAuthorized({ admin }: Caller): Promise<void> {
   const { transactionStates } = await admin.request(DESCRIBE_TRANSACTIONS, () => ({ transactionalIds }));
   const denied = ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
   if (transactionStates.some(({ errorCode }) => errorCode === denied))
-    throw kafkaError(denied, `${CANNOT_VERIFY} without Describe on all transactional IDs`);
+    throw unverifiable(denied, `${CANNOT_VERIFY} without Describe on all transactional IDs`);
 }
 
-async function coordinatorEpochs({ admin }: Caller): Promise<string> {
+async function coordinatorEpochs(admin: Admin): Promise<string> {
   const [topic] = await admin.describeTopics([STATE_TOPIC]);
   if (topic === undefined || topic.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return '';
   if (topic.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED)
-    throw kafkaError(topic.errorCode, `${CANNOT_VERIFY} without Describe on topic ${STATE_TOPIC}`);
+    throw unverifiable(topic.errorCode, `${CANNOT_VERIFY} without Describe on topic ${STATE_TOPIC}`);
   if (topic.errorCode !== ErrorCode.NONE || topic.partitions.some(({ leader }) => leader < 0))
-    throw kafkaError(
+    throw unverifiable(
       ErrorCode.COORDINATOR_NOT_AVAILABLE,
       `${CANNOT_VERIFY} while ${STATE_TOPIC} has offline partitions`,
     );
   return topic.partitions.map(({ leaderEpoch }) => leaderEpoch).join();
+}
+
+function unverifiable(errorCode: number, message: string): ClientError {
+  return new ClientError('BROKER_ANSWER', message, { errorCode });
 }

@@ -1,0 +1,43 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { resolveClientProperties } from './property-names.ts';
+
+function protocolOf(base: string, ...values: string[]): string | undefined {
+  return resolveClientProperties(new Map([['security.protocol', base]]), values).get('security.protocol');
+}
+
+test("rpk's properties change only their own part of the security protocol", () => {
+  assert.equal(protocolOf('PLAINTEXT', 'user=a', 'pass=b'), 'SASL_PLAINTEXT');
+  assert.equal(protocolOf('SSL', 'user=a', 'pass=b'), 'SASL_SSL');
+  assert.equal(protocolOf('SASL_PLAINTEXT', 'tls.enabled=true'), 'SASL_SSL');
+  assert.equal(protocolOf('SASL_SSL', 'tls.enabled=false'), 'SASL_PLAINTEXT');
+  assert.equal(protocolOf('SASL_SSL', 'brokers=h'), 'SASL_SSL');
+});
+
+test('incomplete credentials are rejected without printing the password', () => {
+  assert.throws(() => protocolOf('SSL', 'pass=secret'), {
+    message: '-X has a password but no sasl.username',
+  });
+  assert.throws(() => protocolOf('SSL', 'user=a'), /no sasl\.password/);
+  assert.throws(() => protocolOf('SSL', 'pass:secret'), { message: 'invalid -X: expected name=value' });
+});
+
+test("a file may use librdkafka's names, but the Java client's take precedence", () => {
+  const kcat = {
+    'metadata.broker.list': 'h:1',
+    'security.protocol': 'sasl_plaintext',
+    'sasl.mechanisms': 'PLAIN',
+    'sasl.username': 'a',
+    'sasl.password': 'b',
+    'ssl.ca.location': '/unused',
+  };
+  const resolve = (extra: object, ...inline: string[]) =>
+    resolveClientProperties(new Map(Object.entries({ ...kcat, ...extra })), inline);
+  assert.equal(resolve({}).get('bootstrap.servers'), 'h:1');
+  assert.match(
+    resolve({}).get('sasl.jaas.config') ?? '',
+    /PlainLoginModule required username="a" password="b"/,
+  );
+  assert.match(resolve({}, 'pass=c').get('sasl.jaas.config') ?? '', /username="a" password="c"/);
+  assert.equal(resolve({ 'sasl.jaas.config': 'java' }).get('sasl.jaas.config'), 'java');
+});

@@ -1,0 +1,67 @@
+// Client property files, offset files and repeated options, as users write them.
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import process from 'node:process';
+import { test } from 'node:test';
+import { Producer } from '../../src/client/producer/producer.ts';
+import { startTarget } from '../harness/brokers/interop-target.ts';
+import { Cli } from '../harness/clients/cli.ts';
+import { realPorts } from '../harness/clients/real-ports.ts';
+import { run } from '../harness/run.ts';
+import { temporaryDirectory } from '../harness/temporary.ts';
+
+test('files and repeated options', async (t) => {
+  const { bootstrap } = (await startTarget(t)).process;
+  const cli = new Cli(`PLAINTEXT://${bootstrap}`);
+  const { path, remove } = temporaryDirectory('client-files');
+  t.after(remove);
+  const file = join(path, 'file');
+  await cli.text(['topics', 'create', 't', '-p', '1']);
+
+  await t.test('consumer properties apply unless an option conflicts with them', async () => {
+    const { ports, close } = realPorts();
+    const producer = new Producer(ports, { bootstrap: [bootstrap], transactionalId: 'x' });
+    for (const value of ['paid', 'withdrawn']) {
+      await producer.begin();
+      await producer.send({ topic: 't', value });
+      await (value === 'paid' ? producer.commit() : producer.abort());
+    }
+    producer.close();
+    await close();
+    writeFileSync(
+      file,
+      '\ufeffisolation.level = read_committed \r\ngroup.id=g\r\nauto.offset.reset=smallest\r\nacks=1\r\n',
+    );
+    const consume = (...args: string[]) => cli.text(['consume', 't', '--command-config', file, ...args]);
+    assert.equal(await consume(), 'paid\n');
+    assert.equal(await consume(), '');
+    assert.equal(await consume('-p', '0', '--isolation', 'read_uncommitted'), 'paid\nwithdrawn\n');
+  });
+
+  await t.test('a pipe supplies both the address and the options', async () => {
+    const script = `"$0" "$1" consume t --command-config <(printf 'brokers=${bootstrap}\\nisolation.level=read_committed')`;
+    const args = ['-c', script, process.execPath, ...cli.arguments([])];
+    assert.equal((await run('bash', args, { timeoutMs: 30_000 })).stdout, 'paid\n');
+  });
+
+  await t.test('an unknown topic in an offsets file is named', async () => {
+    writeFileSync(file, 'none,0,1\n');
+    const { stderr } = await cli.failure(['groups', 'reset-offsets', 'g', '--from-file', file]);
+    assert.match(stderr, /topic none.*UNKNOWN_TOPIC_OR_PARTITION/);
+  });
+
+  await t.test('a repeated --append-config appends every value', async () => {
+    const name = 'leader.replication.throttled.replicas';
+    await cli.text([
+      'topics',
+      'alter',
+      't',
+      '--append-config',
+      `${name}=0:1`,
+      '--append-config',
+      `${name}=0:2`,
+    ]);
+    assert.match(await cli.text(['configs', 'describe', 'topic', 't']), /0:1,0:2/);
+  });
+});
