@@ -146,3 +146,38 @@ test('a lookup resumes after a batch is decompressed on a worker thread', () => 
   harness.compute.runPending();
   assert.equal((found as TimestampAndOffset | undefined)?.offset, 2);
 });
+
+test('the max timestamp is that of a remaining record, wherever the log starts', () => {
+  for (let seed = 0; seed < 10; seed++) {
+    const harness = new LogHarness({ seed, config: { segmentBytes: 600 } }).open();
+    const log = harness.log();
+    const records = harness
+      .records(36)
+      .map((record) => ({ ...record, timestampMs: harness.random.below(50) }));
+    for (let i = 0; i < records.length; i += 3) harness.produce(log, harness.batch(records.slice(i, i + 3)));
+    log.highWatermark = log.logEndOffset;
+    const timestamps = records.map(({ timestampMs }) => timestampMs);
+    for (let start = 0; start <= records.length; start++) {
+      log.advanceLogStart(start);
+      assert.equal(
+        findMax(log)?.offset ?? -1,
+        timestamps.indexOf(Math.max(...timestamps.slice(start)), start),
+      );
+    }
+  }
+});
+
+test('the max timestamp ignores a batch that compaction has emptied', () => {
+  const harness = new LogHarness({ config: { cleanupPolicy: ['compact'] } });
+  const sizes = { dedupeBufferBytes: 1 << 16, ioBufferBytes: 1 << 16, maxBytesPerSecond: 1e12 };
+  harness.managerOptions = { cleaner: { threads: 1, loadFactor: 0.9, backoffMs: 60_000, ...sizes } };
+  const log = harness.open().log();
+  const nowMs = harness.clock.wallMs();
+  // The cleaner keeps the header of a producer's last batch.
+  harness.produce(log, harness.batchOf(100, { key: 'k', producerId: 1, producerEpoch: 0, baseSequence: 0 }));
+  harness.produce(log, harness.batchOf(100, { key: 'k', timestampMs: nowMs - 5 }));
+  log.highWatermark = log.logEndOffset;
+  harness.manager?.cleaner?.cleanNow([log], assert.ifError);
+  harness.clock.runFor(1000);
+  assert.deepEqual(findMax(log), { offset: 1, timestampMs: nowMs - 5, leaderEpoch: 0 });
+});

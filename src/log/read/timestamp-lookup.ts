@@ -1,8 +1,8 @@
 import { ErrorCode } from '../../base/errors.ts';
 import type { Compute } from '../../io/compute.ts';
 import { DiskError } from '../../io/disk.ts';
-import { BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
-import { compareHalves } from '../../records/int64.ts';
+import { BATCH_HEADER_BYTES, BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
+import { compareHalves, fromHalves } from '../../records/int64.ts';
 import { openBlock, type RecordBlock } from '../../records/reader.ts';
 import { BatchCursor } from '../../records/batch-cursor.ts';
 import type { BatchScanner } from '../segment/batch-scanner.ts';
@@ -79,7 +79,8 @@ function* searchMax(lookup: Lookup): Steps<LookupResult> {
     if (unverified === undefined) {
       const best = segmentWithMaxTimestamp(log);
       if (best === null || best.maxTimestampHigh < 0) return NOT_FOUND;
-      return yield* search(lookup, best.maxTimestampMs, best.baseOffset);
+      const result = yield* search(lookup, best.maxTimestampMs, best.baseOffset);
+      return result === NOT_FOUND ? yield* searchRemainingMax(lookup) : result;
     }
     let offset = unverified.baseOffset;
     while (offset >= 0) {
@@ -87,6 +88,67 @@ function* searchMax(lookup: Lookup): Steps<LookupResult> {
       yield;
     }
   }
+}
+
+/**
+ * Used if the record with the largest timestamp was deleted or compacted away. A segment's max timestamp is
+ * then only an upper bound, so this scans the segments whose bound exceeds the best timestamp so far.
+ */
+function* searchRemainingMax(lookup: Lookup): Steps<LookupResult> {
+  const { disk, compute } = lookup.environment;
+  const scans = (lookup.log()?.segments.all() ?? []).map(
+    ({ baseOffset, maxTimestampMs }): MaxScan => ({ offset: baseOffset, boundMs: maxTimestampMs, maxMs: -1 }),
+  );
+  let maxMs = -1;
+  for (const scan of scans.sort((a, b) => b.boundMs - a.boundMs)) {
+    while (scan.offset >= 0 && scan.boundMs > maxMs) {
+      const batch = yield* retryOnColdRead(disk, () => scanHeaders(lookup, scan));
+      maxMs = Math.max(maxMs, scan.maxMs);
+      yield;
+      if (batch === null) continue;
+      const block = yield* decompress(batch, compute);
+      if (block === null) return { errorCode: ErrorCode.CORRUPT_MESSAGE, found: null };
+      const cursor = new BatchCursor(new BatchView().moveTo(batch, 0), block.buffer, block.start, block.end);
+      const startOffset = lookup.log()?.logStartOffset ?? 0;
+      while (cursor.next())
+        if (cursor.effectiveOffset >= startOffset) maxMs = Math.max(maxMs, Number(cursor.timestamp));
+    }
+  }
+  return yield* search(lookup, Math.max(maxMs, 0), 0);
+}
+
+interface MaxScan {
+  /** The offset to continue at, or -1 at the end of the segment. */
+  offset: number;
+  readonly boundMs: number;
+  maxMs: number;
+}
+
+/**
+ * Runs one step of a scan. Returns the batch that contains the log start offset if only its records can tell
+ * its remaining timestamps.
+ * @throws DiskError, ColdRead
+ */
+function scanHeaders(lookup: Lookup, scan: MaxScan): Buffer | null {
+  const log = lookup.log();
+  const from = Math.max(scan.offset, log?.logStartOffset ?? 0);
+  const segment = log?.segments.at(Math.max(log.segments.floor(from), 0));
+  if (log !== null && segment !== undefined && findOffset(segment, log.scanner, from)) {
+    const { scanner } = log;
+    const endPosition = scanner.position + STEP_BYTES;
+    do {
+      const partial = scanner.baseOffset < log.logStartOffset ? readMatchingBatch(scanner, 0) : null;
+      // The cleaner keeps the max timestamp in the header of a batch that it has emptied.
+      const isEmpty = scanner.magic === CURRENT_MAGIC && scanner.sizeBytes === BATCH_HEADER_BYTES;
+      if (partial === null && !isEmpty)
+        scan.maxMs = Math.max(scan.maxMs, fromHalves(scanner.maxTimestampHigh, scanner.maxTimestampLow));
+      scan.offset = Math.max(scan.offset, scanner.lastOffset + 1);
+      if (partial?.kind === 'batch') return partial.batch;
+      if (scanner.endPosition >= endPosition && scanner.endPosition < segment.sizeBytes) return null;
+    } while (scanner.next());
+  }
+  scan.offset = -1;
+  return null;
 }
 
 /**
