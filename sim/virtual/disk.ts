@@ -8,6 +8,7 @@ import {
   type DiskLock,
   type SubdirectoryListing,
   type OpenMode,
+  type UncachedReadCallback,
 } from '../../src/io/disk.ts';
 import type { Clock } from '../../src/io/clock.ts';
 import { callThen, KeyedQueue } from '../../src/io/keyed-queue.ts';
@@ -264,6 +265,22 @@ export class VirtualDisk implements Disk, FileOwner {
     const { boot } = this;
     this.clock.schedule(this.nowMs + REMOVE_MS, () => {
       if (boot === this.boot) remove();
+    });
+  }
+
+  readUncached(path: string, position: number, lengthBytes: number, done: UncachedReadCallback): void {
+    const read = (): void => {
+      const node = this.tree.find(path);
+      if (node?.kind !== 'file') return done(new DiskError('ENOENT', path, 'read'));
+      const code = this.faults.trigger('open', path) ?? this.faults.trigger('read', path);
+      if (code !== null) return done(new DiskError(code, path, 'read'));
+      const bytes = Buffer.alloc(lengthBytes);
+      return done(bytes.subarray(0, node.content.read(position, bytes, 0, lengthBytes)));
+    };
+    if ((this.#options.latency ?? 'inline') === 'inline') return read();
+    const { boot } = this;
+    this.clock.schedule(this.nowMs + PREFETCH_MS, () => {
+      if (boot === this.boot) read();
     });
   }
 

@@ -109,6 +109,7 @@ export type LogEvent =
   | 'log.recovered'
   | 'log.recovery_offset_gap'
   | 'log.retention_failed'
+  | 'log.scrub_completed'
   | 'log.segment_below_start_deleted'
   | 'log.segment_delete_failed'
   | 'log.stale_checkpoints_ignored'

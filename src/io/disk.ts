@@ -46,6 +46,11 @@ export class ColdRead extends Error {
 /** Completion callback of a disk operation; `error` is null on success. */
 export type DiskCallback = (error: DiskError | null) => void;
 
+export const MAX_UNCACHED_READ_BYTES = 1 << 20;
+
+/** The buffer is valid only during the call. */
+export type UncachedReadCallback = (result: Buffer | DiskError) => void;
+
 /** With `create` the file must not exist; with `read-write` and `read` it must exist. */
 export type OpenMode = 'create' | 'open-or-create' | 'read-write' | 'read';
 
@@ -241,6 +246,11 @@ export interface Disk {
    * data that is needed until `done` is called. Leases stay readable.
    */
   removeAsync(path: string, done: DiskCallback): void;
+  /**
+   * Reads up to `MAX_UNCACHED_READ_BYTES` on a worker thread, bypassing the page cache if the system can. The
+   * result is short at the end of the file.
+   */
+  readUncached(path: string, position: number, lengthBytes: number, done: UncachedReadCallback): void;
   /** Reads a small file in full. */
   readFile(path: string): Buffer;
   /** Makes a directory's entries durable (`fsync` on a worker thread). */

@@ -4,11 +4,13 @@ import {
   type DirectoryEntry,
   type Disk,
   type DiskCallback,
+  DiskError,
   type DiskFile,
   type DiskLock,
   type FileRange,
   type SubdirectoryListing,
   type OpenMode,
+  type UncachedReadCallback,
 } from './disk.ts';
 
 /** An asynchronous call that has not started yet. */
@@ -86,6 +88,17 @@ export abstract class ForwardingDisk implements Disk {
 
   removeAsync(path: string, done: DiskCallback): void {
     this.run({ kind: 'remove', path, start: (end) => this.disk.removeAsync(path, end) }, done);
+  }
+
+  readUncached(path: string, position: number, lengthBytes: number, done: UncachedReadCallback): void {
+    let bytes: Buffer;
+    const start = (end: DiskCallback): void =>
+      this.disk.readUncached(path, position, lengthBytes, (result) => {
+        if (result instanceof DiskError) return end(result);
+        bytes = result;
+        end(null);
+      });
+    this.run({ kind: 'read', path, start }, (error) => done(error ?? bytes));
   }
 
   readFile(path: string): Buffer {

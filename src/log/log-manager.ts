@@ -21,6 +21,7 @@ import type { QuarantinedTask } from './log-tasks.ts';
 import { LogStartup, type LogStartupOptions } from './manager/log-startup.ts';
 import { type LogSummary, LogTotals } from './manager/log-totals.ts';
 import type { PartitionLog } from './partition-log.ts';
+import { LogScrubber, type ScrubSettings } from './scrub/log-scrubber.ts';
 import { DirectoryDeleter } from './directory/directory-deleter.ts';
 
 export interface LogManagerOptions extends LogStartupOptions, LogMaintenanceOptions {
@@ -35,6 +36,7 @@ export interface LogManagerOptions extends LogStartupOptions, LogMaintenanceOpti
   readonly maxIndexBytes?: number;
   /** Omit to disable the cleaner (`log.cleaner.enable`). */
   readonly cleaner?: CleanerSettings;
+  readonly scrub?: ScrubSettings;
   /** Called when a directory and all its logs go offline, for example after a failed flush. */
   readonly onDirectoryOffline?: (directory: LogDirectory, cause: Error) => void;
 }
@@ -54,6 +56,7 @@ export class LogManager {
   readonly futures: FutureLogs;
   /** Null if the cleaner is disabled. */
   readonly cleaner: LogCleaner | null;
+  readonly scrubber: LogScrubber | null;
   /** Created lazily, because only the metrics need it. */
   #totals: LogTotals | null = null;
   #isClosed = false;
@@ -85,6 +88,8 @@ export class LogManager {
     });
     this.#maintenance = new LogMaintenance(this.#resources, this.#registry, options);
     this.cleaner = options.cleaner === undefined ? null : this.#createCleaner(options.cleaner);
+    this.scrubber =
+      options.scrub === undefined ? null : new LogScrubber(environment, this.#registry, options.scrub);
     for (const directory of options.directories)
       directory.onOffline((cause) => this.#onDirectoryFailed(directory, cause));
   }
@@ -110,6 +115,7 @@ export class LogManager {
       if (error !== null) return manager.#closeLogs(() => done(error, null));
       manager.#maintenance.start();
       manager.cleaner?.start();
+      manager.scrubber?.start();
       return done(null, manager);
     });
   }
@@ -316,6 +322,7 @@ export class LogManager {
   /** Stops retrying disk operations, so that work that is waiting for a log does not delay the shutdown. */
   beginShutdown(): void {
     this.#resources.isShuttingDown = true;
+    this.scrubber?.stop();
   }
 
   /**

@@ -14,6 +14,7 @@ import { DiskError } from '../io/disk.ts';
 const QUARANTINE_SCOPES = {
   compaction: 'task',
   retention: 'task',
+  scrub: 'task',
   verification: 'task',
   'producer-expiration': 'task',
   'producer-snapshot': 'task',

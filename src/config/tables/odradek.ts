@@ -49,6 +49,18 @@ export const odradekConfigs = {
       'How long a disk operation may make no progress before its log directory goes offline and leadership ' +
       'moves to other brokers; 0 disables the deadline.',
   }),
+  'odradek.log.scrub.bytes.per.second': long({
+    default: 8 * 1024 * 1024,
+    rule: atLeast(0),
+    importance: 'LOW',
+    doc: 'Rate at which a broker reads sealed segments to find corruption; 0 disables the scrubber.',
+  }),
+  'odradek.log.scrub.interval.ms': long({
+    default: 7 * 24 * 3_600_000,
+    rule: atLeast(1000),
+    importance: 'LOW',
+    doc: 'Minimum time between the starts of two scrub passes over all sealed segments.',
+  }),
   'odradek.cluster.id': string({
     default: null,
     rule: nonEmptyString,

@@ -1,5 +1,7 @@
+import type { Steps } from '../../base/steps.ts';
 import { type DiskCallback, DiskError } from '../../io/disk.ts';
 import type { LogCore } from '../log-core.ts';
+import { type ScrubContext, type ScrubResult, SegmentScrub } from '../scrub/segment-scrub.ts';
 import { verifyBatches } from './fetch-verification.ts';
 import { type UnrecoverableRanges, LogRepair, type RepairContext } from './log-repair.ts';
 
@@ -92,6 +94,18 @@ export class LogCorruption {
   verifyInBackground(offset: number, maxBytes: number): void {
     const core = this.#core;
     core.resources.verifications.add(core.tasks.guard('verification', verifyBatches(core, offset, maxBytes)));
+  }
+
+  /** Verifies the segment that contains `offset`. Returns null if that is active or the log is offline. */
+  *scrubSegmentAt(
+    offset: number,
+    context: ScrubContext,
+  ): Steps<{ result: ScrubResult; endOffset: number } | null> {
+    const core = this.#core;
+    const index = Math.max(core.segments.floor(offset), 0);
+    const next = core.segments.at(index + 1);
+    if (next === undefined || core.offline) return null;
+    return { result: yield* new SegmentScrub(core, index, context).run(), endOffset: next.baseOffset };
   }
 
   /** Creates a repair for the corrupt batches from `offset` on. */

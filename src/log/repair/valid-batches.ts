@@ -41,7 +41,11 @@ export function isValidBatch(
 }
 
 /** Whether the batch's epoch is consistent with the leader epoch cache. */
-function isEpochValid({ epochs, irregularities }: LogCore, baseOffset: number, leaderEpoch: number): boolean {
+export function isEpochValid(
+  { epochs, irregularities }: LogCore,
+  baseOffset: number,
+  leaderEpoch: number,
+): boolean {
   const epoch = epochs.epochOf(baseOffset);
   // In a log imported from another topic, epochs may decrease. The cache then drops the higher epochs of the
   // imported batches.

@@ -63,6 +63,7 @@ export function brokerGauges(sources: GaugeSources): Gauges {
     waitingFetches: apis?.delayedFetches.size ?? 0,
     coordinators: apis?.coordinators.groups.counts() ?? { groups: 0, offsets: 0, shards: 0 },
     transactions: apis?.coordinators.transactions.counts() ?? { ids: 0, open: 0, ending: 0 },
+    scrub: logs?.scrubber?.stats,
     quarantinedLogTasks: logs?.quarantinedTasks().length ?? 0,
     cleaner: logs?.cleaner?.gauges ?? DISABLED_CLEANER_GAUGES,
     replicas: {

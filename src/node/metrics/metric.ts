@@ -1,3 +1,4 @@
+import type { ScrubStats } from '../../log/scrub/log-scrubber.ts';
 import type { CleanerGauges } from '../../log/cleaner/log-cleaner.ts';
 import type { TransactionCounts } from '../../broker/coordinators/transaction-coordinator.ts';
 import type { ConnectionTraffic } from '../../client/connection/connection.ts';
@@ -49,6 +50,7 @@ export interface Gauges {
   readonly logBytes: number;
   readonly offlineLogDirectories: number;
   readonly metadataOffset: number;
+  readonly scrub: ScrubStats | undefined;
   readonly quarantinedLogTasks: number;
   readonly cleaner: CleanerGauges;
   readonly replicas: ReplicaGauges;

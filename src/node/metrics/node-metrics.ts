@@ -329,6 +329,24 @@ export const NODE_METRICS: readonly Metric[] = [
     value: (_, gauges) => gauges.quarantinedLogTasks,
   },
   {
+    kind: 'counter',
+    name: 'log_scrub_bytes_total',
+    help: 'Bytes of sealed segments that the scrubber has read.',
+    value: (_, gauges) => gauges.scrub?.readBytes ?? 0,
+  },
+  {
+    kind: 'counter',
+    name: 'log_scrub_corrupt_segments_total',
+    help: 'Corrupt or unreadable segments that the scrubber has found.',
+    value: (_, gauges) => gauges.scrub?.corruptSegments ?? 0,
+  },
+  {
+    kind: 'gauge',
+    name: 'log_scrub_completed_timestamp_seconds',
+    help: 'Unix time at which the last scrub pass completed, or 0 if none has.',
+    value: (_, gauges) => (gauges.scrub?.passCompletedMs ?? 0) / 1000,
+  },
+  {
     kind: 'gauge',
     name: 'metadata_offset',
     help: 'Offset of the last applied metadata record.',

@@ -28,6 +28,10 @@ export function openDataLogs(context: NodeContext, options: DataLogsOptions): Pr
     isTiered: (topic: string) => topicSettings.settingsFor(topic, metadataCache.image).isTiered,
     isFullyReplicated,
     loadLazily: true,
+    scrub: {
+      intervalMs: config.get('odradek.log.scrub.interval.ms'),
+      bytesPerSecond: config.get('odradek.log.scrub.bytes.per.second'),
+    },
     ...logManagerConfigs(dynamicConfigs, metadataCache.image.configs),
     producerIdExpirationCheckIntervalMs: config.get('producer.id.expiration.check.interval.ms'),
     retentionCheckIntervalMs: config.get('log.retention.check.interval.ms'),

@@ -84,6 +84,21 @@ function removalSuite(name: string, factory: DiskFactory): void {
       assert.equal(files[0]?.path, `${env.root}/c`);
     }));
 
+  test(`${name} disk: readUncached reads unaligned ranges until the file is removed`, (context) =>
+    withDisk(context, factory, {}, async (env) => {
+      const file = await createFile(env, 'a', 10_000);
+      const read = (position: number) =>
+        awaitCallback(env, (done) =>
+          env.disk.readUncached(file.path, position, 5000, (result) =>
+            done('code' in result ? result.code : Buffer.from(result)),
+          ),
+        );
+      for (const position of [0, 4095, 9999, 10_001])
+        assert.deepEqual(await read(position), pattern(10_000).subarray(position, position + 5000));
+      file.unlink();
+      assert.equal(await read(0), 'ENOENT');
+    }));
+
   test(`${name} disk: revokeLeases revokes every lease, even if each is released meanwhile`, (context) =>
     withDisk(context, factory, {}, async (env) => {
       const file = await createFile(env, 'a', 300);

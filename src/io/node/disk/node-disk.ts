@@ -10,6 +10,7 @@ import {
   type DiskLock,
   type SubdirectoryListing,
   type OpenMode,
+  type UncachedReadCallback,
 } from '../../disk.ts';
 import { callThen, KeyedQueue } from '../../keyed-queue.ts';
 import { LeaseTable } from '../../lease.ts';
@@ -21,6 +22,7 @@ import { NodeFile, type NodeFileOwner } from './node-file.ts';
 import { OpenPaths } from './open-paths.ts';
 import { processLocks } from './process-locks.ts';
 import { SpaceReclaimer } from './space-reclaimer.ts';
+import { UncachedReader } from './uncached-reader.ts';
 import { systemCode } from '../system-code.ts';
 
 const IS_WINDOWS = process.platform === 'win32';
@@ -52,6 +54,7 @@ export class NodeDisk implements Disk, NodeFileOwner {
   readonly paths = new OpenPaths<NodeFile>();
   isNonBlocking = false;
   readonly bootId = readBootId();
+  #uncachedReader: UncachedReader | null = null;
   readonly #files = new Set<NodeFile>();
   /** I/O queue of each device, assigned in order of first use. */
   readonly #queueIds = new Map<number, number>();
@@ -133,6 +136,15 @@ export class NodeDisk implements Disk, NodeFileOwner {
   removeAsync(path: string, done: DiskCallback): void {
     for (const file of this.paths.detach(path)) file.markUnlinked();
     this.reclaimer.remove(path, (code) => done(code === null ? null : new DiskError(code, path, 'remove')));
+  }
+
+  readUncached(path: string, position: number, lengthBytes: number, done: UncachedReadCallback): void {
+    (this.#uncachedReader ??= new UncachedReader(this.operations.pool)).read(
+      path,
+      position,
+      lengthBytes,
+      done,
+    );
   }
 
   readFile(path: string): Buffer {

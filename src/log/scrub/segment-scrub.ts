@@ -1,0 +1,198 @@
+import type { Steps } from '../../base/steps.ts';
+import { DiskError } from '../../io/disk.ts';
+import { retryOnColdRead } from '../../io/disk-steps.ts';
+import {
+  BATCH_HEADER_BYTES,
+  BATCH_OVERHEAD_BYTES,
+  BatchField,
+  BatchView,
+  CURRENT_MAGIC,
+  MIN_LEGACY_LENGTH,
+} from '../../records/batch.ts';
+import { isLegacyCrcValid, readLegacyEntry } from '../../records/legacy.ts';
+import { isResourceExhausted } from '../disk-errors.ts';
+import type { LogCore } from '../log-core.ts';
+import { readLog } from '../read/range-lookup.ts';
+import { isEpochValid } from '../repair/valid-batches.ts';
+import type { Segment } from '../segment/segment.ts';
+
+const MIN_ENTRY_BYTES = MIN_LEGACY_LENGTH + BATCH_OVERHEAD_BYTES;
+
+export interface ScrubContext {
+  /** The read buffer, of at most `MAX_UNCACHED_READ_BYTES`. */
+  readonly window: Buffer;
+  /** Waits until the rate allows a read. */
+  readonly throttle: (bytes: number) => Steps<void>;
+}
+
+/** `interrupted` means that the segment changed or file descriptors ran out. */
+export type ScrubResult = 'valid' | 'corrupt' | 'interrupted';
+
+class SegmentChangedError extends Error {
+  override readonly name = 'SegmentChangedError';
+}
+
+/**
+ * Verifies one sealed segment as it is stored on the device, and reports its first corrupt batch. Batches are
+ * streamed through a fixed window, so a corrupt length cannot cause a large allocation.
+ */
+export class SegmentScrub {
+  readonly #core: LogCore;
+  readonly #segment: Segment;
+  readonly #context: ScrubContext;
+  readonly #path: string;
+  readonly #truncationCount: number;
+  readonly #endOffset: number;
+  readonly #view = new BatchView();
+  /** The window holds the file range `[windowStart, windowEnd)`. */
+  #windowStart = 0;
+  #windowEnd = 0;
+  #position = 0;
+  #nextOffset: number;
+  #epochMismatchCount = 0;
+  #epochMismatchOffset = -1;
+
+  /** @param index the segment's index in the log. It must not be the active segment. */
+  constructor(core: LogCore, index: number, context: ScrubContext) {
+    this.#core = core;
+    this.#segment = core.segments.at(index) as Segment;
+    this.#endOffset = (core.segments.at(index + 1) as Segment).baseOffset;
+    this.#context = context;
+    this.#path = this.#segment.file.path;
+    this.#truncationCount = core.truncationCount;
+    this.#nextOffset = this.#segment.baseOffset;
+  }
+
+  *run(): Steps<ScrubResult> {
+    const core = this.#core;
+    try {
+      if (yield* this.#verifySegment()) return 'valid';
+      this.#checkUnchanged();
+      core.reportCorruption(this.#reportedOffset, 'the scrubber found an invalid CRC, size, offset or epoch');
+    } catch (error) {
+      if (error instanceof SegmentChangedError) return 'interrupted';
+      if (!(error instanceof DiskError)) throw error;
+      if (isResourceExhausted(error)) return 'interrupted';
+      core.onReadFailed(this.#reportedOffset, error);
+    }
+    return 'corrupt';
+  }
+
+  get #reportedOffset(): number {
+    return Math.min(Math.max(this.#nextOffset, this.#core.offsets.start), this.#endOffset - 1);
+  }
+
+  *#verifySegment(): Steps<boolean> {
+    const { sizeBytes, baseOffset } = this.#segment;
+    // No replica serves the records below the log start offset, so they could not be repaired.
+    const { start } = this.#core.offsets;
+    if (start > baseOffset) this.#position = (yield* this.#lookUp(start)) ?? sizeBytes;
+    while (this.#position < sizeBytes) {
+      if (!(yield* this.#verifyBatch(sizeBytes - this.#position))) return false;
+      yield;
+    }
+    if (this.#nextOffset < this.#endOffset) yield* this.#lookUp(this.#reportedOffset);
+    // If several batches disagree with the leader epoch cache, it is the cache that is wrong.
+    if (this.#epochMismatchCount !== 1) return true;
+    this.#nextOffset = this.#epochMismatchOffset;
+    return false;
+  }
+
+  /** Verifies the batch at the current position, and moves past it if it is valid. */
+  *#verifyBatch(availableBytes: number): Steps<boolean> {
+    if (availableBytes < MIN_ENTRY_BYTES) return false;
+    const start = yield* this.#load(this.#position, Math.min(availableBytes, BATCH_HEADER_BYTES));
+    const view = this.#view.moveTo(this.#context.window, start);
+    const { sizeBytes, magic } = view;
+    const minSizeBytes = magic === CURRENT_MAGIC ? BATCH_HEADER_BYTES : MIN_ENTRY_BYTES;
+    if (magic < 0 || magic > CURRENT_MAGIC || sizeBytes < minSizeBytes || sizeBytes > availableBytes)
+      return false;
+    if (magic < CURRENT_MAGIC) return yield* this.#verifyLegacyEntry(sizeBytes);
+    const { baseOffset, endOffset, partitionLeaderEpoch, crc } = view;
+    // Written so that an offset that is not a number fails too.
+    if (!(baseOffset >= this.#nextOffset && endOffset > baseOffset && endOffset <= this.#endOffset))
+      return false;
+    if (crc !== (yield* this.#checksum(this.#position + BatchField.attributes, this.#position + sizeBytes)))
+      return false;
+    if (!isEpochValid(this.#core, baseOffset, partitionLeaderEpoch)) {
+      this.#epochMismatchCount++;
+      this.#epochMismatchOffset = baseOffset;
+    }
+    // Looking up each of the cleaner's gaps would pull the whole segment into the page cache.
+    if (baseOffset > this.#nextOffset && baseOffset > this.#core.offsets.cleaned)
+      yield* this.#lookUp(this.#nextOffset);
+    this.#nextOffset = endOffset;
+    this.#position += sizeBytes;
+    return true;
+  }
+
+  /** The CRC of a magic 0 or 1 entry is checked only if the entry fits the window. */
+  *#verifyLegacyEntry(sizeBytes: number): Steps<boolean> {
+    const { window } = this.#context;
+    const start = yield* this.#load(this.#position, Math.min(sizeBytes, window.length));
+    if (sizeBytes <= window.length && !isLegacyCrcValid(window, start)) return false;
+    this.#nextOffset = readLegacyEntry(window, start).lastOffset + 1;
+    this.#position += sizeBytes;
+    return true;
+  }
+
+  *#checksum(from: number, end: number): Steps<number> {
+    const { compute } = this.#core.resources.environment;
+    let crc = 0;
+    for (let position = from; position < end; ) {
+      const start = yield* this.#load(position, 1);
+      const lengthBytes = Math.min(end, this.#windowEnd) - position;
+      crc = compute.crc32c(this.#context.window, start, start + lengthBytes, crc);
+      position += lengthBytes;
+    }
+    return crc;
+  }
+
+  /**
+   * Looks an offset up like a fetch, which decides whether a gap there is legal and reports it otherwise.
+   * Returns the position of the batch if it is in this segment.
+   */
+  *#lookUp(offset: number): Steps<number | null> {
+    const core = this.#core;
+    return yield* retryOnColdRead(core.resources.environment.disk, () => {
+      this.#checkUnchanged();
+      const { range } = readLog(core, offset, {
+        maxBytes: 1,
+        upperBoundOffset: core.offsets.end,
+        minOneBatch: true,
+      });
+      range?.release();
+      return range?.path === this.#path ? range.position : null;
+    });
+  }
+
+  /** Ensures that the window holds the range, and returns its start in the window. */
+  *#load(position: number, lengthBytes: number): Steps<number> {
+    if (position + lengthBytes <= this.#windowEnd) return position - this.#windowStart;
+    const { window, throttle } = this.#context;
+    this.#checkUnchanged();
+    const readBytes = Math.min(window.length, this.#segment.sizeBytes - position);
+    yield* throttle(readBytes);
+    let outcome = 0 as DiskError | number;
+    yield (resume) =>
+      this.#core.resources.environment.disk.readUncached(this.#path, position, readBytes, (result) => {
+        outcome = result instanceof DiskError ? result : result.copy(window);
+        resume();
+      });
+    this.#checkUnchanged();
+    if (outcome instanceof DiskError) throw outcome;
+    if (outcome < lengthBytes) throw new DiskError('ESHORT', this.#path, 'read');
+    this.#windowStart = position;
+    this.#windowEnd = position + outcome;
+    return 0;
+  }
+
+  /** The file is read by name, so a read is meaningful only if the name still belongs to the segment. */
+  #checkUnchanged(): void {
+    const { offline, truncationCount, segments } = this.#core;
+    const segment = this.#segment;
+    const isInLog = segments.at(Math.max(segments.floor(segment.baseOffset), 0)) === segment;
+    if (offline || truncationCount !== this.#truncationCount || !isInLog || segment.file.path !== this.#path)
+      throw new SegmentChangedError();
+  }
+}
