@@ -27,8 +27,14 @@ export function validateMemberEpoch(
   );
 }
 
-/** Returns a rejection if the group is full and `memberId` is not already a member. */
-export function validateGroupSize(group: ModernGroup, memberId: string, maxSize: number): Rejection | null {
+/** Returns a rejection if the group is full, unless the sender is a member or replaces a static one. */
+export function validateGroupSize(
+  group: ModernGroup,
+  memberId: string,
+  maxSize: number,
+  replaced?: ModernMember,
+): Rejection | null {
+  if (replaced !== undefined) return null;
   const limit = Math.min(maxSize, GROUP_LIMITS.members);
   if (group.members.size < limit || (memberId !== '' && group.members.has(memberId))) return null;
   return new Rejection(

@@ -114,9 +114,11 @@ export class ClassicMembers {
     if (sessionTimeoutMs < config.minSessionTimeoutMs || sessionTimeoutMs > config.maxSessionTimeoutMs) {
       return reject(ErrorCode.INVALID_SESSION_TIMEOUT, request.memberId);
     }
+    const { upgradeEnabled, downgradeEnabled, maxSize } = config.consumer;
+    if (!upgradeEnabled && !downgradeEnabled) return reject(ErrorCode.INCONSISTENT_GROUP_PROTOCOL);
     const isNew = request.memberId === '';
     const memberId = isNew ? randomUuid(context.random) : request.memberId;
-    const sizeRejection = validateGroupSize(group, memberId, config.consumer.maxSize);
+    const sizeRejection = validateGroupSize(group, memberId, maxSize, group.staticMember(groupInstanceId));
     if (sizeRejection !== null) return reject(sizeRejection.errorCode);
     if (!supportsProtocols(group, request)) return reject(ErrorCode.INCONSISTENT_GROUP_PROTOCOL);
     if (isNew && groupInstanceId === null && client.apiVersion >= FIRST_VERSION_WITH_REQUIRED_MEMBER_ID) {

@@ -4,7 +4,13 @@ import type { ConsumerGroupDescribeResponse } from '../../../../protocol/message
 import type { InputOf } from '../../../../protocol/schema.ts';
 import type { GroupState } from '../../group-state.ts';
 import { ConsumerGroup } from '../consumer-group.ts';
-import { NO_PARTITIONS, type Partitions } from '../../modern/partitions.ts';
+import type { ConsumerMember } from '../consumer-member.ts';
+import {
+  NO_PARTITIONS,
+  type Partitions,
+  partitionsFrom,
+  topicPartitionsOf,
+} from '../../modern/partitions.ts';
 
 /** One group in a ConsumerGroupDescribe response. */
 export type DescribedConsumerGroup = InputOf<typeof ConsumerGroupDescribeResponse>['groups'][number];
@@ -39,7 +45,7 @@ export function describeConsumerGroup(state: GroupState, groupId: string): Descr
       clientHost: member.clientHost,
       subscribedTopicNames: [...member.subscribedTopicNames],
       subscribedTopicRegex: member.subscribedTopicRegex,
-      assignment: describeAssignment(member.assigned, image),
+      assignment: describeAssignment(ownedPartitions(member), image),
       targetAssignment: describeAssignment(
         group.data.targetAssignment.get(member.memberId) ?? NO_PARTITIONS,
         image,
@@ -64,6 +70,12 @@ export function describeGroupError(
     assignorName: '',
     members: [],
   };
+}
+
+/** A member keeps consuming a partition until it confirms the revocation. */
+function ownedPartitions({ assigned, pendingRevocation }: ConsumerMember): Partitions {
+  if (pendingRevocation.size === 0) return assigned;
+  return partitionsFrom([assigned, pendingRevocation].flatMap(topicPartitionsOf));
 }
 
 /** Adds topic names and omits deleted topics. */

@@ -84,7 +84,9 @@ export class ConsumerHeartbeat {
     const draft = this.#open(groupId, request.memberEpoch === 0);
     if (draft instanceof Rejection) return draft;
     const previous = draft.group;
-    const sizeRejection = validateGroupSize(previous, request.memberId, this.#state.config.consumer.maxSize);
+    const { maxSize, assignors } = this.#state.config.consumer;
+    const replaced = previous.staticMember(request.instanceId);
+    const sizeRejection = validateGroupSize(previous, request.memberId, maxSize, replaced);
     if (sizeRejection !== null) return sizeRejection;
     const memberId = request.memberId === '' ? randomUuid(this.#state.context.random) : request.memberId;
     const member = this.#getOrCreateMember(draft, memberId, request);
@@ -98,11 +100,15 @@ export class ConsumerHeartbeat {
     });
     if (change instanceof Rejection) return change;
     const { namesChanged, regex } = change;
+    const [defaultAssignor = ''] = assignors;
+    const assignorChanged =
+      member.serverAssignor !== updated.serverAssignor &&
+      previous.preferredAssignor(defaultAssignor) !== draft.group.preferredAssignor(defaultAssignor);
     // A new group must advance from epoch 0. An unresolved regex bumps the epoch later, when its topics are
     // known.
     this.#membership.maybeBumpGroupEpoch(
       draft,
-      previous.groupEpoch === 0 || namesChanged || regex === 'resolved',
+      previous.groupEpoch === 0 || namesChanged || assignorChanged || regex === 'resolved',
     );
     this.#membership.maybeUpdateTargetAssignment(draft);
     const rejection = this.#membership.reconcile(draft, memberId, {

@@ -190,9 +190,14 @@ export class StreamsHeartbeat {
   }
 
   #validate(group: StreamsGroup, client: StreamsClient, request: Request): Heartbeat | Rejection {
-    if (request.memberEpoch === 0 && group.staticMember(request.instanceId) === undefined) {
+    if (request.memberEpoch === 0) {
       const maxSize = this.#state.config.broker().get('group.streams.max.size');
-      const rejection = validateGroupSize(group, request.memberId, maxSize);
+      const rejection = validateGroupSize(
+        group,
+        request.memberId,
+        maxSize,
+        group.staticMember(request.instanceId),
+      );
       if (rejection !== null) return rejection;
     }
     const draft = draftOf(group);
