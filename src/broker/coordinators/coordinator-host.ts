@@ -53,6 +53,11 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
     }
   }
 
+  /** Delivers an event to every coordinator; see `Shard.notify`. */
+  notify(deliver: (coordinator: C) => void): void {
+    for (const hosted of this.#shards.values()) hosted.shard.notify(deliver, hosted.now());
+  }
+
   /** Returns the indexes of the partitions that this broker leads, in ascending order. */
   ledPartitions(): number[] {
     return [...this.#shards.keys()].sort((a, b) => a - b);

@@ -193,21 +193,17 @@ export class GroupCoordinator implements MetadataPublisher {
   /** Propagates topic changes to the shards and removes the offsets of deleted topics. */
   onMetadata(delta: MetadataDelta, image: MetadataImage): void {
     this.#notifyTopicChanges(delta, image);
-    const deleted = [...(delta.topics?.deletedTopics.values() ?? [])].map(({ name }) => name);
-    if (deleted.length === 0) return;
-    const deletedIds = new Set(delta.topics?.deletedTopics.keys());
+    const deleted = delta.topics?.deletedTopics;
+    if (deleted === undefined || deleted.size === 0) return;
+    const deletedIds = new Set(deleted.keys());
     for (const partition of this.#host.ledPartitions()) {
       this.#host.write(
         partition,
         (shard) => shard.share.onTopicsDeleted(deletedIds),
         () => {},
       );
-      this.#host.write(
-        partition,
-        (shard) => shard.onTopicsDeleted(deleted),
-        () => {},
-      );
     }
+    this.#host.notify((shard) => shard.onTopicsDeleted(deleted));
   }
 
   /**

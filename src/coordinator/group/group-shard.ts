@@ -48,7 +48,7 @@ import {
 } from './group-records.ts';
 import { type GroupState, createGroupState } from './group-state.ts';
 import { commitOffsets, type OffsetCommitResponseData } from './offsets/offset-commit.ts';
-import { DeletedTopicCleaner } from './offsets/deleted-topic-cleaner.ts';
+import { DeletedTopicCleaner, type DeletedTopics } from './offsets/deleted-topic-cleaner.ts';
 import { deleteOffsets, type OffsetDeleteResponseData } from './offsets/offset-delete.ts';
 import { OffsetExpiry } from './offsets/offset-expiry.ts';
 import {
@@ -138,6 +138,7 @@ export class GroupShard implements Coordinator {
     this.share.onLoaded();
     this.streams.onLoaded();
     this.#expiry.start();
+    this.#deletedTopicCleaner.resume();
   }
 
   onUnloaded(): void {
@@ -173,9 +174,9 @@ export class GroupShard implements Coordinator {
     return deleteOffsets(this.state, request);
   }
 
-  /** Deletes the committed offsets of deleted topics. */
-  onTopicsDeleted(topics: readonly string[]): CoordinatorResult<null> {
-    return this.#deletedTopicCleaner.add(topics);
+  /** Deletes the offsets of deleted topics. A shard that is loading does so once it has loaded. */
+  onTopicsDeleted(topics: DeletedTopics): void {
+    this.#deletedTopicCleaner.add(topics);
   }
 
   /** @param createdVersion the metadata image version if topics were created, otherwise null */

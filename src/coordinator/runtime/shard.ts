@@ -181,6 +181,15 @@ export class Shard<C extends Coordinator> {
     return done(ErrorCode.NONE, query(this.coordinator));
   }
 
+  /**
+   * Delivers an event that will not be repeated, even if the shard is loading or overloaded. The coordinator
+   * must use `ShardContext.perform` to change state.
+   */
+  notify(deliver: (coordinator: C) => void, now: Now): void {
+    this.#setNow(now);
+    this.#guard(() => deliver(this.coordinator));
+  }
+
   #admissionError(): ErrorCode {
     if (this.#state === 'loading') return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
     if (this.#state === 'closed') return ErrorCode.NOT_COORDINATOR;

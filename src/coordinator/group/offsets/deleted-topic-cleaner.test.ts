@@ -3,12 +3,16 @@ import { test } from 'node:test';
 import { ErrorCode } from '../../../base/errors.ts';
 import { ZERO_UUID } from '../../../base/uuid.ts';
 import { GroupHarness } from '../testing/group-harness.ts';
+import { metadataOf, topicIdOf } from '../testing/metadata-fixtures.ts';
 
 const GROUPS = 30;
 const PARTITIONS = 100;
+const DELETED = new Map([[topicIdOf('gone'), { name: 'gone' }]]);
+const PRODUCER = { producerId: 1, producerEpoch: 0 };
+const KEY = { groupId: 'g', topic: 'gone', partition: 0 };
 
-function commit(harness: GroupHarness, groupId: string, name: string, partitions: readonly number[]): void {
-  const request = {
+function commitRequest(groupId: string, name: string, partitions: readonly number[], topicId = ZERO_UUID) {
+  return {
     groupId,
     generationIdOrMemberEpoch: -1,
     memberId: '',
@@ -17,7 +21,7 @@ function commit(harness: GroupHarness, groupId: string, name: string, partitions
     topics: [
       {
         name,
-        topicId: ZERO_UUID,
+        topicId,
         partitions: partitions.map((partitionIndex) => ({
           partitionIndex,
           committedOffset: 7,
@@ -27,17 +31,48 @@ function commit(harness: GroupHarness, groupId: string, name: string, partitions
       },
     ],
   };
+}
+
+function commit(harness: GroupHarness, groupId: string, name: string, partitions: readonly number[]): void {
   harness.write(
-    (shard) => shard.commitOffsets(request, 9),
+    (shard) => shard.commitOffsets(commitRequest(groupId, name, partitions), 9),
     (errorCode) => assert.equal(errorCode, ErrorCode.NONE),
   );
 }
 
-function harnessWithOffsets(): GroupHarness {
+function commitInTransaction(harness: GroupHarness, topicId = ZERO_UUID): number | undefined {
+  let errorCode: number | undefined;
+  harness.write(
+    (shard) => shard.commitOffsets(commitRequest('g', 'gone', [0], topicId), 9, PRODUCER),
+    (_, response) => (errorCode = response?.topics[0]?.partitions[0]?.errorCode),
+  );
+  return errorCode;
+}
+
+function endTransaction(harness: GroupHarness, isCommitted: boolean): void {
+  harness.shard.endTransaction(
+    { ...PRODUCER, coordinatorEpoch: 1, isCommitted, version: 0 },
+    harness.now,
+    () => {},
+  );
+  harness.settle();
+}
+
+function recreateTopic(harness: GroupHarness): void {
+  harness.metadata = metadataOf({ gone: { id: topicIdOf('new'), partitions: PARTITIONS } });
+}
+
+function notifyDeletion(harness: GroupHarness): void {
+  harness.shard.notify((shard) => shard.onTopicsDeleted(DELETED), harness.now);
+  harness.settle();
+}
+
+function harnessWithOffsets(groupCount = GROUPS): GroupHarness {
   // Long group ids make the tombstones exceed one batch.
   const harness = new GroupHarness({ offsetsRetentionCheckIntervalMs: 86_400_000 });
+  harness.metadata = metadataOf({ gone: PARTITIONS, stays: 1 });
   const allPartitions = Array.from({ length: PARTITIONS }, (_, i) => i);
-  for (let i = 0; i < GROUPS; i++) {
+  for (let i = 0; i < groupCount; i++) {
     commit(harness, `${'long name '.repeat(500)}${i}`, 'gone', allPartitions);
     commit(harness, `${'long name '.repeat(500)}${i}`, 'stays', [0]);
   }
@@ -48,10 +83,7 @@ test('the offsets of a deleted topic are removed in steps when their tombstones 
   const harness = harnessWithOffsets();
   const { offsets } = harness.shard.coordinator.state;
   assert.equal(offsets.size, GROUPS * (PARTITIONS + 1));
-  harness.write(
-    (shard) => shard.onTopicsDeleted(['gone']),
-    (errorCode) => assert.equal(errorCode, ErrorCode.NONE),
-  );
+  notifyDeletion(harness);
   assert.ok(offsets.size > GROUPS, 'the cleanup must take more than one step');
   harness.advance(10);
   assert.equal(offsets.size, GROUPS);
@@ -61,10 +93,8 @@ test('the offsets of a deleted topic are removed in steps when their tombstones 
 
 test('offsets committed for a recreated topic survive the cleanup of the deleted topic', () => {
   const harness = harnessWithOffsets();
-  harness.write(
-    (shard) => shard.onTopicsDeleted(['gone']),
-    () => {},
-  );
+  notifyDeletion(harness);
+  recreateTopic(harness);
   for (let i = 0; i < GROUPS; i++) commit(harness, `${'long name '.repeat(500)}${i}`, 'gone', [3]);
   harness.advance(10);
   assert.equal(harness.shard.coordinator.state.offsets.size, 2 * GROUPS);
@@ -79,4 +109,56 @@ test('offsets and their groups expire even if the tombstones exceed one batch', 
   assert.equal(groups.size, 0);
   harness.restart();
   assert.equal(harness.shard.coordinator.state.groups.size, 0);
+});
+
+test('an offset whose transaction commits during the cleanup is deleted', () => {
+  const harness = harnessWithOffsets(11);
+  commitInTransaction(harness);
+  notifyDeletion(harness);
+  endTransaction(harness, true);
+  const { offsets } = harness.shard.coordinator.state;
+  assert.notEqual(offsets.get(KEY), undefined, 'the cleanup must still be in progress');
+  harness.advance(10);
+  assert.equal(offsets.get(KEY), undefined);
+});
+
+test('the cleanup waits for a transaction that has an offset for the recreated topic', () => {
+  for (const isCommitted of [true, false]) {
+    const harness = harnessWithOffsets(0);
+    commit(harness, 'g', 'gone', [0]);
+    recreateTopic(harness);
+    commitInTransaction(harness);
+    notifyDeletion(harness);
+    endTransaction(harness, isCommitted);
+    harness.advance(2_000);
+    assert.equal(
+      harness.shard.coordinator.state.offsets.get(KEY)?.topicId,
+      isCommitted ? topicIdOf('new') : undefined,
+    );
+  }
+});
+
+test('a commit that arrives after its topic was deleted is rejected', () => {
+  const harness = harnessWithOffsets(0);
+  recreateTopic(harness);
+  assert.equal(commitInTransaction(harness, topicIdOf('gone')), ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+  assert.equal(harness.shard.coordinator.state.offsets.hasPending(KEY), false);
+});
+
+test('the cleanup is retried after a failed write', () => {
+  const harness = harnessWithOffsets(1);
+  harness.appendMode = 'fail';
+  notifyDeletion(harness);
+  harness.appendMode = 'commit';
+  harness.advance(2_000);
+  assert.equal(harness.shard.coordinator.state.offsets.size, 1);
+});
+
+test('a topic that is deleted while the shard loads loses its offsets, including those without a topic id', () => {
+  const harness = harnessWithOffsets(1);
+  harness.metadata = metadataOf({});
+  commit(harness, 'g', 'gone', [0]);
+  harness.onLoading = (shard) => shard.notify((groups) => groups.onTopicsDeleted(DELETED), harness.now);
+  harness.restart();
+  assert.equal(harness.shard.coordinator.state.offsets.size, 1);
 });

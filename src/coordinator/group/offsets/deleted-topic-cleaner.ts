@@ -1,72 +1,116 @@
+import { ErrorCode } from '../../../base/errors.ts';
 import type { Steps } from '../../../base/steps.ts';
 import { CallbackTimer } from '../../../base/timer-wheel.ts';
+import { type Uuid, ZERO_UUID } from '../../../base/uuid.ts';
 import type { CoordinatorRecord } from '../../runtime/coordinator-record.ts';
 import { type CoordinatorResult, nonAtomicWriteResult } from '../../runtime/coordinator-result.ts';
-import { offsetTombstone } from '../group-records.ts';
+import { type OffsetKey, offsetTombstone } from '../group-records.ts';
 import type { GroupState } from '../group-state.ts';
+import type { OffsetAndMetadata } from './offset-and-metadata.ts';
 
 /** Number of groups and offsets scanned per step. */
 const ENTRIES_PER_STEP = 1000;
+const RETRY_DELAY_MS = 1000;
+
+/** Deleted topics by id. */
+export type DeletedTopics = ReadonlyMap<Uuid, { readonly name: string }>;
+
+interface Round {
+  readonly topics: DeletedTopics;
+  readonly steps: Steps<void>;
+}
 
 /**
  * Deletes the committed and pending offsets of deleted topics. Each round scans all groups in bounded steps.
- * A topic may be recreated under the same name during a round, so the round deletes only the offsets of
- * partitions that had one when it started.
+ * Offsets are matched by topic id, because the topic may have been recreated. An offset that was stored
+ * without an id is matched by name.
  */
 export class DeletedTopicCleaner {
   readonly #state: GroupState;
-  readonly #timer: CallbackTimer;
-  /** Topics queued for the next round. */
-  #queuedTopics: string[] = [];
-  #round: Steps<void> | null = null;
+  readonly #timer = new CallbackTimer(() => this.resume());
+  /** The topics of the next round. */
+  #queued = new Map<Uuid, { readonly name: string }>();
+  #round: Round | null = null;
   #records: CoordinatorRecord[] = [];
   #scanned = 0;
 
   constructor(state: GroupState) {
     this.#state = state;
-    this.#timer = new CallbackTimer(() => state.context.perform(() => this.#step()));
   }
 
-  /**
-   * Queues deleted topics and runs one step, which starts a round unless one is in progress. The remaining
-   * steps run from a timer.
-   */
-  add(topics: readonly string[]): CoordinatorResult<null> {
-    this.#queuedTopics = this.#queuedTopics.concat(topics);
-    return this.#step();
+  add(topics: DeletedTopics): void {
+    this.#enqueue(topics);
+    this.resume();
+  }
+
+  /** Runs one step, unless the shard is still loading. The remaining steps run from a timer. */
+  resume(): void {
+    if (this.#round !== null || this.#queued.size > 0) this.#state.context.perform(() => this.#step());
+  }
+
+  #enqueue(topics: DeletedTopics): void {
+    for (const [topicId, { name }] of topics) this.#queued.set(topicId, { name });
+  }
+
+  #retry(topics: DeletedTopics): void {
+    this.#enqueue(topics);
+    if (!this.#timer.scheduled) this.#state.context.schedule(this.#timer, RETRY_DELAY_MS);
   }
 
   #step(): CoordinatorResult<null> {
     this.#records = [];
     this.#scanned = 0;
     if (this.#round === null) {
-      this.#round = this.#scan(new Set(this.#queuedTopics));
-      this.#queuedTopics = [];
+      this.#round = { topics: this.#queued, steps: this.#scan(this.#queued) };
+      this.#queued = new Map();
     }
-    if (this.#round.next().done === true) this.#round = null;
-    if (this.#round !== null || this.#queuedTopics.length > 0) this.#state.context.schedule(this.#timer, 0);
-    return nonAtomicWriteResult(this.#records, null);
+    const { topics, steps } = this.#round;
+    if (steps.next().done === true) this.#round = null;
+    // New deletions start the next round immediately, but a mere retry waits.
+    const isUrgent = this.#round !== null || [...this.#queued.keys()].some((id) => !topics.has(id));
+    if (isUrgent || this.#queued.size > 0)
+      this.#state.context.schedule(this.#timer, isUrgent ? 0 : RETRY_DELAY_MS);
+    return {
+      ...nonAtomicWriteResult(this.#records, null),
+      onSettled: (errorCode) => {
+        if (errorCode !== ErrorCode.NONE) this.#retry(topics);
+      },
+    };
   }
 
-  *#scan(topics: ReadonlySet<string>): Steps<void> {
+  *#scan(topics: DeletedTopics): Steps<void> {
     const { offsets } = this.#state;
-    const pending = [...offsets.pendingKeys()].filter(({ topic }) => topics.has(topic));
+    const names = new Set(Array.from(topics.values(), ({ name }) => name));
+    // Both snapshots are taken together, so that a transaction cannot commit between them.
+    const pending = [...offsets.pendingKeys()].filter(({ topic }) => names.has(topic));
+    let isComplete = true;
     for (const [groupId, byTopic] of offsets.byGroup.view()) {
-      for (const topic of topics) {
-        for (const [partition, offset] of byTopic.get(topic) ?? []) {
-          const key = { groupId, topic, partition };
-          // Keep an offset that was committed again after the round started.
-          if (offsets.get(key) === offset) this.#records.push(offsetTombstone(key));
+      for (const topic of names) {
+        for (const partition of byTopic.get(topic)?.keys() ?? []) {
+          if (!this.#clean({ groupId, topic, partition }, topics)) isComplete = false;
           if (++this.#scanned >= ENTRIES_PER_STEP) yield;
         }
       }
       if (++this.#scanned >= ENTRIES_PER_STEP) yield;
     }
-    // Also delete the offsets of transactions that were open when the round started, if they are still
-    // pending.
     for (const key of pending) {
-      if (offsets.hasPending(key)) this.#records.push(offsetTombstone(key));
+      if (!this.#clean(key, topics)) isComplete = false;
       if (++this.#scanned >= ENTRIES_PER_STEP) yield;
     }
+    if (!isComplete) this.#enqueue(topics);
+  }
+
+  /**
+   * A tombstone deletes a partition's committed and pending offsets alike. Returns false if it has to wait
+   * for a transaction to end, because some of them belong to a recreated topic.
+   */
+  #clean(key: OffsetKey, topics: DeletedTopics): boolean {
+    const isDeleted = ({ topicId }: OffsetAndMetadata): boolean =>
+      topicId === ZERO_UUID || topics.has(topicId);
+    const offsets = this.#state.offsets.committedAndPending(key);
+    if (!offsets.some(isDeleted)) return true;
+    if (!offsets.every(isDeleted)) return false;
+    this.#records.push(offsetTombstone(key));
+    return true;
   }
 }

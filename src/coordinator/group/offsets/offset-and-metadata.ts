@@ -15,6 +15,6 @@ export interface OffsetAndMetadata {
    * retention time applies.
    */
   readonly expireTimestampMs: number;
-  /** The zero UUID when the client sent only the topic name. */
+  /** The zero UUID if the record has no topic id. */
   readonly topicId: Uuid;
 }

@@ -40,11 +40,15 @@ export function commitOffsets(
   const expireTimestampMs =
     request.retentionTimeMs === DEFAULT_RETENTION_TIME ? -1 : wallMs + request.retentionTimeMs;
   const records: CoordinatorRecord[] = [];
+  const image = state.metadata().topics;
   const topics: TopicResponse[] = request.topics.map(({ name, topicId, partitions }) => ({
     name,
     topicId,
     partitions: partitions.map((partition) => {
       const { partitionIndex } = partition;
+      // The topic may have been deleted while the transaction was being verified.
+      if (topicId !== ZERO_UUID && image.byId(topicId) === undefined)
+        return { partitionIndex, errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION };
       const metadata = partition.committedMetadata ?? '';
       if (metadata.length > state.config.offsetMetadataMaxLength) {
         return { partitionIndex, errorCode: ErrorCode.OFFSET_METADATA_TOO_LARGE };
@@ -60,7 +64,7 @@ export function commitOffsets(
             metadata,
             commitTimestampMs: wallMs,
             expireTimestampMs,
-            topicId,
+            topicId: image.byName(name)?.id ?? ZERO_UUID,
           },
         ),
       );

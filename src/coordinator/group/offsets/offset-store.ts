@@ -50,6 +50,15 @@ export class OffsetStore {
     return this.#offsets.get(groupId)?.get(topic)?.get(partition);
   }
 
+  committedAndPending(key: OffsetKey): OffsetAndMetadata[] {
+    const { groupId, topic, partition } = key;
+    const producerIds = this.#openTransactions.get(groupId)?.get(topic)?.get(partition) ?? [];
+    const pending = Array.from(producerIds, (id) =>
+      this.#pending.get(id)?.get(groupId)?.get(topic)?.get(partition),
+    );
+    return [this.get(key), ...pending].filter((offset) => offset !== undefined);
+  }
+
   /** True if an open transaction has a pending offset for the partition. */
   hasPending({ groupId, topic, partition }: OffsetKey): boolean {
     return this.#openTransactions.get(groupId)?.get(topic)?.has(partition) ?? false;

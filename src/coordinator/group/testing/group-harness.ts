@@ -67,6 +67,8 @@ export class GroupHarness {
   metadata: MetadataImage = MetadataImage.EMPTY;
   /** Called for each record that is appended to the log. */
   onRecord: (record: CoordinatorRecord, offset: number) => void = () => {};
+  /** Called before a restarted shard replays the log. */
+  onLoading: (shard: Shard<GroupShard>) => void = () => {};
   nowMs = 1_000;
   wallOffsetMs = 1_700_000_000_000;
   appendMode: AppendMode = 'commit';
@@ -185,6 +187,7 @@ export class GroupHarness {
 
   #loadShard(): Shard<GroupShard> {
     const shard = this.createLoadingShard();
+    this.onLoading(shard);
     for (const { baseOffset, records, producer, marker } of this.log) {
       if (marker !== null) shard.replayTransactionEnd(marker.producerId, marker.isCommitted);
       records.forEach(({ key, value }, i) => {
