@@ -7,7 +7,8 @@ import { BrokerError } from '../base/broker-error.ts';
 import { printable } from '../base/printable.ts';
 import { VERSION } from '../base/version.ts';
 import { nearestName } from '../config/validation/nearest-name.ts';
-import { commandArguments, exit, lineSink } from '../io/process/process.ts';
+import { exitAfterOutput, lineSink } from '../io/process/output.ts';
+import { commandArguments } from '../io/process/process.ts';
 import { EXIT_FAILURE, EXIT_USAGE } from './exit-codes.ts';
 import { formatError } from './output/format-error.ts';
 import { addAliases, normalizeArguments } from './aliases.ts';
@@ -74,7 +75,7 @@ async function main(): Promise<void> {
       `odradek: unknown command "${printable(commandName, 100)}"${suggestion}; run "odradek --help" for a list of ` +
         'commands',
     );
-    exit(EXIT_USAGE);
+    await exitAfterOutput(EXIT_USAGE);
   }
   addAliases(program);
   program.hook('preAction', async (_program, command) => {
@@ -86,11 +87,14 @@ async function main(): Promise<void> {
   rejectRepeatedOptions(program);
   try {
     await program.parseAsync(args, { from: 'user' });
+    if (lazyCommand !== undefined) await exitAfterOutput(0);
   } catch (error) {
     // Commander has already printed its message. It also throws, with code 0, for --help and --version.
-    if (error instanceof CommanderError) exit(error.exitCode === 0 ? 0 : EXIT_USAGE);
+    if (error instanceof CommanderError) await exitAfterOutput(error.exitCode === 0 ? 0 : EXIT_USAGE);
     for (const line of formatError(error)) err(line);
-    exit(error instanceof BrokerError && USAGE_ERROR_CODES.has(error.code) ? EXIT_USAGE : EXIT_FAILURE);
+    await exitAfterOutput(
+      error instanceof BrokerError && USAGE_ERROR_CODES.has(error.code) ? EXIT_USAGE : EXIT_FAILURE,
+    );
   }
 }
 

@@ -3,7 +3,7 @@ import { Command } from 'commander';
 import { Random } from '../base/random.ts';
 import { randomUuid } from '../base/uuid.ts';
 import { entropy } from '../io/node/entropy.ts';
-import { lineSink } from '../io/process/process.ts';
+import { lineSink } from '../io/process/output.ts';
 
 export function randomUuidCommand(): Command {
   return new Command('random-uuid')

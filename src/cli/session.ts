@@ -2,9 +2,9 @@ import { ErrorCode } from '../base/errors.ts';
 import { Admin } from '../client/admin/admin.ts';
 import { ClientError } from '../client/client-error.ts';
 import type { ClientPorts } from '../client/cluster.ts';
+import { exitAfterOutput, lineSink } from '../io/process/output.ts';
 import type { PeerSecurity } from '../security/peer-security.ts';
 import { createPorts, type Ports } from '../io/node/ports.ts';
-import { exit, lineSink } from '../io/process/process.ts';
 import { prompt, canPrompt } from '../io/process/terminal.ts';
 import {
   type ConfirmationFlags,
@@ -81,7 +81,7 @@ export async function withSession(
     admin.close();
     await closePorts(ports);
   }
-  exit(failed ? EXIT_FAILURE : 0);
+  await exitAfterOutput(failed ? EXIT_FAILURE : 0);
 }
 
 /**

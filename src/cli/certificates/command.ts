@@ -1,6 +1,7 @@
 /** Defines `odradek certificates`, which generates TLS certificates for development clusters. */
 import { Command } from 'commander';
-import { hostName, lineSink } from '../../io/process/process.ts';
+import { lineSink } from '../../io/process/output.ts';
+import { hostName } from '../../io/process/process.ts';
 import { collectValues, parseInteger } from '../command-options.ts';
 import { CertificateDirectory } from './directory.ts';
 import { LOCAL_HOSTS } from './local-hosts.ts';

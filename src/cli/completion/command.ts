@@ -1,6 +1,6 @@
 /** Defines `odradek completion`, which prints shell completion scripts and serves their `--line` queries. */
 import { Command, Option } from 'commander';
-import { exit, lineSink } from '../../io/process/process.ts';
+import { exitAfterOutput, lineSink } from '../../io/process/output.ts';
 import { UsageError } from '../command-options.ts';
 import type { LazyCommand } from '../lazy-command.ts';
 import { startCommand } from '../start/command.ts';
@@ -30,7 +30,7 @@ export function completionCommand(commands: readonly LazyCommand[]): Command {
         else
           for (const { word, description } of candidates)
             out(description === undefined ? word : `${word}\t${description}`);
-        exit(0);
+        await exitAfterOutput(0);
       }
       const script = completionScript(shell ?? '');
       if (script === undefined)

@@ -3,7 +3,8 @@ import { createLogger } from '../../base/logger.ts';
 import { GatewayThread } from '../../gateway/host/gateway-thread.ts';
 import { NodeClock } from '../../io/node/clock.ts';
 import { ProcessKeepAlive } from '../../io/process/keep-alive.ts';
-import { exit, isTerminal, lineSink, setProcessTitle, supportsColor } from '../../io/process/process.ts';
+import { lineSink, writeLogLine } from '../../io/process/output.ts';
+import { exit, isTerminal, setProcessTitle, supportsColor } from '../../io/process/process.ts';
 import { ShutdownSignal } from '../shutdown-signal.ts';
 import { gatewayHints } from '../start/gateway-hints.ts';
 import type { ConsoleFlags } from './flags.ts';
@@ -17,7 +18,7 @@ export async function serveConsole(flags: ConsoleFlags): Promise<void> {
   const clock = new NodeClock({});
   const isHumanReadable = flags.json !== true && isTerminal('stdout');
   const logger = createLogger({
-    sink: out,
+    sink: writeLogLine,
     wallMs: () => clock.wallMs(),
     format: isHumanReadable ? 'human' : 'json',
     color: supportsColor('stdout'),

@@ -58,8 +58,8 @@ export async function consumeInGroup(
     }
     await member.leave();
   } catch (error) {
-    // Only the registry failed. Without leaving, the next run would wait for this member's session to expire.
-    if (printer.hasDecodingFailed) {
+    // The cluster is fine. Without leaving, the next run would wait for this member's session to expire.
+    if (printer.hasFailed) {
       await member.commit(printer.takeOffsetsToCommit());
       await member.leave();
     }

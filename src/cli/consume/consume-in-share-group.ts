@@ -2,7 +2,7 @@ import { ClientError } from '../../client/client-error.ts';
 import type { AcknowledgeType } from '../../client/consumer/share/acknowledgements.ts';
 import { ShareConsumer } from '../../client/consumer/share/share-consumer.ts';
 import type { AcknowledgeFailure } from '../../client/consumer/share/share-session.ts';
-import { confirmedOutput } from '../../io/process/confirmed-output.ts';
+import { writeBytes } from '../../io/process/output.ts';
 import { parseDurationMs, UsageError } from '../command-options.ts';
 import { showProgress } from '../output/progress.ts';
 import { CLIENT_ID, type Session } from '../session.ts';
@@ -114,7 +114,6 @@ async function printRecords(
 ): Promise<number> {
   const { maxMessages, formatRecord, decode, acknowledgeType } = options;
   const shutdown = new ShutdownSignal();
-  const write = confirmedOutput();
   const idle = new IdleTimer(session, consumer, options);
   const limit = maxMessages ?? Number.POSITIVE_INFINITY;
   let count = 0;
@@ -128,7 +127,7 @@ async function printRecords(
     if (shutdown.isRequested || (records.length === 0 && idle.hasExpired())) break;
     if (records.length === 0) continue;
     const decoded = decode === null ? records : await decode(records);
-    if (!(await unlessAborted(write(Buffer.concat(decoded.map(formatRecord))), shutdown.abortSignal))) break;
+    if (!(await writeBytes(Buffer.concat(decoded.map(formatRecord)), shutdown.abortSignal))) break;
     count += records.length;
     for (const record of records) consumer.acknowledge(record, acknowledgeType);
     reportFailures(session, await consumer.commit());
@@ -173,15 +172,6 @@ class IdleTimer {
         : 'some partitions are unavailable';
     throw new ClientError('REQUEST_TIMEOUT', `consume in share group ${groupId}: ${problem}`);
   }
-}
-
-/** Resolves with false on a signal, so that a stalled reader cannot keep the records acquired. */
-function unlessAborted(written: Promise<boolean>, signal: AbortSignal): Promise<boolean> {
-  return new Promise((resolve, reject) => {
-    const onAbort = () => resolve(false);
-    signal.addEventListener('abort', onAbort);
-    void written.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort));
-  });
 }
 
 function reportFailures(session: Session, failures: readonly AcknowledgeFailure[]): void {

@@ -2,7 +2,6 @@ import { ErrorCode } from '../../base/errors.ts';
 import { responseError } from '../../client/client-error.ts';
 import { Consumer } from '../../client/consumer/consumer.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
-import { byteSink } from '../../io/process/streams.ts';
 import { parseDurationMs, UsageError, parseInteger } from '../command-options.ts';
 import type { RegistryFlags } from '../schemas/registry-options.ts';
 import { ShutdownSignal } from '../shutdown-signal.ts';
@@ -71,8 +70,8 @@ export async function consume(topics: readonly string[], flags: ConsumeFlags): P
       maxWaitMs: POLL_TIMEOUT_MS,
       ...(flags.rack === undefined ? {} : { rack: flags.rack }),
     });
-    const printer = new RecordPrinter(byteSink(), formatRecord, maxMessages, decode);
     const shutdown = new ShutdownSignal();
+    const printer = new RecordPrinter(shutdown.abortSignal, formatRecord, maxMessages, decode);
     const context: ConsumeContext = {
       session,
       consumer,

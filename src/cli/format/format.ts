@@ -1,6 +1,6 @@
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { createPorts } from '../../io/node/ports.ts';
-import { exit, lineSink } from '../../io/process/process.ts';
+import { exitAfterOutput, lineSink } from '../../io/process/output.ts';
 import type { FeatureLevels } from '../../metadata/features/initial-features.ts';
 import { hasScramCredentials, METADATA_VERSION_FEATURE } from '../../metadata/features/metadata-version.ts';
 import { releaseOf } from '../../metadata/features/releases.ts';
@@ -59,7 +59,7 @@ export async function format(flags: FormatFlags): Promise<void> {
   const out = lineSink('stdout');
   for (const line of formatReport(config, { clusterId, voters, levels }, result)) out(line);
   await new Promise<void>((done) => ports.disk.close(done));
-  exit(0);
+  await exitAfterOutput(0);
 }
 
 function formatReport(

@@ -18,10 +18,10 @@ import type { Disk } from '../../io/disk.ts';
 import { ChildProgram } from '../../io/process/child-program.ts';
 import { freePorts } from '../../io/node/free-ports.ts';
 import { createPorts, type Ports } from '../../io/node/ports.ts';
+import { exitAfterOutput, lineSink } from '../../io/process/output.ts';
 import {
   environment,
   exit,
-  lineSink,
   setProcessTitle,
   onTerminationSignal,
   uptimeMs,
@@ -57,7 +57,7 @@ export async function startNodes(flags: StartFlags, count: string): Promise<void
   const plan = await exitOnError(planNodes(flags, count), EXIT_USAGE);
   if (flags.check === true) {
     await printSettings(plan);
-    exit(0);
+    await exitAfterOutput(0);
   }
   const { shared, directory, nodes, secureMode } = plan;
   const ports = createPorts({
@@ -121,7 +121,7 @@ async function exitOnError<T>(promise: Promise<T>, code: number): Promise<T> {
     return await promise;
   } catch (error) {
     for (const line of formatError(error)) lineSink('stderr')(line);
-    return exit(code);
+    return await exitAfterOutput(code);
   }
 }
 

@@ -1,5 +1,5 @@
 import { Producer } from '../../client/producer/producer.ts';
-import { exit } from '../../io/process/process.ts';
+import { exitAfterOutput } from '../../io/process/output.ts';
 import { parseDurationMs, parseKeyValuePairs, UsageError, parseInteger } from '../command-options.ts';
 import { ShutdownSignal } from '../shutdown-signal.ts';
 import { showProgress } from '../output/progress.ts';
@@ -102,7 +102,7 @@ export async function produce(topic: string, flags: ProduceFlags): Promise<void>
     if (input.complete) return tracker.printSummary();
     // A signal stopped the input. The producer has been flushed, so no records are in flight.
     tracker.interrupted(0);
-    return exit(shutdown.exitCode);
+    return await exitAfterOutput(shutdown.exitCode);
   });
 }
 

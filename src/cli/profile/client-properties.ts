@@ -1,9 +1,10 @@
 /** Kafka client properties, as stored in profiles and `--command-config` files. */
 import { BrokerError } from '../../base/broker-error.ts';
 import { nodeSecurityPorts } from '../../io/node/security-ports.ts';
+import { lineSink } from '../../io/process/output.ts';
 import type { PeerSecurity } from '../../security/peer-security.ts';
 import { decodePropertiesFile, parseProperties } from '../../config/sources/properties.ts';
-import { lineSink, readSmallFile } from '../../io/process/process.ts';
+import { readSmallFile } from '../../io/process/process.ts';
 import { providerSources } from '../../io/process/provider-sources.ts';
 import type { TlsReport } from '../../io/tls.ts';
 import { clientSecurity } from '../../security/client-security.ts';

@@ -1,7 +1,7 @@
 /** Defines `odradek profile`, which manages named sets of connection settings. */
 import { Command } from 'commander';
 import { BrokerError } from '../../base/broker-error.ts';
-import { lineSink } from '../../io/process/process.ts';
+import { lineSink } from '../../io/process/output.ts';
 import { collectValues, parseAddresses, parseKeyValuePairs, UsageError } from '../command-options.ts';
 import { formatTable } from '../output/table.ts';
 import { BOOTSTRAP_SERVERS, readClientProperties, createSecurity, redactValue } from './client-properties.ts';

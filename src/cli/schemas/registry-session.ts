@@ -1,5 +1,5 @@
 import { nearestName } from '../../config/validation/nearest-name.ts';
-import { lineSink } from '../../io/process/process.ts';
+import { lineSink } from '../../io/process/output.ts';
 import { type RegistryClient, RegistryError, RegistryErrorCode } from '../../schema/registry-client.ts';
 import { connectRegistry } from './registry-connection.ts';
 import type { RegistryFlags } from './registry-options.ts';

@@ -5,8 +5,8 @@ import type { BrokerConfig } from '../../config/broker-config.ts';
 import { formatEndpoint, isWildcard } from '../../config/endpoints.ts';
 import { isLocalHost } from '../../io/process/host-info.ts';
 import { createPorts } from '../../io/node/ports.ts';
-import { exit, lineSink } from '../../io/process/process.ts';
 import { ReloadingContext } from '../../io/node/tls/reloading-context.ts';
+import { exitAfterOutput, lineSink } from '../../io/process/output.ts';
 import type { TlsSettings, TlsEndpoint } from '../../io/tls.ts';
 import { predictStartup } from '../../node/startup-prediction.ts';
 import { EXIT_USAGE } from '../exit-codes.ts';
@@ -44,11 +44,11 @@ export async function checkConfig(
     ...prediction.problems,
   ])
     err(`odradek: ${line}`);
-  if (prediction.problems.length > 0) exit(EXIT_USAGE);
+  if (prediction.problems.length > 0) await exitAfterOutput(EXIT_USAGE);
   const out = lineSink('stdout');
   for (const { name, text, origin } of config.explicitSettings)
     out(`${name} = ${printable(text, 1000)} (${origin})`);
-  return exit(0);
+  return await exitAfterOutput(0);
 }
 
 /**

@@ -1,6 +1,6 @@
 import { Command, Option } from 'commander';
 import { printable } from '../../base/printable.ts';
-import { lineSink } from '../../io/process/process.ts';
+import { lineSink } from '../../io/process/output.ts';
 import { UsageError } from '../command-options.ts';
 import type { StartFlags } from './flags.ts';
 import { type Example, withExamples } from '../help-examples.ts';

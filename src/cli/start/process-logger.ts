@@ -1,7 +1,8 @@
 import { createLogger, type Logger, type LogLevel } from '../../base/logger.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { Clock } from '../../io/clock.ts';
-import { isTerminal, lineSink, supportsColor } from '../../io/process/process.ts';
+import { writeLogLine } from '../../io/process/output.ts';
+import { isTerminal, supportsColor } from '../../io/process/process.ts';
 
 /** A logger that writes to standard output. */
 export interface ProcessLogger {
@@ -15,7 +16,7 @@ export function createProcessLogger(config: BrokerConfig, clock: Clock): Process
   const format = config.get('odradek.log.format');
   const isHumanReadable = format === 'human' || (format === 'auto' && isTerminal('stdout'));
   const logger = createLogger({
-    sink: lineSink('stdout'),
+    sink: writeLogLine,
     wallMs: () => clock.wallMs(),
     format: isHumanReadable ? 'human' : 'json',
     color: supportsColor('stdout'),

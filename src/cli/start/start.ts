@@ -1,5 +1,6 @@
 /** Implements `odradek start` for a single node: wires up the config, the I/O ports and the broker. */
 import { Random } from '../../base/random.ts';
+import { exitAfterOutput, lineSink } from '../../io/process/output.ts';
 import { Broker, type BrokerOptions } from '../../node/broker.ts';
 import { rejectLocalCluster } from '../../node/local-cluster.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
@@ -15,7 +16,6 @@ import { hasSoleVoter, isFormatted, isLocalHost } from '../../io/process/host-in
 import { createPorts, type Ports } from '../../io/node/ports.ts';
 import {
   exit,
-  lineSink,
   setProcessTitle,
   onTerminationSignal,
   onUncaught,
@@ -49,7 +49,8 @@ export async function start(flags: StartFlags): Promise<void> {
     warnings = await checkMembership(config, { isFormatted, hasSoleVoter, isLocalHost });
   } catch (error) {
     for (const line of formatError(error)) err(line);
-    exit(EXIT_USAGE);
+    await exitAfterOutput(EXIT_USAGE);
+    return;
   }
   if (flags.check === true)
     await (await import('./check.ts')).checkConfig(config, {

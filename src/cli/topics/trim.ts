@@ -2,7 +2,7 @@ import { ErrorCode } from '../../base/errors.ts';
 import { ClientError } from '../../client/client-error.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
 import type { DeleteRecordsResult } from '../../client/admin/delete-records.ts';
-import { exit } from '../../io/process/process.ts';
+import { exitAfterOutput } from '../../io/process/output.ts';
 import { type ConfirmationFlags, type ConnectionFlags, UsageError } from '../command-options.ts';
 import { ShutdownSignal } from '../shutdown-signal.ts';
 import { showProgress } from '../output/progress.ts';
@@ -70,7 +70,7 @@ async function deleteInBatches(
       session.note(
         `Interrupted after trimming ${results.length} of ${pluralize(trims.length, 'partition')}.`,
       );
-      exit(shutdown.exitCode);
+      await exitAfterOutput(shutdown.exitCode);
     }
     showProgress(`${results.length} of ${pluralize(trims.length, 'partition')} trimmed`);
     const next = trims.slice(results.length, results.length + MAX_REQUEST_PARTITIONS);

@@ -16,19 +16,6 @@ export const SIGNAL_NUMBERS: Readonly<Record<TerminationSignal, number>> = {
   SIGTERM: 15,
 };
 
-/**
- * Returns a function that writes a line, appending the newline. If the reader has closed the stream, lines
- * are silently dropped.
- */
-export function lineSink(stream: OutputStream): (line: string) => void {
-  const target = process[stream];
-  target.on('error', () => {});
-  return (line) => {
-    clearStatus();
-    target.write(`${line}\n`);
-  };
-}
-
 export function isTerminal(stream: OutputStream): boolean {
   return process[stream].isTTY === true;
 }
@@ -108,7 +95,7 @@ export function onUncaught(handler: (error: unknown) => void): void {
   process.on('unhandledRejection', handler);
 }
 
-/** Exits immediately. Output that is still queued for a full pipe is lost. */
+/** Exits immediately. Output that is still queued for a full pipe is lost; see `exitAfterOutput`. */
 export function exit(code: number): never {
   clearStatus();
   process.exit(code);

@@ -1,4 +1,4 @@
-/** Byte streams for stdin and stdout, used by commands that produce or consume records. */
+/** Reads stdin or a file as a stream of bytes. */
 import { createReadStream, fstatSync, readFileSync, type Stats, statSync } from 'node:fs';
 import { addAbortSignal, type Readable } from 'node:stream';
 
@@ -50,39 +50,4 @@ function standardInputPosition(): number | null {
   } catch {
     return null;
   }
-}
-
-/** Binary output to stdout. */
-export interface ByteSink {
-  /** False after a write error, typically because the reader has closed the stream. */
-  readonly open: boolean;
-  /** Resolves when the stream is ready for more data. */
-  write(bytes: Buffer): Promise<void>;
-}
-
-/** Creates a sink for stdout. A reader that exits early, such as `head`, is not an error. */
-export function byteSink(): ByteSink {
-  const { stdout } = process;
-  let open = true;
-  stdout.on('error', () => {
-    open = false;
-  });
-  return {
-    get open() {
-      return open;
-    },
-    write(bytes) {
-      return new Promise((resolve) => {
-        if (!open || stdout.write(bytes)) {
-          resolve();
-          return;
-        }
-        const resume = () => {
-          stdout.off('drain', resume).off('error', resume);
-          resolve();
-        };
-        stdout.on('drain', resume).on('error', resume);
-      });
-    },
-  };
 }
