@@ -120,7 +120,7 @@ test('plugin and per-listener settings are recognized by their prefixes', () => 
     'remote.log.storage.manager.impl.prefix (given) has no effect: tiered storage is not supported',
   ]);
   assert.equal(parsed.getForListener('PLAINTEXT', 'socket.send.buffer.bytes'), 1);
-  assert.equal(parsed.getForListener('OTHER', 'socket.send.buffer.bytes'), 102400);
+  assert.equal(parsed.getForListener('OTHER', 'socket.send.buffer.bytes'), -1);
   assert.match(
     problems(() => createConfig({ 'listener.name.a.max.connections': 'x' }))[0] ?? '',
     /^listener\.name\.a\.max\.connections = /,

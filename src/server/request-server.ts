@@ -76,9 +76,7 @@ export class RequestServer {
     // limit.
     const queuedBytes = config.get('queued.max.request.bytes');
     const maxBytes = queuedBytes > 0 ? queuedBytes / 2 : MAX_FRAME_BYTES_IN_FLIGHT;
-    // Applied only if set explicitly: Kafka's default of 500 would needlessly split large wakeups.
-    const isBounded = config.isSet('queued.max.requests');
-    const maxFrames = isBounded ? config.get('queued.max.requests') : Number.POSITIVE_INFINITY;
+    const maxFrames = config.get('queued.max.requests');
     this.#budget = { maxBytes, maxFrames, highPriority: options.highPriority ?? false, usedBytes: 0 };
     this.#unauthenticatedBudget = {
       maxBytes: Math.min(maxBytes, MAX_UNAUTHENTICATED_BYTES_IN_FLIGHT),
@@ -128,9 +126,6 @@ export class RequestServer {
    */
   listen(endpoints: readonly ListenerEndpoint[]): Promise<unknown> | null {
     const { config } = this.#options;
-    // Applied only if set explicitly: Kafka's default of 50 would reject bursts of new connections.
-    const isBacklogSet = config.isSet('socket.listen.backlog.size');
-    const backlogOption = isBacklogSet ? { backlog: config.get('socket.listen.backlog.size') } : {};
     // `addListener` configures every listener and returns true for those that use SASL.
     const saslEndpoints = endpoints.filter((endpoint) => this.#authenticator.addListener(endpoint));
     for (const endpoint of endpoints) {
@@ -143,7 +138,7 @@ export class RequestServer {
           : this.#limits(listenerName),
         handler: this.connections.handlerFor(listenerName),
         tls: listenerTls(config, endpoint),
-        ...backlogOption,
+        backlog: config.get('socket.listen.backlog.size'),
       });
       this.#listeners.set(listenerName, listener);
     }
@@ -173,17 +168,14 @@ export class RequestServer {
     return { ...limits, maxFrameBytes, budget: this.#unauthenticatedBudget };
   }
 
-  /**
-   * Applied only if set explicitly: Kafka's default of 100 KiB would disable the kernel's buffer autotuning.
-   */
+  /** Undefined leaves the size to the kernel's autotuning. */
   #socketBuffer(
     listenerName: string,
     name: 'socket.send.buffer.bytes' | 'socket.receive.buffer.bytes',
   ): number | undefined {
     const { config } = this.#options;
     const sizeBytes = config.getForListener(listenerName, name);
-    const isSet = config.isSet(name) || config.isSetForListener(listenerName, name);
-    return isSet && sizeBytes > 0 ? sizeBytes : undefined;
+    return sizeBytes > 0 ? sizeBytes : undefined;
   }
 
   /**

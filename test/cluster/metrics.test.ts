@@ -211,3 +211,15 @@ test('a stalled disk read delays one scrape and is not repeated', async (t) => {
   }
   assert.equal(reads.callCount(), 1);
 });
+
+test('deleted records do not count as lag, on local and remote leaders', async () => {
+  const cluster = await startCluster();
+  await produce(cluster, [50, 50, 50]);
+  await commit(cluster, 'g', [0, 0, 40]);
+  const deletions = [50, 45, 10].map((offset, partition) => ({ topic: 'orders', partition, offset }));
+  await cluster.wait(cluster.admin.deleteRecords(deletions));
+  assert.deepEqual(
+    Object.values((await scrape(cluster))('kafka_consumergroup_lag')).sort((a, b) => a - b),
+    [0, 5, 10],
+  );
+});

@@ -17,11 +17,19 @@ const STREAMS_DELAY = {
   '/settings/broker/group.streams.initial.rebalance.delay.ms: "3000" is "0"':
     'the setting had no effect, and the development profile starts every type of group without a delay',
 };
+const EFFECTIVE_REASON = "Apache Kafka's default was described but never applied";
+const EFFECTIVE_DEFAULTS = {
+  '/settings/broker/queued.max.requests: "500" is "2147483647"': EFFECTIVE_REASON,
+  '/settings/broker/socket.listen.backlog.size: "50" is "511"': EFFECTIVE_REASON,
+  '/settings/broker/socket.receive.buffer.bytes: "102400" is "-1"': EFFECTIVE_REASON,
+  '/settings/broker/socket.send.buffer.bytes: "102400" is "-1"': EFFECTIVE_REASON,
+};
 /** Intentional changes to released behavior, by format. Maps each difference to its justification. */
 const CORRECTIONS: Readonly<Record<number, Readonly<Record<string, string>>>> = {
   1: {
     ...THREAD_DEFAULTS,
     ...STREAMS_DELAY,
+    ...EFFECTIVE_DEFAULTS,
     '/settings/broker/broker.id: "-1" is "1"': 'node.id is a synonym of broker.id, as in Apache Kafka',
     '/settings/broker/follower.replication.throttled.rate: "9223372036854775807" is missing': THROTTLE_REASON,
     '/settings/broker/leader.replication.throttled.rate: "9223372036854775807" is missing': THROTTLE_REASON,
@@ -31,11 +39,13 @@ const CORRECTIONS: Readonly<Record<number, Readonly<Record<string, string>>>> = 
   2: {
     ...THREAD_DEFAULTS,
     ...STREAMS_DELAY,
+    ...EFFECTIVE_DEFAULTS,
     '/settings/group/streams.initial.rebalance.delay.ms: "3000" is "0"':
       'it inherits the broker setting above',
     '/commands/quotas set/usage: "[options] <client-or-quota...>" is "[options] <entity...> <quota=value...>"':
       'the command has always required both an entity and a quota',
   },
+  3: EFFECTIVE_DEFAULTS,
 };
 
 test('the surface of every released version is preserved, apart from known corrections', async () => {

@@ -245,15 +245,19 @@ export class GroupCoordinator implements MetadataPublisher {
 
   /**
    * Yields the committed offsets of the groups that this broker coordinates, one group after another. It
-   * reads a snapshot, so the caller may pause between items.
+   * reads a snapshot, so the caller may pause between items and iterate more than once.
    */
-  *committedOffsets(): IterableIterator<CommittedOffset> {
+  committedOffsets(): Iterable<CommittedOffset> {
     const { results } = this.readAll(({ state }) => state.context.committed(state.offsets.byGroup));
-    for (const groups of results)
-      for (const [groupId, topics] of groups)
-        for (const [topic, partitions] of topics)
-          for (const [partition, { committedOffset }] of partitions)
-            yield { groupId, topic, partition, offset: committedOffset };
+    return {
+      *[Symbol.iterator]() {
+        for (const groups of results)
+          for (const [groupId, topics] of groups)
+            for (const [topic, partitions] of topics)
+              for (const [partition, { committedOffset }] of partitions)
+                yield { groupId, topic, partition, offset: committedOffset };
+      },
+    };
   }
 
   /** Unloads all shards and fails their pending requests. */

@@ -10,7 +10,7 @@ export interface HighWatermarkQuery {
   readonly topic: string;
   readonly partition: number;
   /** Not called if the leader does not respond in time. */
-  readonly onResult: (highWatermark: number) => void;
+  readonly onResult: (highWatermark: number, logStartOffset: number) => void;
 }
 
 /** The components behind the share group APIs. */

@@ -76,13 +76,18 @@ async function describeAll(session: GroupSession, groupIds: readonly string[]): 
 /** Returns the offsets and lag of every partition that has a committed offset or is assigned to a member. */
 async function fetchGroupOffsets(session: GroupSession, group: GroupDescription): Promise<PartitionLag[]> {
   const progress = { group, stored: await fetchStoredOffsets(session.groups, group) };
-  return partitionLags(progress, await fetchLogEndOffsets(session, consumedPartitions(progress)));
+  const fetch = (timestampMs: number) => fetchLogOffsets(session, consumedPartitions(progress), timestampMs);
+  return partitionLags(
+    progress,
+    ...(await Promise.all([fetch(OffsetSpec.LATEST), fetch(OffsetSpec.EARLIEST)])),
+  );
 }
 
-/** Returns log end offsets keyed by `topic-partition`, omitting deleted and leaderless partitions. */
-async function fetchLogEndOffsets(
+/** Returns offsets keyed by `topic-partition`, omitting deleted and leaderless partitions. */
+async function fetchLogOffsets(
   session: Session,
   topicPartitions: readonly TopicPartition[],
+  timestampMs: number,
 ): Promise<Map<string, number>> {
   const topics = await session.admin.describeTopics([...new Set(topicPartitions.map(({ topic }) => topic))]);
   const existingTopics = new Map(
@@ -90,11 +95,11 @@ async function fetchLogEndOffsets(
   );
   const queries = topicPartitions
     .filter(({ topic, partition }) => (existingTopics.get(topic)?.partitions[partition]?.leader ?? -1) >= 0)
-    .map(({ topic, partition }) => ({ topic, partition, timestampMs: OffsetSpec.LATEST }));
+    .map(({ topic, partition }) => ({ topic, partition, timestampMs }));
   if (queries.length === 0) return new Map();
   const results = await session.admin.listOffsets(queries, undefined, { allowLeaderless: true });
-  const endOffsets = results.filter(({ error }) => error === null);
-  return new Map(endOffsets.map(({ topic, partition, offset }) => [`${topic}-${partition}`, offset]));
+  const found = results.filter(({ error }) => error === null);
+  return new Map(found.map(({ topic, partition, offset }) => [`${topic}-${partition}`, offset]));
 }
 
 function formatGroupSummary(group: GroupDescription, offsets: readonly PartitionLag[]): string {

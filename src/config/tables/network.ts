@@ -76,19 +76,19 @@ export const networkConfigs = {
     doc: 'Total size of queued requests at which the broker stops reading more; -1 means unlimited.',
   }),
   'queued.max.requests': int({
-    default: 500,
+    default: 2_147_483_647,
     rule: atLeast(1),
     importance: 'HIGH',
     doc: 'Number of queued requests at which the broker stops reading more.',
   }),
   'socket.listen.backlog.size': int({
-    default: 50,
+    default: 511,
     rule: atLeast(1),
     importance: 'MEDIUM',
     doc: 'Maximum number of connections waiting to be accepted.',
   }),
   'socket.receive.buffer.bytes': int({
-    default: 102_400,
+    default: -1,
     importance: 'HIGH',
     doc: 'Receive buffer size for client connections; -1 uses the OS default.',
   }),
@@ -99,7 +99,7 @@ export const networkConfigs = {
     doc: 'Maximum request size; a larger request closes the connection.',
   }),
   'socket.send.buffer.bytes': int({
-    default: 102_400,
+    default: -1,
     importance: 'HIGH',
     doc: 'Send buffer size for client connections; -1 uses the OS default.',
   }),

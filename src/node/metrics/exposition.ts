@@ -16,6 +16,8 @@ export interface Series {
   /** Names and values of labels that only some series of the family have. */
   readonly extraLabels?: readonly (readonly [string, string])[];
   readonly value: number;
+  /** Set if the sample has already combined series over the limit into this one. */
+  readonly isOverflow?: boolean;
   /** Appended to the name, for the parts of a histogram. */
   readonly suffix?: '_bucket' | '_sum' | '_count';
 }
@@ -50,7 +52,7 @@ export function* renderFamilies<Sample>(
     for (const series of family.series(sample)) {
       const { labels, value } = series;
       if (labels.length === 0 || overflow === undefined) page.append(formatSeries(family, series));
-      else if (written < maxSeries && labels.every(isShort)) {
+      else if (written < maxSeries && series.isOverflow !== true && labels.every(isShortLabel)) {
         page.append(formatSeries(family, series));
         written++;
       } else if (rest === null) rest = value;
@@ -64,7 +66,7 @@ export function* renderFamilies<Sample>(
   return page.finish();
 }
 
-function isShort(label: string | number): boolean {
+export function isShortLabel(label: string | number): boolean {
   return typeof label === 'number' || label.length <= MAX_LABEL_LENGTH;
 }
 

@@ -58,7 +58,10 @@ export class ScrapeSampler {
     const { config, counters, metadataCache, ports, topicSettings } = this.#context;
     const { nodeId, isBroker, isController } = config;
     const parts = this.#parts;
-    const lag = yield* this.#lag.sample(parts.apis?.coordinators.groups.committedOffsets() ?? []);
+    const lag = yield* this.#lag.sample(
+      parts.apis?.coordinators.groups.committedOffsets() ?? [],
+      config.get('odradek.admin.metrics.max.series'),
+    );
     const groups = parts.apis && (yield* sampleGroups(parts.apis.coordinators, metadataCache.image.topics));
     const usage = yield* this.#sampleProcess();
     const gauges = this.#sampleGauges();

@@ -3,7 +3,7 @@ import type { ProcessUsage } from '../../io/process-usage.ts';
 import type { Counters } from '../../server/counters.ts';
 import type { Family, Series } from './exposition.ts';
 import type { GroupSample } from './group-sample.ts';
-import type { LagSample } from './lag/consumer-lag.ts';
+import type { LagSample } from './lag/lag-sample.ts';
 import type { Gauges } from './metric.ts';
 import type { TopicSample } from './topic-sample.ts';
 

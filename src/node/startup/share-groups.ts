@@ -16,7 +16,6 @@ import { ShareSessions } from '../../broker/share/share-sessions.ts';
 import { ShareSettingsCache } from '../../broker/share/share-settings.ts';
 import { StateChangeSender } from '../../broker/share/state-change-sender.ts';
 import type { PeerAddress, PeerConnections } from '../../client/connection/peer-connections.ts';
-import { OffsetSpec } from '../../client/list-offsets.ts';
 import { OffsetLookup } from '../metrics/lag/offset-lookup.ts';
 import type { NodeContext } from '../node-context.ts';
 
@@ -96,15 +95,7 @@ export class ShareGroupServices implements ShareServices {
   }
 
   findHighWatermarks(queries: readonly HighWatermarkQuery[]): Steps<void> {
-    return this.#lookup.run(
-      queries.map((query) => ({
-        ...query,
-        timestampMs: OffsetSpec.LATEST,
-        onResult: (found) => {
-          if (found !== null) query.onResult(found.offset);
-        },
-      })),
-    );
+    return this.#lookup.findBounds(queries);
   }
 
   close(): void {

@@ -46,10 +46,12 @@ export function consumedPartitions({ group, stored }: GroupProgress): TopicParti
 /**
  * Returns the lag of each consumed partition.
  * @param endOffsets by `partitionKey`. Fetch them after the stored offsets, or the lag can be negative.
+ * @param startOffsets records below these are deleted and do not count
  */
 export function partitionLags(
   progress: GroupProgress,
   endOffsets: ReadonlyMap<string, number>,
+  startOffsets: ReadonlyMap<string, number>,
 ): PartitionLag[] {
   const isShare = progress.group.type === 'share';
   const stored = new Map(progress.stored.map((entry) => [partitionKey(entry), entry]));
@@ -62,7 +64,9 @@ export function partitionLags(
     const logEndOffset = endOffsets.get(key) ?? null;
     const distance =
       committedOffset === null || logEndOffset === null ? null : logEndOffset - committedOffset;
-    const lag = isShare ? (stored.get(key)?.lag ?? null) : distance;
+    const behind = isShare ? (stored.get(key)?.lag ?? null) : distance;
+    const retained = Math.max((logEndOffset ?? Infinity) - (startOffsets.get(key) ?? 0), 0);
+    const lag = behind === null ? null : Math.min(behind, retained);
     return { topic, partition, committedOffset, logEndOffset, lag, member: owners.get(key) ?? null };
   });
 }

@@ -67,10 +67,13 @@ export async function listGroups(caller: Caller, topic: string | undefined): Pro
     .flatMap((group) => consumedPartitions(progressOf(group)))
     .filter(isSelected);
   const metadata = await admin.metadata(topicsOf(partitions));
-  const ends = await admin.listOffsets(metadata, partitions, OffsetSpec.LATEST);
+  const [starts, ends] = await Promise.all([
+    admin.listOffsets(metadata, partitions, OffsetSpec.EARLIEST),
+    admin.listOffsets(metadata, partitions, OffsetSpec.LATEST),
+  ]);
   const groups = survey.groups.map((group): GroupSummary => {
     const { groupId, type, protocolType, coordinator, description, stored } = group;
-    const lags = partitionLags(progressOf(group), ends.offsets).filter(isSelected);
+    const lags = partitionLags(progressOf(group), ends.offsets, starts.offsets).filter(isSelected);
     const { lag, isLagPartial } = totalLag(lags);
     return {
       groupId,
@@ -119,7 +122,7 @@ export async function describeGroup(
     admin.listOffsets(metadata, partitions, OffsetSpec.EARLIEST),
     admin.listOffsets(metadata, partitions, OffsetSpec.LATEST),
   ]);
-  const lags = partitionLags({ group, stored }, ends.offsets);
+  const lags = partitionLags({ group, stored }, ends.offsets, starts.offsets);
   const { type, protocolType, state, assignor, epoch, members } = group;
   return {
     groupId,

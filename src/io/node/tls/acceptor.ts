@@ -6,8 +6,8 @@ import type { LoadedContext, ReloadingContext } from './reloading-context.ts';
 import { describeHandshakeError } from './handshake-errors.ts';
 import {
   DEFAULT_HANDSHAKE_LIMITS,
-  describeEviction,
   type HandshakeLimits,
+  HandshakeQueue,
   loadServerContext,
   reportFailedHandshake,
 } from './server-policy.ts';
@@ -21,7 +21,8 @@ export class TlsAcceptor {
   readonly #context: ReloadingContext<TlsServerSettings>;
   readonly #onSecure: OnSecure;
   readonly #limits: HandshakeLimits;
-  /** Sockets with a pending handshake by peer address and port, oldest first. */
+  readonly #queue: HandshakeQueue<net.Socket>;
+  /** Sockets with a pending handshake by peer address and port. */
   readonly #pending = new Map<string, net.Socket>();
   /** Peer of the most recently closed socket. Node's subsequent error event no longer has the address. */
   #lastClosedPeer = '';
@@ -32,31 +33,30 @@ export class TlsAcceptor {
   constructor(tls: TlsServer, onSecure: OnSecure, limits = DEFAULT_HANDSHAKE_LIMITS) {
     this.#tls = tls;
     this.#limits = limits;
+    this.#queue = new HandshakeQueue(limits);
     this.#onSecure = onSecure;
     this.#context = loadServerContext(tls);
   }
 
-  /** Starts a handshake. If it fails, the connection is closed and the failure is logged. */
+  /** Queues a handshake. If it fails, the connection is closed and the failure is logged. */
   accept(socket: net.Socket): void {
     const peer = peerOf(socket);
-    const { maxCount } = this.#limits;
-    if (this.#pending.size >= maxCount) {
-      const [[oldest, oldestSocket] = ['', null]] = this.#pending;
-      this.#pending.delete(oldest);
-      oldestSocket?.destroy();
-      this.#report(oldest, describeEviction(this.#limits));
-    }
     this.#pending.set(peer, socket);
+    // A reset while the handshake waits for its turn is followed by a `close` event.
+    socket.on('error', () => {});
     socket.on('close', () => {
       this.#lastClosedPeer = peer;
       if (this.#pending.get(peer) === socket) this.#pending.delete(peer);
+      this.#queue.remove(socket);
     });
-    this.#currentServer().emit('connection', socket);
+    this.#queue.add(socket, () => {
+      if (!socket.destroyed) this.#currentServer().emit('connection', socket);
+    });
   }
 
   /** Closes all connections with a pending handshake. */
   close(): void {
-    for (const socket of this.#pending.values()) socket.destroy();
+    for (const socket of this.#queue.takeAll()) socket.destroy();
     this.#pending.clear();
   }
 
@@ -101,6 +101,8 @@ export class TlsAcceptor {
 
   #onSecureConnection(socket: TLSSocket, { settings, trust }: LoadedContext<TlsServerSettings>): void {
     const peer = peerOf(socket);
+    const plain = this.#pending.get(peer);
+    if (plain !== undefined) this.#queue.remove(plain);
     this.#pending.delete(peer);
     const certificate = socket.getPeerX509Certificate();
     if (certificate === undefined && settings.clientAuth !== 'required')

@@ -207,7 +207,7 @@ test('an outgoing connection sends the host name via SNI', async (t) => {
   assert.deepEqual(names, ['localhost']);
 });
 
-test('stalled handshakes time out, and the oldest is dropped when too many are pending', async (t) => {
+test('stalled handshakes time out, and those over the limit wait for their turn', async (t) => {
   const reported: TlsReport[] = [];
   const handshakeLimits = { timeoutMs: 150, maxCount: 2 };
   const acceptor = new TlsAcceptor(tlsServer({}, reported), () => undefined, handshakeLimits);
@@ -223,13 +223,9 @@ test('stalled handshakes time out, and the oldest is dropped when too many are p
     await new Promise((connected) => socket.on('connect', connected));
   }
   await waitUntil(() => closedOrder.length === 3);
-  assert.equal(closedOrder[0], 1);
+  assert.equal(closedOrder[2], 3);
   assert.deepEqual(
     reported.map(({ details }) => details['problem']),
-    [
-      'more than 2 handshakes were pending, so the oldest was dropped',
-      'the handshake timed out',
-      'the handshake timed out',
-    ],
+    ['the handshake timed out', 'the handshake timed out', 'the handshake timed out'],
   );
 });

@@ -1,9 +1,11 @@
+import { partitionKey } from '../../../base/partition-key.ts';
 import type { Steps } from '../../../base/steps.ts';
-import type { Uuid } from '../../../base/uuid.ts';
 import type { MetadataCache } from '../../../broker/cluster/metadata-cache.ts';
 import type { CommittedOffset } from '../../../broker/coordinators/group-coordinator.ts';
-import { OffsetSpec } from '../../../client/list-offsets.ts';
+import type { HighWatermarkQuery } from '../../../broker/share/share-services.ts';
 import type { Clock } from '../../../io/clock.ts';
+import type { TopicsImage } from '../../../metadata/topics/topics-image.ts';
+import { LagSample } from './lag-sample.ts';
 import { OffsetHistory } from './offset-history.ts';
 import type { OffsetLookup, OffsetQuery } from './offset-lookup.ts';
 
@@ -13,41 +15,16 @@ const MAX_TIMESTAMP_LOOKUPS = 1024;
 const MAX_LOOKUPS_PER_ROUND = 64;
 const TIMESTAMP_LOOKUP_BUDGET_MS = 1000;
 
-export interface PartitionLag extends CommittedOffset {
-  /** The high watermark minus the committed offset. Null if the leader did not report it. */
-  readonly lag: number | null;
-}
-
-/** The lag of one group on one topic, over the partitions whose lag is known. */
-export interface TopicLag {
-  readonly groupId: string;
-  readonly topic: string;
-  committedOffsets: number;
-  lag: number;
-  maxLag: number;
-  maxAgeMs: number;
-  /** Like `maxAgeMs`, but only of the partitions with a lag above 1. */
-  maxBacklogAgeMs: number;
-  knownPartitions: number;
-  unknownPartitions: number;
-}
-
-export interface LagSample {
-  readonly partitions: readonly PartitionLag[];
-  readonly topics: readonly TopicLag[];
-}
-
 /** A partition for which at least one group has a committed offset. */
 interface ConsumedPartition {
   readonly topic: string;
   readonly partition: number;
   minCommitted: number;
+  startOffset: number;
   /** Null if the lookup of the current scrape has failed. */
   endOffset: number | null;
   history: OffsetHistory | null;
 }
-
-type Commit = readonly [CommittedOffset, ConsumedPartition];
 
 /** Computes the lag of the groups that this broker coordinates. */
 export class ConsumerLag {
@@ -55,7 +32,7 @@ export class ConsumerLag {
   readonly #metadataCache: MetadataCache;
   readonly #clock: Clock;
   /** The partitions of the previous scrape, whose histories the next one continues. */
-  #consumed = new Map<`${Uuid}-${number}`, ConsumedPartition>();
+  #consumed = new Map<string, ConsumedPartition>();
 
   constructor(lookup: OffsetLookup, metadataCache: MetadataCache, clock: Clock) {
     this.#lookup = lookup;
@@ -63,54 +40,55 @@ export class ConsumerLag {
     this.#clock = clock;
   }
 
-  /** @param offsets those of one group and topic must be adjacent */
-  *sample(offsets: Iterable<CommittedOffset>): Steps<LagSample> {
-    // Reading the commits before the end offsets keeps the lag of an active consumer from going negative.
-    const commits = yield* this.#collect(offsets);
-    yield* this.#lookup.run(this.#endOffsetQueries());
-    yield* this.#extendHistories();
-    return yield* summarize(commits);
-  }
-
-  *#collect(offsets: Iterable<CommittedOffset>): Steps<Commit[]> {
+  /** @param offsets a snapshot that is iterated twice; those of one group and topic must be adjacent */
+  *sample(offsets: Iterable<CommittedOffset>, maxRows: number): Steps<LagSample> {
     const { topics } = this.#metadataCache.image;
-    const previous = this.#consumed;
-    const commits: Commit[] = [];
-    let count = 0;
-    this.#consumed = new Map();
-    for (const committed of offsets) {
-      if (++count % OFFSETS_PER_STEP === 0) yield;
-      const { topic, partition, offset } = committed;
-      const topicImage = topics.byName(topic);
-      if (offset < 0 || topicImage?.partition(partition) === undefined) continue;
-      const key = `${topicImage.id}-${partition}` as const;
-      let consumed = this.#consumed.get(key);
-      if (consumed === undefined) {
-        const history = previous.get(key)?.history ?? null;
-        consumed = { topic, partition, minCommitted: offset, endOffset: null, history };
-        this.#consumed.set(key, consumed);
-      }
-      consumed.minCommitted = Math.min(consumed.minCommitted, offset);
-      commits.push([committed, consumed]);
-    }
-    return commits;
+    // Reading the commits before the end offsets keeps the lag of an active consumer from going negative.
+    yield* this.#collect(offsets, topics);
+    yield* this.#lookup.findBounds(this.#boundsQueries());
+    yield* this.#extendHistories();
+    const sample = new LagSample(maxRows);
+    yield* visitCommits(offsets, topics, (committed, key) => {
+      const { startOffset, endOffset, history } = this.#consumed.get(key) as ConsumedPartition;
+      // Deleted records can no longer be consumed.
+      const position = Math.max(committed.offset, startOffset);
+      const lag = endOffset === null ? null : endOffset - position;
+      sample.add(committed, lag, lag !== null && lag > 0 ? (history?.ageMs(position) ?? 0) : 0);
+    });
+    return sample;
   }
 
-  *#endOffsetQueries(): Iterable<OffsetQuery> {
+  *#collect(offsets: Iterable<CommittedOffset>, topics: TopicsImage): Steps<void> {
+    const previous = this.#consumed;
+    this.#consumed = new Map();
+    yield* visitCommits(offsets, topics, ({ topic, partition, offset }, key) => {
+      const consumed = this.#consumed.get(key);
+      if (consumed !== undefined) consumed.minCommitted = Math.min(consumed.minCommitted, offset);
+      else {
+        const history = previous.get(key)?.history ?? null;
+        this.#consumed.set(key, {
+          topic,
+          partition,
+          minCommitted: offset,
+          startOffset: 0,
+          endOffset: null,
+          history,
+        });
+      }
+    });
+  }
+
+  *#boundsQueries(): Iterable<HighWatermarkQuery> {
     const nowMs = this.#clock.wallMs();
     for (const consumed of this.#consumed.values()) {
-      const onResult: OffsetQuery['onResult'] = (found) => {
-        if (found === null) return;
-        consumed.endOffset = found.offset;
-        if (consumed.history === null) consumed.history = new OffsetHistory(nowMs, found.offset);
-        else consumed.history.record(nowMs, found.offset, consumed.minCommitted);
+      const onResult: HighWatermarkQuery['onResult'] = (endOffset, startOffset) => {
+        consumed.startOffset = startOffset;
+        consumed.endOffset = endOffset;
+        consumed.minCommitted = Math.max(consumed.minCommitted, startOffset);
+        if (consumed.history === null) consumed.history = new OffsetHistory(nowMs, endOffset);
+        else consumed.history.record(nowMs, endOffset, consumed.minCommitted);
       };
-      yield {
-        topic: consumed.topic,
-        partition: consumed.partition,
-        timestampMs: OffsetSpec.LATEST,
-        onResult,
-      };
+      yield { topic: consumed.topic, partition: consumed.partition, onResult };
     }
   }
 
@@ -145,37 +123,17 @@ export class ConsumerLag {
   }
 }
 
-function* summarize(commits: readonly Commit[]): Steps<LagSample> {
-  const partitions: PartitionLag[] = [];
-  const topics: TopicLag[] = [];
-  for (const [{ groupId, topic, partition, offset }, { endOffset, history }] of commits) {
-    const lag = endOffset === null ? null : endOffset - offset;
-    let total = topics.at(-1);
-    if (total?.groupId !== groupId || total.topic !== topic) {
-      total = {
-        groupId,
-        topic,
-        committedOffsets: 0,
-        lag: 0,
-        maxLag: 0,
-        maxAgeMs: 0,
-        maxBacklogAgeMs: 0,
-        knownPartitions: 0,
-        unknownPartitions: 0,
-      };
-      topics.push(total);
-    }
-    total.committedOffsets += offset;
-    if (lag === null) total.unknownPartitions++;
-    else total.knownPartitions++;
-    if (lag !== null && lag > 0) {
-      const ageMs = history?.ageMs(offset) ?? 0;
-      total.lag += lag;
-      total.maxLag = Math.max(total.maxLag, lag);
-      total.maxAgeMs = Math.max(total.maxAgeMs, ageMs);
-      if (lag > 1) total.maxBacklogAgeMs = Math.max(total.maxBacklogAgeMs, ageMs);
-    }
-    if (partitions.push({ groupId, topic, partition, offset, lag }) % OFFSETS_PER_STEP === 0) yield;
+/** Visits the commits of existing partitions. The key differs for a recreated topic. */
+function* visitCommits(
+  offsets: Iterable<CommittedOffset>,
+  topics: TopicsImage,
+  visit: (committed: CommittedOffset, key: string) => void,
+): Steps<void> {
+  let count = 0;
+  for (const committed of offsets) {
+    if (++count % OFFSETS_PER_STEP === 0) yield;
+    const topic = topics.byName(committed.topic);
+    if (committed.offset >= 0 && topic?.partition(committed.partition) !== undefined)
+      visit(committed, partitionKey(topic.id, committed.partition));
   }
-  return { partitions, topics };
 }

@@ -1,5 +1,6 @@
+import { OVERFLOW_LABEL } from '../exposition.ts';
 import type { ScrapeFamily } from '../scrape.ts';
-import type { PartitionLag, TopicLag } from './consumer-lag.ts';
+import type { PartitionLag, TopicLag } from './lag-sample.ts';
 
 export const LAG_FAMILIES: readonly ScrapeFamily[] = [
   {
@@ -8,7 +9,7 @@ export const LAG_FAMILIES: readonly ScrapeFamily[] = [
   },
   perPartition(
     'kafka_consumergroup_lag',
-    'High watermark minus the committed offset. Omitted while the leader is unavailable.',
+    'High watermark minus the committed offset or, if higher, the log start offset. Omitted while the leader is unavailable.',
     ({ lag }) => lag,
   ),
   ifKnown('lag_records', 'Lag, summed over the partitions.', 'sum', ({ lag }) => lag),
@@ -49,7 +50,12 @@ function perPartition(name: string, help: string, read: (lag: PartitionLag) => n
     *series({ lag }) {
       for (const row of lag.partitions) {
         const value = read(row);
-        if (value !== null) yield { labels: [row.groupId, row.topic, row.partition], value };
+        if (value !== null)
+          yield {
+            labels: [row.groupId, row.topic, row.partition],
+            value,
+            isOverflow: row.topic === OVERFLOW_LABEL,
+          };
       }
     },
   };
@@ -75,7 +81,8 @@ function perTopic(
     *series({ lag }) {
       for (const row of lag.topics) {
         const value = read(row);
-        if (value !== null) yield { labels: [row.groupId, row.topic], value };
+        if (value !== null)
+          yield { labels: [row.groupId, row.topic], value, isOverflow: row.topic === OVERFLOW_LABEL };
       }
     },
   };

@@ -1,8 +1,10 @@
 import { ErrorCode } from '../../../base/errors.ts';
 import type { Logger } from '../../../base/logger.ts';
+import { partitionKey } from '../../../base/partition-key.ts';
 import { limitRepeats } from '../../../base/repeat-limiter.ts';
 import type { Steps } from '../../../base/steps.ts';
 import type { MetadataCache } from '../../../broker/cluster/metadata-cache.ts';
+import type { HighWatermarkQuery } from '../../../broker/share/share-services.ts';
 import { LIST_OFFSETS } from '../../../client/apis.ts';
 import { ClientError } from '../../../client/client-error.ts';
 import type { PeerAddress, PeerConnections } from '../../../client/connection/peer-connections.ts';
@@ -23,7 +25,7 @@ const CONSUMER_REPLICA_ID = -1;
 export interface OffsetQuery {
   readonly topic: string;
   readonly partition: number;
-  /** A timestamp or `OffsetSpec.LATEST`. */
+  /** A timestamp, `OffsetSpec.LATEST` or `OffsetSpec.EARLIEST`. */
   readonly timestampMs: number;
   /** Not called if the lookup fails. Null means that no record has such a timestamp. */
   readonly onResult: (found: { readonly offset: number; readonly timestampMs: number } | null) => void;
@@ -82,6 +84,31 @@ export class OffsetLookup {
     this.#logger = limitRepeats(options.logger, { ...WARNING_LIMIT, monotonicMs }).logger;
   }
 
+  /** Looks up each partition once, however many queries name it. ListOffsets rejects duplicates. */
+  *findBounds(queries: Iterable<HighWatermarkQuery>): Steps<void> {
+    const byPartition = new Map<string, HighWatermarkQuery[]>();
+    let count = 0;
+    for (const query of queries) {
+      const key = partitionKey(query.topic, query.partition);
+      if (byPartition.get(key)?.push(query) === undefined) byPartition.set(key, [query]);
+      if (++count % LOCAL_LOOKUPS_PER_STEP === 0) yield;
+    }
+    // The start comes first, so that it is never above the end. A silent leader is waited for only once.
+    const endQueries: OffsetQuery[] = [];
+    const startQueries = Array.from(byPartition.values(), (group): OffsetQuery => {
+      const { topic, partition } = group[0] as HighWatermarkQuery;
+      const onStart: OffsetQuery['onResult'] = (start) => {
+        const onResult: OffsetQuery['onResult'] = (end) => {
+          if (end !== null) for (const query of group) query.onResult(end.offset, start?.offset ?? 0);
+        };
+        endQueries.push({ topic, partition, timestampMs: OffsetSpec.LATEST, onResult });
+      };
+      return { topic, partition, timestampMs: OffsetSpec.EARLIEST, onResult: onStart };
+    });
+    yield* this.run(startQueries);
+    yield* this.run(endQueries);
+  }
+
   /** Runs at most one query per partition and waits up to `LOOKUP_TIMEOUT_MS` for the results. */
   *run(queries: Iterable<OffsetQuery>): Steps<void> {
     const { clock, metadataCache, nodeId } = this.#options;
@@ -92,7 +119,7 @@ export class OffsetLookup {
     for (const query of queries) {
       const { leaderId } = metadataCache.leader(query.topic, query.partition);
       if (leaderId === nodeId) {
-        if (query.timestampMs === OffsetSpec.LATEST || !isDiskStalled) this.#lookUpLocally(round, query);
+        if (query.timestampMs < 0 || !isDiskStalled) this.#lookUpLocally(round, query);
       } else {
         const batch = byLeader.get(leaderId) ?? [];
         byLeader.set(leaderId, batch);
@@ -108,8 +135,9 @@ export class OffsetLookup {
   #lookUpLocally(round: Round, { topic, partition, timestampMs, onResult }: OffsetQuery): void {
     const replica = this.#options.localReplica(topic, partition);
     if (replica?.hasCurrentHighWatermark !== true || replica.log === null) return;
-    if (timestampMs === OffsetSpec.LATEST) {
-      onResult({ offset: replica.highWatermark, timestampMs: -1 });
+    if (timestampMs < 0) {
+      const offset = timestampMs === OffsetSpec.LATEST ? replica.highWatermark : replica.log.logStartOffset;
+      onResult({ offset, timestampMs: -1 });
       return;
     }
     const onSearched = round.expect<Parameters<LookupCallback>>((errorCode, found) => {

@@ -25,8 +25,11 @@ export function* sampleShareLag(share: ShareServices, topics: TopicsImage): Step
     const topic = topics.byId(topicId)?.name;
     if (topic === undefined || startOffset < 0) continue;
     const row: ShareLag = { groupId, topic, partition, startOffset, lag: null };
-    const onResult = (highWatermark: number): void => {
-      row.lag = Math.max(highWatermark - startOffset - Math.max(deliveryCompleteCount, 0), 0);
+    const onResult = (highWatermark: number, logStartOffset: number): void => {
+      row.lag = Math.max(
+        highWatermark - Math.max(startOffset + Math.max(deliveryCompleteCount, 0), logStartOffset),
+        0,
+      );
     };
     queries.push({ topic, partition, onResult });
     if (rows.push(row) % PARTITIONS_PER_STEP === 0) yield;

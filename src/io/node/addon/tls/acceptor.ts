@@ -4,8 +4,8 @@ import { subjectOf } from '../../tls/distinguished-name.ts';
 import { describeHandshakeError } from '../../tls/handshake-errors.ts';
 import type { ReloadingContext } from '../../tls/reloading-context.ts';
 import {
-  describeEviction,
   type HandshakeLimits,
+  HandshakeQueue,
   loadServerContext,
   reportFailedHandshake,
 } from '../../tls/server-policy.ts';
@@ -22,8 +22,8 @@ interface ListenerState {
   readonly runner: HandshakeRunner;
   /** Connections that are waiting for admission. */
   readonly accepted: Set<AcceptedConnection>;
-  /** Connections whose handshake has started, oldest first. */
-  readonly pending: Set<AcceptedConnection>;
+  /** Admitted connections that are not open yet. */
+  readonly pending: HandshakeQueue<AcceptedConnection>;
 }
 
 /** Performs a listener's handshakes in the addon, using the current keys and settings. */
@@ -36,7 +36,15 @@ export class AddonTlsAcceptor {
     const context = loadServerContext(tls);
     const runner = new HandshakeRunner(host.binding, host.handle);
     runner.contextFor(context.current);
-    this.#state = { host, tls, limits, context, runner, accepted: new Set(), pending: new Set() };
+    this.#state = {
+      host,
+      tls,
+      limits,
+      context,
+      runner,
+      accepted: new Set(),
+      pending: new HandshakeQueue(limits),
+    };
   }
 
   /** Takes over a new connection. Its handler decides whether and when the handshake starts. */
@@ -53,7 +61,7 @@ export class AddonTlsAcceptor {
   /** Closes all connections that are not open yet. */
   close(): void {
     this.#isClosed = true;
-    for (const connection of [...this.#state.accepted, ...this.#state.pending]) connection.abort();
+    for (const connection of [...this.#state.accepted, ...this.#state.pending.takeAll()]) connection.abort();
   }
 }
 
@@ -84,12 +92,13 @@ class AcceptedConnection implements Handshake, HandshakeObserver, ConnectionTls 
 
   start(): void {
     if (this.#state !== 'accepted') return;
-    const { accepted, pending, limits, runner, context } = this.#listener;
-    const [oldest] = pending;
-    if (oldest !== undefined && pending.size >= limits.maxCount) oldest.#drop(describeEviction(limits));
     this.#state = 'pending';
-    accepted.delete(this);
-    pending.add(this);
+    this.#listener.accepted.delete(this);
+    this.#listener.pending.add(this, () => this.#runHandshake());
+  }
+
+  #runHandshake(): void {
+    const { limits, runner, context } = this.#listener;
     const onTimeout = (): void => this.#drop(describeCode('ERR_TLS_HANDSHAKE_TIMEOUT'));
     this.#timer = setTimeout(onTimeout, limits.timeoutMs).unref();
     this.#handshake = new NativeHandshake({
@@ -162,7 +171,7 @@ class AcceptedConnection implements Handshake, HandshakeObserver, ConnectionTls 
     this.#timer = undefined;
     this.#handshake = null;
     this.#listener.accepted.delete(this);
-    this.#listener.pending.delete(this);
+    this.#listener.pending.remove(this);
   }
 }
 

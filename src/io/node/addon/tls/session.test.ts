@@ -194,26 +194,17 @@ test('an outgoing connection explains the alert that rejects its certificate', {
   assert.match(handler.closed[0]?.detail ?? '', /does not match its certificate/);
 });
 
-test('stalled handshakes time out, and the oldest is dropped when too many are pending', {
-  skip,
-}, async (t) => {
-  t.mock.timers.enable({ apis: ['setTimeout'] });
-  const { port, problems } = await listen(
+test('stalled handshakes time out, and those over the limit wait for their turn', { skip }, async (t) => {
+  const { port, server, problems } = await listen(
     t,
     {},
-    { tls: { handshakeLimits: { timeoutMs: 1000, maxCount: 2 } } },
+    { tls: { handshakeLimits: { timeoutMs: 1500, maxCount: 2 } } },
   );
-  const closed: Promise<unknown>[] = [];
-  for (let i = 0; i < 3; i++) {
-    const socket = net.connect(port, HOST).resume();
-    closed.push(once(socket, 'close'));
-    await once(socket, 'connect');
-  }
-  await closed[0];
-  assert.deepEqual(problems(), ['more than 2 handshakes were pending, so the oldest was dropped']);
-  t.mock.timers.tick(1000);
-  await Promise.all(closed);
-  assert.deepEqual(problems().slice(1), ['the handshake timed out', 'the handshake timed out']);
+  for (let i = 0; i < 2; i++) await once(net.connect(port, HOST).resume(), 'connect');
+  await Promise.all(Array.from({ length: 10 }, () => connectTapped(t, port)));
+  assert.notDeepEqual(problems(), [], 'the clients had to wait');
+  await waitUntil(() => server.opened.length === 10 && problems().length === 2, 'every handshake to end');
+  assert.deepEqual(problems(), ['the handshake timed out', 'the handshake timed out']);
 });
 
 test('a large frame is delivered wherever its records are split', { skip }, async (t) => {
