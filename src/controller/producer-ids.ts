@@ -6,6 +6,13 @@ import type { ControllerApis } from '../metadata/channel/controller-apis.ts';
 import type { ControllerResult } from './controller-request.ts';
 
 const PRODUCER_ID_BLOCK_SIZE = 1000;
+/**
+ * A cluster's IDs start at a random multiple of `RANGE_SIZE`, far above those of Kafka and earlier releases.
+ * Otherwise an imported log would take a new producer's batches for duplicates of its own producer's.
+ */
+const RANGE_SIZE = 1_000_000;
+const FIRST_RANGE = 1_000_000;
+const RANGE_COUNT = 999_000_000;
 
 /**
  * Handles AllocateProducerIds (KIP-730) by assigning the next unused block to a broker with a current epoch.
@@ -22,7 +29,11 @@ export function allocateProducerIds(
   if (image.cluster.broker(request.brokerId)?.epoch !== request.brokerEpoch) {
     return errorResult(ErrorCode.STALE_BROKER_EPOCH);
   }
-  const producerIdStart = image.producerIds?.nextProducerId ?? 0;
+  const unused = image.producerIds?.nextProducerId ?? 0;
+  const producerIdStart =
+    unused >= FIRST_RANGE * RANGE_SIZE
+      ? unused
+      : (FIRST_RANGE + context.random.below(RANGE_COUNT)) * RANGE_SIZE;
   const nextProducerId = producerIdStart + PRODUCER_ID_BLOCK_SIZE;
   // Producer ids are held in JavaScript numbers, so the id space is exhausted at 2^53.
   if (!Number.isSafeInteger(nextProducerId)) return errorResult(ErrorCode.UNKNOWN_SERVER_ERROR);

@@ -30,8 +30,10 @@ const START_COMMANDS = {
 } as const;
 
 test('command output is compatible with every released version', async () => {
-  const recordings = FORMATS.map(({ format }) => readFixture<StepResult[]>(format, 'commands.json'));
-  const current = await runSteps(recordings.at(-1) ?? [], CHECKOUT);
+  const recordings = FORMATS.map(({ format }) =>
+    maskProducerIds(readFixture<StepResult[]>(format, 'commands.json')),
+  );
+  const current = maskProducerIds(await runSteps(recordings.at(-1) ?? [], CHECKOUT));
   for (const released of recordings)
     assert.deepEqual(
       released.flatMap((step, i) => findIncompatibilities(step, current[i], step.line)),
@@ -109,6 +111,13 @@ test('an invalid setting fails startup with exit code 2', async (t) => {
   broker.launch();
   assert.deepEqual(await broker.waitForExit(20_000), { code: 2, signal: null });
 });
+
+/** A cluster's range of producer IDs is random, so only the position within the first block is compared. */
+function maskProducerIds(steps: readonly StepResult[]): StepResult[] {
+  return JSON.parse(JSON.stringify(steps), (name, value) =>
+    name === 'producerId' && typeof value === 'number' ? value % 1000 : value,
+  );
+}
 
 interface BrokerSetup {
   readonly directory: string;

@@ -446,18 +446,20 @@ test('producer id blocks are consecutive and require a current broker epoch', ()
   );
   const brokerEpoch = harness.startBroker(1);
   const first = harness.send(ApiKey.ALLOCATE_PRODUCER_IDS, { brokerId: 1, brokerEpoch });
+  const { producerIdStart } = first.response;
+  assert.ok(producerIdStart >= 1e12 && producerIdStart < 1e15, 'above the ids in imported logs');
   assert.deepEqual(first.records, [
-    `ProducerIdsRecord v0 brokerId=1 brokerEpoch=${brokerEpoch} nextProducerId=1000`,
+    `ProducerIdsRecord v0 brokerId=1 brokerEpoch=${brokerEpoch} nextProducerId=${producerIdStart + 1000}`,
   ]);
   assert.deepEqual(first.response, {
     throttleTimeMs: 0,
     errorCode: ErrorCode.NONE,
-    producerIdStart: 0,
+    producerIdStart,
     producerIdLen: 1000,
   });
   assert.equal(
     harness.send(ApiKey.ALLOCATE_PRODUCER_IDS, { brokerId: 1, brokerEpoch }).response.producerIdStart,
-    1000,
+    producerIdStart + 1000,
   );
 });
 

@@ -15,6 +15,13 @@ import {
   dryRun,
 } from './admin-requests.ts';
 
+const SOCKET_CONFIGS = [
+  'queued.max.requests',
+  'socket.listen.backlog.size',
+  'socket.receive.buffer.bytes',
+  'socket.send.buffer.bytes',
+];
+
 /** The `upgradeType` of a plain upgrade in UpdateFeatures. */
 const UPGRADE = 1;
 
@@ -266,10 +273,12 @@ export const CLUSTER_CASES: Readonly<Record<string, AdminCase>> = {
       BROKER,
       '1',
       Object.keys(kafkaBrokerConfigs).filter(
-        (name) => !INSTANCE_SPECIFIC_CONFIGS.has(name) && !isIoThreadConfig(name),
+        (name) =>
+          !INSTANCE_SPECIFIC_CONFIGS.has(name) && !isIoThreadConfig(name) && !SOCKET_CONFIGS.includes(name),
       ),
     ),
   ],
+  'one broker: socket configs after startup': () => [describe(BROKER, '1', SOCKET_CONFIGS)],
   'one broker: thread counts after startup': () => [describe(BROKER, '1', Object.keys(KAFKA_THREAD_COUNTS))],
   'UpdateFeatures: one feature twice': () => [
     [

@@ -41,6 +41,7 @@ const DEVIATIONS: Readonly<Record<string, string>> = {
   'Fetch: one partition twice': 'Kafka uses only the last entry; Odradek responds to each',
   'UpdateFeatures: one feature twice': 'Kafka uses the last level; Odradek rejects conflicting levels',
   'a broker ID with a sign or a leading zero': 'Kafka stores the config under a name that no broker reads',
+  'one broker: socket configs after startup': "Kafka's defaults limit bursts and throughput",
   'one broker: thread counts after startup': 'the defaults depend on the number of cores',
   'all brokers: log.cleanup.policy=delete,delete': 'Odradek ignores the duplicate, as Kafka 4.2 does',
   'one broker: log.cleanup.policy=delete,delete': 'Odradek ignores the duplicate, as Kafka 4.2 does',
