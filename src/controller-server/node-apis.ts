@@ -11,10 +11,7 @@ import {
   AllocateProducerIdsResponse,
 } from '../protocol/messages/allocate-producer-ids.ts';
 import { AlterPartitionRequest, AlterPartitionResponse } from '../protocol/messages/alter-partition.ts';
-import {
-  AssignReplicasToDirsRequest,
-  AssignReplicasToDirsResponse,
-} from '../protocol/messages/assign-replicas-to-dirs.ts';
+import { ReplicaLogsRequest, ReplicaLogsResponse } from '../protocol/extensions/replica-logs.ts';
 import { BrokerHeartbeatRequest, BrokerHeartbeatResponse } from '../protocol/messages/broker-heartbeat.ts';
 import {
   BrokerRegistrationRequest,
@@ -36,7 +33,7 @@ const APIS: readonly (readonly [ControllerApiKey, MessageSpec, MessageSpec])[] =
   [ApiKey.BROKER_HEARTBEAT, BrokerHeartbeatRequest, BrokerHeartbeatResponse],
   [ApiKey.ALLOCATE_PRODUCER_IDS, AllocateProducerIdsRequest, AllocateProducerIdsResponse],
   [ApiKey.CONTROLLER_REGISTRATION, ControllerRegistrationRequest, ControllerRegistrationResponse],
-  [ApiKey.ASSIGN_REPLICAS_TO_DIRS, AssignReplicasToDirsRequest, AssignReplicasToDirsResponse],
+  [ApiKey.ASSIGN_REPLICAS_TO_DIRS, ReplicaLogsRequest, ReplicaLogsResponse],
 ];
 
 export interface NodeApisServices extends ForwardServices {

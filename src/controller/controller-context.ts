@@ -8,6 +8,7 @@ import type { ConfigRules } from './configs/config-rules.ts';
 import type { ApiError } from './controller-request.ts';
 import type { ControllerState } from './controller-state.ts';
 import type { PartitionRules } from './partitions/partition-change.ts';
+import type { UncleanRecovery } from './partitions/unclean-recovery.ts';
 
 /** Provides the `kraft.version` level, which is stored by the Raft layer instead of in metadata records. */
 export interface KraftVersionSource {
@@ -28,6 +29,7 @@ export interface ControllerContext {
   readonly state: ControllerState;
   readonly configRules: ConfigRules;
   readonly heartbeats: BrokerHeartbeats;
+  readonly recovery: UncleanRecovery;
   readonly random: Random;
   readonly kraftVersion: KraftVersionSource;
 }
@@ -67,6 +69,8 @@ export function topicRules(
 ): Omit<PartitionRules, 'isAcceptableLeader'> {
   const { features, configs } = context.state.image;
   return {
+    recovery: context.recovery,
+    isActive: (brokerId) => isActive(context, brokerId),
     metadataVersion: features.metadataVersion,
     elrEnabled: features.level(ELR_FEATURE) > 0,
     minIsr: context.configRules.topicValue(configs, topic, 'min.insync.replicas'),

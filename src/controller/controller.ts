@@ -28,6 +28,7 @@ import { ControllerState } from './controller-state.ts';
 import { electLeaders } from './partitions/elect-leaders.ts';
 import { updateFeatures } from './features.ts';
 import { PeriodicElections } from './partitions/periodic-elections.ts';
+import { UncleanRecovery } from './partitions/unclean-recovery.ts';
 import { allocateProducerIds } from './producer-ids.ts';
 import { createAcls, deleteAcls } from './security/acls.ts';
 import { alterClientQuotas } from './security/client-quotas.ts';
@@ -93,6 +94,7 @@ export class Controller {
         options.configRules.brokerSessionTimeoutMs,
         options.configRules.brokerDisconnectTimeoutMs,
       ),
+      recovery: new UncleanRecovery(this.#state),
       random: options.random,
       kraftVersion: options.kraftVersion ?? FIXED_KRAFT_VERSION,
     };
@@ -170,6 +172,7 @@ export class Controller {
     assert(!this.#active, 'the controller is already active');
     this.#active = true;
     this.#elections.restart(nowMs);
+    this.#context.recovery.reset(nowMs);
     this.#tokenSweeper.restart(nowMs);
     const { image, transactionStartOffset } = this.#state;
     this.#context.heartbeats.reset(image, nowMs, this.#colocatedBrokerId);
@@ -331,7 +334,7 @@ export class Controller {
       case ApiKey.UNREGISTER_CONTROLLER:
         return unregisterController(context, request.body);
       case ApiKey.ASSIGN_REPLICAS_TO_DIRS:
-        return assignReplicasToDirs(context, request.body);
+        return yield* assignReplicasToDirs(context, request.body);
       default:
         return unreachable(request);
     }

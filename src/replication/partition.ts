@@ -43,6 +43,8 @@ export class Partition {
   /** Bytes of record batches received from producers and sent to consumers. */
   bytesIn = 0;
   bytesOut = 0;
+  /** Whether the replica predates this broker's startup, but its log had to be created. */
+  wasLogMissing = false;
   #log: PartitionLog | null = null;
   readonly #leader: PartitionLeader;
   readonly #reader: FetchReader;
@@ -95,6 +97,27 @@ export class Partition {
   /** Whether the replica was removed from this broker. If so, callers must look up the partition again. */
   get stopped(): boolean {
     return this.#stopped;
+  }
+
+  get isOffline(): boolean {
+    return this.#offline || this.#log?.offline === true;
+  }
+
+  /** While true, the replica declines leadership, which would make the others truncate their copies. */
+  get hasLostRecords(): boolean {
+    return this.#log?.corruption.hasLostRecords === true;
+  }
+
+  /** Lets a replica that lost records lead again. */
+  acceptLogEnd(): void {
+    if (!this.hasLostRecords) return;
+    this.#log?.corruption.acceptLogEnd();
+    if (this.leaderId === this.localId) this.retryRoleChange();
+  }
+
+  /** Whether `leaderEpoch` is current and all appends and truncations of earlier epochs have finished. */
+  hasEnteredEpoch(leaderEpoch: number): boolean {
+    return this.leaderEpoch === leaderEpoch && !this.#isChangingRole;
   }
 
   get isLeader(): boolean {
@@ -241,9 +264,7 @@ export class Partition {
       if (this.#leader.areAppendsPaused || !this.#isChangingRole) return;
       this.#isChangingRole = false;
       if (log.offline) return;
-      // Leading with a log that has lost records would make the other in-sync replicas truncate their copies.
-      const mustDeclineLeadership = log.corruption.hasLostRecords && (this.#assignment?.isr.length ?? 0) > 1;
-      if (mustDeclineLeadership && this.#assignment?.leaderId === this.localId) return;
+      if (this.hasLostRecords && this.leaderId === this.localId) return;
       if (this.#assignment?.leaderId === this.localId) this.#leader.beginEpoch(log, this.#assignment);
       else this.#becomeFollower(log);
     };

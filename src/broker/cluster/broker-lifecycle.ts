@@ -22,7 +22,7 @@ import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { hasCordonedLogDirs, hasDirectoryAssignment } from '../../metadata/features/metadata-version.ts';
-import { ADVERTISED_FEATURES } from '../../metadata/features/supported-features.ts';
+import { ADVERTISED_FEATURES, LOG_REPORTS_MARKER } from '../../metadata/features/supported-features.ts';
 import type { ControllerChannel } from '../../metadata/channel/controller-channel.ts';
 
 /** Backoff after a retriable failure. */
@@ -256,7 +256,7 @@ export class BrokerLifecycle implements MetadataPublisher {
       clusterId: options.clusterId,
       incarnationId: options.incarnationId,
       listeners: options.endpoints.map((endpoint) => ({ ...endpoint })),
-      features: ADVERTISED_FEATURES.map(({ name, minLevel, maxLevel }) => ({
+      features: [...ADVERTISED_FEATURES, LOG_REPORTS_MARKER].map(({ name, minLevel, maxLevel }) => ({
         name,
         minSupportedVersion: minLevel,
         maxSupportedVersion: maxLevel,

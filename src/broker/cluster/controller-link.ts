@@ -15,10 +15,7 @@ import {
 } from '../../protocol/messages/allocate-producer-ids.ts';
 import { AlterConfigsRequest, AlterConfigsResponse } from '../../protocol/messages/alter-configs.ts';
 import { AlterPartitionRequest, AlterPartitionResponse } from '../../protocol/messages/alter-partition.ts';
-import {
-  AssignReplicasToDirsRequest,
-  AssignReplicasToDirsResponse,
-} from '../../protocol/messages/assign-replicas-to-dirs.ts';
+import { ReplicaLogsRequest, ReplicaLogsResponse } from '../../protocol/extensions/replica-logs.ts';
 import { BrokerHeartbeatRequest, BrokerHeartbeatResponse } from '../../protocol/messages/broker-heartbeat.ts';
 import {
   BrokerRegistrationRequest,
@@ -119,7 +116,7 @@ const CALLS: Readonly<Record<ControllerApiKey, Call<object, object>>> = {
   [ApiKey.UNREGISTER_BROKER]: defineCall(UnregisterBrokerRequest, UnregisterBrokerResponse),
   [ApiKey.ALLOCATE_PRODUCER_IDS]: defineCall(AllocateProducerIdsRequest, AllocateProducerIdsResponse),
   [ApiKey.CONTROLLER_REGISTRATION]: defineCall(ControllerRegistrationRequest, ControllerRegistrationResponse),
-  [ApiKey.ASSIGN_REPLICAS_TO_DIRS]: defineCall(AssignReplicasToDirsRequest, AssignReplicasToDirsResponse),
+  [ApiKey.ASSIGN_REPLICAS_TO_DIRS]: defineCall(ReplicaLogsRequest, ReplicaLogsResponse),
   [ApiKey.UNREGISTER_CONTROLLER]: defineCall(UnregisterControllerRequest, UnregisterControllerResponse),
 };
 const DESCRIBE_QUORUM = defineCall(DescribeQuorumRequest, DescribeQuorumResponse);

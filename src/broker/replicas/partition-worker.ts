@@ -176,7 +176,8 @@ export class PartitionWorker {
   /** Finds or creates the log. On failure, marks the partition offline and returns false. */
   #attachLog(work: Assignment): boolean {
     const { topic, partition } = work;
-    const { logger } = this.#options;
+    const { logger, logs } = this.#options;
+    partition.wasLogMissing = work.existedAtStartup && !logs.has(topic.name, partition.partition);
     try {
       partition.attach(this.#replicaLogs.getOrCreate(logSpecOf(work), this.#logConfigOf(topic.name)));
       return true;

@@ -42,15 +42,18 @@ export function* placementOrder(
 
 /**
  * Returns the previous broker epoch to register with, which tells the controller that the last shutdown was
- * clean. Returns -1 if a LOST replica that is still in the ISR or ELR has no log. The controller cannot
+ * clean. Returns -1 if a replica that is still in the ISR or ELR has no log. The controller cannot
  * detect the missing log, and would otherwise elect its empty replacement.
  */
 export function cleanShutdownEpoch(logs: LogManager, { topics }: MetadataImage, localId: number): number {
+  const online = logs.directories.filter(({ offline }) => !offline).map(({ directoryId }) => directoryId);
   for (const { name, partitions } of topics.all())
     for (const [index, registration] of partitions) {
-      if (!registration.directories.includes(LOST_DIRECTORY)) continue;
-      const isEligible = registration.isr.includes(localId) || registration.elr.includes(localId);
-      if (!isEligible || directoryOf(registration, localId) !== LOST_DIRECTORY) continue;
+      const { replicas, isr, elr } = registration;
+      if (replicas.length === 1 || !(isr.includes(localId) || elr.includes(localId))) continue;
+      // The controller does detect a missing log directory, and keeps the other replicas eligible.
+      const assigned = directoryOf(registration, localId);
+      if (assigned !== LOST_DIRECTORY && !isOnlineDirectory(assigned, online)) continue;
       if (logs.get(name, index) === null && !logs.isLazy(name, index)) return -1;
     }
   return logs.previousBrokerEpoch;

@@ -130,6 +130,7 @@ export class Replication implements MetadataPublisher {
    */
   onMetadata(delta: MetadataDelta, image: MetadataImage): void {
     this.quotas.onMetadata(delta, image);
+    this.health.reporter.onMetadata(image);
     if (delta.configs !== null) this.#resizeFetchers(image);
     if (delta.cluster !== null && delta.cluster.changedBrokers.size > 0)
       runSteps(this.#options.clock, checkReplicas(this.#partitions()), (error) => {

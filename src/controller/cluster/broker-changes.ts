@@ -9,13 +9,12 @@ import {
 import { type MetadataRecord, metadataRecord } from '../../metadata/metadata-record.ts';
 import { directoryOf, type PartitionRegistration } from '../../metadata/topics/partition-registration.ts';
 import { hasCordonedLogDirs } from '../../metadata/features/metadata-version.ts';
-import { ELR_FEATURE } from '../../metadata/features/supported-features.ts';
 import type { TopicImage } from '../../metadata/topics/topics-image.ts';
 import { type ControllerContext, isActive, isDirectoryOnline, topicRules } from '../controller-context.ts';
 import { changePartition, bumpLeaderEpoch } from '../partitions/partition-change.ts';
 import type { TopicIdPartition } from '../partitions/replica-index.ts';
 
-/** A broker state change that affects partitions. Each field is a broker id, or null if it does not apply. */
+/** A broker state change that affects partitions. A broker id is null if it does not apply. */
 interface BrokerChange {
   /** Broker to remove from every ISR and from leadership. */
   readonly removed: number | null;
@@ -23,6 +22,8 @@ interface BrokerChange {
   readonly added: number | null;
   /** Like `removed`, but the broker shut down uncleanly and may have lost acknowledged records. */
   readonly unclean: number | null;
+  /** Whether the replicas of `unclean` are known to have lost records. */
+  readonly hasLostRecords?: boolean;
 }
 
 const NO_BROKER_CHANGE: BrokerChange = { removed: null, added: null, unclean: null };
@@ -218,7 +219,7 @@ export function removeBroker(context: ControllerContext, broker: BrokerRegistrat
 /**
  * Generates the partition changes for a new incarnation of a broker, which is removed from every ISR. After a
  * clean shutdown, it keeps any retained leadership whose log directory is still online. Replicas in a missing
- * directory may be recreated empty, so they are handled as after an unclean shutdown.
+ * directory may be recreated empty, so they count as having lost their records.
  */
 export function replaceIncarnation(
   context: ControllerContext,
@@ -235,28 +236,35 @@ export function replaceIncarnation(
   const isrPartitions = index
     .withIsrMember(brokerId)
     .filter((topicPartition) => !isRetaining || !isRetained(topicPartition));
-  // Without ELR, clean and unclean shutdowns both just remove the broker from the ISRs.
-  if (image.features.level(ELR_FEATURE) === 0)
-    return leaderAndIsrUpdates(context, isrPartitions, { ...NO_BROKER_CHANGE, removed: brokerId });
-  const partitions = [...isrPartitions, ...index.withElrMember(brokerId)];
-  if (!wasClean)
-    return leaderAndIsrUpdates(context, distinct(partitions), { ...NO_BROKER_CHANGE, unclean: brokerId });
+  const partitions = distinct([...isrPartitions, ...index.withElrMember(brokerId)]);
   const isInMissingDirectory = ({ topicId, partitionId }: TopicIdPartition): boolean => {
     const partition = image.topics.partition(topicId, partitionId) as PartitionRegistration;
     const directoryId = directoryOf(partition, brokerId);
     return !isOnlineDirectory(directoryId, broker.logDirs) && !isReservedDirectory(directoryId);
   };
   return [
-    ...leaderAndIsrUpdates(context, distinct(partitions.filter(isInMissingDirectory)), {
-      ...NO_BROKER_CHANGE,
-      unclean: brokerId,
-    }),
+    ...removeIncompleteReplicas(context, brokerId, partitions.filter(isInMissingDirectory)),
     ...leaderAndIsrUpdates(
       context,
-      isrPartitions.filter((topicPartition) => !isInMissingDirectory(topicPartition)),
-      { ...NO_BROKER_CHANGE, removed: brokerId },
+      (wasClean ? isrPartitions : partitions).filter(
+        (topicPartition) => !isInMissingDirectory(topicPartition),
+      ),
+      wasClean ? { ...NO_BROKER_CHANGE, removed: brokerId } : { ...NO_BROKER_CHANGE, unclean: brokerId },
     ),
   ];
+}
+
+/** Removes a broker from the ISR and ELR of partitions whose records it has lost. */
+export function removeIncompleteReplicas(
+  context: ControllerContext,
+  brokerId: number,
+  partitions: readonly TopicIdPartition[],
+): MetadataRecord[] {
+  return leaderAndIsrUpdates(context, partitions, {
+    ...NO_BROKER_CHANGE,
+    unclean: brokerId,
+    hasLostRecords: true,
+  });
 }
 
 /**
@@ -302,10 +310,13 @@ export function handleCordonedDirectories(
 function leaderAndIsrUpdates(
   context: ControllerContext,
   partitions: Iterable<TopicIdPartition>,
-  { removed, added, unclean }: BrokerChange,
+  { removed, added, unclean, hasLostRecords = false }: BrokerChange,
   maxRecords = Number.POSITIVE_INFINITY,
 ): MetadataRecord[] {
   const records: MetadataRecord[] = [];
+  // The image still shows `added` as fenced, because its unfence record has not been replayed yet.
+  const willBeActive = (brokerId: number): boolean =>
+    brokerId !== removed && brokerId !== unclean && (brokerId === added || isActive(context, brokerId));
   let topic: TopicImage | null = null;
   let rules: ReturnType<typeof topicRules> | null = null;
   for (const { topicId, partitionId } of partitions) {
@@ -317,6 +328,7 @@ function leaderAndIsrUpdates(
     }
     const partition = topic.partition(partitionId);
     assert(partition !== undefined, `replica index refers to unknown partition ${topic.name}-${partitionId}`);
+    if (unclean !== null) context.recovery.removeReport({ topicId, partitionId }, unclean);
     const record = changePartition(
       topicId,
       partitionId,
@@ -324,15 +336,14 @@ function leaderAndIsrUpdates(
       {
         isr: partition.isr.filter((replica) => replica !== removed && replica !== unclean),
         uncleanShutdown: unclean === null ? [] : [unclean],
+        hasLostRecords,
       },
       {
         ...rules,
-        isAcceptableLeader: (brokerId) => {
-          if (brokerId === removed || brokerId === unclean) return false;
-          // The image still shows `added` as fenced, because its unfence record has not been replayed yet.
-          if (brokerId !== added && !isActive(context, brokerId)) return false;
-          return isDirectoryOnline(context, partition, brokerId);
-        },
+        // A running broker that lost records may still have the most complete log, so its report is awaited.
+        isActive: hasLostRecords ? rules.isActive : willBeActive,
+        isAcceptableLeader: (brokerId) =>
+          willBeActive(brokerId) && isDirectoryOnline(context, partition, brokerId),
       },
     );
     if (record !== null) records.push(record);

@@ -107,6 +107,7 @@ export function processBrokerHeartbeat(
   const records = needsTransition ? transition(context, broker, next) : directoryRecords;
   records.push(...handleCordonedDirectories(context, broker, request.cordonedLogDirs));
   context.heartbeats.touch(broker.id, broker.epoch, request.currentMetadataOffset, nowMs);
+  context.recovery.onHeartbeat(broker.id, nowMs);
   return {
     records,
     response: {

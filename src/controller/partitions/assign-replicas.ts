@@ -1,4 +1,5 @@
 import { ErrorCode } from '../../base/errors.ts';
+import type { Steps } from '../../base/steps.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { isOnlineDirectory } from '../../metadata/cluster/directory-id.ts';
 import type { MetadataRecord } from '../../metadata/metadata-record.ts';
@@ -7,6 +8,7 @@ import type { ApiKey } from '../../protocol/api-keys.ts';
 import { type ControllerContext, isActive, isDirectoryOnline, topicRules } from '../controller-context.ts';
 import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
 import type { ControllerResult } from '../controller-request.ts';
+import { handleLogReports } from './log-reports.ts';
 import { changePartition } from './partition-change.ts';
 
 type Request = ControllerApis[typeof ApiKey.ASSIGN_REPLICAS_TO_DIRS]['request'];
@@ -15,21 +17,29 @@ type Response = ControllerApis[typeof ApiKey.ASSIGN_REPLICAS_TO_DIRS]['response'
 /**
  * Handles AssignReplicasToDirs (KIP-858), with which a broker reports the log directory of each replica. If
  * that directory failed before the assignment reached the controller, the replica is removed from the ISR.
- * See docs/formats.md §27.
+ * See docs/formats.md §27. The same API carries log reports, under any metadata version.
  */
-export function assignReplicasToDirs(
+export function* assignReplicasToDirs(
   context: ControllerContext,
   request: Request,
-): ControllerResult<Response> {
+): Steps<ControllerResult<Response>> {
   const { image } = context.state;
   const errorResult = (errorCode: ErrorCode) => ({
     records: [],
     response: { throttleTimeMs: 0, errorCode, directories: [] },
   });
-  if (!hasDirectoryAssignment(image.features.metadataVersion))
+  const { replicaLogs = [] } = request;
+  if (replicaLogs.length === 0 && !hasDirectoryAssignment(image.features.metadataVersion))
     return errorResult(ErrorCode.UNSUPPORTED_VERSION);
   const broker = image.cluster.broker(request.brokerId);
   if (broker?.epoch !== request.brokerEpoch) return errorResult(ErrorCode.STALE_BROKER_EPOCH);
+  if (replicaLogs.length > 0) {
+    if (request.directories.length > 0) return errorResult(ErrorCode.INVALID_REQUEST);
+    return {
+      records: yield* handleLogReports(context, broker, replicaLogs),
+      response: { throttleTimeMs: 0, errorCode: ErrorCode.NONE, directories: [], acceptedLogs: true },
+    };
+  }
   const records: MetadataRecord[] = [];
   const directories = request.directories.map(({ id, topics }) => ({
     id,

@@ -104,8 +104,14 @@ class ElectionBatch {
       },
     );
     if (record === null) {
+      if (isPreferred) return apiError(ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE);
+      const { recovery, isActive } = this.#rulesOf(topic.name);
+      const [pending] = recovery.pendingReports({ topicId: topic.id, partitionId, partition, isActive });
       return apiError(
-        isPreferred ? ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE : ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE,
+        ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE,
+        pending === undefined
+          ? null
+          : `Broker ${pending} has not reported its log yet. Retry, or stop that broker.`,
       );
     }
     this.records.push(record);

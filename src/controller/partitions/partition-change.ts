@@ -9,8 +9,10 @@ import {
 } from '../../metadata/topics/partition-registration.ts';
 import { sameList } from '../../metadata/topics/interned-lists.ts';
 import { type Assignment, completeReassignment } from './reassignment.ts';
+import type { RecoveredLeader, RecoveryCandidates, UncleanRecovery } from './unclean-recovery.ts';
 import { type MetadataRecordOf, metadataRecord } from '../../metadata/metadata-record.ts';
 import {
+  hasDirectoryAssignment,
   type MetadataVersion,
   needsEpochBumpOnIsrShrink,
   partitionRecordVersion,
@@ -22,6 +24,8 @@ export interface PartitionTarget {
   readonly isr?: readonly number[];
   /** Replicas that may have lost acknowledged records and must be excluded from the ELR. */
   readonly uncleanShutdown?: readonly number[];
+  /** Whether those replicas are known to have lost records, so that any other may be more complete. */
+  readonly hasLostRecords?: boolean;
   readonly leaderRecoveryState?: number;
   readonly assignment?: Assignment;
   /** New log directories, keyed by broker id. */
@@ -32,7 +36,7 @@ export interface PartitionTarget {
  * Leader election strategy.
  * - `preferred`: the first replica if it is eligible; otherwise like `online`
  * - `online`: the current leader if it is eligible; otherwise the first replica with all acknowledged records
- * - `unclean`: like `online`, but falls back to any available replica at the risk of data loss
+ * - `unclean`: like `online`, but falls back to the most complete available replica, which may lose data
  */
 export type Election = 'preferred' | 'online' | 'unclean';
 
@@ -44,7 +48,10 @@ export interface PartitionRules {
   /** The topic's `min.insync.replicas`. The effective value is capped at the replication factor. */
   readonly minIsr: number;
   readonly election: Election;
-  /** Whether the broker is unfenced, is not shutting down, and has the replica in an online directory. */
+  readonly recovery: UncleanRecovery;
+  /** Whether the broker is unfenced and is not shutting down. */
+  readonly isActive: (brokerId: number) => boolean;
+  /** Whether the broker is active and has the replica in an online directory. */
   readonly isAcceptableLeader: (brokerId: number) => boolean;
 }
 
@@ -63,8 +70,9 @@ type ChangeValue = { -readonly [K in keyof ChangeRecord['value']]: ChangeRecord[
  * 1. The preferred replica, in a preferred election.
  * 2. The current leader.
  * 3. Another replica, in assignment order.
- * 4. The last known leader, if ELR is enabled and both the ISR and the ELR are empty.
- * 5. Any replica, in an unclean election.
+ * 4. If both the ISR and the ELR are empty, the most complete replica (see `UncleanRecovery`), or the last
+ *    known leader if the logs cannot be compared.
+ * 5. The most complete available replica, in an unclean election.
  */
 export function changePartition(
   topicId: Uuid,
@@ -84,7 +92,16 @@ export function changePartition(
     ? targetElr(partition, isr, target.uncleanShutdown ?? [], minIsr).filter((id) => replicas.includes(id))
     : [];
 
-  const elected = electLeader({ ...partition, replicas }, isr, elr, rules);
+  const mayEmptyIsr = rules.elrEnabled || needsRecoveryWithoutElr(partition, target, rules);
+  const { isActive, isAcceptableLeader } = rules;
+  const candidates = {
+    topicId,
+    partitionId,
+    partition: { ...partition, replicas },
+    isActive,
+    isAcceptableLeader,
+  };
+  const elected = electLeader(candidates, isr, elr, rules);
   if (elected.leader !== partition.leader) {
     change.leader = elected.leader;
     if (elected.unclean) {
@@ -106,8 +123,7 @@ export function changePartition(
   const removesReplicas = partition.replicas.some((replica) => !replicas.includes(replica));
   if (change.leader === NO_LEADER_CHANGE && removesReplicas) change.leader = partition.leader;
   if (!sameList(elr, partition.elr)) change.eligibleLeaderReplicas = [...elr];
-  // Without ELR, the ISR never becomes empty, because nothing else would record which replica may lead next.
-  if (!sameList(isr, partition.isr) && (isr.length > 0 || rules.elrEnabled)) change.isr = [...isr];
+  if (!sameList(isr, partition.isr) && (isr.length > 0 || mayEmptyIsr)) change.isr = [...isr];
   if (
     // Older metadata versions also require a leader epoch bump when the ISR shrinks.
     needsEpochBumpOnIsrShrink(rules.metadataVersion) &&
@@ -117,7 +133,7 @@ export function changePartition(
   ) {
     change.leader = partition.leader;
   }
-  updateLastKnownLeader(change, partition, rules.elrEnabled);
+  if (rules.elrEnabled) updateLastKnownElr(change, partition, target, rules.recovery);
   if (
     target.leaderRecoveryState !== undefined &&
     target.leaderRecoveryState !== partition.leaderRecoveryState
@@ -127,6 +143,8 @@ export function changePartition(
   const directories = replicas.map(
     (replica) => target.directories?.get(replica) ?? directoryOf(partition, replica),
   );
+  if (elected.directoryId !== undefined && hasDirectoryAssignment(rules.metadataVersion))
+    directories[replicas.indexOf(elected.leader)] = elected.directoryId;
   if (!sameList(directories, partition.directories)) change.directories = directories;
   if (isNoOp(change)) return null;
   return metadataRecord('PartitionChangeRecord', change, partitionRecordVersion(rules.metadataVersion));
@@ -161,15 +179,29 @@ function targetElr(
 }
 
 /**
+ * Without ELR, the last member stays in the ISR, because nothing else would record which replica may lead next.
+ * It is removed only if it may no longer be the most complete replica.
+ */
+function needsRecoveryWithoutElr(
+  partition: PartitionRegistration,
+  { uncleanShutdown = [], hasLostRecords = false }: PartitionTarget,
+  { recovery }: PartitionRules,
+): boolean {
+  if (uncleanShutdown.length === 0 || partition.replicas.length === 1) return false;
+  return hasLostRecords || recovery.canCompare(partition);
+}
+
+/**
  * Picks the leader in the order documented at `changePartition`. Returns `NO_LEADER` if there is no
  * candidate.
  */
 function electLeader(
-  partition: PartitionRegistration,
+  candidates: RecoveryCandidates,
   isr: readonly number[],
   elr: readonly number[],
   rules: PartitionRules,
-): { leader: number; unclean: boolean } {
+): { leader: number; unclean: boolean; directoryId?: Uuid | undefined } {
+  const { partition } = candidates;
   const isValidLeader = (replica: number) =>
     (isr.length > 0 ? isr.includes(replica) : elr.includes(replica)) && rules.isAcceptableLeader(replica);
   const [preferred] = partition.replicas;
@@ -179,35 +211,37 @@ function electLeader(
   if (isValidLeader(partition.leader)) return { leader: partition.leader, unclean: false };
   const cleanLeader = partition.replicas.find(isValidLeader);
   if (cleanLeader !== undefined) return { leader: cleanLeader, unclean: false };
-  const [lastKnown] = partition.lastKnownElr;
-  if (
-    rules.elrEnabled &&
-    isr.length === 0 &&
-    elr.length === 0 &&
-    partition.lastKnownElr.length === 1 &&
-    rules.isAcceptableLeader(lastKnown as number)
-  ) {
-    return { leader: lastKnown as number, unclean: true };
-  }
-  const uncleanLeader =
-    rules.election === 'unclean' ? partition.replicas.find(rules.isAcceptableLeader) : undefined;
-  return uncleanLeader === undefined
+  let chosen = isr.length === 0 && elr.length === 0 ? recoverLeader(candidates, rules) : null;
+  if (rules.election === 'unclean') chosen ??= rules.recovery.chooseAvailable(candidates);
+  return chosen === null
     ? { leader: NO_LEADER, unclean: false }
-    : { leader: uncleanLeader, unclean: true };
+    : { leader: chosen.brokerId, unclean: true, directoryId: chosen.directoryId };
 }
 
-/** Records the last known leader when a partition goes offline, and clears it when a leader is elected. */
-function updateLastKnownLeader(
+/** Picks the leader of a partition that has no replica known to be complete. */
+function recoverLeader(candidates: RecoveryCandidates, rules: PartitionRules): RecoveredLeader | null {
+  const { partition } = candidates;
+  if (rules.recovery.canCompare(partition)) return rules.recovery.chooseMostComplete(candidates);
+  const [brokerId, ...others] = partition.lastKnownElr.filter((id) => partition.replicas.includes(id));
+  if (!rules.elrEnabled || brokerId === undefined || others.length > 0) return null;
+  return rules.isAcceptableLeader(brokerId) ? { brokerId } : null;
+}
+
+/** Records the replicas to wait for when a partition goes offline, and clears them when a leader is elected. */
+function updateLastKnownElr(
   change: ChangeValue,
   partition: PartitionRegistration,
-  elrEnabled: boolean,
+  { hasLostRecords = false }: PartitionTarget,
+  recovery: UncleanRecovery,
 ): void {
-  if (!elrEnabled || change.leader === NO_LEADER_CHANGE) return;
-  if (change.leader !== NO_LEADER) {
-    if (partition.lastKnownElr.length > 0) change.lastKnownElr = [];
-  } else if (partition.leader !== NO_LEADER && partition.lastKnownElr.length === 0) {
-    change.lastKnownElr = [partition.leader];
+  const leader = change.leader === NO_LEADER_CHANGE ? partition.leader : change.leader;
+  let lastKnown = leader === NO_LEADER ? partition.lastKnownElr : [];
+  if (leader === NO_LEADER) {
+    if (partition.leader !== NO_LEADER)
+      lastKnown = recovery.canCompare(partition) ? recovery.lastKnownEligible(partition) : [partition.leader];
+    if (hasLostRecords) lastKnown = [...new Set([...lastKnown, ...partition.replicas])];
   }
+  if (!sameList(lastKnown, partition.lastKnownElr)) change.lastKnownElr = [...lastKnown];
 }
 
 function isNoOp(change: ChangeValue): boolean {

@@ -1,12 +1,14 @@
+import type { ClusterImage } from '../../metadata/cluster/cluster-image.ts';
 import type { MetadataRecord } from '../../metadata/metadata-record.ts';
 import { NO_LEADER } from '../../metadata/topics/partition-registration.ts';
-import { electUncleanLeaders } from '../cluster/broker-changes.ts';
+import { type ChangeBatch, electUncleanLeaders } from '../cluster/broker-changes.ts';
 import { type ControllerContext, acceptableLeaderPredicate, topicRules } from '../controller-context.ts';
+import { electFromReports } from './log-reports.ts';
 import { changePartition } from './partition-change.ts';
 import type { TopicIdPartition } from './replica-index.ts';
 
 const MAX_ELECTIONS_PER_BATCH = 512;
-/** Maximum number of partitions that one batch of preferred elections examines. */
+/** Maximum number of partitions that one batch of elections examines. */
 const MAX_PARTITIONS_SCANNED = 4096;
 
 /**
@@ -14,6 +16,7 @@ const MAX_PARTITIONS_SCANNED = 4096;
  * - Unclean elections for leaderless partitions whose topic allows them
  *   (`unclean.leader.election.interval.ms`).
  * - Preferred leader elections (`leader.imbalance.check.interval.seconds`, KIP-183).
+ * - Elections that wait for log reports, after each broker change, since the awaited broker may be gone.
  */
 export class PeriodicElections {
   readonly #context: ControllerContext;
@@ -23,6 +26,10 @@ export class PeriodicElections {
   #nextPreferredElectionMs = Infinity;
   /** Imbalanced partitions remaining in the current round; null between rounds. */
   #imbalanced: Iterator<TopicIdPartition> | null = null;
+  /** Partitions with log reports remaining in the current round; null between rounds. */
+  #reported: Iterator<TopicIdPartition> | null = null;
+  /** The brokers as of the start of the last such round. */
+  #checkedCluster: ClusterImage | null = null;
 
   constructor(context: ControllerContext) {
     this.#context = context;
@@ -34,10 +41,12 @@ export class PeriodicElections {
     this.#nextUncleanElectionMs = nowMs + uncleanElectionIntervalMs;
     this.#nextPreferredElectionMs = nowMs + (leaderImbalanceIntervalMs ?? Infinity);
     this.#imbalanced = null;
+    this.#reported = null;
   }
 
   /** Monotonic time at which `run` is next due; Infinity if nothing is scheduled. */
   nextDeadlineMs(): number {
+    if (this.#isRecoveryDue) return 0;
     const uncleanMs = this.#context.state.index.hasLeaderlessPartitions
       ? this.#nextUncleanElectionMs
       : Infinity;
@@ -46,6 +55,7 @@ export class PeriodicElections {
 
   /** Returns the next batch of election records, which may be empty, or null if no round is due. */
   run(nowMs: number): MetadataRecord[] | null {
+    if (this.#isRecoveryDue) return this.#electFromReports();
     if (this.#context.state.index.hasLeaderlessPartitions && this.#nextUncleanElectionMs <= nowMs) {
       const { records, isComplete } = electUncleanLeaders(this.#context);
       // An incomplete round stays due, so that the next call continues it.
@@ -57,23 +67,28 @@ export class PeriodicElections {
     return this.#nextPreferredElectionMs <= nowMs ? this.#electPreferredLeaders(nowMs) : null;
   }
 
+  get #isRecoveryDue(): boolean {
+    const { recovery, state } = this.#context;
+    return this.#reported !== null || (recovery.hasReports && state.image.cluster !== this.#checkedCluster);
+  }
+
+  #electFromReports(): MetadataRecord[] {
+    if (this.#reported === null) {
+      this.#reported = this.#context.recovery.reportedPartitions();
+      this.#checkedCluster = this.#context.state.image.cluster;
+    }
+    const { records, isComplete } = electBatch(this.#reported, (id) => electFromReports(this.#context, id));
+    if (isComplete) this.#reported = null;
+    return records;
+  }
+
   #electPreferredLeaders(nowMs: number): MetadataRecord[] {
-    const records: MetadataRecord[] = [];
     this.#imbalanced ??= this.#context.state.index.iterateImbalanced();
-    for (
-      let scanned = 0;
-      scanned < MAX_PARTITIONS_SCANNED && records.length < MAX_ELECTIONS_PER_BATCH;
-      scanned++
-    ) {
-      const next = this.#imbalanced.next();
-      if (next.done === true) {
-        this.#imbalanced = null;
-        this.#nextPreferredElectionMs =
-          nowMs + (this.#context.configRules.leaderImbalanceIntervalMs ?? Infinity);
-        break;
-      }
-      const record = this.#electPreferredLeader(next.value);
-      if (record !== null) records.push(record);
+    const { records, isComplete } = electBatch(this.#imbalanced, (id) => this.#electPreferredLeader(id));
+    if (isComplete) {
+      this.#imbalanced = null;
+      this.#nextPreferredElectionMs =
+        nowMs + (this.#context.configRules.leaderImbalanceIntervalMs ?? Infinity);
     }
     return records;
   }
@@ -97,4 +112,22 @@ export class PeriodicElections {
     } as const;
     return changePartition(topicId, partitionId, partition, {}, rules);
   }
+}
+
+function electBatch(
+  partitions: Iterator<TopicIdPartition>,
+  elect: (partition: TopicIdPartition) => MetadataRecord | null,
+): ChangeBatch {
+  const records: MetadataRecord[] = [];
+  for (
+    let scanned = 0;
+    scanned < MAX_PARTITIONS_SCANNED && records.length < MAX_ELECTIONS_PER_BATCH;
+    scanned++
+  ) {
+    const next = partitions.next();
+    if (next.done === true) return { records, isComplete: true };
+    const record = elect(next.value);
+    if (record !== null) records.push(record);
+  }
+  return { records, isComplete: false };
 }

@@ -1,4 +1,5 @@
 import type { ApiKey } from '../../protocol/api-keys.ts';
+import type { ReplicaLogReport, ReplicaLogsResponse } from '../../protocol/extensions/replica-logs.ts';
 import type {
   AllocateProducerIdsRequest,
   AllocateProducerIdsResponse,
@@ -8,10 +9,7 @@ import type {
   AlterPartitionRequest,
   AlterPartitionResponse,
 } from '../../protocol/messages/alter-partition.ts';
-import type {
-  AssignReplicasToDirsRequest,
-  AssignReplicasToDirsResponse,
-} from '../../protocol/messages/assign-replicas-to-dirs.ts';
+import type { AssignReplicasToDirsRequest } from '../../protocol/messages/assign-replicas-to-dirs.ts';
 import type {
   BrokerHeartbeatRequest,
   BrokerHeartbeatResponse,
@@ -155,8 +153,8 @@ export interface ControllerApis {
     response: InputOf<typeof ControllerRegistrationResponse>;
   };
   [ApiKey.ASSIGN_REPLICAS_TO_DIRS]: {
-    request: AssignReplicasToDirsRequest;
-    response: InputOf<typeof AssignReplicasToDirsResponse>;
+    request: AssignReplicasToDirsRequest & { replicaLogs?: ReplicaLogReport[] };
+    response: InputOf<typeof ReplicaLogsResponse>;
   };
   [ApiKey.UNREGISTER_CONTROLLER]: {
     request: UnregisterControllerRequest;

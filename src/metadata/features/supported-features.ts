@@ -65,6 +65,9 @@ export const ADVERTISED_FEATURES: readonly FeatureDescription[] = [
  */
 export const PRODUCT_MARKER = { name: 'odradek.controller', minLevel: 0, maxLevel: 0 } as const;
 
+/** Marks the registration of a broker that reports its logs for elections (ADR 49). It is never finalized. */
+export const LOG_REPORTS_MARKER = { name: 'odradek.log.reports', minLevel: 0, maxLevel: 0 } as const;
+
 /** Looks up any advertised feature, including `kraft.version`. */
 export function supportedFeature(name: string): FeatureDescription | undefined {
   return ADVERTISED_FEATURES.find((feature) => feature.name === name);

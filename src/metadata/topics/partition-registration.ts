@@ -45,7 +45,7 @@ export interface PartitionRegistration {
   readonly addingReplicas: readonly number[];
   /** Eligible leader replicas (KIP-966), which are outside the ISR but have all committed records. */
   readonly elr: readonly number[];
-  /** Contains only the last known leader while the partition is offline, and is empty otherwise. */
+  /** While the partition is offline, its last leader and the other replicas that recovery waits for. */
   readonly lastKnownElr: readonly number[];
   /** Broker id or `NO_LEADER`. */
   readonly leader: number;

@@ -132,10 +132,9 @@ export class CorruptReplicas {
   #onMissingTail(partition: Partition, log: PartitionLog, registration: PartitionRegistration): void {
     const canReport = hasDirectoryAssignment(this.#options.image().features.metadataVersion);
     // The records cannot be recovered from another replica, so continue with the shorter log.
-    if (!canReport || registration.replicas.length === 1) {
-      log.corruption.acceptLogEnd();
-      return partition.retryRoleChange();
-    }
+    if (registration.replicas.length === 1) return partition.acceptLogEnd();
+    // `LogReporter` takes the replica out of the ISR, and it then fetches the records like any follower.
+    if (!canReport) return;
     const { topic, partition: index } = partition;
     const reason = 'records are missing from the end of the log';
     this.onCorruption(partition, { topic, partition: index, offset: log.logEndOffset, reason });
@@ -191,11 +190,11 @@ export class CorruptReplicas {
     else if (step === 'serve') this.#serveWithoutRepair(partition, corrupt, registration, NO_OTHER_REPLICA);
     else if (step === 'repair') partition.repair(corrupt.task);
     else if (step === 'restore') {
-      partition.log?.corruption.acceptLogEnd();
+      // With a leader, the replica has caught up and rejoined the ISR.
+      if (registration.leader !== NO_LEADER) partition.acceptLogEnd();
       this.#assign(partition, partition.log?.directoryId);
     } else if (step === 'done') {
       partition.withhold(null);
-      partition.log?.corruption.acceptLogEnd();
       partition.log?.corruption.removeMarker();
       this.#corrupt.delete(partition);
     }
@@ -218,10 +217,6 @@ export class CorruptReplicas {
     const isDirectoryAssigned =
       directoryOf(registration, this.#options.brokerId) === partition.log?.directoryId;
     partition.withhold(null);
-    if (partition.log?.corruption.hasLostRecords === true) {
-      partition.log.corruption.acceptLogEnd();
-      partition.retryRoleChange();
-    }
     // Without a leader, report the directory even if it is already assigned. Apache Kafka's controller bases
     // an election on the previous assignment, so it elects the replica only on the second report.
     if (registration.leader === NO_LEADER || !isDirectoryAssigned)

@@ -4,8 +4,10 @@ import type { PartitionRegistration } from '../../../metadata/topics/partition-r
 import type { Partition } from '../../../replication/partition.ts';
 import { CorruptReplicas, type CorruptReplicasOptions } from './corrupt-replicas.ts';
 import { FailedReplicas, type FailedReplicasOptions } from './failed-replicas.ts';
+import { LogReporter, type LogReporterOptions } from './log-reporter.ts';
 
-type ReplicaHealthOptions = CorruptReplicasOptions & Omit<FailedReplicasOptions, 'isCorrupt'>;
+type ReplicaHealthOptions = CorruptReplicasOptions &
+  Omit<FailedReplicasOptions & LogReporterOptions, 'isCorrupt'>;
 
 /**
  * Chooses the directory ID that is reported to the controller for each replica (KIP-858). An offline, corrupt
@@ -14,13 +16,16 @@ type ReplicaHealthOptions = CorruptReplicasOptions & Omit<FailedReplicasOptions,
  */
 export class ReplicaHealth {
   readonly corrupt: CorruptReplicas;
+  readonly reporter: LogReporter;
   readonly #failed: FailedReplicas;
   readonly #options: ReplicaHealthOptions;
 
   constructor(options: ReplicaHealthOptions) {
     this.#options = options;
     this.corrupt = new CorruptReplicas(options);
-    this.#failed = new FailedReplicas({ ...options, isCorrupt: (partition) => this.corrupt.has(partition) });
+    const isCorrupt = (partition: Partition): boolean => this.corrupt.has(partition);
+    this.#failed = new FailedReplicas({ ...options, isCorrupt });
+    this.reporter = new LogReporter({ ...options, isCorrupt });
   }
 
   /**
@@ -29,6 +34,7 @@ export class ReplicaHealth {
    * nothing
    */
   onAssignment(partition: Partition, registration: PartitionRegistration, directoryId: Uuid | null): void {
+    this.reporter.onChange(partition, registration);
     // Each tracker returns true if it reports the directory itself. An offline log is handled as failed even
     // if it is also corrupt.
     if (partition.log?.offline !== true && this.corrupt.onAssignment(partition, registration)) return;
@@ -50,17 +56,20 @@ export class ReplicaHealth {
    */
   onLogFailed(partition: Partition | null, { path, error }: LogFailure): void {
     // A future log has a different path than the current log.
-    if (partition !== null && (partition.log?.path ?? path) === path)
-      this.#failed.onFailure(partition, error);
+    if (partition === null || (partition.log?.path ?? path) !== path) return;
+    this.#failed.onFailure(partition, error);
+    this.reporter.onChange(partition);
   }
 
   /** Called when the replica's log cannot be created for lack of disk space or file descriptors. */
   onCreationFailed(partition: Partition, error: Error): void {
     this.#failed.onFailure(partition, error);
+    this.reporter.onChange(partition);
   }
 
   close(): void {
     this.#failed.close();
+    this.reporter.close();
   }
 
   #assign({ topicId, partition }: Partition, directoryId: Uuid): void {

@@ -1,0 +1,40 @@
+/** The health check for leaderless partitions that wait for a replica with possibly more records. */
+import { pluralize } from '../../base/units.ts';
+import type { Finding } from '../../protocol/extensions/node-findings.ts';
+import type { TopicPartition } from '../consumer-protocol.ts';
+import { formatSomePartitions } from '../format-partitions.ts';
+import type { TopicInfo } from '../metadata-cache.ts';
+import type { Admin } from './admin.ts';
+import { describeEligibleReplicas } from './replica-states.ts';
+
+/** Covers only partitions with an available replica, which an operator could elect instead of waiting. */
+export async function checkAwaitedReplicas(admin: Admin, topics: readonly TopicInfo[]): Promise<Finding[]> {
+  const leaderless = topics.flatMap(({ name, partitions }) =>
+    partitions
+      .filter(({ leader, replicas, offlineReplicas }) => leader < 0 && offlineReplicas.length > 0 && offlineReplicas.length < replicas.length)
+      .map((info) => ({ topic: name, ...info })),
+  );
+  const eligible = await describeEligibleReplicas(admin, [...new Set(leaderless.map(({ topic }) => topic))]);
+  const brokers = new Set<number>();
+  const partitions: TopicPartition[] = [];
+  for (const { topic, partition, isr, offlineReplicas } of leaderless) {
+    const { elr = [], lastKnownElr = [] } = eligible?.get(`${topic}:${partition}`) ?? {};
+    const candidates = [...isr, ...elr, ...lastKnownElr];
+    const missing = offlineReplicas.filter((id) => candidates.includes(id));
+    // If the candidates are back but have lost records, the controller waits for every replica.
+    for (const id of missing.length > 0 ? missing : offlineReplicas) brokers.add(id);
+    partitions.push({ topic, partition });
+  }
+  if (partitions.length === 0) return [];
+  const names = `${brokers.size === 1 ? 'broker' : 'brokers'} ${[...brokers].sort((a, b) => a - b).join(', ')}`;
+  return [
+    {
+      severity: 'error',
+      code: 'election_awaits_replicas',
+      message:
+        `${pluralize(partitions.length, 'partition')} waiting for ${names}, which may have records that the ` +
+        `available replicas lack: ${formatSomePartitions(partitions)}.`,
+      action: `Restore ${names}, or give up those records with "odradek topics elect-leaders --unclean TOPIC".`,
+    },
+  ];
+}

@@ -1,0 +1,142 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { findHealthProblems, uncachedSource } from '../../src/client/admin/cluster-health.ts';
+import { electLeaders } from '../../src/client/admin/elections.ts';
+import { LOST_DIRECTORY } from '../../src/metadata/cluster/directory-id.ts';
+import { ELR_FEATURE } from '../../src/metadata/features/supported-features.ts';
+import { directoryOf, NO_LEADER } from '../../src/metadata/topics/partition-registration.ts';
+import { LOG_DIR, VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
+import { expectErrors } from '../harness/error-guard.ts';
+
+expectErrors('log.records_missing_at_end', 'log.append_failed', 'replica.corrupt', 'replica.unrepairable');
+
+const BROKERS = [1, 2, 3];
+const RECORDS = 10;
+const SEGMENT = `${LOG_DIR}/t-0/00000000000000000000.log`;
+const FEATURES: Record<string, Record<string, number>> = {
+  'with ELR': {},
+  'without ELR': { [ELR_FEATURE]: 0 },
+  'without directory assignments': { 'metadata.version': 14 },
+};
+
+async function startWithRecords(features = {}, configs = {}): Promise<VirtualBrokers> {
+  const cluster = await VirtualBrokers.start({}, features);
+  await cluster.createTopic('t', [BROKERS], { 'min.insync.replicas': '2', ...configs });
+  await produce(cluster, RECORDS);
+  return cluster;
+}
+
+/** Writes one batch per record, all of the same size. */
+async function produce(cluster: VirtualBrokers, count: number): Promise<void> {
+  const producer = cluster.producer();
+  for (let i = 0; i < count; i++) await cluster.wait(producer.send({ topic: 't', partition: 0, value: 'v' }));
+}
+
+async function keepRecords(cluster: VirtualBrokers, id: number, count: number): Promise<void> {
+  const bytes = cluster.disk(id).readFile(SEGMENT);
+  const kept = bytes.subarray(0, (bytes.length / RECORDS) * count);
+  await cluster.wait(new Promise((done) => cluster.disk(id).replaceFile(SEGMENT, kept, done)));
+}
+
+async function start(cluster: VirtualBrokers, ids: readonly number[]): Promise<void> {
+  for (const id of ids) await cluster.startNode(id);
+}
+
+async function assertOffline(cluster: VirtualBrokers): Promise<void> {
+  await cluster.runFor(12_000);
+  assert.equal(cluster.partition('t').leader, NO_LEADER);
+}
+
+async function assertRecovers(cluster: VirtualBrokers, records = RECORDS, ids = BROKERS): Promise<void> {
+  await cluster.waitUntil('the replicas are in sync', () => cluster.partition('t').isr.length === ids.length);
+  for (const id of ids) assert.equal(cluster.broker(id).partition('t', 0)?.log?.logEndOffset, records);
+  await produce(cluster, 1);
+}
+
+for (const [name, features] of Object.entries(FEATURES)) {
+  test(`after a total outage, a last leader with a new disk does not erase the others, ${name}`, async () => {
+    const cluster = await startWithRecords(features);
+    for (const node of cluster.nodes) node.kill();
+    cluster.disk(3).removeTree(LOG_DIR);
+    await cluster.wait(cluster.node(3).format());
+    await start(cluster, [9, 1, 2, 3]);
+    await assertRecovers(cluster);
+  });
+
+  test(`a replica that lost records after a clean shutdown waits for the others, ${name}`, async () => {
+    const cluster = await startWithRecords(features);
+    for (const id of BROKERS) await cluster.stopNode(id);
+    await keepRecords(cluster, 3, 2);
+    await cluster.startNode(3);
+    await assertOffline(cluster);
+    await start(cluster, [1, 2]);
+    await assertRecovers(cluster);
+  });
+}
+
+test('the longest log wins although it left the ISR first and returns after a controller restart', async () => {
+  const cluster = await startWithRecords();
+  for (const node of cluster.nodes) node.kill();
+  await keepRecords(cluster, 2, 9);
+  await keepRecords(cluster, 3, 5);
+  await start(cluster, [9, 2, 3]);
+  await assertOffline(cluster);
+  cluster.node(9).kill();
+  await start(cluster, [9, 1]);
+  await assertRecovers(cluster);
+});
+
+test('the missing replica is reported, and an unclean election picks the longest available log', async () => {
+  const cluster = await startWithRecords();
+  for (const node of cluster.nodes) node.kill();
+  await keepRecords(cluster, 2, 5);
+  await keepRecords(cluster, 3, 9);
+  await start(cluster, [9, 2, 3]);
+  await assertOffline(cluster);
+  const findings = await cluster.wait(findHealthProblems(uncachedSource(cluster.admin)));
+  const finding = findings.find(({ code }) => code === 'election_awaits_replicas');
+  assert.match(finding?.message ?? '', /^1 partition .* broker 1\b.*: t:0\.$/);
+  assert.match(await cluster.metrics(9), /^odradek_unclean_recovery_partitions_count 1$/m);
+  const [result] = await cluster.wait(electLeaders(cluster.admin, 'unclean', null));
+  assert.equal(result?.isElected, true);
+  await assertRecovers(cluster, 9, [2, 3]);
+  assert.match(await cluster.metrics(9), /^odradek_unclean_recovery_partitions_count 0$/m);
+});
+
+test('if every replica lost records, the one that lost the fewest leads', async () => {
+  const cluster = await startWithRecords();
+  for (const id of BROKERS) await cluster.stopNode(id);
+  for (const [id, count] of [[1, 3], [2, 7], [3, 5]] as const) await keepRecords(cluster, id, count);
+  await start(cluster, BROKERS);
+  await assertRecovers(cluster, 7);
+});
+
+test('the only eligible replica is not elected after its partition directory was removed', async () => {
+  const cluster = await startWithRecords({}, { 'min.insync.replicas': '1' });
+  for (const id of [1, 2]) await cluster.stopNode(id);
+  await cluster.runFor(70_000);
+  await cluster.stopNode(3);
+  cluster.disk(3).removeTree(`${LOG_DIR}/t-0`);
+  await cluster.startNode(3);
+  await assertOffline(cluster);
+  await start(cluster, [1, 2]);
+  await assertRecovers(cluster);
+});
+
+test('an unclean election does not pass over an in-sync replica that is still marked LOST', async () => {
+  const cluster = await startWithRecords({}, { 'min.insync.replicas': '1', 'unclean.leader.election.enable': 'true' });
+  const failAppends = (id: number) => cluster.disk(id).faults.add({ operation: ['append'], pathPrefix: LOG_DIR, code: 'ENOSPC' });
+  // Broker 3 stays alive but falls behind.
+  await cluster.stopNode(3);
+  await produce(cluster, 1);
+  const healStale = failAppends(3);
+  await cluster.startNode(3);
+  const heal = failAppends(2);
+  await produce(cluster, 1);
+  heal();
+  await cluster.waitUntil('broker 2 is in sync', () => cluster.partition('t').isr.includes(2));
+  assert.equal(directoryOf(cluster.partition('t'), 2), LOST_DIRECTORY);
+  await cluster.stopNode(1);
+  healStale();
+  await assertRecovers(cluster, RECORDS + 2, [2, 3]);
+});
