@@ -187,6 +187,7 @@ export class QuorumMember {
       topics: counts.topics,
       partitions: counts.partitions,
       offlinePartitions: counts.offlinePartitions,
+      uncleanRecoveryPartitions: counts.uncleanRecoveryPartitions,
       preferredReplicaImbalance: counts.preferredReplicaImbalance,
       leaderElections: counts.leaderElections,
       uncleanLeaderElections: counts.uncleanLeaderElections,

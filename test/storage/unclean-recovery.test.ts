@@ -106,7 +106,12 @@ test('the missing replica is reported, and an unclean election picks the longest
 test('if every replica lost records, the one that lost the fewest leads', async () => {
   const cluster = await startWithRecords();
   for (const id of BROKERS) await cluster.stopNode(id);
-  for (const [id, count] of [[1, 3], [2, 7], [3, 5]] as const) await keepRecords(cluster, id, count);
+  for (const [id, count] of [
+    [1, 3],
+    [2, 7],
+    [3, 5],
+  ] as const)
+    await keepRecords(cluster, id, count);
   await start(cluster, BROKERS);
   await assertRecovers(cluster, 7);
 });
@@ -124,8 +129,12 @@ test('the only eligible replica is not elected after its partition directory was
 });
 
 test('an unclean election does not pass over an in-sync replica that is still marked LOST', async () => {
-  const cluster = await startWithRecords({}, { 'min.insync.replicas': '1', 'unclean.leader.election.enable': 'true' });
-  const failAppends = (id: number) => cluster.disk(id).faults.add({ operation: ['append'], pathPrefix: LOG_DIR, code: 'ENOSPC' });
+  const cluster = await startWithRecords(
+    {},
+    { 'min.insync.replicas': '1', 'unclean.leader.election.enable': 'true' },
+  );
+  const failAppends = (id: number) =>
+    cluster.disk(id).faults.add({ operation: ['append'], pathPrefix: SEGMENT, code: 'ENOSPC' });
   // Broker 3 stays alive but falls behind.
   await cluster.stopNode(3);
   await produce(cluster, 1);

@@ -16,7 +16,10 @@ export async function fetchEligibleReplicas(
   );
   const names = degraded.map(({ name }) => name);
   const byPartition = await describeEligibleReplicas(session.admin, names);
-  return (topic, partition) => byPartition?.get(`${topic}:${partition}`) ?? { elr: [], lastKnownElr: [] };
+  return (topic, partition) => {
+    const { elr = [], lastKnownElr = [] } = byPartition?.get(`${topic}:${partition}`) ?? {};
+    return { elr, lastKnownElr };
+  };
 }
 
 /** Formats a partition table, adding the ELR columns only if they have values. */

@@ -11,14 +11,19 @@ import { describeEligibleReplicas } from './replica-states.ts';
 export async function checkAwaitedReplicas(admin: Admin, topics: readonly TopicInfo[]): Promise<Finding[]> {
   const leaderless = topics.flatMap(({ name, partitions }) =>
     partitions
-      .filter(({ leader, replicas, offlineReplicas }) => leader < 0 && offlineReplicas.length > 0 && offlineReplicas.length < replicas.length)
+      .filter(({ leader, replicas }) => leader < 0 && replicas.length > 1)
       .map((info) => ({ topic: name, ...info })),
   );
   const eligible = await describeEligibleReplicas(admin, [...new Set(leaderless.map(({ topic }) => topic))]);
   const brokers = new Set<number>();
   const partitions: TopicPartition[] = [];
-  for (const { topic, partition, isr, offlineReplicas } of leaderless) {
-    const { elr = [], lastKnownElr = [] } = eligible?.get(`${topic}:${partition}`) ?? {};
+  for (const { topic, partition, isr, replicas } of leaderless) {
+    const {
+      elr = [],
+      lastKnownElr = [],
+      offlineReplicas = [],
+    } = eligible?.get(`${topic}:${partition}`) ?? {};
+    if (offlineReplicas.length === 0 || offlineReplicas.length === replicas.length) continue;
     const candidates = [...isr, ...elr, ...lastKnownElr];
     const missing = offlineReplicas.filter((id) => candidates.includes(id));
     // If the candidates are back but have lost records, the controller waits for every replica.

@@ -10,6 +10,7 @@ import { ClientError } from '../client-error.ts';
 import { formatSomePartitions } from '../format-partitions.ts';
 import type { TopicInfo } from '../metadata-cache.ts';
 import type { Admin } from './admin.ts';
+import { checkAwaitedReplicas } from './awaited-replicas.ts';
 import {
   type BrokerDescription,
   describeBrokers,
@@ -175,7 +176,7 @@ async function checkPartitions(source: HealthSource): Promise<Finding[]> {
     const message = `${pluralize(matches.length, 'partition')} ${summary}: ${formatSomePartitions(partitions)}.`;
     findings.push({ severity: 'error', code, message, action });
   }
-  return findings;
+  return [...findings, ...(await checkAwaitedReplicas(source.admin, topics))];
 }
 
 /** `min.insync.replicas` matters only for topics with a replica outside the ISR, which are usually none. */

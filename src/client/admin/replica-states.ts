@@ -29,8 +29,13 @@ const PARTITIONS_PER_PAGE = 2000;
 export interface EligibleReplicas {
   /** Replicas that have left the ISR but are known to have every committed record. */
   readonly elr: readonly number[];
-  /** The last known leader of a leaderless partition. */
+  /** The last leader of a leaderless partition, and any other replicas that its recovery waits for. */
   readonly lastKnownElr: readonly number[];
+}
+
+export interface ReplicaAvailability extends EligibleReplicas {
+  /** Replicas whose broker or log directory is offline. */
+  readonly offlineReplicas: readonly number[];
 }
 
 /**
@@ -41,8 +46,8 @@ export interface EligibleReplicas {
 export async function describeEligibleReplicas(
   admin: Admin,
   topics: readonly string[],
-): Promise<ReadonlyMap<string, EligibleReplicas> | null> {
-  const result = new Map<string, EligibleReplicas>();
+): Promise<ReadonlyMap<string, ReplicaAvailability> | null> {
+  const result = new Map<string, ReplicaAvailability>();
   if (topics.length === 0) return result;
   // The cursor requires the topics to be sorted by name.
   const names = [...topics].sort().map((name) => ({ name }));
@@ -52,10 +57,11 @@ export async function describeEligibleReplicas(
     const response = await describePage(admin, names, pageStart);
     if (response === null) return null;
     for (const { name, partitions } of response.topics)
-      for (const { partitionIndex, eligibleLeaderReplicas, lastKnownElr } of partitions)
+      for (const { partitionIndex, eligibleLeaderReplicas, lastKnownElr, offlineReplicas } of partitions)
         result.set(`${name}:${partitionIndex}`, {
           elr: eligibleLeaderReplicas ?? [],
           lastKnownElr: lastKnownElr ?? [],
+          offlineReplicas,
         });
     // Reject a cursor that does not advance, because paging would never end.
     cursor = response.nextCursor;

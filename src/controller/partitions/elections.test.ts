@@ -206,7 +206,7 @@ test('a replica whose directory is missing after a clean shutdown is not elected
     const isLeader = logDirs === undefined;
     assert.equal(
       harness.partition('a', 0),
-      isLeader ? '1 e2 isr=[1] elr=[2] last=[]' : '-1 e1 isr=[] elr=[2] last=[1]',
+      isLeader ? '1 e2 isr=[1] elr=[2] last=[]' : '-1 e1 isr=[] elr=[2] last=[1,2,3]',
     );
     harness.heartbeat(2);
     assert.match(harness.partition('a', 0), isLeader ? /^1 e2 isr=.1. / : /^2 e2 isr=.2. /);

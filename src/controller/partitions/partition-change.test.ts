@@ -1,11 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { finishSteps } from '../../base/steps.ts';
 import { LATEST_METADATA_VERSION } from '../../metadata/features/metadata-version.ts';
 import {
   NO_LEADER_CHANGE,
   type PartitionRegistration,
   RECOVERED,
 } from '../../metadata/topics/partition-registration.ts';
+import { ControllerState } from '../controller-state.ts';
+import { ControllerHarness } from '../testing/controller-harness.ts';
+import { UncleanRecovery } from './unclean-recovery.ts';
 import { changePartition, type Election, type PartitionTarget } from './partition-change.ts';
 
 const TOPIC = 'AAAAAAAAAAAAAAAAAAAAZw';
@@ -23,6 +27,12 @@ const FULLY_REPLICATED: PartitionRegistration = {
   leaderEpoch: 0,
   partitionEpoch: 0,
 };
+
+/** Brokers that do not report their logs, so that Kafka's rules apply. */
+const harness = new ControllerHarness();
+for (const id of [1, 2, 3]) harness.startBroker(id);
+const state = new ControllerState();
+finishSteps(state.loadSnapshot(harness.controller.image));
 
 interface Change {
   readonly partition?: Partial<PartitionRegistration>;
@@ -44,6 +54,8 @@ function changedFields(change: Change): Record<string, unknown> | null {
     elrEnabled: change.elrEnabled ?? true,
     minIsr,
     election,
+    recovery: new UncleanRecovery(state),
+    isActive: (id: number) => active.includes(id),
     isAcceptableLeader: (id: number) => active.includes(id),
   };
   const record = changePartition(TOPIC, 0, { ...FULLY_REPLICATED, ...partition }, target, rules);

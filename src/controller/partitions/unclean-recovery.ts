@@ -116,7 +116,9 @@ export class UncleanRecovery {
       this.#isRegistered(id) &&
       !logs.some(({ brokerId }) => brokerId === id);
     if (replicas.some(isMissing)) return null;
-    return logs.find((log) => candidates.isActive(log.brokerId) && compareLogs(log, best) === 0) ?? null;
+    const isEqual = (log: ReplicaLog): boolean =>
+      log.lastEpoch === best.lastEpoch && compareLogs(log, best) === 0;
+    return logs.find((log) => candidates.isActive(log.brokerId) && isEqual(log)) ?? null;
   }
 
   /** Returns the most complete replica on an active broker, or null until those brokers have reported. */

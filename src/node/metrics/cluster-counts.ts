@@ -12,6 +12,8 @@ export class ClusterCounts implements MetadataPublisher {
   partitions = 0;
   /** Partitions without a leader. */
   offlinePartitions = 0;
+  /** Offline partitions that have no replica known to be complete. */
+  uncleanRecoveryPartitions = 0;
   /** Partitions that are not led by their preferred replica, including those without a leader. */
   preferredReplicaImbalance = 0;
   /** Leader elections observed since this node started. */
@@ -68,6 +70,7 @@ export class ClusterCounts implements MetadataPublisher {
     if (partition === undefined) return;
     this.partitions += change;
     if (partition.leader < 0) this.offlinePartitions += change;
+    if (partition.isr.length === 0 && partition.elr.length === 0) this.uncleanRecoveryPartitions += change;
     if (partition.leader !== partition.replicas[0]) this.preferredReplicaImbalance += change;
   }
 }

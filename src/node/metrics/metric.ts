@@ -13,6 +13,7 @@ export interface QuorumGauges {
   readonly topics: number;
   readonly partitions: number;
   readonly offlinePartitions: number;
+  readonly uncleanRecoveryPartitions: number;
   readonly preferredReplicaImbalance: number;
   readonly leaderElections: number;
   readonly uncleanLeaderElections: number;

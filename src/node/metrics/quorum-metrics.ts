@@ -11,6 +11,11 @@ export const QUORUM_METRICS: readonly Metric[] = [
   gauge('global_partition_count', 'Partitions in the cluster.', (quorum) => quorum.partitions),
   gauge('offline_partitions_count', 'Partitions without a leader.', (quorum) => quorum.offlinePartitions),
   gauge(
+    'unclean_recovery_partitions_count',
+    'Offline partitions that have no replica known to be complete and wait for the logs to be compared.',
+    (quorum) => quorum.uncleanRecoveryPartitions,
+  ),
+  gauge(
     'preferred_replica_imbalance_count',
     'Partitions that are not led by their preferred replica.',
     (quorum) => quorum.preferredReplicaImbalance,
