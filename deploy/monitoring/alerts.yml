@@ -32,6 +32,12 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: '{{ $value }} partitions have no leader. Run odradek topics describe --unavailable.'
+      - alert: OdradekElectionAwaitsReplicas
+        expr: max by (job) (odradek_unclean_recovery_partitions_count) > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $value }} partitions wait for a replica that may have more records. Run odradek cluster health.'
       - alert: OdradekUnderMinIsr
         expr: sum by (job) (odradek_under_min_isr_partition_count) > 0
         for: 1m

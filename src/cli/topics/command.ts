@@ -166,9 +166,6 @@ function addElectLeadersCommand(topics: Command): void {
         PARTITIONS_HELP,
     )
     .option('--all', 'run the election for all topics')
-    .option(
-      '--unclean',
-      'allow an out-of-sync replica to become leader of a leaderless partition; may lose data',
-    )
+    .option('--unclean', 'elect the most complete live replica of a leaderless partition; may lose data')
     .action(electTopicLeaders);
 }

@@ -95,6 +95,7 @@ export function processBrokerHeartbeat(
       },
     };
   }
+  context.recovery.onHeartbeat(broker.id, nowMs);
   const directoryRecords = handleOfflineDirectories(context, broker, request.offlineLogDirs);
   const current = stateOf(broker);
   // Offline directories affect which partitions the broker may lead, so handle them first and defer any
@@ -107,7 +108,6 @@ export function processBrokerHeartbeat(
   const records = needsTransition ? transition(context, broker, next) : directoryRecords;
   records.push(...handleCordonedDirectories(context, broker, request.cordonedLogDirs));
   context.heartbeats.touch(broker.id, broker.epoch, request.currentMetadataOffset, nowMs);
-  context.recovery.onHeartbeat(broker.id, nowMs);
   return {
     records,
     response: {

@@ -93,14 +93,7 @@ export function changePartition(
     : [];
 
   const mayEmptyIsr = rules.elrEnabled || needsRecoveryWithoutElr(partition, target, rules);
-  const { isActive, isAcceptableLeader } = rules;
-  const candidates = {
-    topicId,
-    partitionId,
-    partition: { ...partition, replicas },
-    isActive,
-    isAcceptableLeader,
-  };
+  const candidates = { ...rules, topicId, partitionId, partition: { ...partition, replicas } };
   const elected = electLeader(candidates, isr, elr, rules);
   if (elected.leader !== partition.leader) {
     change.leader = elected.leader;
@@ -179,8 +172,8 @@ function targetElr(
 }
 
 /**
- * Without ELR, the last member stays in the ISR, because nothing else would record which replica may lead next.
- * It is removed only if it may no longer be the most complete replica.
+ * Without ELR, the last member stays in the ISR, because nothing else would record which replica may lead
+ * next. It is removed only if it may no longer be the most complete replica.
  */
 function needsRecoveryWithoutElr(
   partition: PartitionRegistration,
@@ -227,7 +220,7 @@ function recoverLeader(candidates: RecoveryCandidates, rules: PartitionRules): R
   return rules.isAcceptableLeader(brokerId) ? { brokerId } : null;
 }
 
-/** Records the replicas to wait for when a partition goes offline, and clears them when a leader is elected. */
+/** Records the replicas to wait for when a partition goes offline, until a leader is elected. */
 function updateLastKnownElr(
   change: ChangeValue,
   partition: PartitionRegistration,

@@ -12,8 +12,8 @@ import type { ControllerState } from '../controller-state.ts';
 import type { TopicIdPartition } from './replica-index.ts';
 
 /**
- * A broker that went silent this long before the leader did has no records that the leader can lose in a power
- * failure. Linux writes dirty pages back after about 30 seconds.
+ * A broker that went silent this long before the leader did has no records that the leader can lose in a
+ * power failure. Linux writes dirty pages back after about 30 seconds.
  */
 const SAME_OUTAGE_MS = 60_000;
 
@@ -87,14 +87,14 @@ export class UncleanRecovery {
     return this.#reports.values();
   }
 
-  /** False for a single replica, and if one is on Apache Kafka or on a release that does not report its logs. */
+  /** False for a single replica, and if one is on Apache Kafka or an earlier release. */
   canCompare({ replicas }: PartitionRegistration): boolean {
     return replicas.length > 1 && replicas.every((id) => !this.#isRegistered(id) || this.#reportsLogs(id));
   }
 
   /**
-   * Returns the replicas to wait for, starting with the leader that the partition is about to lose. The ISR and
-   * ELR are not enough: brokers that fail together are removed from them one by one, in arbitrary order.
+   * Returns the replicas to wait for, starting with the leader that the partition is about to lose. The ISR
+   * and ELR are not enough: brokers that fail together leave them one by one, in arbitrary order.
    */
   lastKnownEligible({ leader, replicas, isr, elr }: PartitionRegistration): number[] {
     const lastSeenMs = (id: number): number => this.#lastHeartbeatMs.get(id) ?? this.#activatedMs;

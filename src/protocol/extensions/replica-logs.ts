@@ -1,4 +1,4 @@
-/** AssignReplicasToDirs with tagged fields through which a broker describes its logs for elections (ADR 49). */
+/** AssignReplicasToDirs with tagged fields through which a broker describes its logs (ADR 49). */
 import {
   AssignReplicasToDirsRequest,
   AssignReplicasToDirsResponse,

@@ -122,8 +122,10 @@ async function checkUncleanElection(cluster: NodeCluster, cli: Cli): Promise<voi
   await cluster.node(leader).process.kill();
   await cluster.start([follower]);
   const [offline] = await waitForMatching(cli, '--unavailable', 1);
-  const expected = { topic: 'risky', leader: null, isr: [], elr: [leader], lastKnownElr: [leader] };
+  const expected = { topic: 'risky', leader: null, isr: [], elr: [leader] };
   assert.deepEqual({ ...offline, ...expected }, offline);
+  // Apache Kafka lists only the last leader. Odradek adds the other replicas that a recovery would wait for.
+  assert.equal(offline?.lastKnownElr[0], leader);
   const unconfirmed = await cli.failure(['topics', 'elect-leaders', '--unclean', 'risky']);
   assert.equal(unconfirmed.code, 2);
   assert.match(unconfirmed.stderr, /may lose acknowledged records\? .*--yes/);

@@ -140,8 +140,8 @@ export class LogReporter {
   }
 
   /**
-   * Under a controller that ignores reports, a leader that lost records can only hand over to an ISR member, by
-   * reporting its directory as LOST. If that is impossible, it leads with the shorter log.
+   * Under a controller that ignores reports, a leader that lost records can only hand over to an ISR member,
+   * by reporting its directory as LOST. If that is impossible, it leads with the shorter log.
    */
   #onUnsupported(partition: Partition): void {
     const { brokerId, image } = this.#options;
