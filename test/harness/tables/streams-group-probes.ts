@@ -12,7 +12,7 @@ import {
   OFFSET_FETCH,
   SYNC_GROUP,
 } from '../../../src/client/group-apis.ts';
-import { parseTaskId } from '../../../src/coordinator/group/streams/tasks.ts';
+import { parseTaskId } from '../../../src/coordinator/group/streams/task-set.ts';
 import {
   countingTopology,
   type HeartbeatFields,

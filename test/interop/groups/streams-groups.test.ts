@@ -4,7 +4,7 @@ import { type TestContext, test } from 'node:test';
 import { ErrorCode } from '../../../src/base/errors.ts';
 import { Admin } from '../../../src/client/admin/admin.ts';
 import { DELETE_GROUPS, OFFSET_COMMIT } from '../../../src/client/group-apis.ts';
-import { parseTaskId } from '../../../src/coordinator/group/streams/tasks.ts';
+import { parseTaskId } from '../../../src/coordinator/group/streams/task-set.ts';
 import { KafkaTools } from '../../harness/brokers/kafka-tools.ts';
 import { realPorts } from '../../harness/clients/real-ports.ts';
 import { NodeCluster } from '../../harness/cluster/node-cluster.ts';

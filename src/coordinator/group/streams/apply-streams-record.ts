@@ -10,6 +10,7 @@ import {
   createStreamsMember,
   type MemberMetadata,
   NO_METADATA,
+  ownedTasks,
   type StreamsMember,
 } from './streams-member.ts';
 import {
@@ -19,7 +20,7 @@ import {
   STREAMS_GROUP_TARGET_EPOCH,
   STREAMS_GROUP_TOPOLOGY,
 } from './streams-records.ts';
-import { TASK_ROLES, type TaskId, taskId, type TaskRole, tasksFrom } from './tasks.ts';
+import { TASK_ROLES, tasksFrom } from './tasks.ts';
 import { Topology } from './topology/topology.ts';
 
 export function draftOf(group: StreamsGroup): Draft<StreamsGroup> {
@@ -81,13 +82,13 @@ function withAssignment(
 ): StreamsMember {
   if (value === null) return { ...createStreamsMember(memberId), metadata };
   const { memberEpoch, previousMemberEpoch, state } = value;
-  const assignmentEpochs = new Map<TaskId, number>();
+  const assignmentEpochs = new Map<string, Map<number, number>>();
   for (const ids of [...value.activeTasksPendingRevocation, ...value.activeTasks]) {
     // Older records have no assignment epochs.
     const epochs = ids.assignmentEpochs?.length === ids.partitions.length ? ids.assignmentEpochs : [];
-    ids.partitions.forEach((partition, i) =>
-      assignmentEpochs.set(taskId(ids.subtopologyId, partition), epochs[i] ?? memberEpoch),
-    );
+    const byPartition = assignmentEpochs.get(ids.subtopologyId) ?? new Map<number, number>();
+    ids.partitions.forEach((partition, i) => byPartition.set(partition, epochs[i] ?? memberEpoch));
+    assignmentEpochs.set(ids.subtopologyId, byPartition);
   }
   const pendingRevocation = tasksFrom({
     activeTasks: value.activeTasksPendingRevocation,
@@ -115,21 +116,17 @@ function replaceMember(
   const { memberId } = before;
   const taskOwners = data.taskOwners.toMutable();
   for (const role of TASK_ROLES) {
-    for (const task of ownedTasks(before, role)) {
-      const others = taskOwners.get(task)?.filter((owner) => owner.memberId !== memberId) ?? [];
-      if (others.length > 0) taskOwners.set(task, others);
-      else taskOwners.delete(task);
+    for (const block of ownedTasks(before, role).blocks.keys()) {
+      const others = taskOwners.get(block)?.filter((owner) => owner.memberId !== memberId) ?? [];
+      if (others.length > 0) taskOwners.set(block, others);
+      else taskOwners.delete(block);
     }
   }
   if (after === null) return { members: data.members.delete(memberId), taskOwners: taskOwners.freeze() };
   for (const role of TASK_ROLES) {
-    const owner = { memberId, processId: after.metadata.processId, role };
-    for (const task of ownedTasks(after, role))
-      taskOwners.set(task, [...(taskOwners.get(task) ?? []), owner]);
+    const { processId } = after.metadata;
+    for (const [block, mask] of ownedTasks(after, role).blocks)
+      taskOwners.set(block, [...(taskOwners.get(block) ?? []), { memberId, processId, role, mask }]);
   }
   return { members: data.members.set(memberId, after), taskOwners: taskOwners.freeze() };
-}
-
-function ownedTasks({ assigned, pendingRevocation }: StreamsMember, role: TaskRole): TaskId[] {
-  return [...assigned[role], ...pendingRevocation[role]];
 }

@@ -8,7 +8,8 @@ import type { ModernGroup } from '../modern/modern-group.ts';
 import type { OffsetAndMetadata } from '../offsets/offset-and-metadata.ts';
 import { isReconciledTo, type StreamsMember } from './streams-member.ts';
 import { groupTombstones } from './streams-records.ts';
-import { type TaskId, taskId, type TaskRole, type Tasks } from './tasks.ts';
+import type { BlockId } from './task-set.ts';
+import type { TaskRole, Tasks } from './tasks.ts';
 import type { Topology } from './topology/topology.ts';
 
 /**
@@ -22,11 +23,13 @@ import type { Topology } from './topology/topology.ts';
  */
 export type StreamsGroupState = 'Empty' | 'NotReady' | 'Assigning' | 'Reconciling' | 'Stable';
 
-/** A member that has a task assigned or has yet to revoke it. */
+/** A member that has tasks of a block assigned or has yet to revoke them. */
 export interface TaskOwner {
   readonly memberId: string;
   readonly processId: string;
   readonly role: TaskRole;
+  /** The tasks, as in `TaskSet.blocks`. */
+  readonly mask: number;
 }
 
 export interface StreamsGroupData {
@@ -41,7 +44,7 @@ export interface StreamsGroupData {
   /** Member ids by instance id. */
   readonly staticMembers: PersistentMap<string, string>;
   readonly targetAssignment: PersistentMap<string, Tasks>;
-  readonly taskOwners: PersistentMap<TaskId, readonly TaskOwner[]>;
+  readonly taskOwners: PersistentMap<BlockId, readonly TaskOwner[]>;
 }
 
 /**
@@ -169,7 +172,7 @@ export class StreamsGroup implements ModernGroup<StreamsMember> {
       return partitions.every(
         ({ partitionIndex }) =>
           subtopologyId !== undefined &&
-          (assignmentEpochs.get(taskId(subtopologyId, partitionIndex)) ?? Infinity) <= epoch,
+          (assignmentEpochs.get(subtopologyId)?.get(partitionIndex) ?? Infinity) <= epoch,
       );
     });
   }
@@ -210,12 +213,12 @@ export class StreamsGroup implements ModernGroup<StreamsMember> {
       assert(members.get(memberId)?.metadata.instanceId === instanceId, 'static member must be a member');
     for (const memberId of targetAssignment.keys())
       assert(members.has(memberId), 'only a member may have a target assignment');
-    for (const [task, owners] of taskOwners) {
-      for (const { memberId, role } of owners) {
+    for (const [block, owners] of taskOwners) {
+      for (const { memberId, role, mask } of owners) {
         const member = members.get(memberId);
         assert(
           member !== undefined &&
-            (member.assigned[role].has(task) || member.pendingRevocation[role].has(task)),
+            (member.assigned[role].maskOf(block) | member.pendingRevocation[role].maskOf(block)) === mask,
           'task owner must have the task',
         );
       }

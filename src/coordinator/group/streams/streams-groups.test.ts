@@ -11,7 +11,7 @@ import { metadataOf } from '../testing/metadata-fixtures.ts';
 import { StatusCode } from './status.ts';
 import { STREAMS_LIMITS } from './streams-limits.ts';
 import { currentAssignmentRecord, groupRecord, targetEpochRecord } from './streams-records.ts';
-import { parseTaskId } from './tasks.ts';
+import { parseTaskId } from './task-set.ts';
 import {
   countingTopology,
   type HeartbeatFields,
@@ -55,8 +55,7 @@ test('an active task and a standby swap roles without being closed in between', 
   harness.heartbeat(a);
   harness.heartbeat(b);
   harness.heartbeat(a);
-  const stateful = (tasks: ReadonlySet<string>): string[] =>
-    [...tasks].filter((task) => task.startsWith('1_'));
+  const stateful = (tasks: Iterable<string>): string[] => [...tasks].filter((task) => task.startsWith('1_'));
   assert.equal(stateful(a.owned.active).length + a.owned.standby.size, 4);
   harness.stabilize(a, b);
   harness.heartbeat(a, { memberEpoch: -1 });
@@ -346,4 +345,24 @@ test('a shutdown request ends once every static member has left', () => {
     harness.heartbeat(member, { memberEpoch: -2 });
   }
   for (const member of start(2)) assert.deepEqual(harness.heartbeat(member).status, []);
+});
+
+test('a group with the maximum number of tasks rebalances, and tracks their owners by block', () => {
+  const harness = new StreamsHarness();
+  const taskCount = 50_000;
+  harness.metadata = metadataOf({ input: taskCount / 50 });
+  const topology = topologyOf(...Array.from({ length: 50 }, () => ({ sourceTopics: ['input'] })));
+  const [a, b] = [thread('a', { topology }), thread('b', { topology })];
+  harness.heartbeat(a);
+  harness.advance(1_000);
+  harness.heartbeat(a);
+  assert.equal(a.owned.active.size, taskCount);
+  assert.ok(harness.group.data.taskOwners.size < taskCount / 30);
+  harness.heartbeat(b);
+  harness.advance(1_000);
+  for (const member of [a, b]) harness.heartbeat(member);
+  assert.deepEqual([a.owned.active.size, b.owned.active.size], [taskCount / 2, 0]);
+  for (const member of [a, b]) harness.heartbeat(member);
+  assert.equal(b.owned.active.size, taskCount / 2);
+  assert.equal(a.owned.active.union(b.owned.active).size, taskCount);
 });

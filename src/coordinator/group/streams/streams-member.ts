@@ -1,5 +1,6 @@
 import type { StreamsGroupMemberMetadataValue } from '../../../protocol/records/streams-group-member-metadata.ts';
-import { NO_TASKS, type TaskId, type Tasks } from './tasks.ts';
+import type { TaskSet } from './task-set.ts';
+import { type ByTask, NO_TASKS, type TaskRole, type Tasks } from './tasks.ts';
 
 /**
  * A member's reconciliation state, as stored in records. Any other value was written by a newer version, and
@@ -25,7 +26,7 @@ export interface StreamsMember {
   readonly assigned: Tasks;
   readonly pendingRevocation: Tasks;
   /** The epoch at which each assigned or unrevoked active task was assigned. */
-  readonly assignmentEpochs: ReadonlyMap<TaskId, number>;
+  readonly assignmentEpochs: ByTask<number>;
 }
 
 /** The metadata of a member whose record has not been replayed. */
@@ -52,6 +53,11 @@ export function createStreamsMember(memberId: string): StreamsMember {
     pendingRevocation: NO_TASKS,
     assignmentEpochs: new Map(),
   };
+}
+
+/** A member owns a task until it confirms the revocation. */
+export function ownedTasks({ assigned, pendingRevocation }: StreamsMember, role: TaskRole): TaskSet {
+  return assigned[role].union(pendingRevocation[role]);
 }
 
 export function isReconciledTo(member: StreamsMember, assignmentEpoch: number): boolean {

@@ -29,7 +29,8 @@ import {
   recordType,
 } from '../../runtime/coordinator-record.ts';
 import type { MemberMetadata, StreamsMember } from './streams-member.ts';
-import { type TaskId, taskId, taskIdsOf, taskListsOf, type Tasks } from './tasks.ts';
+import type { TaskSet } from './task-set.ts';
+import { taskListsOf, type Tasks } from './tasks.ts';
 
 /** Type 17: a streams group, its epoch and the inputs of its assignment. */
 export const STREAMS_GROUP_METADATA = recordType(StreamsGroupMetadataKey, StreamsGroupMetadataValue, 0);
@@ -96,16 +97,17 @@ export function targetAssignmentRecord(groupId: string, memberId: string, target
 export function currentAssignmentRecord(groupId: string, member: StreamsMember): CoordinatorRecord {
   type Stored = StreamsGroupCurrentMemberAssignmentValue['activeTasks'];
   const { memberId, memberEpoch, previousMemberEpoch, state, assigned, pendingRevocation } = member;
-  const withoutEpochs = (tasks: ReadonlySet<TaskId>): Stored =>
-    taskIdsOf(tasks).map((ids) => ({ ...ids, assignmentEpochs: null }));
-  const withEpochs = (tasks: ReadonlySet<TaskId>): Stored =>
-    taskIdsOf(tasks).map(({ subtopologyId, partitions }) => ({
-      subtopologyId,
-      partitions,
-      assignmentEpochs: partitions.map(
-        (partition) => member.assignmentEpochs.get(taskId(subtopologyId, partition)) ?? memberEpoch,
-      ),
-    }));
+  const withoutEpochs = (tasks: TaskSet): Stored =>
+    tasks.toList().map((ids) => ({ ...ids, assignmentEpochs: null }));
+  const withEpochs = (tasks: TaskSet): Stored =>
+    tasks.toList().map((ids) => {
+      const epochs = member.assignmentEpochs.get(ids.subtopologyId);
+      // A task without an epoch is being assigned by this record.
+      return {
+        ...ids,
+        assignmentEpochs: ids.partitions.map((partition) => epochs?.get(partition) ?? memberEpoch),
+      };
+    });
   return coordinatorRecord(
     STREAMS_GROUP_CURRENT_ASSIGNMENT,
     { groupId, memberId },

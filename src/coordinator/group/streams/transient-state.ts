@@ -1,12 +1,12 @@
 import type { CallbackTimer } from '../../../base/timer-wheel.ts';
 import type { GroupState } from '../group-state.ts';
 import { StreamsGroup } from './streams-group.ts';
-import type { TaskId } from './tasks.ts';
+import type { TaskOffset } from './tasks.ts';
 
 /** How far a member has restored each task's changelogs, and where they end. Both are sums of offsets. */
 export interface TaskOffsets {
-  readonly taskOffsets: ReadonlyMap<TaskId, bigint>;
-  readonly taskEndOffsets: ReadonlyMap<TaskId, bigint>;
+  readonly taskOffsets: readonly TaskOffset[];
+  readonly taskEndOffsets: readonly TaskOffset[];
 }
 
 /** The state of a group that is not stored, and is lost when its coordinator changes. */
@@ -20,7 +20,7 @@ export interface TransientState {
   readonly offsetsByMember: Map<string, TaskOffsets>;
 }
 
-const NO_OFFSETS: TaskOffsets = { taskOffsets: new Map(), taskEndOffsets: new Map() };
+const NO_OFFSETS: TaskOffsets = { taskOffsets: [], taskEndOffsets: [] };
 
 /** Holds the transient state of the streams groups that have members. */
 export class TransientStates {

@@ -1,12 +1,11 @@
 import type { StreamsGroup } from '../streams-group.ts';
 import { isReconciledTo, MemberState, type StreamsMember } from '../streams-member.ts';
+import { type BlockId, TaskSet } from '../task-set.ts';
 import {
   containsAnyTask,
   NO_TASKS,
   sameTasks,
-  TASK_ROLES,
   taskCountOf,
-  type TaskId,
   type TaskRole,
   type Tasks,
   tasksByRole,
@@ -53,20 +52,20 @@ function nextStep(
 ): StreamsMember {
   const { assigned, memberEpoch: previousMemberEpoch } = member;
   const target = group.data.targetAssignment.get(member.memberId) ?? NO_TASKS;
-  const missing = tasksByRole((role) => [...target[role]].filter((task) => !assigned[role].has(task)));
+  const missing = tasksByRole((role) => target[role].difference(assigned[role]));
   const available = tasksByRole((role) =>
-    [...missing[role]].filter((task) => isReleased(group, member, role, task)),
+    missing[role].filterBlocks((block) => ~unreleasedMask(group, member, role, block)),
   );
   // A member that already has a task's state changes its role in one step, so that the state stays open.
   const converted = tasksByRole((role) =>
-    role === 'active' ? [] : [...available[role]].filter((task) => hasTask(assigned, task)),
+    role === 'active' ? TaskSet.EMPTY : available[role].intersection(inAnyRole(assigned)),
   );
-  const isRetained = (role: TaskRole, task: TaskId): boolean =>
-    target[role].has(task) || (role !== 'active' && target.active.has(task));
-  const retained = tasksByRole((role) => [...assigned[role]].filter((task) => isRetained(role, task)));
+  const retained = tasksByRole((role) =>
+    assigned[role].intersection(role === 'active' ? target.active : target[role].union(target.active)),
+  );
   const revoked = tasksByRole((role) =>
-    [...assigned[role]].filter(
-      (task) => !retained[role].has(task) && (role === 'active' || !hasTask(converted, task)),
+    assigned[role].difference(
+      role === 'active' ? retained.active : retained[role].union(inAnyRole(converted)),
     ),
   );
   if (taskCountOf(revoked) > 0 && mayStillOwn(owned, revoked)) {
@@ -75,24 +74,17 @@ function nextStep(
       state: MemberState.UNREVOKED_TASKS,
       memberEpoch: revocationEpoch,
       previousMemberEpoch,
-      assigned: tasksByRole((role) => [...retained[role], ...converted[role]]),
+      assigned: tasksByRole((role) => retained[role].union(converted[role])),
       pendingRevocation: revoked,
     };
   }
-  const memberEpoch = group.assignmentEpoch;
-  const assignmentEpochs = new Map(member.assignmentEpochs);
-  for (const task of available.active) assignmentEpochs.set(task, memberEpoch);
   return {
     ...member,
     state: taskCountOf(available) < taskCountOf(missing) ? MemberState.UNRELEASED_TASKS : MemberState.STABLE,
-    memberEpoch,
+    memberEpoch: group.assignmentEpoch,
     previousMemberEpoch,
-    assigned: tasksByRole((role) => [
-      ...[...retained[role]].filter((task) => !available.active.has(task)),
-      ...available[role],
-    ]),
+    assigned: tasksByRole((role) => retained[role].difference(available.active).union(available[role])),
     pendingRevocation: NO_TASKS,
-    assignmentEpochs,
   };
 }
 
@@ -100,15 +92,20 @@ function nextStep(
  * An active task has one owner in the group. Within a process a task has one owner in any role, because the
  * threads of a process share its state directory.
  */
-function isReleased(group: StreamsGroup, member: StreamsMember, role: TaskRole, task: TaskId): boolean {
-  return (group.data.taskOwners.get(task) ?? []).every((owner) => {
-    if (role === 'active' && owner.role === 'active') return false;
-    if (owner.processId !== member.metadata.processId) return true;
-    // The member's own task may change its role, but an active task becomes a warm-up only once revoked.
-    return member.assigned[owner.role].has(task) && !(role === 'warmup' && owner.role === 'active');
-  });
+function unreleasedMask(group: StreamsGroup, member: StreamsMember, role: TaskRole, block: BlockId): number {
+  let unreleased = 0;
+  for (const owner of group.data.taskOwners.get(block) ?? []) {
+    if (role === 'active' && owner.role === 'active') unreleased |= owner.mask;
+    else if (owner.processId === member.metadata.processId) {
+      // The member's own task may change its role, but an active task becomes a warm-up only once revoked.
+      const convertible =
+        role === 'warmup' && owner.role === 'active' ? 0 : member.assigned[owner.role].maskOf(block);
+      unreleased |= owner.mask & ~convertible;
+    }
+  }
+  return unreleased;
 }
 
-function hasTask(tasks: Tasks, task: TaskId): boolean {
-  return TASK_ROLES.some((role) => tasks[role].has(task));
+function inAnyRole({ active, standby, warmup }: Tasks): TaskSet {
+  return active.union(standby).union(warmup);
 }

@@ -3,11 +3,12 @@ import { test } from 'node:test';
 import { Random } from '../../../../base/random.ts';
 import { finishSteps } from '../../../../base/steps.ts';
 import { WorkBudget } from '../../modern/work-budget.ts';
-import { NO_TASKS, taskId, type Tasks } from '../tasks.ts';
+import { taskId, TaskSet } from '../task-set.ts';
+import { NO_TASKS, type Tasks } from '../tasks.ts';
 import { assignSticky, type GroupSpec, type MemberSpec } from './sticky-assignor.ts';
 
 function member(memberId: string, fields: Partial<MemberSpec> = {}): MemberSpec {
-  return { memberId, processId: memberId, assigned: NO_TASKS, taskOffsets: new Map(), ...fields };
+  return { memberId, processId: memberId, assigned: NO_TASKS, taskOffsets: [], ...fields };
 }
 
 function assign(members: MemberSpec[], taskCount: number, standbyReplicas = 0): ReadonlyMap<string, Tasks> {
@@ -69,10 +70,12 @@ test('a new member takes only its share, and the others keep the rest', () => {
 
 test('an orphaned task goes to its standby, or else to the member with the most recent state', () => {
   const withState = (memberId: string, offset: number): MemberSpec =>
-    member(memberId, { taskOffsets: new Map([['0_0', BigInt(offset)]]) });
+    member(memberId, { taskOffsets: [{ subtopologyId: '0', partition: 0, offset: BigInt(offset) }] });
   const members = [member('a'), withState('b', 5), withState('c', 9)];
   assert.equal(assign(members, 1).get('c')?.active.size, 1);
-  const standby = member('d', { assigned: { ...NO_TASKS, standby: new Set(['0_0']) } });
+  const standby = member('d', {
+    assigned: { ...NO_TASKS, standby: TaskSet.from([{ subtopologyId: '0', partitions: [0] }]) },
+  });
   assert.equal(assign([...members, standby], 1).get('d')?.active.size, 1);
 });
 

@@ -1,7 +1,8 @@
 import { PriorityQueue } from '../../../../base/priority-queue.ts';
 import type { Steps } from '../../../../base/steps.ts';
 import type { WorkBudget } from '../../modern/work-budget.ts';
-import { NO_TASKS, type TaskId, taskId, type Tasks } from '../tasks.ts';
+import { type TaskId, taskId, TaskSet } from '../task-set.ts';
+import { NO_TASKS, type TaskOffset, type Tasks } from '../tasks.ts';
 
 export interface MemberSpec {
   readonly memberId: string;
@@ -9,7 +10,7 @@ export interface MemberSpec {
   /** The member's current assignment. */
   readonly assigned: Tasks;
   /** The sum of the changelog offsets of each task for which the member has local state. */
-  readonly taskOffsets: ReadonlyMap<TaskId, bigint>;
+  readonly taskOffsets: readonly TaskOffset[];
 }
 
 export interface SubtopologySpec {
@@ -35,20 +36,20 @@ export function* assignSticky(spec: GroupSpec, budget: WorkBudget): Steps<Readon
 }
 
 interface Task {
-  readonly id: TaskId;
+  readonly subtopologyId: string;
   readonly partition: number;
   readonly isStateful: boolean;
   previousOwner: Member | null;
   /** Members with local state: standbys first, then by descending offset. */
-  readonly candidates: { readonly member: Member; readonly isStandby: boolean; readonly offset: bigint }[];
+  readonly candidates: { readonly member: Member; readonly isStandby: boolean; offset: bigint }[];
   /** The processes that have received the task, in any role. */
   readonly instances: Instance[];
 }
 
 interface Member {
   readonly instance: Instance;
-  readonly active: Set<TaskId>;
-  readonly standby: Set<TaskId>;
+  readonly active: Task[];
+  readonly standby: Task[];
 }
 
 /** A process of the application. Its capacity is its number of members. */
@@ -118,9 +119,12 @@ class StickyAssignment {
         while (this.#needsStandby(task)) this.#assignToLeastLoaded(task, 'standby');
       });
     }
-    return new Map(
-      [...this.#members].map(([id, { active, standby }]) => [id, { ...NO_TASKS, active, standby }]),
-    );
+    const targets = new Map<string, Tasks>();
+    for (const [memberId, member] of this.#members) {
+      targets.set(memberId, { ...NO_TASKS, active: setOf(member.active), standby: setOf(member.standby) });
+      if (this.#budget.shouldYield(1 + loadOf(member))) yield;
+    }
+    return targets;
   }
 
   *#forEach(tasks: readonly Task[], visit: (task: Task) => void): Steps<void> {
@@ -134,9 +138,8 @@ class StickyAssignment {
     const sorted = this.#spec.subtopologies.toSorted((a, b) => (a.subtopologyId < b.subtopologyId ? -1 : 1));
     for (const { subtopologyId, taskCount, isStateful } of sorted) {
       for (let partition = 0; partition < taskCount; partition++) {
-        const id = taskId(subtopologyId, partition);
-        this.#tasks.set(id, {
-          id,
+        this.#tasks.set(taskId(subtopologyId, partition), {
+          subtopologyId,
           partition,
           isStateful,
           previousOwner: null,
@@ -150,27 +153,40 @@ class StickyAssignment {
 
   *#createMembers(): Steps<void> {
     const instances = new Map<string, Instance>();
-    for (const { memberId, processId, assigned, taskOffsets } of this.#spec.members) {
+    for (const spec of this.#spec.members) {
+      const { memberId, processId } = spec;
       const instance = instances.get(processId) ?? { members: new PriorityQueue<Member>(), taskCount: 0 };
-      const member: Member = { instance, active: new Set(), standby: new Set() };
+      const member: Member = { instance, active: [], standby: [] };
       instances.set(processId, instance);
       instance.members.add(member, 0);
       this.#instances.add(instance, 0);
       this.#members.set(memberId, member);
-      for (const id of assigned.active) {
-        const task = this.#tasks.get(id);
-        if (task !== undefined) task.previousOwner = member;
-      }
-      for (const id of new Set([...assigned.standby, ...taskOffsets.keys()])) {
-        const offset = taskOffsets.get(id) ?? 0n;
-        this.#tasks.get(id)?.candidates.push({ member, isStandby: assigned.standby.has(id), offset });
-      }
-      if (this.#budget.shouldYield(1 + assigned.active.size + assigned.standby.size + taskOffsets.size))
-        yield;
+      yield* this.#linkTasks(member, spec);
+      if (this.#budget.shouldYield(1)) yield;
     }
     yield* this.#forEach([...this.#tasks.values()], ({ candidates }) =>
       candidates.sort((a, b) => Number(b.isStandby) - Number(a.isStandby) || Number(b.offset - a.offset)),
     );
+  }
+
+  /** Registers the member as the previous owner of its active tasks, and as a candidate where it has state. */
+  *#linkTasks(member: Member, { assigned, taskOffsets }: MemberSpec): Steps<void> {
+    for (const id of assigned.active) {
+      const task = this.#tasks.get(id);
+      if (task !== undefined) task.previousOwner = member;
+      if (this.#budget.shouldYield(1)) yield;
+    }
+    for (const id of assigned.standby) {
+      this.#tasks.get(id)?.candidates.push({ member, isStandby: true, offset: 0n });
+      if (this.#budget.shouldYield(1)) yield;
+    }
+    for (const { subtopologyId, partition, offset } of taskOffsets) {
+      const candidates = this.#tasks.get(taskId(subtopologyId, partition))?.candidates;
+      const last = candidates?.at(-1);
+      if (last?.member === member) last.offset = offset;
+      else candidates?.push({ member, isStandby: false, offset });
+      if (this.#budget.shouldYield(1)) yield;
+    }
   }
 
   #retainActive(task: Task, member: Member | null): void {
@@ -202,7 +218,7 @@ class StickyAssignment {
 
   #assign(task: Task, member: Member, role: 'active' | 'standby'): void {
     const { instance } = member;
-    member[role].add(task.id);
+    member[role].push(task);
     task.instances.push(instance);
     instance.taskCount++;
     instance.members.delete(member);
@@ -228,12 +244,22 @@ function bestCandidate({ candidates, instances }: Task): Member | null {
   return best;
 }
 
+function setOf(tasks: readonly Task[]): TaskSet {
+  const bySubtopology = Map.groupBy(tasks, ({ subtopologyId }) => subtopologyId);
+  return TaskSet.from(
+    Array.from(bySubtopology, ([subtopologyId, list]) => ({
+      subtopologyId,
+      partitions: list.map(({ partition }) => partition),
+    })),
+  );
+}
+
 function takeFirst<T>(queue: PriorityQueue<T>): T {
   return queue.takeUpTo(Infinity, 1)[0] as T;
 }
 
 function loadOf({ active, standby }: Member): number {
-  return active.size + standby.size;
+  return active.length + standby.length;
 }
 
 function instanceLoadOf({ taskCount, members }: Instance): number {

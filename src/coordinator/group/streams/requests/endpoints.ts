@@ -2,7 +2,7 @@ import type { TopicsImage } from '../../../../metadata/topics/topics-image.ts';
 import type { StreamsGroupHeartbeatResponse } from '../../../../protocol/messages/streams-group-heartbeat.ts';
 import type { StreamsGroup } from '../streams-group.ts';
 import type { StreamsMember } from '../streams-member.ts';
-import { type TaskId, taskIdsOf } from '../tasks.ts';
+import type { TaskSet } from '../task-set.ts';
 import { inputTopicsOf } from '../topology/topology.ts';
 
 type EndpointPartitions = NonNullable<StreamsGroupHeartbeatResponse['partitionsByUserEndpoint']>[number];
@@ -24,7 +24,7 @@ export function partitionsByEndpoint(group: StreamsGroup, topics: TopicsImage): 
     if (cached?.metadataHash !== metadataHash) {
       const { active, standby, warmup } = member.assigned;
       const activePartitions = inputPartitions(group, active, topics);
-      const standbyPartitions = inputPartitions(group, [...standby, ...warmup], topics);
+      const standbyPartitions = inputPartitions(group, standby.union(warmup), topics);
       cached = { metadataHash, entry: { userEndpoint, activePartitions, standbyPartitions } };
       cache.set(member, cached);
     }
@@ -35,10 +35,10 @@ export function partitionsByEndpoint(group: StreamsGroup, topics: TopicsImage): 
 
 function inputPartitions(
   group: StreamsGroup,
-  tasks: Iterable<TaskId>,
+  tasks: TaskSet,
   topics: TopicsImage,
 ): EndpointPartitions['activePartitions'] {
-  return taskIdsOf(tasks).flatMap(({ subtopologyId, partitions }) => {
+  return tasks.toList().flatMap(({ subtopologyId, partitions }) => {
     const subtopology = group.data.topology?.subtopologies.get(subtopologyId);
     return (subtopology === undefined ? [] : inputTopicsOf(subtopology)).flatMap((topic) => {
       // The inputs of a subtopology differ in size unless they are copartitioned. Partitions are sorted.

@@ -5,7 +5,7 @@ import type { StreamsGroupHeartbeatRequest } from '../../../../protocol/messages
 import { LEAVE_GROUP_STATIC_EPOCH } from '../../modern/member-epochs.ts';
 import { Rejection } from '../../modern/rejection.ts';
 import { STREAMS_LIMITS } from '../streams-limits.ts';
-import { type TaskId, taskId, type TaskLists } from '../tasks.ts';
+import type { TaskLists } from '../tasks.ts';
 import type { ConfiguredTopology } from '../topology/configure-topology.ts';
 import { invalidTopology } from '../topology/partition-counts.ts';
 import type { Subtopology } from '../topology/topology.ts';
@@ -145,15 +145,15 @@ export function validateReportedTasks(request: Request, topology: ConfiguredTopo
     );
   }
   for (const offsets of [taskOffsets, taskEndOffsets]) {
-    const seen = new Set<TaskId>();
+    const seen = new Map<string, Set<number>>();
     for (const { subtopologyId, partition } of offsets ?? []) {
-      const task = taskId(subtopologyId, partition);
-      if (seen.has(task)) {
+      const partitions = seen.get(subtopologyId) ?? new Set<number>();
+      if (partitions.has(partition)) {
         return invalidRequest(
           `Task offsets contain a duplicate entry for subtopology ${subtopologyId} and partition ${partition}.`,
         );
       }
-      seen.add(task);
+      seen.set(subtopologyId, partitions.add(partition));
     }
   }
   return null;

@@ -179,6 +179,13 @@ export function temporaryLeaveRecord(groupId: string, member: StreamsMember): Co
     memberEpoch: LEAVE_GROUP_STATIC_EPOCH,
     pendingRevocation: NO_TASKS,
     // The successor joins with epoch 0.
-    assignmentEpochs: new Map([...member.assigned.active].map((task) => [task, 0])),
+    assignmentEpochs: new Map(
+      member.assigned.active
+        .toList()
+        .map(({ subtopologyId, partitions }) => [
+          subtopologyId,
+          new Map(partitions.map((partition) => [partition, 0])),
+        ]),
+    ),
   });
 }

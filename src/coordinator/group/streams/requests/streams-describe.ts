@@ -3,7 +3,7 @@ import type { MetadataImage } from '../../../../metadata/metadata-image.ts';
 import type { StreamsGroupDescribeResponse } from '../../../../protocol/messages/streams-group-describe.ts';
 import type { InputOf } from '../../../../protocol/schema.ts';
 import type { StreamsGroup } from '../streams-group.ts';
-import { NO_TASKS, parseTaskId, type TaskId, taskListsOf } from '../tasks.ts';
+import { NO_TASKS, type TaskOffset, taskListsOf } from '../tasks.ts';
 import { readySubtopologies } from '../topology/configure-topology.ts';
 import type { InternalTopic, Topology } from '../topology/topology.ts';
 import type { TransientStates } from '../transient-state.ts';
@@ -70,10 +70,8 @@ function describeTopology(
   };
 }
 
-function describeOffsets(offsets: ReadonlyMap<TaskId, bigint>) {
-  return [...offsets]
-    .map(([task, offset]) => ({ ...parseTaskId(task), offset }))
-    .sort((a, b) => compare(a.subtopologyId, b.subtopologyId) || a.partition - b.partition);
+function describeOffsets(offsets: readonly TaskOffset[]): TaskOffset[] {
+  return offsets.toSorted((a, b) => compare(a.subtopologyId, b.subtopologyId) || a.partition - b.partition);
 }
 
 function compare(a: string, b: string): number {

@@ -22,7 +22,7 @@ import { type Status, StatusCode } from '../status.ts';
 import { StreamsGroup } from '../streams-group.ts';
 import { MemberState, sameEndpoint, type StreamsMember } from '../streams-member.ts';
 import { currentAssignmentRecord } from '../streams-records.ts';
-import { sameTasks, type TaskId, taskId, taskListsOf, type Tasks, tasksFrom } from '../tasks.ts';
+import { sameTasks, type TaskOffset, taskListsOf, type Tasks, tasksFrom } from '../tasks.ts';
 import { type ConfiguredTopology, configureTopology } from '../topology/configure-topology.ts';
 import type { InternalTopic, Topology } from '../topology/topology.ts';
 import type { TransientStates } from '../transient-state.ts';
@@ -220,16 +220,11 @@ export class StreamsHeartbeat {
   #storeTaskOffsets({ request, topology }: Heartbeat): void {
     const { groupId, memberId, taskOffsets, taskEndOffsets } = request;
     if (taskOffsets === null && taskEndOffsets === null) return;
-    const byTask = (offsets: NonNullable<Request['taskOffsets']>): Map<TaskId, bigint> =>
-      new Map(
-        offsets
-          .filter(({ subtopologyId }) => topology.subtopologies.has(subtopologyId))
-          .map(({ subtopologyId, partition, offset }) => [taskId(subtopologyId, partition), offset]),
-      );
+    const isKnown = ({ subtopologyId }: TaskOffset): boolean => topology.subtopologies.has(subtopologyId);
     const previous = this.#transient.offsetsOf(groupId, memberId);
     this.#transient.of(groupId).offsetsByMember.set(memberId, {
-      taskOffsets: taskOffsets === null ? previous.taskOffsets : byTask(taskOffsets),
-      taskEndOffsets: taskEndOffsets === null ? previous.taskEndOffsets : byTask(taskEndOffsets),
+      taskOffsets: taskOffsets?.filter(isKnown) ?? previous.taskOffsets,
+      taskEndOffsets: taskEndOffsets?.filter(isKnown) ?? previous.taskEndOffsets,
     });
   }
 
