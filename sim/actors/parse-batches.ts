@@ -70,7 +70,7 @@ export function parseBatches(bytes: Buffer, fromOffset: number, compute: Compute
 
 const INLINE_COMPUTE = new InlineCompute();
 
-function decodeInline(bytes: Buffer, position: number): RecordView[] | Error {
+export function decodeInline(bytes: Buffer, position: number): RecordView[] | Error {
   let outcome: RecordView[] | Error | null = null;
   openRecords(bytes, position, INLINE_COMPUTE, (error, records) => {
     outcome = error ?? records;

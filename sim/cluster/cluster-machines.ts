@@ -34,6 +34,8 @@ export interface MachineHooks {
   readonly onCrash?: (node: ClusterNode, kind: UncleanStop) => void;
   /** Called when a running node loses records. */
   readonly onDataLoss?: (node: ClusterNode) => void;
+  /** Called before a node that has failed to start is started again. */
+  readonly onStartupFailure?: (node: ClusterNode) => void;
   /** Called periodically to inspect the state of the nodes. */
   readonly inspect?: () => void;
 }
@@ -297,7 +299,9 @@ export class ClusterMachines {
     if (machine.state !== 'down' || node.isReplacingDisk || this.#heldDown.has(node)) return;
     machine.hadDiskFault = machine.disk.faults.hasActiveFaults || machine.disk.capacityBytes === 0;
     node.start((error) => {
-      if (error !== null) this.#startLater(node);
+      if (error === null) return;
+      this.#hooks.onStartupFailure?.(node);
+      this.#startLater(node);
     });
   }
 

@@ -7,7 +7,7 @@ import { NO_ASSERTION_FAILS, type World } from './world.ts';
 const NO_UNEXPLAINED_ERROR = 'every logged error is explained by an injected fault';
 
 /** Kinds of injected faults that may cause a node to log an error. */
-export type ErrorCause = 'storage' | 'corruption' | 'lost-writes' | 'no-quorum';
+export type ErrorCause = 'storage' | 'corruption' | 'lost-writes' | 'no-quorum' | 'any-file';
 
 /** Error events that each kind of fault explains, regardless of their fields. */
 const EXPLAINED_EVENTS: Readonly<Record<ErrorCause, readonly LogEvent[]>> = {
@@ -31,6 +31,7 @@ const EXPLAINED_EVENTS: Readonly<Record<ErrorCause, readonly LogEvent[]>> = {
     'log.records_missing_between_segments',
   ],
   'no-quorum': ['quorum.unavailable'],
+  'any-file': [],
 };
 
 /**
@@ -45,6 +46,8 @@ const EXPLAINED_DETAILS: Readonly<Record<ErrorCause, readonly RegExp[]>> = {
     /cannot be written|cannot write the metadata log|failed to write the topic ID/i,
     /cannot read the source log/,
   ],
+  // A fault in an arbitrary file explains every operational error, but no programming error.
+  'any-file': [/./],
   corruption: [/damaged|corrupt/i],
   'lost-writes': [/records are missing|missing records/i],
   'no-quorum': [
@@ -78,7 +81,7 @@ export class LogCheck {
 
   /** Whether the disk has been faulty at any time since the process started. */
   get hasStorageFault(): boolean {
-    return this.#causes.has('storage');
+    return this.#causes.has('storage') || this.#causes.has('any-file');
   }
 
   /**

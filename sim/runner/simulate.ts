@@ -16,6 +16,8 @@ import { transactionCheckers } from '../checkers/transactions/transaction-checke
 import { FollowerRun } from '../broker/follower-run.ts';
 import { GroupRun } from '../groups/group-run.ts';
 import { drawGroupScenario, type GroupScenarioName, isGroupScenario } from '../groups/group-scenario.ts';
+import { LimitsRun } from '../limits/limits-run.ts';
+import { drawLimitsScenario, LIMITS_SCENARIO } from '../limits/limits-scenario.ts';
 import { guaranteesDurability, durableTopicsOf, topicOf } from '../replication/replication-scenario.ts';
 import { withVariants } from '../replication/cluster-variants.ts';
 import {
@@ -46,6 +48,7 @@ export type AnyScenarioName =
   | GroupScenarioName
   | ClusterScenarioName
   | ReplicatedScenarioName
+  | typeof LIMITS_SCENARIO
   | typeof SHARE_SCENARIO
   | typeof TRANSACTION_SCENARIO;
 
@@ -116,6 +119,7 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
   if (isReplicatedScenario(name)) return simulateReplication(options, name, random);
   if (name === TRANSACTION_SCENARIO) return simulateTransactions(options, random);
   if (name === SHARE_SCENARIO) return simulateShareGroup(options, random);
+  if (name === LIMITS_SCENARIO) return simulateLimits(options, random);
   const scenario = scenarioOf(options, name, random.fork());
   const world = new World(random, {
     print: options.print ?? null,
@@ -281,6 +285,24 @@ async function simulateShareGroup(options: SimulationOptions, random: Random): P
     ...commonResult(world, options.seed, SHARE_SCENARIO),
     acknowledged: world.counts.get('acknowledged') ?? 0,
     observed: world.counts.get('share-acquired') ?? 0,
+    operations: [],
+  };
+}
+
+async function simulateLimits(options: SimulationOptions, random: Random): Promise<SimulationResult> {
+  const world = new World(random, {
+    print: options.print ?? null,
+    isIdempotent: () => false,
+    hasRetention: () => false,
+    checkInternals: options.checkInternals ?? true,
+    checkers: [],
+  });
+  const run = new LimitsRun(world, drawLimitsScenario(random.fork()));
+  await world.run(() => run.run(options.events ?? DEFAULT_CLUSTER_EVENTS));
+  return {
+    ...commonResult(world, options.seed, LIMITS_SCENARIO),
+    acknowledged: run.loads.reduce((sum, load) => sum + load.acknowledged, 0),
+    observed: run.loads.reduce((sum, load) => sum + load.observed, 0),
     operations: [],
   };
 }

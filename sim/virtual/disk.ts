@@ -83,6 +83,8 @@ export class VirtualDisk implements Disk, FileOwner {
   isFull: ((path: string) => boolean) | null = null;
   /** Extra fsync latency per path; null for none. */
   flushDelayMs: ((path: string) => number) | null = null;
+  /** Returns whether a call never completes; null if all do. */
+  hangs: ((operation: DiskOperation, path: string) => boolean) | null = null;
   /** Files that are not in the page cache; see `evict`. */
   readonly #cold = new Set<FileNode>();
   #isNonBlocking = false;
@@ -390,6 +392,7 @@ export class VirtualDisk implements Disk, FileOwner {
   }
 
   afterLatency(operation: 'append' | 'flush' | 'flushDirectory', path: string, complete: () => void): void {
+    if (this.hangs?.(operation, path) === true) return;
     const latency = this.#options.latency ?? 'inline';
     if (latency === 'inline' || (operation === 'append' && this.#random.chance(latency.inlineAppends))) {
       complete();

@@ -13,6 +13,7 @@ export interface Stage {
 
 /** Number of seeds per simulator scenario. `any` lets the seed select a single-broker scenario. */
 const SIMULATED_SEEDS: Readonly<Record<string, number>> = {
+  limits: 1000,
   any: 1000,
   groups: 500,
   cluster: 500,
