@@ -100,7 +100,11 @@ function drawTopic(name: TopicName, random: Random): LimitsTopic {
       ...POLICIES[name],
       ...drawOverrides(TOPIC_CHOICES, random),
     },
-    producer: { idempotent: random.chance(0.7), compression: random.pick([0, 0, 2, 3] as const) },
+    // A duplicate would let the cleaner remove a record whose key is meant to be unique.
+    producer: {
+      idempotent: random.chance(0.7) || name === 'compacted',
+      compression: random.pick([0, 0, 2, 3] as const),
+    },
     consumer: {
       minBytes: random.pick([1, 2_000, 1_048_576]),
       partitionMaxBytes: random.pick([700, 3_000, 1_048_576]),
