@@ -27,6 +27,7 @@ const { values, positionals: filters } = parseArgs({
     sanitized: flag,
     tsan: flag,
     isolate: flag,
+    concurrency: { type: 'string' },
     shard: { type: 'string' },
   },
 });
@@ -37,9 +38,11 @@ const candidates =
     ? [SUITES.unit, SUITES.system].flatMap(filesOf)
     : filesOf(suite);
 const [shard = 1, shardCount = 1] = values.shard?.split('/').map(Number) ?? [];
-const files = candidates
-  .filter((file) => filters.length === 0 || filters.some((filter) => file.includes(filter)))
-  .filter((_, index) => index % shardCount === shard - 1);
+// Files start in the order of the filters.
+const matches = filters.flatMap((filter) => candidates.filter((file) => file.includes(filter)));
+const files = [...new Set(filters.length === 0 ? candidates : matches)].filter(
+  (_, index) => index % shardCount === shard - 1,
+);
 if (files.length === 0) {
   console.error(`no test file matches ${filters.join(' ')}: nothing was tested`);
   process.exit(1);
@@ -63,7 +66,7 @@ process.exitCode = 1;
 run({
   files: values.isolate === true ? files : groupIntoProcesses(files).map(entryPointOf),
   execArgv: [`--import=${urlOf('test-setup.mjs')}`],
-  concurrency: suite.concurrency,
+  concurrency: Number(values.concurrency ?? suite.concurrency),
   timeout: TEST_TIMEOUT_MS,
   signal: interruption.signal,
 })
@@ -76,7 +79,9 @@ function entryPointOf(group: readonly string[]): string {
   const [first = ''] = group;
   if (group.length === 1) return first;
   const path = join(entryDirectory, `${first.replaceAll('/', '-')}-and-others.mjs`);
-  const [module, root, list] = [urlOf('shared-process.ts'), ROOT, group].map((value) => JSON.stringify(value));
+  const [module, root, list] = [urlOf('shared-process.ts'), ROOT, group].map((value) =>
+    JSON.stringify(value),
+  );
   writeFileSync(path, `import { runFiles } from ${module};\nrunFiles(${root}, ${list});\n`);
   return path;
 }

@@ -56,6 +56,8 @@ export async function createRepository(): Promise<string> {
 
 /** The npm scripts made a release build, so packing does not replace the dist/ that other tests are using. */
 export async function createTarball(): Promise<string> {
+  const packed = process.env['ODRADEK_TARBALL'];
+  if (packed !== undefined) return packed;
   const { path } = workDirectory;
   await runIn(path, 'npm', ['pack', '--pack-destination', path, ROOT_DIRECTORY]);
   return join(path, readdirSync(path).find((name) => name.endsWith('.tgz')) ?? '');
