@@ -33,7 +33,9 @@ export function* handleLogReports(
         records.push(...removeIncompleteReplicas(context, broker.id, [id]));
       continue;
     }
-    context.recovery.addReport(id, { brokerId: broker.id, brokerEpoch: broker.epoch, ...log });
+    // No leader has written in this epoch or a later one, so such a batch is imported or corrupt.
+    const lastEpoch = log.lastEpoch < partition.leaderEpoch ? log.lastEpoch : -1;
+    context.recovery.addReport(id, { brokerId: broker.id, brokerEpoch: broker.epoch, ...log, lastEpoch });
     const record = electFromReports(context, id);
     if (record !== null) records.push(record);
   }

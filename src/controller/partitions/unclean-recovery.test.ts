@@ -65,6 +65,7 @@ test('logs are ranked by last epoch, end offset, known corruption and assignment
     [[{ logEndOffset: 50 }, { lastEpoch: 1 }, {}], 2],
     [[{ lastEpoch: -1, logEndOffset: 20 }, { logEndOffset: 30 }, { lastEpoch: 1 }], 1],
     [[{ logEndOffset: 20 }, { lastEpoch: -1, logEndOffset: 20 }, { lastEpoch: 1 }], 2],
+    [[{ lastEpoch: 16_384, logEndOffset: 5 }, {}, {}], 2],
     [[{}, { logEndOffset: -1 }, {}], NO_LEADER],
     [[{}, { leaderEpoch: 0 }, {}], NO_LEADER],
   ];
