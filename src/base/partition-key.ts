@@ -1,4 +1,4 @@
-/** The one spelling of a partition in map keys and messages. */
+/** The one spelling of a partition in map keys. */
 
 /**
  * Kafka's notation, as in `orders-3`. It is unambiguous only for non-negative partitions, so a negative one
@@ -7,4 +7,14 @@
  */
 export function partitionKey(topic: string, partition: number): string {
   return partition < 0 ? `${topic}-(${partition})` : `${topic}-${partition}`;
+}
+
+export function partitionKeyOf({
+  topic,
+  partition,
+}: {
+  readonly topic: string;
+  readonly partition: number;
+}): string {
+  return partitionKey(topic, partition);
 }

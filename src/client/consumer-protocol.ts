@@ -19,11 +19,6 @@ export function compareTopicPartitions(a: TopicPartition, b: TopicPartition): nu
   return a.partition - b.partition;
 }
 
-/** Identifies a partition in maps and messages, as in `orders-3`. */
-export function partitionKey({ topic, partition }: TopicPartition): string {
-  return `${topic}-${partition}`;
-}
-
 const VERSION_BYTES = 2;
 /** Version 0 is written because every client can read it. */
 const WRITTEN_VERSION = 0;

@@ -1,4 +1,5 @@
 import { ErrorCode, invalidatesMetadata } from '../base/errors.ts';
+import { partitionKey } from '../base/partition-key.ts';
 import type { ListOffsetsResponse } from '../protocol/messages/list-offsets.ts';
 import { LIST_OFFSETS } from './apis.ts';
 import { responseError, ClientError } from './client-error.ts';
@@ -89,8 +90,8 @@ function groupByLeader(cluster: Cluster, queries: readonly OffsetQuery[]): Leade
   const occurrences = new Map<string, number>();
   for (const query of queries) {
     const { topic, partition } = query;
-    const occurrence = (occurrences.get(`${topic}-${partition}`) ?? 0) + 1;
-    occurrences.set(`${topic}-${partition}`, occurrence);
+    const occurrence = (occurrences.get(partitionKey(topic, partition)) ?? 0) + 1;
+    occurrences.set(partitionKey(topic, partition), occurrence);
     const leader = cluster.metadata.leader(topic, partition);
     const group = groups.get(`${leader}/${occurrence}`);
     if (group === undefined) groups.set(`${leader}/${occurrence}`, { leader, queries: [query] });

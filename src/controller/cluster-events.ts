@@ -1,5 +1,6 @@
 /** Derives operator-facing log events from a metadata change and the images before and after it. */
 import type { LogFields } from '../base/logger.ts';
+import { partitionKey } from '../base/partition-key.ts';
 import type { BrokerRegistration } from '../metadata/cluster/broker-registration.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import type { MetadataRecord } from '../metadata/metadata-record.ts';
@@ -91,7 +92,7 @@ export function* clusterEvents(change: MetadataChange): IterableIterator<Cluster
       const previous = before.topics.partition(value.topicId, value.partitionId);
       const current = topic?.partition(value.partitionId);
       if (topic !== undefined && previous !== undefined && current !== undefined)
-        yield* partitionEvents(`${topic.name}-${value.partitionId}`, previous, current);
+        yield* partitionEvents(partitionKey(topic.name, value.partitionId), previous, current);
     }
   }
 }

@@ -1,5 +1,6 @@
 import { ErrorCode, errorName } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
+import { partitionKey } from '../../base/partition-key.ts';
 import { ClientError } from '../../client/client-error.ts';
 import {
   isSameAddress,
@@ -233,12 +234,13 @@ export class MarkerSender {
     for (const { producerId, topics } of response.markers)
       for (const { name, partitions } of topics)
         for (const { partitionIndex, errorCode } of partitions)
-          codes.set(`${producerId}:${name}-${partitionIndex}`, errorCode);
+          codes.set(`${producerId}:${partitionKey(name, partitionIndex)}`, errorCode);
     const toRetry: PendingMarker[] = [];
     for (const marker of pending) {
       const { transaction, topic, partition } = marker;
       const code =
-        codes.get(`${transaction.ended.producerId}:${topic}-${partition}`) ?? ErrorCode.UNKNOWN_SERVER_ERROR;
+        codes.get(`${transaction.ended.producerId}:${partitionKey(topic, partition)}`) ??
+        ErrorCode.UNKNOWN_SERVER_ERROR;
       if (code === ErrorCode.NONE) this.#decrementRemaining(transaction);
       else if (FENCING_ERRORS.has(code)) this.#onFenced(transaction, code);
       else {

@@ -1,6 +1,7 @@
 import { backoffMsFor } from '../../base/backoff.ts';
 import { ErrorCode, errorName } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
+import { partitionKey } from '../../base/partition-key.ts';
 import { limitRepeats } from '../../base/repeat-limiter.ts';
 import { ClientError } from '../../client/client-error.ts';
 import {
@@ -173,9 +174,9 @@ export class ShareStateClient {
   #onResponse(attempts: readonly Attempt[], { results }: StateResponse): void {
     const byPartition = new Map<string, StateResult>();
     for (const { topicId, partitions } of results)
-      for (const result of partitions) byPartition.set(`${topicId}:${result.partition}`, result);
+      for (const result of partitions) byPartition.set(partitionKey(topicId, result.partition), result);
     for (const attempt of attempts) {
-      const result = byPartition.get(`${attempt.key.topicId}:${attempt.key.partition}`);
+      const result = byPartition.get(partitionKey(attempt.key.topicId, attempt.key.partition));
       this.#onResult(attempt, result ?? { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR });
     }
   }

@@ -1,5 +1,6 @@
 import { nextBackoffMs } from '../../base/backoff.ts';
 import { ErrorCode } from '../../base/errors.ts';
+import { partitionKey } from '../../base/partition-key.ts';
 import { ClientError } from '../../client/client-error.ts';
 import {
   isSameAddress,
@@ -169,7 +170,7 @@ export class TransactionVerifier {
     }
     const defaultCode =
       response.errorCode === ErrorCode.NONE ? ErrorCode.COORDINATOR_NOT_AVAILABLE : response.errorCode;
-    done((topic, partition) => toClientError(codes.get(`${topic}-${partition}`) ?? defaultCode));
+    done((topic, partition) => toClientError(codes.get(partitionKey(topic, partition)) ?? defaultCode));
   }
 
   /** Resends the requests whose coordinator has changed, since the previous coordinator may never respond. */
@@ -201,6 +202,6 @@ function errorCodesByPartition({ resultsByTransaction }: Response): Map<string, 
   for (const { topicResults } of resultsByTransaction)
     for (const { name, resultsByPartition } of topicResults)
       for (const { partitionIndex, partitionErrorCode } of resultsByPartition)
-        codes.set(`${name}-${partitionIndex}`, partitionErrorCode);
+        codes.set(partitionKey(name, partitionIndex), partitionErrorCode);
   return codes;
 }

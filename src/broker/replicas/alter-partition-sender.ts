@@ -1,6 +1,7 @@
 import { assert } from '../../base/assert.ts';
 import { ErrorCode, errorName } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
+import { partitionKey } from '../../base/partition-key.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import type { Clock, TimerHandle } from '../../io/clock.ts';
 import type { ControllerChannel } from '../../metadata/channel/controller-channel.ts';
@@ -61,7 +62,7 @@ export class AlterPartitionSender {
 
   /** Queues a proposal, replacing any pending proposal for the same partition. */
   propose(proposal: IsrProposal): void {
-    this.#pending.set(keyOf(proposal.topicId, proposal.partition), proposal);
+    this.#pending.set(partitionKey(proposal.topicId, proposal.partition), proposal);
     this.#flush();
   }
 
@@ -105,9 +106,10 @@ export class AlterPartitionSender {
     let isComplete = true;
     const results = new Map<string, PartitionResult>();
     for (const { topicId, partitions } of response.topics)
-      for (const result of partitions) results.set(keyOf(topicId ?? '', result.partitionIndex), result);
+      for (const result of partitions)
+        results.set(partitionKey(topicId ?? '', result.partitionIndex), result);
     for (const proposal of proposals) {
-      const key = keyOf(proposal.topicId, proposal.partition);
+      const key = partitionKey(proposal.topicId, proposal.partition);
       const result = results.get(key);
       if (result === undefined || RETRIABLE_ERRORS.has(result.errorCode)) {
         isComplete = false;
@@ -141,10 +143,6 @@ export class AlterPartitionSender {
       this.#send();
     });
   }
-}
-
-function keyOf(topicId: Uuid, partition: number): string {
-  return `${topicId}:${partition}`;
 }
 
 function groupByTopic(proposals: readonly IsrProposal[]): Request['topics'] {

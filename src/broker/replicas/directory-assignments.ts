@@ -1,6 +1,7 @@
 import { assert } from '../../base/assert.ts';
 import { ErrorCode, errorName } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
+import { partitionKey } from '../../base/partition-key.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import type { Clock, TimerHandle } from '../../io/clock.ts';
 import type { AssignReplicasToDirsRequest } from '../../protocol/messages/assign-replicas-to-dirs.ts';
@@ -111,7 +112,7 @@ export class DirectoryAssignments {
 }
 
 function keyOf({ topicId, partition }: DirectoryAssignment): string {
-  return `${topicId}:${partition}`;
+  return partitionKey(topicId, partition);
 }
 
 function groupByDirectory(

@@ -3,9 +3,9 @@
  * run plans from the targets of the reassignments in progress, and so continues where the first one stopped.
  */
 import { BrokerError } from '../../base/broker-error.ts';
+import { partitionKeyOf } from '../../base/partition-key.ts';
 import { type BrokerDescription, describeBrokers } from '../../client/admin/cluster-description.ts';
 import { describeQuorum, unregisterBroker } from '../../client/admin/quorum-admin.ts';
-import { partitionKey } from '../../client/consumer-protocol.ts';
 import type { DiskUsage } from '../../client/placement/disk-usage.ts';
 import type { PartitionPlacement } from '../../client/placement/placement.ts';
 import { type ConfirmationFlags, type ConnectionFlags, parseBytes } from '../command-options.ts';
@@ -47,9 +47,9 @@ export async function decommission(args: readonly string[], flags: BalancingFlag
     const moved = await balance(session, flags, registered, leaving);
     if (moved === null) return;
     // The moved partitions have been verified, and a lagging broker may still report their old replicas.
-    const movedKeys = new Set(moved.map(partitionKey));
+    const movedKeys = new Set(moved.map(partitionKeyOf));
     const others = (await fetchAssignments(session, null)).filter(
-      (entry) => !movedKeys.has(partitionKey(entry)),
+      (entry) => !movedKeys.has(partitionKeyOf(entry)),
     );
     const ongoing = await selectedReassignments(session, null);
     for (const id of leaving) {
@@ -168,7 +168,7 @@ async function checkDrainable(session: Session, leaving: readonly number[], usag
 
 /** Covers the partitions whose reassignment completed while no command was waiting for it. */
 async function electRemainingLeaders(session: Session, moved: readonly PartitionPlacement[]): Promise<void> {
-  const movedKeys = new Set(moved.map(partitionKey));
+  const movedKeys = new Set(moved.map(partitionKeyOf));
   const partitions = (await session.admin.describeTopics(null)).flatMap(({ name: topic, partitions: all }) =>
     all
       .filter(({ leader, replicas }) => leader !== replicas[0])
@@ -176,7 +176,7 @@ async function electRemainingLeaders(session: Session, moved: readonly Partition
   );
   await electPreferredLeaders(
     session,
-    partitions.filter((entry) => !movedKeys.has(partitionKey(entry))),
+    partitions.filter((entry) => !movedKeys.has(partitionKeyOf(entry))),
   );
 }
 

@@ -1,5 +1,6 @@
+import { partitionKeyOf } from '../../base/partition-key.ts';
 import type { Assignment } from '../../client/consumer/consumer.ts';
-import { partitionKey, type TopicPartition } from '../../client/consumer-protocol.ts';
+import type { TopicPartition } from '../../client/consumer-protocol.ts';
 import { GroupAdmin } from '../../client/admin/group-admin.ts';
 import { GroupMember } from '../../client/consumer/group-member.ts';
 import { CLIENT_ID } from '../session.ts';
@@ -83,10 +84,10 @@ async function resolveGroupOffsets(
   { groupId, partitions, start }: GroupAssignment,
 ): Promise<Assignment[]> {
   const committed = new Map(
-    (await groups.committedOffsets(groupId)).map((offset) => [partitionKey(offset), offset]),
+    (await groups.committedOffsets(groupId)).map((offset) => [partitionKeyOf(offset), offset]),
   );
-  const withOffsets = partitions.flatMap((partition) => committed.get(partitionKey(partition)) ?? []);
-  const withoutOffsets = partitions.filter((partition) => !committed.has(partitionKey(partition)));
+  const withOffsets = partitions.flatMap((partition) => committed.get(partitionKeyOf(partition)) ?? []);
+  const withoutOffsets = partitions.filter((partition) => !committed.has(partitionKeyOf(partition)));
   return [
     ...withOffsets,
     ...(await resolveStartOffsets(session, withoutOffsets, start ?? { kind: 'earliest' }, follow)),

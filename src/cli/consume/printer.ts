@@ -1,3 +1,4 @@
+import { partitionKey } from '../../base/partition-key.ts';
 import type { FetchedRecords } from '../../client/consumer/consumer.ts';
 import type { OffsetToCommit } from '../../client/consumer/group-member.ts';
 import { writeBytes } from '../../io/process/output.ts';
@@ -57,7 +58,7 @@ export class RecordPrinter {
     const leaderEpoch = toPrint.length === records.length ? epoch : -1;
     // If the output was closed, the records may not have been printed and must not be committed.
     if (this.#isOpen)
-      this.#uncommitted.set(`${topic}-${partition}`, {
+      this.#uncommitted.set(partitionKey(topic, partition), {
         topic,
         partition,
         offset: last.offset + 1,

@@ -1,4 +1,5 @@
 import { ErrorCode } from '../../base/errors.ts';
+import { partitionKey } from '../../base/partition-key.ts';
 import { ClientError } from '../../client/client-error.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
 import type { GroupDescription, StreamsMemberDetails } from '../../client/admin/group-description.ts';
@@ -99,7 +100,7 @@ async function fetchLogOffsets(
   if (queries.length === 0) return new Map();
   const results = await session.admin.listOffsets(queries, undefined, { allowLeaderless: true });
   const found = results.filter(({ error }) => error === null);
-  return new Map(found.map(({ topic, partition, offset }) => [`${topic}-${partition}`, offset]));
+  return new Map(found.map(({ topic, partition, offset }) => [partitionKey(topic, partition), offset]));
 }
 
 function formatGroupSummary(group: GroupDescription, offsets: readonly PartitionLag[]): string {

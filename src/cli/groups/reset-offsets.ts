@@ -1,9 +1,10 @@
+import { partitionKeyOf } from '../../base/partition-key.ts';
 import {
   checkGroupInactive,
   type OffsetTarget,
   planOffsetReset,
 } from '../../client/admin/groups/offset-reset.ts';
-import { partitionKey, type TopicPartition } from '../../client/consumer-protocol.ts';
+import type { TopicPartition } from '../../client/consumer-protocol.ts';
 import { type ConnectionFlags, UsageError } from '../command-options.ts';
 import { formatTable } from '../output/table.ts';
 import { readTextFile } from '../text-file.ts';
@@ -61,7 +62,7 @@ export async function resetOffsets(groupId: string, flags: ResetOffsetsFlags): P
     const plan = await planOffsetReset(session.admin, partitions, offsetTarget, committed);
     for (const entry of plan.filter(({ requested, offset }) => requested !== offset))
       session.note(
-        `odradek: offset ${entry.requested} is out of range for ${partitionKey(entry)} ` +
+        `odradek: offset ${entry.requested} is out of range for ${partitionKeyOf(entry)} ` +
           `(${entry.startOffset} to ${entry.endOffset}); using ${entry.offset} instead`,
       );
     const planned = plan.map(({ topic, partition, current, offset }) => ({
@@ -87,7 +88,7 @@ function toOffsetTarget(
 ): OffsetTarget {
   if (target.kind === 'relative') return { kind: 'time', timeMs: nowMs - target.ms };
   if (target.kind !== 'file') return target;
-  return { kind: 'explicit', offsets: new Map(file.map((entry) => [partitionKey(entry), entry.offset])) };
+  return { kind: 'explicit', offsets: new Map(file.map((entry) => [partitionKeyOf(entry), entry.offset])) };
 }
 
 function printPlan(session: GroupSession, planned: readonly PlannedOffset[], flags: ResetOffsetsFlags): void {

@@ -1,4 +1,5 @@
 import { ErrorCode } from '../../base/errors.ts';
+import { partitionKey } from '../../base/partition-key.ts';
 import { responseError } from '../../client/client-error.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
 import { UsageError, parseInteger } from '../command-options.ts';
@@ -29,7 +30,7 @@ export async function resolveTopicArguments(
           `partition ${topic}:${partition} does not exist; ${topic} has partitions 0 to ` +
             `${info.partitions.length - 1}`,
         );
-      topicPartitions.set(`${topic}-${partition}`, { topic, partition });
+      topicPartitions.set(partitionKey(topic, partition), { topic, partition });
     }
   }
   return [...topicPartitions.values()];

@@ -1,12 +1,13 @@
 /** Starts reassignments and follows them until they complete. */
 import { BrokerError } from '../../base/broker-error.ts';
+import { partitionKeyOf } from '../../base/partition-key.ts';
 import { electLeaders } from '../../client/admin/elections.ts';
 import {
   alterReassignments,
   type OngoingReassignment,
   type PartitionReassignment,
 } from '../../client/admin/reassignments.ts';
-import { partitionKey, type TopicPartition } from '../../client/consumer-protocol.ts';
+import type { TopicPartition } from '../../client/consumer-protocol.ts';
 import type { PartitionPlacement } from '../../client/placement/placement.ts';
 import { formatPartitions } from '../../client/format-partitions.ts';
 import { showProgress } from '../output/progress.ts';
@@ -50,11 +51,11 @@ export async function executePlan(
   const { bytesPerSecond, wait, earlier, allowReplicationFactorChange } = options;
   const journal = bytesPerSecond === null ? undefined : await startThrottle(session, plan, bytesPerSecond);
   const accepted = new Set(
-    (await submitReassignments(session, plan, allowReplicationFactorChange)).map(partitionKey),
+    (await submitReassignments(session, plan, allowReplicationFactorChange)).map(partitionKeyOf),
   );
   const inProgress = [
-    ...earlier.filter((entry) => !accepted.has(partitionKey(entry))),
-    ...plan.filter((entry) => accepted.has(partitionKey(entry))),
+    ...earlier.filter((entry) => !accepted.has(partitionKeyOf(entry))),
+    ...plan.filter((entry) => accepted.has(partitionKeyOf(entry))),
   ];
   const isComplete = wait && (await waitForReassignments(session, inProgress, options));
   if (journal !== undefined) await revertThrottleIfIdle(session, journal);
@@ -136,12 +137,12 @@ async function verifyReassignments(
   if (reassignments.length === 0) return;
   const replicaSetKey = ({ replicas }: PartitionPlacement): string =>
     replicas.toSorted((a, b) => a - b).join();
-  const targets = new Map(reassignments.map((entry) => [partitionKey(entry), replicaSetKey(entry)]));
+  const targets = new Map(reassignments.map((entry) => [partitionKeyOf(entry), replicaSetKey(entry)]));
   const { clock } = session.ports;
   const deadlineMs = clock.monotonicMs() + session.timeoutMs;
   for (;;) {
     const mismatched = (await fetchAssignments(session, reassignments)).filter(
-      (entry) => targets.get(partitionKey(entry)) !== replicaSetKey(entry),
+      (entry) => targets.get(partitionKeyOf(entry)) !== replicaSetKey(entry),
     );
     if (mismatched.length === 0) return;
     if (clock.monotonicMs() >= deadlineMs)

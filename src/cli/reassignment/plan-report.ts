@@ -1,5 +1,5 @@
+import { partitionKeyOf } from '../../base/partition-key.ts';
 import type { BrokerDescription } from '../../client/admin/cluster-description.ts';
-import { partitionKey } from '../../client/consumer-protocol.ts';
 import { DiskUsage } from '../../client/placement/disk-usage.ts';
 import type { PartitionPlacement, PartitionState } from '../../client/placement/placement.ts';
 import { formatTable } from '../output/table.ts';
@@ -26,9 +26,9 @@ export class PlanReport {
   #nextProgressMs: number | null = null;
 
   constructor(before: readonly PartitionState[], plan: readonly PartitionPlacement[], usage: DiskUsage) {
-    const planned = new Map(plan.map((entry) => [partitionKey(entry), entry]));
+    const planned = new Map(plan.map((entry) => [partitionKeyOf(entry), entry]));
     this.#before = before;
-    this.#after = before.map((entry) => planned.get(partitionKey(entry)) ?? entry);
+    this.#after = before.map((entry) => planned.get(partitionKeyOf(entry)) ?? entry);
     this.#usage = usage;
     this.#copies = before.flatMap((partition, i) =>
       (this.#after[i]?.replicas ?? [])

@@ -1,6 +1,6 @@
 /** Reads and writes the JSON files of kafka-reassign-partitions.sh. */
+import { partitionKey } from '../../base/partition-key.ts';
 import type { ReplicaLogDir } from '../../client/admin/replica-log-dirs.ts';
-import { partitionKey } from '../../client/consumer-protocol.ts';
 import type { PartitionPlacement } from '../../client/placement/placement.ts';
 import { UsageError } from '../command-options.ts';
 import { readTextFile } from '../text-file.ts';
@@ -57,7 +57,7 @@ function parsePartitions(entries: readonly unknown[]): ReassignmentFile {
     if (typeof topic !== 'string' || !isId(partition) || !isNonEmptyArray(replicas) || !replicas.every(isId))
       throw new UsageError(`partitions[${i}] needs a "topic", a "partition" and a list of "replicas"`);
     const name = `${topic}:${partition}`;
-    const key = partitionKey({ topic, partition });
+    const key = partitionKey(topic, partition);
     if (placements.has(key)) throw new UsageError(`${name} is listed more than once`);
     if (new Set(replicas).size < replicas.length) throw new UsageError(`${name} has duplicate replicas`);
     placements.set(key, { topic, partition, replicas });

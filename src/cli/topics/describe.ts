@@ -1,4 +1,5 @@
 import { ErrorCode } from '../../base/errors.ts';
+import { partitionKey } from '../../base/partition-key.ts';
 import type { TopicConfigs } from '../../client/admin/admin.ts';
 import { responseError } from '../../client/client-error.ts';
 import { OffsetSpec } from '../../client/list-offsets.ts';
@@ -92,7 +93,9 @@ async function describePartitions(
     // A partition may have lost its leader since the metadata was fetched.
     const results = await session.admin.listOffsets(queries, undefined, { allowLeaderless: true });
     const successful = results.filter(({ error }) => error === null);
-    return new Map(successful.map(({ topic, partition, offset }) => [`${topic}-${partition}`, offset]));
+    return new Map(
+      successful.map(({ topic, partition, offset }) => [partitionKey(topic, partition), offset]),
+    );
   };
   const earliest = await fetchOffsets(OffsetSpec.EARLIEST);
   const latest = await fetchOffsets(OffsetSpec.LATEST);
@@ -107,8 +110,8 @@ async function describePartitions(
         replicas,
         isr,
         ...elrFor(name, partition),
-        earliest: earliest.get(`${name}-${partition}`) ?? null,
-        latest: latest.get(`${name}-${partition}`) ?? null,
+        earliest: earliest.get(partitionKey(name, partition)) ?? null,
+        latest: latest.get(partitionKey(name, partition)) ?? null,
       })),
     ]),
   );

@@ -1,3 +1,4 @@
+import { partitionKey } from '../../base/partition-key.ts';
 import type { TopicInfo } from '../../client/metadata-cache.ts';
 import { describeEligibleReplicas, type EligibleReplicas } from '../../client/admin/replica-states.ts';
 import type { Session } from '../session.ts';
@@ -17,7 +18,7 @@ export async function fetchEligibleReplicas(
   const names = degraded.map(({ name }) => name);
   const byPartition = await describeEligibleReplicas(session.admin, names);
   return (topic, partition) => {
-    const { elr = [], lastKnownElr = [] } = byPartition?.get(`${topic}:${partition}`) ?? {};
+    const { elr = [], lastKnownElr = [] } = byPartition?.get(partitionKey(topic, partition)) ?? {};
     return { elr, lastKnownElr };
   };
 }

@@ -1,3 +1,4 @@
+import { partitionKey } from '../../base/partition-key.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
 import { OffsetSpec } from '../../client/list-offsets.ts';
 import { UsageError, parseInteger } from '../command-options.ts';
@@ -78,7 +79,7 @@ function readTrimFile(path: string): (TopicPartition & { readonly offset: number
   const offsets = parseTrimFile(path, readTextFile(path, '--from-file'));
   const seen = new Set<string>();
   for (const { topic, partition } of offsets) {
-    const key = `${topic}-${partition}`;
+    const key = partitionKey(topic, partition);
     if (seen.has(key))
       throw new UsageError(`${path} lists partition ${key} more than once; remove the duplicate`);
     seen.add(key);
@@ -132,10 +133,10 @@ async function resolveTargetOffsets(
       return topicPartitions.map(() => target.offset);
     case 'offsets': {
       const byPartitionKey = new Map(
-        target.offsets.map((entry) => [`${entry.topic}-${entry.partition}`, entry.offset]),
+        target.offsets.map((entry) => [partitionKey(entry.topic, entry.partition), entry.offset]),
       );
       return topicPartitions.map(
-        ({ topic, partition }) => byPartitionKey.get(`${topic}-${partition}`) ?? null,
+        ({ topic, partition }) => byPartitionKey.get(partitionKey(topic, partition)) ?? null,
       );
     }
     case 'time':

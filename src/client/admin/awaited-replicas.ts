@@ -1,4 +1,5 @@
 /** The health check for leaderless partitions that wait for a replica with possibly more records. */
+import { partitionKey } from '../../base/partition-key.ts';
 import { pluralize } from '../../base/units.ts';
 import type { Finding } from '../../protocol/extensions/node-findings.ts';
 import type { TopicPartition } from '../consumer-protocol.ts';
@@ -22,7 +23,7 @@ export async function checkAwaitedReplicas(admin: Admin, topics: readonly TopicI
       elr = [],
       lastKnownElr = [],
       offlineReplicas = [],
-    } = eligible?.get(`${topic}:${partition}`) ?? {};
+    } = eligible?.get(partitionKey(topic, partition)) ?? {};
     if (offlineReplicas.length === 0 || offlineReplicas.length === replicas.length) continue;
     const candidates = [...isr, ...elr, ...lastKnownElr];
     const missing = offlineReplicas.filter((id) => candidates.includes(id));

@@ -3,12 +3,13 @@
  * responded. This client returns a broker's failure as a value, so that the other brokers' results survive.
  */
 import { ErrorCode } from '../../base/errors.ts';
+import { partitionKey, partitionKeyOf } from '../../base/partition-key.ts';
 import type { MetadataResponse } from '../../protocol/messages/metadata.ts';
 import { LIST_OFFSETS, METADATA } from '../apis.ts';
 import type { Call } from '../call.ts';
 import { ClientError, type Done, responseError } from '../client-error.ts';
 import { type ClientOptions, type ClientPorts, Cluster, type Target } from '../cluster.ts';
-import { partitionKey, type TopicPartition } from '../consumer-protocol.ts';
+import type { TopicPartition } from '../consumer-protocol.ts';
 import { withRetries } from '../retry.ts';
 import { groupByTopic } from './offset-results.ts';
 
@@ -77,7 +78,7 @@ export class BestEffortAdmin {
     partitions: readonly TopicPartition[],
     timestampMs: number,
   ): Promise<PartialOffsets> {
-    const wanted = new Set(partitions.map(partitionKey));
+    const wanted = new Set(partitions.map(partitionKeyOf));
     const queries = topics
       .flatMap(({ name, partitions: all }) =>
         all.map(({ partitionIndex, leaderId }) => ({
@@ -86,7 +87,7 @@ export class BestEffortAdmin {
           leaderId,
         })),
       )
-      .filter((query) => query.leaderId >= 0 && wanted.has(partitionKey(query)));
+      .filter((query) => query.leaderId >= 0 && wanted.has(partitionKeyOf(query)));
     const offsets = new Map<string, number>();
     const lookUp = async (leader: number, led: readonly TopicPartition[]): Promise<ClientError | null> => {
       const response = await this.send(leader, LIST_OFFSETS, () => ({
@@ -98,7 +99,7 @@ export class BestEffortAdmin {
       let failure: ClientError | null = null;
       for (const { name: topic, partitions: results } of response.topics) {
         for (const { partitionIndex: partition, errorCode, offset } of results) {
-          if (errorCode === ErrorCode.NONE) offsets.set(partitionKey({ topic, partition }), offset);
+          if (errorCode === ErrorCode.NONE) offsets.set(partitionKey(topic, partition), offset);
           else failure ??= responseError(`list offsets for ${topic}-${partition}`, errorCode);
         }
       }

@@ -1,5 +1,6 @@
 /** Detects hanging transactions (KIP-664). */
 import { ErrorCode } from '../../base/errors.ts';
+import { partitionKey } from '../../base/partition-key.ts';
 import { ClientError } from '../client-error.ts';
 import type { TopicPartition } from '../consumer-protocol.ts';
 import type { Admin } from './admin.ts';
@@ -24,7 +25,7 @@ export async function findHangingTransactions(
   if (untracked.length === 0) return [];
   // A transaction that completed after the first lookup is no longer listed by its coordinator either.
   const affected = new Map(
-    untracked.map((producer) => [`${producer.topic}:${producer.partition}`, producer]),
+    untracked.map((producer) => [partitionKey(producer.topic, producer.partition), producer]),
   );
   const stillOpen = new Set((await transactions.producers([...affected.values()])).map(transactionKey));
   return untracked.filter((producer) => stillOpen.has(transactionKey(producer)));
@@ -54,7 +55,8 @@ async function filterUnlisted(
   for (const { transactionalId } of await transactions.list({ producerIds })) {
     try {
       const { producerId, partitions } = await transactions.describe(transactionalId);
-      for (const { topic, partition } of partitions) tracked.add(`${producerId} ${topic}:${partition}`);
+      for (const { topic, partition } of partitions)
+        tracked.add(`${producerId} ${partitionKey(topic, partition)}`);
     } catch (error) {
       // The transactional ID may have expired since it was listed.
       const isExpired =
@@ -63,10 +65,10 @@ async function filterUnlisted(
     }
   }
   return open.filter(
-    ({ producerId, topic, partition }) => !tracked.has(`${producerId} ${topic}:${partition}`),
+    ({ producerId, topic, partition }) => !tracked.has(`${producerId} ${partitionKey(topic, partition)}`),
   );
 }
 
 function transactionKey({ producerId, topic, partition, transactionStart }: PartitionProducer): string {
-  return `${producerId} ${topic}:${partition} ${transactionStart}`;
+  return `${producerId} ${partitionKey(topic, partition)} ${transactionStart}`;
 }

@@ -1,3 +1,4 @@
+import { partitionKey } from '../../base/partition-key.ts';
 import type { PartitionInfo, TopicInfo } from '../metadata-cache.ts';
 import type { Admin } from './admin.ts';
 import { countAddingReplicas } from './replica-states.ts';
@@ -35,7 +36,7 @@ export async function filterPartitions(
     const minIsr = minIsrs.get(topic) ?? 1;
     return partitions
       .filter(({ partition, leader, replicas, isr }) => {
-        const expectedIsrSize = replicas.length - (addingCounts.get(`${topic}:${partition}`) ?? 0);
+        const expectedIsrSize = replicas.length - (addingCounts.get(partitionKey(topic, partition)) ?? 0);
         return (
           (flags.underReplicated === true && isr.length < expectedIsrSize) ||
           (flags.underMinIsr === true && (leader < 0 || isr.length < minIsr)) ||

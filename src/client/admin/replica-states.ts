@@ -2,6 +2,7 @@
  * Admin calls for replica state that Metadata does not report: eligible leader replicas and adding replicas.
  */
 import { ErrorCode } from '../../base/errors.ts';
+import { partitionKey } from '../../base/partition-key.ts';
 import {
   DescribeTopicPartitionsRequest,
   DescribeTopicPartitionsResponse,
@@ -39,7 +40,7 @@ export interface ReplicaAvailability extends EligibleReplicas {
 }
 
 /**
- * Returns the eligible leader replicas of the topics' partitions, keyed by `topic:partition`, or null if the
+ * Returns the eligible leader replicas of the topics' partitions, keyed by `partitionKey`, or null if the
  * broker does not support the API (Apache Kafka before 3.8).
  * @throws ClientError
  */
@@ -58,7 +59,7 @@ export async function describeEligibleReplicas(
     if (response === null) return null;
     for (const { name, partitions } of response.topics)
       for (const { partitionIndex, eligibleLeaderReplicas, lastKnownElr, offlineReplicas } of partitions)
-        result.set(`${name}:${partitionIndex}`, {
+        result.set(partitionKey(name ?? '', partitionIndex), {
           elr: eligibleLeaderReplicas ?? [],
           lastKnownElr: lastKnownElr ?? [],
           offlineReplicas,
@@ -85,7 +86,7 @@ function describePage(
 }
 
 /**
- * Returns the number of replicas being added to each partition, keyed by `topic:partition`. The map is empty
+ * Returns the number of replicas being added to each partition, keyed by `partitionKey`. The map is empty
  * if the broker lacks the API or responds with an error.
  * @throws ClientError
  */
@@ -97,7 +98,7 @@ export async function countAddingReplicas(admin: Admin): Promise<ReadonlyMap<str
   if (response === null || response.errorCode !== ErrorCode.NONE) return counts;
   for (const { name, partitions } of response.topics)
     for (const { partitionIndex, addingReplicas } of partitions)
-      counts.set(`${name}:${partitionIndex}`, addingReplicas.length);
+      counts.set(partitionKey(name, partitionIndex), addingReplicas.length);
   return counts;
 }
 

@@ -1,3 +1,4 @@
+import { partitionKey } from '../../base/partition-key.ts';
 import type { Admin } from './admin.ts';
 import { ClientError } from '../client-error.ts';
 import {
@@ -41,19 +42,19 @@ export async function listReplicaMoves(
   const moves = new Map<string, ReplicaMove>();
   for (const { topic, partition, replicas, adding, removing } of await listOngoingReassignments(admin)) {
     const from = [...replicas.filter((id) => !adding.includes(id)), ...removing];
-    moves.set(`${topic}-${partition}`, { topic, partition, from, to: adding });
+    moves.set(partitionKey(topic, partition), { topic, partition, from, to: adding });
   }
   const topics = await admin.describeTopics([...new Set(planned.map(({ topic }) => topic))]);
   const currentReplicas = new Map(
     topics.flatMap(({ name, partitions }) =>
       partitions.map(({ partition, replicas }): [string, readonly number[]] => [
-        `${name}-${partition}`,
+        partitionKey(name, partition),
         replicas,
       ]),
     ),
   );
   for (const { topic, partition, replicas } of planned) {
-    const key = `${topic}-${partition}`;
+    const key = partitionKey(topic, partition);
     const from = moves.get(key)?.from ?? currentReplicas.get(key) ?? [];
     moves.set(key, { topic, partition, from, to: replicas.filter((id) => !from.includes(id)) });
   }

@@ -8,6 +8,7 @@
  * non-retriable error or an unknown topic also fails the next `poll`.
  */
 import { ErrorCode, invalidatesMetadata, isRetriable } from '../../base/errors.ts';
+import { partitionKey } from '../../base/partition-key.ts';
 import { ZERO_UUID } from '../../base/uuid.ts';
 import type { TimerHandle } from '../../io/clock.ts';
 import type { FetchResponse } from '../../protocol/messages/fetch.ts';
@@ -156,7 +157,7 @@ export class Consumer {
           chunk: null,
           nextOffset: -1,
         };
-        return [`${topic}-${partition}`, state];
+        return [partitionKey(topic, partition), state];
       }),
     );
     for (const { topic } of assignments) this.#staleTopics.add(topic);
@@ -169,12 +170,12 @@ export class Consumer {
    * returned record, because transaction markers and aborted records are skipped.
    */
   position(topic: string, partition: number): number {
-    return this.#partitions.get(`${topic}-${partition}`)?.position ?? -1;
+    return this.#partitions.get(partitionKey(topic, partition))?.position ?? -1;
   }
 
   /** Returns the high watermark from the latest fetch response, or -1 before the first response. */
   highWatermark(topic: string, partition: number): number {
-    return this.#partitions.get(`${topic}-${partition}`)?.highWatermark ?? -1;
+    return this.#partitions.get(partitionKey(topic, partition))?.highWatermark ?? -1;
   }
 
   /**
@@ -421,7 +422,7 @@ export class Consumer {
       // Newer versions identify the topic by ID only.
       const name = topic.topic === '' ? this.#cluster.metadata.topicName(topic.topicId) : topic.topic;
       for (const partition of topic.partitions) {
-        const state = this.#partitions.get(`${name}-${partition.partitionIndex}`);
+        const state = this.#partitions.get(partitionKey(name ?? '', partition.partitionIndex));
         if (state !== undefined && requested.has(state)) this.#onPartitionResponse(state, partition);
       }
     }
@@ -448,7 +449,7 @@ export class Consumer {
       bytes: response.records,
       fetchOffset: state.fetchOffset,
       aborted: this.#isolationLevel === IsolationLevel.READ_COMMITTED ? response.abortedTransactions : null,
-      partitionName: `${topic}-${partition}`,
+      partitionName: partitionKey(topic, partition),
       compute: this.#cluster.ports.compute,
     };
     decodeFetched(request, (result) => {
@@ -532,7 +533,7 @@ export class Consumer {
 
   /** Whether `state` still belongs to the current assignment. */
   #isAssigned(state: PartitionState): boolean {
-    return this.#partitions.get(`${state.topic}-${state.partition}`) === state;
+    return this.#partitions.get(partitionKey(state.topic, state.partition)) === state;
   }
 
   /** Schedules `#run` for the earliest deadline. */

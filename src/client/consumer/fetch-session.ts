@@ -11,6 +11,7 @@
  * closes the old session.
  */
 import { ErrorCode } from '../../base/errors.ts';
+import { partitionKey } from '../../base/partition-key.ts';
 import type { Uuid } from '../../base/uuid.ts';
 
 /** The fetch parameters of one partition. */
@@ -91,7 +92,7 @@ export class ClientFetchSession {
 }
 
 function keyOf({ topicId, topic, partition }: FetchTarget): string {
-  return `${topicId}/${topic}-${partition}`;
+  return `${topicId}/${partitionKey(topic, partition)}`;
 }
 
 function hasSameFetchParameters(a: FetchTarget, b: FetchTarget | undefined): boolean {

@@ -1,8 +1,9 @@
+import { partitionKeyOf } from '../../base/partition-key.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Admin } from '../admin/admin.ts';
 import { describeLogDirs, type LogDirDescription } from '../admin/cluster-description.ts';
 import { ClientError } from '../client-error.ts';
-import { partitionKey, type TopicPartition } from '../consumer-protocol.ts';
+import type { TopicPartition } from '../consumer-protocol.ts';
 import type { EligibleBroker } from './placement.ts';
 
 /** A broker that has just failed is still listed as live, and must not delay a reassignment for long. */
@@ -49,11 +50,11 @@ export class DiskUsage {
 
   /** Returns the size of the partition's largest replica. */
   sizeBytes(partition: TopicPartition): number {
-    return Math.max(0, ...(this.#sizes.get(partitionKey(partition))?.values() ?? []));
+    return Math.max(0, ...(this.#sizes.get(partitionKeyOf(partition))?.values() ?? []));
   }
 
   replicaBytes(partition: TopicPartition, broker: number): number {
-    return this.#sizes.get(partitionKey(partition))?.get(broker) ?? 0;
+    return this.#sizes.get(partitionKeyOf(partition))?.get(broker) ?? 0;
   }
 
   #add(broker: number, directories: readonly LogDirDescription[]): void {
@@ -62,7 +63,7 @@ export class DiskUsage {
     for (const { totalBytes, usableBytes, replicas } of directories) {
       if (usableBytes !== null) volumes.set(`${totalBytes}/${usableBytes}`, usableBytes);
       for (const replica of replicas.filter(({ isFuture }) => !isFuture)) {
-        const key = partitionKey(replica);
+        const key = partitionKeyOf(replica);
         this.topics.add(replica.topic);
         this.#sizes.set(
           key,

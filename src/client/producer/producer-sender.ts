@@ -5,6 +5,7 @@
  */
 import { assert } from '../../base/assert.ts';
 import { ErrorCode, errorName, invalidatesMetadata, isRetriable } from '../../base/errors.ts';
+import { partitionKey } from '../../base/partition-key.ts';
 import type { CompressionCodec } from '../../io/compute.ts';
 import type { ProduceResponse } from '../../protocol/messages/produce.ts';
 import { buildCompressedBatch } from '../../records/builder.ts';
@@ -256,7 +257,7 @@ export class ProducerSender {
         else this.#complete(entry, -1, -1);
         continue;
       }
-      const partitionResponse = partitionResponses.get(`${topic}-${partition}`);
+      const partitionResponse = partitionResponses.get(partitionKey(topic, partition));
       if (partitionResponse !== undefined) this.#onPartitionResponse(entry, partitionResponse);
       else
         this.#fail(
@@ -271,7 +272,7 @@ export class ProducerSender {
     for (const topic of response.responses) {
       const name = topic.name === '' ? this.#cluster.metadata.topicName(topic.topicId) : topic.name;
       for (const partition of topic.partitionResponses)
-        partitionResponses.set(`${name}-${partition.index}`, partition);
+        partitionResponses.set(partitionKey(name ?? '', partition.index), partition);
     }
     return partitionResponses;
   }

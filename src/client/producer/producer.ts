@@ -5,6 +5,7 @@
  */
 import { assert } from '../../base/assert.ts';
 import { ErrorCode, isRetriable } from '../../base/errors.ts';
+import { partitionKey } from '../../base/partition-key.ts';
 import type { TimerHandle } from '../../io/clock.ts';
 import type { CompressionCodec } from '../../io/compute.ts';
 import type { RecordInput } from '../../records/builder.ts';
@@ -346,7 +347,7 @@ export class Producer {
       this.#cluster.ports.clock.defer(() => this.#onRecordComplete(sizeBytes, done, error));
       return;
     }
-    const key = `${topic.name}-${partition}`;
+    const key = partitionKey(topic.name, partition);
     let queue = this.#queues.get(key);
     if (queue === undefined) {
       queue = new PartitionQueue(topic.name, partition, this.#limits);

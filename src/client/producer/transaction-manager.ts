@@ -18,6 +18,7 @@
  * epoch bump, which keeps delayed batches out of the next transaction.
  */
 import { ErrorCode } from '../../base/errors.ts';
+import { partitionKey } from '../../base/partition-key.ts';
 import { INIT_PRODUCER_ID, PRODUCE } from '../apis.ts';
 import { responseError, ClientError } from '../client-error.ts';
 import type { Cluster } from '../cluster.ts';
@@ -220,7 +221,7 @@ export class TransactionManager {
       this.#isPossiblyStarted = true;
       return true;
     }
-    const key = `${topic}-${partition}`;
+    const key = partitionKey(topic, partition);
     if (this.#partitions.has(key)) return true;
     this.#partitionsToAdd.set(key, { topic, partition });
     if (!this.#isAddingPartitions) {

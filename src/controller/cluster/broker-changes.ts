@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.ts';
+import { partitionKey } from '../../base/partition-key.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import type { BrokerRegistration } from '../../metadata/cluster/broker-registration.ts';
 import {
@@ -357,7 +358,7 @@ function leaderAndIsrUpdates(
 function distinct(partitions: readonly TopicIdPartition[]): TopicIdPartition[] {
   const seen = new Set<string>();
   return partitions.filter(({ topicId, partitionId }) => {
-    const key = `${topicId}:${partitionId}`;
+    const key = partitionKey(topicId, partitionId);
     return !seen.has(key) && seen.add(key);
   });
 }

@@ -1,4 +1,5 @@
 import { ErrorCode } from '../../base/errors.ts';
+import { partitionKey } from '../../base/partition-key.ts';
 import type { Steps } from '../../base/steps.ts';
 import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
 import type { MetadataRecord } from '../../metadata/metadata-record.ts';
@@ -68,7 +69,7 @@ class ElectionBatch {
   }
 
   elect(name: string, partitionId: number): ApiError {
-    const key = `${name}-${partitionId}`;
+    const key = partitionKey(name, partitionId);
     let outcome = this.#outcomes.get(key);
     if (outcome === undefined) {
       const topic = this.#context.state.image.topics.byName(name);

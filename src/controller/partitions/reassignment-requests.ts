@@ -1,4 +1,5 @@
 import { ErrorCode } from '../../base/errors.ts';
+import { partitionKey } from '../../base/partition-key.ts';
 import type { Steps } from '../../base/steps.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
@@ -41,7 +42,7 @@ export function* alterReassignments(
   for (const { name, partitions } of request.topics) {
     const partitionResponses: AlterResponse['responses'][number]['partitions'][number][] = [];
     for (const { partitionIndex, replicas } of partitions) {
-      const key = `${name}-${partitionIndex}`;
+      const key = partitionKey(name, partitionIndex);
       const outcome = seen.has(key)
         ? apiError(ErrorCode.INVALID_REQUEST, `Partition ${name}:${partitionIndex} is listed more than once.`)
         : alterReassignment(

@@ -1,3 +1,4 @@
+import { partitionKey } from '../../base/partition-key.ts';
 import type { CompressionCodec } from '../../io/compute.ts';
 import type { ProduceRules } from '../../records/validate.ts';
 import type { LogConfig } from '../log-config.ts';
@@ -15,7 +16,7 @@ const CODECS: Readonly<Record<LogConfig['compressionType'], CompressionCodec | n
 /** Derives the validation rules for produced batches from a topic's config. */
 export function produceRules(topic: string, partition: number, config: LogConfig): ProduceRules {
   return {
-    name: `${topic}-${partition}`,
+    name: partitionKey(topic, partition),
     maxMessageBytes: config.maxMessageBytes,
     maxDecompressedRecordBytes: config.maxDecompressedMessageBytes,
     segmentBytes: config.segmentBytes,

@@ -1,5 +1,6 @@
 /** DescribeShareGroupOffsets, versions 0–1 (KIP-932). Version 1 adds the lag (KIP-1226). */
 import { ErrorCode } from '../../../base/errors.ts';
+import { partitionKey } from '../../../base/partition-key.ts';
 import { StepRunner } from '../../../base/step-runner.ts';
 import type { Steps } from '../../../base/steps.ts';
 import { type Uuid, ZERO_UUID } from '../../../base/uuid.ts';
@@ -164,7 +165,7 @@ function* fill({ share }: ShareApiServices, pending: readonly PendingPartition[]
       partition: { partitionIndex: partition },
     },
   ] of pending.entries()) {
-    const name = `${topic}-${partition}`;
+    const name = partitionKey(topic, partition);
     if (hasLag(results[i] as StateResult))
       queries.set(name, { topic, partition, onResult: (offset) => highWatermarks.set(name, offset) });
   }
@@ -178,7 +179,7 @@ function* fill({ share }: ShareApiServices, pending: readonly PendingPartition[]
     partition.startOffset = startOffset;
     partition.leaderEpoch = leaderEpoch;
     const highWatermark = hasLag(result)
-      ? highWatermarks.get(`${topicName}-${partition.partitionIndex}`)
+      ? highWatermarks.get(partitionKey(topicName, partition.partitionIndex))
       : undefined;
     if (highWatermark !== undefined)
       partition.lag = Math.max(highWatermark - startOffset - deliveryCompleteCount, 0);

@@ -4,6 +4,7 @@
  * first (KIP-890). Version 6 identifies topics by id (KIP-1319).
  */
 import { ErrorCode } from '../../../base/errors.ts';
+import { partitionKey } from '../../../base/partition-key.ts';
 import { ZERO_UUID } from '../../../base/uuid.ts';
 import type { OffsetCommitResponseData } from '../../../coordinator/group/offsets/offset-commit.ts';
 import { appendErrorToResponseError } from '../../../coordinator/runtime/append-error.ts';
@@ -65,16 +66,17 @@ export function txnOffsetCommitApi(
       if (requestError !== ErrorCode.NONE) return respond(() => requestError);
       const partitionErrors = validatePartitions(services, context, topics);
       const partitionErrorFor: PartitionErrorLookup = (topic, partition) =>
-        partitionErrors.get(`${topic}-${partition}`) ?? ErrorCode.NONE;
+        partitionErrors.get(partitionKey(topic, partition)) ?? ErrorCode.NONE;
       const commit = toOffsetCommitRequest(request, partitionErrorFor);
       if (commit.topics.every(({ partitions }) => partitions.length === 0)) return respond(partitionErrorFor);
       const finish = (errorCode: ErrorCode, committed: OffsetCommitResponseData | null): void => {
         const codes = new Map(partitionErrors);
         for (const { name, partitions } of committed?.topics ?? [])
           for (const { partitionIndex, errorCode: code } of partitions)
-            codes.set(`${name}-${partitionIndex}`, code as ErrorCode);
+            codes.set(partitionKey(name ?? '', partitionIndex), code as ErrorCode);
         respond(
-          (topic, partition) => codes.get(`${topic}-${partition}`) ?? errorForVersion(errorCode, apiVersion),
+          (topic, partition) =>
+            codes.get(partitionKey(topic, partition)) ?? errorForVersion(errorCode, apiVersion),
         );
       };
       return verify({ services, groups, verification }, context, request, (errorCode) => {
@@ -182,7 +184,10 @@ function validatePartitions(
       topicError = ErrorCode.TOPIC_AUTHORIZATION_FAILED;
     for (const { partitionIndex } of partitions)
       if (topicError !== null || !metadataCache.hasPartition(name, partitionIndex))
-        partitionErrors.set(`${name}-${partitionIndex}`, topicError ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+        partitionErrors.set(
+          partitionKey(name, partitionIndex),
+          topicError ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+        );
   }
   return partitionErrors;
 }

@@ -1,4 +1,5 @@
 import { ErrorCode } from '../../../base/errors.ts';
+import { partitionKey } from '../../../base/partition-key.ts';
 import type { FetchRequest } from '../../../protocol/messages/fetch.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
 import type { FollowerPosition } from '../../../replication/fetched-records.ts';
@@ -216,5 +217,5 @@ function isSamePosition(a: FollowerPosition, b: FollowerPosition): boolean {
 }
 
 function keyOf({ topicId, partition }: Follower): string {
-  return `${topicId}:${partition}`;
+  return partitionKey(topicId, partition);
 }

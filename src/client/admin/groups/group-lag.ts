@@ -1,5 +1,6 @@
 /** Computes a group's lag from its members, its offsets and the log end offsets. */
-import { compareTopicPartitions, partitionKey, type TopicPartition } from '../../consumer-protocol.ts';
+import { partitionKey, partitionKeyOf } from '../../../base/partition-key.ts';
+import { compareTopicPartitions, type TopicPartition } from '../../consumer-protocol.ts';
 import type { GroupAdmin } from '../group-admin.ts';
 import type { GroupDescription, MemberDescription } from '../group-description.ts';
 
@@ -37,7 +38,7 @@ export function fetchStoredOffsets(
 /** Returns the partitions that have a stored offset or are assigned to a member, sorted. */
 export function consumedPartitions({ group, stored }: GroupProgress): TopicPartition[] {
   const all = [...stored, ...group.members.flatMap(({ assignment }) => assignment)];
-  const distinct = new Map(all.map((entry) => [partitionKey(entry), entry]));
+  const distinct = new Map(all.map((entry) => [partitionKeyOf(entry), entry]));
   return [...distinct.values()]
     .map(({ topic, partition }) => ({ topic, partition }))
     .sort(compareTopicPartitions);
@@ -54,12 +55,12 @@ export function partitionLags(
   startOffsets: ReadonlyMap<string, number>,
 ): PartitionLag[] {
   const isShare = progress.group.type === 'share';
-  const stored = new Map(progress.stored.map((entry) => [partitionKey(entry), entry]));
+  const stored = new Map(progress.stored.map((entry) => [partitionKeyOf(entry), entry]));
   const owners = new Map<string, MemberDescription>();
   for (const member of isShare ? [] : progress.group.members)
-    for (const partition of member.assignment) owners.set(partitionKey(partition), member);
+    for (const partition of member.assignment) owners.set(partitionKeyOf(partition), member);
   return consumedPartitions(progress).map(({ topic, partition }) => {
-    const key = partitionKey({ topic, partition });
+    const key = partitionKey(topic, partition);
     const committedOffset = stored.get(key)?.offset ?? null;
     const logEndOffset = endOffsets.get(key) ?? null;
     const distance =

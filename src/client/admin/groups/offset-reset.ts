@@ -1,8 +1,9 @@
 /** Plans the reset of a group's offsets. */
 import { BrokerError } from '../../../base/broker-error.ts';
 import { ErrorCode } from '../../../base/errors.ts';
+import { partitionKey, partitionKeyOf } from '../../../base/partition-key.ts';
 import { ClientError } from '../../client-error.ts';
-import { partitionKey, type TopicPartition } from '../../consumer-protocol.ts';
+import type { TopicPartition } from '../../consumer-protocol.ts';
 import { OffsetSpec } from '../../list-offsets.ts';
 import type { Admin } from '../admin.ts';
 import type { GroupAdmin } from '../group-admin.ts';
@@ -47,9 +48,9 @@ export async function planOffsetReset(
   const earliest = await fetchOffsets(OffsetSpec.EARLIEST);
   const latest = await fetchOffsets(OffsetSpec.LATEST);
   const byTime = target.kind === 'time' ? await fetchOffsets(target.timeMs) : [];
-  const currentOffsets = new Map(stored.map((entry) => [partitionKey(entry), entry.offset]));
+  const currentOffsets = new Map(stored.map((entry) => [partitionKeyOf(entry), entry.offset]));
   return partitions.map(({ topic, partition }, i) => {
-    const key = partitionKey({ topic, partition });
+    const key = partitionKey(topic, partition);
     const known = {
       current: currentOffsets.get(key) ?? null,
       startOffset: earliest[i] ?? 0,

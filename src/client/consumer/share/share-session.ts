@@ -10,6 +10,7 @@
  * Acknowledgements are never retried: the broker may have applied them, or released the records.
  */
 import { ErrorCode } from '../../../base/errors.ts';
+import { partitionKey } from '../../../base/partition-key.ts';
 import type { Uuid } from '../../../base/uuid.ts';
 import type { ShareFetchResponse } from '../../../protocol/messages/share-fetch.ts';
 import type { RecordView } from '../../../records/reader.ts';
@@ -174,7 +175,7 @@ export class ShareSession {
 
   async #decode(source: SharePartition, fetched: FetchedPartition): Promise<ShareRecord[] | ClientError> {
     const { errorCode, errorMessage, records: bytes, acquiredRecords } = fetched;
-    const partitionName = `${source.topic}-${source.partition}`;
+    const partitionName = partitionKey(source.topic, source.partition);
     if (errorCode !== ErrorCode.NONE)
       return responseError(`fetch from ${partitionName}`, errorCode, errorMessage);
     if (acquiredRecords.length === 0) return [];
@@ -278,7 +279,7 @@ interface TopicEntry<P> {
 }
 
 function keyOf({ topicId, partition }: Omit<SharePartition, 'topic'>): string {
-  return `${topicId}-${partition}`;
+  return partitionKey(topicId, partition);
 }
 
 function byPartition<P extends { readonly partitionIndex: number }>(

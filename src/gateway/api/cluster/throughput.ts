@@ -3,6 +3,7 @@
  * Kafka cluster. Samples are taken only on request: a console that is not open causes no load.
  */
 import { ErrorCode } from '../../../base/errors.ts';
+import { partitionKey } from '../../../base/partition-key.ts';
 import { describeLogDirs } from '../../../client/admin/cluster-description.ts';
 import { LIST_OFFSETS } from '../../../client/apis.ts';
 import { ClientError } from '../../../client/client-error.ts';
@@ -75,7 +76,7 @@ export class ThroughputSampler {
         isInternal
           ? []
           : partitions.map(({ partition, leader }) => ({
-              key: `${topicId} ${topic}:${partition}`,
+              key: `${topicId} ${partitionKey(topic, partition)}`,
               topic,
               partition,
               leader,
@@ -132,7 +133,7 @@ export class ThroughputSampler {
       this.#offsets(leader, added, previous?.wallMs ?? 0),
     ]);
     return partitions.flatMap(({ key, topic, partition }) => {
-      const name = `${topic}:${partition}`;
+      const name = partitionKey(topic, partition);
       const [startOffset, endOffset, recentOffset] = [
         starts.get(name),
         ends.get(name),
@@ -174,7 +175,7 @@ export class ThroughputSampler {
     for (const topic of response instanceof ClientError ? [] : response.topics)
       for (const { partitionIndex, errorCode, offset } of topic.partitions)
         if (errorCode === ErrorCode.NONE && offset >= 0)
-          offsets.set(`${topic.name}:${partitionIndex}`, offset);
+          offsets.set(partitionKey(topic.name, partitionIndex), offset);
     return offsets;
   }
 
@@ -185,7 +186,7 @@ export class ThroughputSampler {
     return new Map(
       replicas
         .filter(({ isFuture }) => !isFuture)
-        .map(({ topic, partition, sizeBytes }) => [`${topic}:${partition}`, sizeBytes]),
+        .map(({ topic, partition, sizeBytes }) => [partitionKey(topic, partition), sizeBytes]),
     );
   }
 }

@@ -1,5 +1,6 @@
 /** Previews, commits and deletes a group's offsets. */
 import { BrokerError } from '../../../base/broker-error.ts';
+import { partitionKey } from '../../../base/partition-key.ts';
 import { fetchStoredOffsets } from '../../../client/admin/groups/group-lag.ts';
 import {
   checkGroupInactive,
@@ -8,11 +9,7 @@ import {
 } from '../../../client/admin/groups/offset-reset.ts';
 import type { OffsetResult } from '../../../client/admin/offset-results.ts';
 import { ErrorCode } from '../../../base/errors.ts';
-import {
-  compareTopicPartitions,
-  partitionKey,
-  type TopicPartition,
-} from '../../../client/consumer-protocol.ts';
+import { compareTopicPartitions, type TopicPartition } from '../../../client/consumer-protocol.ts';
 import type { Caller } from '../../auth/caller.ts';
 import { ApiError, kafkaError } from '../../http/api-error.ts';
 import {
@@ -121,7 +118,7 @@ async function resolve(
       if (requireLeader && offline.has(partition))
         throw kafkaError(
           ErrorCode.LEADER_NOT_AVAILABLE,
-          `Partition ${partitionKey({ topic, partition })} is offline; select only the other partitions`,
+          `Partition ${partitionKey(topic, partition)} is offline; select only the other partitions`,
         );
       resolved.push({ topic, partition });
     }

@@ -1,5 +1,6 @@
 /** Describes groups and their lag. An unavailable broker makes the result partial instead of failing it. */
 import { ErrorCode } from '../../../base/errors.ts';
+import { partitionKey } from '../../../base/partition-key.ts';
 import type { BestEffortAdmin } from '../../../client/admin/best-effort-admin.ts';
 import { GroupAdmin } from '../../../client/admin/group-admin.ts';
 import type { GroupDescription, MemberDescription } from '../../../client/admin/group-description.ts';
@@ -15,11 +16,7 @@ import {
   type SurveyedGroup,
   surveyGroups,
 } from '../../../client/admin/groups/group-survey.ts';
-import {
-  compareTopicPartitions,
-  partitionKey,
-  type TopicPartition,
-} from '../../../client/consumer-protocol.ts';
+import { compareTopicPartitions, type TopicPartition } from '../../../client/consumer-protocol.ts';
 import { OffsetSpec } from '../../../client/list-offsets.ts';
 import type { MetadataResponse } from '../../../protocol/messages/metadata.ts';
 import { type Caller, CLUSTER_TIMEOUT_MS } from '../../auth/caller.ts';
@@ -140,7 +137,7 @@ export async function describeGroup(
       topic,
       partition,
       committedOffset: toInt64(committedOffset),
-      startOffset: toInt64(starts.offsets.get(partitionKey({ topic, partition }))),
+      startOffset: toInt64(starts.offsets.get(partitionKey(topic, partition))),
       endOffset: toInt64(logEndOffset),
       lag: lag === null ? null : String(Math.max(0, lag)),
       memberId: member?.memberId ?? null,

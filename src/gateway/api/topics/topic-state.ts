@@ -1,5 +1,6 @@
 /** Describes topics. The number of requests depends on the number of brokers, not of topics. */
 import { ErrorCode } from '../../../base/errors.ts';
+import { partitionKey, partitionKeyOf } from '../../../base/partition-key.ts';
 import type {
   BestEffortAdmin,
   PartitionMetadata,
@@ -12,7 +13,6 @@ import {
 } from '../../../client/admin/reassignments.ts';
 import { defineCall } from '../../../client/apis.ts';
 import { ClientError, responseError } from '../../../client/client-error.ts';
-import { partitionKey } from '../../../client/consumer-protocol.ts';
 import { OffsetSpec } from '../../../client/list-offsets.ts';
 import {
   DescribeLogDirsRequest,
@@ -55,7 +55,7 @@ export async function describeTopic(admin: BestEffortAdmin, name: string): Promi
     admin.listOffsets(metadata, all, OffsetSpec.LATEST),
   ]);
   const partitions = describePartitions(topic, state).map((entry) => {
-    const key = partitionKey({ topic: name, partition: entry.partition });
+    const key = partitionKeyOf({ topic: name, partition: entry.partition });
     return {
       ...entry,
       startOffset: toInt64(starts.offsets.get(key)),
@@ -121,7 +121,8 @@ async function fetchReplicaState(
   else if (response.errorCode !== ErrorCode.NONE)
     state.failures.push(responseError('list partition reassignments', response.errorCode));
   else
-    for (const entry of toOngoingReassignments(response)) state.reassignments.set(partitionKey(entry), entry);
+    for (const entry of toOngoingReassignments(response))
+      state.reassignments.set(partitionKeyOf(entry), entry);
   return state;
 }
 
@@ -138,7 +139,7 @@ function addSizes(
   for (const { name: topic, partitions } of response.results.flatMap(({ topics }) => topics)) {
     for (const { partitionIndex: partition, partitionSize, isFutureKey } of partitions) {
       if (isFutureKey) continue;
-      const key = partitionKey({ topic, partition });
+      const key = partitionKey(topic, partition);
       sizes.set(key, (sizes.get(key) ?? new Map<number, number>()).set(broker, partitionSize));
     }
   }
@@ -146,7 +147,7 @@ function addSizes(
 
 function describePartitions({ name, partitions }: TopicMetadata, state: ReplicaState): PartitionState[] {
   return partitions.map((partition) => {
-    const key = partitionKey({ topic: name ?? '', partition: partition.partitionIndex });
+    const key = partitionKeyOf({ topic: name ?? '', partition: partition.partitionIndex });
     return describePartition(partition, state.sizes.get(key), state.reassignments.get(key));
   });
 }

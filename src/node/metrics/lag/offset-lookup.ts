@@ -168,7 +168,7 @@ export class OffsetLookup {
   }
 
   #deliver(queries: readonly OffsetQuery[], response: ListOffsetsResponse): void {
-    const byPartition = new Map(queries.map((query) => [`${query.topic}-${query.partition}`, query]));
+    const byPartition = new Map(queries.map((query) => [partitionKey(query.topic, query.partition), query]));
     for (const { name, partitions } of response.topics) {
       for (const { partitionIndex, errorCode, offset, timestamp } of partitions) {
         if (errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED)
@@ -181,7 +181,7 @@ export class OffsetLookup {
           );
         if (errorCode !== ErrorCode.NONE) continue;
         const found = offset < 0 ? null : { offset, timestampMs: Number(timestamp) };
-        byPartition.get(`${name}-${partitionIndex}`)?.onResult(found);
+        byPartition.get(partitionKey(name, partitionIndex))?.onResult(found);
       }
     }
   }

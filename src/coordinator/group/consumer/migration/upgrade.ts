@@ -1,4 +1,5 @@
 import { ErrorCode } from '../../../../base/errors.ts';
+import { partitionKey } from '../../../../base/partition-key.ts';
 import type { ClassicGroup } from '../../classic/classic-group.ts';
 import { type ClassicMember, NO_ASSIGNMENT } from '../../classic/classic-member.ts';
 import { joinErrorResponse } from '../../classic/classic-rebalance.ts';
@@ -77,7 +78,7 @@ function convertMembers(state: GroupState, classic: ClassicGroup): ConsumerMembe
       return upgradeRejection(classic.groupId, 'the embedded consumer protocol is malformed');
     for (const [topicId, partitionIds] of converted.assigned) {
       for (const partition of partitionIds) {
-        const key = `${topicId}-${partition}`;
+        const key = partitionKey(topicId, partition);
         if (owned.has(key)) return upgradeRejection(classic.groupId, 'a partition has two owners');
         owned.add(key);
       }
