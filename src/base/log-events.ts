@@ -213,6 +213,7 @@ export type LogEvent =
   | 'sasl.authentication_failed'
   | 'sasl.identity_provider_failed'
   | 'share.dead_letter_failed'
+  | 'share.dead_letter_incomplete'
   | 'share.state_request_failed'
   | 'streams.internal_topic_creation_failed'
   | 'telemetry.push_rejected'

@@ -71,6 +71,29 @@ test('batches fit the dead-letter topic, and a record that cannot fit loses only
     (await deadLetters('small')).map(([value]) => value?.length),
     [400, undefined, 400, 400],
   );
+  assert.match(
+    brokers.lines.filter(isEvent('share.dead_letter_incomplete')).join(),
+    /"offset":1,.*max\.message\.bytes/,
+  );
+});
+
+test('a compacted dead-letter topic loses only the records that have no key', async () => {
+  await brokers.createTopic('dlq.keyed', [[2]], { ...ENABLED, 'cleanup.policy': 'compact' });
+  await cluster.createQueue('keyed', { group: deadLetterConfig('keyed') });
+  const records = Array.from({ length: 100 }, (_, i) => ({
+    value: `v${i}`,
+    ...(i % 33 > 0 && { key: `k${i}` }),
+  }));
+  await cluster.produceBatch('keyed', records);
+  const a = await cluster.member('keyed');
+  await a.fetch();
+  await a.acknowledge('reject 0-99');
+  assert.deepEqual(
+    (await deadLetters('keyed')).map(([value]) => value),
+    records.filter((record) => 'key' in record).map(({ value }) => value),
+  );
+  assert.deepEqual(await cluster.offsets('keyed'), [[100, 0]]);
+  assert.match(await brokers.metrics(1), /dead_letter.*dropped.* 4$/m);
 });
 
 test('a dead letter waits for its topic, also across a leader change', async () => {

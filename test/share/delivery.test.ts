@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BatchView } from '../../src/records/batch.ts';
+import { buildBatch } from '../../src/records/builder.ts';
+import { Produce } from '../broker/helpers/apis.ts';
 import { ShareCluster } from './share-cluster.ts';
 
 const cluster = await ShareCluster.start({ 'group.share.max.share.sessions': '100' });
@@ -256,4 +258,24 @@ test('a full session cache rejects new sessions after the wait time, and evicts 
   a.session.client.close();
   await brokers.runFor(100);
   assert.equal(await b.fetch(), '');
+});
+
+test('alternating acknowledgements of a 70,000-record batch can be stored', async () => {
+  await cluster.createQueue('huge');
+  const inputs = Array.from({ length: 70_000 }, () => ({
+    key: null,
+    value: null,
+    timestampMs: brokers.clock.wallMs(),
+  }));
+  const records = buildBatch({ records: inputs }, brokers.clientPorts.compute);
+  const topicData = [{ name: 'huge', partitionData: [{ index: 0, records }] }];
+  await cluster.call(1, Produce, 12, { acks: -1, timeoutMs: 30_000, topicData });
+  const a = await cluster.member('huge');
+  const length = Number((await a.fetch()).split('-')[1]) + 1;
+  const acknowledgements = Array.from({ length }, (_, i) => `${i % 2 === 0 ? 'release' : 'accept'} ${i}`);
+  assert.equal(await a.acknowledge(acknowledgements.join()), 'NONE');
+  assert.deepEqual(await cluster.offsets('huge'), [[0, 64_000]]);
+  const redelivered = (await a.fetch()).split(' ').map((range) => `accept ${range}`);
+  assert.equal(await a.acknowledge(redelivered.join()), 'NONE');
+  assert.equal(await a.fetch(), '12000-23999');
 });

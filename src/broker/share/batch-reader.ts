@@ -84,7 +84,11 @@ function classify(
     const isAborted = byProducer
       .get(transactionalProducerId)
       ?.some(({ firstOffset, lastOffset }) => firstOffset <= baseOffset && baseOffset <= lastOffset);
-    return { ...header, isDeliverable: hasData && isAborted !== true };
+    return {
+      ...header,
+      isDeliverable: hasData && isAborted !== true,
+      isAborted: hasData && isAborted === true,
+    };
   });
 }
 

@@ -1,19 +1,27 @@
-import { ErrorCode } from '../../base/errors.ts';
 import type { Steps } from '../../base/steps.ts';
 import type { DeadLetters } from '../../coordinator/share/share-partition.ts';
 import type { Compute } from '../../io/compute.ts';
-import { ColdRead, DiskError } from '../../io/disk.ts';
-import { BATCH_HEADER_BYTES, BatchView, CURRENT_MAGIC, isCrcValid } from '../../records/batch.ts';
+import { BATCH_HEADER_BYTES } from '../../records/batch.ts';
 import type { RecordInput } from '../../records/builder.ts';
 import { openRecords, type RecordView } from '../../records/reader.ts';
 import type { Partition } from '../../replication/partition.ts';
-import { type Batch, readBatches } from './batch-reader.ts';
+import { readVerifiedBatch } from './verified-batches.ts';
 
 export interface DeadLetterSource {
   readonly groupId: string;
   readonly replica: Partition;
   /** False once the share partition has been closed. Its next leader repeats the work. */
   readonly isCurrent: () => boolean;
+  /** Whether another replica may have an intact copy of a corrupt batch. */
+  readonly isReplicated: () => boolean;
+}
+
+export interface DeadLetter {
+  /** In the source partition. */
+  readonly offset: number;
+  readonly record: RecordInput;
+  /** Why the record lacks the value that it should have copied. */
+  readonly omission: string | null;
 }
 
 export interface DeadLetterOptions {
@@ -32,36 +40,47 @@ const HEADER_OVERHEAD_BYTES = 6;
 /** The original records of one batch in the log, by offset. */
 interface Originals {
   readonly endOffset: number;
+  readonly isCorrupt: boolean;
   readonly records: ReadonlyMap<number, RecordView>;
 }
 
 /**
- * Builds the records of one batch for the dead-letter topic (KIP-1191), and returns them with the source
- * offset up to which they cover `letters`. A record whose original is gone, corrupt or too large has only
- * headers.
+ * Builds one batch for the dead-letter topic (KIP-1191) from a prefix of `letters`. It ends before a corrupt
+ * original that another replica may have, so it can be empty.
  */
 export function* buildDeadLetters(
   source: DeadLetterSource,
   letters: readonly DeadLetters[],
   options: DeadLetterOptions,
-): Steps<{ readonly records: RecordInput[]; readonly endOffset: number }> {
+): Steps<DeadLetter[]> {
   const { maxBytes, copiesRecords, timestampMs, compute } = options;
-  const records: RecordInput[] = [];
+  const batch: DeadLetter[] = [];
   let sizeBytes = BATCH_HEADER_BYTES;
-  let originals: Originals = { endOffset: copiesRecords ? -1 : Infinity, records: new Map() };
+  let originals: Originals = {
+    endOffset: copiesRecords ? -1 : Infinity,
+    isCorrupt: false,
+    records: new Map(),
+  };
   for (const letter of letters) {
     for (let offset = letter.first; offset < letter.end; offset++) {
       if (offset >= originals.endOffset) originals = yield* readOriginals(source.replica, offset, compute);
+      if (originals.isCorrupt && source.isReplicated()) return batch;
       const { key = null, value = null } = originals.records.get(offset) ?? {};
       let record: RecordInput = { key, value, timestampMs, headers: headersFor(source, letter, offset) };
-      if (BATCH_HEADER_BYTES + sizeOf(record) > maxBytes) record = { ...record, key: null, value: null };
+      let omission: string | null = null;
+      if (copiesRecords && !originals.records.has(offset))
+        omission = `the original ${originals.isCorrupt ? 'is corrupt' : 'was deleted or cannot be decoded'}`;
+      else if (copiesRecords && BATCH_HEADER_BYTES + sizeOf(record) > maxBytes) {
+        omission = 'the copy exceeds max.message.bytes';
+        // With its key, the record would be a tombstone for earlier dead letters in a compacted topic.
+        record = { ...record, key: null, value: null };
+      }
       sizeBytes += sizeOf(record);
-      if (records.length === MAX_RECORDS_PER_BATCH || (sizeBytes > maxBytes && records.length > 0))
-        return { records, endOffset: offset };
-      records.push(record);
+      if (batch.length === MAX_RECORDS_PER_BATCH || (sizeBytes > maxBytes && batch.length > 0)) return batch;
+      batch.push({ offset, record, omission });
     }
   }
-  return { records, endOffset: Infinity };
+  return batch;
 }
 
 function headersFor(
@@ -91,52 +110,15 @@ function sizeOf({ key, value, headers = [] }: RecordInput): number {
   return sizeBytes;
 }
 
-function* readOriginals(replica: Partition, fetchOffset: number, compute: Compute): Steps<Originals> {
-  yield;
-  let read = readBatch(replica, fetchOffset, true);
-  if (read instanceof ColdRead) {
-    const cold = read;
-    yield (resume) => cold.warm(resume);
-    read = readBatch(replica, fetchOffset, false);
-  }
+function* readOriginals(replica: Partition, offset: number, compute: Compute): Steps<Originals> {
+  const { buffer, endOffset, isCorrupt } = yield* readVerifiedBatch(replica, offset, compute);
   const records = new Map<number, RecordView>();
-  if (!Buffer.isBuffer(read)) return { endOffset: fetchOffset + 1, records };
-  const buffer = read;
-  const view = new BatchView().moveTo(buffer, 0);
-  if (view.magic !== CURRENT_MAGIC || !isCrcValid(compute, buffer, 0, buffer.length))
-    return { endOffset: fetchOffset + 1, records };
-  yield (resume) =>
-    openRecords(buffer, 0, compute, (_error, opened) => {
-      for (const record of opened ?? []) records.set(record.offset, record);
-      resume();
-    });
-  return { endOffset: view.endOffset, records };
-}
-
-function readBatch(
-  replica: Partition,
-  fetchOffset: number,
-  nonBlocking: boolean,
-): Buffer | ColdRead | ErrorCode {
-  const read = readBatches(
-    replica,
-    { fetchOffset, maxBytes: 1, minOneBatch: true, isReadCommitted: false, nonBlocking },
-    fetchOffset + 1,
-  );
-  if (typeof read === 'number' || read instanceof ColdRead) return read;
-  const { range, batches } = read;
-  try {
-    const buffer = Buffer.allocUnsafe((batches[0] as Batch).sizeBytes);
-    if (nonBlocking && range.readNonBlocking !== undefined)
-      range.readNonBlocking(buffer, 0, 0, buffer.length);
-    else range.read(buffer, 0, 0, buffer.length);
-    return buffer;
-  } catch (error) {
-    if (error instanceof ColdRead) return error;
-    if (!(error instanceof DiskError)) throw error;
-    replica.log?.corruption.onReadFailed(fetchOffset, error);
-    return ErrorCode.KAFKA_STORAGE_ERROR;
-  } finally {
-    range.release();
-  }
+  if (buffer !== null)
+    yield (resume) =>
+      openRecords(buffer, 0, compute, (_error, opened) => {
+        for (const record of opened ?? []) records.set(record.offset, record);
+        resume();
+      });
+  // The batches after an unreadable one may be intact.
+  return { endOffset: endOffset === Infinity ? offset + 1 : endOffset, isCorrupt, records };
 }

@@ -14,7 +14,7 @@ import type { TopicImage } from '../../metadata/topics/topics-image.ts';
 import { buildBatch } from '../../records/builder.ts';
 import type { MetadataCache } from '../cluster/metadata-cache.ts';
 import { defaultTopic, type NewTopicSettings } from '../cluster/topic-creation.ts';
-import { buildDeadLetters, type DeadLetterSource } from './dead-letter-batch.ts';
+import { buildDeadLetters, type DeadLetter, type DeadLetterSource } from './dead-letter-batch.ts';
 import type { ShareCounters } from './share-counters.ts';
 import type { ShareSettingsCache } from './share-settings.ts';
 
@@ -37,12 +37,19 @@ interface Failure {
   readonly isRetriable: boolean;
 }
 
+const LEADER_CHANGED: Failure = { why: 'the leader has changed', isRetriable: true };
 const ENABLE_CONFIG = 'errors.deadletterqueue.group.enable';
 const PRODUCE_TIMEOUT_MS = 5000;
 const MIN_BACKOFF_MS = 100;
 const MAX_BACKOFF_MS = 2000;
 /** Attempts that may fail without a warning, as they do when the topic is created or its leader changes. */
 const QUIET_ATTEMPTS = 8;
+/** Errors that a single record can cause for its whole batch. */
+const RECORD_ERRORS: ReadonlySet<ErrorCode> = new Set([
+  ErrorCode.INVALID_RECORD,
+  ErrorCode.MESSAGE_TOO_LARGE,
+  ErrorCode.RECORD_LIST_TOO_LARGE,
+]);
 const WARNING_LIMIT = { maxPerInterval: 1, intervalMs: 60_000 };
 
 /**
@@ -80,21 +87,11 @@ export class DeadLetterWriter {
   }
 
   *#writeWithRetries(source: DeadLetterSource, letters: readonly DeadLetters[]): Steps<number> {
-    const { clock, counters, settings } = this.#options;
-    const { groupId } = source;
+    const { clock, counters } = this.#options;
     for (let attempt = 0; source.isCurrent(); attempt++) {
       const result = yield* this.#attempt(source, letters);
       if (typeof result === 'number') return result;
-      if (!result.isRetriable || attempt >= QUIET_ATTEMPTS) {
-        const topic = settings.of(groupId).deadLetterTopic;
-        this.#logger.warn('Failed to write to the dead-letter topic', {
-          event: 'share.dead_letter_failed',
-          groupId,
-          topic,
-          why: result.why,
-          retrying: result.isRetriable,
-        });
-      }
+      if (!result.isRetriable || attempt >= QUIET_ATTEMPTS) this.#warn(source, result);
       if (!result.isRetriable) {
         for (const { first, end } of letters) counters.deadLettersDropped += end - first;
         break;
@@ -106,7 +103,7 @@ export class DeadLetterWriter {
   }
 
   *#attempt(source: DeadLetterSource, letters: readonly DeadLetters[]): Steps<number | Failure> {
-    const { settings, metadataCache, compute, clock, counters } = this.#options;
+    const { settings, metadataCache, compute, clock } = this.#options;
     const { deadLetterTopic: name, copiesDeadLetters: copiesRecords } = settings.of(source.groupId);
     const topic = yield* this.#findTopic(name);
     if ('why' in topic) return topic;
@@ -114,24 +111,73 @@ export class DeadLetterWriter {
       .of(ConfigResourceType.TOPIC, name)
       .get('max.message.bytes');
     const maxBytes = Number(configured ?? settings.broker.get('message.max.bytes'));
-    const { records, endOffset } = yield* buildDeadLetters(source, letters, {
+    const batch = yield* buildDeadLetters(source, letters, {
       maxBytes,
       copiesRecords,
       compute,
       timestampMs: clock.wallMs(),
     });
     // A former leader cannot read the originals.
-    if (!source.isCurrent() || !source.replica.isLeader)
-      return { why: 'the leader has changed', isRetriable: true };
-    const errorCode = yield* this.#produce(
-      topic,
-      source.replica.partition % topic.partitionCount,
-      buildBatch({ records }, compute),
-    );
-    if (errorCode !== ErrorCode.NONE)
-      return { why: errorName(errorCode), isRetriable: isRetriable(errorCode) };
-    counters.deadLettersWritten += records.length;
-    return endOffset;
+    if (source.replica.checkLeader(-1) !== ErrorCode.NONE) return LEADER_CHANGED;
+    if (batch.length === 0) return { why: 'the original record is corrupt or unreadable', isRetriable: true };
+    return yield* this.#produceInParts(source, topic, batch);
+  }
+
+  /**
+   * Splits a rejected batch until only the invalid records are dropped. Returns the source offset up to which
+   * the batch has been handled, or a failure if none of it has.
+   */
+  *#produceInParts(
+    source: DeadLetterSource,
+    topic: TopicImage,
+    batch: readonly DeadLetter[],
+  ): Steps<number | Failure> {
+    if (!source.isCurrent()) return LEADER_CHANGED;
+    const { compute, counters } = this.#options;
+    const records = buildBatch({ records: batch.map(({ record }) => record) }, compute);
+    const errorCode = yield* this.#produce(topic, source.replica.partition % topic.partitionCount, records);
+    const failure = { why: errorName(errorCode), isRetriable: isRetriable(errorCode) };
+    if (errorCode === ErrorCode.NONE) this.#onWritten(source, batch);
+    else if (!RECORD_ERRORS.has(errorCode)) return failure;
+    else if (batch.length === 1) {
+      counters.deadLettersDropped++;
+      this.#warn(source, failure);
+    } else {
+      const head = batch.slice(0, batch.length >> 1);
+      const headResult = yield* this.#produceInParts(source, topic, head);
+      if (headResult !== endOffsetOf(head)) return headResult;
+      const tailResult = yield* this.#produceInParts(source, topic, batch.slice(head.length));
+      return typeof tailResult === 'number' ? tailResult : headResult;
+    }
+    return endOffsetOf(batch);
+  }
+
+  #onWritten(
+    { groupId, replica: { topic, partition } }: DeadLetterSource,
+    batch: readonly DeadLetter[],
+  ): void {
+    this.#options.counters.deadLettersWritten += batch.length;
+    for (const { offset, omission } of batch) {
+      if (omission === null) continue;
+      this.#logger.warn('Wrote a dead letter without the original key and value', {
+        event: 'share.dead_letter_incomplete',
+        groupId,
+        topic,
+        partition,
+        offset,
+        why: omission,
+      });
+    }
+  }
+
+  #warn({ groupId }: DeadLetterSource, failure: Failure): void {
+    this.#logger.warn('Failed to write to the dead-letter topic', {
+      event: 'share.dead_letter_failed',
+      groupId,
+      topic: this.#options.settings.of(groupId).deadLetterTopic,
+      why: failure.why,
+      retrying: failure.isRetriable,
+    });
   }
 
   *#findTopic(name: string): Steps<TopicImage | Failure> {
@@ -181,6 +227,10 @@ export class DeadLetterWriter {
       });
     return errorCode;
   }
+}
+
+function endOffsetOf(batch: readonly DeadLetter[]): number {
+  return (batch.at(-1) as DeadLetter).offset + 1;
 }
 
 /** Brokers that are being restarted do not count toward the replication factor. */

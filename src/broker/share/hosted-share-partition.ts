@@ -1,4 +1,5 @@
 import { ErrorCode } from '../../base/errors.ts';
+import { runSteps } from '../../base/steps.ts';
 import { CallbackTimer, type TimerWheel } from '../../base/timer-wheel.ts';
 import {
   AcknowledgeType,
@@ -8,13 +9,15 @@ import {
 import type { AcquiredRange, AcquireRequest } from '../../coordinator/share/acquisition.ts';
 import type { Lock } from '../../coordinator/share/in-flight-records.ts';
 import { SharePartition } from '../../coordinator/share/share-partition.ts';
-import type { SharePartitionKey, StateResult } from '../../coordinator/share/share-state.ts';
+import type { DeliveryState, SharePartitionKey, StateResult } from '../../coordinator/share/share-state.ts';
 import type { StateBatch } from '../../coordinator/share/state-batches.ts';
 import type { Clock } from '../../io/clock.ts';
+import type { Compute } from '../../io/compute.ts';
 import { ColdRead, type FileRange } from '../../io/disk.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { ProgressLink, type ProgressWatcher } from '../../replication/progress-watcher.ts';
+import type { MetadataCache } from '../cluster/metadata-cache.ts';
 import type { ShareStateClient } from '../coordinators/share-state-client.ts';
 import type { DelayedOperation, WakeQueue } from '../replicas/wake-queue.ts';
 import { type BatchQuery, readBatches } from './batch-reader.ts';
@@ -23,9 +26,12 @@ import type { DeadLetterWriter } from './dead-letter-writer.ts';
 import { findStartOffset } from './offset-reset.ts';
 import type { ShareCounters } from './share-counters.ts';
 import type { ShareSettings, ShareSettingsCache } from './share-settings.ts';
+import { findCorruptRanges } from './verified-batches.ts';
 
 export interface SharePartitionHost {
   readonly clock: Clock;
+  readonly compute: Compute;
+  readonly metadataCache: MetadataCache;
   readonly timerWheel: TimerWheel;
   readonly wakeQueue: WakeQueue;
   readonly settings: ShareSettingsCache;
@@ -60,6 +66,8 @@ export interface Delivery {
 
 /** Consecutive background reads after which a read blocks, in case pages are evicted as fast as they load. */
 const MAX_COLD_READS = 8;
+/** Holds the locks on corrupt records. */
+const NO_MEMBER = '';
 const NOT_LEADER: ShareError = { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, errorMessage: null };
 
 /**
@@ -87,6 +95,7 @@ export class HostedSharePartition implements DelayedOperation, ProgressWatcher {
   #needsOffsetReset = false;
   #isWarming = false;
   #coldReads = 0;
+  #isVerifyingBatches = false;
   #isWritingDeadLetters = false;
 
   constructor(host: SharePartitionHost, key: SharePartitionKey, replica: Partition, onClosed: () => void) {
@@ -344,13 +353,39 @@ export class HostedSharePartition implements DelayedOperation, ProgressWatcher {
 
   #write(): void {
     const state = this.#state;
-    if (state === null || this.#coordinator.isBusy) return;
+    if (state === null || this.#coordinator.isBusy || this.#isVerifyingBatches) return;
     if (this.#coordinator.needsVerification) {
       this.#coordinator.verify();
       return;
     }
     const write = state.takeWrite();
-    if (write !== null) this.#coordinator.write(write, () => this.#completeWrites(state.onWritten(), null));
+    if (write !== null) this.#verifyAndSend(state, write);
+  }
+
+  /** Corrupt records are archived only if no other replica can have an intact copy. */
+  #verifyAndSend(state: SharePartition, write: DeliveryState): void {
+    const unverified = state.takeUnverified();
+    if (unverified.length === 0) return this.#send(state, write);
+    const { clock, compute } = this.#host;
+    this.#isVerifyingBatches = true;
+    return runSteps(clock, findCorruptRanges(this.replica, unverified, compute), (error, corrupt = []) => {
+      if (error !== null) throw error;
+      this.#isVerifyingBatches = false;
+      if (this.check() !== null) return undefined;
+      if (corrupt.length === 0 || !this.#isReplicated) return this.#send(state, write);
+      const deadlineMs = clock.monotonicMs() + this.#settings.lockDurationMs;
+      this.#armLockTimer(deadlineMs);
+      return this.#send(state, state.holdBack(corrupt, { memberId: NO_MEMBER, deadlineMs }));
+    });
+  }
+
+  get #isReplicated(): boolean {
+    const { topicId, partition } = this.key;
+    return this.#host.metadataCache.image.topics.partition(topicId, partition)?.replicas.length !== 1;
+  }
+
+  #send(state: SharePartition, write: DeliveryState): void {
+    this.#coordinator.write(write, () => this.#completeWrites(state.onWritten(), null));
   }
 
   #completeWrites(writeId: number, error: ShareError | null): void {
@@ -366,7 +401,12 @@ export class HostedSharePartition implements DelayedOperation, ProgressWatcher {
     const letters = this.#isWritingDeadLetters ? [] : (state?.deadLetters() ?? []);
     if (state === null || letters.length === 0) return;
     this.#isWritingDeadLetters = true;
-    const source = { groupId: this.key.groupId, replica: this.replica, isCurrent: () => this.error === null };
+    const source = {
+      groupId: this.key.groupId,
+      replica: this.replica,
+      isCurrent: () => this.error === null,
+      isReplicated: () => this.#isReplicated,
+    };
     this.#host.deadLetters.write(source, letters, (endOffset) => {
       this.#isWritingDeadLetters = false;
       for (const { first, end } of letters) state.archive(first, Math.min(end, endOffset));

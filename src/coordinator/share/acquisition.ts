@@ -29,6 +29,11 @@ export interface AcquiredRange {
 
 /** The lowest delivery count at which records are redelivered in smaller groups. */
 const MIN_SUSPECT_DELIVERY_COUNT = 2;
+/**
+ * Offsets by which the window may be exceeded to complete a batch. Each can add 20 bytes to the stored state,
+ * which must fit in one record.
+ */
+const MAX_WINDOW_OVERSHOOT = 10_000;
 
 /** Locks records for one fetch, a record batch at a time. */
 export class Acquisition {
@@ -59,7 +64,8 @@ export class Acquisition {
     const windowEnd = records.startOffset + this.#limits.maxInFlight;
     // Records that are already in flight can be redelivered even if the window is full.
     let end = Math.min(batchEnd, Math.max(windowEnd, records.endOffset));
-    if (!isRecordLimit && Math.max(baseOffset, records.endOffset) < windowEnd) end = batchEnd;
+    if (!isRecordLimit && Math.max(baseOffset, records.endOffset) < windowEnd)
+      end = Math.min(batchEnd, windowEnd + MAX_WINDOW_OVERSHOOT);
     const countBefore = this.count;
     for (const run of records.isolate(baseOffset, end)) {
       if (!isAcquirable(run)) continue;

@@ -12,7 +12,11 @@ export interface BatchOffsets {
   readonly endOffset: number;
   /** False for transaction markers, empty batches, and aborted batches under `read_committed`. */
   readonly isDeliverable: boolean;
+  /** Whether the batch is skipped because of the producer id in its unverified header. */
+  readonly isAborted?: boolean;
 }
+
+export type OffsetRange = Readonly<Pick<Run, 'first' | 'end'>>;
 
 export interface AcquiredRecords<B> {
   readonly ranges: readonly AcquiredRange[];
@@ -47,13 +51,14 @@ const MAX_INT32 = 0x7fff_ffff;
  * (discarded) is ARCHIVING if the group has a dead-letter topic, and otherwise ARCHIVED. Every change except
  * an acquisition is written to the share coordinator, and the records do not change again until that write
  * has completed. One write is in flight at a time. The host retries it until it succeeds or discards this
- * object, so nothing is ever rolled back.
+ * object, so nothing that has been sent is rolled back.
  */
 export class SharePartition {
   readonly #records: InFlightRecords;
   #nextWriteId = 1;
   #writtenId = 0;
   #needsWrite = false;
+  #unverified: OffsetRange[] = [];
 
   constructor(startOffset: number, stored: readonly StateBatch[], { maxDeliveryCount }: DeliveryLimits) {
     this.#records = new InFlightRecords(startOffset);
@@ -127,7 +132,11 @@ export class SharePartition {
     let lastBatch: B | null = null;
     for (const batch of fetched.batches) {
       if (acquisition.isComplete) break;
-      this.#archiveAvailable(offset, batch.isDeliverable ? batch.baseOffset : batch.endOffset);
+      this.#archiveAvailable(
+        offset,
+        batch.isDeliverable ? batch.baseOffset : batch.endOffset,
+        batch.isAborted,
+      );
       if (batch.isDeliverable && acquisition.take(batch.baseOffset, batch.endOffset)) {
         firstBatch ??= batch;
         lastBatch = batch;
@@ -156,9 +165,12 @@ export class SharePartition {
     this.#records.normalize();
   }
 
-  #archiveAvailable(first: number, end: number): void {
-    for (const run of this.#records.isolate(first, end))
-      if (isAcquirable(run)) this.#change(run, RecordState.ARCHIVED);
+  #archiveAvailable(first: number, end: number, needsVerification = false): void {
+    for (const run of this.#records.isolate(first, end)) {
+      if (!isAcquirable(run)) continue;
+      if (needsVerification) this.#giveUp(run, RecordState.ARCHIVED);
+      else this.#change(run, RecordState.ARCHIVED);
+    }
   }
 
   // Acknowledgements and locks.
@@ -182,7 +194,7 @@ export class SharePartition {
         else if (type === AcknowledgeType.ACCEPT) this.#change(run, RecordState.ACKNOWLEDGED);
         else if (type === AcknowledgeType.RELEASE) this.#release(run, limits);
         else if (type === AcknowledgeType.REJECT) this.#discard(run, true, limits);
-        else this.#change(run, RecordState.ARCHIVED);
+        else this.#giveUp(run, RecordState.ARCHIVED);
         writeId = Math.max(writeId, run.writeId);
       }
     }
@@ -247,8 +259,13 @@ export class SharePartition {
   }
 
   #discard(run: Run, isRejected: boolean, { hasDeadLetterTopic }: DeliveryLimits): void {
-    this.#change(run, hasDeadLetterTopic ? RecordState.ARCHIVING : RecordState.ARCHIVED);
+    this.#giveUp(run, hasDeadLetterTopic ? RecordState.ARCHIVING : RecordState.ARCHIVED);
     run.isRejected = isRejected && hasDeadLetterTopic;
+  }
+
+  #giveUp(run: Run, state: RecordState): void {
+    this.#change(run, state);
+    this.#unverified.push({ first: run.first, end: run.end });
   }
 
   #change(run: Run, state: RecordState): void {
@@ -289,10 +306,44 @@ export class SharePartition {
     if (!this.#needsWrite || this.#writtenId < this.#nextWriteId - 1) return null;
     this.#needsWrite = false;
     this.#nextWriteId++;
+    return this.#currentWrite();
+  }
+
+  /**
+   * Returns the offsets that the write just taken gives up on. The cause may be a corrupt batch, so the host
+   * verifies them before it sends the write.
+   */
+  takeUnverified(): OffsetRange[] {
+    const unverified = this.#unverified;
+    this.#unverified = [];
+    return unverified;
+  }
+
+  /**
+   * Removes corrupt records from the unsent write, and returns the rest of it. Their last delivery does not
+   * count, and they are delivered again when `lock` expires.
+   */
+  holdBack(corrupt: readonly OffsetRange[], lock: Lock): DeliveryState {
+    for (const { first, end } of corrupt) {
+      for (const run of this.#records.isolate(first, end)) {
+        assert(run.writeId === this.#nextWriteId - 1, 'only records of the current write may be held back');
+        run.state = RecordState.ACQUIRED;
+        run.lock = lock;
+        run.writeId = 0;
+        run.isRejected = false;
+        run.deliveryCount = Math.max(run.deliveryCount - 1, 0);
+      }
+    }
+    this.#records.normalize();
+    return this.#currentWrite();
+  }
+
+  #currentWrite(): DeliveryState {
     let { startOffset } = this.#records;
     let finishedCount = 0;
     const stateBatches: StateBatch[] = [];
     for (const { first, end, state, deliveryCount, writeId } of this.#records.runs) {
+      if (writeId === this.#nextWriteId) continue;
       if (isTerminal(state) && first === startOffset) {
         startOffset = end;
         continue;

@@ -81,7 +81,14 @@ export class ShareGroupServices implements ShareServices {
     this.settings = settings;
     this.coordinator = coordinator;
     this.changes = new StateChangeSender(clock, groups, stateClient);
-    this.partitions = new SharePartitions({ ...services, settings, stateClient, deadLetters, counters });
+    this.partitions = new SharePartitions({
+      ...services,
+      compute,
+      settings,
+      stateClient,
+      deadLetters,
+      counters,
+    });
     this.sessions = new ShareSessions(config.get('group.share.max.share.sessions'), this.partitions);
     this.#stateClient = stateClient;
     this.#deadLetters = deadLetters;
