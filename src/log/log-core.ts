@@ -1,9 +1,11 @@
-import { DiskError } from '../io/disk.ts';
+import type { Compute } from '../io/compute.ts';
+import { type DiskCallback, DiskError } from '../io/disk.ts';
 import type { Logger } from '../base/logger.ts';
 import type { Uuid } from '../base/uuid.ts';
 import type { ProduceRules } from '../records/validate.ts';
 import { BackgroundWork } from './flush/background-work.ts';
 import type { IndexOwner } from './index/entry-table.ts';
+import type { GapEvidence } from './segment/gap-evidence.ts';
 import type { Irregularities } from './segment/irregularities.ts';
 import type { PendingAppend } from './append/pending-append.ts';
 import type { LeaderEpochCache } from './index/leader-epoch-cache.ts';
@@ -35,6 +37,7 @@ export interface LogParts {
   readonly segments: SegmentList;
   readonly epochs: LeaderEpochCache;
   readonly irregularities: Irregularities;
+  readonly gaps: GapEvidence;
   readonly producers: ProducerStateManager<PendingAppend>;
   readonly snapshots: SnapshotStore;
   readonly offsets: LogOffsets;
@@ -49,11 +52,8 @@ export interface LogParts {
    * Their fsync is deferred until the log has records.
    */
   readonly directoryEntriesDirty: boolean;
-  /**
-   * Whether records are missing from the end of the log despite a clean shutdown. After an unclean shutdown
-   * the controller already assumes that they may be.
-   */
-  readonly hasLostRecords: boolean;
+  /** The first offset that loading found to be lost before the log's last segment, or null. */
+  readonly missingOffset: number | null;
 }
 
 /**
@@ -72,13 +72,14 @@ export class LogCore implements IndexOwner {
   readonly tail = new TailPositions();
   readonly epochs: LeaderEpochCache;
   readonly irregularities: Irregularities;
+  readonly gaps: GapEvidence;
   readonly producers: ProducerStateManager<PendingAppend>;
   readonly snapshots: SnapshotStore;
   readonly offsets: LogOffsets;
   readonly background = new BackgroundWork();
   /** Segments whose indexes are being rebuilt, or whose rebuild failed. */
   #rebuilding: WeakSet<Segment> | null = null;
-  /** Segments for which missing records have already been reported. */
+  /** Segments for which missing records have already been logged. */
   #reportedMissing: WeakSet<Segment> | null = null;
   #config: LogConfig;
   #rules: ProduceRules | null = null;
@@ -99,11 +100,10 @@ export class LogCore implements IndexOwner {
   isBeingCleaned = false;
   isRepairing = false;
   isSwappingSegments = false;
-  /**
-   * Whether records are missing from the end of the log despite a clean shutdown. Cleared by
-   * `LogCorruption.acceptLogEnd`.
-   */
-  hasLostRecords: boolean;
+  /** See `LogCorruption.takeMissingOffset`. */
+  missingOffset: number | null;
+  /** Makes `gaps` and the list of segments durable. Set by `LogFlusher`. */
+  saveGaps!: (done: DiskCallback) => void;
   /** Number of segments repaired since the log was loaded. */
   repairCount = 0;
   /** Segments that have had a read error. Created lazily. */
@@ -130,7 +130,8 @@ export class LogCore implements IndexOwner {
     this.offsets = parts.offsets;
     this.#config = parts.config;
     this.#isDirectorySyncDeferred = parts.directoryEntriesDirty;
-    this.hasLostRecords = parts.hasLostRecords;
+    this.gaps = parts.gaps;
+    this.missingOffset = parts.missingOffset;
     this.maybeRequireDirectorySync();
     this.producers.transactions.setHighWatermark(parts.offsets.highWatermark);
     for (const segment of this.segments.all()) this.attachSegment(segment);
@@ -150,8 +151,6 @@ export class LogCore implements IndexOwner {
   attachSegment(segment: Segment): void {
     this.offsets.markChanged();
     segment.indexes.attach(this.resources.indexMemory, this);
-    if (this.irregularities.has(`gap-after ${segment.baseOffset}`)) segment.hasLegalTailGap = true;
-    if (this.irregularities.has(`lost-after ${segment.baseOffset}`)) segment.hasLostTail = true;
   }
 
   onSpillStarted(): void {
@@ -252,27 +251,15 @@ export class LogCore implements IndexOwner {
   // Callbacks for the read path.
 
   onRecordsMissing(segment: Segment, offset: number): void {
-    // Gaps are expected in a compacted log.
-    const isCleaned = this.config.cleanupPolicy.includes('compact') || this.offsets.cleaned > 0;
-    if (isCleaned || this.#reportedMissing?.has(segment) === true) return;
-    (this.#reportedMissing ??= new WeakSet()).add(segment);
-    this.logger.error('Records are missing from a segment; check the disk', {
-      event: 'log.records_missing_in_segment',
-      segment: segment.file.path,
-      offset,
-    });
+    if (this.#reportedMissing?.has(segment) !== true) {
+      (this.#reportedMissing ??= new WeakSet()).add(segment);
+      this.logger.error('Records are missing from a segment; check the disk', {
+        event: 'log.records_missing_in_segment',
+        segment: segment.file.path,
+        offset,
+      });
+    }
     this.reportCorruption(offset, 'records are missing');
-  }
-
-  onOffsetGap(segment: Segment, next: Segment, missingOffset: number): void {
-    if (segment.isGapLogged) return;
-    segment.isGapLogged = true;
-    this.logger.warn('Found an offset gap between segments, caused by either past compaction or data loss', {
-      event: 'log.offset_gap',
-      segment: segment.file.path,
-      missingOffset,
-      nextBaseOffset: next.baseOffset,
-    });
   }
 
   /**
@@ -310,9 +297,7 @@ export class LogCore implements IndexOwner {
     rebuilding.add(segment);
     const { clock } = this.resources.environment;
     this.background.begin();
-    const steps = rebuildIndexes(segment, this.config.indexIntervalBytes, isSealed, (endOffset) =>
-      this.#recordLostTail(segment, endOffset),
-    );
+    const steps = rebuildIndexes(segment, this.config.indexIntervalBytes, isSealed);
     runSteps(clock, steps, (error, isRebuilt) => {
       // After a success or a transient error, the segment may be rebuilt again. After any other failure it
       // stays in `#rebuilding`, so that the rebuild is attempted and logged only once.
@@ -342,15 +327,12 @@ export class LogCore implements IndexOwner {
     });
   }
 
-  /**
-   * Called when the old indexes had entries at or above `endOffset`, where the segment's batches end. If an
-   * offset gap follows the segment, those entries prove that records were lost.
-   */
-  #recordLostTail(segment: Segment, endOffset: number): void {
-    const next = this.segments.at(this.segments.floor(segment.baseOffset) + 1);
-    if (next === undefined || endOffset >= next.baseOffset) return;
-    segment.hasLostTail = true;
-    this.irregularities.add(`lost-after ${segment.baseOffset}`);
+  get expectsGaps(): boolean {
+    return this.config.cleanupPolicy.includes('compact') || this.irregularities.has('offset-gap');
+  }
+
+  get compute(): Compute {
+    return this.resources.environment.compute;
   }
 
   get scanner(): LogResources['scanner'] {

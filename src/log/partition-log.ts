@@ -239,10 +239,16 @@ export class PartitionLog extends ReadableLog {
     offsets.start = offset;
     epochs.truncateFromStart(offset);
     this.#logStartDeletion ??= new LogStartDeletion(this.#core, this.#core.deleter, (done) =>
-      this.saveLogStart(done),
+      this.#prepareSegmentDeletion(done),
     );
     this.#logStartDeletion.add(segments.removeFirst(Math.max(segments.floor(offset), 0)));
     this.#core.onReadableRangeChanged?.();
+  }
+
+  /** Deleted segments would look lost after a crash if the gap evidence still listed them. */
+  #prepareSegmentDeletion(done: DiskCallback): void {
+    this.#core.gaps.isDirty = true;
+    this.#core.saveGaps((gapError) => this.saveLogStart((error) => done(error ?? gapError)));
   }
 
   /** Durably writes the log start offset checkpoint. */
@@ -315,7 +321,7 @@ export class PartitionLog extends ReadableLog {
    */
   *sealActive(): Steps<void> {
     yield (resume) => this.#pipeline.whenIdle(resume);
-    const isEmpty = this.#core.segments.active.sizeBytes === 0;
+    const isEmpty = this.#core.segments.active.baseOffset === this.logEndOffset;
     if (!this.offline && !isEmpty)
       this.#writer.roll(this.logEndOffset, this.#core.resources.environment.clock.wallMs());
   }

@@ -82,6 +82,9 @@ export class FetchReader {
       skipEmptyLastBatch: options.isolation !== 'log-end',
       nonBlocking: options.nonBlocking === true,
     });
+    // Another replica is about to take over, so return an error that clients retry.
+    if (read.errorCode === ErrorCode.CORRUPT_MESSAGE && this.isWithholding)
+      return failRead(result, ErrorCode.KAFKA_STORAGE_ERROR);
     if (read.errorCode !== ErrorCode.NONE) return failRead(result, read.errorCode);
     this.#fillOffsets(log, result);
     result.range = read.range;

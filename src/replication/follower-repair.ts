@@ -74,6 +74,11 @@ export class FollowerRepair {
     return this.#repair.applyLeaderBatches(records, onApplied);
   }
 
+  /** Processes a CORRUPT_MESSAGE error in response to a fetch at `position`. */
+  processCorruptLeader(done: FollowerCallback): void {
+    this.#completeStep(ErrorCode.CORRUPT_MESSAGE, 'the leader cannot read the records either', done);
+  }
+
   /** Truncates the log at the corrupt batch if the leader's log ends at or before it. */
   processLeaderEndOffset(endOffset: number, done: FollowerCallback): void {
     const { fetchOffset } = this.#repair;

@@ -1,6 +1,7 @@
 import { ErrorCode } from '../base/errors.ts';
 import type { Uuid } from '../base/uuid.ts';
 import type { AppendResult } from '../log/append/append-request.ts';
+import { confirmedBatches } from '../log/append/confirmed-batches.ts';
 import type { EpochEnd } from '../log/read/read-types.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import { BatchField } from '../records/batch.ts';
@@ -146,6 +147,12 @@ export class Follower {
     return this.#append(fetched, nowMs, finish);
   }
 
+  /** Lets a repair give up on records that the leader has lost too. */
+  processCorruptLeader(done: FollowerCallback): void {
+    if (this.#ended || this.#repair === null) done(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
+    else this.#repair.processCorruptLeader(this.#beginOperation(done));
+  }
+
   /** Lets a repair give up on a batch that the leader does not have. */
   processLeaderEndOffset(endOffset: number, done: FollowerCallback): void {
     if (this.#ended || this.#repair === null) done(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
@@ -208,8 +215,8 @@ export class Follower {
   }
 
   #append(fetched: FetchedRecords, nowMs: number, done: FollowerCallback): void {
-    const { records } = fetched;
     const log = this.#log;
+    const records = confirmedBatches(fetched.records, log.expectsGaps);
     log.append(
       {
         buffer: records,

@@ -104,6 +104,8 @@ export class LogWriter implements AppendHost {
     this.preallocate(segment);
     sealed.seal();
     segments.push(segment);
+    core.gaps.allowTailGap(core.offsets.end, baseOffset);
+    core.gaps.isDirty = true;
     core.attachSegment(segment);
     core.tail.clear();
     core.directoryDirty = true;
@@ -180,11 +182,22 @@ export class LogWriter implements AppendHost {
     if (batch.partitionLeaderEpoch !== epochs.latestEpoch)
       epochs.assign(batch.partitionLeaderEpoch, baseOffset);
     if (batch.hasProducerId) this.#publishProducer(segment, batch, hasReservation);
-    // A follower copies its leader's gaps. Record them, so that recovery does not mistake them for
-    // corruption.
-    if (baseOffset > offsets.end && !config.cleanupPolicy.includes('compact'))
-      this.#core.irregularities.add('offset-gap');
+    if (baseOffset > offsets.end) this.#recordLeaderGap(segment, baseOffset);
     offsets.end = endOffset;
+  }
+
+  /** Records a gap that the leader has confirmed; see `confirmedBatches`. */
+  #recordLeaderGap(segment: Segment, nextBaseOffset: number): void {
+    const core = this.#core;
+    core.gaps.allowInnerGapsBelow(nextBaseOffset);
+    if (core.expectsGaps) return;
+    core.irregularities.add('offset-gap');
+    core.logger.warn('Replicated an offset gap although the topic is not compacted', {
+      event: 'log.offset_gap',
+      segment: segment.file.path,
+      missingOffset: core.offsets.end,
+      nextBaseOffset,
+    });
   }
 
   /** Publishes a replicated magic 0 or 1 entry, which has no base offset, leader epoch or producer. */

@@ -20,6 +20,8 @@ export class CleanedSegment {
   readonly segment: Segment;
   /** Whether the segment has replaced its sources. Its files then belong to the log. */
   isSwappedIn = false;
+  /** End offset of the last valid batch. */
+  endOffset: number;
   readonly #indexIntervalBytes: number;
   readonly #view = new BatchView();
   #parts: Buffer[] = [];
@@ -32,6 +34,7 @@ export class CleanedSegment {
   constructor(core: LogCore, sources: readonly [Segment, ...Segment[]]) {
     const { disk } = core.resources.environment;
     const { baseOffset } = sources[0];
+    this.endOffset = baseOffset;
     const pathOf = (suffix: string): string =>
       `${core.location.path}/${offsetFileName(baseOffset, suffix)}${CLEANED_SUFFIX}`;
     const offsetIndex = OffsetIndex.create(disk, pathOf(OFFSET_INDEX_SUFFIX), baseOffset);
@@ -48,6 +51,7 @@ export class CleanedSegment {
   /** Queues the batch at `start` of `buffer`. The bytes must stay valid until `write` returns. */
   addBatch(buffer: Buffer, start: number, sizeBytes: number): void {
     const view = this.#view.moveTo(buffer, start);
+    this.endOffset = view.endOffset;
     this.segment.add(
       {
         lastOffset: view.lastOffset,

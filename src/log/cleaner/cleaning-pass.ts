@@ -3,7 +3,7 @@ import { BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
 import { BatchCursor } from '../../records/batch-cursor.ts';
 import type { RecordCursor } from '../../records/record-cursor.ts';
 import type { LogCore } from '../log-core.ts';
-import { findOffset } from '../read/offset-lookup.ts';
+import { seekBatch } from '../read/checked-lookup.ts';
 import type { Segment } from '../segment/segment.ts';
 import type { SegmentDeleter } from '../segment/segment-deleter.ts';
 import type { Steps } from '../../base/steps.ts';
@@ -153,9 +153,10 @@ export class CleaningPass {
       this.#checkNotAborted();
       const end = dirty[i + 1]?.baseOffset ?? firstUncleanableOffset;
       transactions.enterSegment(this.#abortedIn(Math.max(firstDirtyOffset, segment.baseOffset), end));
-      const isFound =
-        segment.sizeBytes > 0 && findOffset(segment, scanner, Math.max(firstDirtyOffset, segment.baseOffset));
-      this.#startReading(segment, isFound ? scanner.position : segment.sizeBytes, end);
+      const outcome = seekBatch(this.#core, segment, firstDirtyOffset);
+      if (outcome === 'corrupt')
+        throw new UncleanableLogError(`Records are missing from ${segment.file.path}`);
+      this.#startReading(segment, outcome === 'found' ? scanner.position : segment.sizeBytes, end);
       while (yield* this.#reader.fill()) {
         const { filledBytes } = this.#reader;
         yield* this.#context.throttle.acquire(filledBytes);
@@ -260,7 +261,7 @@ export class CleaningPass {
     output: CleanedSegment,
     transactions: CleanedTransactions,
   ): Steps<void> {
-    const { segments } = this.#core;
+    const { segments, gaps } = this.#core;
     const { stats, throttle } = this.#context;
     this.#sources = group;
     const nextSegment = segments.at(segments.all().indexOf(group.at(-1) as Segment) + 1) as Segment;
@@ -275,13 +276,22 @@ export class CleaningPass {
         yield* throttle.acquire(filledBytes);
         stats.addBytesRead(filledBytes);
         const visit = (): Steps<boolean> => this.#cleanBatch(output, transactions, nextSegment.baseOffset);
-        while (this.#reader.next()) yield* this.#forEachBatch(visit);
+        while (this.#reader.next()) {
+          const { magic, view } = this.#reader;
+          if (magic === CURRENT_MAGIC && !gaps.explainsInnerGap(this.#expectedOffset, view.baseOffset))
+            throw this.#reportMissingRecords(segment);
+          yield* this.#forEachBatch(visit);
+        }
         const written = yield* output.write();
         stats.addBytesWritten(written);
         yield* throttle.acquire(written);
       }
+      if (!gaps.explainsTailGap(this.#expectedOffset, end)) throw this.#reportMissingRecords(segment);
     }
     yield* output.finish();
+    this.#checkNotAborted();
+    gaps.allowInnerGapsBelow(nextSegment.baseOffset);
+    gaps.allowTailGap(output.endOffset, nextSegment.baseOffset);
     yield* swapSegments(this.#core, this.#deleter, {
       sources: group,
       output,
@@ -289,6 +299,17 @@ export class CleaningPass {
     });
     this.#sources = [];
     this.#source = null;
+  }
+
+  get #expectedOffset(): number {
+    return Math.max(this.#nextOffset, this.#core.offsets.start);
+  }
+
+  /** Cleaning would make the loss indistinguishable from compaction. */
+  #reportMissingRecords(segment: Segment): UncleanableLogError {
+    this.#checkNotAborted();
+    this.#core.onRecordsMissing(segment, this.#expectedOffset);
+    return new UncleanableLogError(`Records are missing from ${segment.file.path}`);
   }
 
   *#cleanBatch(output: CleanedSegment, transactions: CleanedTransactions, endOffset: number): Steps<boolean> {

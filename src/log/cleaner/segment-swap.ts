@@ -42,12 +42,16 @@ export function* swapSegments(core: LogCore, deleter: SegmentDeleter, swap: Segm
   core.isSwappingSegments = true;
   try {
     check();
+    // The evidence for the new segment's gaps must be durable before the gaps are.
+    const error = yield* awaitDisk((done) => core.saveGaps(done));
+    if (error !== null) throw error;
     yield* renameDurably(core, () => cleaned.indexes.rename(CLEANED_SUFFIX, SWAP_SUFFIX));
     yield* renameDurably(core, () => cleaned.renameLog(CLEANED_SUFFIX, SWAP_SUFFIX));
     check();
     core.segments.replace(sources, cleaned);
     output.isSwappedIn = true;
     core.attachSegment(cleaned);
+    core.gaps.isDirty ||= sources.length > 1;
     deleter.enqueue(sources);
     yield* completeSwap(core, deleter, cleaned);
   } finally {

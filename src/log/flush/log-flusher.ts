@@ -1,9 +1,10 @@
 import type { DiskCallback, DiskError } from '../../io/disk.ts';
 import { TXN_CHECKSUM_FILE, formatTxnChecksums } from '../index/txn-checksums.ts';
 import { formatEpochCheckpoint } from '../directory/checkpoint-file.ts';
-import { LEADER_EPOCH_FILE, PARTITION_METADATA_FILE } from '../directory/file-names.ts';
+import { LEADER_EPOCH_FILE, METADATA_TOPIC, PARTITION_METADATA_FILE } from '../directory/file-names.ts';
 import { mostSevereError } from '../disk-errors.ts';
 import { GroupFlusher, type FlushHost } from './group-flusher.ts';
+import { GAP_EVIDENCE_FILE } from '../segment/gap-evidence.ts';
 import { IRREGULARITIES_FILE } from '../segment/irregularities.ts';
 import type { LogCore } from '../log-core.ts';
 import { formatPartitionMetadata } from '../directory/partition-metadata.ts';
@@ -28,6 +29,7 @@ export class LogFlusher implements FlushHost {
   /** Like `#epochText`, for the transaction index checksums. */
   #txnChecksumText: string | null;
   #irregularitiesFile: SmallFileWriter | null = null;
+  #gapFile: SmallFileWriter | null = null;
   #isClosing = false;
   /** Called when the flushed end offset advances. */
   onFlushed: (() => void) | null = null;
@@ -46,6 +48,7 @@ export class LogFlusher implements FlushHost {
     // long before the next flush.
     core.irregularities.onChange = () => this.#saveIrregularities();
     if (core.irregularities.hasChanged) this.#saveIrregularities();
+    core.saveGaps = (done) => this.#saveGaps(done);
   }
 
   #createWriter(fileName: string, content: () => string): SmallFileWriter {
@@ -72,6 +75,22 @@ export class LogFlusher implements FlushHost {
       () => this.#core.irregularities.text,
     );
     this.#irregularitiesFile.save();
+  }
+
+  /** The metadata log has no legal gaps, so it needs no evidence. */
+  #saveGaps(done: DiskCallback): void {
+    const { gaps, segments, compute, topic, closed } = this.#core;
+    if (gaps.isDirty && topic !== METADATA_TOPIC && !closed) {
+      gaps.isDirty = false;
+      this.#gapFile ??= this.#createWriter(GAP_EVIDENCE_FILE, () =>
+        gaps.format(
+          segments.all().map(({ baseOffset }) => baseOffset),
+          compute,
+        ),
+      );
+      this.#gapFile.save();
+    }
+    whenSaved(this.#gapFile, done);
   }
 
   /** Makes everything published before the call durable. */
@@ -137,6 +156,7 @@ export class LogFlusher implements FlushHost {
     this.#epochFile?.close();
     this.#txnChecksumFile?.close();
     this.#irregularitiesFile?.close();
+    this.#gapFile?.close();
     this.#metadataFile?.close();
   }
 
@@ -174,8 +194,8 @@ export class LogFlusher implements FlushHost {
     if (core.parentDirty) paths.push(core.directory.path);
     core.directoryDirty = false;
     core.parentDirty = false;
-    // One completion per directory, plus one for each of the four small files below.
-    let remaining = paths.length + 4;
+    // One completion per directory, plus one for each of the five small files below.
+    let remaining = paths.length + 5;
     let failure: DiskError | null = null;
     const onPartDone: DiskCallback = (error) => {
       failure = mostSevereError(failure, error);
@@ -197,6 +217,7 @@ export class LogFlusher implements FlushHost {
     this.saveTxnChecksums();
     whenSaved(this.#txnChecksumFile, onPartDone);
     whenSaved(this.#irregularitiesFile, onPartDone);
+    this.#saveGaps(onPartDone);
     whenSaved(this.#metadataFile, onPartDone);
   }
 

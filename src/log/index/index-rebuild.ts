@@ -1,6 +1,5 @@
 import { compareHalves } from '../../records/int64.ts';
 import { newScanner } from '../log-resources.ts';
-import { lastIndexedOffset } from '../segment/offset-gaps.ts';
 import type { Segment } from '../segment/segment.ts';
 import { awaitDisk } from '../../io/disk-steps.ts';
 import { type Steps } from '../../base/steps.ts';
@@ -16,7 +15,6 @@ interface IndexPoint {
 
 /**
  * Rebuilds a segment's offset and time indexes from its batches, while reads and appends continue.
- * @param onEntriesPastEnd called before the old entries are dropped, if any is at or above the end offset
  * @returns false, with the indexes unchanged, if the batches are malformed or out of order
  * @throws DiskError
  */
@@ -24,7 +22,6 @@ export function* rebuildIndexes(
   segment: Segment,
   indexIntervalBytes: number,
   isSealed: () => boolean,
-  onEntriesPastEnd: (endOffset: number) => void,
 ): Steps<boolean> {
   const scanner = newScanner();
   const points: IndexPoint[] = [];
@@ -59,7 +56,6 @@ export function* rebuildIndexes(
     }
     if (scanner.stopReason !== 'end') return false;
   }
-  if (lastIndexedOffset(segment.offsetIndex, segment.timeIndex) >= nextOffset) onEntriesPastEnd(nextOffset);
   segment.offsetIndex.table.truncate(0);
   segment.timeIndex.table.truncate(0);
   for (const point of points) {

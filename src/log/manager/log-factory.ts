@@ -2,6 +2,7 @@ import { BrokerError } from '../../base/broker-error.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { DiskError } from '../../io/disk.ts';
 import { futureDirectoryName, LOG_SUFFIX, partitionDirectoryName } from '../directory/file-names.ts';
+import { GapEvidence } from '../segment/gap-evidence.ts';
 import { Irregularities } from '../segment/irregularities.ts';
 import { LeaderEpochCache } from '../index/leader-epoch-cache.ts';
 import type { LogConfig } from '../log-config.ts';
@@ -229,7 +230,8 @@ export class LogFactory {
       txnChecksumsDirty: false,
       needsMetadataWrite: true,
       directoryEntriesDirty: true,
-      hasLostRecords: false,
+      gaps: new GapEvidence(),
+      missingOffset: null,
     });
   }
 }

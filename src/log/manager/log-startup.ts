@@ -10,7 +10,6 @@ import type { LogConfig } from '../log-config.ts';
 import type { LogDirectory } from '../directory/log-directory.ts';
 import type { LogRegistry } from './log-registry.ts';
 import type { LogResources } from '../log-resources.ts';
-import type { PartitionLog } from '../partition-log.ts';
 import { isOutOfDescriptors, tooManyFilesError } from '../disk-errors.ts';
 import { renameStaleDuplicates } from '../directory/stale-duplicates.ts';
 import type { DirectoryDeleter } from '../directory/directory-deleter.ts';
@@ -93,7 +92,7 @@ export class LogStartup {
       runner.run(loadDirectory(this.#resources, directory, loadOptions), (error, loaded) => {
         if (loaded !== undefined) {
           this.#register(directory, loaded);
-          return this.#recordBootId(directory, loaded.logsWithGaps, onDirectoryDone);
+          return this.#recordBootId(directory, onDirectoryDone);
         }
         if (!(error instanceof DiskError)) throw error;
         directory.fail(error);
@@ -114,33 +113,18 @@ export class LogStartup {
     this.#duplicateError ??= errors.find((error) => error !== null) ?? null;
   }
 
-  /**
-   * Writes the boot ID file, which lets the next startup detect a system crash. After such a crash, recovery
-   * may take a gap between segments for lost writes. Logs that already have gaps are therefore flushed and
-   * checkpointed first, in the background, so that their gaps are below the recovery point.
-   */
-  #recordBootId(directory: LogDirectory, logsWithGaps: readonly PartitionLog[], done: () => void): void {
+  /** Writes the boot ID file, which lets the next startup detect a system crash. */
+  #recordBootId(directory: LogDirectory, done: () => void): void {
     const { disk, logger } = this.#resources.environment;
-    const writeFile = (onWritten: () => void): void =>
-      writeBootId(disk, directory.path, (error) => {
-        if (error !== null)
-          logger.warn('Failed to write the boot ID file; data loss after an OS crash may go undetected', {
-            event: 'log_dir.boot_id_write_failed',
-            path: directory.path,
-            error,
-          });
-        onWritten();
-      });
-    if (logsWithGaps.length === 0) return writeFile(done);
-    let remaining = logsWithGaps.length;
-    for (const log of logsWithGaps) {
-      log.flush((error) => {
-        // If any flush fails, the boot ID is not recorded.
-        if (error !== null || --remaining > 0) return;
-        this.#registry.checkpointsOf(directory).save('recoveryPoints', () => writeFile(() => {}));
-      });
-    }
-    return done();
+    writeBootId(disk, directory.path, (error) => {
+      if (error !== null)
+        logger.warn('Failed to write the boot ID file; data loss after an OS crash may go undetected', {
+          event: 'log_dir.boot_id_write_failed',
+          path: directory.path,
+          error,
+        });
+      done();
+    });
   }
 
   #fatalError(): BrokerError | null {

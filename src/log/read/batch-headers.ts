@@ -2,7 +2,6 @@ import { assert } from '../../base/assert.ts';
 import { ColdRead, DiskError, type FileRange } from '../../io/disk.ts';
 import { BATCH_HEADER_BYTES, CURRENT_MAGIC } from '../../records/batch.ts';
 import type { LogCore } from '../log-core.ts';
-import { isCompacted } from '../segment/offset-gaps.ts';
 import type { Segment } from '../segment/segment.ts';
 import { LOOKUP_READ_BYTES } from './offset-lookup.ts';
 
@@ -77,7 +76,11 @@ function scanHeaders(core: LogCore, scan: HeaderScan): BatchHeader[] {
     const baseOffset = isLegacy ? offset : scanner.baseOffset;
     const endOffset = scanner.lastOffset + 1;
     const follows =
-      headers.length === 0 || baseOffset === offset || (baseOffset > offset && isCompacted(core));
+      headers.length === 0 ||
+      baseOffset === offset ||
+      (baseOffset > offset &&
+        core.gaps.explainsInnerGap(offset, baseOffset) &&
+        (scanner.peekNext()?.baseOffset ?? -1) >= endOffset);
     if (!follows || endOffset <= Math.max(offset, baseOffset) || endOffset > upperBoundOffset) break;
     const hasData = isLegacy || (!view.isControl && view.recordCount > 0);
     const transactionalProducerId = !isLegacy && view.isTransactional ? view.producerId : -1;

@@ -1,34 +1,20 @@
 import { ErrorCode } from '../../base/errors.ts';
 import { ColdRead, DiskError } from '../../io/disk.ts';
-import { BATCH_HEADER_BYTES, CURRENT_MAGIC } from '../../records/batch.ts';
+import { BATCH_HEADER_BYTES } from '../../records/batch.ts';
 import type { BatchPositionCache } from './batch-position-cache.ts';
-import type { BatchScanner } from '../segment/batch-scanner.ts';
 import type { ReadResult, ReadOptions } from './read-types.ts';
-import {
-  type CompactionState,
-  hasCorruptOffsets,
-  detectLostTail,
-  isCompacted,
-} from '../segment/offset-gaps.ts';
-import { findOffset } from './offset-lookup.ts';
+import { type LookupContext, type LookupOutcome, inspectOffset, seekBatch } from './checked-lookup.ts';
 import type { Segment } from '../segment/segment.ts';
 import type { SegmentList } from '../segment/segment-list.ts';
 import type { TailPositions } from './tail-positions.ts';
 
 /** The log state and callbacks that the read path needs. */
-export interface ReadContext extends CompactionState {
-  readonly segments: SegmentList;
+export interface ReadContext extends LookupContext {
   readonly tail: TailPositions;
-  readonly scanner: BatchScanner;
   readonly positionCache: BatchPositionCache;
   readonly logStartOffset: number;
-  readonly logEndOffset: number;
   /** Rebuilds a corrupt index in the background. Reads bypass the bad entries meanwhile. */
   scheduleIndexRebuild(segment: Segment): void;
-  /** Called when the segment has no batch at `offset` and compaction does not explain the gap. */
-  onRecordsMissing(segment: Segment, offset: number): void;
-  /** Called for an offset gap between two segments when there is no evidence of data loss. */
-  onOffsetGap(segment: Segment, next: Segment, missingOffset: number): void;
   onReadFailed(offset: number, error: DiskError): void;
 }
 
@@ -39,6 +25,7 @@ export const EMPTY_RESULT: ReadResult = {
   cold: null,
 };
 const OUT_OF_RANGE: ReadResult = { ...EMPTY_RESULT, errorCode: ErrorCode.OFFSET_OUT_OF_RANGE };
+const CORRUPT: ReadResult = { ...EMPTY_RESULT, errorCode: ErrorCode.CORRUPT_MESSAGE };
 export const STORAGE_ERROR: ReadResult = { ...EMPTY_RESULT, errorCode: ErrorCode.KAFKA_STORAGE_ERROR };
 
 /**
@@ -64,14 +51,13 @@ export function readLog(log: ReadContext, fetchOffset: number, options: ReadOpti
   for (let i = Math.max(segments.floor(fetchOffset), 0); i < segments.count; i++) {
     const segment = segments.at(i) as Segment;
     if (segment.baseOffset >= upperBound) return EMPTY_RESULT;
-    if (!findBatch(log, segment, fetchOffset)) {
-      checkSegmentEnd(log, segment, segments.at(i + 1), fetchOffset);
-      continue;
-    }
+    const outcome = findBatch(log, segment, fetchOffset);
+    if (outcome === 'corrupt') return CORRUPT;
+    if (outcome === 'end') continue;
     if (located.baseOffset >= upperBound) return EMPTY_RESULT;
     if (
       options.skipEmptyLastBatch === true &&
-      isEmptyLastBatch(segment) &&
+      isEmptyLastBatch(log, i) &&
       hasMoreData(segments, i + 1, upperBound)
     )
       continue;
@@ -88,42 +74,20 @@ export function readLog(log: ReadContext, fetchOffset: number, options: ReadOpti
   return EMPTY_RESULT;
 }
 
-/** Reports a segment that has no batch at or above `offset` although it should. */
-function checkSegmentEnd(
-  log: ReadContext,
-  segment: Segment,
-  next: Segment | undefined,
-  offset: number,
-): void {
-  const { scanner } = log;
-  if (next === undefined) {
-    const isGapExpected = segment.hasLegalTailGap || isCompacted(log);
-    if (segment.sizeBytes > 0 && (scanner.stopReason === 'malformed' || !isGapExpected))
-      log.onRecordsMissing(segment, offset);
-    return;
-  }
-  if (offset >= next.baseOffset || isCompacted(log)) return;
-  if (hasCorruptOffsets(segment, scanner, offset, next.baseOffset) || detectLostTail(segment, scanner))
-    log.onRecordsMissing(segment, offset);
-  else if (!segment.hasLegalTailGap) log.onOffsetGap(segment, next, offset);
-}
-
-/** Reports a gap at `offset` within a segment if it is caused by a corrupt batch header. */
-function checkGap(log: ReadContext, segment: Segment, offset: number): void {
-  if (isCompacted(log)) return;
-  const { segments, scanner } = log;
-  const endOffset = segments.at(segments.floor(segment.baseOffset) + 1)?.baseOffset ?? log.logEndOffset;
-  if (hasCorruptOffsets(segment, scanner, offset, endOffset)) log.onRecordsMissing(segment, offset);
-}
-
 /**
  * Whether `located` is the empty batch that the cleaner leaves at the end of a segment. It is skipped if more
  * data follows, because a consumer may mistake it for the end of the log (the Java consumer returns an empty
  * poll).
  */
-function isEmptyLastBatch(segment: Segment): boolean {
+function isEmptyLastBatch({ segments, scanner, gaps, compute }: ReadContext, i: number): boolean {
+  const { file, sizeBytes } = segments.at(i) as Segment;
+  if (located.sizeBytes !== BATCH_HEADER_BYTES || located.position + located.sizeBytes !== sizeBytes)
+    return false;
+  // The batch may be the last one only because the file was truncated or the next segment is lost.
   return (
-    located.sizeBytes === BATCH_HEADER_BYTES && located.position + located.sizeBytes === segment.sizeBytes
+    scanner.over(file, located.position, sizeBytes).next() &&
+    scanner.isValid(compute) &&
+    gaps.explainsTailGap(scanner.lastOffset + 1, segments.at(i + 1)?.baseOffset ?? 0)
   );
 }
 
@@ -137,11 +101,8 @@ function hasMoreData(segments: SegmentList, from: number, upperBound: number): b
   return false;
 }
 
-/**
- * Sets `located` to the segment's first batch whose last offset is >= `offset`. Returns false if there is
- * none.
- */
-function findBatch(log: ReadContext, segment: Segment, offset: number): boolean {
+/** Sets `located` to the segment's first batch whose last offset is >= `offset`, if it is found. */
+function findBatch(log: ReadContext, segment: Segment, offset: number): LookupOutcome {
   const { tail, scanner, positionCache } = log;
   const row = positionCache.find(segment, offset);
   located.isCached = row >= 0;
@@ -149,7 +110,7 @@ function findBatch(log: ReadContext, segment: Segment, offset: number): boolean 
     located.position = positionCache.positionAt(row);
     located.sizeBytes = positionCache.sizeAt(row);
     located.baseOffset = offset;
-    return true;
+    return 'found';
   }
   if (segment === log.segments.active) {
     const age = tail.ageOf(offset);
@@ -157,21 +118,18 @@ function findBatch(log: ReadContext, segment: Segment, offset: number): boolean 
       located.position = tail.positionAt(age);
       located.sizeBytes = (age === 1 ? segment.sizeBytes : tail.positionAt(age - 1)) - located.position;
       located.baseOffset = tail.baseOffsetAt(age);
-      return true;
+      return 'found';
     }
   }
-  const isFound = findOffset(segment, scanner, offset);
+  const outcome = seekBatch(log, segment, offset);
   if (segment.hasCorruptIndex) log.scheduleIndexRebuild(segment);
-  if (!isFound) return false;
-  const followsGap =
-    scanner.magic === CURRENT_MAGIC && scanner.baseOffset > Math.max(offset, segment.baseOffset);
+  if (outcome !== 'found') return outcome;
   located.position = scanner.position;
   located.sizeBytes = scanner.sizeBytes;
   located.baseOffset = scanner.baseOffset;
   // Cache only exact matches: in a corrupt log, a search for the batch's own offset may find another batch.
   if (scanner.baseOffset === offset) positionCache.put(segment, offset, scanner.position, scanner.sizeBytes);
-  if (followsGap) checkGap(log, segment, offset);
-  return true;
+  return 'found';
 }
 
 /** Returns the position after the last batch in segment `i` that is entirely below `upperBound`. */
@@ -179,8 +137,10 @@ function endPositionBelow(log: ReadContext, i: number, upperBound: number): numb
   const segment = log.segments.at(i) as Segment;
   const next = log.segments.at(i + 1);
   const isEntirelyBelow = next === undefined ? upperBound >= log.logEndOffset : next.baseOffset <= upperBound;
-  if (isEntirelyBelow || !findBatch(log, segment, upperBound)) return segment.sizeBytes;
-  return located.position;
+  if (isEntirelyBelow) return segment.sizeBytes;
+  if (findBatch(log, segment, upperBound) === 'found') return located.position;
+  // The bytes after a corrupt header may hold records above the bound.
+  return inspectOffset(log, segment, upperBound).position;
 }
 
 /**

@@ -25,7 +25,10 @@ export interface ReadOptions {
  * partial batch if no batch boundary near `maxBytes` is known, but then contains at least one complete batch.
  */
 export interface ReadResult {
-  /** `NONE`, `OFFSET_OUT_OF_RANGE` (outside `[logStartOffset, logEndOffset]`) or `KAFKA_STORAGE_ERROR`. */
+  /**
+   * `NONE`, `OFFSET_OUT_OF_RANGE` (outside `[logStartOffset, logEndOffset]`), `KAFKA_STORAGE_ERROR`, or
+   * `CORRUPT_MESSAGE` if the next record is lost or cannot be located.
+   */
   readonly errorCode: ErrorCode;
   /** A lease with one reference, owned by the caller. Null if there is no data. */
   readonly range: FileRange | null;

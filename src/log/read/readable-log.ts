@@ -111,6 +111,11 @@ export abstract class ReadableLog {
     return this.#core.segments.all();
   }
 
+  /** Whether the topic is compacted, or this log shows that it was. */
+  get expectsGaps(): boolean {
+    return this.#core.expectsGaps;
+  }
+
   /** Reads one byte range at `fetchOffset`. The caller must release its lease. */
   read(fetchOffset: number, options: ReadOptions): ReadResult {
     return checkedRead(this.#core, fetchOffset, options);

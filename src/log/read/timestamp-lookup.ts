@@ -10,7 +10,8 @@ import type { LogEnvironment } from '../log-environment.ts';
 import type { LogTasks } from '../log-tasks.ts';
 import type { TimestampAndOffset } from './read-types.ts';
 import type { ReadContext } from './range-lookup.ts';
-import { findOffset, verifyTimeIndexEntry } from './offset-lookup.ts';
+import { type LookupOutcome, seekBatch } from './checked-lookup.ts';
+import { verifyTimeIndexEntry } from './offset-lookup.ts';
 import type { Segment } from '../segment/segment.ts';
 import { retryOnColdRead } from '../../io/disk-steps.ts';
 import { runSteps, type Steps } from '../../base/steps.ts';
@@ -103,6 +104,7 @@ function* searchRemainingMax(lookup: Lookup): Steps<LookupResult> {
   for (const scan of scans.sort((a, b) => b.boundMs - a.boundMs)) {
     while (scan.offset >= 0 && scan.boundMs > maxMs) {
       const batch = yield* retryOnColdRead(disk, () => scanHeaders(lookup, scan));
+      if (batch === 'corrupt') return STORAGE_ERROR;
       maxMs = Math.max(maxMs, scan.maxMs);
       yield;
       if (batch === null) continue;
@@ -129,11 +131,13 @@ interface MaxScan {
  * its remaining timestamps.
  * @throws DiskError, ColdRead
  */
-function scanHeaders(lookup: Lookup, scan: MaxScan): Buffer | null {
+function scanHeaders(lookup: Lookup, scan: MaxScan): Buffer | 'corrupt' | null {
   const log = lookup.log();
   const from = Math.max(scan.offset, log?.logStartOffset ?? 0);
   const segment = log?.segments.at(Math.max(log.segments.floor(from), 0));
-  if (log !== null && segment !== undefined && findOffset(segment, log.scanner, from)) {
+  if (log === null || segment === undefined) return 'corrupt';
+  let outcome = seekBatch(log, segment, from);
+  if (outcome === 'found') {
     const { scanner } = log;
     const endPosition = scanner.position + STEP_BYTES;
     do {
@@ -145,10 +149,11 @@ function scanHeaders(lookup: Lookup, scan: MaxScan): Buffer | null {
       scan.offset = Math.max(scan.offset, scanner.lastOffset + 1);
       if (partial?.kind === 'batch') return partial.batch;
       if (scanner.endPosition >= endPosition && scanner.endPosition < segment.sizeBytes) return null;
-    } while (scanner.next());
+      outcome = nextBatch(log, segment);
+    } while (outcome === 'found');
   }
   scan.offset = -1;
-  return null;
+  return outcome === 'corrupt' ? outcome : null;
 }
 
 /**
@@ -217,7 +222,8 @@ function searchStep(lookup: Lookup, timestampMs: number, offset: number): StepRe
   if (!segment.verifyMaxTimestamp(scanner)) return { kind: 'continue', offset: from };
   if (segment.hasCorruptIndex) log.scheduleIndexRebuild(segment);
   const mayContain = segment.maxTimestampMs >= timestampMs;
-  const outcome = mayContain ? findBatch(segment, scanner, from, timestampMs) : 'end';
+  const outcome = mayContain ? findBatch(log, segment, from, timestampMs) : skipSegment(log, i, timestampMs);
+  if (outcome === 'corrupt') return { kind: 'done', result: STORAGE_ERROR };
   if (outcome === 'found') return readMatchingBatch(scanner, timestampMs);
   if (outcome !== 'end') return { kind: 'continue', offset: outcome };
   const next = segments.at(i + 1);
@@ -228,27 +234,51 @@ function searchStep(lookup: Lookup, timestampMs: number, offset: number): StepRe
 
 /**
  * Moves the scanner to the first batch that has a last offset >= `from` and a max timestamp >= `timestampMs`.
- * @returns `found`, `end` if the segment has no such batch, or the offset to continue at if the step's byte
- * limit is reached first
+ * @returns the outcome, or the offset to continue at if the step's byte limit is reached first
  * @throws DiskError, ColdRead
  */
 function findBatch(
+  log: ReadContext,
   segment: Segment,
-  scanner: BatchScanner,
   from: number,
   timestampMs: number,
-): 'found' | 'end' | number {
+): LookupOutcome | number {
+  const { scanner } = log;
   let entry = segment.timeIndex.lastBelow(timestampMs);
   // If the time index entry is corrupt, scan without it.
   if (entry >= 0 && !verifyTimeIndexEntry(segment, scanner, entry)) entry = -1;
   const first = entry < 0 ? segment.baseOffset : segment.timeIndex.offsetAt(entry) + 1;
-  if (!findOffset(segment, scanner, Math.max(first, from))) return 'end';
+  let outcome = seekBatch(log, segment, Math.max(first, from));
   const endPosition = scanner.position + STEP_BYTES;
-  do {
+  for (; outcome === 'found'; outcome = nextBatch(log, segment)) {
     if (scanner.maxTimestampHigh * 0x1_0000_0000 + scanner.maxTimestampLow >= timestampMs) return 'found';
     if (scanner.endPosition >= endPosition) return scanner.lastOffset + 1;
-  } while (scanner.next());
-  return 'end';
+  }
+  return outcome;
+}
+
+/** @throws DiskError, ColdRead */
+function nextBatch(log: ReadContext, segment: Segment): LookupOutcome {
+  const { scanner, gaps } = log;
+  const offset = scanner.lastOffset + 1;
+  const follows =
+    scanner.next() &&
+    scanner.baseOffset >= offset &&
+    scanner.lastOffset >= scanner.baseOffset &&
+    scanner.lastOffset < log.logEndOffset &&
+    gaps.explainsInnerGap(offset, scanner.baseOffset);
+  return follows ? 'found' : seekBatch(log, segment, offset);
+}
+
+/**
+ * A segment's max timestamp omits the records that it has lost, so check the end of the last segment that
+ * the search skips.
+ * @throws DiskError, ColdRead
+ */
+function skipSegment(log: ReadContext, i: number, timestampMs: number): 'end' | 'corrupt' {
+  const next = log.segments.at(i + 1);
+  if (next === undefined || (next.sizeBytes > 0 && next.maxTimestampMs < timestampMs)) return 'end';
+  return seekBatch(log, log.segments.at(i) as Segment, next.baseOffset - 1) === 'corrupt' ? 'corrupt' : 'end';
 }
 
 /** @throws DiskError, ColdRead */

@@ -36,8 +36,6 @@ export interface LoadedDirectory {
   readonly deleted: string[];
   /** Partitions that appear in the checkpoints but have no log here. */
   readonly orphans: Set<string>;
-  /** The logs in which recovery kept segments after an offset gap. */
-  readonly logsWithGaps: readonly PartitionLog[];
 }
 
 export interface DirectoryLoadOptions {
@@ -69,11 +67,9 @@ export function* loadDirectory(
   options: DirectoryLoadOptions,
 ): Steps<LoadedDirectory> {
   const { lazyLogs: discovered, ...found } = yield* findLogs(resources, directory, options.progress);
-  if (directory.hadCleanShutdown && options.loadLazily)
-    return { ...found, logs: [], lazyLogs: discovered, logsWithGaps: [] };
+  if (directory.hadCleanShutdown && options.loadLazily) return { ...found, logs: [], lazyLogs: discovered };
   const logs: PartitionLog[] = [];
-  const logsWithGaps: PartitionLog[] = [];
-  const keepAfterGaps = directory.mayHaveLostWrites ? 'compacted' : 'all';
+  const keepAfterGaps = directory.mayHaveLostWrites ? 'flushed' : 'all';
   const lazyLogs = discovered.flatMap((log): LazyLog[] =>
     options.isTiered(log.topic) ? [{ ...log, keepAfterGaps }] : [],
   );
@@ -84,13 +80,10 @@ export function* loadDirectory(
     const scanner = newScanner();
     while (next < toLoad.length && failure === null) {
       const request = toLoad[next++] as LazyLog;
-      let hasGap = false;
-      const onGap = (): void => void (hasGap = true);
       const config = options.configOf(request.topic);
       try {
-        const log = yield* loadLog(resources, scanner, { ...request, config, keepAfterGaps, onGap });
+        const log = yield* loadLog(resources, scanner, { ...request, config, keepAfterGaps });
         logs.push(log);
-        if (hasGap) logsWithGaps.push(log);
       } catch (error) {
         if (error instanceof DiskError) throw error;
         lazyLogs.push(quarantineUnloadable(resources, request, error));
@@ -108,7 +101,7 @@ export function* loadDirectory(
       });
     }
   };
-  if (failure === null) return { ...found, logs, lazyLogs, logsWithGaps };
+  if (failure === null) return { ...found, logs, lazyLogs };
   for (const log of logs) log.abandon(() => {});
   throw failure;
 }
@@ -121,7 +114,7 @@ function* findLogs(
   resources: LogResources,
   directory: LogDirectory,
   progress: LoadProgress,
-): Steps<Omit<LoadedDirectory, 'logs' | 'logsWithGaps'>> {
+): Steps<Omit<LoadedDirectory, 'logs'>> {
   const { disk, logger } = resources.environment;
   const recoveryPoints = readCheckpoint(resources, directory, RECOVERY_POINT_FILE);
   const logStarts = readCheckpoint(resources, directory, LOG_START_FILE);

@@ -11,6 +11,7 @@ import {
   TIME_INDEX_SUFFIX,
   TXN_INDEX_SUFFIX,
 } from '../directory/file-names.ts';
+import { GAP_EVIDENCE_FILE } from '../segment/gap-evidence.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import { awaitDisk } from '../../io/disk-steps.ts';
 import { type Steps } from '../../base/steps.ts';
@@ -34,7 +35,9 @@ export function* completeInterruptedOperations(
   scanner: BatchScanner,
   entries: readonly DirectoryEntry[],
 ): Steps<Map<string, DirectoryEntry>> {
-  const names = entries.filter((entry) => entry.kind === 'file').map((entry) => entry.name);
+  const names = entries
+    .filter((entry) => entry.kind === 'file' && entry.name !== GAP_EVIDENCE_FILE)
+    .map((entry) => entry.name);
   const hasNoTempFiles = !names.some((name) => TEMP_SUFFIX_PATTERN.test(name));
   if (hasNoTempFiles) return removeOrphanedIndexes(disk, path, entries);
   for (const name of names) {

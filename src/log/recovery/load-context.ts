@@ -17,7 +17,7 @@ import type { LogDirectory } from '../directory/log-directory.ts';
 import type { CheckpointedOffsets } from '../log-offsets.ts';
 import type { LogLocation } from '../directory/log-location.ts';
 import type { LogResources } from '../log-resources.ts';
-import { isCompacted } from '../segment/offset-gaps.ts';
+import type { GapEvidence } from '../segment/gap-evidence.ts';
 import { OffsetIndex } from '../index/offset-index.ts';
 import type { ProducerStateManager } from '../producer/producer-state-manager.ts';
 import { Segment } from '../segment/segment.ts';
@@ -43,12 +43,10 @@ export interface LoadRequest {
   readonly failOnCorruption?: boolean;
   /**
    * Whether recovery keeps the segments after an offset gap; by default it deletes them. Use `all` if no
-   * write can have been lost, so that any gap is due to compaction. Use `compacted` after a possible power
-   * loss, to keep them only if there is evidence of compaction.
+   * write can have been lost. Use `flushed` after a possible power loss, to keep them only if the gap is legal
+   * or lies in the flushed part of the log.
    */
-  readonly keepAfterGaps?: 'all' | 'compacted';
-  /** Called when segments after a gap are kept. */
-  readonly onGap?: () => void;
+  readonly keepAfterGaps?: 'all' | 'flushed';
   /** The topic ID to use if `partition.metadata` is missing. */
   readonly defaultTopicId?: Uuid;
   /**
@@ -76,7 +74,7 @@ export interface LoadContext {
   readonly logger: Logger;
   readonly files: Map<string, DirectoryEntry>;
   /** Base offsets of the segments, ascending. */
-  readonly baseOffsets: readonly number[];
+  readonly baseOffsets: number[];
   /** The checkpointed log start offset, after validation against the leader epochs. */
   readonly logStartOffset: number;
   readonly epochs: LeaderEpochCache;
@@ -94,6 +92,11 @@ export interface LoadContext {
   /** Whether the epochs must be rebuilt by scanning all batch headers. */
   readonly needsEpochRebuild: boolean;
   readonly irregularities: Irregularities;
+  readonly gaps: GapEvidence;
+  /** The segments that the gap evidence lists, or null if the log has no valid evidence. */
+  readonly expectedBaseOffsets: readonly number[] | null;
+  /** The first offset of each unexplained gap between segments. */
+  readonly missingOffsets: number[];
 }
 
 /** The segments loaded so far. */
@@ -109,7 +112,11 @@ export interface LoadedSegments {
  */
 export function trustedEndOffset({ request, irregularities }: LoadContext): number {
   const { config, checkpointed } = request;
-  if (isCompacted({ config, offsets: checkpointed }) || irregularities.has('offset-gap'))
+  if (
+    config.cleanupPolicy.includes('compact') ||
+    checkpointed.cleaned > 0 ||
+    irregularities.has('offset-gap')
+  )
     return Number.POSITIVE_INFINITY;
   return Math.max(checkpointed.recoveryPoint, checkpointed.highWatermark);
 }

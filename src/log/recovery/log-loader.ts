@@ -11,6 +11,7 @@ import {
   LEADER_EPOCH_FILE,
   LOG_START_FILE,
   LOG_SUFFIX,
+  METADATA_TOPIC,
   offsetFileName,
   offsetOfFileName,
   PARTITION_METADATA_FILE,
@@ -18,7 +19,8 @@ import {
 } from '../directory/file-names.ts';
 import { IRREGULARITIES_FILE, Irregularities } from '../segment/irregularities.ts';
 import type { PendingAppend } from '../append/pending-append.ts';
-import { isCompacted } from '../segment/offset-gaps.ts';
+import { GAP_EVIDENCE_FILE, GapEvidence } from '../segment/gap-evidence.ts';
+import { adoptTailGaps, recreateLostSegments, saveGapEvidence } from './gap-loading.ts';
 import { LeaderEpochCache } from '../index/leader-epoch-cache.ts';
 import {
   completeInterruptedOperations,
@@ -35,6 +37,7 @@ import { ProducerStateManager } from '../producer/producer-state-manager.ts';
 import { SegmentList } from '../segment/segment-list.ts';
 import { type Segment, createSegment } from '../segment/segment.ts';
 import { SnapshotStore } from '../producer/snapshot-store.ts';
+import type { DirectoryEntry } from '../../io/disk.ts';
 import { awaitDisk } from '../../io/disk-steps.ts';
 import { type Steps } from '../../base/steps.ts';
 import { firstUnflushedSegment } from './unflushed-segments.ts';
@@ -43,7 +46,6 @@ import {
   openSegment,
   scanSegment,
   rebuildCorruptTransactionIndexes,
-  lastOffsetInIndexFiles,
 } from './trusted-segments.ts';
 
 /**
@@ -57,8 +59,12 @@ export function* loadLog(
   scanner: BatchScanner,
   request: LoadRequest,
 ): Steps<PartitionLog> {
-  const context = yield* createLoadContext(resources, scanner, request);
+  const entries = request.entries?.() ?? resources.environment.disk.list(request.location.path);
+  const context = yield* createLoadContext(resources, scanner, request, entries);
   try {
+    if (context.expectedBaseOffsets !== null)
+      yield* recreateLostSegments(context, context.expectedBaseOffsets);
+    else if (request.topic !== METADATA_TOPIC) yield* adoptTailGaps(context, orphanedIndexOffsets(entries));
     return yield* load(context);
   } catch (error) {
     for (const resource of context.opened) resource.close();
@@ -96,6 +102,8 @@ function* load(context: LoadContext): Steps<PartitionLog> {
   snapshots.removeAbove(logEndOffset);
   snapshots.removeStrays(new Set(segments.map((segment) => segment.baseOffset)));
   (segments.at(-1) as Segment).indexes.loadLastEntries();
+  yield* finishGapEvidence(context, { segments, logEndOffset }, hasLostRecords);
+  const firstMissingOffset = Math.max(Math.min(...context.missingOffsets), logStartOffset);
   return new PartitionLog(resources, {
     topic: request.topic,
     partition: request.partition,
@@ -124,8 +132,27 @@ function* load(context: LoadContext): Steps<PartitionLog> {
     epochsDirty: formatEpochCheckpoint(epochs.entries) !== context.epochText,
     needsMetadataWrite: !isWritten && topicId !== ZERO_UUID,
     directoryEntriesDirty: !request.trusted,
-    hasLostRecords: hasLostRecords && request.trusted,
+    gaps: context.gaps,
+    missingOffset: firstMissingOffset < logEndOffset ? firstMissingOffset : null,
   });
+}
+
+function* finishGapEvidence(
+  context: LoadContext,
+  { segments, logEndOffset }: LoadedSegments,
+  hasLostRecords: boolean,
+): Steps<void> {
+  const { gaps, request, expectedBaseOffsets } = context;
+  const baseOffsets = segments.map(({ baseOffset }) => baseOffset);
+  gaps.truncateFromEnd(logEndOffset);
+  // A log with one segment has no tail gaps, and adopting it again is cheaper than writing the file.
+  if (expectedBaseOffsets === null) gaps.isDirty = context.baseOffsets.length > 1;
+  else gaps.isDirty ||= expectedBaseOffsets.join() !== baseOffsets.join();
+  // After an unclean shutdown, the controller already assumes that records may be missing.
+  if (!hasLostRecords || !request.trusted) return;
+  gaps.hasLostEnd = true;
+  // The checkpoints that prove the loss are about to be lowered.
+  yield* saveGapEvidence(context, baseOffsets);
 }
 
 /** Logs an error and returns true if the log ends below an offset that its own checkpoints record. */
@@ -172,10 +199,10 @@ function* createLoadContext(
   resources: LogResources,
   scanner: BatchScanner,
   request: LoadRequest,
+  entries: readonly DirectoryEntry[],
 ): Steps<LoadContext> {
   const { disk, compute, logger } = resources.environment;
   const { path } = request.location;
-  const entries = request.entries?.() ?? disk.list(path);
   const files = yield* completeInterruptedOperations(resources.environment, path, scanner, entries);
   const offsetsOf = (suffix: string): number[] =>
     [...files.keys()]
@@ -202,12 +229,7 @@ function* createLoadContext(
     removeSegmentFiles(disk, path, baseOffsets.shift() as number);
   }
   const irregularities = new Irregularities(textOf(IRREGULARITIES_FILE) ?? '');
-  // An orphaned index before the last segment indicates a lost segment. A crash during a roll or truncation
-  // leaves orphans only after the last segment.
-  for (const orphan of orphanedIndexOffsets(entries)) {
-    const next = baseOffsets.findIndex((base) => base > orphan);
-    if (next > 0) irregularities.add(`lost-after ${baseOffsets[next - 1] as number}`);
-  }
+  const evidence = GapEvidence.parse(textOf(GAP_EVIDENCE_FILE) ?? '', compute);
   return {
     resources,
     request,
@@ -228,6 +250,9 @@ function* createLoadContext(
     epochText: epochText ?? formatEpochCheckpoint([]),
     needsEpochRebuild: epochs === null,
     irregularities,
+    gaps: evidence?.gaps ?? new GapEvidence(),
+    expectedBaseOffsets: evidence?.baseOffsets ?? null,
+    missingOffsets: [],
   };
 }
 
@@ -321,8 +346,6 @@ function* loadSegments(context: LoadContext): Steps<LoadedSegments> {
     // Unless a segment is scanned, it is assumed to end at the next segment's base offset.
     const isLast = i === baseOffsets.length - 1;
     const needsScan = segment === null || segment.sizeBytes === 0 || needsEpochRebuild;
-    const indexedOffset =
-      needsScan && !isLast ? lastOffsetInIndexFiles(context, baseOffsets[i] as number) : -1;
     let end = needsScan || isLast ? yield* scanSegment(context, i, segment, endOffset) : null;
     if (end !== null && end.isTorn) {
       // A clean shutdown never leaves a segment in this state.
@@ -338,10 +361,8 @@ function* loadSegments(context: LoadContext): Steps<LoadedSegments> {
           logEndOffset: baseOffsets[i] as number,
         });
       }
-      // An emptied segment still has its old index entries, which would be reported at every startup. In a
-      // log that is not compacted, they must stay: they prove the loss until it has been recorded or
-      // repaired.
-      if (end.segment === segment && isCompacted({ config: request.config, offsets: request.checkpointed })) {
+      // An emptied segment still has its old index entries, which would be reported at every startup.
+      if (end.segment === segment) {
         segment.close();
         end = { ...(yield* scanSegment(context, i, null, endOffset)), isTorn: true };
       }
@@ -349,7 +370,8 @@ function* loadSegments(context: LoadContext): Steps<LoadedSegments> {
       end.segment.markDirty();
     }
     segments.push(end?.segment ?? (segment as Segment));
-    if (!isLast && end !== null) checkSealedEnd(context, end, indexedOffset, baseOffsets[i + 1] as number);
+    if (!isLast && end !== null)
+      checkSealedEnd(context, end.segment, end.endOffset, baseOffsets[i + 1] as number);
     endOffset = end?.endOffset ?? (baseOffsets[i + 1] as number);
     yield;
   }

@@ -6,7 +6,6 @@ import {
   partitionFiles,
   type LoadedSegments,
   type LoadContext,
-  type LoadRequest,
   openUnindexed,
   writeRebuiltIndexes,
 } from './load-context.ts';
@@ -16,7 +15,8 @@ import type { Segment } from '../segment/segment.ts';
 import { awaitDisk } from '../../io/disk-steps.ts';
 import { type Steps } from '../../base/steps.ts';
 import { openTransactionIndexForRecovery } from './transaction-index-recovery.ts';
-import { checkSealedEnd, lastOffsetInIndexFiles } from './trusted-segments.ts';
+import { mayBeUnflushed } from './gap-loading.ts';
+import { checkSealedEnd } from './trusted-segments.ts';
 
 /** Recovers segment `i`, which follows `logEndOffset`, and applies its batches to the producer state. */
 function* recoverSegmentAt(
@@ -41,7 +41,9 @@ function* recoverSegmentAt(
   const segment = openUnindexed(context, baseOffset, txnIndex);
   const options = { ...recoveryOptions(context, i, logEndOffset), producers, durableOffset };
   const recovered = yield* recoverSegment(segment, options);
-  const { corruptOffset } = recovered;
+  const { corruptOffset, lastGapEnd } = recovered;
+  // The evidence for a replicated gap becomes durable only with the next flush.
+  if (lastGapEnd >= durableOffset) context.gaps.allowInnerGapsBelow(lastGapEnd);
   if (corruptOffset >= 0)
     logger.error(
       'Found a corrupt transactional batch during log recovery; the transaction state may be incomplete',
@@ -70,9 +72,6 @@ export function* recoverFrom(
   const source = { producers, snapshots, scanner, nowMs: clock.wallMs(), highWatermark };
   const segments = [...loaded.segments];
   let { logEndOffset } = loaded;
-  // A trusted segment is not scanned, so assume that it may have been compacted.
-  let previousMayBeCompacted = first > 0;
-  let indexedOffset = -1;
   yield* replayProducers(source, segments, logEndOffset);
   // The checkpoint may be newer or older than the log after a crash, so rebuild the epochs from the batches.
   if (first < baseOffsets.length) context.epochs.truncateFromEnd(baseOffsets[first] as number);
@@ -83,7 +82,7 @@ export function* recoverFrom(
       removeSegments(context, [baseOffset]);
       continue;
     }
-    if (i > 0 && !canFollow(baseOffset, logEndOffset, request, previousMayBeCompacted)) {
+    if (i > 0 && !canFollow(context, baseOffset, logEndOffset)) {
       checkTruncationAllowed(
         context,
         baseOffset,
@@ -98,10 +97,8 @@ export function* recoverFrom(
       removeSegments(context, baseOffsets.slice(i));
       break;
     }
-    if (i > 0 && baseOffset > logEndOffset)
-      acceptGap(context, { segment: segments.at(-1) as Segment, endOffset: logEndOffset, indexedOffset }, i);
-    const { segment, endOffset, tornBytes, hasGaps } = yield* recoverSegmentAt(context, i, logEndOffset);
-    previousMayBeCompacted = hasGaps;
+    if (i > first) checkSealedEnd(context, segments.at(-1) as Segment, logEndOffset, baseOffset);
+    const { segment, endOffset, tornBytes } = yield* recoverSegmentAt(context, i, logEndOffset);
     segments.push(segment);
     logEndOffset = endOffset;
     request.onChecked?.(segment.file.sizeBytes);
@@ -115,8 +112,6 @@ export function* recoverFrom(
       }
     }
     const next = baseOffsets[i + 1];
-    if (next !== undefined && next > logEndOffset)
-      indexedOffset = lastOffsetInIndexFiles(context, baseOffset);
     if (next !== undefined) yield* sealRecoveredSegment(context, segment, Math.max(next, logEndOffset));
   }
   if (first < baseOffsets.length)
@@ -151,22 +146,6 @@ function truncateInvalidTail(
   segment.markDirty();
 }
 
-/** Accepts the offset gap between `previous` and segment `i`. */
-function acceptGap(
-  context: LoadContext,
-  previous: { readonly segment: Segment; readonly endOffset: number; readonly indexedOffset: number },
-  i: number,
-): void {
-  const baseOffset = context.baseOffsets[i] as number;
-  context.logger.info('Found an offset gap between segments during log recovery; assuming compaction', {
-    event: 'log.recovery_offset_gap',
-    baseOffset,
-    logEndOffset: previous.endOffset,
-  });
-  context.request.onGap?.();
-  checkSealedEnd(context, { ...previous, isTorn: false }, previous.indexedOffset, baseOffset);
-}
-
 /** @throws BrokerError `METADATA_CORRUPT` if the request does not allow truncating the log */
 function checkTruncationAllowed({ request, path }: LoadContext, baseOffset: number, reason: string): void {
   if (request.failOnCorruption !== true) return;
@@ -182,23 +161,13 @@ function checkTruncationAllowed({ request, path }: LoadContext, baseOffset: numb
  * Whether a segment at `baseOffset` may follow `logEndOffset`. An overlapping segment may not: it is left
  * over from a truncation that a crash undid.
  *
- * A gap is accepted only if the request sets `keepAfterGaps`. It is legal if Apache Kafka's cleaner created
- * it; this broker's cleaner leaves none between segments. After a power loss, a gap may instead be the
- * unflushed tail of the previous segment. It is then accepted only if a checkpointed offset reaches the end
- * of the gap, or if `previousMayBeCompacted` is set.
+ * After a power loss, a gap without evidence is the unflushed tail of the previous segment, so the log ends
+ * there. Any other loss is left for a repair.
  */
-function canFollow(
-  baseOffset: number,
-  logEndOffset: number,
-  { config, checkpointed, keepAfterGaps }: LoadRequest,
-  previousMayBeCompacted: boolean,
-): boolean {
+function canFollow({ request, gaps }: LoadContext, baseOffset: number, logEndOffset: number): boolean {
   if (baseOffset <= logEndOffset) return baseOffset === logEndOffset;
-  if (keepAfterGaps !== 'compacted') return keepAfterGaps === 'all';
-  const { recoveryPoint, cleaned, highWatermark } = checkpointed;
-  // The high watermark may exceed the flushed offset, so it counts as evidence only for a compacted topic.
-  const replicatedOffset = config.cleanupPolicy.includes('compact') ? highWatermark : 0;
-  return previousMayBeCompacted || baseOffset <= Math.max(recoveryPoint, cleaned, replicatedOffset);
+  if (request.keepAfterGaps === undefined) return false;
+  return gaps.explainsTailGap(logEndOffset, baseOffset) || !mayBeUnflushed(request, baseOffset);
 }
 
 function isSegmentEmpty(context: LoadContext, baseOffset: number): boolean {

@@ -45,8 +45,8 @@ export interface RecoveredSegment {
   readonly endOffset: number;
   /** Number of invalid bytes after the last valid batch. */
   readonly tornBytes: number;
-  /** Whether there are offset gaps before or between the batches, which indicates compaction. */
-  readonly hasGaps: boolean;
+  /** The end of the last offset gap before or between the batches, or 0 if there is none. */
+  readonly lastGapEnd: number;
   /**
    * Base offset of the last flushed transactional batch that is corrupt and was not applied to the producer
    * state, or -1 if there is none.
@@ -64,22 +64,25 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
   const fileBytes = segment.file.sizeBytes;
   let endOffset = segment.baseOffset;
   let { previousEndOffset } = options;
-  let hasGaps = false;
+  let lastGapEnd = 0;
   let corruptOffset = -1;
   let lastEpoch = epochs.epochOf(segment.baseOffset - 1);
   scanner.over(segment.file, 0, fileBytes);
-  while (scanner.next() && isValidNextBatch(segment, options, { endOffset, lastEpoch, hasGaps })) {
+  while (
+    scanner.next() &&
+    isValidNextBatch(segment, options, { endOffset, lastEpoch, hasGaps: lastGapEnd > 0 })
+  ) {
     segment.add(scanner, options.indexIntervalBytes);
     epochs.recover(scanner.leaderEpoch, scanner.baseOffset, previousEndOffset, checkpointedEpochs);
     if (producers !== null && !applyToProducerState(segment, producers, options))
       corruptOffset = scanner.baseOffset;
-    if (scanner.baseOffset > endOffset) hasGaps = true;
+    if (scanner.baseOffset > endOffset) lastGapEnd = scanner.baseOffset;
     if (scanner.leaderEpoch !== NO_EPOCH) lastEpoch = scanner.leaderEpoch;
     endOffset = scanner.lastOffset + 1;
     previousEndOffset = endOffset;
     yield;
   }
-  return { endOffset, tornBytes: fileBytes - segment.sizeBytes, hasGaps, corruptOffset };
+  return { endOffset, tornBytes: fileBytes - segment.sizeBytes, lastGapEnd, corruptOffset };
 }
 
 /**

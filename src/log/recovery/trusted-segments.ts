@@ -13,7 +13,6 @@ import {
   writeRebuiltIndexes,
   trustedEndOffset,
 } from './load-context.ts';
-import { isCompacted, lastIndexedOffset } from '../segment/offset-gaps.ts';
 import { OffsetIndex } from '../index/offset-index.ts';
 import { findSegmentEnd, type SegmentEnd } from './segment-end.ts';
 import { recoverSegment } from './segment-recovery.ts';
@@ -23,51 +22,29 @@ import { TimeIndex } from '../index/time-index.ts';
 import { openTransactionIndex, rebuildTransactionIndex } from './transaction-index-recovery.ts';
 import type { TransactionIndex } from '../index/transaction-index.ts';
 
-/**
- * Checks whether a sealed segment has lost its tail, and if so records and logs the loss. Its valid batches
- * and the later segments are still served.
- * @param indexedOffset the last offset in its index files before they were rebuilt
- * @param nextOffset the base offset of the next segment
- */
+/** Reports a loss if a sealed segment ends before `nextOffset` without evidence for the gap. */
 export function checkSealedEnd(
   context: LoadContext,
-  { segment, endOffset, isTorn }: ScannedSegment,
-  indexedOffset: number,
+  segment: Segment,
+  endOffset: number,
   nextOffset: number,
 ): void {
-  const { request, logger, irregularities } = context;
-  const { config, checkpointed } = request;
-  const { baseOffset, file } = segment;
-  if (endOffset >= nextOffset || isCompacted({ config, offsets: checkpointed })) return;
-  if (irregularities.has(`gap-after ${baseOffset}`)) return;
-  // A gap alone proves nothing, but a torn tail or an index entry within the gap does.
-  if (isTorn || indexedOffset >= endOffset) irregularities.add(`lost-after ${baseOffset}`);
-  if (irregularities.has(`lost-after ${baseOffset}`))
-    logger.error('Records are missing between two segments; check the disk', {
-      event: 'log.records_missing_between_segments',
-      segment: file.path,
-      offset: endOffset,
-      nextOffset,
-    });
-}
-
-/**
- * Returns the last offset in a segment's index files. Call before rebuilding them.
- * @throws DiskError
- */
-export function lastOffsetInIndexFiles(context: LoadContext, baseOffset: number): number {
-  const { offsetIndex, timeIndex } = openIndexes(context, baseOffset);
-  const offset = lastIndexedOffset(offsetIndex, timeIndex);
-  offsetIndex?.table.close();
-  timeIndex?.table.close();
-  return offset;
+  const offset = Math.max(endOffset, context.logStartOffset);
+  if (context.gaps.explainsTailGap(offset, nextOffset)) return;
+  context.missingOffsets.push(offset);
+  context.logger.error('Records are missing between two segments; check the disk', {
+    event: 'log.records_missing_between_segments',
+    segment: segment.file.path,
+    offset,
+    nextOffset,
+  });
 }
 
 /**
  * Each index is null if its file is missing or invalid.
  * @throws DiskError
  */
-function openIndexes(
+export function openIndexes(
   { files, path, resources, opened }: LoadContext,
   baseOffset: number,
 ): { offsetIndex: OffsetIndex | null; timeIndex: TimeIndex | null } {

@@ -23,12 +23,22 @@ export class LogCorruption {
    * be the leader while other replicas may have them.
    */
   get hasLostRecords(): boolean {
-    return this.#core.hasLostRecords;
+    return this.#core.gaps.hasLostEnd;
   }
 
   /** Clears `hasLostRecords`, once other replicas have taken over or if there are none. */
   acceptLogEnd(): void {
-    this.#core.hasLostRecords = false;
+    if (!this.hasLostRecords) return;
+    this.#core.gaps.hasLostEnd = false;
+    // The next flush retries a failed write.
+    this.#core.saveGaps(() => {});
+  }
+
+  /** Returns, once, the first offset that loading found to be lost before the log's last segment. */
+  takeMissingOffset(): number | null {
+    const { missingOffset } = this.#core;
+    this.#core.missingOffset = null;
+    return missingOffset;
   }
 
   /** Number of segments repaired since the log was loaded. */

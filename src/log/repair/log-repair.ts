@@ -9,7 +9,7 @@ import { CleaningAbortedError, UncleanableLogError } from '../cleaner/cleaning-e
 import { swapSegments } from '../cleaner/segment-swap.ts';
 import type { LogCore } from '../log-core.ts';
 import { newScanner } from '../log-resources.ts';
-import { detectLostTail } from '../segment/offset-gaps.ts';
+import { confirmedBatches } from '../append/confirmed-batches.ts';
 import type { Segment } from '../segment/segment.ts';
 import { isResourceExhausted } from '../disk-errors.ts';
 import {
@@ -53,6 +53,8 @@ interface Rewrite {
   nextOffset: number;
   /** Start offset of the corrupt range being replaced. */
   corruptOffset: number;
+  /** The end of the last gap that the leader has confirmed, or 0. */
+  sparseEndOffset: number;
   /** Where valid local batches resume. Null unless the repair is waiting for the leader's batches. */
   resumePoint: ResumePoint | null;
 }
@@ -120,7 +122,7 @@ export class LogRepair {
    * @param records owned by the repair until `done` is called
    */
   applyLeaderBatches(records: Buffer, done: RepairCallback): void {
-    this.#run(this.#applyLeaderBatches(records), done);
+    this.#run(this.#applyLeaderBatches(confirmedBatches(records, this.#core.expectsGaps)), done);
   }
 
   /** Leaves the corrupt batch in place because no replica has a valid copy, and continues like `advance`. */
@@ -234,7 +236,14 @@ export class LogRepair {
           const followsGap = view.magic === CURRENT_MAGIC && view.baseOffset > nextOffset;
           nextOffset = batchEndOffset(view);
           endPosition += reader.sizeBytes;
-          if (followsGap && !fitsAfterGap(this.#core, segment, { endPosition, endOffset: nextOffset }))
+          if (
+            followsGap &&
+            !fitsAfterGap(this.#core, segment, {
+              baseOffset: view.baseOffset,
+              endPosition,
+              endOffset: nextOffset,
+            })
+          )
             return false;
           visit(reader.sizeBytes);
         }
@@ -247,7 +256,7 @@ export class LogRepair {
     } finally {
       this.#view.release();
     }
-    return nextOffset === bounds.endOffset || isTailGapLegal(this.#core, segment);
+    return this.#core.gaps.explainsTailGap(Math.max(nextOffset, this.#core.offsets.start), bounds.endOffset);
   }
 
   *#startRewrite(corruptSegment: Segment): Steps<void> {
@@ -260,6 +269,7 @@ export class LogRepair {
       position: 0,
       nextOffset: corruptSegment.baseOffset,
       corruptOffset: corruptSegment.baseOffset,
+      sparseEndOffset: 0,
       resumePoint: null,
     };
   }
@@ -377,6 +387,7 @@ export class LogRepair {
       const hasHeader = isFullBatch && sizeBytes >= BATCH_HEADER_BYTES && magic === CURRENT_MAGIC;
       isCorrupt = !hasHeader || !isCrcValid(compute, records, position, sizeBytes);
       if (isCorrupt) break;
+      if (baseOffset > rewrite.nextOffset) rewrite.sparseEndOffset = Math.min(baseOffset, resumeOffset);
       // Take only the batches in the corrupt range. The range is complete once the leader's batches reach its
       // end.
       isRangeReplaced = baseOffset >= resumeOffset;
@@ -391,17 +402,10 @@ export class LogRepair {
     // Write before throwing, because the caller regains ownership of `records` when the step ends.
     yield* rewrite.output.write();
     if (isCorrupt && rewrite.nextOffset === startOffset) throw new CorruptLeaderBatchError(startOffset);
-    if (
-      isRangeReplaced &&
-      rewrite.nextOffset < resumeOffset &&
-      rewrite.resumePoint.position === rewrite.source.sizeBytes
-    ) {
-      // The leader has the same gap at the end of the segment.
-      rewrite.source.hasLegalTailGap = true;
-      rewrite.output.segment.hasLegalTailGap = true;
-      this.#core.irregularities.add(`gap-after ${rewrite.source.baseOffset}`);
-    }
-    if (isRangeReplaced) this.#resumeCopying(rewrite, rewrite.nextOffset);
+    // The leader has confirmed any gap that is left at the end of the range.
+    if (isRangeReplaced && resumeOffset === rewrite.endOffset)
+      this.#core.gaps.allowTailGap(rewrite.nextOffset, resumeOffset);
+    if (isRangeReplaced) this.#resumeCopying(rewrite, Math.max(rewrite.nextOffset, resumeOffset));
     else this.fetchOffset = Math.max(rewrite.nextOffset, this.fetchOffset);
     return yield* this.#advance();
   }
@@ -411,6 +415,7 @@ export class LogRepair {
     // The repair preserves all offsets, so the transaction index is copied unchanged.
     for (let i = 0; i < source.txnIndex.count; i++) output.segment.addAborted(source.txnIndex.at(i));
     yield* output.finish();
+    this.#core.gaps.allowInnerGapsBelow(rewrite.sparseEndOffset);
     yield* swapSegments(this.#core, this.#core.deleter, {
       sources: [source],
       output,
@@ -458,14 +463,6 @@ class LegacyFormatError extends Error {
   constructor(path: string) {
     super(`${path} contains batches in a legacy format and cannot be repaired`);
   }
-}
-
-/** Whether a gap between the segment's last batch and the next segment is legal. */
-function isTailGapLegal(core: LogCore, segment: Segment): boolean {
-  const { config, offsets, segments, scanner } = core;
-  if (config.cleanupPolicy.includes('compact') || offsets.cleaned > segment.baseOffset) return true;
-  const next = segments.at(segments.floor(segment.baseOffset) + 1);
-  return next === undefined ? segment.hasLegalTailGap : !detectLostTail(segment, scanner);
 }
 
 /** Returns the offset after a batch of any magic. */

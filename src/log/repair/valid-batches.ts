@@ -3,7 +3,6 @@ import { BATCH_HEADER_BYTES, type BatchView, CURRENT_MAGIC, isCrcValid, NONE } f
 import { isLegacyCrcValid } from '../../records/legacy.ts';
 import type { LogCore } from '../log-core.ts';
 import { CHUNK_BYTES, newScanner } from '../log-resources.ts';
-import { isCompacted } from '../segment/offset-gaps.ts';
 import { LOOKUP_READ_BYTES } from '../read/offset-lookup.ts';
 import type { Segment } from '../segment/segment.ts';
 import { isResourceExhausted } from '../disk-errors.ts';
@@ -54,17 +53,17 @@ export function isEpochValid(
 }
 
 /**
- * Whether a batch that follows an offset gap is plausible: the next batch must be valid and start after it,
- * since a corrupt base offset would make them overlap. Always true in a compacted log and for the last batch
- * of a segment.
+ * Whether a batch that follows an offset gap is plausible: the gap needs evidence, and the next batch must be
+ * valid and start after it, since a corrupt base offset would make them overlap.
  * @throws DiskError
  */
 export function fitsAfterGap(
   core: LogCore,
   segment: Segment,
-  batch: { readonly endPosition: number; readonly endOffset: number },
+  batch: { readonly baseOffset: number; readonly endPosition: number; readonly endOffset: number },
 ): boolean {
-  if (isCompacted(core) || batch.endPosition === segment.sizeBytes) return true;
+  if (!core.gaps.explainsInnerGap(core.offsets.start, batch.baseOffset)) return false;
+  if (batch.endPosition === segment.sizeBytes) return true;
   const scanner = core.scanner.over(segment.file, batch.endPosition, segment.sizeBytes, LOOKUP_READ_BYTES);
   if (!scanner.next() || scanner.baseOffset < batch.endOffset) return false;
   return scanner.isValid(core.resources.environment.compute);
@@ -104,9 +103,17 @@ export function findNextValidBatch(
       return null;
     }
   };
-  const next = attempt(position, () =>
-    scanner.over(segment.file, position, segment.sizeBytes).next() ? validBatchAt(scanner.endPosition) : null,
-  );
+  const next = attempt(position, () => {
+    if (!scanner.over(segment.file, position, segment.sizeBytes).next()) return null;
+    const { baseOffset, lastOffset, endPosition } = scanner;
+    const found = validBatchAt(endPosition);
+    const mayFollowGap =
+      baseOffset > bounds.nextOffset && core.gaps.explainsInnerGap(bounds.nextOffset, baseOffset);
+    if (found === null || found.offset > lastOffset || !mayFollowGap) return found;
+    // Either of the two overlapping batches may have the corrupt base offset, so replace both.
+    readableFrom = endPosition + 1;
+    return validBatchAt(scanner.endPosition);
+  });
   if (next !== null) return next;
   const { offsetIndex } = segment;
   for (let i = 0; i < offsetIndex.count; i++) {

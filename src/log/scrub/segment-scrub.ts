@@ -91,7 +91,7 @@ export class SegmentScrub {
       if (!(yield* this.#verifyBatch(sizeBytes - this.#position))) return false;
       yield;
     }
-    if (this.#nextOffset < this.#endOffset) yield* this.#lookUp(this.#reportedOffset);
+    if (!this.#core.gaps.explainsTailGap(Math.max(this.#nextOffset, start), this.#endOffset)) return false;
     // If several batches disagree with the leader epoch cache, it is the cache that is wrong.
     if (this.#epochMismatchCount !== 1) return true;
     this.#nextOffset = this.#epochMismatchOffset;
@@ -118,9 +118,7 @@ export class SegmentScrub {
       this.#epochMismatchCount++;
       this.#epochMismatchOffset = baseOffset;
     }
-    // Looking up each of the cleaner's gaps would pull the whole segment into the page cache.
-    if (baseOffset > this.#nextOffset && baseOffset > this.#core.offsets.cleaned)
-      yield* this.#lookUp(this.#nextOffset);
+    if (!this.#core.gaps.explainsInnerGap(this.#reportedOffset, baseOffset)) return false;
     this.#nextOffset = endOffset;
     this.#position += sizeBytes;
     return true;
@@ -148,10 +146,7 @@ export class SegmentScrub {
     return crc;
   }
 
-  /**
-   * Looks an offset up like a fetch, which decides whether a gap there is legal and reports it otherwise.
-   * Returns the position of the batch if it is in this segment.
-   */
+  /** Returns the position of the batch at `offset` if it is in this segment. */
   *#lookUp(offset: number): Steps<number | null> {
     const core = this.#core;
     return yield* retryOnColdRead(core.resources.environment.disk, () => {

@@ -30,6 +30,8 @@ export class BatchScanner {
   /** Equal to `lastOffset` for magic 0 and 1. */
   baseOffset = 0;
   lastOffset = 0;
+  /** End offset of the previous batch, or -1 for the first batch of a scan. */
+  previousEndOffset = -1;
   maxTimestampHigh = 0;
   maxTimestampLow = 0;
   /** -1 for magic 0 and 1. */
@@ -42,6 +44,7 @@ export class BatchScanner {
   readonly #peekBuffer = Buffer.alloc(MIN_ENTRY_BYTES);
   #file: DiskFile | null = null;
   #end = 0;
+  #start = 0;
   /** The chunk holds the file range `[chunkStart, chunkEnd)`. */
   #chunkStart = 0;
   #chunkEnd = 0;
@@ -59,6 +62,7 @@ export class BatchScanner {
   over(file: DiskFile, position: number, end: number, readBytes = this.#chunk.length): this {
     this.#file = file;
     this.#end = end;
+    this.#start = position;
     this.#nextPosition = position;
     this.#chunkStart = 0;
     this.#chunkEnd = 0;
@@ -93,6 +97,7 @@ export class BatchScanner {
     const minSizeBytes = magic === CURRENT_MAGIC ? BATCH_HEADER_BYTES : MIN_ENTRY_BYTES;
     if (magic < 0 || magic > CURRENT_MAGIC || length + BATCH_OVERHEAD_BYTES < minSizeBytes) return false;
     if (length + BATCH_OVERHEAD_BYTES > available) return false;
+    this.previousEndOffset = position === this.#start ? -1 : this.lastOffset + 1;
     this.position = position;
     this.sizeBytes = length + BATCH_OVERHEAD_BYTES;
     this.magic = magic;

@@ -3,10 +3,10 @@ import type { AppendPipeline } from '../append/append-pipeline.ts';
 import type { LogCore } from '../log-core.ts';
 import type { PendingTruncation } from '../log-offsets.ts';
 import { newScanner } from '../log-resources.ts';
-import { findOffset } from '../read/offset-lookup.ts';
+import { inspectOffset } from '../read/checked-lookup.ts';
 import { replayProducers } from '../producer/producer-replay.ts';
 import { ProducerStateManager } from '../producer/producer-state-manager.ts';
-import { createSegment } from './segment.ts';
+import { createSegment, type Segment } from './segment.ts';
 import type { SegmentDeleter } from './segment-deleter.ts';
 import { finishSteps, runSteps, type Steps } from '../../base/steps.ts';
 
@@ -142,31 +142,27 @@ export class LogTruncation {
    * @throws DiskError, leaving the log partially truncated
    */
   #truncateFiles(offset: number): boolean {
-    const { segments, producers, snapshots, scanner } = this.#core;
+    const { segments, producers, snapshots, scanner, gaps } = this.#core;
     const index = segments.floor(offset);
+    const { outcome, position, endOffset } = inspectOffset(this.#core, segments.at(index) as Segment, offset);
     if (index + 1 < segments.count) for (const segment of segments.removeFrom(index + 1)) segment.discard();
     const { active } = segments;
     active.indexes.loadLastEntries();
-    const position = findOffset(active, scanner, offset) ? scanner.position : active.sizeBytes;
-    active.truncate(position, offset, scanner);
-    this.#recordGapBelow(offset);
+    active.truncate(position, endOffset, scanner);
+    gaps.truncateFromEnd(endOffset);
+    if (endOffset < offset && outcome === 'corrupt') this.#core.onRecordsMissing(active, endOffset);
+    else if (endOffset < offset) this.#recordGap(endOffset, offset);
     snapshots.removeAbove(offset);
     return producers.needsRebuildAfterTruncation(offset);
   }
 
-  /**
-   * Truncating inside a batch or an offset gap leaves the log end offset past the last batch. Records that
-   * gap so that recovery does not report data loss. Compacted logs need no record: they may have any gap.
-   * @throws DiskError
-   */
-  #recordGapBelow(endOffset: number): void {
-    const { config, irregularities, scanner } = this.#core;
-    const { active } = this.#core.segments;
-    if (config.cleanupPolicy.includes('compact') || endOffset === active.baseOffset) return;
-    if (findOffset(active, scanner, endOffset - 1)) return;
-    active.hasLegalTailGap = true;
-    irregularities.add('offset-gap');
-    irregularities.add(`gap-after ${active.baseOffset}`);
+  /** Truncating inside a batch or a legal gap leaves the log end offset past the last batch. */
+  #recordGap(start: number, end: number): void {
+    const core = this.#core;
+    core.gaps.allowTailGap(start, end);
+    if (!core.expectsGaps) core.irregularities.add('offset-gap');
+    // The next flush retries a failed write.
+    core.saveGaps(() => {});
   }
 
   /**
@@ -178,6 +174,8 @@ export class LogTruncation {
     const { disk, clock } = resources.environment;
     for (const segment of segments.all().toReversed()) segment.discard();
     segments.replaceAll(createSegment(disk, location.path, offset, clock.wallMs()));
+    this.#core.gaps.truncateFromEnd(0);
+    this.#core.gaps.isDirty = true;
     // Remove all snapshots.
     snapshots.removeAbove(-1);
     producers.clear();

@@ -81,12 +81,6 @@ export class Segment {
   #isPreallocated = false;
   /** Set when an index entry is found not to match the file. */
   hasCorruptIndex = false;
-  /** Set when a gap after the last batch is known to be legal. Overrides `hasLostTail`. */
-  hasLegalTailGap = false;
-  /** Set when records after the last batch are known to have been lost. */
-  hasLostTail = false;
-  /** Set once a gap after this segment has been logged, to avoid repeating the warning. */
-  isGapLogged = false;
   #isMaxTimestampUnverified = false;
   #timestampScan: TimestampScan | null = null;
   /** Bytes appended since the last index entry. */

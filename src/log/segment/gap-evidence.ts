@@ -1,0 +1,113 @@
+import type { Compute } from '../../io/compute.ts';
+
+/**
+ * Apache Kafka and earlier releases remove every `.deleted` file when they load a log, so this file cannot
+ * outlive changes that it does not describe (ADR 50).
+ */
+export const GAP_EVIDENCE_FILE = 'gap-evidence.deleted';
+
+const VERSION = 0;
+
+type OffsetRange = readonly [start: number, end: number];
+
+interface StoredEvidence {
+  readonly version: number;
+  readonly sparseEndOffset: number;
+  readonly tailGaps: readonly OffsetRange[];
+  readonly baseOffsets: readonly number[];
+  readonly hasLostEnd: boolean;
+}
+
+const NO_GAPS: readonly OffsetRange[] = [];
+
+/**
+ * Decides which offset gaps of a log are legal. Every other missing offset is a lost record.
+ *
+ * An inner gap precedes a batch of the same segment. Compaction leaves too many to list, so one offset bounds
+ * them. A tail gap follows a segment's last batch, as a truncated or deleted file does, so each is listed.
+ */
+export class GapEvidence {
+  /** Whether the file is out of date. */
+  isDirty = false;
+  /** Inner gaps that end at or below this offset are legal. */
+  #sparseEndOffset = 0;
+  /** Disjoint and not adjacent. */
+  #tailGaps = NO_GAPS;
+  #hasLostEnd = false;
+
+  /** Returns the evidence and the segments that existed when it was saved, or null if `text` is corrupt. */
+  static parse(text: string, compute: Compute): { gaps: GapEvidence; baseOffsets: readonly number[] } | null {
+    const [json = ''] = text.split('\n');
+    if (json === '' || text !== withChecksum(json, compute)) return null;
+    const stored = JSON.parse(json) as StoredEvidence;
+    if (stored.version !== VERSION) return null;
+    const gaps = new GapEvidence();
+    gaps.#sparseEndOffset = stored.sparseEndOffset;
+    gaps.#tailGaps = stored.tailGaps;
+    gaps.#hasLostEnd = stored.hasLostEnd;
+    return { gaps, baseOffsets: stored.baseOffsets };
+  }
+
+  format(baseOffsets: readonly number[], compute: Compute): string {
+    const stored: StoredEvidence = {
+      version: VERSION,
+      sparseEndOffset: this.#sparseEndOffset,
+      tailGaps: this.#tailGaps.filter(([, end]) => end > (baseOffsets[0] ?? 0)),
+      baseOffsets,
+      hasLostEnd: this.#hasLostEnd,
+    };
+    return withChecksum(JSON.stringify(stored), compute);
+  }
+
+  /** Whether the log lost its last records despite a clean shutdown, and that has not been resolved yet. */
+  get hasLostEnd(): boolean {
+    return this.#hasLostEnd;
+  }
+
+  set hasLostEnd(hasLostEnd: boolean) {
+    this.isDirty ||= hasLostEnd !== this.#hasLostEnd;
+    this.#hasLostEnd = hasLostEnd;
+  }
+
+  /** An empty range needs no evidence. */
+  explainsInnerGap(start: number, end: number): boolean {
+    return start >= end || end <= this.#sparseEndOffset;
+  }
+
+  /** An empty range needs no evidence. */
+  explainsTailGap(start: number, end: number): boolean {
+    return start >= end || this.#tailGaps.some((gap) => gap[0] <= start && end <= gap[1]);
+  }
+
+  allowInnerGapsBelow(offset: number): void {
+    if (offset <= this.#sparseEndOffset) return;
+    this.#sparseEndOffset = offset;
+    this.isDirty = true;
+  }
+
+  allowTailGap(start: number, end: number): void {
+    if (this.explainsTailGap(start, end)) return;
+    const touches = (gap: OffsetRange): boolean => gap[0] <= end && gap[1] >= start;
+    const bounds = [start, end, ...this.#tailGaps.filter(touches).flat()];
+    const others = this.#tailGaps.filter((gap) => !touches(gap));
+    this.#tailGaps = [...others, [Math.min(...bounds), Math.max(...bounds)]];
+    // An append to the segment turns the gap into an inner one.
+    this.allowInnerGapsBelow(end);
+    this.isDirty = true;
+  }
+
+  /** Drops the evidence from `offset` on, because those offsets will be written again. */
+  truncateFromEnd(offset: number): void {
+    if (offset >= this.#sparseEndOffset) return;
+    this.#sparseEndOffset = offset;
+    this.#tailGaps = this.#tailGaps
+      .filter(([start]) => start < offset)
+      .map(([start, end]) => [start, Math.min(end, offset)]);
+    this.isDirty = true;
+  }
+}
+
+function withChecksum(json: string, compute: Compute): string {
+  const bytes = Buffer.from(json);
+  return `${json}\n${compute.crc32c(bytes, 0, bytes.length, 0)}\n`;
+}
