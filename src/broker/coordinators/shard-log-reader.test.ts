@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runSteps } from '../../base/steps.ts';
+import { GAP_EVIDENCE_FILE } from '../../log/segment/gap-evidence.ts';
 import { LogHarness } from '../../log/testing/log-harness.ts';
 import { ShardLogReader } from './shard-log-reader.ts';
 
@@ -12,10 +13,11 @@ test('a log whose last records were removed by compaction is read to its end', (
     harness.waitUntilIdle(harness.log());
   }
   harness.close();
-  // Delete the segment that contains offset 1, as if compaction had removed its only record.
+  // Delete the segment that contains offset 1, as if Kafka's cleaner had removed its only record.
   const last = `/data/t-0/${'1'.padStart(20, '0')}`;
   for (const suffix of ['.log', '.index', '.timeindex'])
     if (harness.disk.exists(last + suffix)) harness.disk.remove(last + suffix);
+  harness.disk.remove(`/data/t-0/${GAP_EVIDENCE_FILE}`);
   const reader = new ShardLogReader(harness.open().log(), harness.compute, 1024);
   assert.deepEqual([reader.next(), reader.next(), reader.offset], [true, false, 2]);
 });

@@ -3,13 +3,14 @@ import { ErrorCode } from '../../base/errors.ts';
 import type { Compute } from '../../io/compute.ts';
 import { DiskError } from '../../io/disk.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
+import { GAP_EVIDENCE_FILE } from '../../log/segment/gap-evidence.ts';
 import type { Segment } from '../../log/segment/segment.ts';
 import { BATCH_HEADER_BYTES, BatchView, isCrcValid } from '../../records/batch.ts';
 
 /**
  * Iterates over the batches of a shard's log. Nothing else validates them after a clean shutdown, and a
  * flipped byte could change a committed offset, so the reader checks each CRC. The CRC does not cover a
- * batch's offset and length, so the reader also checks that offsets increase and that no bytes are skipped.
+ * batch's offset and length, so the reader also checks that offsets increase.
  */
 export class ShardLogReader {
   /** End offset of the current batch, where the search for the next batch starts. */
@@ -24,7 +25,6 @@ export class ShardLogReader {
   readonly #readBytes: number;
   readonly #batchView = new BatchView();
   #nextPosition = 0;
-  #segment: Segment | null = null;
   /** Position in the segment at which `buffer` starts. */
   #bufferPosition = 0;
 
@@ -85,11 +85,14 @@ export class ShardLogReader {
       upperBoundOffset: log.logEndOffset,
       minOneBatch: true,
     });
+    if (errorCode === ErrorCode.CORRUPT_MESSAGE) {
+      const segment = log.segments.findLast(({ baseOffset }) => baseOffset <= offset) as Segment;
+      throw this.#reportCorruption(segment.file.path, `there is no valid batch at offset ${offset}`);
+    }
     const reason = `Cannot read ${log.path} at offset ${offset}`;
     if (errorCode !== ErrorCode.NONE) throw new BrokerError('COORDINATOR_LOG_UNREADABLE', reason);
-    if (range === null) return this.#checkEnd(offset);
+    if (range === null) return false;
     try {
-      this.#checkNothingSkipped(range.path, range.position);
       this.buffer = Buffer.allocUnsafe(lengthBytes);
       range.read(this.buffer, 0, 0, lengthBytes);
       this.file = range.path;
@@ -103,42 +106,6 @@ export class ShardLogReader {
     } finally {
       range.release();
     }
-  }
-
-  /**
-   * Called when no batch exists at or after `offset`. Returns false if all segments have been read to their
-   * end, and reports corruption otherwise. A log can end with a gap because older versions of Apache Kafka
-   * remove a tombstone that is its last record.
-   */
-  #checkEnd(offset: number): false {
-    const { segments } = this.#log;
-    const unreadBytes = (segment: Segment): number =>
-      segment === this.#segment
-        ? segment.sizeBytes - this.#bufferPosition - this.#nextPosition
-        : segment.sizeBytes;
-    const firstIndex = this.#segment === null ? 0 : Math.max(segments.indexOf(this.#segment), 0);
-    const unread = segments.slice(firstIndex).find((segment) => unreadBytes(segment) > 0);
-    if (unread === undefined) return false;
-    throw this.#reportCorruption(unread.file.path, `there is no batch at offset ${offset}`);
-  }
-
-  /**
-   * An offset lookup silently skips invalid bytes, so check that this read continues where the previous one
-   * ended. The check does not apply if the cleaner has replaced the previous segment in the meantime.
-   */
-  #checkNothingSkipped(path: string, position: number): void {
-    const { segments } = this.#log;
-    const previous = this.#segment;
-    const endPosition = this.#bufferPosition + this.#nextPosition;
-    this.#segment = segments.find(({ file }) => file.path === path) ?? null;
-    if (previous === null || !segments.includes(previous)) return;
-    // It is legal to skip the empty batch header at the end of a cleaned segment.
-    const isSkipped =
-      previous === this.#segment
-        ? position > endPosition
-        : endPosition + BATCH_HEADER_BYTES < previous.sizeBytes;
-    if (isSkipped)
-      throw this.#reportCorruption(previous.file.path, `there is no valid batch at position ${endPosition}`);
   }
 
   #invalidBatch(reason: string): BrokerError {
@@ -161,7 +128,7 @@ export function corruptLogError(file: string, cause: Error | null): BrokerError 
   return new BrokerError(
     'COORDINATOR_LOG_DAMAGED',
     `${file} is corrupt: ${cause?.message ?? 'no records'}; restore the file, or stop the broker and ` +
-      'delete it, which loses the state stored only in this file',
+      `delete it, its indexes and ${GAP_EVIDENCE_FILE}, which loses the state stored only in this file`,
     { cause },
   );
 }

@@ -6,6 +6,7 @@ import type { Clock, TimerHandle } from '../../io/clock.ts';
 import { DiskError, type FileRange } from '../../io/disk.ts';
 import type { LogDirectory } from '../../log/directory/log-directory.ts';
 import type { LogManager } from '../../log/log-manager.ts';
+import { confirmedBatches } from '../../log/append/confirmed-batches.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { ReplicationQuota } from '../../replication/replication-quota.ts';
@@ -227,7 +228,7 @@ export class ReplicaMoves {
       {
         buffer,
         start: 0,
-        end: buffer.length,
+        end: confirmedBatches(buffer, future.expectsGaps).length,
         leaderEpoch: -1,
         origin: 'replica',
         produceVersion: 0,

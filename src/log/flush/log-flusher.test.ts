@@ -173,7 +173,10 @@ test('a flush also makes the directory entry of a new segment durable', () => {
   harness.produce(log, harness.batch(harness.records(1, 150)));
   harness.flush(log);
   // Prevent the producer snapshot from being written, because that would also sync the directory.
-  const clearFault = harness.disk.faults.add({ operation: 'rename' });
+  const clearFault = harness.disk.faults.add({
+    operation: 'rename',
+    matches: (path) => path.includes('.snapshot'),
+  });
   harness.produce(log, harness.batch(harness.records(1, 150)));
   clearFault();
   assert.equal(log.segmentCount, 2);

@@ -387,8 +387,9 @@ suite('corruption after a clean shutdown', () => {
     writeFile(harness, pathOf(0, '.log'), '');
     harness.open();
     const next = harness.log().segments[1]?.baseOffset as number;
+    assert.throws(() => readAll(harness.log(), 0), /CORRUPT_MESSAGE/);
     assert.deepEqual(
-      readAll(harness.log(), 0),
+      readAll(harness.log(), next),
       records.filter(({ offset }) => offset >= next),
     );
   });

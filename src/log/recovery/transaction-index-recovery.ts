@@ -5,7 +5,11 @@ import { ProducerStateManager } from '../producer/producer-state-manager.ts';
 import type { Segment } from '../segment/segment.ts';
 import { awaitDisk } from '../../io/disk-steps.ts';
 import { type Steps } from '../../base/steps.ts';
-import { type TxnIndexChecksum, TransactionIndex } from '../index/transaction-index.ts';
+import {
+  type AbortedTransaction,
+  type TxnIndexChecksum,
+  TransactionIndex,
+} from '../index/transaction-index.ts';
 
 export interface PartitionFiles {
   readonly disk: Disk;
@@ -70,24 +74,36 @@ export function* rebuildTransactionIndex(
   segments: readonly Segment[],
   i: number,
 ): Steps<DiskError | null> {
-  const { scanner } = source;
   const segment = segments[i] as Segment;
+  yield* replayAbortedTransactions(source, segments.slice(0, i), segment, (aborted) =>
+    segment.addAborted(aborted),
+  );
+  // An empty index must have no file, because `TransactionIndex.open` treats an empty file as corrupt.
+  if (segment.txnIndex.count > 0) return yield* awaitDisk((done) => segment.txnIndex.replace(done));
+  segment.txnIndex.remove();
+  return null;
+}
+
+/** Finds the transactions that are aborted in `segment`, which follows the `earlier` segments. */
+export function* replayAbortedTransactions(
+  source: Omit<ReplaySource, 'producers' | 'highWatermark'>,
+  earlier: readonly Segment[],
+  segment: Segment,
+  onAborted: (aborted: AbortedTransaction) => void,
+): Steps<void> {
+  const { scanner } = source;
   const producers = new ProducerStateManager<never>({ afterMs: Number.POSITIVE_INFINITY });
   yield* replayProducers(
     { ...source, producers, highWatermark: Number.POSITIVE_INFINITY },
-    segments.slice(0, i),
+    earlier,
     segment.baseOffset,
   );
   scanner.over(segment.file, 0, segment.sizeBytes);
   while (scanner.next()) {
     const aborted = applyCurrentBatch(producers, scanner);
-    if (aborted !== null) segment.addAborted(aborted);
+    if (aborted !== null) onAborted(aborted);
     yield;
   }
-  // An empty index must have no file, because `TransactionIndex.open` treats an empty file as corrupt.
-  if (segment.txnIndex.count > 0) return yield* awaitDisk((done) => segment.txnIndex.replace(done));
-  segment.txnIndex.remove();
-  return null;
 }
 
 function copyBelow(from: TransactionIndex, endOffset: number, into: TransactionIndex): void {

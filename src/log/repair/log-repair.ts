@@ -12,6 +12,7 @@ import { newScanner } from '../log-resources.ts';
 import { confirmedBatches } from '../append/confirmed-batches.ts';
 import type { Segment } from '../segment/segment.ts';
 import { isResourceExhausted } from '../disk-errors.ts';
+import { restoreAbortedTransactions } from './restored-transactions.ts';
 import {
   findNextValidBatch,
   fitsAfterGap,
@@ -55,6 +56,8 @@ interface Rewrite {
   corruptOffset: number;
   /** The end of the last gap that the leader has confirmed, or 0. */
   sparseEndOffset: number;
+  /** Whether the leader has supplied a transaction marker. */
+  hasNewMarkers: boolean;
   /** Where valid local batches resume. Null unless the repair is waiting for the leader's batches. */
   resumePoint: ResumePoint | null;
 }
@@ -270,6 +273,7 @@ export class LogRepair {
       nextOffset: corruptSegment.baseOffset,
       corruptOffset: corruptSegment.baseOffset,
       sparseEndOffset: 0,
+      hasNewMarkers: false,
       resumePoint: null,
     };
   }
@@ -395,6 +399,7 @@ export class LogRepair {
         rewrite.output.addBatch(records, position, sizeBytes);
         rewrite.nextOffset = endOffset;
         this.replacedBatches++;
+        rewrite.hasNewMarkers ||= view.isControl;
         isRangeReplaced = endOffset >= resumeOffset;
       }
       position += sizeBytes;
@@ -412,8 +417,12 @@ export class LogRepair {
 
   *#finishRewrite(rewrite: Rewrite): Steps<void> {
     const { source, output } = rewrite;
-    // The repair preserves all offsets, so the transaction index is copied unchanged.
-    for (let i = 0; i < source.txnIndex.count; i++) output.segment.addAborted(source.txnIndex.at(i));
+    yield* restoreAbortedTransactions(
+      this.#core,
+      { source, output: output.segment },
+      rewrite.hasNewMarkers,
+      () => this.#checkNotAborted(),
+    );
     yield* output.finish();
     this.#core.gaps.allowInnerGapsBelow(rewrite.sparseEndOffset);
     yield* swapSegments(this.#core, this.#core.deleter, {

@@ -5,7 +5,7 @@ import { suite, test } from 'node:test';
 import { crc32 } from 'node:zlib';
 import { expectErrors } from '../../../test/harness/error-guard.ts';
 import { errorName } from '../../base/errors.ts';
-import { nullLogger } from '../../base/logger.ts';
+import { GAP_EVIDENCE_FILE } from './gap-evidence.ts';
 import { assignOffsetAndEpoch } from '../../records/batch.ts';
 import type { AppendResult } from '../append/append-request.ts';
 import { LogHarness, readAll } from '../testing/log-harness.ts';
@@ -230,7 +230,7 @@ suite('offset gaps with cleanup.policy=delete', () => {
   });
 });
 
-suite('a gap before the next segment', () => {
+suite('a gap before the next segment in a log without gap evidence', () => {
   const pathOf = (baseOffset: number): string => `${DIRECTORY}/${String(baseOffset).padStart(20, '0')}.log`;
   const BATCH_BYTES = 300;
 
@@ -246,6 +246,7 @@ suite('a gap before the next segment', () => {
       replicate(harness, [batch]);
     }
     harness.close();
+    harness.disk.remove(`${DIRECTORY}/${GAP_EVIDENCE_FILE}`);
     return { harness, batches };
   }
 
@@ -280,7 +281,7 @@ suite('a gap before the next segment', () => {
       harness.open().log();
       harness.close();
       const reported = watchCorruption(harness.open());
-      offsetsOf(harness.log());
+      assert.throws(() => offsetsOf(harness.log()), /CORRUPT_MESSAGE/);
       assert.equal(repair(harness, batches), 1);
       assert.deepEqual(offsetsOf(harness.log()), [...batches.keys()]);
       assert.deepEqual(reported, [firstLost]);
@@ -297,7 +298,8 @@ suite('a gap before the next segment', () => {
     for (const name of ['.kafka_cleanshutdown', 'recovery-point-offset-checkpoint'])
       harness.disk.remove(`/data/${name}`);
     const reported = watchCorruption(harness.open());
-    assert.deepEqual(offsetsOf(harness.log()), [0, 1, 2, 3, 6, 7, 8]);
+    assert.throws(() => offsetsOf(harness.log()), /CORRUPT_MESSAGE/);
+    assert.equal(readAll(harness.log(), 6).length, 3);
     assert.deepEqual(reported, [4]);
   });
 
@@ -313,7 +315,7 @@ suite('a gap before the next segment', () => {
       harness.disk.remove(pathOf(3));
       if (recoveryPoint === 'lost') harness.disk.remove('/data/recovery-point-offset-checkpoint');
       const reported = watchCorruption(harness.open());
-      offsetsOf(harness.log());
+      assert.throws(() => offsetsOf(harness.log()), /CORRUPT_MESSAGE/);
       assert.deepEqual(reported, [3]);
       assert.equal(repair(harness, batches), 1);
       assert.deepEqual(offsetsOf(harness.log()), [...batches.keys()]);
@@ -337,25 +339,11 @@ suite('a gap before the next segment', () => {
         harness.open();
       }
       const reported = watchCorruption(harness);
-      offsetsOf(harness.log());
+      assert.throws(() => offsetsOf(harness.log()), /CORRUPT_MESSAGE/);
       assert.deepEqual(reported, [5]);
       assert.equal(repair(harness, batches), 1);
       assert.deepEqual(offsetsOf(harness.log()), [...batches.keys()]);
     });
-
-  test('causes a single warning and no corruption report if a segment was removed together with its indexes', (t) => {
-    const warn = t.mock.method(nullLogger, 'warn');
-    const { harness } = closedLog(1);
-    for (const suffix of ['.log', '.index', '.timeindex'])
-      harness.disk.remove(pathOf(3).replace('.log', suffix));
-    const reported = watchCorruption(harness.open());
-    for (let i = 0; i < 2; i++) assert.deepEqual(offsetsOf(harness.log()), [0, 1, 2, 6, 7, 8]);
-    assert.deepEqual(reported, []);
-    assert.equal(
-      warn.mock.calls.filter((call) => call.arguments[1]?.['event'] === 'log.offset_gap').length,
-      1,
-    );
-  });
 
   test('is reported by a read that starts above the last index entry', () => {
     expectErrors(
@@ -452,7 +440,7 @@ test('an emptied segment is still reported after a crash that prevented recordin
   harness.close();
   harness.disk.replaceFile(path, Buffer.alloc(0), assert.ifError);
   harness.clock.runFor(100);
-  const matches = (name: string): boolean => name.includes('irregularities');
+  const matches = (name: string): boolean => name.includes(GAP_EVIDENCE_FILE);
   const clearFault = harness.disk.faults.add({ operation: 'rename', matches, code: 'ENOSPC' });
   harness.open().log();
   harness.clock.runFor(50);

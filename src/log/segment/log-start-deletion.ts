@@ -1,5 +1,6 @@
 import { DiskError } from '../../io/disk.ts';
 import type { LogCore } from '../log-core.ts';
+import { GAP_EVIDENCE_FILE } from './gap-evidence.ts';
 import type { Segment } from './segment.ts';
 import type { SegmentDeleter } from './segment-deleter.ts';
 import { isResourceExhausted, isOutOfDescriptors } from '../disk-errors.ts';
@@ -85,7 +86,11 @@ export class LogStartDeletion {
    */
   *#unlinkOldest(): Steps<boolean> {
     const { location, resources } = this.#core;
-    const error = yield* awaitDisk((done) => resources.environment.disk.flushDirectory(location.path, done));
+    const { disk } = resources.environment;
+    // The gap evidence may still list the segment. The retry writes the file again.
+    const evidencePath = `${location.path}/${GAP_EVIDENCE_FILE}`;
+    if (!this.#core.offline && disk.exists(evidencePath)) disk.remove(evidencePath);
+    const error = yield* awaitDisk((done) => disk.flushDirectory(location.path, done));
     if (error !== null || this.#core.offline) return false;
     yield* this.#deleter.unlinkOldest();
     return true;

@@ -150,10 +150,17 @@ export class LogTruncation {
     active.indexes.loadLastEntries();
     active.truncate(position, endOffset, scanner);
     gaps.truncateFromEnd(endOffset);
-    if (endOffset < offset && outcome === 'corrupt') this.#core.onRecordsMissing(active, endOffset);
+    if (endOffset < offset && outcome === 'corrupt') this.#reportMissingRecords(active, endOffset);
     else if (endOffset < offset) this.#recordGap(endOffset, offset);
     snapshots.removeAbove(offset);
     return producers.needsRebuildAfterTruncation(offset);
+  }
+
+  /** Deferred, because the listener may read the log. */
+  #reportMissingRecords(segment: Segment, offset: number): void {
+    this.#core.resources.environment.clock.defer(() => {
+      if (!this.#core.offline) this.#core.onRecordsMissing(segment, offset);
+    });
   }
 
   /** Truncating inside a batch or a legal gap leaves the log end offset past the last batch. */

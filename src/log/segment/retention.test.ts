@@ -126,7 +126,7 @@ suite('applying retention', () => {
       ErrorCode.OFFSET_OUT_OF_RANGE,
     );
     harness.clock.runFor(61_000);
-    assert.ok(!fileNames(harness).some((name) => name.endsWith('.deleted')));
+    assert.ok(!fileNames(harness).some((name) => /^\d.*\.deleted$/.test(name)));
     const records = readAll(log);
     harness.close();
     harness.open();
@@ -183,7 +183,9 @@ suite('applying retention', () => {
     assert.ok(harness.clock.runUntilTrue(() => countFiles('.log.deleted') === count));
     assert.ok(harness.clock.runUntilTrue(() => countFiles('.log.deleted') < count));
     assert.ok(countFiles('.log.deleted') > 0, 'unlinking takes several event loop iterations');
-    assert.ok(harness.clock.runUntilTrue(() => countFiles('.deleted') === 0));
+    assert.ok(
+      harness.clock.runUntilTrue(() => countFiles('.log.deleted') + countFiles('index.deleted') === 0),
+    );
     assert.equal(countFiles('.log'), log.segmentCount);
     assert.equal(countFiles('.snapshot'), log.segmentCount, 'each remaining segment keeps its snapshot');
     harness.close();

@@ -68,5 +68,5 @@ test('a failed roll is not taken for a lost segment after the log has rolled at 
   harness.close();
   const { segments } = harness.open().log();
   assert.equal(segments.at(-1)?.baseOffset, 17);
-  assert.ok(segments.every(({ hasLostTail }) => !hasLostTail));
+  assert.equal(harness.log().corruption.takeMissingOffset(), null);
 });

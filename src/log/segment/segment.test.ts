@@ -410,7 +410,7 @@ suite('reading', () => {
     assert.equal(deleted(), 0, 'segments are not deleted until the log start offset is checkpointed');
     assert.ok(harness.clock.runUntilTrue(() => deleted() === 3));
     harness.clock.runFor(20);
-    assert.equal(fileNames(harness).filter((name) => name.endsWith('.deleted')).length, 0);
+    assert.equal(fileNames(harness).filter((name) => /^\d.*\.deleted$/.test(name)).length, 0);
     harness.manager?.delete('t', 0);
     harness.clock.runFor(20);
     const after = Buffer.alloc(read.lengthBytes);

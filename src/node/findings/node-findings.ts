@@ -2,13 +2,14 @@
 import type { Finding } from '../../protocol/extensions/node-findings.ts';
 import type { NodeContext } from '../node-context.ts';
 import type { NodeParts } from '../node-parts.ts';
+import { corruptReplicaFindings } from './corrupt-replicas.ts';
 import { diskFindings } from './disk-findings.ts';
 import { quarantinedTaskFindings } from './quarantined-tasks.ts';
 
 /** A check reads only memory, since the disk may be the problem. Its messages name the broker. */
 type Check = (parts: NodeParts, context: NodeContext) => readonly Finding[];
 
-const CHECKS: readonly Check[] = [diskFindings, quarantinedTaskFindings];
+const CHECKS: readonly Check[] = [corruptReplicaFindings, diskFindings, quarantinedTaskFindings];
 
 export function nodeFindings(parts: NodeParts, context: NodeContext): Finding[] {
   return CHECKS.flatMap((check) => check(parts, context));

@@ -415,6 +415,8 @@ export class LeaderFetcher {
     const { errorCode, divergingEpoch } = data;
     if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE)
       return this.#handleOutOfRange(fetchState, this.#beginWrite(fetchState, round));
+    if (errorCode === ErrorCode.CORRUPT_MESSAGE && fetchState.follower.isRepairing)
+      return fetchState.follower.processCorruptLeader(this.#beginWrite(fetchState, round));
     if (errorCode !== ErrorCode.NONE)
       return this.#onPartitionError(fetchState, errorCode, 'error in the Fetch response');
     fetchState.highWatermark = data.highWatermark;

@@ -33,6 +33,8 @@ interface CorruptionState {
   readonly task: RepairTask;
   /** Offset at which corruption was first detected. */
   readonly offset: number;
+  /** Records from this offset on are hidden while leadership moves. */
+  withheldOffset: number;
   /** Whether the attempt to write the corruption marker has finished, successfully or not. */
   isMarkerWriteDone: boolean;
   /** Whether the replica has been logged as unrepairable. */
@@ -43,8 +45,8 @@ interface CorruptionState {
 export class CorruptReplicas {
   readonly #options: CorruptReplicasOptions;
   readonly #corrupt = new Map<Partition, CorruptionState>();
-  /** Offset ranges that no replica can repair, by partition. */
-  readonly #unrepairableRanges = new WeakMap<Partition, RepairTask['unrecoverableRanges']>();
+  /** Offset ranges that no replica can repair. Has an entry for every partition in `#corrupt`. */
+  readonly #unrepairableRanges = new Map<Partition, RepairTask['unrecoverableRanges']>();
 
   constructor(options: CorruptReplicasOptions) {
     this.#options = options;
@@ -52,16 +54,30 @@ export class CorruptReplicas {
 
   /** Returns the number of corrupt replicas and how many of them cannot currently be repaired. */
   counts(): { readonly corrupt: number; readonly unrepairable: number } {
-    let unrepairable = 0;
-    for (const [partition, { isUnrepairable }] of this.#corrupt) {
-      if (partition.stopped) this.#corrupt.delete(partition);
-      else if (isUnrepairable) unrepairable++;
-    }
-    return { corrupt: this.#corrupt.size, unrepairable };
+    const replicas = this.list();
+    return { corrupt: replicas.length, unrepairable: replicas.filter((r) => r.isUnrepairable).length };
+  }
+
+  /** The replicas that await a repair, and those that a repair has left with lost records. */
+  list(): { readonly topic: string; readonly partition: number; readonly isUnrepairable: boolean }[] {
+    return [...this.#unrepairableRanges].flatMap(([replica, ranges]) => {
+      const { topic, partition, log, stopped } = replica;
+      const state = this.#corrupt.get(replica);
+      const hasLostRange = [...ranges.values()].some((end) => end > (log?.logStartOffset ?? 0));
+      if (!stopped && (state !== undefined || hasLostRange))
+        return [{ topic, partition, isUnrepairable: state?.isUnrepairable ?? true }];
+      this.#corrupt.delete(replica);
+      this.#unrepairableRanges.delete(replica);
+      return [];
+    });
   }
 
   /** Called when a corrupt batch is detected in the log of `partition`. */
-  onCorruption(partition: Partition | null, { offset, reason }: CorruptionReport): void {
+  onCorruption(
+    partition: Partition | null,
+    { offset, reason }: CorruptionReport,
+    withheldOffset = offset,
+  ): void {
     if (partition === null) return;
     const { brokerId, counters, image, logger } = this.#options;
     const { log, topic, partition: index, topicId } = partition;
@@ -82,9 +98,10 @@ export class CorruptReplicas {
       path: log.path,
     });
     const corrupt = this.#add(partition, offset, false);
+    corrupt.withheldOffset = withheldOffset;
     const current = image().topics.byId(topicId)?.partition(index);
     if (current !== undefined && nextCorruptionStep(corrupt.task, brokerId, current) === 'report')
-      partition.withhold(offset);
+      partition.withhold(withheldOffset);
     // Persist the marker before reporting the replica as LOST, so that a restarted broker knows why it was
     // reported.
     log.corruption.writeMarker(offset, (error) => {
@@ -115,15 +132,34 @@ export class CorruptReplicas {
     const isKnown = this.#corrupt.has(partition);
     if (log?.corruption.hasLostRecords === true && !isKnown) {
       this.#onMissingTail(partition, log, registration);
+      this.#checkLoadedSegments(partition, registration);
       return true;
     }
     // A LOST replica with a corruption marker was still being repaired when the broker last stopped.
     const isSuspect = !isKnown && isLost(directoryOf(registration, this.#options.brokerId));
     const offset = isSuspect ? (partition.log?.corruption.markedOffset ?? null) : null;
     if (offset !== null) this.#add(partition, offset, true).isMarkerWriteDone = true;
-    if (!isKnown && offset === null) return false;
+    this.#checkLoadedSegments(partition, registration);
+    if (!this.#corrupt.has(partition)) return false;
     this.#advance(partition, registration);
     return true;
+  }
+
+  /** Handles sealed segments that were lost or truncated while the broker was down. */
+  #checkLoadedSegments(partition: Partition, { replicas }: PartitionRegistration): void {
+    const { log, topic, partition: index } = partition;
+    const offset = log?.corruption.takeMissingOffset() ?? null;
+    if (log === null || offset === null) return;
+    const { baseOffset } = log.segments.find(({ sizeBytes }) => sizeBytes > 0) ?? {
+      baseOffset: log.logEndOffset,
+    };
+    // Losing the oldest segments of the only replica amounts to retention, which consumers can detect.
+    if (replicas.length === 1 && offset < baseOffset) {
+      log.highWatermark = Math.max(log.highWatermark, baseOffset);
+      return log.advanceLogStart(baseOffset);
+    }
+    // The lost segments may have had the abort markers of earlier records, so withhold those too.
+    this.onCorruption(partition, { topic, partition: index, offset, reason: 'records are missing' }, 0);
   }
 
   /**
@@ -153,7 +189,7 @@ export class CorruptReplicas {
       unrecoverableRanges: unrepairableRanges,
       onComplete: () => this.#onRepaired(partition),
     };
-    const corrupt = { task, offset, isMarkerWriteDone: false, isUnrepairable: false };
+    const corrupt = { task, offset, withheldOffset: offset, isMarkerWriteDone: false, isUnrepairable: false };
     this.#corrupt.set(partition, corrupt);
     return corrupt;
   }
@@ -184,7 +220,7 @@ export class CorruptReplicas {
     const canReport = hasDirectoryAssignment(image().features.metadataVersion);
     if (step === 'report' && canReport) {
       corrupt.isUnrepairable = false;
-      partition.withhold(corrupt.offset);
+      partition.withhold(corrupt.withheldOffset);
       this.#assign(partition, LOST_DIRECTORY);
     } else if (step === 'report') this.#serveWithoutRepair(partition, corrupt, registration, CANNOT_REPORT);
     else if (step === 'serve') this.#serveWithoutRepair(partition, corrupt, registration, NO_OTHER_REPLICA);

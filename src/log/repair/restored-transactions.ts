@@ -1,0 +1,44 @@
+import type { Steps } from '../../base/steps.ts';
+import { CleaningAbortedError } from '../cleaner/cleaning-error.ts';
+import type { LogCore } from '../log-core.ts';
+import { newScanner } from '../log-resources.ts';
+import { replayAbortedTransactions } from '../recovery/transaction-index-recovery.ts';
+import type { Segment } from '../segment/segment.ts';
+
+/**
+ * Fills the transaction index of `output`, the repaired copy of `source`. The entries for markers that came
+ * from the leader may have been lost with them, so they are derived again. Existing entries take precedence.
+ * @param check throws if the log has changed
+ * @throws DiskError
+ */
+export function* restoreAbortedTransactions(
+  core: LogCore,
+  { source, output }: { readonly source: Segment; readonly output: Segment },
+  hasNewMarkers: boolean,
+  check: () => void,
+): Steps<void> {
+  let copied = 0;
+  const copyThrough = (offset: number): void => {
+    while (copied < source.txnIndex.count && source.txnIndex.at(copied).lastOffset <= offset)
+      output.addAborted(source.txnIndex.at(copied++));
+  };
+  if (hasNewMarkers) {
+    const { snapshots, segments, resources } = core;
+    const replay = replayAbortedTransactions(
+      { snapshots, scanner: newScanner(), nowMs: resources.environment.clock.wallMs() },
+      segments.all().filter(({ baseOffset }) => baseOffset < source.baseOffset),
+      output,
+      (aborted) => {
+        copyThrough(aborted.lastOffset);
+        if (aborted.lastOffset > output.txnIndex.lastOffset) output.addAborted(aborted);
+      },
+    );
+    const { first } = segments;
+    for (const step of replay) {
+      yield step;
+      check();
+      if (segments.first !== first) throw new CleaningAbortedError('segments were deleted');
+    }
+  }
+  copyThrough(Number.POSITIVE_INFINITY);
+}
