@@ -102,7 +102,7 @@ export class LimitsRun {
     this.#onLoss();
   }
 
-  /** Stops the nodes, each in its own way, damages all brokers but one, and restarts them at different times. */
+  /** Stops the nodes in various ways, damages up to two brokers, and restarts them at different times. */
   async #restart(nodes: readonly ClusterNode[]): Promise<void> {
     const random = this.#random;
     const kinds = random.pick([['power'], ['kill'], ['clean'], ['clean', 'kill', 'power']] as const);

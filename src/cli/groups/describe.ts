@@ -77,10 +77,10 @@ async function describeAll(session: GroupSession, groupIds: readonly string[]): 
 /** Returns the offsets and lag of every partition that has a committed offset or is assigned to a member. */
 async function fetchGroupOffsets(session: GroupSession, group: GroupDescription): Promise<PartitionLag[]> {
   const progress = { group, stored: await fetchStoredOffsets(session.groups, group) };
-  const fetch = (timestampMs: number) => fetchLogOffsets(session, consumedPartitions(progress), timestampMs);
+  const lookUp = (timestampMs: number) => fetchLogOffsets(session, consumedPartitions(progress), timestampMs);
   return partitionLags(
     progress,
-    ...(await Promise.all([fetch(OffsetSpec.LATEST), fetch(OffsetSpec.EARLIEST)])),
+    ...(await Promise.all([lookUp(OffsetSpec.LATEST), lookUp(OffsetSpec.EARLIEST)])),
   );
 }
 

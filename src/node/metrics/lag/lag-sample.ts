@@ -20,7 +20,7 @@ export interface TopicLag {
   unknownPartitions: number;
 }
 
-/** The lag rows of one scrape. Rows over the series limit are combined as they arrive, to bound the memory. */
+/** The lag rows of one scrape. Rows over the series limit are combined as they arrive, to bound memory. */
 export class LagSample {
   readonly #maxRows: number;
   readonly #partitions: PartitionLag[] = [];
