@@ -64,7 +64,7 @@ export function drawLimitsScenario(random: Random): LimitsScenario {
   // The run injects its own faults, and uses only the disk speed and the restart delay.
   const faults = { ...drawFaults('losses', random), disk: 'fast', downMs: [200] } as const;
   const plan = { replicationFactor: REPLICATION_FACTOR, offsetsMinInsyncReplicas: 2, faults };
-  return {
+  const scenario: LimitsScenario = {
     nodes: drawNodes(REPLICATION_FACTOR, random),
     hasDynamicVoters: random.chance(0.5),
     features: { [ELR_FEATURE]: random.chance(0.8) ? 1 : 0 },
@@ -89,6 +89,10 @@ export function drawLimitsScenario(random: Random): LimitsScenario {
     ),
     fsyncDelayMs: random.pick([0, 0, 150]),
   };
+  if (scenario.fsyncDelayMs === 0) return scenario;
+  // A follower that waits for a slow fsync after each tiny fetch could never catch up with the load.
+  const settings = Object.entries(scenario.settings).filter(([name]) => !/fetch\..*max\.bytes$/.test(name));
+  return { ...scenario, settings: Object.fromEntries(settings) };
 }
 
 function drawTopic(name: TopicName, random: Random): LimitsTopic {
