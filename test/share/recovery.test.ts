@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
+import { electLeaders } from '../../src/client/admin/elections.ts';
 import { partitionFor } from '../../src/coordinator/runtime/partition-for.ts';
 import {
   AlterPartitionReassignmentsRequest,
@@ -138,7 +139,7 @@ test('an idle session notices an offset reset', async () => {
   await a.fetch();
   await a.acknowledge('accept 0-3');
   assert.equal(await cluster.alterOffset('idle', 0), ErrorCode.NONE);
-  await brokers.runFor(10_000);
+  await brokers.runFor(1000);
   assert.deepEqual([await a.fetch(), await a.fetch()], ['NOT_LEADER_OR_FOLLOWER', '0-3']);
 });
 
@@ -155,6 +156,76 @@ for (const accepted of ['0-3', '2-3'])
     const b = await cluster.member(name, 'b');
     assert.deepEqual([await b.fetch(), await b.fetch()], ['NOT_LEADER_OR_FOLLOWER', '0-3']);
   });
+
+test('an open session gets no records that an offset reset has skipped', async () => {
+  await cluster.createQueue('skipped', { replicas: [3] });
+  await cluster.produce('skipped', 3, 3, 3);
+  const a = await cluster.member('skipped');
+  await a.fetch({ maxRecords: 3 });
+  await a.acknowledge('accept 0-2');
+  assert.equal(await cluster.alterOffset('skipped', 6), ErrorCode.NONE);
+  assert.deepEqual([await a.fetch(), await a.fetch()], ['NOT_LEADER_OR_FOLLOWER', '6-8']);
+});
+
+for (const laterDeletions of [0, 100])
+  test(`an open session cannot write to a group that is recreated after ${laterDeletions} other deletions`, async () => {
+    const name = `reopened-${laterDeletions}`;
+    const others = Array.from({ length: laterDeletions }, (_, i) => `other-${i}`);
+    for (const groupId of others)
+      for (const memberEpoch of [0, -1])
+        await cluster.heartbeat({ groupId, memberId: 'a', memberEpoch, subscribedTopicNames: ['none'] });
+    await cluster.createQueue(name);
+    await cluster.produce(name, 4);
+    const a = await cluster.member(name);
+    await a.fetch();
+    await cluster.call(cluster.groupCoordinator, DeleteGroups, 3, { groupsNames: [name, ...others] });
+    assert.equal(await cluster.alterOffset(name, 0), ErrorCode.NONE);
+    assert.equal(await a.acknowledge('accept 0-3'), 'NOT_LEADER_OR_FOLLOWER');
+    assert.equal(await a.fetch(), '0-3');
+  });
+
+for (const { name, accepted, newRecords, expected, offsets } of [
+  { name: 'shorter', accepted: '0-109', newRecords: 60, expected: '10-69', offsets: [10, 60] },
+  { name: 'longer', accepted: '5-109', newRecords: 200, expected: '0-4#2 10-209', offsets: [0, 205] },
+])
+  test(`after an unclean election, the new records of a ${name} log are delivered`, async () => {
+    await cluster.createQueue(name, { replicas: [1, 2] });
+    await cluster.produce(name, 10);
+    await brokers.stopNode(2);
+    await cluster.produce(name, 100);
+    const a = await cluster.member(name);
+    assert.equal(await a.fetch({ maxWaitMs: 5000 }), '0-109');
+    assert.equal(await a.acknowledge(`accept ${accepted}`), 'NONE');
+    await a.close();
+    await brokers.runFor(100);
+    await brokers.stopNode(1);
+    await brokers.startNode(2);
+    await brokers.wait(electLeaders(brokers.admin, 'unclean', [{ topic: name, partition: 0 }]));
+    await brokers.waitUntil('broker 2 leads', () => brokers.partition(name).leader === 2);
+    await brokers.startNode(1);
+    await cluster.produceBatch(
+      name,
+      Array.from({ length: newRecords }, () => ({ value: 'new' })),
+      brokers.producer(),
+    );
+    const b = await cluster.member(name, 'b');
+    assert.equal(await b.fetch({ maxWaitMs: 5000 }), expected);
+    assert.deepEqual(await cluster.offsets(name), [offsets]);
+    assert.equal(await b.acknowledge(expected.replaceAll(/\S+/g, 'accept $&')), 'NONE');
+    await brokers.runFor(3000);
+    await restart(2);
+    assert.equal(await (await cluster.member(name, 'c')).fetch(), '');
+  });
+
+test('an offset reset past the end of the last writer epoch is not mistaken for a truncation', async () => {
+  await cluster.createQueue('forward');
+  await cluster.produce('forward', 3);
+  await (await cluster.member('forward')).fetch();
+  await restart(1);
+  await cluster.produce('forward', 3, 3);
+  assert.equal(await cluster.alterOffset('forward', 6), ErrorCode.NONE);
+  assert.equal(await (await cluster.member('forward', 'b')).fetch(), '6-8');
+});
 
 test('deleting a topic deletes its state', async () => {
   await cluster.createQueue('dropped');

@@ -1,3 +1,4 @@
+import { assert } from '../../base/assert.ts';
 import { ErrorCode } from '../../base/errors.ts';
 import type { Coordinator } from '../../coordinator/runtime/coordinator.ts';
 import type { CoordinatorResult } from '../../coordinator/runtime/coordinator-result.ts';
@@ -153,6 +154,8 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
       this.#awaitLeadership(index, partition);
       return;
     }
+    const previous = this.#shards.get(index)?.shard;
+    assert(previous === undefined || previous.state === 'closed', 'a partition must have one open shard');
     // The callback reloads the shard, unless the host has closed or replaced it in the meantime.
     const hosted: HostedShard<C> = new HostedShard(this.#options, partition, () => {
       hosted.close();
@@ -171,6 +174,7 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
       if (hosted.shard.state === 'closed') continue;
       this.#loading = true;
       hosted.load(() => {
+        assert(this.#loading, 'a load must complete once');
         this.#loading = false;
         this.#options.clock.defer(() => this.#loadNext());
       });

@@ -1,3 +1,4 @@
+import { assert } from '../../base/assert.ts';
 import { BrokerError } from '../../base/broker-error.ts';
 import { ErrorCode, errorName } from '../../base/errors.ts';
 import type { LogFields, Logger } from '../../base/logger.ts';
@@ -58,6 +59,7 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
   readonly #reload: () => void;
 
   constructor(options: ShardHostOptions<C>, partition: Partition, reload: () => void) {
+    assert(partition.isLeader, 'only the leader may host a shard');
     this.#options = options;
     this.partition = partition;
     this.leaderEpoch = partition.leaderEpoch;

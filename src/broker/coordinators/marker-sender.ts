@@ -1,3 +1,4 @@
+import { assert } from '../../base/assert.ts';
 import { ErrorCode, errorName } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { partitionKey } from '../../base/partition-key.ts';
@@ -148,6 +149,7 @@ export class MarkerSender {
   }
 
   #decrementRemaining(transaction: PendingTransaction): void {
+    assert(transaction.remainingMarkers > 0, 'each marker must complete once');
     if (--transaction.remainingMarkers > 0 || transaction.cancelled) return;
     this.#transactions.delete(transaction);
     this.#options.clock.defer(() => {

@@ -3,6 +3,10 @@ import type { Call } from '../../client/call.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import type { SharePartitionKey, StateOperation, StateResult } from '../../coordinator/share/share-state.ts';
 import {
+  ExtendedReadStateResponse,
+  ExtendedWriteStateRequest,
+} from '../../protocol/extensions/share-state.ts';
+import {
   DeleteShareGroupStateRequest,
   DeleteShareGroupStateResponse,
 } from '../../protocol/messages/delete-share-group-state.ts';
@@ -14,14 +18,8 @@ import {
   ReadShareGroupStateSummaryRequest,
   ReadShareGroupStateSummaryResponse,
 } from '../../protocol/messages/read-share-group-state-summary.ts';
-import {
-  ReadShareGroupStateRequest,
-  ReadShareGroupStateResponse,
-} from '../../protocol/messages/read-share-group-state.ts';
-import {
-  WriteShareGroupStateRequest,
-  WriteShareGroupStateResponse,
-} from '../../protocol/messages/write-share-group-state.ts';
+import { ReadShareGroupStateRequest } from '../../protocol/messages/read-share-group-state.ts';
+import { WriteShareGroupStateResponse } from '../../protocol/messages/write-share-group-state.ts';
 
 type Kind = StateOperation['kind'];
 
@@ -43,8 +41,8 @@ export interface StateResponse {
 
 export const STATE_MESSAGES = {
   initialize: { request: InitializeShareGroupStateRequest, response: InitializeShareGroupStateResponse },
-  read: { request: ReadShareGroupStateRequest, response: ReadShareGroupStateResponse },
-  write: { request: WriteShareGroupStateRequest, response: WriteShareGroupStateResponse },
+  read: { request: ReadShareGroupStateRequest, response: ExtendedReadStateResponse },
+  write: { request: ExtendedWriteStateRequest, response: WriteShareGroupStateResponse },
   delete: { request: DeleteShareGroupStateRequest, response: DeleteShareGroupStateResponse },
   summarize: { request: ReadShareGroupStateSummaryRequest, response: ReadShareGroupStateSummaryResponse },
 } as const satisfies Record<Kind, unknown>;

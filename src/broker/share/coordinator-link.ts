@@ -1,11 +1,12 @@
+import { assert } from '../../base/assert.ts';
 import { ErrorCode } from '../../base/errors.ts';
 import type {
-  DeliveryState,
   SharePartitionKey,
   StateOperation,
   StateResult,
+  StateWrite,
+  StoredState,
 } from '../../coordinator/share/share-state.ts';
-import type { StateBatch } from '../../coordinator/share/state-batches.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { ShareStateClient } from '../coordinators/share-state-client.ts';
 
@@ -20,18 +21,22 @@ export interface CoordinatorLinkOptions {
   readonly onCompleted: (result: StateResult) => void;
 }
 
+export type LoadedState = Pick<StoredState, 'startOffset' | 'stateBatches' | 'writerEpoch'>;
+
 /** An operation that takes longer than this suggests that the coordinator is unavailable. */
 export const STALL_MS = 1000;
 /** Less than a member's session timeout, which must pass before a frozen member's group can be reset. */
 const IDLE_MS = 10_000;
+/** How long a session that has nothing to acknowledge can miss an offset reset. */
+const FETCH_IDLE_MS = 1000;
 const STATE_REPLACED: StateResult = { errorCode: ErrorCode.FENCED_STATE_EPOCH };
 
 /**
  * A loaded share partition's reads and writes of its stored state, one at a time.
  *
- * State epochs start again when a group is deleted and recreated, so they do not always fence a leader that
- * still holds the old group's state. The state is therefore read back and compared when a new session arrives
- * and after an idle period, before anything else is written.
+ * The leader is not told when a group is reset or recreated. Its next write is normally fenced, but it may
+ * have nothing to write, and Kafka's group coordinator restarts the state epochs of a recreated group. The
+ * state is therefore read back and compared when a new session arrives and after an idle period.
  */
 export class CoordinatorLink {
   readonly #options: CoordinatorLinkOptions;
@@ -64,24 +69,32 @@ export class CoordinatorLink {
   }
 
   /** The start offset is -1 if the group has not used the partition yet. */
-  load(onLoaded: (startOffset: number, stateBatches: readonly StateBatch[]) => void): void {
+  load(onLoaded: (state: LoadedState) => void): void {
     this.#send({ kind: 'read', leaderEpoch: this.#options.leaderEpoch }, (result) => {
-      const { stateEpoch = -1, startOffset = -1, stateBatches = [] } = result;
+      const { stateEpoch = -1, startOffset = -1, stateBatches = [], writerEpoch = -1 } = result;
       this.#stateEpoch = stateEpoch;
       this.#stored = { startOffset, hasBatches: stateBatches.length > 0 };
       this.#isVerificationRequested = false;
-      onLoaded(startOffset, stateBatches);
+      onLoaded({ startOffset, stateBatches, writerEpoch });
       return result;
     });
   }
 
-  write(change: DeliveryState, onWritten: () => void): void {
+  write(change: Omit<StateWrite, 'leaderEpoch' | 'stateEpoch'>, onWritten: () => void): void {
     const { leaderEpoch } = this.#options;
+    assert(
+      change.truncates || change.startOffset >= this.#stored.startOffset,
+      'only a truncation may lower the start offset',
+    );
     this.#send({ kind: 'write', leaderEpoch, stateEpoch: this.#stateEpoch, ...change }, (result) => {
       this.#stored = { startOffset: change.startOffset, hasBatches: change.deliveryCompleteCount > 0 };
       onWritten();
       return result;
     });
+  }
+
+  onFetch(): void {
+    if (!this.#isBusy && this.#elapsedMs >= FETCH_IDLE_MS) this.requestVerification();
   }
 
   requestVerification(): void {
@@ -101,6 +114,7 @@ export class CoordinatorLink {
 
   #send(operation: StateOperation, onSuccess: (result: StateResult) => StateResult): void {
     const { clock, stateClient, key, isOpen, onCompleted } = this.#options;
+    assert(!this.#isBusy, 'a share partition must have one operation in flight at a time');
     this.#isBusy = true;
     this.#sinceMs = clock.monotonicMs();
     const done = (result: StateResult): void => {

@@ -1,4 +1,6 @@
+import { assert } from '../../base/assert.ts';
 import { ErrorCode } from '../../base/errors.ts';
+import type { Logger } from '../../base/logger.ts';
 import { runSteps } from '../../base/steps.ts';
 import { CallbackTimer, type TimerWheel } from '../../base/timer-wheel.ts';
 import {
@@ -9,7 +11,12 @@ import {
 import type { AcquiredRange, AcquireRequest } from '../../coordinator/share/acquisition.ts';
 import type { Lock } from '../../coordinator/share/in-flight-records.ts';
 import { SharePartition } from '../../coordinator/share/share-partition.ts';
-import type { DeliveryState, SharePartitionKey, StateResult } from '../../coordinator/share/share-state.ts';
+import {
+  type DeliveryState,
+  type SharePartitionKey,
+  type StateResult,
+  truncateState,
+} from '../../coordinator/share/share-state.ts';
 import type { StateBatch } from '../../coordinator/share/state-batches.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Compute } from '../../io/compute.ts';
@@ -21,7 +28,7 @@ import type { MetadataCache } from '../cluster/metadata-cache.ts';
 import type { ShareStateClient } from '../coordinators/share-state-client.ts';
 import type { DelayedOperation, WakeQueue } from '../replicas/wake-queue.ts';
 import { type BatchQuery, readBatches } from './batch-reader.ts';
-import { CoordinatorLink } from './coordinator-link.ts';
+import { CoordinatorLink, type LoadedState } from './coordinator-link.ts';
 import type { DeadLetterWriter } from './dead-letter-writer.ts';
 import { findStartOffset } from './offset-reset.ts';
 import type { ShareCounters } from './share-counters.ts';
@@ -31,6 +38,7 @@ import { findCorruptRanges } from './verified-batches.ts';
 export interface SharePartitionHost {
   readonly clock: Clock;
   readonly compute: Compute;
+  readonly logger: Logger;
   readonly metadataCache: MetadataCache;
   readonly timerWheel: TimerWheel;
   readonly wakeQueue: WakeQueue;
@@ -116,10 +124,7 @@ export class HostedSharePartition implements DelayedOperation, ProgressWatcher {
         this.#wake();
       },
     });
-    this.#coordinator.load((startOffset, stateBatches) => {
-      if (startOffset < 0) this.#needsOffsetReset = true;
-      else this.#start(startOffset, stateBatches);
-    });
+    this.#coordinator.load((loaded) => this.#onLoaded(loaded));
   }
 
   /** Null while the state is loading and after the partition has been closed. */
@@ -147,6 +152,7 @@ export class HostedSharePartition implements DelayedOperation, ProgressWatcher {
   }
 
   release(): void {
+    assert(this.#sessionCount > 0, 'a share partition must be retained before it is released');
     if (--this.#sessionCount === 0) this.#wake();
   }
 
@@ -168,6 +174,7 @@ export class HostedSharePartition implements DelayedOperation, ProgressWatcher {
 
   /** Lets a fetch detect an offset reset, even if the loaded state has nothing left to deliver. */
   verifyIfDue(): void {
+    this.#coordinator.onFetch();
     if (this.#state !== null && this.#coordinator.needsVerification) this.#wake();
   }
 
@@ -335,7 +342,37 @@ export class HostedSharePartition implements DelayedOperation, ProgressWatcher {
     if (this.#sessionCount === 0 && this.#state?.isIdle !== false) this.close();
   }
 
+  /** After an unclean election, the stored state may describe offsets that now belong to other records. */
+  #onLoaded(loaded: LoadedState): void {
+    if (this.check() !== null) return;
+    const { startOffset, stateBatches, writerEpoch } = loaded;
+    const log = this.replica.log as PartitionLog;
+    const epochEnd = writerEpoch < this.#leaderEpoch ? log.endOffsetForEpoch(writerEpoch) : null;
+    const endOffset = epochEnd?.endOffset ?? Infinity;
+    const truncated = truncateState(loaded, endOffset);
+    if (startOffset < 0) this.#needsOffsetReset = true;
+    else if (truncated === null) this.#start(startOffset, stateBatches);
+    else this.#truncate(truncated, endOffset);
+  }
+
+  #truncate(state: DeliveryState, endOffset: number): void {
+    this.#coordinator.write({ ...state, writerEpoch: this.#leaderEpoch, truncates: true }, () => {
+      this.#host.logger.warn('Rewound a share partition because its log was truncated', {
+        event: 'share.state_truncated',
+        groupId: this.key.groupId,
+        topic: this.replica.topic,
+        partition: this.key.partition,
+        endOffset,
+      });
+      this.#start(state.startOffset, state.stateBatches);
+    });
+  }
+
   #start(startOffset: number, stored: readonly StateBatch[]): void {
+    assert(
+      this.#state === null && this.error === null,
+      'a share partition must start once, while it is open',
+    );
     this.#state = new SharePartition(startOffset, stored, this.#settings);
   }
 
@@ -385,7 +422,9 @@ export class HostedSharePartition implements DelayedOperation, ProgressWatcher {
   }
 
   #send(state: SharePartition, write: DeliveryState): void {
-    this.#coordinator.write(write, () => this.#completeWrites(state.onWritten(), null));
+    this.#coordinator.write({ ...write, writerEpoch: this.#leaderEpoch, truncates: false }, () =>
+      this.#completeWrites(state.onWritten(), null),
+    );
   }
 
   #completeWrites(writeId: number, error: ShareError | null): void {

@@ -1,3 +1,4 @@
+import { assert } from '../../base/assert.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { HostedSharePartition, type SharePartitionHost } from './hosted-share-partition.ts';
 
@@ -25,7 +26,8 @@ export class SharePartitions {
     const ofGroup = this.#byGroup.get(groupId) ?? new Map<Partition, HostedSharePartition>();
     this.#byGroup.set(groupId, ofGroup);
     const key = { groupId, topicId: replica.topicId, partition: replica.partition };
-    const hosted = new HostedSharePartition(this.#host, key, replica, () => {
+    const hosted: HostedSharePartition = new HostedSharePartition(this.#host, key, replica, () => {
+      assert(ofGroup.get(replica) === hosted, 'a share partition must have one open instance');
       ofGroup.delete(replica);
       if (ofGroup.size === 0) this.#byGroup.delete(groupId);
     });

@@ -1,3 +1,4 @@
+import { assert } from '../../base/assert.ts';
 import { ErrorCode } from '../../base/errors.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import type { TopicsImage } from '../../metadata/topics/topics-image.ts';
@@ -150,9 +151,11 @@ export class ShareSessions {
   }
 
   #remove(session: ShareSession): void {
+    const member = memberKey(session.groupId, session.memberId);
+    assert(this.#byMember.get(member) === session, 'a member must have one open session');
     session.isClosed = true;
     for (const key of session.partitions.keys()) this.#forget(session, key);
-    this.#byMember.delete(memberKey(session.groupId, session.memberId));
+    this.#byMember.delete(member);
     this.#byConnection.get(session.connection)?.delete(session);
   }
 
@@ -163,6 +166,7 @@ export class ShareSessions {
     session.partitions.delete(key);
     if (entry.wasUnknown) session.unknownCount--;
     this.#partitionCount--;
+    assert(this.#partitionCount >= 0 && session.unknownCount >= 0, 'every session partition must be counted');
   }
 
   #sessionsOf(connection: ConnectionInfo): Set<ShareSession> {

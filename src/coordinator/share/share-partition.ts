@@ -3,7 +3,7 @@ import { ErrorCode } from '../../base/errors.ts';
 import { AcknowledgeType, type Acknowledgement } from './acknowledgements.ts';
 import { type AcquiredRange, type AcquireRequest, Acquisition, type DeliveryLimits } from './acquisition.ts';
 import { InFlightRecords, isAcquirable, type Lock, type Run } from './in-flight-records.ts';
-import type { DeliveryState } from './share-state.ts';
+import { type DeliveryState, MAX_COMPLETE_COUNT } from './share-state.ts';
 import { combineBatches, isTerminal, RecordState, type StateBatch } from './state-batches.ts';
 
 /** A record batch in the log. */
@@ -33,8 +33,6 @@ export interface AcknowledgeError {
 
 /** Offsets to copy to the dead-letter topic. */
 export type DeadLetters = Readonly<Pick<Run, 'first' | 'end' | 'deliveryCount' | 'isRejected'>>;
-
-const MAX_INT32 = 0x7fff_ffff;
 
 /**
  * The delivery state of one partition in one share group, on the partition's leader (KIP-932).
@@ -352,7 +350,7 @@ export class SharePartition {
       if (writeId !== 0)
         stateBatches.push({ firstOffset: first, lastOffset: end - 1, deliveryState: state, deliveryCount });
     }
-    return { startOffset, deliveryCompleteCount: Math.min(finishedCount, MAX_INT32), stateBatches };
+    return { startOffset, deliveryCompleteCount: Math.min(finishedCount, MAX_COMPLETE_COUNT), stateBatches };
   }
 
   /** Completes the write in flight and returns its id. */

@@ -3,8 +3,9 @@ import { ErrorCode } from '../../base/errors.ts';
 import type { TimelineMap } from '../../base/timeline/timeline.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
-import { ShareSnapshotKey, ShareSnapshotValue } from '../../protocol/records/share-snapshot.ts';
-import { ShareUpdateKey, ShareUpdateValue } from '../../protocol/records/share-update.ts';
+import { ExtendedSnapshotValue, ExtendedUpdateValue } from '../../protocol/extensions/share-state.ts';
+import { ShareSnapshotKey } from '../../protocol/records/share-snapshot.ts';
+import { ShareUpdateKey } from '../../protocol/records/share-update.ts';
 import {
   type CoordinatorRecord,
   coordinatorRecord,
@@ -24,14 +25,15 @@ import {
   type SharePartitionKey,
   type StateOperation,
   type StateResult,
+  type StateWrite,
   type StoredState,
 } from './share-state.ts';
 import { combineBatches } from './state-batches.ts';
 
 /** Type 0: the complete state of a share partition. Its tombstone deletes the state. */
-const SHARE_SNAPSHOT = recordType(ShareSnapshotKey, ShareSnapshotValue, 0);
+const SHARE_SNAPSHOT = recordType(ShareSnapshotKey, ExtendedSnapshotValue, 0);
 /** Type 1: a change since the last snapshot. */
-const SHARE_UPDATE = recordType(ShareUpdateKey, ShareUpdateValue, 0);
+const SHARE_UPDATE = recordType(ShareUpdateKey, ExtendedUpdateValue, 0);
 
 /** The record types of `__share_group_state`. */
 export const SHARE_STATE_RECORD_TYPES = new RecordTypes([SHARE_SNAPSHOT, SHARE_UPDATE]);
@@ -99,7 +101,14 @@ export class ShareStateShard implements Coordinator {
       case 'initialize': {
         const { stateEpoch, startOffset } = operation;
         const deliveryCompleteCount = startOffset === -1 ? -1 : 0;
-        const state = { stateEpoch, startOffset, deliveryCompleteCount, leaderEpoch: 0, stateBatches: [] };
+        const state = {
+          stateEpoch,
+          startOffset,
+          deliveryCompleteCount,
+          leaderEpoch: 0,
+          writerEpoch: -1,
+          stateBatches: [],
+        };
         return writeResult([this.#snapshot(key, state, entry)], OK);
       }
       case 'read':
@@ -107,7 +116,7 @@ export class ShareStateShard implements Coordinator {
       case 'summarize':
         return responseResult(entry === undefined ? NO_STATE : { ...OK, ...storedStateOf(entry) });
       case 'write':
-        return writeResult([this.#update(entry as Entry, operation, (entry as Entry).leaderEpoch)], OK);
+        return writeResult([this.#write(entry as Entry, operation)], OK);
       case 'delete':
         return writeResult(entry === undefined ? [] : [tombstone(key)], OK);
     }
@@ -124,18 +133,28 @@ export class ShareStateShard implements Coordinator {
     return writeResult(records, { ...OK, ...storedStateOf(entry) });
   }
 
-  /** A delayed write may carry an older start offset or count, neither of which may move backward. */
-  #update(entry: Entry, change: DeliveryState, leaderEpoch: number): CoordinatorRecord {
+  /** A delayed duplicate of a truncation no longer has a higher epoch, and is merged like any other write. */
+  #write(entry: Entry, write: StateWrite): CoordinatorRecord {
+    const { key, stateEpoch, leaderEpoch } = entry;
+    if (write.truncates && write.writerEpoch > entry.writerEpoch)
+      return this.#snapshot(key, { ...write, stateEpoch, leaderEpoch }, entry);
+    return this.#update(entry, write, leaderEpoch);
+  }
+
+  /** A delayed write may carry an older start offset, count or epoch, none of which may move backward. */
+  #update(entry: Entry, change: StoredState, leaderEpoch: number): CoordinatorRecord {
     const startOffset = Math.max(change.startOffset, entry.startOffset);
     const countOf = (state: DeliveryState): number =>
       state.startOffset === startOffset ? state.deliveryCompleteCount : -1;
     const deliveryCompleteCount = Math.max(countOf(change), countOf(entry));
+    const writerEpoch = change.writerEpoch < 0 ? -1 : Math.max(change.writerEpoch, entry.writerEpoch);
     const { key, snapshotEpoch, stateEpoch } = entry;
     if (entry.updatesSinceSnapshot < this.#config.updatesPerSnapshot) {
       const stateBatches = combineBatches(change.stateBatches, startOffset);
       return coordinatorRecord(SHARE_UPDATE, key, {
         snapshotEpoch,
         leaderEpoch,
+        writerEpoch,
         startOffset,
         deliveryCompleteCount,
         stateBatches,
@@ -144,7 +163,7 @@ export class ShareStateShard implements Coordinator {
     const stateBatches = combineBatches([...entry.stateBatches, ...change.stateBatches], startOffset);
     return this.#snapshot(
       key,
-      { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount, stateBatches },
+      { stateEpoch, leaderEpoch, writerEpoch, startOffset, deliveryCompleteCount, stateBatches },
       entry,
     );
   }
@@ -205,7 +224,7 @@ export class ShareStateShard implements Coordinator {
     const name = coordinatorKey(key);
     const entry = this.#entries.get(name);
     if (type === SHARE_SNAPSHOT) {
-      const snapshot = value as ShareSnapshotValue | null;
+      const snapshot = value as ExtendedSnapshotValue | null;
       if (snapshot === null) return void this.#entries.delete(name);
       // Initialization stores leader epoch 0, which must not let a fenced leader back in.
       const leaderEpoch = Math.max(snapshot.leaderEpoch, entry?.leaderEpoch ?? 0);
@@ -219,13 +238,14 @@ export class ShareStateShard implements Coordinator {
     }
     // If an update's snapshot has been pruned, a later snapshot or a tombstone follows.
     if (entry === undefined || value === null) return undefined;
-    const update = value as ShareUpdateValue;
+    const update = value as ExtendedUpdateValue;
     const startOffset = update.startOffset === -1 ? entry.startOffset : update.startOffset;
     return this.#entries.set(name, {
       ...entry,
       startOffset,
       deliveryCompleteCount: update.deliveryCompleteCount,
       leaderEpoch: Math.max(update.leaderEpoch, entry.leaderEpoch),
+      writerEpoch: update.writerEpoch,
       stateBatches: combineBatches([...entry.stateBatches, ...update.stateBatches], startOffset),
       updatesSinceSnapshot: entry.updatesSinceSnapshot + 1,
     });
@@ -271,8 +291,8 @@ function validate(
 }
 
 function storedStateOf(state: StoredState): StoredState {
-  const { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount, stateBatches } = state;
-  return { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount, stateBatches };
+  const { stateEpoch, leaderEpoch, writerEpoch, startOffset, deliveryCompleteCount, stateBatches } = state;
+  return { stateEpoch, leaderEpoch, writerEpoch, startOffset, deliveryCompleteCount, stateBatches };
 }
 
 function tombstone(key: SharePartitionKey): CoordinatorRecord {

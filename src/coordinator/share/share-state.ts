@@ -1,6 +1,8 @@
 import type { ErrorCode } from '../../base/errors.ts';
 import type { Uuid } from '../../base/uuid.ts';
-import type { StateBatch } from './state-batches.ts';
+import { combineBatches, isTerminal, type StateBatch } from './state-batches.ts';
+
+export const MAX_COMPLETE_COUNT = 0x7fff_ffff;
 
 /** Identifies a share partition: one topic partition as consumed by one share group. */
 export interface SharePartitionKey {
@@ -23,13 +25,23 @@ export interface StoredState extends DeliveryState {
   readonly stateEpoch: number;
   /** The highest epoch of a partition leader that has read the state; fences earlier leaders. */
   readonly leaderEpoch: number;
+  /**
+   * The partition's leader epoch at the last write, which identifies the log that the offsets refer to. -1
+   * after an initialization, or if the leader or the coordinator does not support it.
+   */
+  readonly writerEpoch: number;
+}
+
+export interface StateWrite extends StoredState {
+  /** Replaces the state of an earlier writer epoch instead of merging with it. */
+  readonly truncates: boolean;
 }
 
 /** The operations of the share coordinator, with the fields that Kafka's requests have for each partition. */
 export type StateOperation =
   | { readonly kind: 'initialize'; readonly stateEpoch: number; readonly startOffset: number }
   | { readonly kind: 'read' | 'summarize'; readonly leaderEpoch: number }
-  | ({ readonly kind: 'write' } & StoredState)
+  | ({ readonly kind: 'write' } & StateWrite)
   | { readonly kind: 'delete' };
 
 /** The state is present if a `read` or `summarize` succeeded. */
@@ -41,4 +53,25 @@ export interface StateResult extends Partial<StoredState> {
 /** Returns the key that is hashed to a partition of `__share_group_state`, and that FindCoordinator takes. */
 export function coordinatorKey({ groupId, topicId, partition }: SharePartitionKey): string {
   return `${groupId}:${topicId}:${partition}`;
+}
+
+/** Returns the state without the offsets at and above `endOffset`, or null if it has none of them. */
+export function truncateState(
+  state: Pick<DeliveryState, 'startOffset' | 'stateBatches'>,
+  endOffset: number,
+): DeliveryState | null {
+  const batches = combineBatches(state.stateBatches, state.startOffset);
+  if (state.startOffset <= endOffset && batches.every(({ lastOffset }) => lastOffset < endOffset))
+    return null;
+  const stateBatches = batches
+    .filter(({ firstOffset }) => firstOffset < endOffset)
+    .map((batch) => ({ ...batch, lastOffset: Math.min(batch.lastOffset, endOffset - 1) }));
+  let finishedCount = 0;
+  for (const { firstOffset, lastOffset, deliveryState } of stateBatches)
+    if (isTerminal(deliveryState)) finishedCount += lastOffset - firstOffset + 1;
+  return {
+    startOffset: Math.min(state.startOffset, endOffset),
+    deliveryCompleteCount: Math.min(finishedCount, MAX_COMPLETE_COUNT),
+    stateBatches,
+  };
 }

@@ -54,7 +54,7 @@ interface Acquired extends Source {
  * A leader that has been replaced without knowing it would redeliver records that were accepted on its
  * successor. Records are therefore sent only after a write to the share coordinator, which fences such a
  * leader. The write for the request's own acknowledgements counts while it is pending; see `#needsWrite` for
- * the exceptions.
+ * the exception.
  */
 export class ShareFetchCall extends Timer implements ShareWaiter {
   readonly #services: ShareApiServices;
@@ -223,15 +223,12 @@ export class ShareFetchCall extends Timer implements ShareWaiter {
   }
 
   /**
-   * No other leader can have delivered a record that was appended and committed after the request arrived, or
-   * one that has no other replica. A session's first records always need a write, since the group's offsets
-   * may have been reset since the partition was loaded.
+   * No other leader can have delivered a record that was appended and committed after the request arrived.
+   * A session's first records always need a write, since the group's offsets may have been reset since the
+   * partition was loaded.
    */
-  #needsWrite({ entry, hosted, knownEndOffset }: Source, { ranges }: Delivery): boolean {
-    if (!entry.isConfirmed) return true;
-    const registration = this.#services.metadataCache.image.topics.partition(entry.topicId, entry.partition);
-    const isSoleReplica = registration?.replicas.length === 1 && hosted.replica.isr.length === 1;
-    return !isSoleReplica && (ranges[0] as AcquiredRange).firstOffset < knownEndOffset;
+  #needsWrite({ entry, knownEndOffset }: Source, { ranges }: Delivery): boolean {
+    return !entry.isConfirmed || (ranges[0] as AcquiredRange).firstOffset < knownEndOffset;
   }
 
   #finish(): void {

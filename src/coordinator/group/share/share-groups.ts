@@ -156,13 +156,12 @@ export class ShareGroups {
     // A broker that does not know share groups skips their records, and may have let a client use the id.
     const isTaken = existing !== undefined && !(existing instanceof ClassicGroup && existing.isSimple);
     if (!(existing instanceof ShareGroup) && (record.value === null || isTaken)) return true;
-    const next = applyShareRecord(
-      existing instanceof ShareGroup ? existing : ShareGroup.empty(groupId),
-      record,
-    );
+    const group = existing instanceof ShareGroup ? existing : ShareGroup.empty(groupId);
+    const next = applyShareRecord(group, record);
     if (next !== null) groups.set(groupId, next);
     else {
       groups.delete(groupId);
+      this.changes.onGroupDeleted(group);
       this.#heartbeat.assigner.onGroupDeleted(groupId);
     }
     return true;

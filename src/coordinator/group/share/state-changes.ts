@@ -9,6 +9,7 @@ import { type StoredTopic, withoutPartitions, withoutTopics, withPartitions } fr
 
 /** A start offset that the partition leader resolves with `share.auto.offset.reset`. */
 export const UNINITIALIZED_OFFSET = -1;
+const MAX_DELETED_GROUPS = 100;
 
 export interface ChangedTopic extends StoredTopic {
   /** The start offset of each partition. Empty for a deletion. */
@@ -32,9 +33,23 @@ export interface StateChange {
 export class StateChanges {
   readonly #state: GroupState;
   readonly #inFlight = new Map<string, { readonly change: StateChange; readonly startedMs: number }>();
+  /** The last epochs of recently deleted groups, oldest first. A leader may still hold their state. */
+  readonly #deletedEpochs = new Map<string, number>();
+  /** The highest epoch that has been evicted from `#deletedEpochs`. */
+  #evictedEpoch = 0;
 
   constructor(state: GroupState) {
     this.#state = state;
+  }
+
+  /** Ensures that the state epochs of a later group with the same id do not restart. */
+  onGroupDeleted({ groupId, groupEpoch }: ShareGroup): void {
+    this.#deletedEpochs.set(groupId, Math.max(groupEpoch, this.#deletedEpochs.get(groupId) ?? 0));
+    for (const [oldestId, epoch] of this.#deletedEpochs) {
+      if (this.#deletedEpochs.size <= MAX_DELETED_GROUPS) break;
+      this.#deletedEpochs.delete(oldestId);
+      this.#evictedEpoch = Math.max(this.#evictedEpoch, epoch);
+    }
   }
 
   isBusy(groupId: string): boolean {
@@ -69,7 +84,8 @@ export class StateChanges {
   /** @param usedEpoch the group epoch before the draft, which an earlier initialization may have used */
   initialize(draft: Draft<ShareGroup>, topics: readonly ChangedTopic[], usedEpoch: number): StateChange {
     const { groupId, groupEpoch, metadataHash, storedTopics } = draft.group.data;
-    if (groupEpoch === usedEpoch) draft.push(groupEpochRecord(groupId, groupEpoch + 1, metadataHash));
+    const lastEpoch = Math.max(usedEpoch, this.#deletedEpochs.get(groupId) ?? 0, this.#evictedEpoch);
+    if (groupEpoch <= lastEpoch) draft.push(groupEpochRecord(groupId, lastEpoch + 1, metadataHash));
     draft.push(
       storedTopicsRecord(groupId, {
         initializing: withPartitions(storedTopics.initializing, topics),
