@@ -1,21 +1,25 @@
-// Share groups that run into a corrupt batch.
+// Share groups, and the broker's other readers, that run into a corrupt batch.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ErrorCode } from '../../src/base/errors.ts';
 import { BatchField, BatchView } from '../../src/records/batch.ts';
-import { Fetch } from '../broker/helpers/apis.ts';
-import { LOG_DIR } from '../harness/cluster/virtual-brokers.ts';
+import { AlterReplicaLogDirs, Fetch, ListOffsets } from '../broker/helpers/apis.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 import { isEvent } from '../harness/logged-events.ts';
 import { ShareCluster } from './share-cluster.ts';
 
 expectErrors('replica.corrupt', 'replica.unrepairable');
-const cluster = await ShareCluster.start();
+const LOG_DIRS = ['/data', '/more'];
+const cluster = await ShareCluster.start({ 'log.dirs': LOG_DIRS.join() });
 const { brokers } = cluster;
 const RECORD_POSITION = 70;
 
+const logDirOf = (topic: string): string | undefined =>
+  LOG_DIRS.find((path) => brokers.disk(1).exists(`${path}/${topic}-0`));
+
 /** Modifies the second batch on broker 1. */
 function modifyBatch(topic: string, modify: (second: Buffer, first: Buffer) => void): void {
-  const path = `${LOG_DIR}/${topic}-0/${'0'.repeat(20)}.log`;
+  const path = `${logDirOf(topic)}/${topic}-0/${'0'.repeat(20)}.log`;
   const bytes = Buffer.from(brokers.disk(1).readFile(path));
   modify(bytes.subarray(new BatchView().moveTo(bytes, 0).sizeBytes), bytes);
   const file = brokers.disk(1).open(path, 'read-write');
@@ -121,4 +125,31 @@ test('a dead letter whose original becomes corrupt is copied from an intact repl
   const topics = [{ topic, partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1 << 20 }] }];
   const { responses } = await cluster.call(3, Fetch, 12, { maxWaitMs: 5000, minBytes: 1, topics });
   assert.ok(responses[0]?.partitions[0]?.records?.includes('the original value'));
+});
+
+test('a timestamp lookup reports a corrupt batch instead of trusting it', async () => {
+  await brokers.createTopic('timed', [[1, 2, 3]]);
+  await cluster.produce('timed', 100);
+  const timestamp = BigInt(Math.floor(brokers.clock.wallMs()));
+  await cluster.produce('timed', 100);
+  flipBit('timed');
+  const topics = [{ name: 'timed', partitions: [{ partitionIndex: 0, timestamp }] }];
+  const lookUp = async () =>
+    (await cluster.call(brokers.partition('timed').leader, ListOffsets, 7, { replicaId: -1, topics }))
+      .topics[0]?.partitions[0];
+  assert.equal((await lookUp())?.errorCode, ErrorCode.CORRUPT_MESSAGE);
+  await brokers.waitUntil('the replica is repaired', () => hasLogged('replica.repaired', 'timed'));
+  assert.equal((await lookUp())?.offset, 100);
+});
+
+test('a move between log directories reports a corrupt source', async () => {
+  expectErrors('replica.move_failed');
+  await brokers.createTopic('moved', [[1, 2, 3]]);
+  await cluster.produce('moved', 100, 100);
+  flipBit('moved');
+  const path = LOG_DIRS.find((other) => other !== logDirOf('moved')) as string;
+  await cluster.call(1, AlterReplicaLogDirs, 2, {
+    dirs: [{ path, topics: [{ name: 'moved', partitions: [0] }] }],
+  });
+  await brokers.waitUntil('the replica is repaired', () => hasLogged('replica.repaired', 'moved'));
 });

@@ -215,13 +215,19 @@ export class ReplicaMoves {
       // Retention has deleted the records that were still to be copied.
       return future.truncateFullyAndStartAt(log.logEndOffset, (error) => done(error?.message ?? null));
     }
-    const read = log.read(Math.max(future.logEndOffset, log.logStartOffset), {
+    const offset = Math.max(future.logEndOffset, log.logStartOffset);
+    const fail = (failure: string): void => {
+      // Reports the source if that is the cause.
+      log.corruption.verifyInBackground(offset, STEP_BYTES);
+      done(failure);
+    };
+    const read = log.read(offset, {
       maxBytes: STEP_BYTES,
       upperBoundOffset: log.logEndOffset,
       minOneBatch: true,
     });
     const buffer = read.range === null ? null : readAndRelease(read.range);
-    if (buffer === null) return done(UNREADABLE_SOURCE_ERROR);
+    if (buffer === null) return fail(UNREADABLE_SOURCE_ERROR);
     const previousEndOffset = future.logEndOffset;
     this.#options.quota.record(buffer.length, this.#options.clock.monotonicMs());
     return future.append(
@@ -235,13 +241,9 @@ export class ReplicaMoves {
         nowMs: this.#options.clock.wallMs(),
       },
       ({ errorCode, errorMessage }) => {
-        if (errorCode !== ErrorCode.NONE) done(`${errorName(errorCode)}: ${errorMessage}`);
-        else
-          done(
-            future.logEndOffset > previousEndOffset
-              ? null
-              : `the batch at offset ${previousEndOffset} is corrupt`,
-          );
+        if (errorCode !== ErrorCode.NONE) fail(`${errorName(errorCode)}: ${errorMessage}`);
+        else if (future.logEndOffset > previousEndOffset) done(null);
+        else fail(`the batch at offset ${previousEndOffset} is corrupt`);
       },
     );
   }

@@ -1,13 +1,12 @@
 import { ErrorCode } from '../../base/errors.ts';
-import type { Compute } from '../../io/compute.ts';
 import { DiskError } from '../../io/disk.ts';
-import { BATCH_HEADER_BYTES, BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
+import { BATCH_HEADER_BYTES, BatchView, CURRENT_MAGIC, isCrcValid } from '../../records/batch.ts';
 import { compareHalves, fromHalves } from '../../records/int64.ts';
 import { openBlock, type RecordBlock } from '../../records/reader.ts';
 import { BatchCursor } from '../../records/batch-cursor.ts';
 import type { BatchScanner } from '../segment/batch-scanner.ts';
 import type { LogEnvironment } from '../log-environment.ts';
-import type { LogTasks } from '../log-tasks.ts';
+import type { LogCore } from '../log-core.ts';
 import type { TimestampAndOffset } from './read-types.ts';
 import type { ReadContext } from './range-lookup.ts';
 import { type LookupOutcome, seekBatch } from './checked-lookup.ts';
@@ -25,7 +24,7 @@ export type LookupCallback = (errorCode: ErrorCode, found: TimestampAndOffset | 
 /** A lookup tracks its progress by offset rather than position, because the log may change between steps. */
 interface Lookup {
   /** Returns null once the log is offline. */
-  readonly log: () => (ReadContext & { readonly tasks: LogTasks }) | null;
+  readonly log: () => (ReadContext & Pick<LogCore, 'tasks' | 'reportCorruption'>) | null;
   readonly environment: LogEnvironment;
 }
 
@@ -96,7 +95,7 @@ function* searchMax(lookup: Lookup): Steps<LookupResult> {
  * then only an upper bound, so this scans the segments whose bound exceeds the best timestamp so far.
  */
 function* searchRemainingMax(lookup: Lookup): Steps<LookupResult> {
-  const { disk, compute } = lookup.environment;
+  const { disk } = lookup.environment;
   const scans = (lookup.log()?.segments.all() ?? []).map(
     ({ baseOffset, maxTimestampMs }): MaxScan => ({ offset: baseOffset, boundMs: maxTimestampMs, maxMs: -1 }),
   );
@@ -108,7 +107,7 @@ function* searchRemainingMax(lookup: Lookup): Steps<LookupResult> {
       maxMs = Math.max(maxMs, scan.maxMs);
       yield;
       if (batch === null) continue;
-      const block = yield* decompress(batch, compute);
+      const block = yield* openBatch(lookup, batch);
       if (block === null) return { errorCode: ErrorCode.CORRUPT_MESSAGE, found: null };
       const cursor = new BatchCursor(new BatchView().moveTo(batch, 0), block.buffer, block.start, block.end);
       const startOffset = lookup.log()?.logStartOffset ?? 0;
@@ -188,7 +187,7 @@ function isLater(segment: Segment, other: Segment): boolean {
  * that is not in the page cache.
  */
 function* search(lookup: Lookup, timestampMs: number, offset: number): Steps<LookupResult> {
-  const { disk, compute } = lookup.environment;
+  const { disk } = lookup.environment;
   let from = offset;
   for (;;) {
     let step: StepResult;
@@ -200,7 +199,7 @@ function* search(lookup: Lookup, timestampMs: number, offset: number): Steps<Loo
     }
     if (step.kind === 'done') return step.result;
     if (step.kind === 'batch') {
-      const block = yield* decompress(step.batch, compute);
+      const block = yield* openBatch(lookup, step.batch);
       if (block === null) return { errorCode: ErrorCode.CORRUPT_MESSAGE, found: null };
       const view = new BatchView().moveTo(step.batch, 0);
       const found = findRecord(view, block, Math.max(from, lookup.log()?.logStartOffset ?? 0), timestampMs);
@@ -296,7 +295,17 @@ function readMatchingBatch(scanner: BatchScanner, timestampMs: number): StepResu
 }
 
 /** Returns the uncompressed records of a batch, or null if it is corrupt. */
-function* decompress(batch: Buffer, compute: Compute): Steps<RecordBlock | null> {
+function* openBatch(lookup: Lookup, batch: Buffer): Steps<RecordBlock | null> {
+  const { compute } = lookup.environment;
+  if (!isCrcValid(compute, batch, 0, batch.length)) {
+    const log = lookup.log();
+    const { baseOffset } = new BatchView().moveTo(batch, 0);
+    log?.reportCorruption(
+      Math.max(baseOffset, log.logStartOffset),
+      'a timestamp lookup found an invalid CRC',
+    );
+    return null;
+  }
   let result: RecordBlock | null = null;
   yield (resume) =>
     openBlock(batch, 0, compute, (_error, block) => {
