@@ -215,6 +215,7 @@ export type LogEvent =
   | 'share.dead_letter_failed'
   | 'share.dead_letter_incomplete'
   | 'share.state_request_failed'
+  | 'share.state_truncated'
   | 'streams.internal_topic_creation_failed'
   | 'telemetry.push_rejected'
   | 'tls.certificate_expired'

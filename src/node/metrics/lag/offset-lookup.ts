@@ -164,7 +164,13 @@ export class OffsetLookup {
     const onResponse = round.expect((response: ListOffsetsResponse | ClientError) => {
       if (!(response instanceof ClientError)) this.#deliver(queries, response);
     });
-    this.#options.connections.send(address, LIST_OFFSETS, request, {}, onResponse);
+    const { connections } = this.#options;
+    connections.send(address, LIST_OFFSETS, request, {}, (response) => {
+      // An idle connection may not notice that its peer has restarted until it is used again.
+      if (response instanceof ClientError && response.code === 'CONNECTION_CLOSED')
+        connections.send(address, LIST_OFFSETS, request, {}, onResponse);
+      else onResponse(response);
+    });
   }
 
   #deliver(queries: readonly OffsetQuery[], response: ListOffsetsResponse): void {
