@@ -4,7 +4,7 @@ import { ErrorCode } from '../../../base/errors.ts';
 import { ZERO_UUID } from '../../../base/uuid.ts';
 import { codecOf } from '../../../protocol/codec.ts';
 import { ConsumerProtocolSubscription } from '../../../protocol/messages/consumer-protocol-subscription.ts';
-import { brokerConfigWith, GroupHarness } from '../testing/group-harness.ts';
+import { brokerConfigWith, GroupHarness, TEST_CONFIG } from '../testing/group-harness.ts';
 import { metadataOf, topicIdOf } from '../testing/metadata-fixtures.ts';
 
 const CLIENT = {
@@ -20,7 +20,10 @@ class Group {
 
   constructor(assignmentIntervalMs = 0) {
     const broker = brokerConfigWith({ 'group.consumer.assignment.interval.ms': assignmentIntervalMs });
-    this.harness = new GroupHarness({ broker });
+    this.harness = new GroupHarness({
+      broker,
+      consumer: { ...TEST_CONFIG.consumer, downgradeEnabled: false },
+    });
     this.harness.metadata = metadataOf({ t: 2, other: 1 });
   }
 
@@ -172,10 +175,18 @@ test('a classic member is told to rejoin only once the assignment interval has p
   group.heartbeat('a');
   assert.deepEqual(group.joinClassic(), { generationId: 1, errorCode: ErrorCode.NONE });
   assert.equal(group.heartbeatClassic(1), ErrorCode.NONE);
-  // No other member heartbeats, so the JoinGroup has to start the assignment.
   group.harness.advance(1_000);
+  assert.equal(group.heartbeatClassic(1), ErrorCode.NONE);
+  group.heartbeat('a');
   assert.equal(group.heartbeatClassic(1), ErrorCode.REBALANCE_IN_PROGRESS);
   assert.deepEqual(group.joinClassic(), { generationId: 2, errorCode: ErrorCode.NONE });
+  // No other member heartbeats any more, so a JoinGroup has to start the assignment.
+  group.heartbeat('a', -1);
+  group.joinClassic();
+  assert.equal(group.heartbeatClassic(2), ErrorCode.NONE);
+  group.harness.advance(1_000);
+  assert.equal(group.heartbeatClassic(2), ErrorCode.REBALANCE_IN_PROGRESS);
+  assert.deepEqual(group.joinClassic(), { generationId: 3, errorCode: ErrorCode.NONE });
 });
 
 test('the first assignment of 100,000 partitions fits in one batch', () => {

@@ -1,6 +1,12 @@
 import type { ConsumerGroupCurrentMemberAssignmentValue } from '../../../protocol/records/consumer-group-current-member-assignment.ts';
 import type { ConsumerGroupMemberMetadataValue } from '../../../protocol/records/consumer-group-member-metadata.ts';
-import { NO_PARTITIONS, type Partitions, partitionsFrom, samePartitions } from '../modern/partitions.ts';
+import {
+  NO_PARTITIONS,
+  type Partitions,
+  partitionsFrom,
+  samePartitions,
+  topicPartitionsOf,
+} from '../modern/partitions.ts';
 import { sameNames, sortedNames } from '../modern/sorted-names.ts';
 import { LEAVE_GROUP_EPOCH } from '../modern/member-epochs.ts';
 import type { Uuid } from '../../../base/uuid.ts';
@@ -183,4 +189,10 @@ function sameClassicMetadata(a: ClassicMemberMetadata, b: ClassicMemberMetadata)
     const other = b.supportedProtocols[i];
     return other !== undefined && other.name === name && other.metadata.equals(metadata);
   });
+}
+
+/** Returns the partitions that a member owns, including those pending revocation. */
+export function ownedPartitions({ assigned, pendingRevocation }: ConsumerMember): Partitions {
+  if (pendingRevocation.size === 0) return assigned;
+  return partitionsFrom([...topicPartitionsOf(assigned), ...topicPartitionsOf(pendingRevocation)]);
 }

@@ -134,12 +134,15 @@ export class Membership {
   }
 
   /**
-   * The epoch that a member would reach by rejoining now. During the assignment interval the group epoch is
-   * out of reach, and a classic member that was told to catch up with it would rejoin in a busy loop.
+   * The epoch that a classic member must rejoin to reach. Normally the heartbeats of the other protocol start
+   * the next assignment. If there are none, a JoinGroup has to, once the assignment interval has passed.
    */
   reachableEpoch(group: ConsumerGroup): number {
-    const isDelayed = group.groupEpoch > group.assignmentEpoch && this.#assigner.isDelayed(group);
-    return isDelayed ? group.assignmentEpoch : group.groupEpoch;
+    const needsJoin =
+      group.groupEpoch > group.assignmentEpoch &&
+      group.data.classicMemberCount === group.members.size &&
+      !this.#assigner.isDelayed(group);
+    return needsJoin ? group.groupEpoch : group.assignmentEpoch;
   }
 
   /**

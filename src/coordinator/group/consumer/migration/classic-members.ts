@@ -161,8 +161,8 @@ export class ClassicMembers {
     this.#membership.maybeBumpGroupEpoch(draft, hasChanged);
     // After a downgrade the group leader computes the assignment, so no new target is needed.
     if (!shouldDowngrade) this.#membership.maybeUpdateTargetAssignment(draft);
-    // A downgrade with a changed subscription starts a classic rebalance, which replaces reconciliation.
-    if (!shouldDowngrade || !hasChanged) {
+    // A downgrade with a stale target starts a classic rebalance, which replaces reconciliation.
+    if (!shouldDowngrade || draft.group.assignmentEpoch >= draft.group.groupEpoch) {
       const rejection = this.#membership.reconcile(draft, memberId, {
         hasSubscriptionChanged: hasChanged,
         owned: withTopicIds(subscription.owned, this.#state.metadata()),
@@ -175,10 +175,12 @@ export class ClassicMembers {
     // that case too.
     const rebalance = hasChanged || !isReconciled(draft.group);
     const downgradeOptions = { leavingIds: new Set<string>(), rebalance };
+    // The generation is the epoch that the other members know, so they can commit before they rejoin.
+    const converted = draft.group.with({ groupEpoch: group.groupEpoch });
     return {
       draft,
       member: reconciled,
-      downgradeRecords: shouldDowngrade ? downgrade(deps, draft.group, downgradeOptions) : null,
+      downgradeRecords: shouldDowngrade ? downgrade(deps, converted, downgradeOptions) : null,
     };
   }
 
@@ -256,7 +258,7 @@ export class ClassicMembers {
       return reject(ErrorCode.INCONSISTENT_GROUP_PROTOCOL);
     if (protocolName !== null && protocolName !== first?.name)
       return reject(ErrorCode.INCONSISTENT_GROUP_PROTOCOL);
-    // The member must rejoin to catch up with the group epoch, unless it first has partitions to revoke,
+    // The member must rejoin to catch up with the group, unless it first has partitions to revoke,
     // which it learns from this response.
     const isBehind = member.memberEpoch < this.#membership.reachableEpoch(group);
     if (isBehind && member.state !== MemberState.UNREVOKED_PARTITIONS) {

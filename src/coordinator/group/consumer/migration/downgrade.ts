@@ -3,16 +3,10 @@ import { ClassicMember, type MemberProtocol } from '../../classic/classic-member
 import type { CoordinatorRecord } from '../../../runtime/coordinator-record.ts';
 import type { GroupState } from '../../group-state.ts';
 import type { ConsumerGroup } from '../consumer-group.ts';
-import { type ConsumerMember, MemberState } from '../consumer-member.ts';
+import { type ConsumerMember, MemberState, ownedPartitions } from '../consumer-member.ts';
 import { readSubscription, writeAssignment } from './embedded-protocol.ts';
 import { groupTombstones } from '../records/group-tombstones.ts';
-import {
-  NO_PARTITIONS,
-  type Partitions,
-  partitionsFrom,
-  samePartitions,
-  topicPartitionsOf,
-} from '../../modern/partitions.ts';
+import { NO_PARTITIONS, samePartitions } from '../../modern/partitions.ts';
 
 /** Takes over a consumer group that has been downgraded to a classic group. */
 export interface DowngradeHandler {
@@ -121,12 +115,6 @@ export function isReconciled(group: ConsumerGroup): boolean {
     if (!samePartitions(member.assigned, target)) return false;
   }
   return true;
-}
-
-/** Returns the partitions that a member owns, including those pending revocation. */
-function ownedPartitions({ assigned, pendingRevocation }: ConsumerMember): Partitions {
-  if (pendingRevocation.size === 0) return assigned;
-  return partitionsFrom([...topicPartitionsOf(assigned), ...topicPartitionsOf(pendingRevocation)]);
 }
 
 function toClassicMember(

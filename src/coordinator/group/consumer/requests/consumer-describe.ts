@@ -4,13 +4,8 @@ import type { ConsumerGroupDescribeResponse } from '../../../../protocol/message
 import type { InputOf } from '../../../../protocol/schema.ts';
 import type { GroupState } from '../../group-state.ts';
 import { ConsumerGroup } from '../consumer-group.ts';
-import type { ConsumerMember } from '../consumer-member.ts';
-import {
-  NO_PARTITIONS,
-  type Partitions,
-  partitionsFrom,
-  topicPartitionsOf,
-} from '../../modern/partitions.ts';
+import { ownedPartitions } from '../consumer-member.ts';
+import { NO_PARTITIONS, type Partitions } from '../../modern/partitions.ts';
 
 /** One group in a ConsumerGroupDescribe response. */
 export type DescribedConsumerGroup = InputOf<typeof ConsumerGroupDescribeResponse>['groups'][number];
@@ -70,12 +65,6 @@ export function describeGroupError(
     assignorName: '',
     members: [],
   };
-}
-
-/** A member keeps consuming a partition until it confirms the revocation. */
-function ownedPartitions({ assigned, pendingRevocation }: ConsumerMember): Partitions {
-  if (pendingRevocation.size === 0) return assigned;
-  return partitionsFrom([assigned, pendingRevocation].flatMap(topicPartitionsOf));
 }
 
 /** Adds topic names and omits deleted topics. */
