@@ -366,3 +366,12 @@ test('a group with the maximum number of tasks rebalances, and tracks their owne
   assert.equal(b.owned.active.size, taskCount / 2);
   assert.equal(a.owned.active.union(b.owned.active).size, taskCount);
 });
+
+test('a static member that returns under the same member id starts without task offsets', () => {
+  const harness = new StreamsHarness();
+  const a = thread('a', { instanceId: 'i' });
+  harness.heartbeat(a, { taskOffsets: [{ subtopologyId: '1', partition: 0, offset: 7n }] });
+  harness.heartbeat(a, { memberEpoch: -2 });
+  harness.heartbeat(a);
+  assert.deepEqual(harness.shard.coordinator.streams.describe('g').members[0]?.taskOffsets, []);
+});

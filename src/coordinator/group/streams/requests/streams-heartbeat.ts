@@ -106,6 +106,9 @@ export class StreamsHeartbeat {
     const { groupId, memberId } = request;
     const { draft, configured, settings } = heartbeat;
 
+    const predecessor = request.memberEpoch === 0 ? group.staticMember(request.instanceId) : undefined;
+    // A static member that returns under the same member id may have lost its local state.
+    if (predecessor !== undefined) this.#transient.of(groupId).offsetsByMember.delete(memberId);
     this.#storeTaskOffsets(heartbeat);
     const startedRebalance = maybeBumpGroupEpoch(draft, configured, heartbeat);
     if (group.isEmpty) this.#startInitialDelay(groupId, settings);
@@ -121,7 +124,7 @@ export class StreamsHeartbeat {
     const records: CoordinatorRecord[] = [];
     const existing = this.#state.groups.get(groupId);
     if (existing?.type === 'classic') existing.delete(records);
-    const predecessorId = group.staticMember(request.instanceId)?.memberId ?? memberId;
+    const predecessorId = predecessor?.memberId ?? memberId;
     return {
       ...writeResult(records.concat(draft.records), { response, missingInternalTopics, startedRebalance }),
       // A failed write may have rolled back the member or the group.
