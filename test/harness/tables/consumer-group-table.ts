@@ -11,6 +11,7 @@ import {
 } from '../../../src/client/group-apis.ts';
 import { defineCall } from '../../../src/client/apis.ts';
 import { codecOf } from '../../../src/protocol/codec.ts';
+import type { ConsumerGroupDescribeResponse } from '../../../src/protocol/messages/consumer-group-describe.ts';
 import {
   ConsumerGroupHeartbeatRequest,
   ConsumerGroupHeartbeatResponse,
@@ -241,7 +242,17 @@ class ConsumerTableGroup extends TableGroup<ConsumerMember> {
   async describe(): Promise<string> {
     const observer = await this.member('watcher');
     const response = await observer.request(CONSUMER_GROUP_DESCRIBE, 1, { groupIds: [this.groupId] });
-    return this.normalize({ groups: response?.['groups'] });
+    // Like Kafka 4.4, and unlike 4.2, Odradek includes partitions that await revocation, which only a member
+    // with an old epoch can have. `group-sequences.test.ts` compares those assignments with Kafka 4.4.
+    const groups = (response['groups'] as ConsumerGroupDescribeResponse['groups']).map((group) => ({
+      ...group,
+      members: group.members.map((member) =>
+        member.memberEpoch > 0 && member.memberEpoch < group.assignmentEpoch
+          ? { ...member, assignment: null }
+          : member,
+      ),
+    }));
+    return this.normalize({ groups });
   }
 
   /**
