@@ -90,6 +90,7 @@ function allStages(seed: number, referenceDirectory?: string): Stage[] {
         ODRADEK_LOGINS: 'all',
       }),
     ),
+    tests('group-sequences', ['--interop', 'group-sequences'], randomSeedEnv),
     tests('interop-cluster', ['--cluster']),
     tests('third-party', ['--third-party']),
     tests('third-party-cluster', ['--third-party'], { ODRADEK_CLUSTER: '3' }),
