@@ -30,7 +30,7 @@ const SETTINGS: Record<string, string> = {
   'group.consumer.max.size': '4',
   'group.streams.initial.rebalance.delay.ms': '0',
   'group.streams.num.standby.replicas': '1',
-  // Otherwise Kafka 4.4.0 revokes a static member's tasks after rejecting another member with its instance ID.
+  // Otherwise Kafka 4.4.0 revokes a static member's tasks after rejecting a join with its instance ID.
   'group.streams.num.warmup.replicas': '0',
 };
 for (const type of ['consumer', 'share', 'streams']) {

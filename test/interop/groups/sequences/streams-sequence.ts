@@ -14,7 +14,7 @@ import { commonStep, drawEpoch, type Sequence } from './sequence.ts';
 
 const TOPOLOGY = topologyOf({ sourceTopics: ['d'], stateChangelogTopics: [internalTopic('changelog')] });
 
-/** Two stream threads with one task and its standby. With more, the assignors would break ties differently. */
+/** Two stream threads with one task and its standby. With more, the assignors break ties differently. */
 export class StreamsSequence implements Sequence {
   readonly #pair: GroupPair;
   readonly #random: Random;

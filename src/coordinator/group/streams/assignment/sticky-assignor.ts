@@ -169,7 +169,7 @@ class StickyAssignment {
     );
   }
 
-  /** Registers the member as the previous owner of its active tasks, and as a candidate where it has state. */
+  /** Makes the member the previous owner of its active tasks, and a candidate where it has state. */
   *#linkTasks(member: Member, { assigned, taskOffsets }: MemberSpec): Steps<void> {
     for (const id of assigned.active) {
       const task = this.#tasks.get(id);
