@@ -52,7 +52,7 @@ export interface LogParts {
    * Their fsync is deferred until the log has records.
    */
   readonly directoryEntriesDirty: boolean;
-  /** The first offset that loading found to be lost before the log's last segment, or null. */
+  /** The first offset that loading found to be lost or corrupt, or null. */
   readonly missingOffset: number | null;
 }
 

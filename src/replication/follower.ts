@@ -180,8 +180,32 @@ export class Follower {
       return this.#log.truncateFullyAndStartAt(leader.startOffset, onTruncated);
     // Restart the repair from the new log start offset.
     if (this.isRepairing) return onTruncated(null);
+    const corruptOffset = this.#corruptEpochOffset();
+    if (corruptOffset !== null) return this.#log.truncateTo(corruptOffset, onTruncated);
     // Nothing has changed, so an immediate fetch would fail in the same way.
     return finish(ErrorCode.OFFSET_OUT_OF_RANGE, 'the leader rejected a fetch offset that is within its log');
+  }
+
+  /**
+   * The offset of the last batch if it alone has an epoch that has not begun yet. No CRC covers the epoch.
+   * Several such batches indicate an imported log instead, which must be kept.
+   */
+  #corruptEpochOffset(): number | null {
+    const log = this.#log;
+    if (log.latestEpoch <= this.leaderEpoch) return null;
+    const fetchOffset = log.endOffsetForEpoch(this.leaderEpoch)?.endOffset ?? log.logEndOffset;
+    const upperBoundOffset = log.logEndOffset;
+    const { range } = log.read(fetchOffset, { maxBytes: 1, upperBoundOffset, minOneBatch: true });
+    if (range === null) return null;
+    const headers = log.batchHeaders({
+      fetchOffset,
+      range,
+      upperBoundOffset,
+      untilOffset: upperBoundOffset,
+      nonBlocking: false,
+    });
+    range.release();
+    return Array.isArray(headers) && headers[0]?.endOffset === upperBoundOffset ? fetchOffset : null;
   }
 
   /** Returns the callback for a truncation. A repair in progress restarts on the truncated log. */

@@ -37,8 +37,8 @@ export type OnBatch = (
 
 /**
  * Reads partition 0 of a topic from start to end like a consumer.
- * @returns `incomplete` if the partition is not served, `detectable` if a response is visibly invalid, and
- * otherwise `complete`. The caller must check for missing records.
+ * @returns `incomplete` if the broker does not serve the records, `detectable` if a response is visibly
+ * invalid, and otherwise `complete`. The caller must check for missing records.
  * @throws AssertionError if the end is not reached within `MAX_FETCHES`
  */
 export async function readTopic(
@@ -60,7 +60,7 @@ export async function readTopic(
     const data = await harness.fetch(topic, nextOffset, options);
     const { errorCode, records } = data;
     const end = options.isolationLevel === 1 ? data.lastStableOffset : data.highWatermark;
-    if (NOT_SERVED_ERRORS.has(errorCode)) return 'incomplete';
+    if (NOT_SERVED_ERRORS.has(errorCode) || errorCode === ErrorCode.CORRUPT_MESSAGE) return 'incomplete';
     if (errorCode !== ErrorCode.NONE) return 'detectable';
     if (records === null || records.length === 0) return nextOffset < end ? 'detectable' : 'complete';
     let position = 0;

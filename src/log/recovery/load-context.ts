@@ -95,7 +95,7 @@ export interface LoadContext {
   readonly gaps: GapEvidence;
   /** The segments that the gap evidence lists, or null if the log has no valid evidence. */
   readonly expectedBaseOffsets: readonly number[] | null;
-  /** The first offset of each unexplained gap between segments. */
+  /** The first offset of each unexplained gap between segments, and of each batch with a corrupt epoch. */
   readonly missingOffsets: number[];
 }
 
@@ -141,6 +141,9 @@ export function recoveryOptions(context: LoadContext, i: number, previousEndOffs
     trustedEndOffset: trustedEndOffset(context),
     staleFromOffset: staleFromOffset(context),
     hasOrderedEpochs: context.request.topic === METADATA_TOPIC,
+    onCorruptEpoch: context.irregularities.has('epoch-decrease')
+      ? null
+      : (offset: number): void => void context.missingOffsets.push(offset),
     compute: context.resources.environment.compute,
     scanner: context.scanner,
     indexIntervalBytes: context.request.config.indexIntervalBytes,

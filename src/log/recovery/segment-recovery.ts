@@ -38,6 +38,8 @@ export interface RecoveryOptions {
   readonly staleFromOffset: number;
   /** True for the metadata log, whose epochs never decrease. */
   readonly hasOrderedEpochs: boolean;
+  /** Receives the offset of a batch with a corrupt leader epoch. Null if the log's epochs may decrease. */
+  readonly onCorruptEpoch: ((offset: number) => void) | null;
 }
 
 export interface RecoveredSegment {
@@ -73,16 +75,35 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
     isValidNextBatch(segment, options, { endOffset, lastEpoch, hasGaps: lastGapEnd > 0 })
   ) {
     segment.add(scanner, options.indexIntervalBytes);
-    epochs.recover(scanner.leaderEpoch, scanner.baseOffset, previousEndOffset, checkpointedEpochs);
+    const leaderEpoch = correctedEpoch(options, lastEpoch);
+    epochs.recover(leaderEpoch, scanner.baseOffset, previousEndOffset, checkpointedEpochs);
     if (producers !== null && !applyToProducerState(segment, producers, options))
       corruptOffset = scanner.baseOffset;
     if (scanner.baseOffset > endOffset) lastGapEnd = scanner.baseOffset;
-    if (scanner.leaderEpoch !== NO_EPOCH) lastEpoch = scanner.leaderEpoch;
+    if (leaderEpoch !== NO_EPOCH) lastEpoch = leaderEpoch;
     endOffset = scanner.lastOffset + 1;
     previousEndOffset = endOffset;
     yield;
   }
   return { endOffset, tornBytes: fileBytes - segment.sizeBytes, lastGapEnd, corruptOffset };
+}
+
+/**
+ * Returns the leader epoch of the scanner's current batch. No CRC covers it, so it is outvoted if the next
+ * batch agrees with the previous one or with the checkpoint.
+ */
+function correctedEpoch(options: RecoveryOptions, lastEpoch: number): number {
+  const { scanner, checkpointedEpochs, staleFromOffset, onCorruptEpoch } = options;
+  const { leaderEpoch, baseOffset, lastOffset } = scanner;
+  if (leaderEpoch === lastEpoch || leaderEpoch === NO_EPOCH || onCorruptEpoch === null) return leaderEpoch;
+  // The next batch may be left over from a truncation.
+  if (lastOffset + 1 >= staleFromOffset) return leaderEpoch;
+  const nextEpoch = scanner.peekNext()?.leaderEpoch ?? NO_EPOCH;
+  if (nextEpoch < 0 || (lastEpoch <= leaderEpoch && leaderEpoch <= nextEpoch) || nextEpoch === leaderEpoch)
+    return leaderEpoch;
+  if (nextEpoch !== lastEpoch && nextEpoch !== checkpointedEpochs.epochOf(baseOffset)) return leaderEpoch;
+  onCorruptEpoch(baseOffset);
+  return nextEpoch;
 }
 
 /**

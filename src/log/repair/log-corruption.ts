@@ -34,7 +34,7 @@ export class LogCorruption {
     this.#core.saveGaps(() => {});
   }
 
-  /** Returns, once, the first offset that loading found to be lost before the log's last segment. */
+  /** Returns, once, the first offset that loading found to be lost or corrupt. */
   takeMissingOffset(): number | null {
     const { missingOffset } = this.#core;
     this.#core.missingOffset = null;

@@ -159,7 +159,11 @@ export class CorruptReplicas {
       return log.advanceLogStart(baseOffset);
     }
     // The lost segments may have had the abort markers of earlier records, so withhold those too.
-    this.onCorruption(partition, { topic, partition: index, offset, reason: 'records are missing' }, 0);
+    this.onCorruption(
+      partition,
+      { topic, partition: index, offset, reason: 'records are missing or corrupt' },
+      0,
+    );
   }
 
   /**

@@ -1,0 +1,61 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { findHealthProblems, uncachedSource } from '../../src/client/admin/cluster-health.ts';
+import { offsetFileName } from '../../src/log/directory/file-names.ts';
+import { LOG_DIR, VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
+import { expectErrors } from '../harness/error-guard.ts';
+
+expectErrors('replica.corrupt', 'log.records_missing_between_segments', 'log.records_missing_in_segment');
+
+const pathOf = (baseOffset: number, suffix = '.log'): string =>
+  `${LOG_DIR}/t-0/${offsetFileName(baseOffset, suffix)}`;
+
+/** Writes four segments with one record each. */
+async function startCluster(replicas: number[]): Promise<VirtualBrokers> {
+  const cluster = await VirtualBrokers.start();
+  await cluster.createTopic('t', [replicas], { 'segment.bytes': String(1 << 20) });
+  const producer = cluster.producer();
+  for (let i = 0; i < 4; i++)
+    await cluster.wait(producer.send({ topic: 't', value: Buffer.alloc(600_000, i) }));
+  return cluster;
+}
+
+async function restartWithout(cluster: VirtualBrokers, ids: number[], baseOffsets: number[]): Promise<void> {
+  for (const id of ids) {
+    await cluster.stopNode(id);
+    for (const baseOffset of baseOffsets)
+      for (const suffix of ['.log', '.index', '.timeindex'])
+        cluster.disk(id).remove(pathOf(baseOffset, suffix));
+  }
+  await Promise.all(ids.map((id) => cluster.startNode(id)));
+  await cluster.runFor(60_000);
+}
+
+async function findings(cluster: VirtualBrokers): Promise<string[]> {
+  const problems = await cluster.wait(findHealthProblems(uncachedSource(cluster.admin)));
+  return problems.map(({ code }) => code).filter((code) => code.startsWith('replica_'));
+}
+
+test('a replica that lost its first and a middle segment is repaired without any reader', async () => {
+  const cluster = await startCluster([1, 2, 3]);
+  await restartWithout(cluster, [1], [0, 2]);
+  for (const path of [pathOf(0), pathOf(2)])
+    assert.ok(cluster.disk(1).readFile(path).equals(cluster.disk(2).readFile(path)));
+  assert.equal(cluster.partition('t').isr.length, 3);
+  assert.deepEqual(await findings(cluster), []);
+});
+
+test('replicas that all lost the same segment rejoin the ISR and report the loss', async () => {
+  expectErrors('replica.unrepairable');
+  const cluster = await startCluster([1, 2]);
+  await restartWithout(cluster, [1, 2], [1]);
+  assert.equal(cluster.partition('t').isr.length, 2);
+  assert.deepEqual(await findings(cluster), ['replica_unrepairable', 'replica_unrepairable']);
+});
+
+test('the only replica starts after its deleted oldest segments', async () => {
+  const cluster = await startCluster([1]);
+  await restartWithout(cluster, [1], [0, 1]);
+  assert.equal(cluster.broker(1).partition('t', 0)?.log?.logStartOffset, 2);
+  assert.deepEqual(await findings(cluster), []);
+});
