@@ -71,6 +71,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} found corrupt batches. Check its disks.'
+      - alert: OdradekUnrepairableReplicas
+        expr: odradek_unrepairable_replicas > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.instance }} has lost records that no in-sync replica can supply.'
       - alert: OdradekLowDiskSpace
         expr: odradek_log_directory_free_bytes / odradek_log_directory_capacity_bytes < 0.1
         for: 5m

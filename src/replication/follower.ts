@@ -4,10 +4,13 @@ import type { AppendResult } from '../log/append/append-request.ts';
 import { confirmedBatches } from '../log/append/confirmed-batches.ts';
 import type { EpochEnd } from '../log/read/read-types.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
-import { BatchField } from '../records/batch.ts';
+import { BATCH_HEADER_BYTES, BatchField, BatchView, CURRENT_MAGIC } from '../records/batch.ts';
 import { readInt64 } from '../records/int64.ts';
 import type { FetchedRecords, FollowerCallback, FollowerPosition } from './fetched-records.ts';
 import { FollowerRepair, type RepairTask } from './follower-repair.ts';
+
+/** A leader verifies the records that it has to send repeatedly. This leaves it time to do so. */
+const MAX_GAP_REFETCHES = 8;
 
 /**
  * The follower role of a partition for one leader epoch. Appends the leader's records and truncates a
@@ -31,6 +34,7 @@ export class Follower {
   readonly #onProgress: () => void;
   #ended = false;
   #busy = false;
+  #gapRefetches = 0;
   /**
    * The checkpointed log start offset. Except during a repair, fetches never report a higher one to the
    * leader.
@@ -144,6 +148,9 @@ export class Follower {
     if (this.isRepairing) return this.#repair?.processResponse(fetched, finish);
     if (fetched.records.length === 0)
       return this.#applyLeaderOffsets(fetched, () => finish(ErrorCode.NONE, null));
+    if (this.#startsWithSuspectGap(fetched) && this.#gapRefetches++ < MAX_GAP_REFETCHES)
+      return finish(ErrorCode.CORRUPT_MESSAGE, 'the records start after an unexplained offset gap');
+    this.#gapRefetches = 0;
     return this.#append(fetched, nowMs, finish);
   }
 
@@ -236,6 +243,18 @@ export class Follower {
   #truncationOffset({ epoch, endOffset }: EpochEnd): number {
     const localEnd = this.#log.endOffsetForEpoch(epoch);
     return Math.min(endOffset, localEnd?.endOffset ?? endOffset, this.#log.logEndOffset);
+  }
+
+  /**
+   * Whether the first batch follows a gap that neither its successor nor compaction explains. The leader
+   * sends recent batches without reading their headers, so the base offset may be corrupt.
+   */
+  #startsWithSuspectGap({ records, highWatermark }: FetchedRecords): boolean {
+    if (records.length < BATCH_HEADER_BYTES || firstOffset(records) <= this.#log.logEndOffset) return false;
+    const { magic, baseOffset, endOffset, sizeBytes } = new BatchView().moveTo(records, 0);
+    if (magic !== CURRENT_MAGIC || sizeBytes < BATCH_HEADER_BYTES) return false;
+    if (sizeBytes + BATCH_HEADER_BYTES <= records.length) return readInt64(records, sizeBytes) < endOffset;
+    return !this.#log.expectsGaps || baseOffset > highWatermark;
   }
 
   #append(fetched: FetchedRecords, nowMs: number, done: FollowerCallback): void {

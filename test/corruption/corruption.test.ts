@@ -84,11 +84,10 @@ const TARGETED_CASES: readonly {
     outcome: 'complete',
   },
   {
-    title: 'an emptied segment of a compacted log is reported only at the first startup',
+    title: 'an emptied segment of a compacted log is not taken for compaction',
     mode: 'clean stop',
     corrupt: (image) => ({ path: firstFileOf(image, 'compacted', '.log'), kind: 'cut', position: 0, bit: 0 }),
-    // Later records have superseded those in the segment.
-    outcome: 'complete',
+    outcome: 'incomplete',
   },
   {
     title: 'a corrupt abort marker below the recovery point leaves its transaction aborted',

@@ -54,6 +54,8 @@ export async function readTopic(
     first = await harness.fetch(topic, 0, options);
   }
   if (NOT_SERVED_ERRORS.has(first.errorCode)) return 'incomplete';
+  // The log start offset has moved past a lost first segment.
+  if (first.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) return 'incomplete';
   let nextOffset = Math.max(0, Number(first.logStartOffset));
   const view = new BatchView();
   for (let fetches = 0; fetches < MAX_FETCHES; fetches++) {

@@ -90,7 +90,7 @@ export function* saveGapEvidence(context: LoadContext, baseOffsets: readonly num
   gaps.isDirty = error !== null;
 }
 
-/** Finds the end of a sealed segment. It is torn if a partial batch or an index entry lies beyond that end. */
+/** Finds the end of a sealed segment. It is torn if a partial batch or an index entry lies beyond it. */
 function* readTail(context: LoadContext, baseOffset: number): Steps<SegmentEnd> {
   const { scanner, path, resources } = context;
   const { offsetIndex, timeIndex } = openIndexes(context, baseOffset);

@@ -43,8 +43,8 @@ export interface LoadRequest {
   readonly failOnCorruption?: boolean;
   /**
    * Whether recovery keeps the segments after an offset gap; by default it deletes them. Use `all` if no
-   * write can have been lost. Use `flushed` after a possible power loss, to keep them only if the gap is legal
-   * or lies in the flushed part of the log.
+   * write can have been lost. Use `flushed` after a possible power loss, to keep them only if the gap is
+   * legal or lies in the flushed part of the log.
    */
   readonly keepAfterGaps?: 'all' | 'flushed';
   /** The topic ID to use if `partition.metadata` is missing. */

@@ -89,21 +89,26 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
 }
 
 /**
- * Returns the leader epoch of the scanner's current batch. No CRC covers it, so it is outvoted if the next
- * batch agrees with the previous one or with the checkpoint.
+ * Returns the leader epoch of the scanner's current batch. No CRC covers it, so it is outvoted if two of
+ * the previous batch, the next batch and the checkpoint agree on another one.
  */
 function correctedEpoch(options: RecoveryOptions, lastEpoch: number): number {
   const { scanner, checkpointedEpochs, staleFromOffset, onCorruptEpoch } = options;
   const { leaderEpoch, baseOffset, lastOffset } = scanner;
   if (leaderEpoch === lastEpoch || leaderEpoch === NO_EPOCH || onCorruptEpoch === null) return leaderEpoch;
-  // The next batch may be left over from a truncation.
-  if (lastOffset + 1 >= staleFromOffset) return leaderEpoch;
   const nextEpoch = scanner.peekNext()?.leaderEpoch ?? NO_EPOCH;
-  if (nextEpoch < 0 || (lastEpoch <= leaderEpoch && leaderEpoch <= nextEpoch) || nextEpoch === leaderEpoch)
-    return leaderEpoch;
-  if (nextEpoch !== lastEpoch && nextEpoch !== checkpointedEpochs.epochOf(baseOffset)) return leaderEpoch;
-  onCorruptEpoch(baseOffset);
-  return nextEpoch;
+  const checkpointedEpoch = checkpointedEpochs.epochOf(baseOffset);
+  const isInOrder = lastEpoch < leaderEpoch && leaderEpoch < nextEpoch;
+  if (isInOrder || leaderEpoch === nextEpoch || leaderEpoch === checkpointedEpoch) return leaderEpoch;
+  // The checkpoint may not cover an unflushed batch, and the next batch may be left over from a truncation.
+  const votes = [
+    lastEpoch,
+    lastOffset < options.durableOffset ? checkpointedEpoch : NO_EPOCH,
+    lastOffset + 1 < staleFromOffset ? nextEpoch : NO_EPOCH,
+  ];
+  const majority = votes.find((epoch, i) => epoch >= 0 && votes.includes(epoch, i + 1));
+  if (majority !== undefined) onCorruptEpoch(baseOffset);
+  return majority ?? leaderEpoch;
 }
 
 /**

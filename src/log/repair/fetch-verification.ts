@@ -7,6 +7,7 @@ import { ChunkReader } from '../cleaner/chunk-reader.ts';
 import { CleaningAbortedError, UncleanableLogError } from '../cleaner/cleaning-error.ts';
 import type { LogCore } from '../log-core.ts';
 import { readLog } from '../read/range-lookup.ts';
+import { isEpochValid } from './valid-batches.ts';
 import type { Segment } from '../segment/segment.ts';
 
 /** Bytes verified between yields. */
@@ -66,6 +67,10 @@ function* verify(verification: Verification): Steps<boolean> {
         const isInOrder = verifiedBytes === 0 || view.baseOffset >= verification.offset;
         if (!isInOrder || !isCrcValid(compute, buffer, start, sizeBytes)) return false;
         if (view.endOffset > core.offsets.end) return false;
+        const { baseOffset, partitionLeaderEpoch: epoch } = view;
+        if (!core.gaps.explainsInnerGap(verification.offset, baseOffset)) return false;
+        // Followers reject an epoch that has not begun yet.
+        if (epoch > core.epochs.latestEpoch && !isEpochValid(core, baseOffset, epoch)) return false;
         verification.offset = view.endOffset;
       } else if (!isLegacyCrcValid(buffer, start)) return false;
       verifiedBytes += sizeBytes;

@@ -6,6 +6,7 @@ import { assignOffsetAndEpoch, BatchField } from '../../records/batch.ts';
 import { buildControlBatch } from '../../records/control-records.ts';
 import { Follower } from '../../replication/follower.ts';
 import { confirmedBatches } from '../append/confirmed-batches.ts';
+import { DEFAULT_CLEANER_SETTINGS } from '../cleaner/log-cleaner.ts';
 import { offsetFileName } from '../directory/file-names.ts';
 import { LogHarness, readAll } from '../testing/log-harness.ts';
 import { GAP_EVIDENCE_FILE } from './gap-evidence.ts';
@@ -22,8 +23,9 @@ const pathOf = (baseOffset: number, suffix = '.log'): string =>
 function filledLog(policy: 'delete' | 'compact' = 'delete'): LogHarness {
   const harness = new LogHarness({
     config: { segmentBytes: 4 * BATCH_BYTES, cleanupPolicy: [policy] },
-  }).open();
-  const log = harness.log();
+  });
+  harness.managerOptions = { cleaner: DEFAULT_CLEANER_SETTINGS };
+  const log = harness.open().log();
   for (let i = 0; i < 16; i++) harness.produce(log, harness.batchOf(BATCH_BYTES, { key: `k${i}` }));
   log.highWatermark = 16;
   harness.flush(log);
@@ -195,12 +197,12 @@ test('a follower copies a gap only at its fetch offset, or between ordered batch
   assert.equal(confirmedBatches(response(0, 5, 6, 70), true).length, 3 * BATCH_BYTES);
   assert.equal(confirmedBatches(response(0, 65, 2), true).length, BATCH_BYTES);
   const follower = new Follower(harness.log(), { leaderId: 2, leaderEpoch: 0, beganInSync: true });
-  const endOffsets = [response(0, 1, 5, 6), response(5, 6)].map((records) => {
+  const endOffsets = [response(0, 1, 5, 6), response(5), response(5, 6)].map((records) => {
     const fetched = { records, highWatermark: 0, logStartOffset: 0, divergingEpoch: null };
     wait(harness, (done) => follower.processResponse(fetched, harness.clock.wallMs(), done));
     return follower.fetchOffset;
   });
-  assert.deepEqual(endOffsets, [2, 7]);
+  assert.deepEqual(endOffsets, [2, 2, 7]);
 });
 
 test('recovery reports a batch whose leader epoch differs from that of both its neighbors', () => {

@@ -5,8 +5,8 @@ export const IRREGULARITIES_FILE = 'irregularities-checkpoint';
  * A known deviation from contiguous offsets or increasing epochs:
  * - `epoch-decrease`: imported batches have a higher leader epoch than later batches.
  * - `offset-gap`: the log has offset gaps although its topic is not compacted.
- * - `gap-after N`, `lost-after N`: the gap after segment N is legal, or is a loss. Only earlier releases write
- *   these, and they are read when the log's gaps are adopted.
+ * - `gap-after N`, `lost-after N`: the gap after segment N is legal, or is a loss. Only earlier releases
+ *   write these, and they are read when the log's gaps are adopted.
  */
 export type Irregularity = 'epoch-decrease' | 'offset-gap' | `${'gap' | 'lost'}-after ${number}`;
 
