@@ -293,10 +293,17 @@ export class LogCore implements IndexOwner {
   scheduleIndexRebuild(segment: Segment): void {
     const rebuilding = (this.#rebuilding ??= new WeakSet());
     if (rebuilding.has(segment) || this.offline) return;
-    const isSealed = (): boolean => segment !== this.segments.active;
     rebuilding.add(segment);
+    // A running swap, deletion or truncation may rename or close the segment's files.
+    this.background.beginExclusive(() => {
+      if (this.offline || !this.segments.all().includes(segment)) this.background.end();
+      else this.#rebuildIndexes(segment, rebuilding);
+    });
+  }
+
+  #rebuildIndexes(segment: Segment, rebuilding: WeakSet<Segment>): void {
+    const isSealed = (): boolean => segment !== this.segments.active;
     const { clock } = this.resources.environment;
-    this.background.begin();
     const steps = rebuildIndexes(segment, this.config.indexIntervalBytes, isSealed);
     runSteps(clock, steps, (error, isRebuilt) => {
       // After a success or a transient error, the segment may be rebuilt again. After any other failure it

@@ -158,6 +158,10 @@ export class EntryTable implements SpillableTable {
     return this.#tail !== null && this.#tailFirst === 0;
   }
 
+  get isWriting(): boolean {
+    return this.#persisting;
+  }
+
   /** Whether all entries have been written to the file. */
   get isPersisted(): boolean {
     return this.#persistedCount === this.count && !this.#persisting;

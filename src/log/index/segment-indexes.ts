@@ -9,6 +9,7 @@ import type { TransactionIndex } from './transaction-index.ts';
 /** The file operations common to all indexes. `EntryTable` documents each of them. */
 interface IndexFile {
   readonly path: string;
+  readonly isWriting: boolean;
   renameTo(path: string): void;
   persist(done: DiskCallback): void;
   flush(done: DiskCallback): void;
@@ -38,6 +39,10 @@ export class SegmentIndexes {
     const files: IndexFile[] = [this.#offsets.table, this.#times.table];
     if (this.#transactions.hasFile) files.push(this.#transactions);
     return files;
+  }
+
+  get isWriting(): boolean {
+    return this.#files().some(({ isWriting }) => isWriting);
   }
 
   /** Starts charging the indexes' memory to `memory`, when the segment joins a log. */

@@ -248,6 +248,10 @@ export class TransactionIndex {
     else this.#table.persist(done);
   }
 
+  get isWriting(): boolean {
+    return this.#table?.isWriting === true;
+  }
+
   /** Persists the entries and makes the file and its directory entry durable. */
   flush(done: DiskCallback): void {
     if (this.#table === null) return done(null);

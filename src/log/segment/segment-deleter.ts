@@ -48,8 +48,7 @@ export class SegmentDeleter {
 
   /**
    * Renames the files of the queued segments, one segment per step, and schedules their unlinking. Waits for
-   * in-flight flushes; no other I/O may be in flight. An index file that cannot be renamed is left for the
-   * next startup.
+   * in-flight flushes and index spills. An index file that cannot be renamed is left for the next startup.
    * @param options.mayUnlink whether a log file that cannot be renamed is unlinked without the delay
    * @throws DiskError if a log file keeps its name. Its segment stays queued.
    */
@@ -60,8 +59,8 @@ export class SegmentDeleter {
       for (;;) {
         const segment = this.#queued[0];
         if (segment === undefined) break;
-        if (segment.isFlushing) {
-          yield (resume) => segment.whenFlushed(resume);
+        if (isBusy(segment)) {
+          yield* waitForWrites(segment);
           continue;
         }
         const renamed = this.#rename(segment, mayUnlink);
@@ -81,7 +80,7 @@ export class SegmentDeleter {
    */
   *unlinkOldest(): Steps<void> {
     const [segment] = this.#queued;
-    while (segment?.isFlushing === true) yield (resume) => segment.whenFlushed(resume);
+    while (segment !== undefined && isBusy(segment)) yield* waitForWrites(segment);
     if (segment === undefined || this.#queued[0] !== segment) return;
     const renamed = this.#rename(segment, true);
     this.#queued.shift();
@@ -165,6 +164,16 @@ export class SegmentDeleter {
       error,
     });
   }
+}
+
+function isBusy(segment: Segment): boolean {
+  return segment.isFlushing || segment.indexes.isWriting;
+}
+
+/** Without a flush, the write is a spill, which `persist` joins. Its outcome no longer matters. */
+function* waitForWrites(segment: Segment): Steps<void> {
+  if (segment.isFlushing) yield (resume) => segment.whenFlushed(resume);
+  else yield* awaitDisk((done) => segment.indexes.persist(true, done));
 }
 
 /**
