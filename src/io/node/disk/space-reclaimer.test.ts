@@ -13,7 +13,14 @@ import { LARGE_FILE_BYTES } from './space-reclaimer.ts';
 /** Returns the names of the deleted files below `root` that this process keeps open. */
 function unfreedFiles(root: string): string[] {
   const links = fs.readdirSync('/proc/self/fd').map((name) => `/proc/self/fd/${name}`);
-  const targets = links.flatMap((link) => (fs.existsSync(link) ? [fs.readlinkSync(link)] : []));
+  const targets = links.flatMap((link) => {
+    try {
+      return [fs.readlinkSync(link)];
+    } catch {
+      // The descriptor has been closed since the listing.
+      return [];
+    }
+  });
   const deleted = targets.filter((target) => target.startsWith(root) && target.endsWith(' (deleted)'));
   return [...new Set(deleted.map((target) => target.slice(root.length + 1, -' (deleted)'.length)))].sort();
 }
@@ -53,3 +60,21 @@ for (const operations of backends) {
     assert.deepEqual(unfreedFiles(root), []);
   });
 }
+
+test('a removal, which has a deadline, does not wait for the backlog of files to free', {
+  skip: process.platform !== 'linux',
+}, async (t) => {
+  const directory = temporaryDirectory('reclaimer');
+  t.after(() => directory.remove());
+  const root = fs.realpathSync(directory.path);
+  const disk = new NodeDisk({ clock: new NodeClock(), operations: new PortableFileOperations() });
+  for (const name of ['a', 'b', 'c', 'd']) {
+    fs.writeFileSync(`${root}/${name}`, Buffer.alloc(LARGE_FILE_BYTES));
+    disk.remove(`${root}/${name}`);
+  }
+  fs.writeFileSync(`${root}/small`, '');
+  const unfreed: string[] = [];
+  disk.removeAsync(`${root}/small`, () => void unfreed.push(...unfreedFiles(root)));
+  await new Promise<void>((resolve) => disk.close(resolve));
+  assert.ok(unfreed.includes('d'));
+});

@@ -15,6 +15,8 @@ const MAX_HELD_DESCRIPTORS = 128;
 export class SpaceReclaimer {
   readonly #operations: FileOperations;
   readonly #queues = new Map<number, JobQueue>();
+  /** Feeds closes to `#queues` one at a time, so that their backlog cannot use up a removal's deadline. */
+  readonly #closeQueues = new Map<number, JobQueue>();
   readonly #idleCallbacks: (() => void)[] = [];
   #jobCount = 0;
   #heldCount = 0;
@@ -63,7 +65,11 @@ export class SpaceReclaimer {
   #closeLater(descriptor: number): void {
     this.#heldCount++;
     const start: StartJob = (_slot, onFinished) => fs.close(descriptor, () => onFinished(null));
-    this.#run(attempt(() => fs.fstatSync(descriptor).dev) ?? -1, start, () => void this.#heldCount--);
+    const device = attempt(() => fs.fstatSync(descriptor).dev) ?? -1;
+    queueOf(this.#closeQueues, device).run(
+      (_slot, onFinished) => this.#run(device, start, onFinished),
+      () => void this.#heldCount--,
+    );
   }
 
   /** Calls `callback`, possibly synchronously, once no job is pending. */
@@ -73,8 +79,7 @@ export class SpaceReclaimer {
   }
 
   #run(device: number, start: StartJob, done: JobCallback): void {
-    let queue = this.#queues.get(device);
-    if (queue === undefined) this.#queues.set(device, (queue = new JobQueue(1)));
+    const queue = queueOf(this.#queues, device);
     const { pool } = this.#operations;
     this.#jobCount++;
     queue.run(pool === undefined ? start : (_slot, onFinished) => pool.run(start, onFinished), (code) => {
@@ -83,6 +88,12 @@ export class SpaceReclaimer {
       while (this.#jobCount === 0 && this.#idleCallbacks.length > 0) this.#idleCallbacks.shift()?.();
     });
   }
+}
+
+function queueOf(queues: Map<number, JobQueue>, device: number): JobQueue {
+  let queue = queues.get(device);
+  if (queue === undefined) queues.set(device, (queue = new JobQueue(1)));
+  return queue;
 }
 
 /** For calls that only prepare a removal. The removal itself reports what is wrong with the file. */
