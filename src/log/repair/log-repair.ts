@@ -204,7 +204,11 @@ export class LogRepair {
       const segment = segments.at(i) as Segment;
       const endOffset = this.#segmentEndOffset(segment);
       const bounds = { nextOffset: segment.baseOffset, endOffset };
-      if (!(yield* this.#readValidBatches(segment, 0, bounds, () => {}))) return segment;
+      let canRewrite = true;
+      const visit = (): void => void (canRewrite &&= this.#view.magic === CURRENT_MAGIC);
+      if (!(yield* this.#readValidBatches(segment, 0, bounds, visit))) return segment;
+      // These reads were served from the page cache, so write that copy to new blocks.
+      if (segment.hasFailedScrub && canRewrite) return segment;
       this.verifiedOffset = endOffset;
     }
     return null;

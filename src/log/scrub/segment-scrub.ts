@@ -68,11 +68,13 @@ export class SegmentScrub {
     try {
       if (yield* this.#verifySegment()) return 'valid';
       this.#checkUnchanged();
+      this.#segment.hasFailedScrub = true;
       core.reportCorruption(this.#reportedOffset, 'the scrubber found an invalid CRC, size, offset or epoch');
     } catch (error) {
       if (error instanceof SegmentChangedError) return 'interrupted';
       if (!(error instanceof DiskError)) throw error;
       if (isResourceExhausted(error)) return 'interrupted';
+      this.#segment.hasFailedScrub = true;
       core.onReadFailed(this.#reportedOffset, error);
     }
     return 'corrupt';

@@ -59,8 +59,8 @@ export class Segment {
   readonly txnIndex: TransactionIndex;
   /** File operations on all three indexes. */
   readonly indexes: SegmentIndexes;
-  /** Wall clock time of creation. */
-  readonly createdMs: number;
+  /** Wall clock time of creation. A cleaned segment inherits it from its last source. */
+  createdMs: number;
   /** Size of the published batches. */
   sizeBytes = 0;
   /**
@@ -81,6 +81,8 @@ export class Segment {
   #isPreallocated = false;
   /** Set when an index entry is found not to match the file. */
   hasCorruptIndex = false;
+  /** Set when the copy on the device is corrupt. Reads may still get an intact copy from the page cache. */
+  hasFailedScrub = false;
   #isMaxTimestampUnverified = false;
   #timestampScan: TimestampScan | null = null;
   /** Bytes appended since the last index entry. */
