@@ -25,7 +25,7 @@ import type { CleaningStats } from './cleaning-stats.ts';
 import type { IoThrottle } from './io-throttle.ts';
 import { convertLegacy } from './legacy-batches.ts';
 import { OffsetMap, SLOT_BYTES } from './offset-map.ts';
-import { groupSegments } from './segment-groups.ts';
+import { canShareOutput, groupSegments } from './segment-groups.ts';
 import { swapSegments } from './segment-swap.ts';
 
 const MIN_MAP_BYTES = 64 * SLOT_BYTES;
@@ -49,7 +49,7 @@ export interface CleaningContext {
  * Compacts one log with Kafka's algorithm (KIP-58, KIP-354, KIP-534). It first maps each key in the dirty
  * section to its latest offset, until the map is full. It then rewrites the segments up to that point,
  * dropping superseded records, aborted records, and tombstones and markers past their delete horizon. Offsets
- * are preserved. Each group of segments is swapped in as soon as it is written.
+ * are preserved. Each output segment is swapped in as soon as it is written.
  */
 export class CleaningPass {
   readonly #core: LogCore;
@@ -68,7 +68,7 @@ export class CleaningPass {
   #endOffset = 0;
   /** The segment being read. */
   #source: Segment | null = null;
-  /** The group of segments being rewritten. */
+  /** The segments that the current output replaces. */
   #sources: readonly Segment[] = [];
 
   constructor(core: LogCore, deleter: SegmentDeleter, range: CleaningRange, context: CleaningContext) {
@@ -124,11 +124,15 @@ export class CleaningPass {
     });
     let output: CleanedSegment | null = null;
     const transactions = new CleanedTransactions((aborted) => output?.segment.addAborted(aborted));
-    for (const group of groups) {
+    const { active } = segments;
+    while (groups.length > 0) {
       this.#checkNotAborted();
-      output = new CleanedSegment(this.#core, group as [Segment, ...Segment[]]);
+      output = new CleanedSegment(this.#core, groups[0] as [Segment, ...Segment[]]);
       try {
-        yield* this.#cleanGroup(group, output, transactions);
+        // A swap takes more fsyncs than a roll, so one swap per group would fall behind a log that is rolling.
+        do yield* this.#cleanGroup(groups.shift() as Segment[], output, transactions);
+        while (segments.active !== active && this.#canAdd(groups[0], output));
+        yield* this.#swapIn(output);
       } catch (error) {
         this.#discard(output);
         throw error;
@@ -261,21 +265,22 @@ export class CleaningPass {
     output: CleanedSegment,
     transactions: CleanedTransactions,
   ): Steps<void> {
-    const { segments, gaps } = this.#core;
+    const { gaps } = this.#core;
     const { stats, throttle } = this.#context;
-    this.#sources = group;
-    const nextSegment = segments.at(segments.all().indexOf(group.at(-1) as Segment) + 1) as Segment;
+    this.#sources = [...this.#sources, ...group];
+    const groupEndOffset = this.#endOffsetOf(group);
+    output.segment.createdMs = (group.at(-1) as Segment).createdMs;
     for (const [i, segment] of group.entries()) {
       this.#source = segment;
       this.#checkNotAborted();
-      const end = group[i + 1]?.baseOffset ?? nextSegment.baseOffset;
+      const end = group[i + 1]?.baseOffset ?? groupEndOffset;
       transactions.enterSegment(this.#abortedIn(segment.baseOffset, end));
       this.#startReading(segment, 0, end);
       while (yield* this.#reader.fill()) {
         const { filledBytes } = this.#reader;
         yield* throttle.acquire(filledBytes);
         stats.addBytesRead(filledBytes);
-        const visit = (): Steps<boolean> => this.#cleanBatch(output, transactions, nextSegment.baseOffset);
+        const visit = (): Steps<boolean> => this.#cleanBatch(output, transactions, groupEndOffset);
         while (this.#reader.next()) {
           const { magic, view } = this.#reader;
           if (magic === CURRENT_MAGIC && !gaps.explainsInnerGap(this.#expectedOffset, view.baseOffset))
@@ -288,12 +293,29 @@ export class CleaningPass {
       }
       if (!gaps.explainsTailGap(this.#expectedOffset, end)) throw this.#reportMissingRecords(segment);
     }
+  }
+
+  #endOffsetOf(group: readonly Segment[]): number {
+    const { segments } = this.#core;
+    return (segments.at(segments.all().indexOf(group.at(-1) as Segment) + 1) as Segment).baseOffset;
+  }
+
+  #canAdd(group: readonly Segment[] | undefined, output: CleanedSegment): boolean {
+    if (group === undefined) return false;
+    this.#checkNotAborted();
+    const limits = { segmentBytes: this.#core.config.segmentBytes, endOffset: this.#endOffsetOf(group) };
+    return canShareOutput([...this.#sources, ...group], output.segment, limits);
+  }
+
+  *#swapIn(output: CleanedSegment): Steps<void> {
+    const { gaps } = this.#core;
     yield* output.finish();
     this.#checkNotAborted();
-    gaps.allowInnerGapsBelow(nextSegment.baseOffset);
-    gaps.allowTailGap(output.endOffset, nextSegment.baseOffset);
+    const endOffset = this.#endOffsetOf(this.#sources);
+    gaps.allowInnerGapsBelow(endOffset);
+    gaps.allowTailGap(output.endOffset, endOffset);
     yield* swapSegments(this.#core, this.#deleter, {
-      sources: group,
+      sources: this.#sources,
       output,
       check: () => this.#checkNotAborted(),
     });
