@@ -1,6 +1,12 @@
 import { ErrorCode } from '../../../../src/base/errors.ts';
 import type { Random } from '../../../../src/base/random.ts';
-import { HEARTBEAT, JOIN_GROUP, LEAVE_GROUP, SYNC_GROUP } from '../../../../src/client/group-apis.ts';
+import {
+  HEARTBEAT,
+  JOIN_GROUP,
+  LEAVE_GROUP,
+  OFFSET_FETCH,
+  SYNC_GROUP,
+} from '../../../../src/client/group-apis.ts';
 import { codecOf } from '../../../../src/protocol/codec.ts';
 import { ConsumerProtocolAssignment } from '../../../../src/protocol/messages/consumer-protocol-assignment.ts';
 import { ConsumerProtocolSubscription } from '../../../../src/protocol/messages/consumer-protocol-subscription.ts';
@@ -127,7 +133,13 @@ export class ClassicRequests {
     const waitForEffect = async (view: BrokerView, i: number): Promise<void> => {
       let hasResponse = false;
       const settled = Promise.allSettled([join.responses[i]]).then(() => (hasResponse = true));
-      if (!mayPark) await settled;
+      if (!mayPark) {
+        await settled;
+        // The response may precede the commit of a new group's record, which a describe needs. A fetch of
+        // stable offsets waits for all earlier records.
+        const body = { groups: [{ groupId: this.#pair.groupId, topics: null }], requireStable: true };
+        await view.send({ call: OFFSET_FETCH, version: 9, body });
+      }
       const isProcessed = async (): Promise<boolean> => {
         const hadResponse = hasResponse;
         const { state, memberIds } = await this.#describeOn(view);
