@@ -2,7 +2,7 @@
 // reports a replica's directory. A broker that lost its replica must therefore delay that report until a
 // member of the ELR has become the leader.
 import assert from 'node:assert/strict';
-import { rmSync } from 'node:fs';
+import { rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Cli } from '../../harness/clients/cli.ts';
@@ -12,7 +12,7 @@ import { expectErrors } from '../../harness/error-guard.ts';
 import { KafkaTools } from '../../harness/brokers/kafka-tools.ts';
 import { eventually } from '../../harness/wait.ts';
 
-expectErrors('log.offline');
+expectErrors('log.records_missing_at_end', 'replica.corrupt', 'replica.unrepairable', 'log.offline');
 
 const WAIT = { timeoutMs: 30_000, intervalMs: 200 };
 
@@ -49,4 +49,11 @@ test("the return of a lost replica does not make Apache Kafka's controller clear
   await cluster.start([2]);
   await eventually('brokers 1 and 2 are in sync', async () => (await partition(2))?.isr.length === 2, WAIT);
   assert.equal(await cli(2).text(['consume', 't']), 'a\nb\n');
+
+  // This controller ignores log reports, so a leader that lost records must not wait for it to react.
+  for (const id of [1, 2]) await cluster.node(id).process.stop();
+  truncateSync(join(cluster.node(2).dataDirectory, 't-0', '00000000000000000000.log'));
+  await cluster.start([2]);
+  await cluster.start([1]);
+  await eventually('the partition is back', async () => (await partition(2))?.isr.length === 2, WAIT);
 });
