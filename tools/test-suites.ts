@@ -14,7 +14,7 @@ export interface Suite {
 
 /** Tests that start processes, clusters or gateways, open released data, or replay many simulations. */
 const SYSTEM = [
-  'test/{cli,cluster,control,corruption,gateway,released,requests,share,storage,stress}/**/*.test.ts',
+  'test/{cli,cluster,control,corruption,gateway,memory,released,requests,share,storage,stress}/**/*.test.ts',
   'test/conformance/addon-{network-threads,validation}.test.ts',
   'src/io/node/addon/network-threads.test.ts',
   'test/embedded/{cluster,manual,tls-limits,types}.test.ts',
@@ -48,7 +48,7 @@ const SHARED_PROCESSES = [
   ['test/broker/[a-l]*.test.ts'],
   ['test/broker/[m-z]*.test.ts'],
   [
-    'test/{control,requests,share,storage}/**/*.test.ts',
+    'test/{control,memory,requests,share,storage}/**/*.test.ts',
     'test/cluster/{compaction-with-absent-replica,dynamic-configs,idle-partitions,in-sync-probe,metrics,replica-metrics}.test.ts',
   ],
   ['sim/{determinism,regressions}.test.ts'],

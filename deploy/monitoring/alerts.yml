@@ -89,6 +89,12 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: '{{ $labels.path }} on {{ $labels.instance }} is full and rejects produce requests.'
+      - alert: OdradekMemoryShareFilling
+        expr: odradek_memory_used_bytes{component=~"groups|producers|transactions|sessions|connections"} / odradek_memory_limit_bytes > 0.9
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory for {{ $labels.component }}.'
       - alert: OdradekDiskStalled
         expr: max_over_time(odradek_log_directory_stalled_seconds[5m]) > 0
         labels: { severity: warning }

@@ -1,5 +1,6 @@
 import type { Logger } from '../base/logger.ts';
 import type { Random } from '../base/random.ts';
+import type { MemoryBudget } from '../base/memory-budget.ts';
 import type { Clock } from '../io/clock.ts';
 import type { Compute } from '../io/compute.ts';
 import type { Disk } from '../io/disk.ts';
@@ -12,6 +13,8 @@ export interface LogEnvironment {
   readonly compute: Compute;
   readonly logger: Logger;
   readonly random: Random;
+  /** Unlimited if omitted. */
+  readonly memory?: MemoryBudget;
   /** Returns the headroom that writes to `path` must respect. The metadata log is exempt. */
   readonly headroomOf?: (path: string) => DiskHeadroom | undefined;
 }

@@ -66,6 +66,7 @@ export class LogLifecycle {
     this.whenIdle(() => {
       for (const segment of this.#core.segments.all()) segment.close();
       this.#core.closeDeleter();
+      this.#core.producers.attach(null);
       done(error);
     });
   }

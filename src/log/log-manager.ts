@@ -32,7 +32,7 @@ export interface LogManagerOptions extends LogStartupOptions, LogMaintenanceOpti
   readonly isFullyReplicated?: (topic: string, partition: number) => boolean;
   /** `producer.id.expiration.ms`. */
   readonly producerIdExpirationMs?: number;
-  /** Memory budget for the indexes of all logs. Defaults to `MAX_INDEX_BYTES`. */
+  /** Memory for the indexes of all logs. Defaults to their share of the memory budget. */
   readonly maxIndexBytes?: number;
   /** Omit to disable the cleaner (`log.cleaner.enable`). */
   readonly cleaner?: CleanerSettings;

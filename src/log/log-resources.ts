@@ -1,17 +1,19 @@
 import { limitRepeats, type RepeatLimiter } from '../base/repeat-limiter.ts';
-import { BlockBudget, BLOCK_BUDGET_BYTES } from '../records/block-budget.ts';
+import { createMemoryBudget } from '../base/memory-budget.ts';
+import { BlockBudget } from '../records/block-budget.ts';
 import { AppendGate } from './append/append-gate.ts';
 import { ValidatorPool } from './append/validator-pool.ts';
 import { BatchPositionCache } from './read/batch-position-cache.ts';
 import { BatchScanner } from './segment/batch-scanner.ts';
 import { FlushTimer } from './flush/flush-timer.ts';
 import type { CorruptionListener } from './repair/corruption-report.ts';
-import { IndexMemory, MAX_INDEX_BYTES } from './index/index-memory.ts';
+import { IndexMemory } from './index/index-memory.ts';
 import type { LogEnvironment } from './log-environment.ts';
 import type { LogFailureListener } from './log-failure.ts';
 import { TaskQuarantine } from './log-tasks.ts';
 import type { ProducerExpiration } from './producer/producer-state-manager.ts';
 import { VerificationQueue } from './repair/verification-queue.ts';
+import { ProducerMemory } from './producer/producer-memory.ts';
 
 /** The ports, buffers, caches and timers that all logs of a `LogManager` share. */
 export interface LogResources {
@@ -26,6 +28,7 @@ export interface LogResources {
   /** Rate-limits the messages that every request may trigger while a disk is failing or full. */
   readonly failureLimiter: RepeatLimiter;
   readonly producerExpiration: ProducerExpiration;
+  readonly producerMemory: ProducerMemory;
   /**
    * Whether every assigned replica of the partition is known to be in sync. If not, the cleaner keeps
    * tombstones and transaction markers.
@@ -52,16 +55,21 @@ const FAILURE_LOG_LIMIT = { maxPerInterval: 10, intervalMs: 10_000 };
 export function createLogResources(
   environment: LogEnvironment,
   producerIdExpirationMs = PRODUCER_ID_EXPIRATION_MS,
-  maxIndexBytes = MAX_INDEX_BYTES,
+  maxIndexBytes?: number,
 ): LogResources {
+  const { memory = createMemoryBudget() } = environment;
+  const indexMemory = new IndexMemory(maxIndexBytes ?? memory.indexes.limitBytes);
+  const blockBudget = new BlockBudget(memory.decompression.limitBytes);
+  memory.indexes.track(() => indexMemory.usedBytes);
+  memory.decompression.track(() => blockBudget.usedBytes);
   return {
     environment,
     gate: new AppendGate(),
     flushTimer: new FlushTimer(environment.clock),
-    indexMemory: new IndexMemory(maxIndexBytes),
+    indexMemory,
     validation: new ValidatorPool({
       compute: environment.compute,
-      budget: new BlockBudget(BLOCK_BUDGET_BYTES),
+      budget: blockBudget,
       defer: (callback) => environment.clock.defer(callback),
     }),
     scanner: newScanner(),
@@ -71,6 +79,7 @@ export function createLogResources(
       monotonicMs: () => environment.clock.monotonicMs(),
     }),
     producerExpiration: { afterMs: producerIdExpirationMs },
+    producerMemory: new ProducerMemory(memory.producers),
     isFullyReplicated: () => true,
     isShuttingDown: false,
     corruption: { listener: null },

@@ -53,6 +53,7 @@ export class PartitionLog extends ReadableLog {
     const core = new LogCore(resources, parts);
     super(core);
     this.#core = core;
+    core.producers.attach(resources.producerMemory);
     this.#flusher = new LogFlusher(core, {
       epochs: parts.epochsDirty,
       txnChecksums: parts.txnChecksumsDirty,
@@ -304,6 +305,21 @@ export class PartitionLog extends ReadableLog {
   /** See `ProducerStateManager.expire`. */
   expireProducers(nowMs: number): Steps<number> {
     return this.#core.producers.expire(nowMs);
+  }
+
+  /**
+   * See `ProducerStateManager.evict`. Recovery replays the active segment, so the log rolls before the evicted
+   * entries could take much more memory than the retained ones.
+   * @throws DiskError
+   */
+  *evictProducers(tick: number): Steps<void> {
+    const core = this.#core;
+    yield* core.producers.evict(tick);
+    const { pressure, size } = core.producers;
+    if (pressure === null || pressure.unsavedEvictions <= size / 2) return;
+    if (core.closed || !this.#pipeline.isIdle || !core.background.isIdle) return;
+    yield* this.sealActive();
+    pressure.unsavedEvictions = 0;
   }
 
   /**

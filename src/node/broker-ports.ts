@@ -1,4 +1,5 @@
 import type { Random } from '../base/random.ts';
+import type { MemoryLimits } from '../base/memory-budget.ts';
 import type { Clock } from '../io/clock.ts';
 import type { Compute } from '../io/compute.ts';
 import type { Disk } from '../io/disk.ts';
@@ -19,5 +20,7 @@ export interface BrokerPorts {
   readonly resources: Resources;
   /** Without it, the node exports no process metrics. */
   readonly processUsage?: SampleProcessUsage;
+  /** Without it, only `odradek.memory.limit.bytes` limits the memory budget. */
+  readonly memoryLimits?: MemoryLimits;
   readonly random: Random;
 }

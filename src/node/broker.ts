@@ -191,6 +191,7 @@ export class Broker {
       timerWheel,
       logger,
       counters,
+      memory: this.#context.memory,
       directory: this.#parts.directories.find(({ path }) => path === config.metadataLogDir) ?? null,
       metadataCache,
       observer: metadataObserver,

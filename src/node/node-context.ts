@@ -1,5 +1,6 @@
 import type { Logger } from '../base/logger.ts';
 import { TimerWheel } from '../base/timer-wheel.ts';
+import { createMemoryBudget, type MemoryBudget } from '../base/memory-budget.ts';
 import { MetadataCache } from '../broker/cluster/metadata-cache.ts';
 import { TopicSettingsCache } from '../broker/replicas/topic-settings.ts';
 import type { PeerSecurity } from '../security/peer-security.ts';
@@ -19,6 +20,7 @@ export interface NodeContext {
   readonly topicSettings: TopicSettingsCache;
   readonly ports: BrokerPorts;
   readonly logger: Logger;
+  readonly memory: MemoryBudget;
   readonly storage: NodeStorage;
   readonly environment: LogEnvironment;
   readonly timerWheel: TimerWheel;
@@ -31,6 +33,7 @@ export function createNodeContext(config: BrokerConfig, ports: BrokerPorts, logg
   const { clock, compute, random } = ports;
   const storage = new NodeStorage(config, ports, logger);
   const { disk } = storage;
+  const memory = createMemoryBudget(ports.memoryLimits, config.get('odradek.memory.limit.bytes'));
   const dynamicConfigs = new DynamicBrokerConfigs(config);
   nodeTls(config).setLogger(logger, () => clock.monotonicMs());
   return {
@@ -39,12 +42,14 @@ export function createNodeContext(config: BrokerConfig, ports: BrokerPorts, logg
     topicSettings: new TopicSettingsCache(dynamicConfigs),
     ports,
     logger,
+    memory,
     storage,
     environment: {
       clock,
       disk,
       compute,
       logger,
+      memory,
       random: random.fork(),
       headroomOf: (path) => disk.headroomOf(path),
     },

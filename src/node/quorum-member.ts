@@ -2,6 +2,7 @@ import { BrokerError } from '../base/broker-error.ts';
 import type { Logger } from '../base/logger.ts';
 import type { TimerWheel } from '../base/timer-wheel.ts';
 import { randomUuid, ZERO_UUID } from '../base/uuid.ts';
+import type { MemoryBudget } from '../base/memory-budget.ts';
 import { ControllerLink } from '../broker/cluster/controller-link.ts';
 import type { ControllerLocation } from '../broker/cluster/controller-request-sender.ts';
 import type { MetadataCache } from '../broker/cluster/metadata-cache.ts';
@@ -38,6 +39,7 @@ export interface QuorumMemberOptions {
   readonly timerWheel: TimerWheel;
   readonly logger: Logger;
   readonly counters: Counters;
+  readonly memory: MemoryBudget;
   /** The metadata log directory; null if it was not opened. */
   readonly directory: LogDirectory | null;
   readonly metadataCache: MetadataCache;

@@ -33,6 +33,10 @@ test('a grant callback can release and acquire again without recursion', () => {
   assert.equal(budget.usedBytes, 0);
 });
 
-test('a request larger than the budget is rejected', () => {
-  assert.throws(() => new BlockBudget(10).acquire(11, () => undefined));
+test('a request larger than the budget runs alone', () => {
+  const budget = new BlockBudget(10);
+  for (const bytes of [1, 11, 2]) budget.acquire(bytes, () => undefined);
+  assert.equal(budget.usedBytes, 1);
+  budget.release(1);
+  assert.equal(budget.usedBytes, 11);
 });

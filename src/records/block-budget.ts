@@ -1,7 +1,7 @@
 import { assert } from '../base/assert.ts';
 
 /**
- * Broker-wide limit on the memory held by decompressed blocks and by rebuilt batches awaiting their write.
+ * The most memory that may be held by decompressed blocks and by rebuilt batches awaiting their write.
  */
 export const BLOCK_BUDGET_BYTES = 256 * 1024 * 1024;
 
@@ -12,7 +12,7 @@ interface Waiter {
 
 /**
  * A memory budget shared by produce validators. Requests that do not fit are queued and granted in FIFO
- * order, so large requests cannot starve. A request must not exceed the whole budget. The queue is bounded
+ * order, so large requests cannot starve. A request above the whole budget runs alone. The queue is bounded
  * because each partition has at most one pending request.
  */
 export class BlockBudget {
@@ -32,7 +32,6 @@ export class BlockBudget {
 
   /** Calls `onGranted`, synchronously or later, once `bytes` have been reserved. */
   acquire(bytes: number, onGranted: () => void): void {
-    assert(bytes <= this.#maxBytes, 'a request must not exceed the budget');
     // While `#grant` runs, queue the request even if it fits, so that its loop grants it without recursion.
     if (this.#waiters.length === 0 && !this.#granting && this.#fits(bytes)) {
       this.#usedBytes += bytes;
@@ -49,7 +48,7 @@ export class BlockBudget {
   }
 
   #fits(bytes: number): boolean {
-    return this.#usedBytes + bytes <= this.#maxBytes;
+    return this.#usedBytes === 0 || this.#usedBytes + bytes <= this.#maxBytes;
   }
 
   /**

@@ -7,6 +7,7 @@ import { testCa, certificateFor } from '../../test/harness/security/tls.ts';
 import { eventually } from '../../test/harness/wait.ts';
 import { nullLogger } from '../base/logger.ts';
 import { TimerWheel } from '../base/timer-wheel.ts';
+import { createMemoryBudget } from '../base/memory-budget.ts';
 import { defineCall } from '../client/apis.ts';
 import type { Call } from '../client/call.ts';
 import { BrokerConfig } from '../config/broker-config.ts';
@@ -74,6 +75,7 @@ async function startServer(t: TestContext, prefer: 'addon' | 'portable') {
     monotonicMs: () => clock.monotonicMs(),
     logger: nullLogger,
     counters: new Counters(),
+    memory: createMemoryBudget(),
     cork() {},
     uncork() {},
   });

@@ -1,6 +1,7 @@
 import type { Logger } from '../base/logger.ts';
 import { limitRepeats, type RepeatLimiter } from '../base/repeat-limiter.ts';
 import type { TimerWheel } from '../base/timer-wheel.ts';
+import type { MemoryBudget } from '../base/memory-budget.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { ListenerEndpoint } from '../config/endpoints.ts';
 import type { ConnectionLimits, Listener, Network, ReceiveBudget } from '../io/network.ts';
@@ -17,11 +18,6 @@ import { DispatchTable } from './dispatch-table.ts';
 import { FaultInjector } from './faults/fault-injector.ts';
 
 /**
- * Default limit across all connections, applied separately to frames being received and to frames retained by
- * pending requests.
- */
-const MAX_FRAME_BYTES_IN_FLIGHT = 256 << 20;
-/**
  * Separate receive budget for unauthenticated clients, so that they cannot exhaust the memory of
  * authenticated ones.
  */
@@ -37,6 +33,7 @@ export interface RequestServerOptions {
   readonly monotonicMs: () => number;
   readonly logger: Logger;
   readonly counters: Counters;
+  readonly memory: MemoryBudget;
   /** Called before and after the frames of one network wakeup are processed, so that appends are batched. */
   readonly cork: () => void;
   readonly uncork: () => void;
@@ -71,11 +68,11 @@ export class RequestServer {
 
   constructor(options: RequestServerOptions) {
     this.#options = options;
-    const { config, counters, logger, monotonicMs } = options;
+    const { config, counters, logger, memory, monotonicMs } = options;
     // Frames being received and frames being processed each get half. A single request may always exceed the
     // limit.
     const queuedBytes = config.get('queued.max.request.bytes');
-    const maxBytes = queuedBytes > 0 ? queuedBytes / 2 : MAX_FRAME_BYTES_IN_FLIGHT;
+    const maxBytes = (queuedBytes > 0 ? queuedBytes : memory.requests.limitBytes) / 2;
     const maxFrames = config.get('queued.max.requests');
     this.#budget = { maxBytes, maxFrames, highPriority: options.highPriority ?? false, usedBytes: 0 };
     this.#unauthenticatedBudget = {
@@ -106,6 +103,11 @@ export class RequestServer {
       quotas: new ConnectionQuotas({
         settings: this.connectionConfigs.settings,
         interBrokerListener: config.listeners.interBrokerName,
+        // Clients must not be able to lock out the quorum.
+        memory: options.highPriority === true ? undefined : memory.connections,
+        tlsListeners: config.listeners.broker
+          .filter(({ securityProtocol }) => securityProtocol.endsWith('SSL'))
+          .map(({ listenerName }) => listenerName),
         sampleCount: config.get('quota.window.num'),
         sampleMs: config.get('quota.window.size.seconds') * 1000,
       }),
@@ -116,6 +118,9 @@ export class RequestServer {
       budget: this.#budget,
       maxIdleMs: config.get('connections.max.idle.ms'),
     });
+    memory.requests.track(
+      () => this.#budget.usedBytes + this.#unauthenticatedBudget.usedBytes + this.connections.retainedBytes,
+    );
     this.connectionConfigs.applyConfigs(ConfigurationsImage.EMPTY);
   }
 

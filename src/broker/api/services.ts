@@ -1,5 +1,6 @@
 import type { Logger } from '../../base/logger.ts';
 import type { TimerWheel } from '../../base/timer-wheel.ts';
+import type { MemoryBudget } from '../../base/memory-budget.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Network } from '../../io/network.ts';
 import type { SecurityPorts } from '../../io/secrets.ts';
@@ -49,6 +50,7 @@ export interface Services {
   readonly replicationQuota: ReplicationQuota;
   /** Returns this broker's current health problems. */
   readonly findings: () => readonly Finding[];
+  readonly memory: MemoryBudget;
   readonly counters: Counters;
   readonly logger: Logger;
 }

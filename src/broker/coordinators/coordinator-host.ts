@@ -35,6 +35,11 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
 
   constructor(options: CoordinatorHostOptions<C>) {
     this.#options = options;
+    options.memoryShare?.track(() => {
+      let bytes = 0;
+      for (const { shard } of this.#shards.values()) bytes += shard.coordinator.memoryBytes ?? 0;
+      return bytes;
+    });
     // Runs now and after every metadata update until the host is closed.
     options.metadataCache.wait(() => {
       if (!this.#closed) this.#syncWithMetadata();

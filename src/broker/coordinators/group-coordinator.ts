@@ -1,5 +1,6 @@
 import { ErrorCode } from '../../base/errors.ts';
 import type { Random } from '../../base/random.ts';
+import type { MemoryBudget } from '../../base/memory-budget.ts';
 import { SERVER_ASSIGNORS } from '../../config/validation/assignors.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { ConsumerGroupConfig, GroupConfig } from '../../coordinator/group/group-config.ts';
@@ -32,7 +33,7 @@ const MAX_GROUP_ID_BYTES = 0x7fff;
 export type GroupCoordinatorServices = Pick<
   CoordinatorHostOptions<GroupShard>,
   'clock' | 'timerWheel' | 'wakeQueue' | 'logger' | 'metadataCache' | 'partitions'
->;
+> & { readonly memory: MemoryBudget };
 
 export interface GroupCoordinatorOptions {
   readonly config: BrokerConfig;
@@ -78,6 +79,7 @@ export class GroupCoordinator implements MetadataPublisher {
       ...services,
       topic: GROUP_METADATA_TOPIC,
       types: GROUP_RECORD_TYPES,
+      memoryShare: services.memory.groups,
       create: (context) => new GroupShard(context, groupConfig, () => services.metadataCache.image),
       lingerMs: config.get('group.coordinator.append.linger.ms'),
       writeTimeoutMs: config.get('offsets.commit.timeout.ms'),

@@ -12,6 +12,7 @@ import type { Clock } from '../../io/clock.ts';
 import type { CompressionCodec, Compute } from '../../io/compute.ts';
 import type { AppendResult } from '../../log/append/append-request.ts';
 import { runSteps } from '../../base/steps.ts';
+import type { MemoryShare } from '../../base/memory-budget.ts';
 import { buildCompressedBatch } from '../../records/builder.ts';
 import { buildControlBatch } from '../../records/control-records.ts';
 import type { Partition } from '../../replication/partition.ts';
@@ -24,6 +25,7 @@ export interface ShardHostOptions<C extends Coordinator> {
   readonly types: RecordTypes;
   /** Creates the coordinator for a partition that this broker leads. */
   readonly create: (context: ShardContext, partition: Partition) => C;
+  readonly memoryShare?: MemoryShare;
   readonly lingerMs: number;
   readonly writeTimeoutMs: number;
   readonly loadBufferBytes: number;
@@ -69,6 +71,7 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
         create: (context) => options.create(context, partition),
         random: options.random.fork(),
         maxBatchBytes: () => partition.log?.config.maxMessageBytes ?? 0,
+        memory: options.memoryShare,
         lingerMs: options.lingerMs,
         writeTimeoutMs: options.writeTimeoutMs,
         onWork: () => options.wakeQueue.wake(this),

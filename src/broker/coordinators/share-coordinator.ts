@@ -52,6 +52,7 @@ export class ShareCoordinator implements MetadataPublisher {
       ...services,
       topic: SHARE_STATE_TOPIC,
       types: SHARE_STATE_RECORD_TYPES,
+      memoryShare: services.memory.groups,
       create: (context) => {
         this.#scheduleMaintenance();
         return new ShareStateShard(context, shardConfig, () => services.metadataCache.image);

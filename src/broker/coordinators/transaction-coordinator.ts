@@ -1,5 +1,6 @@
 import { ErrorCode } from '../../base/errors.ts';
 import type { Random } from '../../base/random.ts';
+import type { MemoryBudget } from '../../base/memory-budget.ts';
 import type { PeerAddress, PeerConnections } from '../../client/connection/peer-connections.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { appendErrorToResponseError } from '../../coordinator/runtime/append-error.ts';
@@ -30,7 +31,7 @@ const COMPLETION_RETRY_MS = 100;
 export type TransactionCoordinatorServices = Pick<
   CoordinatorHostOptions<TransactionShard>,
   'clock' | 'timerWheel' | 'wakeQueue' | 'logger' | 'metadataCache' | 'partitions'
->;
+> & { readonly memory: MemoryBudget };
 
 export interface TransactionCoordinatorOptions {
   readonly config: BrokerConfig;
@@ -82,6 +83,7 @@ export class TransactionCoordinator {
       ...services,
       topic: TRANSACTION_STATE_TOPIC,
       types: TRANSACTION_RECORD_TYPES,
+      memoryShare: services.memory.transactions,
       create: (context, { partition, leaderEpoch }) =>
         new TransactionShard(context, shardConfig, {
           version: () => this.version,

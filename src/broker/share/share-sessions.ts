@@ -1,6 +1,7 @@
 import { assert } from '../../base/assert.ts';
 import { ErrorCode } from '../../base/errors.ts';
 import type { Uuid } from '../../base/uuid.ts';
+import type { MemoryShare } from '../../base/memory-budget.ts';
 import type { TopicsImage } from '../../metadata/topics/topics-image.ts';
 import { onConnectionClosed } from '../../server/connection-close.ts';
 import type { ConnectionInfo } from '../../server/request-context.ts';
@@ -14,6 +15,9 @@ export const FINAL_EPOCH = -1;
 const MAX_EPOCH = 0x7fff_ffff;
 /** Partitions in all sessions of a broker together. */
 export const MAX_SESSION_PARTITIONS = 500_000;
+const SESSION_BYTES = 600;
+/** Includes a part of the share partition that the session keeps loaded. */
+const SESSION_PARTITION_BYTES = 300;
 /** Partitions in one session that did not exist when they were added. Every fetch looks them up again. */
 export const MAX_UNKNOWN_PARTITIONS = 1000;
 
@@ -67,9 +71,12 @@ export class ShareSessions {
   readonly #partitions: SharePartitions;
   readonly #byMember = new Map<string, ShareSession>();
   readonly #byConnection = new WeakMap<ConnectionInfo, Set<ShareSession>>();
+  readonly #memory: MemoryShare;
   #partitionCount = 0;
 
-  constructor(maxSessions: number, partitions: SharePartitions) {
+  constructor(maxSessions: number, partitions: SharePartitions, memory: MemoryShare) {
+    this.#memory = memory;
+    memory.track(() => this.size * SESSION_BYTES + this.#partitionCount * SESSION_PARTITION_BYTES);
     this.#maxSessions = maxSessions;
     this.#partitions = partitions;
   }
@@ -83,7 +90,9 @@ export class ShareSessions {
     const key = memberKey(groupId, memberId);
     const previous = this.#byMember.get(key);
     if (previous !== undefined) this.#remove(previous);
-    if (this.#byMember.size >= this.#maxSessions) return ErrorCode.SHARE_SESSION_LIMIT_REACHED;
+    // Fetch sessions are only an optimization, so share sessions may use the margin above the share.
+    if (this.#byMember.size >= this.#maxSessions || !this.#memory.admitGrowth())
+      return ErrorCode.SHARE_SESSION_LIMIT_REACHED;
     const session: ShareSession = {
       groupId,
       memberId,
@@ -123,7 +132,11 @@ export class ShareSessions {
         if (session.partitions.has(key)) continue;
         const wasUnknown = known.partition(topicId, partition) === undefined;
         if (wasUnknown) session.unknownCount++;
-        if (this.#partitionCount >= MAX_SESSION_PARTITIONS || session.unknownCount > MAX_UNKNOWN_PARTITIONS) {
+        if (
+          this.#partitionCount >= MAX_SESSION_PARTITIONS ||
+          session.unknownCount > MAX_UNKNOWN_PARTITIONS ||
+          !this.#memory.admitGrowth()
+        ) {
           this.close(session);
           return false;
         }

@@ -73,7 +73,7 @@ export const networkConfigs = {
   'queued.max.request.bytes': long({
     default: -1,
     importance: 'MEDIUM',
-    doc: 'Total size of queued requests at which the broker stops reading more; -1 means unlimited.',
+    doc: 'Total size of queued requests at which the broker stops reading more; -1 uses the memory budget.',
   }),
   'queued.max.requests': int({
     default: 2_147_483_647,

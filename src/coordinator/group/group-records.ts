@@ -76,7 +76,11 @@ export function groupMetadataTombstone(groupId: string): CoordinatorRecord {
   return coordinatorRecord(GROUP_METADATA, { group: groupId }, null);
 }
 
-export function offsetFromRecord(value: OffsetCommitValue, recordOffset: number): OffsetAndMetadata {
+export function offsetFromRecord(
+  value: OffsetCommitValue,
+  recordOffset: number,
+  topicId = value.topicId,
+): OffsetAndMetadata {
   return {
     recordOffset,
     committedOffset: value.offset,
@@ -84,6 +88,6 @@ export function offsetFromRecord(value: OffsetCommitValue, recordOffset: number)
     metadata: value.metadata,
     commitTimestampMs: value.commitTimestamp,
     expireTimestampMs: Number(value.expireTimestamp),
-    topicId: value.topicId ?? ZERO_UUID,
+    topicId: topicId ?? ZERO_UUID,
   };
 }

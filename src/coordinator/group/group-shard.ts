@@ -63,6 +63,8 @@ import type { Rejection } from './modern/rejection.ts';
 import type { StreamsClient } from './streams/requests/membership.ts';
 import type { StreamsHeartbeatOutcome } from './streams/requests/streams-heartbeat.ts';
 import { StreamsGroups } from './streams/streams-groups.ts';
+import { GroupMemory } from './group-memory.ts';
+import { hasMemoryForMember, GROUP_MEMORY_FULL } from './group-admission.ts';
 
 const NO_PRODUCER = -1;
 /** A key that no group ever commits. */
@@ -81,6 +83,7 @@ export class GroupShard implements Coordinator {
   readonly #expiry: OffsetExpiry;
   readonly #deletedTopicCleaner: DeletedTopicCleaner;
   readonly #deletion: GroupDeletion;
+  readonly #memory: GroupMemory;
 
   /** @param metadata returns the latest metadata image */
   constructor(context: ShardContext, config: GroupConfig, metadata: () => MetadataImage) {
@@ -92,6 +95,11 @@ export class GroupShard implements Coordinator {
     this.#expiry = new OffsetExpiry(this.state);
     this.#deletedTopicCleaner = new DeletedTopicCleaner(this.state);
     this.#deletion = new GroupDeletion(this.state);
+    this.#memory = new GroupMemory(this.state);
+  }
+
+  get memoryBytes(): number {
+    return this.#memory.usedBytes;
   }
 
   // Records.
@@ -100,7 +108,10 @@ export class GroupShard implements Coordinator {
     const { type, key, value } = record;
     if (type === OFFSET_COMMIT || type === LEGACY_OFFSET_COMMIT) {
       this.#replayOffset(key as OffsetCommitKey, value as OffsetCommitValue | null, offset, producerId);
-    } else if (type === GROUP_METADATA) {
+      return;
+    }
+    this.#memory.onRecord(record);
+    if (type === GROUP_METADATA) {
       this.#classic.replay(key as GroupMetadataKey, value as GroupMetadataValue | null);
     } else {
       assert(
@@ -108,6 +119,10 @@ export class GroupShard implements Coordinator {
         'every record type must have a replay handler',
       );
     }
+  }
+
+  onApplied(record: CoordinatorRecord): void {
+    this.#memory.onRecord(record);
   }
 
   #replayOffset(
@@ -123,7 +138,9 @@ export class GroupShard implements Coordinator {
     }
     // A commit from a client that is not a group member creates a simple group.
     if (!this.state.groups.has(groupId)) this.#classic.create(groupId);
-    const committed = offsetFromRecord(value, offset);
+    // Each decoded record has its own copy of the topic id, which the offset must not retain.
+    const topicId = this.state.metadata().topics.byId(value.topicId)?.id ?? value.topicId;
+    const committed = offsetFromRecord(value, offset, topicId);
     if (producerId === NO_PRODUCER) this.state.offsets.put(key, committed);
     else this.state.offsets.putPending(producerId, key, committed);
   }
@@ -193,6 +210,13 @@ export class GroupShard implements Coordinator {
     request: ConsumerGroupHeartbeatRequest,
   ): CoordinatorResult<ConsumerHeartbeatResponseData> {
     if (this.#deletion.isLocked(request.groupId)) return errorResult(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
+    if (request.memberEpoch === 0 && !hasMemoryForMember(this.state, request.groupId, request.memberId)) {
+      const { errorCode, message: errorMessage } = GROUP_MEMORY_FULL;
+      return {
+        ...errorResult(errorCode),
+        response: { throttleTimeMs: 0, errorCode, errorMessage, memberEpoch: 0, heartbeatIntervalMs: 0 },
+      };
+    }
     return this.#consumer.heartbeat(client, request);
   }
 
@@ -214,7 +238,7 @@ export class GroupShard implements Coordinator {
     request: JoinGroupRequest,
     respond: ResponseCallback<JoinGroupResponseData>,
   ): ClassicResult {
-    if (this.#deletion.isLocked(request.groupId)) {
+    if (this.#deletion.isLocked(request.groupId) || !this.#memory.admitJoin(request)) {
       respond(joinErrorResponse(request.memberId, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS));
       return EMPTY_RESULT;
     }

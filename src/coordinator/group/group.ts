@@ -29,6 +29,7 @@ export interface Committer {
 export interface Group {
   readonly groupId: string;
   readonly type: GroupType;
+  readonly members: { has(memberId: string): boolean };
   /** The members' protocol type; empty for a simple group. */
   readonly protocolTypeName: string;
   /** The state as reported to clients, such as `Stable`. */

@@ -3,6 +3,7 @@ import type { PersistentMap } from '../../base/timeline/persistent-map.ts';
 import type { TimelineKey } from '../../base/timeline/key-hash.ts';
 import type { Timeline, TimelineMap } from '../../base/timeline/timeline.ts';
 import type { Timer } from '../../base/timer-wheel.ts';
+import type { MemoryShare } from '../../base/memory-budget.ts';
 import type { CoordinatorRecord } from './coordinator-record.ts';
 import type { CoordinatorResult } from './coordinator-result.ts';
 
@@ -13,6 +14,10 @@ import type { CoordinatorResult } from './coordinator-result.ts';
  * pending requests) is kept separately and set up in `onLoaded`.
  */
 export interface Coordinator {
+  /** Estimated size of the state. Must take constant time. */
+  readonly memoryBytes?: number;
+  /** Called instead of `replay` for the records of an `appliedWriteResult`. */
+  onApplied?(record: CoordinatorRecord): void;
   /**
    * Applies a record. A transactional record takes effect when its transaction commits.
    * @param producerId the transactional producer's id, or -1 for a non-transactional record
@@ -36,6 +41,8 @@ export interface ShardContext {
   /** The coordinator creates its collections on this timeline, so that failed writes can be rolled back. */
   readonly timeline: Timeline;
   readonly random: Random;
+  /** Shared by all shards. Operations check it before they add state; `replay` never does. */
+  readonly memory: MemoryShare;
   /** Monotonic time of the current event. */
   readonly nowMs: number;
   /** Wall-clock time of the current event. */

@@ -5,6 +5,7 @@ import type { TimelineKey } from '../../base/timeline/key-hash.ts';
 import type { PersistentMap } from '../../base/timeline/persistent-map.ts';
 import { Timeline, type TimelineMap } from '../../base/timeline/timeline.ts';
 import type { Timer } from '../../base/timer-wheel.ts';
+import { MemoryShare } from '../../base/memory-budget.ts';
 import { ProtocolError } from '../../protocol/protocol-error.ts';
 import { rollbackError } from './append-error.ts';
 import { type CoordinatorRecord, type EncodedRecord, encodeCoordinatorRecord } from './coordinator-record.ts';
@@ -16,6 +17,8 @@ import { ShardTimers } from './shard-timers.ts';
 export interface ShardOptions<C extends Coordinator> {
   readonly create: (context: ShardContext) => C;
   readonly random: Random;
+  /** Unlimited if omitted. */
+  readonly memory?: MemoryShare | undefined;
   /** Maximum batch size of the partition, `max.message.bytes`. */
   readonly maxBatchBytes: () => number;
   /**
@@ -260,6 +263,7 @@ export class Shard<C extends Coordinator> {
       const producerId = producer?.producerId ?? -1;
       if (shouldReplay)
         records.forEach((record, i) => this.coordinator.replay(record, this.#nextOffset + i, producerId));
+      else for (const record of records) this.coordinator.onApplied?.(record);
       this.#nextOffset += records.length;
       return batch;
     } catch (error) {
@@ -466,6 +470,7 @@ export class Shard<C extends Coordinator> {
     return {
       timeline: this.#timeline,
       random: this.#options.random,
+      memory: this.#options.memory ?? new MemoryShare(),
       get nowMs() {
         return now.monotonicMs;
       },

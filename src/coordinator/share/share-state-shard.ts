@@ -68,6 +68,8 @@ const NO_STATE: StateResult = {
   stateEpoch: 0,
 };
 
+const ENTRY_BYTES = 600;
+
 /**
  * The share coordinator for one partition of `__share_group_state`. The topic is not compacted, because
  * updates depend on the records before them. Instead, it is pruned up to the oldest snapshot still needed.
@@ -83,6 +85,10 @@ export class ShareStateShard implements Coordinator {
     this.#config = config;
     this.#metadata = metadata;
     this.#entries = context.timeline.createMap();
+  }
+
+  get memoryBytes(): number {
+    return this.#entries.size * ENTRY_BYTES;
   }
 
   /** Returns the committed state of all share partitions, as a snapshot. */

@@ -7,7 +7,7 @@
 import { assert } from '../../base/assert.ts';
 import { ErrorCode } from '../../base/errors.ts';
 import { CallbackTimer } from '../../base/timer-wheel.ts';
-import type { TimelineMap } from '../../base/timeline/timeline.ts';
+import type { TimelineMap, TimelineValue } from '../../base/timeline/timeline.ts';
 import type { TransactionLogValue } from '../../protocol/records/transaction-log.ts';
 import type { CoordinatorRecord } from '../runtime/coordinator-record.ts';
 import {
@@ -30,6 +30,7 @@ import {
   TransactionState,
   union,
   FIRST_VERSION_WITH_EPOCH_BUMP,
+  transactionBytes,
 } from './transaction.ts';
 import { TRANSACTION_LOG, transactionRecord } from './transaction-records.ts';
 
@@ -108,6 +109,7 @@ export class TransactionShard implements Coordinator {
   readonly #config: TransactionConfig;
   readonly #host: TransactionHost;
   readonly #transactions: TimelineMap<string, Transaction>;
+  readonly #bytes: TimelineValue<number>;
   /** Transactional ids with an open transaction. */
   readonly #ongoing: TimelineMap<string, true>;
   /**
@@ -129,6 +131,11 @@ export class TransactionShard implements Coordinator {
     this.#host = host;
     this.#transactions = context.timeline.createMap<string, Transaction>();
     this.#ongoing = context.timeline.createMap<string, true>();
+    this.#bytes = context.timeline.createValue(0);
+  }
+
+  get memoryBytes(): number {
+    return this.#bytes.value;
   }
 
   /** Number of transactional ids. */
@@ -161,6 +168,8 @@ export class TransactionShard implements Coordinator {
     const { transactionalId, timeoutMs, expected, newProducerId } = request;
     const current = this.#transactions.get(transactionalId);
     if (current === undefined) {
+      if (!this.#context.memory.admitNew())
+        return this.#producerError(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
       if (newProducerId === null) return responseResult(NEEDS_PRODUCER_ID);
       return this.#writeProducerState(transactionalId, {
         ...this.#emptyTransaction(timeoutMs),
@@ -479,6 +488,7 @@ export class TransactionShard implements Coordinator {
   replay({ type, key, value }: CoordinatorRecord): void {
     assert(type === TRANSACTION_LOG, 'unexpected record type in the transaction log');
     const { transactionalId } = key as { readonly transactionalId: string };
+    this.#bytes.value -= transactionBytes(transactionalId, this.#transactions.get(transactionalId));
     if (value === null) {
       this.#transactions.delete(transactionalId);
       this.#ongoing.delete(transactionalId);
@@ -487,6 +497,7 @@ export class TransactionShard implements Coordinator {
     const lastProducerEpoch = this.#lastEpochs.get(value) ?? NONE;
     const transaction = { ...fromValue(value as TransactionLogValue), lastProducerEpoch };
     this.#transactions.set(transactionalId, transaction);
+    this.#bytes.value += transactionBytes(transactionalId, transaction);
     if (transaction.state === TransactionState.ONGOING) this.#ongoing.set(transactionalId, true);
     else this.#ongoing.delete(transactionalId);
   }

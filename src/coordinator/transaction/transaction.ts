@@ -41,6 +41,14 @@ export const FIRST_VERSION_WITH_EPOCH_BUMP = 2;
 /** Partitions by topic. */
 export type TransactionPartitions = ReadonlyMap<string, ReadonlySet<number>>;
 
+/** Estimates the memory of a transactional id, which is 0 if it has no state. */
+export function transactionBytes(transactionalId: string, transaction: Transaction | undefined): number {
+  if (transaction === undefined) return 0;
+  let bytes = 480 + transactionalId.length;
+  for (const partitions of transaction.partitions.values()) bytes += 240 + 24 * partitions.size;
+  return bytes;
+}
+
 /** The immutable state of a transactional id: its producer and its latest transaction. */
 export interface Transaction {
   readonly producerId: number;

@@ -1,4 +1,5 @@
 import { Random } from '../../base/random.ts';
+import type { MemoryLimits } from '../../base/memory-budget.ts';
 import type { Clock } from '../clock.ts';
 import type { Compute } from '../compute.ts';
 import type { Disk } from '../disk.ts';
@@ -22,6 +23,7 @@ import { PortableFileOperations } from './portable/file-operations.ts';
 import { PortableNetwork } from './portable/network.ts';
 import { sampleProcessUsage } from './process-usage.ts';
 import { nodeResources } from './resources.ts';
+import { processMemoryLimits } from './memory-limits.ts';
 
 /** All the I/O interfaces that a broker needs. */
 export interface Ports {
@@ -33,6 +35,7 @@ export interface Ports {
   readonly secrets: Secrets;
   readonly resources: Resources;
   readonly processUsage: SampleProcessUsage;
+  readonly memoryLimits: MemoryLimits;
   /** Seeded from system entropy, but not cryptographically secure. */
   readonly random: Random;
   readonly implementation: 'addon' | 'portable';
@@ -73,6 +76,7 @@ export function createPorts(options: PortsOptions = {}): Ports {
       secrets: nodeSecrets,
       resources: nodeResources,
       processUsage: sampleProcessUsage,
+      memoryLimits: processMemoryLimits,
       disk: new NodeDisk({ clock, operations: new PortableFileOperations(), ...limits }),
       network: new PortableNetwork({ clock, debugPoison, background }),
       compute: new PortableCompute(),
@@ -89,6 +93,7 @@ export function createPorts(options: PortsOptions = {}): Ports {
     secrets: nodeSecrets,
     resources: nodeResources,
     processUsage: sampleProcessUsage,
+    memoryLimits: processMemoryLimits,
     disk: new NodeDisk({ clock, operations: new AddonFileOperations(binding), ...limits }),
     network: new AddonNetwork({
       binding,

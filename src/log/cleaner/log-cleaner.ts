@@ -325,10 +325,11 @@ export class LogCleaner {
   *#clean({ log, range }: Candidate): Steps<void> {
     const { clock, logger } = this.#environment;
     const { threads, dedupeBufferBytes, loadFactor, ioBufferBytes } = this.#settings;
+    const shareBytes = this.#environment.memory?.cleaner.limitBytes ?? dedupeBufferBytes;
     const stats = new CleaningStats(clock.monotonicMs());
     try {
       const endOffset = yield* log.clean(range, {
-        mapBytes: Math.floor(dedupeBufferBytes / threads),
+        mapBytes: Math.floor(Math.min(dedupeBufferBytes, shareBytes) / threads),
         loadFactor,
         // As in Kafka, half of a cleaner's share of the I/O buffer is for reading.
         bufferBytes: Math.min(Math.floor(ioBufferBytes / threads / 2), MAX_BUFFER_BYTES),

@@ -152,7 +152,7 @@ test('the memory of many growing tables stays within the limit', () => {
 });
 
 test('a single table spills when it exceeds the per-table limit', () => {
-  const memory = new IndexMemory();
+  const memory = new IndexMemory(64 << 20);
   const subject = new ModelTable(new VirtualDisk(), '/x', memory);
   let peakBytes = 0;
   for (let i = 0; i < 100_000; i++) {

@@ -1,7 +1,5 @@
 import { assert } from '../../base/assert.ts';
 
-/** Default memory budget for the indexes of all logs. */
-export const MAX_INDEX_BYTES = 64 * 1024 * 1024;
 /** Fraction of the budget for cached pages. The rest is for index tails. */
 const PAGE_SHARE = 1 / 4;
 /** Tails are bucketed by size, one bucket per power of two. */
@@ -35,7 +33,7 @@ export class IndexMemory {
   /** The table with the most recent page load, which is already last in `#pages`. */
   #lastReader: SpillableTable | null = null;
 
-  constructor(maxBytes = MAX_INDEX_BYTES) {
+  constructor(maxBytes: number) {
     this.maxBytes = maxBytes;
   }
 

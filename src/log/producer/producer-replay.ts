@@ -37,6 +37,18 @@ export function applyCurrentBatch(
 }
 
 /**
+ * Removes the producers that a replay up to `offset` has rebuilt, although they had been evicted by then.
+ * @throws DiskError
+ */
+export function* dropEvictedProducers({ producers, snapshots }: ReplaySource, offset: number): Steps<void> {
+  if (producers.size === 0 || !snapshots.offsets.includes(offset)) return;
+  const snapshot = yield* snapshots.newest(offset);
+  if (snapshot?.offset !== offset) return;
+  const retained = new Set(snapshot.entries.map(({ producerId }) => producerId));
+  yield* producers.removeIf((entry) => !entry.hasOpenTransaction && !retained.has(entry.producerId));
+}
+
+/**
  * Rebuilds the producer state as of `endOffset` from a snapshot and the batch headers after it. A snapshot at
  * or below the high watermark is preferred, because snapshots omit completed transactions, and those with a
  * marker at or above the high watermark still limit the last stable offset.

@@ -15,6 +15,7 @@ import type { Steps } from '../../base/steps.ts';
 import type { AbortedTransaction } from '../index/transaction-index.ts';
 import { UnstableTransactions } from './unstable-transactions.ts';
 import { type GuardedProducer, isVerified, type VerificationGuard } from './verification-guard.ts';
+import { type ProducerMemory, ProducerPressure } from './producer-memory.ts';
 
 /** The state that a producer's next batch is validated against. */
 interface EffectiveState extends GuardedProducer {
@@ -44,6 +45,8 @@ export type ProducerCheckResult<Ticket> =
 /** Shared placeholder for an empty map. Never modified. */
 const NO_ENTRIES = new Map<number, never>();
 const ACCEPTED = { kind: 'accepted' } as const;
+/** Both Java and librdkafka retry this error, and know that the batch was not written. */
+const MEMORY_FULL = rejected(ErrorCode.NOT_ENOUGH_REPLICAS, "The broker's memory for producer state is full");
 const UNKNOWN_PRODUCER: EffectiveState = {
   epoch: NONE,
   lastSequence: NONE,
@@ -89,9 +92,25 @@ export class ProducerStateManager<Ticket> {
   /** The transactions that limit the last stable offset. */
   readonly transactions = new UnstableTransactions();
   readonly #expiration: ProducerExpiration;
+  #memory: ProducerMemory | null = null;
+  #loadedTick = 0;
+  /** Created lazily. */
+  pressure: ProducerPressure | null = null;
 
   constructor(expiration: ProducerExpiration) {
     this.#expiration = expiration;
+  }
+
+  /** Charges the entries to `memory` once the log is loaded. Null releases them. */
+  attach(memory: ProducerMemory | null): void {
+    this.#charge(-this.size);
+    this.#memory = memory;
+    this.#loadedTick = memory?.tick ?? 0;
+    this.#charge(this.size);
+  }
+
+  #charge(entryCount: number): void {
+    if (this.#memory !== null) this.#memory.entryCount += entryCount;
   }
 
   /** Number of producers with published batches. */
@@ -227,6 +246,7 @@ export class ProducerStateManager<Ticket> {
   #checkSequence(batch: BatchView, state: EffectiveState): ProducerCheckResult<Ticket> {
     const { producerId, producerEpoch: epoch, baseSequence } = batch;
     if (state.epoch !== NONE) return checkNextSequence(batch, state.epoch, state.lastSequence);
+    if (!this.#admitProducer(batch)) return MEMORY_FULL;
     // An unknown producer may start at any sequence, since its state may have expired. The exception is a
     // producer whose earlier batch failed.
     const expected = this.#expectedSequences.get(producerId);
@@ -234,6 +254,15 @@ export class ProducerStateManager<Ticket> {
     // leader.
     if (expected?.epoch !== epoch || !isLaterSequence(baseSequence, expected.sequence)) return ACCEPTED;
     return outOfOrder(batch, `the batch with sequence ${expected.sequence} has not been written`);
+  }
+
+  #admitProducer(batch: BatchView): boolean {
+    if (this.#memory === null) return true;
+    const { share, tick } = this.#memory;
+    if (!share.admitGrowth()) (this.pressure ??= new ProducerPressure()).lastRejectionTick = tick;
+    else if (this.pressure?.mayOvertake(batch.baseSequence, tick) === true) this.onAppendRejected(batch);
+    else return true;
+    return false;
   }
 
   /** Records a reserved batch or marker. `check` takes it into account until `publish` or `dropPending`. */
@@ -348,6 +377,7 @@ export class ProducerStateManager<Ticket> {
     let entry = this.get(producerId);
     if (entry === null) {
       entry = new ProducerEntry(producerId, this.#generation);
+      this.#charge(1);
       this.#expectedSequences.delete(producerId);
       if (this.#entries === NO_ENTRIES) this.#entries = new Map();
       this.#entries.set(producerId, entry);
@@ -355,6 +385,7 @@ export class ProducerStateManager<Ticket> {
       entry = entry.copy(this.#generation);
       this.#entries.set(producerId, entry);
     }
+    entry.lastTick = this.#memory?.tick ?? 0;
     this.#lastEntry = entry;
     return entry;
   }
@@ -378,6 +409,7 @@ export class ProducerStateManager<Ticket> {
    * Replaces the state with a snapshot's unexpired entries. The state must not be used until this completes.
    */
   *load(entries: readonly ProducerEntry[], nowMs: number): Steps<void> {
+    assert(this.#memory === null, 'state must be loaded before it is attached');
     this.clear();
     const open: ProducerEntry[] = [];
     if (entries.length > 0) this.#entries = new Map();
@@ -396,6 +428,8 @@ export class ProducerStateManager<Ticket> {
   /** Takes over the published state of `other`, which must not be used afterwards. */
   replaceWith(other: ProducerStateManager<never>): void {
     assert(this.hasNoPendingBatches, 'no batch may be reserved when the producer state is replaced');
+    this.#charge(other.size - this.size);
+    this.#loadedTick = this.#memory?.tick ?? 0;
     this.#entries = other.#entries;
     this.#lastEntry = null;
     this.transactions.replaceWith(other.transactions);
@@ -403,6 +437,7 @@ export class ProducerStateManager<Ticket> {
 
   clear(): void {
     assert(this.hasNoPendingBatches, 'no batch may be reserved when the producer state is cleared');
+    this.#charge(-this.size);
     this.#entries.clear();
     this.#lastEntry = null;
     this.transactions.clear();
@@ -413,12 +448,29 @@ export class ProducerStateManager<Ticket> {
    * Appends may run between steps.
    * @returns the time of the oldest last write among the producers that can still expire, or Infinity
    */
-  *expire(nowMs: number): Steps<number> {
+  expire(nowMs: number): Steps<number> {
+    return this.removeIf((entry) => this.#isExpired(entry, nowMs));
+  }
+
+  /** Removes the producers that have no open transaction and have not appended since before `tick`. */
+  *evict(tick: number): Steps<void> {
+    if (this.#loadedTick >= tick) return;
+    yield* this.removeIf((entry) => {
+      if (this.#memory === null || entry.hasOpenTransaction || entry.lastTick >= tick) return false;
+      this.#memory.share.evictions++;
+      (this.pressure ??= new ProducerPressure()).unsavedEvictions++;
+      return true;
+    });
+  }
+
+  /** Like `expire`, with any condition. */
+  *removeIf(shouldRemove: (entry: ProducerEntry) => boolean): Steps<number> {
     const entries = this.#entries;
     let oldestWriteMs = Number.POSITIVE_INFINITY;
     let checked = 0;
     for (const entry of entries.values()) {
-      if (this.#isExpired(entry, nowMs) && !this.#pending.has(entry.producerId)) {
+      if (!this.#pending.has(entry.producerId) && shouldRemove(entry)) {
+        this.#charge(-1);
         entries.delete(entry.producerId);
         this.#lastEntry = null;
       } else if (!entry.hasOpenTransaction) oldestWriteMs = Math.min(oldestWriteMs, entry.lastTimestampMs);

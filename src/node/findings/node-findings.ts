@@ -5,11 +5,17 @@ import type { NodeParts } from '../node-parts.ts';
 import { corruptReplicaFindings } from './corrupt-replicas.ts';
 import { diskFindings } from './disk-findings.ts';
 import { quarantinedTaskFindings } from './quarantined-tasks.ts';
+import { memoryFindings } from './memory-findings.ts';
 
 /** A check reads only memory, since the disk may be the problem. Its messages name the broker. */
 type Check = (parts: NodeParts, context: NodeContext) => readonly Finding[];
 
-const CHECKS: readonly Check[] = [corruptReplicaFindings, diskFindings, quarantinedTaskFindings];
+const CHECKS: readonly Check[] = [
+  corruptReplicaFindings,
+  diskFindings,
+  memoryFindings,
+  quarantinedTaskFindings,
+];
 
 export function nodeFindings(parts: NodeParts, context: NodeContext): Finding[] {
   return CHECKS.flatMap((check) => check(parts, context));

@@ -13,6 +13,7 @@ import { type Scrape, type ScrapeFamily, seriesByKey } from './scrape.ts';
 import { SYSTEM_FAMILIES } from './system-families.ts';
 import { TELEMETRY_FAMILIES } from './telemetry-families.ts';
 import { TOPIC_FAMILIES } from './topic-families.ts';
+import { MEMORY_FAMILIES } from './memory-families.ts';
 
 const REQUEST_DURATION: ScrapeFamily = {
   kind: 'histogram',
@@ -28,6 +29,7 @@ export const FAMILIES: Readonly<Record<string, readonly ScrapeFamily[]>> = {
   Replication: REPLICA_METRICS.flatMap(toFamilies),
   Quorum: QUORUM_METRICS.flatMap(toFamilies),
   'Process, disks and TLS': SYSTEM_FAMILIES,
+  'Memory budget': MEMORY_FAMILIES,
   "Kafka's names for node metrics": KAFKA_FAMILIES,
   'Topics and partitions': TOPIC_FAMILIES,
   'Consumer groups': LAG_FAMILIES,

@@ -14,6 +14,7 @@ import { RecentRate } from './recent-rate.ts';
 import { ReplicaCounter } from './replica-counts.ts';
 import type { DirectorySpace, Scrape } from './scrape.ts';
 import { sampleTopics } from './topic-sample.ts';
+import { seriesLimit } from './series-limit.ts';
 
 /** Reads a `Scrape` from the components of a node. It does no work between scrapes. */
 export class ScrapeSampler {
@@ -60,7 +61,7 @@ export class ScrapeSampler {
     const parts = this.#parts;
     const lag = yield* this.#lag.sample(
       parts.apis?.coordinators.groups.committedOffsets() ?? [],
-      config.get('odradek.admin.metrics.max.series'),
+      seriesLimit(this.#context),
     );
     const groups = parts.apis && (yield* sampleGroups(parts.apis.coordinators, metadataCache.image.topics));
     const usage = yield* this.#sampleProcess();
@@ -81,6 +82,7 @@ export class ScrapeSampler {
       groups,
       telemetry: parts.apis?.telemetry.sample() ?? null,
       usage,
+      memory: this.#context.memory,
       directories: this.#sampleDirectories(),
       certificateExpiriesMs: tls.certificateExpiriesMs(),
       failedHandshakes: tls.failedHandshakes,

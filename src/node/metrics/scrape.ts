@@ -1,3 +1,4 @@
+import type { MemoryBudget } from '../../base/memory-budget.ts';
 import type { TelemetrySample } from '../../broker/api/telemetry/client-telemetry.ts';
 import type { ProcessUsage } from '../../io/process-usage.ts';
 import type { Counters } from '../../server/counters.ts';
@@ -33,6 +34,7 @@ export interface Scrape {
   readonly groups: GroupSample | null;
   readonly telemetry: TelemetrySample | null;
   readonly usage: (ProcessUsage & { readonly eventLoopUtilization: number }) | null;
+  readonly memory: MemoryBudget;
   readonly directories: readonly DirectorySpace[];
   /** Both by listener. */
   readonly certificateExpiriesMs: ReadonlyMap<string, number>;

@@ -6,6 +6,7 @@ import type { NodeContext } from '../node-context.ts';
 import { notReadyReason, unhealthyReason } from '../node-health.ts';
 import type { NodeParts } from '../node-parts.ts';
 import { ReplicaCatchUp } from '../replica-catch-up.ts';
+import { seriesLimit } from '../metrics/series-limit.ts';
 
 /** Binds the HTTP server for metrics and health checks. Resolves to null if none is configured. */
 export function openAdminServer(context: NodeContext, parts: NodeParts): Promise<HttpListener | null> {
@@ -15,7 +16,7 @@ export function openAdminServer(context: NodeContext, parts: NodeParts): Promise
   const sampler = new ScrapeSampler(context, parts);
   const catchUp = new ReplicaCatchUp(parts, context.metadataCache);
   const handler = adminHandler({
-    metrics: new MetricsPage(sampler, ports.clock, config.get('odradek.admin.metrics.max.series')),
+    metrics: new MetricsPage(sampler, ports.clock, seriesLimit(context)),
     unhealthyReason: () => unhealthyReason(parts),
     notReadyReason: () => notReadyReason(parts),
     notInSyncReason: () => catchUp.problem(),

@@ -114,6 +114,7 @@ export class BrokerStartup {
       counters,
       network,
       monotonicMs: () => clock.monotonicMs(),
+      memory: this.#context.memory,
       securityPorts: this.#context.ports,
       cork: () => logs.cork(),
       uncork: () => logs.uncork(),

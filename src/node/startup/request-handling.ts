@@ -19,6 +19,7 @@ import type { RequestServer } from '../../server/request-server.ts';
 import type { NodeContext } from '../node-context.ts';
 import { Coordinators, type CoordinatorsOptions } from './coordinators.ts';
 import type { Replicas } from './replicas.ts';
+import { seriesLimit } from '../metrics/series-limit.ts';
 
 export interface RequestHandlingOptions extends CoordinatorsOptions {
   readonly server: RequestServer;
@@ -49,7 +50,7 @@ export class RequestHandling {
       compute: context.ports.compute,
       random: options.random,
       maxBytes: config.get('telemetry.max.bytes'),
-      maxSeries: config.get('odradek.admin.metrics.max.series'),
+      maxSeries: seriesLimit(context),
     });
     const handlers = brokerApis(services, {
       config,
@@ -106,13 +107,14 @@ function createServices(context: NodeContext, options: RequestHandlingOptions, r
     wakeQueue,
     metadataCache,
     partitions: options.replicas.partitions,
-    fetchSessions: new FetchSessionCache({ maxSessions }, random, counters),
+    fetchSessions: new FetchSessionCache({ maxSessions, memory: context.memory.sessions }, random, counters),
     replicaSelector: usesRackAwareSelector(config) ? new ReadReplicaSelector(metadataCache) : null,
     channel: options.channel,
     authorizer,
     quotas: createClientQuotas(config, metadataCache, clock, canActAsBroker),
     replicationQuota: options.replicas.replication.quotas.leader,
     findings: options.findings,
+    memory: context.memory,
     counters,
     logger,
   };

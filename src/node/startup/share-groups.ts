@@ -89,7 +89,11 @@ export class ShareGroupServices implements ShareServices {
       deadLetters,
       counters,
     });
-    this.sessions = new ShareSessions(config.get('group.share.max.share.sessions'), this.partitions);
+    this.sessions = new ShareSessions(
+      config.get('group.share.max.share.sessions'),
+      this.partitions,
+      services.memory.sessions,
+    );
     this.#stateClient = stateClient;
     this.#deadLetters = deadLetters;
     this.#lookupConnections = connect('share-lag');

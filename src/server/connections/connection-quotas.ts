@@ -1,4 +1,5 @@
 import { SampledRate } from '../../base/sampled-rate.ts';
+import type { MemoryShare } from '../../base/memory-budget.ts';
 import { RecentMap } from '../../security/quota/recent-map.ts';
 import type { IpConnectionRates } from './ip-connection-rates.ts';
 
@@ -6,6 +7,8 @@ import type { IpConnectionRates } from './ip-connection-rates.ts';
  * Maximum number of addresses whose connection rate is tracked. The least recently used are evicted first.
  */
 const MAX_TRACKED_ADDRESSES = 100_000;
+const CONNECTION_BYTES = 3 * 1024;
+const TLS_CONNECTION_BYTES = 24 * 1024;
 
 /** The connection limits of one listener. */
 export interface ListenerQuota {
@@ -33,6 +36,9 @@ export interface ConnectionQuotasOptions {
   /** `quota.window.num`, and `quota.window.size.seconds` in milliseconds. */
   readonly sampleCount: number;
   readonly sampleMs: number;
+  /** A broker-wide limit, like `max.connections`. */
+  readonly memory?: MemoryShare | undefined;
+  readonly tlsListeners?: readonly string[];
 }
 
 /** Counts a broker's connections and enforces their limits, following Kafka's `ConnectionQuotas`. */
@@ -52,6 +58,15 @@ export class ConnectionQuotas {
     this.#brokerRate = this.#createRate();
     const idleMs = options.sampleCount * options.sampleMs;
     this.#rateByAddress = new RecentMap({ idleMs, maxEntries: MAX_TRACKED_ADDRESSES });
+    options.memory?.track(() => this.#memoryBytes());
+  }
+
+  #memoryBytes(): number {
+    let bytes = 0;
+    for (const [listener, count] of this.#countByListener)
+      bytes +=
+        count * (this.#options.tlsListeners?.includes(listener) ? TLS_CONNECTION_BYTES : CONNECTION_BYTES);
+    return bytes;
   }
 
   /**
@@ -95,7 +110,8 @@ export class ConnectionQuotas {
   /** Whether both the listener and the broker can take another connection. */
   hasCapacity(listener: string): boolean {
     if ((this.#countByListener.get(listener) ?? 0) >= this.#quotaOf(listener).maxConnections) return false;
-    return this.isProtected(listener) || this.#total < this.#settings.maxConnections;
+    if (this.isProtected(listener)) return true;
+    return this.#total < this.#settings.maxConnections && this.#options.memory?.admitNew() !== false;
   }
 
   /**

@@ -13,6 +13,7 @@ import { assert } from '../../../base/assert.ts';
 import { ErrorCode } from '../../../base/errors.ts';
 import type { Random } from '../../../base/random.ts';
 import { ZERO_UUID } from '../../../base/uuid.ts';
+import type { MemoryShare } from '../../../base/memory-budget.ts';
 import type { FetchRequest } from '../../../protocol/messages/fetch.ts';
 import type { Counters } from '../../../server/counters.ts';
 import { ActivePartitions } from './active-partitions.ts';
@@ -28,6 +29,7 @@ const MAX_SESSION_ID = 0x7fffffff;
  * `#evictionCandidate`. Kafka calls it `MIN_INCREMENTAL_FETCH_SESSION_EVICTION_MS`.
  */
 const MIN_EVICTION_AGE_MS = 120_000;
+const SESSION_PARTITION_BYTES = 400;
 
 class FetchSession {
   readonly id: number;
@@ -196,6 +198,8 @@ export interface FinishedFetch {
 export interface FetchSessionLimits {
   /** `max.incremental.fetch.session.cache.slots`. */
   readonly maxSessions: number;
+  /** Followers count toward it, but are not limited by it. */
+  readonly memory?: MemoryShare;
 }
 
 /** The broker's fetch session cache. */
@@ -204,11 +208,13 @@ export class FetchSessionCache {
   readonly #random: Random;
   readonly #counters: Counters;
   readonly #byId = new Map<number, FetchSession>();
+  #partitionCount = 0;
 
   constructor(limits: FetchSessionLimits, random: Random, counters: Counters) {
     this.#limits = limits;
     this.#random = random;
     this.#counters = counters;
+    limits.memory?.track(() => this.#partitionCount * SESSION_PARTITION_BYTES);
   }
 
   get size(): number {
@@ -217,9 +223,7 @@ export class FetchSessionCache {
 
   /** Total number of cached partitions across all sessions. */
   get partitionCount(): number {
-    let count = 0;
-    for (const session of this.#byId.values()) count += session.size;
-    return count;
+    return this.#partitionCount;
   }
 
   /**
@@ -238,7 +242,14 @@ export class FetchSessionCache {
       return emptyPlan(fetcher, ErrorCode.INVALID_FETCH_SESSION_EPOCH);
     if (session.usesTopicIds !== fetcher.usesTopicIds)
       return emptyPlan(fetcher, ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR);
+    const previousSize = session.size;
     session.update(request, fetcher, nowMs);
+    this.#partitionCount += session.size - previousSize;
+    if (session.size > previousSize && !session.privileged && this.#limits.memory?.admitGrowth() === false) {
+      // The client falls back to full fetches.
+      this.#close(session);
+      return emptyPlan(fetcher, ErrorCode.FETCH_SESSION_ID_NOT_FOUND);
+    }
     // As in Kafka, removing the last partition closes the session.
     if (session.size === 0) {
       this.#close(session);
@@ -276,25 +287,32 @@ export class FetchSessionCache {
     let id = 0;
     do id = this.#random.between(1, MAX_SESSION_ID);
     while (this.#byId.has(id));
-    this.#byId.set(id, new FetchSession(id, fetchPlan.active, nowMs));
+    const session = new FetchSession(id, fetchPlan.active, nowMs);
+    this.#byId.set(id, session);
+    this.#partitionCount += session.size;
     this.#counters.sessionsCreated++;
     return id;
   }
 
   #close(session: FetchSession): void {
     this.#byId.delete(session.id);
+    this.#partitionCount -= session.size;
     session.close();
   }
 
   /** Returns whether the cache has a slot for a new session, evicting an eligible session if necessary. */
   #ensureCapacity(fetchPlan: FetchPlan, nowMs: number): boolean {
     if (this.#limits.maxSessions <= 0) return false;
-    if (this.#byId.size < this.#limits.maxSessions) return true;
+    const { memory } = this.#limits;
+    const lacksMemory = memory !== undefined && !fetchPlan.active.fetcher.privileged && memory.isFull;
+    if (this.#byId.size < this.#limits.maxSessions && !lacksMemory) return true;
     const victim = this.#evictionCandidate(fetchPlan, nowMs);
-    if (victim === null) return false;
-    this.#close(victim);
-    this.#counters.sessionsEvicted++;
-    return true;
+    if (victim !== null) {
+      this.#close(victim);
+      this.#counters.sessionsEvicted++;
+      if (lacksMemory) memory.evictions++;
+    }
+    return lacksMemory ? memory.admitNew() : victim !== null;
   }
 
   /**

@@ -39,6 +39,10 @@ export function initProducerIdApi(
       const requestError = checkRequest(services, context, request);
       if (requestError !== ErrorCode.NONE) return reject(context, requestError);
       const { transactionalId, transactionTimeoutMs: timeoutMs } = request;
+      // A producer that is rejected here retries without having any batches in flight.
+      const isNew = transactionalId === null && request.producerId === NO_PRODUCER;
+      if (isNew && !services.memory.producers.admitNew())
+        return reject(context, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
       if (transactionalId === null)
         return producerIds.allocate((errorCode, producerId) => {
           if (context.cancelled) return;

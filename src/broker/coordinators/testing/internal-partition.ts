@@ -3,6 +3,7 @@ import type { DiskLatency } from '../../../../sim/virtual/disk.ts';
 import { errorName } from '../../../base/errors.ts';
 import { nullLogger } from '../../../base/logger.ts';
 import { TimerWheel } from '../../../base/timer-wheel.ts';
+import { createMemoryBudget } from '../../../base/memory-budget.ts';
 import { LogHarness, TOPIC_ID } from '../../../log/testing/log-harness.ts';
 import { GROUP_METADATA_TOPIC } from '../../../metadata/topics/internal-topics.ts';
 import { MetadataDelta } from '../../../metadata/metadata-delta.ts';
@@ -61,6 +62,7 @@ export class InternalPartition {
       metadataCache: this.#metadataCache,
       // Partitions has private fields, which a stub cannot declare.
       partitions: { find: () => this.partition } as unknown as Partitions,
+      memory: createMemoryBudget(),
       timerWheel: new TimerWheel(clock),
       logger: nullLogger,
     };

@@ -12,6 +12,7 @@ import { GROUP_LIMITS } from '../group-config.ts';
 import { offsetCommitRecord } from '../group-records.ts';
 import type { GroupState } from '../group-state.ts';
 import { ZERO_UUID } from '../../../base/uuid.ts';
+import { GROUP_MEMORY_FULL } from '../group-admission.ts';
 
 export type OffsetCommitResponseData = InputOf<typeof OffsetCommitResponse>;
 type TopicResponse = OffsetCommitResponseData['topics'][number];
@@ -21,6 +22,8 @@ const FIRST_VERSION_WITH_GROUP_ID_NOT_FOUND = 9;
 /** From this version on, a transactional commit with a stale epoch is reported as STALE_MEMBER_EPOCH. */
 const FIRST_VERSION_WITH_STALE_MEMBER_EPOCH = 9;
 const DEFAULT_RETENTION_TIME = -1;
+/** Metadata may vary in length up to this without counting as growth. */
+const SHORT_METADATA_LENGTH = 32;
 
 /**
  * Handles OffsetCommit or, if `producer` is set, TxnOffsetCommit, whose offsets take effect when the
@@ -36,6 +39,7 @@ export function commitOffsets(
 ): CoordinatorResult<OffsetCommitResponseData> {
   const errorCode = validateCommitRequest(state, request, apiVersion, producer !== null);
   if (errorCode !== ErrorCode.NONE) return errorResult(errorCode);
+  if (!admitOffsets(state, request)) return errorResult(GROUP_MEMORY_FULL.errorCode);
   const { wallMs } = state.context;
   const expireTimestampMs =
     request.retentionTimeMs === DEFAULT_RETENTION_TIME ? -1 : wallMs + request.retentionTimeMs;
@@ -72,6 +76,26 @@ export function commitOffsets(
     }),
   }));
   return { ...writeResult(records, { topics }), producer };
+}
+
+/** A commit that only replaces offsets is always admitted. */
+function admitOffsets(
+  { context, groups, offsets }: GroupState,
+  { groupId, topics }: OffsetCommitRequest,
+): boolean {
+  if (!groups.has(groupId)) return context.memory.admitNew();
+  const stored = offsets.groupOffsets(groupId);
+  const grows = topics.some(({ name, partitions }) => {
+    const topic = stored?.get(name);
+    return partitions.some(({ partitionIndex, committedMetadata }) => {
+      const previous = topic?.get(partitionIndex);
+      return (
+        previous === undefined ||
+        (committedMetadata?.length ?? 0) > Math.max(previous.metadata.length, SHORT_METADATA_LENGTH)
+      );
+    });
+  });
+  return !grows || context.memory.admitGrowth();
 }
 
 function validateCommitRequest(

@@ -12,6 +12,11 @@ export type TopicOffsets = PersistentMap<number, OffsetAndMetadata>;
 /** Ids of the producers with a pending transactional commit, by topic and partition. */
 export type OpenTransactions = PersistentMap<string, PersistentMap<number, PersistentSet<number>>>;
 
+const OFFSET_BYTES = 152;
+const MAP_BYTES = 200;
+/** A pending offset is also indexed by partition. */
+const PENDING_INDEX_BYTES = 400;
+
 /**
  * Stores a shard's committed offsets and pending transactional offsets. A pending offset is kept under its
  * producer id. A COMMIT marker promotes it unless a later commit exists, and an ABORT marker discards it.
@@ -23,12 +28,19 @@ export class OffsetStore {
   readonly #pending: TimelineMap<number, PersistentMap<string, GroupOffsets>>;
   readonly #openTransactions: TimelineMap<string, OpenTransactions>;
   readonly #count: TimelineValue<number>;
+  readonly #bytes: TimelineValue<number>;
 
   constructor(timeline: Timeline) {
     this.#offsets = timeline.createMap();
     this.#pending = timeline.createMap();
     this.#openTransactions = timeline.createMap();
     this.#count = timeline.createValue(0);
+    this.#bytes = timeline.createValue(0);
+  }
+
+  /** Estimated size of the committed and pending offsets. */
+  get memoryBytes(): number {
+    return this.#bytes.value;
   }
 
   /** Total number of committed offsets across all groups. */
@@ -92,6 +104,10 @@ export class OffsetStore {
     const partitions = group.get(topic) ?? PersistentMap.empty<number, OffsetAndMetadata>();
     const changed = partitions.set(partition, offset);
     if (changed.size > partitions.size) this.#count.value++;
+    let addedBytes = offsetBytes(offset) - offsetBytes(partitions.get(partition));
+    if (partitions.size === 0) addedBytes += MAP_BYTES + topic.length;
+    if (group.size === 0) addedBytes += MAP_BYTES + groupId.length;
+    this.#bytes.value += addedBytes;
     this.#offsets.set(groupId, group.set(topic, changed));
   }
 
@@ -104,6 +120,7 @@ export class OffsetStore {
       partition,
       offset,
     );
+    this.#bytes.value += pendingBytes(offset) - pendingBytes(group.get(topic)?.get(partition));
     this.#pending.set(producerId, groups.set(groupId, group.set(topic, partitions)));
     const open: OpenTransactions = this.#openTransactions.get(groupId) ?? PersistentMap.empty();
     const byPartition = open.get(topic) ?? PersistentMap.empty<number, PersistentSet<number>>();
@@ -118,6 +135,9 @@ export class OffsetStore {
     if (group !== undefined) {
       const updated = removeFrom(group, topic, partition);
       if (updated !== group) this.#count.value--;
+      this.#bytes.value -= offsetBytes(this.get(key));
+      if (updated.size < group.size) this.#bytes.value -= MAP_BYTES + topic.length;
+      if (updated.size === 0) this.#bytes.value -= MAP_BYTES + groupId.length;
       setOrDelete(this.#offsets, groupId, updated);
     }
     const producers = this.#openTransactions.get(groupId)?.get(topic)?.get(partition);
@@ -136,6 +156,7 @@ export class OffsetStore {
         for (const [partition, offset] of partitions) {
           const key = { groupId, topic, partition };
           this.#removeOpenTransaction(key, producerId);
+          this.#bytes.value -= pendingBytes(offset);
           const existing = this.get(key);
           if (committed && (existing === undefined || offset.recordOffset > existing.recordOffset))
             this.put(key, offset);
@@ -148,6 +169,7 @@ export class OffsetStore {
     const groups = this.#pending.get(producerId);
     const group = groups?.get(groupId);
     if (groups === undefined || group === undefined) return;
+    this.#bytes.value -= pendingBytes(group.get(topic)?.get(partition));
     const updated = removeFrom(group, topic, partition);
     const remaining = updated.size === 0 ? groups.delete(groupId) : groups.set(groupId, updated);
     setOrDelete(this.#pending, producerId, remaining);
@@ -176,7 +198,16 @@ export class OffsetStore {
       });
     });
     assert(count === this.#count.value, 'offset count must match the stored offsets');
+    assert((this.memoryBytes === 0) === (count + this.#pending.size === 0), 'only offsets must use memory');
   }
+}
+
+function offsetBytes(offset: OffsetAndMetadata | undefined): number {
+  return offset === undefined ? 0 : OFFSET_BYTES + 2 * offset.metadata.length;
+}
+
+function pendingBytes(offset: OffsetAndMetadata | undefined): number {
+  return offset === undefined ? 0 : PENDING_INDEX_BYTES + offsetBytes(offset);
 }
 
 function removeFrom(group: GroupOffsets, topic: string, partition: number): GroupOffsets {

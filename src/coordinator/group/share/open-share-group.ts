@@ -5,16 +5,18 @@ import { Draft } from '../modern/draft.ts';
 import { Rejection } from '../modern/rejection.ts';
 import { applyShareRecord } from './apply-share-record.ts';
 import { ShareGroup } from './share-group.ts';
+import { GROUP_MEMORY_FULL } from '../group-admission.ts';
 
 /** Returns the share group. A new one exists only once a record has been written for it. */
 export function openShareGroup(
-  { groups }: GroupState,
+  { groups, context }: GroupState,
   groupId: string,
   create: boolean,
 ): ShareGroup | Rejection {
   const group = groups.get(groupId);
   if (group instanceof ShareGroup) return group;
   if (group !== undefined || !create) return Rejection.groupNotFound(groupId, group !== undefined, 'share');
+  if (!context.memory.admitNew()) return GROUP_MEMORY_FULL;
   if (groups.size < GROUP_LIMITS.groupsPerShard) return ShareGroup.empty(groupId);
   return new Rejection(ErrorCode.COORDINATOR_NOT_AVAILABLE, 'There are too many groups.');
 }

@@ -26,6 +26,7 @@ import {
   targetEpochRecord,
 } from './share-records.ts';
 import type { StateChange, StateChanges } from './state-changes.ts';
+import { hasMemoryForMember, GROUP_MEMORY_FULL } from '../group-admission.ts';
 
 export interface HeartbeatOutcome {
   readonly response: InputOf<typeof ShareGroupHeartbeatResponse>;
@@ -78,6 +79,7 @@ export class ShareHeartbeat {
   ): CoordinatorResult<HeartbeatOutcome> | Rejection {
     const { groupId, memberId, memberEpoch } = request;
     const isJoining = memberEpoch === 0;
+    if (isJoining && !hasMemoryForMember(this.#state, groupId, memberId)) return GROUP_MEMORY_FULL;
     const group = openShareGroup(this.#state, groupId, isJoining);
     if (group instanceof Rejection) return group;
     const member = group.members.get(memberId) ?? (isJoining ? createShareMember(memberId) : null);

@@ -38,6 +38,7 @@ import {
   temporaryLeaveRecord,
   updateMetadata,
 } from './membership.ts';
+import { hasMemoryForMember, GROUP_MEMORY_FULL } from '../../group-admission.ts';
 
 type Request = StreamsGroupHeartbeatRequest;
 export type StreamsHeartbeatResponse = Omit<InputOf<typeof StreamsGroupHeartbeatResponse>, 'status'> & {
@@ -98,6 +99,8 @@ export class StreamsHeartbeat {
 
   /** The request must already have passed `validateStreamsHeartbeat`. */
   handle(client: StreamsClient, request: Request): CoordinatorResult<StreamsHeartbeatOutcome> | Rejection {
+    if (request.memberEpoch === 0 && !hasMemoryForMember(this.#state, request.groupId, request.memberId))
+      return GROUP_MEMORY_FULL;
     const group = this.#openGroup(request);
     if (group instanceof Rejection) return group;
     if (request.memberEpoch < 0) return this.#leave(group, request);
