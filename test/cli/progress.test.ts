@@ -16,14 +16,14 @@ const SOURCE = new URL('../../src/', import.meta.url).href;
  */
 const program = (options: string) => `
 import { showProgress } from '${SOURCE}cli/output/progress.ts';
-import { exit, lineSink } from '${SOURCE}io/process/process.ts';
+import { exitAfterOutput, lineSink } from '${SOURCE}io/process/output.ts';
 const end = performance.now() + 1500;
 for (let count = 0; performance.now() < end || count < 1500; count += 10) {
   showProgress(count + ' records written' + '.'.repeat(200), ${options});
   await new Promise((resolve) => setTimeout(resolve, 10));
 }
 lineSink('stderr')('Done.');
-exit(0);
+await exitAfterOutput(0);
 `;
 
 test('progress rewrites a single terminal line and clears it at the end', async (t) => {
