@@ -36,6 +36,7 @@ test('files and repeated options', async (t) => {
     const consume = (...args: string[]) => cli.text(['consume', 't', '--command-config', file, ...args]);
     assert.equal(await consume(), 'paid\n');
     assert.equal(await consume(), '');
+    assert.equal(await consume('--from-beginning'), 'paid\n');
     assert.equal(await consume('-p', '0', '--isolation', 'read_uncommitted'), 'paid\nwithdrawn\n');
   });
 
@@ -43,6 +44,21 @@ test('files and repeated options', async (t) => {
     const script = `"$0" "$1" consume t --command-config <(printf 'brokers=${bootstrap}\\nisolation.level=read_committed')`;
     const args = ['-c', script, process.execPath, ...cli.arguments([])];
     assert.equal((await run('bash', args, { timeoutMs: 30_000 })).stdout, 'paid\n');
+  });
+
+  await t.test("an application's file neither takes its records nor fences it", async () => {
+    const shared = 'group.id=app\nisolation.level=READ_COMMITTED\nauto.offset.reset=latest\n';
+    writeFileSync(file, shared);
+    const options = { timeoutMs: 30_000, env: { XDG_CONFIG_HOME: path, APPDATA: path } };
+    const withProfile = (...args: string[]) =>
+      run(process.execPath, [...cli.arguments([]).slice(0, 1), ...args], options);
+    await withProfile('profile', 'create', 'app', '-b', bootstrap, '--from-file', file);
+    assert.equal((await withProfile('consume', 't')).stdout, 'paid\n');
+    writeFileSync(file, `${shared}enable.auto.commit=false\ntransactional.id=app\ncompression.codec=inherit`);
+    for (const group of [[], ['--group', 'app']])
+      assert.equal(await cli.text(['consume', 't', '--command-config', file, ...group]), 'paid\n');
+    await cli.text(['produce', 't', '--command-config', file, '--file', file]);
+    assert.doesNotMatch(await cli.text(['transactions', 'list']), /^app/m);
   });
 
   await t.test('an unknown topic in an offsets file is named', async () => {

@@ -15,7 +15,10 @@ export type ClientProperties = ReadonlyMap<string, string>;
 
 export const BOOTSTRAP_SERVERS = 'bootstrap.servers';
 
-const SENSITIVE_KEY_PATTERN = /^pass$|password|passphrase|secret|jaas|\.key$|token|user\.info$/i;
+const SENSITIVE_KEY_PATTERN = /^pass$|password|passphrase|secret|jaas|\.key(\.pem)?$|token|user\.info$/i;
+
+/** Lines with a property that only librdkafka defines. Its files have no escape sequences. */
+const LITERAL_LINE = /^[ \t]*(sasl\.(username|password)|ssl\.(ca|certificate|key)\.location)[ \t]*=.*/gm;
 
 /** A pipe, as in `--command-config <(decrypt)`, can be read only once. */
 const pipeContents = new Map<string, Buffer>();
@@ -38,7 +41,8 @@ export function readClientProperties(option: string, path: string): ClientProper
   } catch (cause) {
     throw new BrokerError('FILE_UNREADABLE', `Cannot read ${path} (${option})`, { cause });
   }
-  return parseClientProperties(content, path);
+  const text = decodePropertiesFile(content).replace(LITERAL_LINE, (line) => line.replaceAll('\\', '\\\\'));
+  return parseClientProperties(Buffer.from(text), path);
 }
 
 /**

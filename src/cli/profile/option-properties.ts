@@ -1,8 +1,10 @@
 /** Applies the client properties that stand for command-line options, such as `isolation.level`. */
 import type { Command } from 'commander';
 import { resolveProperties } from '../../config/sources/providers.ts';
+import { lineSink } from '../../io/process/output.ts';
 import { providerSources } from '../../io/process/provider-sources.ts';
 import { type ConnectionFlags, UsageError } from '../command-options.ts';
+import type { ClientProperties } from './client-properties.ts';
 import { resolveConnectionProperties } from './connection.ts';
 import { isConnectionProperty, parseInlineProperties } from './property-names.ts';
 
@@ -20,7 +22,9 @@ const OPTION_PROPERTIES: ReadonlyMap<string, string> = new Map([
   ['session.timeout.ms', '--session-timeout'],
 ]);
 
-const START_OPTIONS = ['offset', 'newest', 'since'];
+const START_OPTIONS = ['offset', 'fromBeginning', 'newest', 'since'];
+/** librdkafka ignores the case of these properties' values. */
+const CASE_INSENSITIVE = /^(acks|compression\..*|auto\.offset\.reset|isolation\.level)$/;
 /** librdkafka's values of `auto.offset.reset`. */
 const RESET_SYNONYMS: ReadonlyMap<string, string> = new Map([
   ['smallest', 'earliest'],
@@ -45,20 +49,46 @@ export function applyOptionProperties(command: Command): void {
   const properties = resolveProperties(source?.properties ?? new Map(), providerSources());
   for (const name of OPTION_PROPERTIES.keys()) {
     const value = properties.get(name)?.trim() ?? '';
-    if (value !== '' && appliesFromFile(command, name, value)) setOption(command, name, value);
+    if (value !== '' && appliesFromFile(command, name, properties)) setOption(command, name, value);
+  }
+  const isPlainProduce = command.name() === 'produce' && !hasOption(command, 'transactionalId');
+  if (isPlainProduce && properties.get('transactional.id'))
+    lineSink('stderr')(
+      `odradek: ignoring transactional.id of ${source?.origin} because it would fence the producer that ` +
+        'uses it; use --transactional-id to write in transactions',
+    );
+}
+
+/**
+ * A file serves many commands, so its properties yield to the options that they conflict with. It often
+ * belongs to an application, which must not be fenced or lose records to a command that only reads a topic.
+ */
+function appliesFromFile(command: Command, name: string, file: ClientProperties): boolean {
+  const hasAny = (...keys: string[]): boolean => keys.some((key) => hasOption(command, key));
+  if (hasAny('shareGroup')) return false;
+  const value = optionValue(name, file.get(name)?.trim() ?? '');
+  switch (name) {
+    case 'group.id':
+      return (
+        hasAny('commandConfig', 'profile') &&
+        !hasAny('partition', ...START_OPTIONS) &&
+        file.get('enable.auto.commit')?.toLowerCase() !== 'false'
+      );
+    case 'auto.offset.reset':
+      // The default is `earliest`. Without --follow, `latest` would never print or commit anything.
+      return value === 'latest' && hasAny('follow') && hasAny('group') && !hasAny(...START_OPTIONS);
+    case 'acks':
+      return !hasAny('transactionalId');
+    case 'compression.type':
+    case 'compression.codec':
+      return value !== 'inherit';
+    default:
+      return name !== 'transactional.id';
   }
 }
 
-/** A file serves many commands, so its properties yield to the options that they conflict with. */
-function appliesFromFile(command: Command, name: string, value: string): boolean {
-  const hasAny = (...keys: string[]): boolean =>
-    keys.some((key) => command.getOptionValueSource(key) === 'cli');
-  if (hasAny('shareGroup')) return false;
-  if (name === 'group.id') return !hasAny('partition', ...START_OPTIONS);
-  if (name === 'acks') return !hasAny('transactionalId');
-  if (name !== 'auto.offset.reset') return true;
-  const isPosition = /^(earliest|latest)$/.test(optionValue(name, value));
-  return isPosition && hasAny('group') && !hasAny('fromBeginning', ...START_OPTIONS);
+function hasOption(command: Command, key: string): boolean {
+  return command.getOptionValueSource(key) === 'cli';
 }
 
 /** Returns false if the command has no such option. */
@@ -68,12 +98,12 @@ function setOption(command: Command, name: string, value: string): boolean {
   );
   if (option === undefined) return false;
   const key = option.attributeName();
-  if (command.getOptionValueSource(key) !== 'cli')
-    command.setOptionValueWithSource(key, optionValue(name, value), 'cli');
+  if (!hasOption(command, key)) command.setOptionValueWithSource(key, optionValue(name, value), 'cli');
   return true;
 }
 
-function optionValue(name: string, value: string): string {
+function optionValue(name: string, text: string): string {
+  const value = CASE_INSENSITIVE.test(name) ? text.toLowerCase() : text;
   if (name === 'auto.offset.reset') return RESET_SYNONYMS.get(value) ?? value;
   return name.endsWith('.ms') ? `${value}ms` : value;
 }

@@ -1,5 +1,9 @@
 import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
+import { temporaryDirectory } from '../../../test/harness/temporary.ts';
+import { readClientProperties, redactValue } from './client-properties.ts';
 import { resolveClientProperties } from './property-names.ts';
 
 function protocolOf(base: string, ...values: string[]): string | undefined {
@@ -40,4 +44,20 @@ test("a file may use librdkafka's names, but the Java client's take precedence",
   );
   assert.match(resolve({}, 'pass=c').get('sasl.jaas.config') ?? '', /username="a" password="c"/);
   assert.equal(resolve({ 'sasl.jaas.config': 'java' }).get('sasl.jaas.config'), 'java');
+});
+
+test('a kcat.conf may have backslashes, a CA directory and an inline key', (t) => {
+  const { path, remove } = temporaryDirectory('kcat');
+  t.after(remove);
+  const file = join(path, 'kcat.conf');
+  writeFileSync(join(path, '0123abcd.0'), 'a CA');
+  const resolve = (ca: string) => {
+    const login = 'sasl.username=CORP\\user\nsasl.password=b\\';
+    writeFileSync(file, `${login}\nsecurity.protocol=sasl_ssl\nssl.ca.location=${ca}\n`);
+    return resolveClientProperties(readClientProperties('--command-config', file), []);
+  };
+  assert.match(resolve(path).get('sasl.jaas.config') ?? '', /username="CORP\\\\user" password="b\\\\";/);
+  assert.equal(resolve(path).get('ssl.truststore.certificates'), 'a CA');
+  assert.equal(resolve('probe').get('ssl.truststore.certificates'), undefined);
+  assert.equal(redactValue('ssl.key.pem', 'a key'), '(hidden)');
 });

@@ -1,4 +1,7 @@
 /** Translates the client properties of librdkafka and rpk to those of Kafka's Java client. */
+import { join } from 'node:path';
+import { providerSources } from '../../io/process/provider-sources.ts';
+import { listUserFiles } from '../../io/process/user-files.ts';
 import { parseKeyValuePairs, UsageError } from '../command-options.ts';
 import { readTextFile } from '../text-file.ts';
 import { BOOTSTRAP_SERVERS, type ClientProperties } from './client-properties.ts';
@@ -40,10 +43,11 @@ export function resolveClientProperties(base: ClientProperties, values: readonly
   const properties = new Map([...base, ...foreign]);
   for (const [name, [store, property]] of PEM_FILES) {
     const path = foreign.get(name);
-    if (path === undefined) continue;
+    // `probe` is librdkafka's name for the default CAs.
+    if (path === undefined || (name === 'ssl.ca.location' && path === 'probe')) continue;
     properties
       .set(`${store}.type`, 'PEM')
-      .set(`${store}.${property}`, readTextFile(path, inline.has(name) ? `-X ${name}` : name));
+      .set(`${store}.${property}`, readPem(path, inline.has(name) ? `-X ${name}` : name));
     for (const replaced of ['location', 'password']) properties.delete(`${store}.${replaced}`);
   }
   const username = foreign.get('sasl.username');
@@ -88,6 +92,16 @@ function foreignProperties(file: ClientProperties, inline: ClientProperties): [s
       applies = protocol.startsWith('SASL') && !all.has('sasl.jaas.config');
     return applies ? [[name, value]] : [];
   });
+}
+
+/** Reads a PEM file, or the certificates of an OpenSSL CA directory such as /etc/ssl/certs. */
+function readPem(path: string, option: string): string {
+  const { kindOf } = providerSources();
+  const files = (kindOf(path) === 'directory' ? listUserFiles(path) : [])
+    .filter((name) => /^[\da-f]{8}\.\d+$/.test(name))
+    .map((name) => join(path, name))
+    .filter((file) => kindOf(file) === 'file');
+  return (files.length > 0 ? files : [path]).map((file) => readTextFile(file, option)).join('\n');
 }
 
 export function parseInlineProperties(values: readonly string[]): [name: string, value: string][] {
