@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { run } from '../test/harness/run.ts';
 import { temporaryDirectory } from '../test/harness/temporary.ts';
 
@@ -22,17 +22,23 @@ const FILES = {
   'awaits.mjs': `await import('node:zlib'); test('e', () => assert.equal(globalThis.hooks, 1));`,
 };
 
-test('files that share a process keep their hooks, expected errors and failures to themselves', async (t) => {
+/** Runs the files in one process, which must fail, and returns the TAP output. */
+async function runFailing(t: TestContext, files: Record<string, string>): Promise<string> {
   const { path, remove } = temporaryDirectory('shared');
   t.after(remove);
-  for (const [name, source] of Object.entries(FILES)) writeFileSync(join(path, name), IMPORTS + source);
-  const call = `runFiles(${JSON.stringify(path)}, ${JSON.stringify(Object.keys(FILES))})`;
+  for (const [name, source] of Object.entries(files)) writeFileSync(join(path, name), IMPORTS + source);
+  const call = `runFiles(${JSON.stringify(path)}, ${JSON.stringify(Object.keys(files))})`;
   writeFileSync(join(path, 'all.mjs'), `import { runFiles } from '${url('shared-process.ts')}'; ${call}`);
   const { stdout } = await run(
     process.execPath,
     [`--import=${url('test-setup.mjs')}`, '--test', '--test-reporter=tap', join(path, 'all.mjs')],
     { timeoutMs: 30_000, expectCodes: [1], env: { NODE_TEST_CONTEXT: undefined } },
   );
+  return stdout;
+}
+
+test('files that share a process keep their hooks, expected errors and failures to themselves', async (t) => {
+  const stdout = await runFailing(t, FILES);
   assert.deepEqual(stdout.match(/(?<=^ {4})(not )?ok \d .*/gm), [
     'ok 1 - declares.mjs',
     'not ok 2 - does-not-declare.mjs',
@@ -42,4 +48,9 @@ test('files that share a process keep their hooks, expected errors and failures 
     'ok 6 - awaits.mjs',
   ]);
   assert.match(stdout, /^# tests 6$/m);
+});
+
+test('a process that exits early fails and names the files that it skipped', async (t) => {
+  const files = { 'exits.mjs': `test('a', () => process.exit(0));`, 'skipped.mjs': `test('b', () => {});` };
+  assert.match(await runFailing(t, files), /finished: exits.mjs, skipped.mjs/);
 });
