@@ -95,7 +95,7 @@ function hangingColumns(onAbort: (row: HangingTransaction) => void): Column<Hang
       sort: (row) => row.topic,
     },
     { id: 'partition', header: 'Partition', width: '100px', align: 'right', cell: (row) => row.partition },
-    { id: 'producer', header: 'Producer ID', width: '130px', align: 'right', cell: (row) => row.producerId },
+    { id: 'producer', header: 'Producer ID', width: '180px', align: 'right', cell: (row) => row.producerId },
     { id: 'epoch', header: 'Epoch', width: '80px', align: 'right', cell: (row) => row.producerEpoch },
     {
       id: 'offset',
