@@ -119,8 +119,11 @@ test('a dead letter whose original becomes corrupt is copied from an intact repl
   const a = await cluster.member('copied');
   await a.fetch({ maxWaitMs: 5000 });
   assert.equal(await a.acknowledge('accept 0, reject 1'), 'NONE');
+  await brokers.stopNode(2);
   flipBit('copied');
   await brokers.startNode(3);
+  await brokers.runFor(5000);
+  await brokers.startNode(2);
   assert.equal(await fetchAfterRepair('copied'), '');
   const topics = [{ topic, partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1 << 20 }] }];
   const { responses } = await cluster.call(3, Fetch, 12, { maxWaitMs: 5000, minBytes: 1, topics });
