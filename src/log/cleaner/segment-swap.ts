@@ -53,16 +53,21 @@ export function* swapSegments(core: LogCore, deleter: SegmentDeleter, swap: Segm
     core.attachSegment(cleaned);
     core.gaps.isDirty ||= sources.length > 1;
     deleter.enqueue(sources);
-    yield* completeSwap(core, deleter, cleaned);
+    yield* completeSwap(core, deleter, cleaned, new Set(sources));
   } finally {
     core.isSwappingSegments = false;
     background.end();
   }
 }
 
-function* completeSwap(core: LogCore, deleter: SegmentDeleter, cleaned: Segment): Steps<void> {
+function* completeSwap(
+  core: LogCore,
+  deleter: SegmentDeleter,
+  cleaned: Segment,
+  sources: ReadonlySet<Segment>,
+): Steps<void> {
   const steps = [
-    () => deleter.renameQueued({ mayUnlink: false }),
+    () => deleter.renameQueued({ mayUnlink: false, isDue: (segment) => sources.has(segment) }),
     () => flushPartitionDirectory(core),
     () => renameDurably(core, () => cleaned.renameLog(SWAP_SUFFIX, '')),
     () => renameDurably(core, () => cleaned.indexes.rename(SWAP_SUFFIX, '')),

@@ -53,8 +53,10 @@ export class LogStartDeletion {
   }
 
   #checkpointThenDelete(): void {
+    // Segments that are queued later are not covered by this checkpoint.
+    const endOffset = this.#core.segments.first.baseOffset;
     this.#saveLogStart((error) => {
-      if (error === null) this.#core.background.beginExclusive(() => this.#startDeletion());
+      if (error === null) this.#core.background.beginExclusive(() => this.#startDeletion(endOffset));
       else if (isResourceExhausted(error) && !isOutOfDescriptors(error)) this.#freeSpace();
       else this.#needsRetry = true;
     });
@@ -101,9 +103,9 @@ export class LogStartDeletion {
    * durable. Producer snapshots are deleted last, because a surviving segment needs the snapshot at its base
    * offset.
    */
-  #startDeletion(): void {
+  #startDeletion(endOffset: number): void {
     const { background, resources } = this.#core;
-    runSteps(resources.environment.clock, this.#deleteSegments(), (error) => {
+    runSteps(resources.environment.clock, this.#deleteSegments(endOffset), (error) => {
       if (error !== null) this.#onDeletionFailed(error);
       background.end();
     });
@@ -115,13 +117,13 @@ export class LogStartDeletion {
     this.#core.logger.warn('Failed to delete segment file', { event: 'log.segment_delete_failed', error });
   }
 
-  *#deleteSegments(): Steps<void> {
+  *#deleteSegments(endOffset: number): Steps<void> {
     const { location, resources, segments, snapshots, logger } = this.#core;
     const deletionCount = this.#unsyncedDeletions;
-    yield* this.#deleter.renameQueued();
+    yield* this.#deleter.renameQueued({ isDue: ({ baseOffset }) => baseOffset < endOffset });
     if (this.#core.offline) return;
     try {
-      yield* snapshots.removeBelow(segments.first.baseOffset);
+      yield* snapshots.removeBelow(Math.min(endOffset, segments.first.baseOffset));
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       logger.warn('Failed to delete old producer state snapshot', {
@@ -132,7 +134,7 @@ export class LogStartDeletion {
     const { disk } = resources.environment;
     const error = yield* awaitDisk((done) => disk.flushDirectory(location.path, done));
     // Deletions added in the meantime may not be covered by this flush.
-    if (error !== null || this.#unsyncedDeletions !== deletionCount) return;
+    if (error !== null || this.#unsyncedDeletions !== deletionCount || !this.#deleter.isQueueEmpty) return;
     this.#unsyncedDeletions = 0;
     // The checkpoint may now omit the log start offset.
     this.#core.offsets.markChanged();

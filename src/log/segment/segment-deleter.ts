@@ -50,21 +50,22 @@ export class SegmentDeleter {
    * Renames the files of the queued segments, one segment per step, and schedules their unlinking. Waits for
    * in-flight flushes and index spills. An index file that cannot be renamed is left for the next startup.
    * @param options.mayUnlink whether a log file that cannot be renamed is unlinked without the delay
+   * @param options.isDue selects the segments; the others may still be waiting for a checkpoint
    * @throws DiskError if a log file keeps its name. Its segment stays queued.
    */
-  *renameQueued({ mayUnlink = true } = {}): Steps<void> {
+  *renameQueued({ mayUnlink = true, isDue = (_segment: Segment): boolean => true } = {}): Steps<void> {
     const renamedSegments: RenamedSegment[] = [];
     this.#renamed ??= new Set();
     try {
       for (;;) {
-        const segment = this.#queued[0];
+        const segment = this.#queued.find(isDue);
         if (segment === undefined) break;
         if (isBusy(segment)) {
           yield* waitForWrites(segment);
           continue;
         }
         const renamed = this.#rename(segment, mayUnlink);
-        this.#queued.shift();
+        this.#queued.splice(this.#queued.indexOf(segment), 1);
         renamedSegments.push(renamed);
         this.#renamed.add(renamed);
         yield;
