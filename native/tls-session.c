@@ -417,7 +417,8 @@ enum handshake_status tls_handshake(struct transport *transport, struct tls_veri
   if (session->failed && !failed_earlier) return HANDSHAKE_FAILED;
   if (session->input_ended || session->read_errno != 0)
     return session->received_any ? HANDSHAKE_PEER_CLOSED : HANDSHAKE_PEER_SILENT;
-  return out_of_reads ? HANDSHAKE_UNFINISHED : HANDSHAKE_WAITING;
+  if (out_of_reads) return HANDSHAKE_UNFINISHED;
+  return session->received_any ? HANDSHAKE_WAITING : HANDSHAKE_NO_INPUT;
 }
 
 int tls_error(const struct transport *transport) { return transport->tls->error; }

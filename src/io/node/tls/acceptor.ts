@@ -49,8 +49,15 @@ export class TlsAcceptor {
       if (this.#pending.get(peer) === socket) this.#pending.delete(peer);
       this.#queue.remove(socket);
     });
-    this.#queue.add(socket, () => {
-      if (!socket.destroyed) this.#currentServer().emit('connection', socket);
+    this.#queue.add(socket, {
+      start: () => {
+        if (!socket.destroyed) this.#currentServer().emit('connection', socket);
+      },
+      isSilent: () => socket.bytesRead === 0,
+      drop: (problem) => {
+        this.#report(peer, problem);
+        socket.destroy();
+      },
     });
   }
 

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import net from 'node:net';
 import { type TestContext, test } from 'node:test';
 import tls from 'node:tls';
@@ -227,5 +228,29 @@ test('stalled handshakes time out, and those over the limit wait for their turn'
   assert.deepEqual(
     reported.map(({ details }) => details['problem']),
     ['the handshake timed out', 'the handshake timed out', 'the handshake timed out'],
+  );
+});
+
+test('silent connections make way for a waiting client, but a slow one does not', async (t) => {
+  const reported: TlsReport[] = [];
+  const acceptor = new TlsAcceptor(tlsServer({}, reported), (socket) => socket.end(), {
+    timeoutMs: 20_000,
+    maxCount: 2,
+  });
+  const server = net.createServer((socket) => acceptor.accept(socket));
+  await once(server.listen(0, HOST), 'listening');
+  t.after(() => server.close());
+  const { port } = server.address() as net.AddressInfo;
+  for (const bytes of [[0x16], [], []]) {
+    const socket = net.connect(port, HOST).resume();
+    t.after(() => socket.destroy());
+    socket.on('error', () => undefined);
+    await once(socket, 'connect');
+    socket.write(Buffer.from(bytes));
+  }
+  await once(tls.connect({ port, host: HOST, ca: testCa.certificate }).resume(), 'close');
+  assert.deepEqual(
+    reported.map(({ details }) => details['problem']),
+    Array(2).fill('the client sent nothing while other handshakes were waiting'),
   );
 });

@@ -94,7 +94,11 @@ class AcceptedConnection implements Handshake, HandshakeObserver, ConnectionTls 
     if (this.#state !== 'accepted') return;
     this.#state = 'pending';
     this.#listener.accepted.delete(this);
-    this.#listener.pending.add(this, () => this.#runHandshake());
+    this.#listener.pending.add(this, {
+      start: () => this.#runHandshake(),
+      isSilent: () => this.#handshake?.isSilent === true,
+      drop: (problem) => this.#drop(problem),
+    });
   }
 
   #runHandshake(): void {

@@ -200,11 +200,29 @@ test('stalled handshakes time out, and those over the limit wait for their turn'
     {},
     { tls: { handshakeLimits: { timeoutMs: 1500, maxCount: 2 } } },
   );
-  for (let i = 0; i < 2; i++) await once(net.connect(port, HOST).resume(), 'connect');
+  for (let i = 0; i < 2; i++)
+    await new Promise((sent) => net.connect(port, HOST).resume().write('\x16', sent));
   await Promise.all(Array.from({ length: 10 }, () => connectTapped(t, port)));
   assert.notDeepEqual(problems(), [], 'the clients had to wait');
   await waitUntil(() => server.opened.length === 10 && problems().length === 2, 'every handshake to end');
   assert.deepEqual(problems(), ['the handshake timed out', 'the handshake timed out']);
+});
+
+test('silent connections make way for a waiting client, but a slow one does not', { skip }, async (t) => {
+  const { port, problems } = await listen(
+    t,
+    {},
+    { tls: { handshakeLimits: { timeoutMs: 20_000, maxCount: 2 } } },
+  );
+  for (const bytes of [[0x16], [], []]) {
+    const socket = net.connect(port, HOST).resume();
+    t.after(() => socket.destroy());
+    socket.on('error', () => undefined);
+    await once(socket, 'connect');
+    socket.write(Buffer.from(bytes));
+  }
+  await connectTapped(t, port);
+  assert.deepEqual(problems(), Array(2).fill('the client sent nothing while other handshakes were waiting'));
 });
 
 test('a large frame is delivered wherever its records are split', { skip }, async (t) => {
