@@ -129,7 +129,7 @@ export class CleaningPass {
       this.#checkNotAborted();
       output = new CleanedSegment(this.#core, groups[0] as [Segment, ...Segment[]]);
       try {
-        // A swap takes more fsyncs than a roll, so one swap per group would fall behind a log that is rolling.
+        // A swap takes more fsyncs than a roll, so one swap per group would fall behind a rolling log.
         do yield* this.#cleanGroup(groups.shift() as Segment[], output, transactions);
         while (segments.active !== active && this.#canAdd(groups[0], output));
         yield* this.#swapIn(output);
