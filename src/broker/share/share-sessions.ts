@@ -1,3 +1,4 @@
+import { partitionKey } from '../../base/partition-key.ts';
 import { assert } from '../../base/assert.ts';
 import { ErrorCode } from '../../base/errors.ts';
 import type { Uuid } from '../../base/uuid.ts';
@@ -51,10 +52,6 @@ export interface SessionChanges {
     readonly partitions: readonly { readonly partitionIndex: number }[];
   }[];
   readonly forgottenTopicsData: readonly { readonly topicId: Uuid; readonly partitions: readonly number[] }[];
-}
-
-export function partitionKey(topicId: Uuid, partition: number): string {
-  return `${topicId}:${partition}`;
 }
 
 /** Makes a session use another instance of the share partition, or none. */

@@ -10,7 +10,7 @@ import type {
   ShareError,
   WriteWaiter,
 } from '../../share/hosted-share-partition.ts';
-import { partitionKey } from '../../share/share-sessions.ts';
+import { partitionKey } from '../../../base/partition-key.ts';
 import type { Services } from '../services.ts';
 
 /** What a ShareFetch or ShareAcknowledge request has found for one partition. */

@@ -1,5 +1,6 @@
 import { assert } from '../../../base/assert.ts';
 import { ErrorCode } from '../../../base/errors.ts';
+import { partitionKey } from '../../../base/partition-key.ts';
 import { PersistentMap } from '../../../base/timeline/persistent-map.ts';
 import type { Uuid } from '../../../base/uuid.ts';
 import type { CoordinatorRecord } from '../../runtime/coordinator-record.ts';
@@ -198,7 +199,7 @@ export class ConsumerGroup implements ModernGroup<ConsumerMember> {
       for (const owned of [member.assigned, member.pendingRevocation]) {
         for (const [topicId, partitions] of owned) {
           for (const partition of partitions) {
-            const key = `${topicId}-${partition}`;
+            const key = partitionKey(topicId, partition);
             assert(!owners.has(key), `${key} must have only one owner`);
             owners.add(key);
             assert(
@@ -216,7 +217,7 @@ export class ConsumerGroup implements ModernGroup<ConsumerMember> {
     for (const target of this.data.targetAssignment.values()) {
       for (const [topicId, partitions] of target) {
         for (const partition of partitions) {
-          const key = `${topicId}-${partition}`;
+          const key = partitionKey(topicId, partition);
           assert(!targets.has(key), `${key} must be in only one target assignment`);
           targets.add(key);
         }
