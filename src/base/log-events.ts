@@ -207,6 +207,7 @@ export type LogEvent =
   | 'replica.restored'
   | 'replica.stale_log_deleted'
   | 'replica.tiered_unsupported'
+  | 'replica.topic_id_corrupt'
   | 'replica.unrepairable'
   | 'request.forwarded_failed'
   | 'request.handler_failed'

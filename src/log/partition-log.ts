@@ -69,6 +69,7 @@ export class PartitionLog extends ReadableLog {
   /**
    * Sets the topic ID of a log without `partition.metadata`. Either an old version created the log, or the
    * process exited before writing the file, in which case no records were flushed.
+   * Also corrects a corrupt ID.
    */
   adoptTopicId(topicId: Uuid): void {
     this.#topicIdBarrier.assignTopicId(topicId);
@@ -308,7 +309,7 @@ export class PartitionLog extends ReadableLog {
   }
 
   /**
-   * See `ProducerStateManager.evict`. Recovery replays the active segment, so the log rolls before the evicted
+   * See `ProducerStateManager.evict`. Recovery replays the active segment, so the log rolls before evicted
    * entries could take much more memory than the retained ones.
    * @throws DiskError
    */

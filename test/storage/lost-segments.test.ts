@@ -59,3 +59,17 @@ test('the only replica starts after its deleted oldest segments', async () => {
   assert.equal(cluster.broker(1).partition('t', 0)?.log?.logStartOffset, 2);
   assert.deepEqual(await findings(cluster), []);
 });
+
+test('a log with a corrupt topic ID is not taken for that of a deleted topic', async () => {
+  const cluster = await startCluster([1]);
+  await cluster.stopNode(1);
+  const path = `${LOG_DIR}/t-0/partition.metadata`;
+  const original = cluster.disk(1).readFile(path).toString();
+  const corrupt = original.replace(/(?<=topic_id: .{5})./, (character) => (character === 'a' ? 'c' : 'a'));
+  cluster.disk(1).replaceFile(path, Buffer.from(corrupt), assert.ifError);
+  await cluster.startNode(1);
+  await cluster.runFor(5_000);
+  assert.equal(cluster.broker(1).partition('t', 0)?.log?.logEndOffset, 4);
+  await cluster.stopNode(1);
+  assert.equal(cluster.disk(1).readFile(path).toString(), original);
+});

@@ -1,6 +1,7 @@
 import { BrokerError } from '../../base/broker-error.ts';
 import type { Logger } from '../../base/logger.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
+import { isCorruptTopicId } from '../../log/directory/partition-metadata.ts';
 import type { LogConfig } from '../../log/log-config.ts';
 import type { LogManager } from '../../log/log-manager.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
@@ -95,6 +96,13 @@ export class ReplicaLogs {
     // Only a topic that predates startup may adopt a log without a topic id. For a newer topic, the log is a
     // leftover of a deleted topic with the same name.
     if (existedAtStartup && log?.topicId === ZERO_UUID) log.adoptTopicId(topicId);
+    if (existedAtStartup && log !== null && isCorruptTopicId(log.topicId, topicId)) {
+      this.#logger.warn('Rewriting a corrupt topic ID in partition.metadata; check the disk', {
+        event: 'replica.topic_id_corrupt',
+        path: log.path,
+      });
+      log.adoptTopicId(topicId);
+    }
     if (log !== null && log.topicId === topicId) {
       log.updateConfig(config);
       return log;

@@ -4,6 +4,7 @@ import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
 import type { DiskError } from '../../io/disk.ts';
 import { awaitDisk } from '../../io/disk-steps.ts';
 import type { AppendPipeline } from './append-pipeline.ts';
+import { isCorruptTopicId } from '../directory/partition-metadata.ts';
 import type { LogCore } from '../log-core.ts';
 import type { LogFlusher } from '../flush/log-flusher.ts';
 import { isResourceExhausted } from '../disk-errors.ts';
@@ -38,7 +39,10 @@ export class TopicIdBarrier {
   }
 
   assignTopicId(topicId: Uuid): void {
-    assert(this.#core.topicId === ZERO_UUID, 'the topic ID of a log never changes');
+    assert(
+      this.#core.topicId === ZERO_UUID || isCorruptTopicId(this.#core.topicId, topicId),
+      'the topic ID of a log never changes',
+    );
     this.#core.topicId = topicId;
     this.#flusher.markMetadataDirty();
     this.#needsMetadataWrite = true;

@@ -23,3 +23,11 @@ export function parsePartitionMetadata(text: string): Uuid {
   if (!isValidUuid(topicId)) throw new CheckpointFormatError(`topic_id is not a valid UUID: ${topicId}`);
   return topicId;
 }
+
+const MAX_CORRUPT_ID_CHARACTERS = 4;
+
+/** No checksum covers a stored topic ID, but two random IDs never differ in only a few characters. */
+export function isCorruptTopicId(stored: Uuid, topicId: Uuid): boolean {
+  const differences = stored.split('').filter((character, i) => character !== topicId[i]).length;
+  return differences > 0 && differences <= MAX_CORRUPT_ID_CHARACTERS;
+}
