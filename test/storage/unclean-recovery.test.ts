@@ -124,6 +124,10 @@ test('the only eligible replica is not elected after its partition directory was
   cluster.disk(3).removeTree(`${LOG_DIR}/t-0`);
   await cluster.startNode(3);
   await assertOffline(cluster);
+  // After another restart, the broker cannot tell that its empty log is a replacement.
+  await cluster.stopNode(3);
+  await cluster.startNode(3);
+  await assertOffline(cluster);
   await start(cluster, [1, 2]);
   await assertRecovers(cluster);
 });

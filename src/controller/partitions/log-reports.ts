@@ -7,7 +7,7 @@ import { NO_LEADER } from '../../metadata/topics/partition-registration.ts';
 import type { ReplicaLogReport } from '../../protocol/extensions/replica-logs.ts';
 import { removeIncompleteReplicas } from '../cluster/broker-changes.ts';
 import { acceptableLeaderPredicate, type ControllerContext, topicRules } from '../controller-context.ts';
-import { changePartition } from './partition-change.ts';
+import { changePartition, type PartitionTarget } from './partition-change.ts';
 import type { TopicIdPartition } from './replica-index.ts';
 
 const REPORTS_PER_STEP = 64;
@@ -36,14 +36,20 @@ export function* handleLogReports(
     // No leader has written in this epoch or a later one, so such a batch is imported or corrupt.
     const lastEpoch = log.lastEpoch < partition.leaderEpoch ? log.lastEpoch : -1;
     context.recovery.addReport(id, { brokerId: broker.id, brokerEpoch: broker.epoch, ...log, lastEpoch });
-    const record = electFromReports(context, id);
+    // The metadata must remember the loss, because the broker forgets it when it restarts.
+    const hasLostRecords = log.isIncomplete && partition.lastKnownElr.includes(broker.id);
+    const record = electFromReports(context, id, { hasLostRecords });
     if (record !== null) records.push(record);
   }
   return records;
 }
 
 /** Elects a leader if possible. Discards the partition's reports once they are no longer needed. */
-export function electFromReports(context: ControllerContext, id: TopicIdPartition): MetadataRecord | null {
+export function electFromReports(
+  context: ControllerContext,
+  id: TopicIdPartition,
+  target: PartitionTarget = {},
+): MetadataRecord | null {
   const topic = context.state.image.topics.byId(id.topicId);
   const partition = topic?.partition(id.partitionId);
   if (topic === undefined || partition?.leader !== NO_LEADER) {
@@ -54,7 +60,7 @@ export function electFromReports(context: ControllerContext, id: TopicIdPartitio
     ...topicRules(context, topic.name),
     isAcceptableLeader: acceptableLeaderPredicate(context, partition),
   };
-  const record = changePartition(id.topicId, id.partitionId, partition, {}, rules);
+  const record = changePartition(id.topicId, id.partitionId, partition, target, rules);
   if (record !== null && record.value.leader >= 0) context.recovery.removeReports(id);
   return record;
 }

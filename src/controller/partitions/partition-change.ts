@@ -24,7 +24,7 @@ export interface PartitionTarget {
   readonly isr?: readonly number[];
   /** Replicas that may have lost acknowledged records and must be excluded from the ELR. */
   readonly uncleanShutdown?: readonly number[];
-  /** Whether those replicas are known to have lost records, so that any other may be more complete. */
+  /** Whether a candidate is known to have lost records, so that any other replica may be more complete. */
   readonly hasLostRecords?: boolean;
   readonly leaderRecoveryState?: number;
   readonly assignment?: Assignment;
@@ -224,7 +224,7 @@ function recoverLeader(candidates: RecoveryCandidates, rules: PartitionRules): R
 function updateLastKnownElr(
   change: ChangeValue,
   partition: PartitionRegistration,
-  { hasLostRecords = false }: PartitionTarget,
+  { uncleanShutdown = [], hasLostRecords = false }: PartitionTarget,
   recovery: UncleanRecovery,
 ): void {
   const leader = change.leader === NO_LEADER_CHANGE ? partition.leader : change.leader;
@@ -232,7 +232,12 @@ function updateLastKnownElr(
   if (leader === NO_LEADER) {
     if (partition.leader !== NO_LEADER)
       lastKnown = recovery.canCompare(partition) ? recovery.lastKnownEligible(partition) : [partition.leader];
-    if (hasLostRecords) lastKnown = [...new Set([...lastKnown, ...partition.replicas])];
+    // If logs cannot be compared, a longer list blocks the last leader, which only its own loss justifies.
+    if (
+      hasLostRecords &&
+      (recovery.canCompare(partition) || uncleanShutdown.some((id) => lastKnown.includes(id)))
+    )
+      lastKnown = [...new Set([...lastKnown, ...partition.replicas])];
   }
   if (!sameList(lastKnown, partition.lastKnownElr)) change.lastKnownElr = [...lastKnown];
 }

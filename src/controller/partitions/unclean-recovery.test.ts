@@ -5,10 +5,15 @@ import { LOG_REPORTS_MARKER } from '../../metadata/features/supported-features.t
 import { NO_LEADER } from '../../metadata/topics/partition-registration.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
 import type { ReplicaLogReport } from '../../protocol/extensions/replica-logs.ts';
-import { ControllerHarness, registration } from '../testing/controller-harness.ts';
+import {
+  ControllerHarness,
+  createTopics,
+  manualAssignments,
+  registration,
+} from '../testing/controller-harness.ts';
 
 /** One partition on brokers 1 to 3. Brokers in `kafkaIds` do not report their logs. */
-function setUp(kafkaIds: readonly number[] = [], replicas = [1, 2, 3]) {
+function setUp(kafkaIds: readonly number[] = [], replicas = [1, 2, 3], minIsr = 1) {
   const harness = new ControllerHarness();
   let incarnation = 0;
   const start = (...ids: number[]): void => {
@@ -53,7 +58,11 @@ function setUp(kafkaIds: readonly number[] = [], replicas = [1, 2, 3]) {
     harness.send(ApiKey.ELECT_LEADERS, { electionType: 1, topicPartitions: null, timeoutMs: 1000 }).response
       .replicaElectionResults[0]?.partitionResult[0];
   start(1, 2, 3);
-  harness.createTopic('t', [replicas]);
+  const configs = [{ name: 'min.insync.replicas', value: String(minIsr) }];
+  harness.send(
+    ApiKey.CREATE_TOPICS,
+    createTopics([{ name: 't', assignments: manualAssignments([replicas]), configs }]),
+  );
   return { harness, start, crash, report, electUnclean, leader: () => partition().leader };
 }
 
@@ -146,4 +155,13 @@ test('a last leader that lost records is not preferred to a replica on Apache Ka
   assert.equal(leader(), NO_LEADER);
   electUnclean();
   assert.equal(leader(), 2);
+});
+
+test('if logs cannot be compared, the last leader is elected although another replica lost records', () => {
+  const { harness, start, crash, report, leader } = setUp([1], [1, 2, 3], 2);
+  crash(1, 2, 3);
+  report(2, 5, { isIncomplete: true, wantIneligible: true });
+  start(1, 2, 3);
+  harness.advance(1);
+  assert.equal(leader(), 3);
 });
