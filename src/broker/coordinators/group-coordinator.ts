@@ -6,6 +6,7 @@ import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { ConsumerGroupConfig, GroupConfig } from '../../coordinator/group/group-config.ts';
 import { GROUP_RECORD_TYPES } from '../../coordinator/group/group-records.ts';
 import { GroupShard } from '../../coordinator/group/group-shard.ts';
+import { isOfDeletedTopic } from '../../coordinator/group/offsets/offset-and-metadata.ts';
 import type { GroupType } from '../../coordinator/group/group.ts';
 import { Rejection } from '../../coordinator/group/modern/rejection.ts';
 import type { StreamsClient } from '../../coordinator/group/streams/requests/membership.ts';
@@ -197,14 +198,6 @@ export class GroupCoordinator implements MetadataPublisher {
     this.#notifyTopicChanges(delta, image);
     const deleted = delta.topics?.deletedTopics;
     if (deleted === undefined || deleted.size === 0) return;
-    const deletedIds = new Set(deleted.keys());
-    for (const partition of this.#host.ledPartitions()) {
-      this.#host.write(
-        partition,
-        (shard) => shard.share.onTopicsDeleted(deletedIds),
-        () => {},
-      );
-    }
     this.#host.notify((shard) => shard.onTopicsDeleted(deleted));
   }
 
@@ -251,13 +244,15 @@ export class GroupCoordinator implements MetadataPublisher {
    */
   committedOffsets(): Iterable<CommittedOffset> {
     const { results } = this.readAll(({ state }) => state.context.committed(state.offsets.byGroup));
+    const known = this.#metadataCache.image.topics;
     return {
       *[Symbol.iterator]() {
         for (const groups of results)
           for (const [groupId, topics] of groups)
             for (const [topic, partitions] of topics)
-              for (const [partition, { committedOffset }] of partitions)
-                yield { groupId, topic, partition, offset: committedOffset };
+              for (const [partition, offset] of partitions)
+                if (!isOfDeletedTopic(offset, known.byName(topic)?.id))
+                  yield { groupId, topic, partition, offset: offset.committedOffset };
       },
     };
   }

@@ -93,7 +93,7 @@ export class GroupShard implements Coordinator {
     this.share = new ShareGroups(this.state);
     this.streams = new StreamsGroups(this.state);
     this.#expiry = new OffsetExpiry(this.state);
-    this.#deletedTopicCleaner = new DeletedTopicCleaner(this.state);
+    this.#deletedTopicCleaner = new DeletedTopicCleaner(this.state, this.share);
     this.#deletion = new GroupDeletion(this.state);
     this.#memory = new GroupMemory(this.state);
   }
@@ -191,7 +191,7 @@ export class GroupShard implements Coordinator {
     return deleteOffsets(this.state, request);
   }
 
-  /** Deletes the offsets of deleted topics. A shard that is loading does so once it has loaded. */
+  /** Removes deleted topics from all groups. A shard that is loading does so once it has loaded. */
   onTopicsDeleted(topics: DeletedTopics): void {
     this.#deletedTopicCleaner.add(topics);
   }

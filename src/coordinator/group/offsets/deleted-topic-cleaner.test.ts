@@ -162,3 +162,22 @@ test('a topic that is deleted while the shard loads loses its offsets, including
   harness.restart();
   assert.equal(harness.shard.coordinator.state.offsets.size, 1);
 });
+
+test('an offset that missed the cleanup is not returned for a recreated topic', () => {
+  const harness = harnessWithOffsets(0);
+  const fetch = (byName: boolean): unknown[] => {
+    const topics = byName ? [{ name: 'gone', topicId: ZERO_UUID, partitionIndexes: [0] }] : null;
+    const request = { groupId: 'g', memberId: null, memberEpoch: -1, topics };
+    const result = harness.shard.coordinator.fetchCommittedOffsets(request).response?.next();
+    assert.ok(result?.done === true);
+    return (result.value.topics ?? []).map(({ partitions }) => partitions?.[0]?.committedOffset);
+  };
+  commit(harness, 'g', 'gone', [0]);
+  harness.metadata = metadataOf({});
+  harness.restart();
+  assert.deepEqual([fetch(true), fetch(false)], [[7], [7]], 'an unknown topic must keep its offsets');
+  recreateTopic(harness);
+  assert.deepEqual([fetch(true), fetch(false)], [[-1], []]);
+  commit(harness, 'g', 'gone', [0]);
+  assert.deepEqual([fetch(true), fetch(false)], [[7], [7]]);
+});

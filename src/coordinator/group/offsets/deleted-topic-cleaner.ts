@@ -6,6 +6,7 @@ import type { CoordinatorRecord } from '../../runtime/coordinator-record.ts';
 import { type CoordinatorResult, nonAtomicWriteResult } from '../../runtime/coordinator-result.ts';
 import { type OffsetKey, offsetTombstone } from '../group-records.ts';
 import type { GroupState } from '../group-state.ts';
+import type { ShareGroups } from '../share/share-groups.ts';
 import type { OffsetAndMetadata } from './offset-and-metadata.ts';
 
 /** Number of groups and offsets scanned per step. */
@@ -23,10 +24,11 @@ interface Round {
 /**
  * Deletes the committed and pending offsets of deleted topics. Each round scans all groups in bounded steps.
  * Offsets are matched by topic id, because the topic may have been recreated. An offset that was stored
- * without an id is matched by name.
+ * without an id is matched by name. The first step of a round also drops the topics from share groups.
  */
 export class DeletedTopicCleaner {
   readonly #state: GroupState;
+  readonly #share: ShareGroups;
   readonly #timer = new CallbackTimer(() => this.resume());
   /** The topics of the next round. */
   #queued = new Map<Uuid, { readonly name: string }>();
@@ -34,7 +36,8 @@ export class DeletedTopicCleaner {
   #records: CoordinatorRecord[] = [];
   #scanned = 0;
 
-  constructor(state: GroupState) {
+  constructor(state: GroupState, share: ShareGroups) {
+    this.#share = share;
     this.#state = state;
   }
 
@@ -61,6 +64,7 @@ export class DeletedTopicCleaner {
     this.#records = [];
     this.#scanned = 0;
     if (this.#round === null) {
+      this.#records = this.#share.dropTopics(new Set(this.#queued.keys()));
       this.#round = { topics: this.#queued, steps: this.#scan(this.#queued) };
       this.#queued = new Map();
     }

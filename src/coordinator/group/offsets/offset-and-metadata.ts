@@ -1,4 +1,4 @@
-import type { Uuid } from '../../../base/uuid.ts';
+import { type Uuid, ZERO_UUID } from '../../../base/uuid.ts';
 
 /** An immutable committed offset and its metadata. */
 export interface OffsetAndMetadata {
@@ -17,4 +17,13 @@ export interface OffsetAndMetadata {
   readonly expireTimestampMs: number;
   /** The zero UUID if the record has no topic id. */
   readonly topicId: Uuid;
+}
+
+/**
+ * Whether an offset was committed for an earlier topic of the same name. Such an offset remains if its
+ * coordinator failed before deleting it. It cannot belong to a later topic: a coordinator has seen its own
+ * election, and therefore all the metadata that its predecessors acted on.
+ */
+export function isOfDeletedTopic({ topicId }: OffsetAndMetadata, currentId: Uuid | undefined): boolean {
+  return topicId !== ZERO_UUID && currentId !== undefined && topicId !== currentId;
 }

@@ -1,12 +1,13 @@
 import { ErrorCode } from '../../../base/errors.ts';
 import type { Steps } from '../../../base/steps.ts';
-import { type Uuid, ZERO_UUID } from '../../../base/uuid.ts';
+import { ZERO_UUID } from '../../../base/uuid.ts';
+import type { TopicsImage } from '../../../metadata/topics/topics-image.ts';
 import type { OffsetFetchRequest, OffsetFetchResponse } from '../../../protocol/messages/offset-fetch.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
 import { responseResult, type CoordinatorResult, errorResult } from '../../runtime/coordinator-result.ts';
 import type { Group } from '../group.ts';
 import type { GroupState } from '../group-state.ts';
-import type { OffsetAndMetadata } from './offset-and-metadata.ts';
+import { isOfDeletedTopic, type OffsetAndMetadata } from './offset-and-metadata.ts';
 import type { GroupOffsets, OpenTransactions } from './offset-store.ts';
 
 /** One group in an OffsetFetch request. */
@@ -31,6 +32,7 @@ export interface OffsetFetchOutcome {
  * stable offsets.
  */
 interface OffsetSnapshot {
+  readonly image: TopicsImage;
   readonly group: Group | undefined;
   readonly offsets: GroupOffsets | undefined;
   /** Partitions with pending transactional commits, which are reported as unstable. */
@@ -47,6 +49,7 @@ export function fetchCommittedOffsets(
 ): OffsetFetchOutcome {
   const { context, groups, offsets } = state;
   return fetchFromSnapshot(request, {
+    image: state.metadata().topics,
     group: context.committed(groups).get(request.groupId),
     offsets: context.committed(offsets.byGroup).get(request.groupId),
     openTransactions: undefined,
@@ -63,6 +66,7 @@ export function fetchStableOffsets(
   request: OffsetFetchGroupRequest,
 ): CoordinatorResult<Steps<OffsetFetchGroupResponse>> {
   const { errorCode, response } = fetchFromSnapshot(request, {
+    image: state.metadata().topics,
     group: state.groups.get(request.groupId),
     offsets: state.offsets.groupOffsets(request.groupId),
     openTransactions: state.offsets.openTransactionsFor(request.groupId),
@@ -80,39 +84,47 @@ function fetchFromSnapshot(request: OffsetFetchGroupRequest, snapshot: OffsetSna
   const offsets = errorCode === ErrorCode.NONE ? snapshot.offsets : undefined;
   const isUnstable = (topic: string, partition: number): boolean =>
     snapshot.openTransactions?.get(topic)?.has(partition) === true;
-  return { errorCode: ErrorCode.NONE, response: buildGroupResponse(request, offsets, isUnstable) };
+  return {
+    errorCode: ErrorCode.NONE,
+    response: buildGroupResponse(request, offsets, snapshot.image, isUnstable),
+  };
 }
 
 function* buildGroupResponse(
   { groupId, topics }: OffsetFetchGroupRequest,
   offsets: GroupOffsets | undefined,
+  image: TopicsImage,
   isUnstable: IsUnstable,
 ): Steps<OffsetFetchGroupResponse> {
   return {
     groupId,
     topics:
       topics === null
-        ? yield* fetchAllTopics(offsets, isUnstable)
-        : yield* fetchRequestedTopics(topics, offsets, isUnstable),
+        ? yield* fetchAllTopics(offsets, image, isUnstable)
+        : yield* fetchRequestedTopics(topics, offsets, image, isUnstable),
   };
 }
 
 type IsUnstable = (topic: string, partition: number) => boolean;
 
-function* fetchAllTopics(offsets: GroupOffsets | undefined, isUnstable: IsUnstable): Steps<TopicResponse[]> {
+function* fetchAllTopics(
+  offsets: GroupOffsets | undefined,
+  image: TopicsImage,
+  isUnstable: IsUnstable,
+): Steps<TopicResponse[]> {
   const responses: TopicResponse[] = [];
   let count = 0;
   for (const [name, partitions] of offsets ?? []) {
     const partitionResponses: PartitionResponse[] = [];
+    const currentId = image.byName(name)?.id;
     for (const [index, offset] of partitions) {
-      partitionResponses.push(
-        isUnstable(name, index)
-          ? noOffsetResponse(index, ErrorCode.UNSTABLE_OFFSET_COMMIT)
-          : offsetResponse(index, offset),
-      );
+      if (isUnstable(name, index))
+        partitionResponses.push(noOffsetResponse(index, ErrorCode.UNSTABLE_OFFSET_COMMIT));
+      else if (!isOfDeletedTopic(offset, currentId)) partitionResponses.push(offsetResponse(index, offset));
       if (++count % OFFSETS_PER_STEP === 0) yield;
     }
-    responses.push({ name, topicId: ZERO_UUID, partitions: partitionResponses });
+    if (partitionResponses.length > 0)
+      responses.push({ name, topicId: ZERO_UUID, partitions: partitionResponses });
   }
   return responses;
 }
@@ -120,17 +132,19 @@ function* fetchAllTopics(offsets: GroupOffsets | undefined, isUnstable: IsUnstab
 function* fetchRequestedTopics(
   topics: NonNullable<OffsetFetchGroupRequest['topics']>,
   offsets: GroupOffsets | undefined,
+  image: TopicsImage,
   isUnstable: IsUnstable,
 ): Steps<TopicResponse[]> {
   const responses: TopicResponse[] = [];
   let count = 0;
   for (const { name, topicId, partitionIndexes } of topics) {
     const committed = offsets?.get(name);
+    const currentId = topicId === ZERO_UUID ? image.byName(name)?.id : topicId;
     const partitions: PartitionResponse[] = [];
     for (const index of partitionIndexes) {
       const offset = committed?.get(index);
       if (isUnstable(name, index)) partitions.push(noOffsetResponse(index, ErrorCode.UNSTABLE_OFFSET_COMMIT));
-      else if (offset === undefined || isTopicIdMismatch(offset.topicId, topicId))
+      else if (offset === undefined || isOfDeletedTopic(offset, currentId))
         partitions.push(noOffsetResponse(index, ErrorCode.NONE));
       else partitions.push(offsetResponse(index, offset));
       if (++count % OFFSETS_PER_STEP === 0) yield;
@@ -138,11 +152,6 @@ function* fetchRequestedTopics(
     responses.push({ name, topicId, partitions });
   }
   return responses;
-}
-
-/** True if an offset was committed for an earlier topic of the same name. */
-function isTopicIdMismatch(committed: Uuid, requested: Uuid): boolean {
-  return committed !== ZERO_UUID && requested !== ZERO_UUID && committed !== requested;
 }
 
 function offsetResponse(partitionIndex: number, offset: OffsetAndMetadata): PartitionResponse {

@@ -9,6 +9,8 @@ import { metadataOf, topicIdOf } from '../testing/metadata-fixtures.ts';
 import type { HeartbeatOutcome } from './share-heartbeat.ts';
 import type { StateChange } from './state-changes.ts';
 
+const DELETED = new Map([[topicIdOf('jobs'), { name: 'jobs' }]]);
+
 function setUp(configs: Parameters<typeof brokerConfigWith>[0] = {}) {
   const harness = new GroupHarness({ broker: brokerConfigWith(configs) });
   harness.metadata = metadataOf({ jobs: 2 });
@@ -151,10 +153,15 @@ test('a group is deleted only after its state, and an interrupted deletion can b
 test('a topic that is deleted during its initialization is not recorded', () => {
   const { harness, heartbeat, complete } = setUp();
   const { change } = heartbeat('a', 0);
-  harness.write(
-    ({ share }) => share.onTopicsDeleted(new Set([topicIdOf('jobs')])),
-    () => {},
-  );
+  harness.shard.notify((shard) => shard.onTopicsDeleted(DELETED), harness.now);
   complete(change);
+  assert.deepEqual(harness.shard.coordinator.share.initializedTopics('g'), []);
+});
+
+test('a topic that is deleted while the shard loads is dropped from its groups', () => {
+  const { harness, heartbeat, complete } = setUp();
+  complete(heartbeat('a', 0).change);
+  harness.onLoading = (shard) => shard.notify((groups) => groups.onTopicsDeleted(DELETED), harness.now);
+  harness.restart();
   assert.deepEqual(harness.shard.coordinator.share.initializedTopics('g'), []);
 });

@@ -4,12 +4,7 @@ import type { ShareGroupDescribeResponse } from '../../../protocol/messages/shar
 import type { ShareGroupHeartbeatRequest } from '../../../protocol/messages/share-group-heartbeat.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
 import type { CoordinatorRecord } from '../../runtime/coordinator-record.ts';
-import {
-  type CoordinatorResult,
-  errorResult,
-  nonAtomicWriteResult,
-  responseResult,
-} from '../../runtime/coordinator-result.ts';
+import { type CoordinatorResult, errorResult, responseResult } from '../../runtime/coordinator-result.ts';
 import { ClassicGroup } from '../classic/classic-group.ts';
 import type { GroupState } from '../group-state.ts';
 import { topicPartitionsOf } from '../modern/partitions.ts';
@@ -130,8 +125,8 @@ export class ShareGroups {
     return this.changes.isBusy(groupId) ? BUSY : group;
   }
 
-  /** Drops deleted topics from the groups. The share coordinators delete the state itself. */
-  onTopicsDeleted(topicIds: ReadonlySet<Uuid>): CoordinatorResult<null> {
+  /** Returns the records that drop deleted topics from the groups. Share coordinators delete the state. */
+  dropTopics(topicIds: ReadonlySet<Uuid>): CoordinatorRecord[] {
     const records: CoordinatorRecord[] = [];
     for (const group of this.all()) {
       if (!storedTopicIds(group).some((topicId) => topicIds.has(topicId))) continue;
@@ -144,7 +139,7 @@ export class ShareGroups {
         }),
       );
     }
-    return nonAtomicWriteResult(records, null);
+    return records;
   }
 
   /** Replays a share group record. Returns false if the record is of another type. */
