@@ -362,7 +362,8 @@ export class Connection {
       }
       this.#completeRequest(pending, frames, i);
     }
-    if (!this.#isClosed()) this.#options.network.setCredits(this.#id, this.#inFlight.length);
+    // A connection without credits is not read, so an idle one would not notice a disconnect.
+    if (!this.#isClosed()) this.#options.network.setCredits(this.#id, Math.max(this.#inFlight.length, 1));
   }
 
   #completeRequest(pending: PendingRequest, frames: FrameTable, i: number): void {

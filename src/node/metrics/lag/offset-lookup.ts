@@ -164,13 +164,7 @@ export class OffsetLookup {
     const onResponse = round.expect((response: ListOffsetsResponse | ClientError) => {
       if (!(response instanceof ClientError)) this.#deliver(queries, response);
     });
-    const { connections } = this.#options;
-    connections.send(address, LIST_OFFSETS, request, {}, (response) => {
-      // An idle connection may not notice that its peer has restarted until it is used again.
-      if (response instanceof ClientError && response.code === 'CONNECTION_CLOSED')
-        connections.send(address, LIST_OFFSETS, request, {}, onResponse);
-      else onResponse(response);
-    });
+    this.#options.connections.send(address, LIST_OFFSETS, request, {}, onResponse);
   }
 
   #deliver(queries: readonly OffsetQuery[], response: ListOffsetsResponse): void {
