@@ -315,7 +315,7 @@ export class PartitionLog extends ReadableLog {
    */
   *evictProducers(tick: number): Steps<void> {
     const core = this.#core;
-    yield* core.producers.evict(tick);
+    yield* core.producers.evict(tick, core.offsets.highWatermark);
     const { pressure, size } = core.producers;
     if (pressure === null || pressure.unsavedEvictions <= size / 2) return;
     if (core.closed || !this.#pipeline.isIdle || !core.background.isIdle) return;

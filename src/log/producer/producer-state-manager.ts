@@ -240,7 +240,10 @@ export class ProducerStateManager<Ticket> {
       );
     if (original !== undefined) return { kind: 'pending', ticket: original.ticket };
     const published = this.get(producerId)?.find(epoch, baseSequence, lastSequence) ?? null;
-    return published === null ? null : { kind: 'duplicate', batch: published };
+    if (published === null) return null;
+    // This marks the producer as active, since it may have to retry again.
+    this.#mutableEntry(producerId);
+    return { kind: 'duplicate', batch: published };
   }
 
   #checkSequence(batch: BatchView, state: EffectiveState): ProducerCheckResult<Ticket> {
@@ -452,11 +455,14 @@ export class ProducerStateManager<Ticket> {
     return this.removeIf((entry) => this.#isExpired(entry, nowMs));
   }
 
-  /** Removes the producers that have no open transaction and have not appended since before `tick`. */
-  *evict(tick: number): Steps<void> {
+  /** Removes the producers that have no open transaction and have been idle since before `tick`. */
+  *evict(tick: number, highWatermark: number): Steps<void> {
     if (this.#loadedTick >= tick) return;
     yield* this.removeIf((entry) => {
-      if (this.#memory === null || entry.hasOpenTransaction || entry.lastTick >= tick) return false;
+      if (this.#memory === null || entry.hasOpenTransaction) return false;
+      // An uncommitted batch is still being retried, even if the retries are rejected before they get here.
+      if ((entry.lastBatch?.lastOffset ?? NONE) >= highWatermark) entry.lastTick = this.#memory.tick;
+      if (entry.lastTick >= tick) return false;
       this.#memory.share.evictions++;
       (this.pressure ??= new ProducerPressure()).unsavedEvictions++;
       return true;
