@@ -9,6 +9,8 @@ export interface MemoryLimits {
 
 /** Clients that the node already serves may exceed a share by this factor. */
 const EXISTING_CLIENT_FACTOR = 1.1;
+/** The part of a share that transient state may use, however much stored state there is. */
+const TRANSIENT_RESERVE = 0.1;
 
 /** One component's part of the budget. The component estimates its own usage. */
 export class MemoryShare {
@@ -17,6 +19,7 @@ export class MemoryShare {
   evictions = 0;
   readonly #computeLimit: () => number;
   readonly #sources: (() => number)[] = [];
+  readonly #transientSources: (() => number)[] = [];
   #limitBytes: number | null = null;
 
   constructor(computeLimit = () => Number.POSITIVE_INFINITY) {
@@ -41,6 +44,17 @@ export class MemoryShare {
   /** Adds a source of usage for the lifetime of the node. It is read on every admission. */
   track(usedBytes: () => number): void {
     this.#sources.push(usedBytes);
+  }
+
+  /** Declares a part of the tracked usage that is freed when its clients leave. */
+  trackTransient(usedBytes: () => number): void {
+    this.#transientSources.push(usedBytes);
+  }
+
+  /** Like `admitGrowth`, but stored state, which may take days to expire, cannot lock the client out. */
+  admitTransient(): boolean {
+    const transientBytes = this.#transientSources.reduce((bytes, source) => bytes + source(), 0);
+    return transientBytes < this.limitBytes * TRANSIENT_RESERVE || this.admitGrowth();
   }
 
   /** Whether a new client may add state. Counts a rejection if not. */
@@ -88,7 +102,9 @@ export function createMemoryBudget(limits = UNLIMITED, configuredBytes = -1) {
     groups: ofHeap(0.53),
     producers: ofHeap(0.12),
     transactions: ofHeap(0.03),
-    sessions: ofHeap(0.04),
+    // Fetch sessions are a cache that stays full, so they must not compete with share sessions.
+    fetches: ofHeap(0.03),
+    sessions: ofHeap(0.03),
     metrics: ofTotal(1 / 50),
     connections: ofTotal(1 / 8),
     requests: ofTotal(1 / 16, 512 * MIB),

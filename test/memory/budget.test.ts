@@ -5,6 +5,7 @@ import { findHealthProblems, uncachedSource } from '../../src/client/admin/clust
 import { topologyOf } from '../../src/coordinator/group/streams/testing/streams-fixtures.ts';
 import { DeleteGroupsRequest, DeleteGroupsResponse } from '../../src/protocol/messages/delete-groups.ts';
 import { JoinGroupRequest, JoinGroupResponse } from '../../src/protocol/messages/join-group.ts';
+import { ShareFetchRequest, ShareFetchResponse } from '../../src/protocol/messages/share-fetch.ts';
 import {
   ShareGroupHeartbeatRequest,
   ShareGroupHeartbeatResponse,
@@ -19,21 +20,23 @@ import {
   DeleteTopics,
   Fetch,
   FindCoordinator,
+  OffsetCommit,
+  Produce,
 } from '../broker/helpers/apis.ts';
 import type { TestClient } from '../broker/helpers/test-client.ts';
 import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 import { parseMetrics } from '../harness/metrics-page.ts';
-import { append, commit, idempotentBatch, initProducer, TOPIC } from './requests.ts';
+import { append, commit, idempotentBatch, initProducer, produceRequest, TOPIC } from './requests.ts';
 
 const { NONE, COORDINATOR_LOAD_IN_PROGRESS, NOT_ENOUGH_REPLICAS } = ErrorCode;
 
-async function start() {
+async function start(brokers = [1]) {
   const settings = {
     'odradek.memory.limit.bytes': String(1 << 20),
     'odradek.producer.id.min.idle.ms': '20000',
     'group.initial.rebalance.delay.ms': '0',
   };
-  const cluster = await VirtualBrokers.startWith({ brokers: [1], controllers: [1], settings });
+  const cluster = await VirtualBrokers.startWith({ brokers, controllers: [1], settings });
   await cluster.createTopic(TOPIC, [[1], [1]]);
   const client = await cluster.connect(1);
   for (const keyType of [0, 1]) await cluster.wait(client.call(FindCoordinator, 3, { key: 'k', keyType }));
@@ -80,6 +83,33 @@ test('at their share, new producers are rejected until idle ones are evicted', a
   );
   await cluster.runFor(1000);
   assert.equal(await usedBytes('producers'), 0);
+});
+
+test('a producer that still retries a written batch is not evicted', async () => {
+  const { cluster, client, fill } = await start([1, 2]);
+  await cluster.createTopic('replicated', [[1, 2]], { 'min.insync.replicas': '2' });
+  const send = async (name: string) => {
+    const request = produceRequest(idempotentBatch(7, 0));
+    const topicData = request.topicData.map((topic) => ({ ...topic, name }));
+    const { responses } = await cluster.wait(
+      client.call(Produce, 11, { ...request, topicData, timeoutMs: 1000 }),
+    );
+    return responses[0]?.partitionResponses[0];
+  };
+  cluster.node(2).kill('process');
+  assert.equal((await send('replicated'))?.errorCode, ErrorCode.REQUEST_TIMED_OUT);
+  await send(TOPIC);
+  await fill(NOT_ENOUGH_REPLICAS, (i) => append(client, idempotentBatch(1e6 + i, 0), 1));
+  for (let i = 0; i < 4; i++) {
+    await cluster.runFor(10_000);
+    assert.notEqual((await send('replicated'))?.errorCode, NONE);
+    await send(TOPIC);
+  }
+  assert.equal(cluster.broker(1).partition(TOPIC, 1)?.log?.producerCount, 0);
+  await cluster.startNode(2);
+  await cluster.waitUntil('the ISR expands', () => cluster.partition('replicated').isr.length === 2);
+  const offsets = [(await send('replicated'))?.baseOffset, (await send(TOPIC))?.baseOffset];
+  assert.deepEqual(offsets, [0, 0]);
 });
 
 const member = { memberId: 'm', memberEpoch: 0, rebalanceTimeoutMs: 10_000 };
@@ -140,6 +170,24 @@ for (const [type, join] of Object.entries(JOINS)) {
   });
 }
 
+for (const [type, join] of Object.entries(JOINS).filter(([name]) => /classic|consumer/.test(name))) {
+  test(`a limited number of ${type} members can join existing groups when offsets exceed the share`, async () => {
+    const { cluster, client, fill } = await start();
+    const count = await fill(COORDINATOR_LOAD_IN_PROGRESS, (i) => commit(client, `g${i}`));
+    const partitions = [{ partitionIndex: 0, committedOffset: 0, committedMetadata: 'm'.repeat(500) }];
+    await fill(COORDINATOR_LOAD_IN_PROGRESS, async (i) => {
+      const request = { groupId: `g${i}`, memberId: '', topics: [{ name: TOPIC, partitions }] };
+      return (await client.call(OffsetCommit, 8, request)).topics[0]?.partitions[0]?.errorCode ?? -1;
+    });
+    const tryJoin = async (i: number) => (await cluster.wait(join(client, `g${i}`))).errorCode;
+    let joined = 0;
+    while ((await tryJoin(joined)) === NONE) joined++;
+    assert.ok(joined > 0 && joined < count / 4, `${joined} joined`);
+    await cluster.runFor(60_000);
+    assert.equal(await tryJoin(joined), NONE, 'the expired members made room');
+  });
+}
+
 test('new transactional IDs are rejected at their share, and known ones are not', async () => {
   const { cluster, client, fill } = await start();
   await fill(COORDINATOR_LOAD_IN_PROGRESS, async (i) => (await initProducer(client, `id${i}`)).errorCode);
@@ -159,6 +207,34 @@ test('a consumer fetches without a session when the sessions have used their sha
     });
     return errorCode === NONE && sessionId === 0 ? noSession : errorCode;
   });
+});
+
+test('an abandoned fetch session neither blocks share consumers nor makes the broker unhealthy', async () => {
+  const { cluster, client } = await start();
+  const partitions = Array.from({ length: 100 }, (_, partition) => ({
+    partition,
+    fetchOffset: 0,
+    partitionMaxBytes: 1,
+  }));
+  const wait = { maxWaitMs: 0, minBytes: 0 };
+  const { sessionId } = await cluster.wait(
+    client.call(Fetch, 12, { ...wait, sessionEpoch: 0, topics: [{ topic: TOPIC, partitions }] }),
+  );
+  assert.notEqual(sessionId, 0);
+  const { errorCode } = await cluster.wait(
+    client.call({ request: ShareFetchRequest, response: ShareFetchResponse }, 1, {
+      ...wait,
+      groupId: 'g',
+      memberId: 'AAAAAAAAAAAAAAAAAAAAAg',
+      shareSessionEpoch: 0,
+      maxRecords: 1,
+      batchSize: 1,
+      topics: [],
+      forgottenTopicsData: [],
+    }),
+  );
+  const findings = await cluster.wait(findHealthProblems(uncachedSource(cluster.admin)));
+  assert.deepEqual([errorCode, findings.filter(({ code }) => code === 'memory_share_full')], [NONE, []]);
 });
 
 test('a connection above the share waits until another one closes', async () => {

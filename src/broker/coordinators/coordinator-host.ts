@@ -35,11 +35,13 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
 
   constructor(options: CoordinatorHostOptions<C>) {
     this.#options = options;
-    options.memoryShare?.track(() => {
+    const sum = (field: 'memoryBytes' | 'transientBytes'): number => {
       let bytes = 0;
-      for (const { shard } of this.#shards.values()) bytes += shard.coordinator.memoryBytes ?? 0;
+      for (const { shard } of this.#shards.values()) bytes += shard.coordinator[field] ?? 0;
       return bytes;
-    });
+    };
+    options.memoryShare?.track(() => sum('memoryBytes'));
+    options.memoryShare?.trackTransient(() => sum('transientBytes'));
     // Runs now and after every metadata update until the host is closed.
     options.metadataCache.wait(() => {
       if (!this.#closed) this.#syncWithMetadata();

@@ -87,8 +87,7 @@ export class ShareSessions {
     const key = memberKey(groupId, memberId);
     const previous = this.#byMember.get(key);
     if (previous !== undefined) this.#remove(previous);
-    // Fetch sessions are only an optimization, so share sessions may use the margin above the share.
-    if (this.#byMember.size >= this.#maxSessions || !this.#memory.admitGrowth())
+    if (this.#byMember.size >= this.#maxSessions || !this.#memory.admitNew())
       return ErrorCode.SHARE_SESSION_LIMIT_REACHED;
     const session: ShareSession = {
       groupId,

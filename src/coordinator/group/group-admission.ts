@@ -16,5 +16,5 @@ export function hasMemoryForMember(
 ): boolean {
   const group = groups.get(groupId);
   if (group === undefined) return context.memory.admitNew();
-  return group.members.has(memberId) || context.memory.admitGrowth();
+  return group.members.has(memberId) || context.memory.admitTransient();
 }

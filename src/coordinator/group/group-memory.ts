@@ -1,9 +1,11 @@
-import type { TimelineMap, TimelineValue } from '../../base/timeline/timeline.ts';
+import type { Timeline, TimelineMap, TimelineValue } from '../../base/timeline/timeline.ts';
 import { CallbackTimer } from '../../base/timer-wheel.ts';
 import type { JoinGroupRequest } from '../../protocol/messages/join-group.ts';
+import type { GroupMetadataValue } from '../../protocol/records/group-metadata.ts';
 import type { CoordinatorRecord } from '../runtime/coordinator-record.ts';
 import { ClassicGroup } from './classic/classic-group.ts';
 import { hasMemoryForMember } from './group-admission.ts';
+import { GROUP_METADATA } from './group-records.ts';
 import type { GroupState } from './group-state.ts';
 
 const GROUP_BYTES = 1700;
@@ -11,14 +13,36 @@ const CLASSIC_MEMBER_BYTES = 800;
 const RECORD_BYTES = 300;
 const JOIN_RECOUNT_INTERVAL_MS = 10_000;
 
+/** The estimated size of the latest record of each key. */
+class RecordSizes {
+  readonly #bytesByKey: TimelineMap<string, number>;
+  readonly #totalBytes: TimelineValue<number>;
+
+  constructor(timeline: Timeline) {
+    this.#bytesByKey = timeline.createMap();
+    this.#totalBytes = timeline.createValue(0);
+  }
+
+  get totalBytes(): number {
+    return this.#totalBytes.value;
+  }
+
+  /** A size of 0 removes the key. */
+  set(key: string, bytes: number): void {
+    this.#totalBytes.value += bytes - (this.#bytesByKey.get(key) ?? 0);
+    if (bytes === 0) this.#bytesByKey.delete(key);
+    else this.#bytesByKey.set(key, bytes);
+  }
+}
+
 /**
  * Estimates the memory of a shard's groups and offsets. Members, assignments and topologies of every group
  * type are estimated from the latest record of each key.
  */
 export class GroupMemory {
   readonly #state: GroupState;
-  readonly #bytesByKey: TimelineMap<string, number>;
-  readonly #recordBytes: TimelineValue<number>;
+  readonly #groupRecords: RecordSizes;
+  readonly #memberRecords: RecordSizes;
   /** Classic groups, whose members have no record until a rebalance completes. */
   readonly #joining = new Set<string>();
   #joiningBytes = 0;
@@ -26,13 +50,17 @@ export class GroupMemory {
 
   constructor(state: GroupState) {
     this.#state = state;
-    this.#bytesByKey = state.context.timeline.createMap();
-    this.#recordBytes = state.context.timeline.createValue(0);
+    this.#groupRecords = new RecordSizes(state.context.timeline);
+    this.#memberRecords = new RecordSizes(state.context.timeline);
   }
 
   get usedBytes(): number {
     const { groups, offsets } = this.#state;
-    return groups.size * GROUP_BYTES + offsets.memoryBytes + this.#recordBytes.value + this.#joiningBytes;
+    return groups.size * GROUP_BYTES + offsets.memoryBytes + this.#groupRecords.totalBytes + this.memberBytes;
+  }
+
+  get memberBytes(): number {
+    return this.#memberRecords.totalBytes + this.#joiningBytes;
   }
 
   /** Must be called for every record except offset commits. */
@@ -42,9 +70,13 @@ export class GroupMemory {
     fields.sort(([a], [b]) => (a < b ? -1 : 1));
     const name = [type.keySchema.apiKey, ...fields.map(([, field]) => field)].join('\0');
     const bytes = value === null ? 0 : RECORD_BYTES + 2 * name.length + estimateBytes(value);
-    this.#recordBytes.value += bytes - (this.#bytesByKey.get(name) ?? 0);
-    if (value === null) this.#bytesByKey.delete(name);
-    else this.#bytesByKey.set(name, bytes);
+    // A classic group has one record for all its members.
+    const hasMembers =
+      type === GROUP_METADATA
+        ? value !== null && (value as GroupMetadataValue).members.length > 0
+        : 'memberId' in key;
+    this.#memberRecords.set(name, hasMembers ? bytes : 0);
+    this.#groupRecords.set(name, hasMembers ? 0 : bytes);
   }
 
   /** Whether a JoinGroup request may proceed. A new member is charged until the next recount. */

@@ -102,6 +102,10 @@ export class GroupShard implements Coordinator {
     return this.#memory.usedBytes;
   }
 
+  get transientBytes(): number {
+    return this.#memory.memberBytes;
+  }
+
   // Records.
 
   replay(record: CoordinatorRecord, offset: number, producerId: number): void {

@@ -16,6 +16,8 @@ import type { CoordinatorResult } from './coordinator-result.ts';
 export interface Coordinator {
   /** Estimated size of the state. Must take constant time. */
   readonly memoryBytes?: number;
+  /** The part of `memoryBytes` that is freed when clients leave. */
+  readonly transientBytes?: number;
   /** Called instead of `replay` for the records of an `appliedWriteResult`. */
   onApplied?(record: CoordinatorRecord): void;
   /**

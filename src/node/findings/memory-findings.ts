@@ -8,7 +8,7 @@ const REMEDIES = [
   ['groups', 'Delete unused groups or lower offsets.retention.minutes'],
   ['producers', 'Make applications reuse their producers'],
   ['transactions', 'Reuse transactional IDs or lower transactional.id.expiration.ms'],
-  ['sessions', 'Run fewer consumers'],
+  ['sessions', 'Run fewer share consumers'],
   ['connections', 'Close unused clients or lower connections.max.idle.ms'],
 ] as const;
 

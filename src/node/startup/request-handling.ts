@@ -107,7 +107,7 @@ function createServices(context: NodeContext, options: RequestHandlingOptions, r
     wakeQueue,
     metadataCache,
     partitions: options.replicas.partitions,
-    fetchSessions: new FetchSessionCache({ maxSessions, memory: context.memory.sessions }, random, counters),
+    fetchSessions: new FetchSessionCache({ maxSessions, memory: context.memory.fetches }, random, counters),
     replicaSelector: usesRackAwareSelector(config) ? new ReadReplicaSelector(metadataCache) : null,
     channel: options.channel,
     authorizer,
