@@ -1,9 +1,10 @@
 /** The load of the memory test. Each function returns how often each error code occurred. */
-import { connect, createSecureContext } from 'node:tls';
+import { once } from 'node:events';
+import { Worker } from 'node:worker_threads';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { codecOf } from '../../src/protocol/codec.ts';
 import { encodeRequest, responseBodyStart } from '../../src/protocol/headers.ts';
-import { ApiVersions, Produce } from '../broker/helpers/apis.ts';
+import { Produce } from '../broker/helpers/apis.ts';
 import { batchOf } from '../broker/helpers/broker-harness.ts';
 import type { TestClient } from '../broker/helpers/test-client.ts';
 import { append, commit, idempotentBatch, initProducer, produceRequest } from './requests.ts';
@@ -65,34 +66,9 @@ export function offerLargeBatches(open: Connect, total: number): Promise<Outcome
   });
 }
 
-const SESSIONS_PER_CLIENT = 2;
-const HOLD_MS = 5000;
-/** The default of `socket.connection.setup.timeout.ms`. */
-const SETUP_TIMEOUT_MS = 10_000;
-const MAX_ATTEMPTS = 12;
-
-/** Each client reconnects until it has been served twice, and holds each connection for a while. */
+/** Runs in a worker, because the handshakes would stall the other clients. */
 export async function offerTlsClients(port: number, ca: string, total: number): Promise<Outcomes> {
-  const secureContext = createSecureContext({ ca });
-  const frame = Buffer.concat(encodeRequest(ApiVersions, 0, 1, 'tls', {}) as Buffer[]);
-  const attempt = (): Promise<boolean> =>
-    new Promise((resolve) => {
-      let isServed = false;
-      const socket = connect({ host: '127.0.0.1', port, secureContext }, () => socket.write(frame));
-      socket.setTimeout(SETUP_TIMEOUT_MS, () => socket.destroy());
-      socket.on('data', () => {
-        isServed = true;
-        socket.setTimeout(HOLD_MS);
-      });
-      socket.on('error', () => socket.destroy()).on('close', () => resolve(isServed));
-    });
-  const outcomes: Outcomes = new Map();
-  const run = async (): Promise<void> => {
-    let served = 0;
-    for (let i = 0; i < MAX_ATTEMPTS && served < SESSIONS_PER_CLIENT; i++) if (await attempt()) served++;
-    const code = served === SESSIONS_PER_CLIENT ? ErrorCode.NONE : ErrorCode.NETWORK_EXCEPTION;
-    outcomes.set(code, (outcomes.get(code) ?? 0) + 1);
-  };
-  await Promise.all(Array.from({ length: total }, run));
-  return outcomes;
+  const worker = new Worker(new URL('./tls-clients.ts', import.meta.url), { workerData: { port, ca, total } });
+  const [outcomes] = await once(worker, 'message');
+  return outcomes as Outcomes;
 }
