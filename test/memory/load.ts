@@ -68,7 +68,9 @@ export function offerLargeBatches(open: Connect, total: number): Promise<Outcome
 
 /** Runs in a worker, because the handshakes would stall the other clients. */
 export async function offerTlsClients(port: number, ca: string, total: number): Promise<Outcomes> {
-  const worker = new Worker(new URL('./tls-clients.ts', import.meta.url), { workerData: { port, ca, total } });
+  const worker = new Worker(new URL('./tls-clients.ts', import.meta.url), {
+    workerData: { port, ca, total },
+  });
   const [outcomes] = await once(worker, 'message');
   return outcomes as Outcomes;
 }

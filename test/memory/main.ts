@@ -215,7 +215,10 @@ try {
   await Promise.race([run(), interrupted]);
 } catch (error) {
   const lines = node.lines.filter((line) => !line.includes('tls.handshake_failed'));
-  console.error(error, `\nNode running: ${node.running}; OOM kills: ${cgroup.oomKills}\n${lines.slice(-30).join('\n')}`);
+  console.error(
+    error,
+    `\nNode running: ${node.running}; OOM kills: ${cgroup.oomKills}\n${lines.slice(-30).join('\n')}`,
+  );
   process.exitCode = 1;
 }
 await node.kill();

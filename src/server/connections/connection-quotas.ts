@@ -8,7 +8,8 @@ import type { IpConnectionRates } from './ip-connection-rates.ts';
  */
 const MAX_TRACKED_ADDRESSES = 100_000;
 const CONNECTION_BYTES = 3 * 1024;
-const TLS_CONNECTION_BYTES = 24 * 1024;
+/** Includes an allowance for the buffers of handshakes. */
+const TLS_CONNECTION_BYTES = 32 * 1024;
 
 /** The connection limits of one listener. */
 export interface ListenerQuota {
