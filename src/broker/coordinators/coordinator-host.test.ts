@@ -177,3 +177,12 @@ test('a coordinator whose timer throws is reloaded from its log', () => {
   fixture.run(2_000);
   assert.deepEqual(fixture.read(), { a: 1 });
 });
+
+test('writes fail once the metadata has a later leader epoch, even before the replica resigns', () => {
+  const fixture = new HostFixture();
+  fixture.electLeader(1);
+  fixture.run();
+  fixture.publishTopic(2);
+  fixture.commit('a', 1);
+  assert.deepEqual(fixture.outcomes, ['a: NOT_COORDINATOR']);
+});

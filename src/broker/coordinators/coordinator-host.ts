@@ -82,6 +82,10 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
   ): void {
     const hosted = this.#shards.get(partition);
     if (hosted === undefined) return done(ErrorCode.NOT_COORDINATOR, null);
+    // Role changes lag behind the metadata. Never write based on metadata that the next leader may not have.
+    const { metadataCache, topic } = this.#options;
+    if (metadataCache.leader(topic, partition).leaderEpoch > hosted.leaderEpoch)
+      return done(ErrorCode.NOT_COORDINATOR, null);
     return hosted.shard.write(operation, hosted.now(), done);
   }
 

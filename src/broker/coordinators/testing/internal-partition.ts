@@ -87,7 +87,7 @@ export class InternalPartition {
   }
 
   /** Adds the topic to the metadata. */
-  publishTopic(): void {
+  publishTopic(leaderEpoch = 0): void {
     const delta = new MetadataDelta(MetadataImage.EMPTY);
     delta.replay(metadataRecord('TopicRecord', { name: GROUP_METADATA_TOPIC, topicId: TOPIC_ID }));
     const partition = {
@@ -99,7 +99,7 @@ export class InternalPartition {
       addingReplicas: [],
       leader: 2,
       leaderRecoveryState: 0,
-      leaderEpoch: 0,
+      leaderEpoch,
       partitionEpoch: 0,
       directories: [TOPIC_ID, TOPIC_ID],
       eligibleLeaderReplicas: null,
