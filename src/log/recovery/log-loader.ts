@@ -159,7 +159,8 @@ function* finishGapEvidence(
 function reportMissingTail(context: LoadContext, logEndOffset: number): boolean {
   const { recoveryPoint, highWatermark } = context.request.checkpointed;
   const expectedEndOffset = Math.max(recoveryPoint, highWatermark, context.logStartOffset);
-  if (logEndOffset >= expectedEndOffset) return false;
+  // A truncation into a gap leaves the log end offset past the last batch.
+  if (context.gaps.explainsTailGap(logEndOffset, expectedEndOffset)) return false;
   const { request, files, logger, path } = context;
   // A crash during a full truncation leaves only the log start offset, which implies no flushed records.
   if (!request.trusted && recoveryPoint === 0 && highWatermark === 0) return false;

@@ -152,6 +152,16 @@ test('a lost log end is known until it is accepted', () => {
   assert.equal(harness.open().log().corruption.hasLostRecords, false);
 });
 
+test('a truncation into a legal gap is not a lost log end after a restart', () => {
+  const harness = filledLog('compact');
+  const batch = harness.batchOf(BATCH_BYTES, { key: 'k' });
+  assignOffsetAndEpoch(batch, 0, 30, 0);
+  harness.produce(harness.log(), batch, { origin: 'replica' });
+  wait(harness, (done) => harness.log().truncateTo(20, done));
+  harness.close();
+  assert.equal(harness.open().log().corruption.hasLostRecords, false);
+});
+
 test('a truncation behind a corrupt header removes the later batches and does not excuse the gap', () => {
   const harness = filledLog();
   harness.close();
