@@ -33,6 +33,7 @@ export interface FileOwner {
    * `nonBlocking`.
    */
   isCold(node: FileNode): boolean;
+  nonBlocking(work: () => void): void;
   prefetch(node: FileNode, done: () => void): void;
   /** Called once a handle is closed and has no leases or pending operations. */
   releaseFile(file: VirtualFile): void;
@@ -90,6 +91,11 @@ export class VirtualFile implements DiskFile, LeasedFile, WriteTarget {
       throw new ColdRead(this.path, (done) => this.#disk.prefetch(this.node, done));
     this.#throwOnFault('read');
     return this.node.content.read(position, target, targetStart, lengthBytes);
+  }
+
+  /** A prefetch always loads the whole file. */
+  readWindow(read: () => void): void {
+    this.#disk.nonBlocking(read);
   }
 
   truncate(sizeBytes: number): void {

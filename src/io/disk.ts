@@ -138,6 +138,11 @@ export interface DiskFile {
    */
   read(position: number, target: Buffer, targetStart: number, lengthBytes: number): number;
   /**
+   * Like `Disk.nonBlocking`, for many reads within one window of this file. A `ColdRead` loads all of it.
+   * @throws DiskError, ColdRead
+   */
+  readWindow(read: () => void, position: number, lengthBytes: number): void;
+  /**
    * Sets the file size. Before shrinking the file, revokes every lease taken through this handle that extends
    * past the new size. Growing fills with zeros. Must not be called with appends in flight.
    * @throws DiskError

@@ -164,12 +164,24 @@ export abstract class ForwardingFile implements DiskFile {
     try {
       return this.file.read(position, target, targetStart, lengthBytes);
     } catch (error) {
-      if (!(error instanceof ColdRead)) throw error;
-      const start = (end: DiskCallback): void => error.warm(() => end(null));
-      throw new ColdRead(this.path, (done) =>
-        this.run({ kind: 'read', path: this.path, start }, () => done()),
-      );
+      throw this.#forwardColdRead(error);
     }
+  }
+
+  readWindow(read: () => void, position: number, lengthBytes: number): void {
+    try {
+      this.file.readWindow(read, position, lengthBytes);
+    } catch (error) {
+      throw this.#forwardColdRead(error);
+    }
+  }
+
+  #forwardColdRead(error: unknown): unknown {
+    if (!(error instanceof ColdRead)) return error;
+    const start = (end: DiskCallback): void => error.warm(() => end(null));
+    return new ColdRead(this.path, (done) =>
+      this.run({ kind: 'read', path: this.path, start }, () => done()),
+    );
   }
 
   truncate(sizeBytes: number): void {

@@ -286,7 +286,9 @@ export class LogCore implements IndexOwner {
 
   /** Reports a corrupt batch at or after `offset`, in the same segment. */
   reportCorruption(offset: number, reason: string): void {
-    const { topic, partition } = this;
+    const { topic, partition, segments } = this;
+    const segment = segments.at(Math.max(segments.floor(offset), 0)) as Segment;
+    segment.trusted.clear(segment.sizeBytes);
     this.resources.corruption.listener?.({ topic, partition, offset, reason });
   }
 

@@ -1,5 +1,6 @@
 import { ErrorCode } from '../base/errors.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
+import type { ReadOptions } from '../log/read/read-types.ts';
 import { AbandonedReads } from './abandoned-reads.ts';
 import type { LeaderState } from './leader-state.ts';
 import type { PartitionLeader } from './partition-leader.ts';
@@ -80,6 +81,7 @@ export class FetchReader {
       upperBoundOffset,
       minOneBatch: options.minOneBatch,
       skipEmptyLastBatch: options.isolation !== 'log-end',
+      checkOffsets: this.#offsetCheck(log, fetchOffset, options.isolation),
       nonBlocking: options.nonBlocking === true,
     });
     // Another replica is about to take over, so return an error that clients retry.
@@ -90,6 +92,17 @@ export class FetchReader {
     result.range = read.range;
     result.cold = read.cold;
     result.lengthBytes = read.lengthBytes;
+  }
+
+  /** A follower refetches a gap, unless it is below the high watermark of a compacted log. */
+  #offsetCheck(
+    log: PartitionLog,
+    fetchOffset: number,
+    isolation: ReadIsolation,
+  ): ReadOptions['checkOffsets'] {
+    if (isolation !== 'log-end') return 'untrusted';
+    if (fetchOffset >= this.#bounds.highWatermark) return undefined;
+    return log.expectsGaps ? 'first' : 'untrusted';
   }
 
   /**

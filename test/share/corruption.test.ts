@@ -8,7 +8,7 @@ import { expectErrors } from '../harness/error-guard.ts';
 import { isEvent } from '../harness/logged-events.ts';
 import { ShareCluster } from './share-cluster.ts';
 
-expectErrors('replica.corrupt', 'replica.unrepairable');
+expectErrors('replica.corrupt', 'replica.unrepairable', 'log.records_missing_in_segment');
 const LOG_DIRS = ['/data', '/more'];
 const cluster = await ShareCluster.start({ 'log.dirs': LOG_DIRS.join() });
 const { brokers } = cluster;
@@ -49,6 +49,17 @@ for (const type of ['reject', 'gap'])
     await a.acknowledge(`accept 0-49, ${type} 50-299`);
     assert.equal(await fetchAfterRepair(type), '100-199');
   });
+
+test('a corrupt base offset does not make a share group skip records', async () => {
+  await cluster.createQueue('offset');
+  await cluster.produce('offset', 100, 100, 100, 100);
+  modifyBatch('offset', (batch) => batch.writeBigInt64BE(228n, BatchField.baseOffset));
+  const a = await cluster.member('offset');
+  assert.equal(await a.fetch(), '0-99');
+  await a.acknowledge('accept 0-99');
+  assert.doesNotMatch(await a.fetch(), /\d/);
+  assert.equal(await fetchAfterRepair('offset'), '100-399');
+});
 
 test('a corrupt batch does not reach the delivery limit', async () => {
   await cluster.createQueue('limit', { group: { 'share.delivery.count.limit': '2' } });

@@ -225,6 +225,7 @@ export class ReplicaMoves {
       maxBytes: STEP_BYTES,
       upperBoundOffset: log.logEndOffset,
       minOneBatch: true,
+      checkOffsets: 'first',
     });
     const buffer = read.range === null ? null : readAndRelease(read.range);
     if (buffer === null) return fail(UNREADABLE_SOURCE_ERROR);

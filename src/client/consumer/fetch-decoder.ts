@@ -52,6 +52,7 @@ class FetchDecoder {
   readonly #filter: AbortedTransactionFilter | null;
   #records: RecordView[] = [];
   #position = 0;
+  #previousEndOffset = 0;
   #nextOffset: number;
   #lastEpoch = -1;
 
@@ -94,6 +95,9 @@ class FetchDecoder {
     }
     const batch = this.#batch.moveTo(bytes, this.#position);
     if (batch.magic !== CURRENT_MAGIC) return `a batch has unsupported magic ${batch.magic}`;
+    // The CRC does not cover the base offset.
+    if (batch.baseOffset < this.#previousEndOffset)
+      return `the batch at offset ${batch.baseOffset} overlaps the previous one`;
     if (isCrcValid(compute, bytes, this.#position, batch.sizeBytes)) return null;
     return `the batch at offset ${batch.baseOffset} has an invalid CRC`;
   }
@@ -107,6 +111,7 @@ class FetchDecoder {
     const batch = this.#batch.moveTo(bytes, this.#position);
     const batchPosition = this.#position;
     this.#position += batch.sizeBytes;
+    this.#previousEndOffset = batch.endOffset;
     // The filter must see every batch, including those before the fetch offset.
     const isAborted = this.#filter?.shouldSkip(batch) ?? false;
     if (batch.endOffset <= fetchOffset) return true;

@@ -3,6 +3,7 @@ import { ColdRead, DiskError, type FileRange } from '../../io/disk.ts';
 import { BATCH_HEADER_BYTES, CURRENT_MAGIC } from '../../records/batch.ts';
 import type { LogCore } from '../log-core.ts';
 import type { Segment } from '../segment/segment.ts';
+import { confirmBatch } from './checked-lookup.ts';
 import { LOOKUP_READ_BYTES } from './offset-lookup.ts';
 
 export interface BatchHeader {
@@ -34,6 +35,10 @@ export interface HeaderScan extends FetchedRange {
 /** After a batch of at least this size, only the next header is read. */
 const LARGE_BATCH_BYTES = LOOKUP_READ_BYTES / 2;
 
+export function headerReadBytes(previousBatchBytes: number): number {
+  return previousBatchBytes >= LARGE_BATCH_BYTES ? BATCH_HEADER_BYTES : LOOKUP_READ_BYTES;
+}
+
 /** Implements `PartitionLog.batchHeaders`. */
 export function readBatchHeaders(core: LogCore, scan: HeaderScan): BatchHeader[] | ColdRead | null {
   try {
@@ -57,9 +62,9 @@ export function readBatchHeaders(core: LogCore, scan: HeaderScan): BatchHeader[]
  */
 function scanHeaders(core: LogCore, scan: HeaderScan): BatchHeader[] {
   const { range, untilOffset, upperBoundOffset } = scan;
-  const { file } = segmentOf(core, scan);
+  const segment = segmentOf(core, scan);
   const scanner = core.scanner.over(
-    file,
+    segment.file,
     range.position,
     range.position + range.lengthBytes,
     BATCH_HEADER_BYTES,
@@ -87,9 +92,10 @@ function scanHeaders(core: LogCore, scan: HeaderScan): BatchHeader[] {
     // No consumer will check the CRC of a batch that is skipped.
     if (!hasData && !scanner.isValid(core.resources.environment.compute)) break;
     headers.push({ baseOffset, endOffset, position, sizeBytes, hasData, transactionalProducerId });
-    scanner.setReadSize(sizeBytes >= LARGE_BATCH_BYTES ? BATCH_HEADER_BYTES : LOOKUP_READ_BYTES);
+    scanner.setReadSize(headerReadBytes(sizeBytes));
   }
-  return headers;
+  const isExact = headers[0]?.baseOffset === scan.fetchOffset;
+  return isExact || confirmBatch(core, segment, range.position, scan.fetchOffset) ? headers : [];
 }
 
 /** Implements `PartitionLog.leaseBatches`. */
@@ -102,7 +108,7 @@ export function leaseBatches(
   return segmentOf(core, fetched).file.lease(first.position, last.position + last.sizeBytes - first.position);
 }
 
-function segmentOf({ segments }: LogCore, { fetchOffset, range }: FetchedRange): Segment {
+export function segmentOf({ segments }: LogCore, { fetchOffset, range }: FetchedRange): Segment {
   let index = Math.max(segments.floor(fetchOffset), 0);
   // The range is in a later segment if the read skipped a gap at the end of this one.
   while (index < segments.count && segments.at(index)?.file.path !== range.path) index++;

@@ -1,6 +1,6 @@
 /** Offset lookups that distinguish a legal gap from corrupt headers and lost records. */
 import type { Compute } from '../../io/compute.ts';
-import { CURRENT_MAGIC } from '../../records/batch.ts';
+import { BATCH_HEADER_BYTES, CURRENT_MAGIC } from '../../records/batch.ts';
 import type { BatchScanner } from '../segment/batch-scanner.ts';
 import type { GapEvidence } from '../segment/gap-evidence.ts';
 import type { Segment } from '../segment/segment.ts';
@@ -43,6 +43,25 @@ export function seekBatch(log: LookupContext, segment: Segment, offset: number):
   if (outcome === 'found') scanner.over(segment.file, position, segment.sizeBytes, LOOKUP_READ_BYTES).next();
   if (outcome === 'corrupt') log.onRecordsMissing(segment, from);
   return outcome;
+}
+
+/**
+ * Moves the scanner to the batch at `position`, which a cache may have returned for `offset` without reading
+ * its header. Reports corruption and returns false if the header does not match.
+ * @throws DiskError
+ */
+export function confirmBatch(
+  log: LookupContext,
+  segment: Segment,
+  position: number,
+  offset: number,
+): boolean {
+  const scanner = log.scanner.over(segment.file, position, segment.sizeBytes, BATCH_HEADER_BYTES);
+  if (scanner.next() && scanner.baseOffset === offset) return true;
+  const outcome = seekBatch(log, segment, offset);
+  if (outcome === 'found' && scanner.position === position) return true;
+  if (outcome !== 'corrupt') log.onRecordsMissing(segment, Math.max(offset, segment.baseOffset));
+  return false;
 }
 
 /**

@@ -1,6 +1,7 @@
 import { ColdRead, DiskError, type FileRange } from '../../io/disk.ts';
 import type { LogCore } from '../log-core.ts';
 import type { ReadResult, ReadOptions } from './read-types.ts';
+import { checkOffsets } from './offset-check.ts';
 import { EMPTY_RESULT, readLog, STORAGE_ERROR } from './range-lookup.ts';
 import { CHUNK_BYTES } from '../log-resources.ts';
 import type { Segment } from '../segment/segment.ts';
@@ -16,8 +17,11 @@ export function checkedRead(core: LogCore, offset: number, options: ReadOptions)
     unreadableSegments?.has(segments.at(Math.max(segments.floor(offset), 0)) as Segment) === true;
   const read = hadReadError ? readAndProbe : readLog;
   try {
-    if (options.nonBlocking !== true) return read(core, offset, options);
-    return disk.nonBlocking(() => read(core, offset, options));
+    const result =
+      options.nonBlocking === true
+        ? disk.nonBlocking(() => read(core, offset, options))
+        : read(core, offset, options);
+    return checkOffsets(core, offset, result, options);
   } catch (error) {
     if (error instanceof ColdRead) return { ...EMPTY_RESULT, cold: error };
     if (!(error instanceof DiskError)) throw error;

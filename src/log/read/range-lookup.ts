@@ -25,7 +25,7 @@ export const EMPTY_RESULT: ReadResult = {
   cold: null,
 };
 const OUT_OF_RANGE: ReadResult = { ...EMPTY_RESULT, errorCode: ErrorCode.OFFSET_OUT_OF_RANGE };
-const CORRUPT: ReadResult = { ...EMPTY_RESULT, errorCode: ErrorCode.CORRUPT_MESSAGE };
+export const CORRUPT: ReadResult = { ...EMPTY_RESULT, errorCode: ErrorCode.CORRUPT_MESSAGE };
 export const STORAGE_ERROR: ReadResult = { ...EMPTY_RESULT, errorCode: ErrorCode.KAFKA_STORAGE_ERROR };
 
 /**

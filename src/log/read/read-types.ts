@@ -15,6 +15,11 @@ export interface ReadOptions {
    * sequence in its header.
    */
   readonly skipEmptyLastBatch?: boolean;
+  /**
+   * Whose base offsets to check. `first` suits a reader that compares the later batches itself. `untrusted`
+   * checks every batch that was not written or checked recently, and may shorten the range.
+   */
+  readonly checkOffsets?: 'first' | 'untrusted' | undefined;
   /** Whether to return `ReadResult.cold` instead of blocking on the disk. */
   readonly nonBlocking?: boolean;
 }

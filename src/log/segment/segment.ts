@@ -15,6 +15,7 @@ import { replaceSuffix, SegmentIndexes } from '../index/segment-indexes.ts';
 import { asFatalFlushError } from '../disk-errors.ts';
 import { TimeIndex } from '../index/time-index.ts';
 import { type AbortedTransaction, TransactionIndex } from '../index/transaction-index.ts';
+import { TrustedBytes } from './trusted-bytes.ts';
 
 /** `verifyMaxTimestamp` returns after scanning this many bytes, so that its caller can yield. */
 const TIMESTAMP_SCAN_STEP_BYTES = 256 * 1024;
@@ -59,6 +60,7 @@ export class Segment {
   readonly txnIndex: TransactionIndex;
   /** File operations on all three indexes. */
   readonly indexes: SegmentIndexes;
+  readonly trusted: TrustedBytes;
   /** Wall clock time of creation. A cleaned segment inherits it from its last source. */
   createdMs: number;
   /** Size of the published batches. */
@@ -106,6 +108,7 @@ export class Segment {
     this.txnIndex = parts.txnIndex;
     this.indexes = new SegmentIndexes(parts.offsetIndex, parts.timeIndex, parts.txnIndex);
     this.createdMs = parts.createdMs;
+    this.trusted = new TrustedBytes(parts.file.sizeBytes, parts.createdMs);
     this.offsetOfMaxTimestamp = parts.baseOffset;
   }
 
@@ -303,6 +306,7 @@ export class Segment {
     this.indexes.truncateTo(offset);
     // Invalidate the cached positions of the removed batches.
     this.positionCacheId = 0;
+    this.trusted.clear(position);
     this.file.truncate(position);
     this.restore(position);
     this.rescanTail(scanner);
