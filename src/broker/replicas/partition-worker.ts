@@ -177,9 +177,10 @@ export class PartitionWorker {
   #attachLog(work: Assignment): boolean {
     const { topic, partition } = work;
     const { logger, logs } = this.#options;
-    partition.wasLogMissing = work.existedAtStartup && !logs.has(topic.name, partition.partition);
+    const existing = logs.get(topic.name, partition.partition);
     try {
       partition.attach(this.#replicaLogs.getOrCreate(logSpecOf(work), this.#logConfigOf(topic.name)));
+      partition.wasLogMissing = work.existedAtStartup && partition.log !== existing;
       return true;
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;

@@ -1,5 +1,6 @@
 import { BrokerError } from '../../base/broker-error.ts';
 import type { Logger } from '../../base/logger.ts';
+import { partitionKey } from '../../base/partition-key.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
 import { isCorruptTopicId } from '../../log/directory/partition-metadata.ts';
 import type { LogConfig } from '../../log/log-config.ts';
@@ -67,6 +68,8 @@ export class ReplicaLogs {
   readonly #logs: LogManager;
   readonly #localId: number;
   readonly #logger: Logger;
+  /** Keys of the replicas whose next log must not lead. An entry outlives a failed log creation. */
+  readonly #lostReplicas = new Set<string>();
 
   constructor(logs: LogManager, localId: number, logger: Logger) {
     this.#logs = logs;
@@ -107,14 +110,32 @@ export class ReplicaLogs {
       log.updateConfig(config);
       return log;
     }
-    if (log !== null) {
+    if (log !== null) this.#removeMismatched(log, spec);
+    const created = this.#create(spec, config);
+    if (this.#lostReplicas.delete(partitionKey(topicId, partition))) created.corruption.markRecordsLost();
+    return created;
+  }
+
+  /**
+   * Removes a log that has another topic ID. If the controller relies on this replica, the ID may be corrupt
+   * rather than stale, so the files are kept and the replacement counts as having lost records.
+   */
+  #removeMismatched(log: PartitionLog, spec: ReplicaLogSpec): void {
+    const { replicas, isr, elr, lastKnownElr } = spec.registration;
+    const isEligible = isr.includes(this.#localId) || elr.includes(this.#localId);
+    if (!spec.existedAtStartup || !(isEligible || lastKnownElr.includes(this.#localId))) {
       this.#logger.warn('Deleting a log left over from a deleted topic with the same name', {
         event: 'replica.stale_log_deleted',
         path: log.path,
       });
-      this.#logs.delete(topic, partition);
+      this.#logs.delete(spec.topic, spec.partition);
+      return;
     }
-    return this.#create(spec, config);
+    this.#logs.futures.onLogDeleted(log);
+    this.#logs.markStray(log);
+    // After an unclean shutdown, the controller already assumes that records may be missing.
+    if (isEligible && replicas.length > 1 && this.#logs.previousBrokerEpoch >= 0)
+      this.#lostReplicas.add(partitionKey(spec.topicId, spec.partition));
   }
 
   /** Deletes the log of a removed replica, if it still exists. A lazy log must have been loaded first. */

@@ -28,8 +28,16 @@ export class LogCorruption {
 
   /** Clears `hasLostRecords`, once other replicas have taken over or if there are none. */
   acceptLogEnd(): void {
-    if (!this.hasLostRecords) return;
-    this.#core.gaps.hasLostEnd = false;
+    if (this.hasLostRecords) this.#setLostEnd(false);
+  }
+
+  /** Sets `hasLostRecords` on the empty replacement of a log. */
+  markRecordsLost(): void {
+    this.#setLostEnd(true);
+  }
+
+  #setLostEnd(hasLostEnd: boolean): void {
+    this.#core.gaps.hasLostEnd = hasLostEnd;
     // The next flush retries a failed write.
     this.#core.saveGaps(() => {});
   }
