@@ -56,6 +56,15 @@ export class FileFaults {
     return `${fault} ${path}${fault.startsWith('remove') ? '' : ` at ${position} of ${bytes.length}${detail}`}`;
   }
 
+  get isClusterIdCorrupt(): boolean {
+    const { tree } = this.#node.machine.disk;
+    const clusterIdOf = (bytes: Buffer) => /^cluster\.id=.*/m.exec(bytes.toString())?.[0];
+    return [...tree.files()].some((file) => {
+      const original = file.name === 'meta.properties' ? this.#backup.get(pathOf(file)) : undefined;
+      return original !== undefined && clusterIdOf(original) !== clusterIdOf(contentOf(file));
+    });
+  }
+
   /** Does what an operator would after a failed startup. It never touches a partition's records. */
   restore(): void {
     const { tree, wallMs } = this.#node.machine.disk;

@@ -18,6 +18,7 @@ const STEPS_ASIDE = 'a hung disk does not stop writes';
 const KEEPS_UP = 'retention and compaction keep up with load that never pauses';
 
 const RECOVERY_LIMIT_MS = 45_000;
+const OPERATOR_DELAY_MS = 6_000;
 const CHECK_INTERVAL_MS = 400;
 const HANGING_CALLS = [
   ['append'],
@@ -72,6 +73,7 @@ export class LimitsRun {
       if (kind === 'hang') await this.#hang(victim);
       else if (kind === 'corruption') this.#corrupt(victim);
       else await this.#restart(kind === 'outage' ? this.#machines.nodes : [victim]);
+      await this.#restoreClusterIds();
       await this.#expectRecovery();
     } while (this.#world.failure === null && this.#world.clock.eventsRun < events);
     await this.#expectCleanup();
@@ -148,6 +150,18 @@ export class LimitsRun {
     await this.#machines.runFor(DISK_TIMEOUT_MS / 2);
     await this.#expectWrites(STEPS_ASIDE);
     if (machine.disk.boot === boot) this.#machines.takeDown(node, 'kill')();
+  }
+
+  /** A broker with a wrong cluster ID does not exit. It warns and waits for its quorum, or an operator. */
+  async #restoreClusterIds(): Promise<void> {
+    for (const [node, files] of this.#files) {
+      const isStuck = (): boolean => node.machine.state !== 'up' && files.isClusterIdCorrupt;
+      if (isStuck()) await this.#machines.runFor(OPERATOR_DELAY_MS);
+      if (!isStuck()) continue;
+      const restart = this.#machines.takeDown(node, 'kill');
+      files.restore();
+      restart();
+    }
   }
 
   #expectErrors({ machine }: ClusterNode): void {
