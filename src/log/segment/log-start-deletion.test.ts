@@ -28,3 +28,26 @@ test('a crash during overlapping deletions does not make deleted records look lo
     assert.equal(readAll(recovered).length, RECORDS - recovered.logStartOffset);
   }
 });
+
+for (const offset of [14, 8])
+  test(`a crash after a truncation to ${offset} during a deletion does not make records look lost`, () => {
+    const harness = new LogHarness({
+      disk: {
+        latency: { appendMs: [1, 1], flushMs: [10, 10], flushDirectoryMs: [10, 10], inlineAppends: 0 },
+      },
+      config: { segmentBytes: 400 },
+    });
+    const log = harness.open().log();
+    for (let i = 0; i < RECORDS; i++) harness.produce(log, harness.batchOf(100));
+    harness.flush(log);
+    harness.waitUntilIdle(log);
+    log.highWatermark = 12;
+    harness.disk.flushDelayMs = (path) => (path.includes('gap-evidence') ? 300 : 0);
+    log.advanceLogStart(12);
+    log.truncateTo(offset, assert.ifError);
+    assert.ok(harness.clock.runUntilTrue(() => log.logEndOffset === offset));
+    harness.crash('process');
+    const recovered = harness.open().log();
+    assert.equal(recovered.corruption.takeMissingOffset(), null);
+    assert.equal(readAll(recovered).length, offset - recovered.logStartOffset);
+  });

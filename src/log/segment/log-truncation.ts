@@ -93,7 +93,7 @@ export class LogTruncation {
       host.pipeline.resume();
       done(failure);
     };
-    host.resetCheckpoints((error) => {
+    this.#prepare(truncation, (error) => {
       if (error !== null) return finish(error);
       return core.background.whenIdle(() => {
         if (core.offline) return finish(new DiskError('EIO', core.location.path, 'truncate'));
@@ -101,6 +101,14 @@ export class LogTruncation {
         if (truncation.isFull && failure === null) return this.#flushDirectory(finish);
         return this.#isRebuilding ? this.#rebuildProducers(finish) : finish(failure);
       });
+    });
+  }
+
+  /** A full truncation also deletes the queued segments, which the gap evidence must then no longer list. */
+  #prepare({ isFull }: PendingTruncation, done: DiskCallback): void {
+    this.#host.resetCheckpoints((error) => {
+      if (error === null && isFull && !this.#host.deleter.isQueueEmpty) this.#core.saveGaps(done);
+      else done(error);
     });
   }
 
@@ -116,13 +124,11 @@ export class LogTruncation {
 
   #applyToFiles(action: () => void): DiskError | null {
     const core = this.#core;
-    const { pipeline, deleter, takeOffline } = this.#host;
+    const { pipeline, takeOffline } = this.#host;
     core.tail.clear();
     core.truncationCount++;
     core.directoryDirty = true;
     try {
-      // Rename deleted segments first, so that their file names cannot collide with a new segment's.
-      if (!deleter.isQueueEmpty) finishSteps(deleter.renameQueued());
       action();
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
@@ -179,6 +185,8 @@ export class LogTruncation {
   #deleteAllSegments(offset: number): void {
     const { resources, location, segments, producers, snapshots } = this.#core;
     const { disk, clock } = resources.environment;
+    // The new segments may reuse the names of those queued for deletion.
+    finishSteps(this.#host.deleter.renameQueued());
     for (const segment of segments.all().toReversed()) segment.discard();
     segments.replaceAll(createSegment(disk, location.path, offset, clock.wallMs()));
     this.#core.gaps.truncateFromEnd(0);
