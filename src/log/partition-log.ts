@@ -360,7 +360,10 @@ export class PartitionLog extends ReadableLog {
 
   /** Operations to report, verify and repair corrupt batches. */
   get corruption(): LogCorruption {
-    return new LogCorruption(this.#core, { seal: () => this.sealActive() });
+    return new LogCorruption(this.#core, {
+      seal: () => this.sealActive(),
+      markedOffset: () => this.corruption.markedOffset,
+    });
   }
 
   get tasks(): LogTasks {

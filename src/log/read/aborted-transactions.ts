@@ -33,7 +33,8 @@ export function findAbortedTransactions(
 /**
  * Returns the aborted transactions that overlap a range just read at `fetchOffset`, so that a READ_COMMITTED
  * consumer can skip their batches (docs/formats.md §11). The end of the range is estimated from the offset
- * index, so the result may include transactions that start after it.
+ * index, so the result may include transactions that start after it. Returns null if the range may include a
+ * transaction whose marker is lost.
  * @throws DiskError
  */
 function abortedTransactionsIn(
@@ -41,15 +42,17 @@ function abortedTransactionsIn(
   fetchOffset: number,
   range: FileRange,
   upperBoundOffset: number,
-): AbortedTransaction[] {
+): AbortedTransaction[] | null {
   const { segments } = core;
   const found: AbortedTransaction[] = [];
   let first = Math.max(segments.floor(fetchOffset), 0);
-  if (!hasAbortedTransactions(segments, first)) return found;
+  const undecidedOffset = core.gaps.firstUndecidedOffset(fetchOffset);
+  if (undecidedOffset >= upperBoundOffset && !hasAbortedTransactions(segments, first)) return found;
   // The range is in a later segment if the read skipped a gap at the end of this one.
   while (first < segments.count && segments.at(first)?.file.path !== range.path) first++;
   assert(first < segments.count, 'the fetched range must belong to a segment');
   const endOffset = Math.min(upperBoundOffset, endOffsetOf(core, first, range));
+  if (undecidedOffset < endOffset) return null;
   for (let i = first; i < segments.count; i++) {
     if ((segments.at(i) as Segment).txnIndex.collectAbortedTransactions(fetchOffset, endOffset, found)) break;
   }

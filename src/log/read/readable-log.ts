@@ -132,7 +132,8 @@ export abstract class ReadableLog {
   /**
    * The aborted transactions that overlap `range`, up to `upperBoundOffset`. `range` is the result of `read`
    * at `fetchOffset`, and the log must not have changed since.
-   * @returns null on a disk error; a `ColdRead` if `nonBlocking` is set and the lookup would block
+   * @returns null on a disk error or a lost marker; a `ColdRead` if `nonBlocking` is set and the
+   * lookup would block
    */
   abortedTransactions(
     fetchOffset: number,

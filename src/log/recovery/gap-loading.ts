@@ -2,7 +2,11 @@
 import type { Steps } from '../../base/steps.ts';
 import { awaitDisk } from '../../io/disk-steps.ts';
 import { LOG_SUFFIX, METADATA_TOPIC, offsetFileName } from '../directory/file-names.ts';
-import { LOOKUP_READ_BYTES } from '../read/offset-lookup.ts';
+import type { AbortedTransaction } from '../index/transaction-index.ts';
+import { replayProducers } from '../producer/producer-replay.ts';
+import { ProducerStateManager } from '../producer/producer-state-manager.ts';
+import type { Segment } from '../segment/segment.ts';
+import { findOffset, LOOKUP_READ_BYTES } from '../read/offset-lookup.ts';
 import { GAP_EVIDENCE_FILE } from '../segment/gap-evidence.ts';
 import type { LoadContext } from './load-context.ts';
 import type { SegmentEnd } from './segment-end.ts';
@@ -77,6 +81,28 @@ export function* recreateLostSegments(context: LoadContext, expected: readonly n
     disk.open(`${path}/${name}`, 'open-or-create').close();
     files.set(name, { name, kind: 'file', sizeBytes: 0, modifiedMs: clock.wallMs() });
     baseOffsets.splice(next, 0, baseOffset);
+  }
+}
+
+/**
+ * Records the transactions that are open where records are lost. Their transaction index entries may be lost
+ * too, so the lack of one does not prove a commit.
+ * @throws DiskError
+ */
+export function* findUndecidedTransactions(context: LoadContext, segments: readonly Segment[]): Steps<void> {
+  const { snapshots, scanner, resources, gaps } = context;
+  for (const offset of context.missingOffsets) {
+    const segment = segments.findLast(({ baseOffset }) => baseOffset <= offset);
+    if (segment === undefined || segment === segments.at(-1) || findOffset(segment, scanner, offset))
+      continue;
+    const producers = new ProducerStateManager<never>(resources.producerExpiration);
+    const nowMs = resources.environment.clock.wallMs();
+    yield* replayProducers({ producers, snapshots, scanner, nowMs, highWatermark: offset }, segments, offset);
+    const aborted: AbortedTransaction[] = [];
+    segment.txnIndex.collectAbortedTransactions(offset, offset, aborted);
+    for (const { hasOpenTransaction, currentTxnFirstOffset } of producers.entries())
+      if (hasOpenTransaction && !aborted.some(({ firstOffset }) => firstOffset === currentTxnFirstOffset))
+        gaps.addUndecided(currentTxnFirstOffset, offset);
   }
 }
 

@@ -20,7 +20,12 @@ import {
 import { IRREGULARITIES_FILE, Irregularities } from '../segment/irregularities.ts';
 import type { PendingAppend } from '../append/pending-append.ts';
 import { GAP_EVIDENCE_FILE, GapEvidence } from '../segment/gap-evidence.ts';
-import { adoptTailGaps, recreateLostSegments, saveGapEvidence } from './gap-loading.ts';
+import {
+  adoptTailGaps,
+  findUndecidedTransactions,
+  recreateLostSegments,
+  saveGapEvidence,
+} from './gap-loading.ts';
 import { LeaderEpochCache } from '../index/leader-epoch-cache.ts';
 import {
   completeInterruptedOperations,
@@ -103,6 +108,7 @@ function* load(context: LoadContext): Steps<PartitionLog> {
   snapshots.removeStrays(new Set(segments.map((segment) => segment.baseOffset)));
   (segments.at(-1) as Segment).indexes.loadLastEntries();
   yield* finishGapEvidence(context, { segments, logEndOffset }, hasLostRecords);
+  yield* findUndecidedTransactions(context, segments);
   const firstMissingOffset = Math.max(Math.min(...context.missingOffsets), logStartOffset);
   return new PartitionLog(resources, {
     topic: request.topic,

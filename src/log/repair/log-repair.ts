@@ -12,6 +12,7 @@ import { newScanner } from '../log-resources.ts';
 import { confirmedBatches } from '../append/confirmed-batches.ts';
 import type { Segment } from '../segment/segment.ts';
 import { isResourceExhausted } from '../disk-errors.ts';
+import { rebuildProducerState } from './producer-rebuild.ts';
 import { restoreAbortedTransactions } from './restored-transactions.ts';
 import {
   findNextValidBatch,
@@ -28,6 +29,8 @@ const CLEANER_POLL_INTERVAL_MS = 5;
 export interface RepairContext {
   /** Rolls a new segment once no append is pending, so that the former active segment can be rewritten. */
   readonly seal: () => Steps<void>;
+  /** See `LogCorruption.markedOffset`. */
+  readonly markedOffset: () => number | null;
 }
 
 /**
@@ -69,7 +72,7 @@ interface Rewrite {
  *
  * ```
  * scan ──corrupt──▶ copy valid batches ──corrupt──▶ fetch from leader ──▶ copy … ──▶ swap ──▶ scan …
- *   └── no corruption up to the log end ──▶ complete
+ *   └── no corruption up to the log end ──▶ rebuild producer state ──▶ complete
  * ```
  *
  * Calls must not overlap, and the log must receive no appends during the repair.
@@ -88,6 +91,8 @@ export class LogRepair {
   readonly unrecoverableRanges: UnrecoverableRanges;
   readonly #reader: ChunkReader;
   readonly #view = new BatchView();
+  /** Where the first attempt began, before any leader change or restart. */
+  readonly #startOffset: number;
   #truncationCount: number;
   #rewrite: Rewrite | null = null;
   #isStopped = false;
@@ -104,6 +109,7 @@ export class LogRepair {
     this.unrecoverableRanges = unrecoverableRanges;
     this.#truncationCount = core.truncationCount;
     this.verifiedOffset = verifiedOffset;
+    this.#startOffset = Math.min(verifiedOffset, context.markedOffset() ?? verifiedOffset);
     this.#reader = new ChunkReader(core.resources.environment.disk, CHUNK_BYTES, () =>
       this.#checkNotAborted(),
     );
@@ -179,13 +185,14 @@ export class LogRepair {
 
   *#advance(): Steps<void> {
     const { clock } = this.#core.resources.environment;
-    while (this.#core.isBeingCleaned)
+    while (this.#core.isBeingCleaned || !this.#core.producers.hasNoPendingBatches)
       yield (resume) => void clock.schedule(clock.monotonicMs() + CLEANER_POLL_INTERVAL_MS, resume);
     this.#checkNotAborted();
     while (this.fetchOffset < 0 && !this.#isComplete) {
       if (this.#rewrite === null) {
         const corruptSegment = yield* this.#findCorruptSegment();
         if (corruptSegment !== null) yield* this.#startRewrite(corruptSegment);
+        else yield* rebuildProducerState(this.#core, this.#startOffset, () => this.#checkNotAborted());
         this.#isComplete = corruptSegment === null;
       } else if (yield* this.#copyValidBatches(this.#rewrite)) {
         yield* this.#finishRewrite(this.#rewrite);
@@ -434,6 +441,9 @@ export class LogRepair {
       output,
       check: () => this.#checkNotAborted(),
     });
+    const isInSegment = (offset: number): boolean =>
+      offset >= source.baseOffset && offset < rewrite.endOffset;
+    if (![...this.unrecoverableRanges.keys()].some(isInSegment)) this.#core.gaps.dropUndecided(isInSegment);
     this.verifiedOffset = rewrite.endOffset;
     this.#core.repairCount++;
     this.#rewrite = null;

@@ -34,6 +34,8 @@ export class GapEvidence {
   /** Disjoint and not adjacent. */
   #tailGaps = NO_GAPS;
   #hasLostEnd = false;
+  /** Each runs from the start of a transaction to a loss that may include its marker. Derived on load. */
+  #undecided = NO_GAPS;
 
   /** Returns the evidence and the segments that existed when it was saved, or null if `text` is corrupt. */
   static parse(text: string, compute: Compute): { gaps: GapEvidence; baseOffsets: readonly number[] } | null {
@@ -96,8 +98,24 @@ export class GapEvidence {
     this.isDirty = true;
   }
 
+  addUndecided(firstOffset: number, lostOffset: number): void {
+    this.#undecided = [...this.#undecided, [firstOffset, lostOffset]];
+  }
+
+  dropUndecided(isResolved: (lostOffset: number) => boolean): void {
+    if (this.#undecided.length > 0) this.#undecided = this.#undecided.filter(([, end]) => !isResolved(end));
+  }
+
+  /** The first offset from `offset` on whose transaction has an unknown outcome, or Infinity. */
+  firstUndecidedOffset(offset: number): number {
+    let first = Number.POSITIVE_INFINITY;
+    for (const [start, end] of this.#undecided) if (offset < end) first = Math.min(first, start);
+    return Math.max(first, offset);
+  }
+
   /** Drops the evidence from `offset` on, because those offsets will be written again. */
   truncateFromEnd(offset: number): void {
+    this.dropUndecided((lostOffset) => lostOffset >= offset);
     if (offset >= this.#sparseEndOffset) return;
     this.#sparseEndOffset = offset;
     this.#tailGaps = this.#tailGaps
