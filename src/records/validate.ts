@@ -414,15 +414,11 @@ export class ProduceValidator {
 
   #rebuildAs(target: CompressionCodec): void {
     if (this.#hasSequentialOffsets) return this.#recompress(target, this.#block);
-    return runStepsDeferred(
-      this.#defer,
-      renumberOffsets(this.#view, this.#block),
-      (error, records) => {
-        if (records === undefined) throw error;
-        this.#block = records;
-        this.#recompress(target, records);
-      },
-    );
+    return runStepsDeferred(this.#defer, renumberOffsets(this.#view, this.#block), (error, records) => {
+      if (records === undefined) throw error;
+      this.#block = records;
+      this.#recompress(target, records);
+    });
   }
 
   #recompress(codec: CompressionCodec, block: Buffer): void {

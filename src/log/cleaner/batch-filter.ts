@@ -69,10 +69,7 @@ export function deleteHorizonOf(batch: BatchView): number | null {
  * Returns the uncompressed records of a batch as `[start, end)` of `buffer`.
  * @throws UncleanableLogError if the batch is corrupt
  */
-export function* decompressRecords(
-  batch: BatchView,
-  compute: Compute,
-): Steps<RecordBlock> {
+export function* decompressRecords(batch: BatchView, compute: Compute): Steps<RecordBlock> {
   const { buffer, start, codec, sizeBytes } = batch;
   const recordsStart = start + BATCH_HEADER_BYTES;
   const end = start + sizeBytes;
@@ -98,7 +95,9 @@ export function* filterBatch(
 ): Steps<FilteredBatch> {
   const { recordCount } = batch;
   const kept =
-    retention.discardRecords || recordCount === 0 ? null : yield* selectRecords(batch, yield* decompressRecords(batch, compute), rules);
+    retention.discardRecords || recordCount === 0
+      ? null
+      : yield* selectRecords(batch, yield* decompressRecords(batch, compute), rules);
   if (kept === null || kept.count === 0) {
     const counts = { recordsRead: recordCount, recordsKept: 0 };
     if (!retention.retainIfEmpty) return { kind: 'dropped', bytes: NO_BLOCK, ...counts };
@@ -107,11 +106,11 @@ export function* filterBatch(
   }
   const counts = { recordsRead: recordCount, recordsKept: kept.count };
   const needsHorizon = (kept.hasTombstone || retention.isObsoleteMarker) && deleteHorizonOf(batch) === null;
-  if (!needsHorizon && !kept.isRenumbered && kept.count === recordCount) return { kind: 'kept', bytes: NO_BLOCK, ...counts };
+  if (!needsHorizon && !kept.isRenumbered && kept.count === recordCount)
+    return { kind: 'kept', bytes: NO_BLOCK, ...counts };
   const header = Buffer.from(batch.buffer.subarray(batch.start, batch.start + BATCH_HEADER_BYTES));
   header.writeInt32BE(kept.count, BatchField.recordCount);
-  if (!batch.isLogAppendTime)
-    header.writeBigInt64BE(kept.maxTimestamp, BatchField.maxTimestamp);
+  if (!batch.isLogAppendTime) header.writeBigInt64BE(kept.maxTimestamp, BatchField.maxTimestamp);
   let block: Buffer = Buffer.concat(kept.parts);
   if (needsHorizon) {
     const base = batch.buffer.readBigInt64BE(batch.start + BatchField.baseTimestamp);
@@ -170,7 +169,8 @@ function* selectRecords(batch: BatchView, block: RecordBlock, rules: FilterRules
     }
     if (++recordsRead % RECORDS_PER_STEP === 0) yield;
   }
-  if (cursor.corrupt || recordsRead !== recordCount || recordCount > lastOffsetDelta + 1) throw corruptBatchError(batch, 'malformed records');
+  if (cursor.corrupt || recordsRead !== recordCount || recordCount > lastOffsetDelta + 1)
+    throw corruptBatchError(batch, 'malformed records');
   // Effective offsets depend on the neighboring records, so they must be stored before any is removed.
   if (hasInvalidOffsets) {
     const buffer = yield* renumberOffsets(batch, block.buffer.subarray(block.start, block.end));
