@@ -21,6 +21,7 @@ const QUARANTINE_SCOPES = {
   'directory-check': 'task',
   'timestamp-lookup': 'task',
   'dead-letter': 'task',
+  'share-verification': 'task',
   load: 'replica',
   // The owner is the future log.
   move: 'replica',

@@ -5,6 +5,10 @@ import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 import { ShareCluster } from '../share/share-cluster.ts';
 
+function throwInjected(): never {
+  throw new RangeError('injected');
+}
+
 test('a broker serves its other logs while one fails to load, reports it, and loads it after a restart', async (t) => {
   expectErrors(/injected/, 'replica.offline');
   const cluster = await VirtualBrokers.start({ 'log.dirs': '/a,/b,/c' });
@@ -52,9 +56,9 @@ test('after an exception in a dead-letter write, the record waits for the next l
   await cluster.produce('q', 1);
   const member = await cluster.member('q');
   assert.equal(await member.fetch(), '0');
-  t.mock.method(brokers.broker(1).partition('q', 0)?.log ?? assert.fail(), 'batchHeaders', () => {
-    throw new RangeError('injected');
-  });
+  const reads = t.mock.method(brokers.broker(1).partition('q', 0)?.log ?? assert.fail(), 'batchHeaders');
+  // The first read verifies the rejected record.
+  reads.mock.mockImplementationOnce(throwInjected, 1);
   await member.acknowledge('reject 0');
   await brokers.runFor(5000);
   assert.match(await brokers.metrics(1), /^odradek_log_quarantined_tasks 1$/m);
@@ -64,5 +68,22 @@ test('after an exception in a dead-letter write, the record waits for the next l
     'the record is written',
     () => brokers.broker(2).partition('dlq.q', 0)?.highWatermark === 1,
   );
+  await brokers.stop();
+});
+
+test('after an exception in its verification, a rejected record is not archived', async (t) => {
+  expectErrors(/injected/);
+  const cluster = await ShareCluster.start();
+  const { brokers } = cluster;
+  await cluster.createQueue('q');
+  await cluster.produce('q', 1);
+  const member = await cluster.member('q');
+  assert.equal(await member.fetch(), '0');
+  t.mock.method(brokers.broker(1).partition('q', 0)?.log ?? assert.fail(), 'batchHeaders', throwInjected);
+  await member.acknowledge('reject 0');
+  await brokers.runFor(5000);
+  assert.match(await brokers.metrics(1), /^odradek_log_quarantined_tasks 1$/m);
+  await brokers.stopNode(1);
+  assert.equal(await (await cluster.member('q')).fetch(), '0');
   await brokers.stop();
 });

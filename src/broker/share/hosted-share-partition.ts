@@ -405,7 +405,10 @@ export class HostedSharePartition implements DelayedOperation, ProgressWatcher {
     if (unverified.length === 0) return this.#send(state, write);
     const { clock, compute } = this.#host;
     this.#isVerifyingBatches = true;
-    return runSteps(clock, findCorruptRanges(this.replica, unverified, compute), (error, corrupt = []) => {
+    const steps = findCorruptRanges(this.replica, unverified, compute);
+    const guarded = this.replica.log?.tasks.guard('share-verification', steps) ?? steps;
+    // A quarantined task has no result, so none of the records is known to be intact.
+    return runSteps(clock, guarded, (error, corrupt = [...unverified]) => {
       if (error !== null) throw error;
       this.#isVerifyingBatches = false;
       if (this.check() !== null) return undefined;
