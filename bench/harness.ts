@@ -56,23 +56,28 @@ export interface Server {
   stop(): Promise<void>;
 }
 
+/** The CPU seconds of the exited threads of each process, by its ID and start time. */
+const exitedThreadSeconds = new Map<string, number>();
+
 /** Returns the user and system CPU time of a process. Linux only. */
 export function cpuSeconds(pid: number): number {
-  let nanoseconds = 0;
+  const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
+  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  const { 11: userTicks, 12: systemTicks, 19: startTime } = fields;
+  let live = 0;
   for (const thread of readdirSync(`/proc/${pid}/task`)) {
     try {
-      nanoseconds += Number(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8').split(' ')[0]);
+      live += Number(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8').split(' ')[0]) / 1e9;
     } catch {
       // The thread exited after the directory was listed.
     }
   }
-  // The process total includes the threads that have exited, but only has a resolution of 10 ms.
-  const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-  const [userTicks, systemTicks] = stat
-    .slice(stat.lastIndexOf(')') + 2)
-    .split(' ')
-    .slice(11);
-  return Math.max(nanoseconds / 1e9, (Number(userTicks) + Number(systemTicks)) / 100);
+  // The process total includes exited threads but is rounded down to 10 ms, so it only bounds their time.
+  const total = (Number(userTicks) + Number(systemTicks)) / 100;
+  const key = `${pid} ${startTime}`;
+  const exited = Math.max(exitedThreadSeconds.get(key) ?? 0, total - live);
+  exitedThreadSeconds.set(key, exited);
+  return live + exited;
 }
 
 /** Returns the CPU steal time of this virtual machine since boot. Linux only. */

@@ -26,15 +26,15 @@ type Comparison = Result & { readonly reference: Measurement };
 
 /** @param referenceName such as `Apache Kafka` */
 export function workloadReport(results: readonly Result[], referenceName: string): Report {
-  const comparisons = results.filter((result): result is Comparison => result.reference !== undefined);
+  const comparisons = results.filter(isComparison);
   if (comparisons.length === 0) return { cells: odradekCells(results) };
   const panels = [
     panelOf('Server CPU per record', comparisons, 'cpuUs', CPU_TARGET.atMost),
     panelOf('End-to-end p99 latency', comparisons.filter(hasFixedRate), 'p99Ms', P99_TARGET.atMost),
   ];
   return {
-    cells: comparisonCells(comparisons, referenceName),
-    caption: `Each pair of figures is Odradek / ${referenceName}. A range spans the lowest and highest round.`,
+    cells: comparisonCells(comparisons, referenceName, { cpu: CPU_TARGET, p99: P99_TARGET }),
+    caption: captionOf(referenceName),
     chart: {
       description: `CPU time per record and p99 latency relative to ${referenceName}`,
       svg: ratioChart(panels, referenceName),
@@ -47,6 +47,26 @@ export function workloadReport(results: readonly Result[], referenceName: string
       })
       .join('\n'),
   };
+}
+
+/** Compares two commits. The targets do not apply, because they are relative to Kafka. */
+export function baselineReport(results: readonly Result[], referenceName: string): Report {
+  const comparisons = results.filter(isComparison);
+  if (comparisons.length === 0) return { cells: odradekCells(results) };
+  const product = comparisons.reduce((total, row) => total * ratioOf(row, 'cpuUs').median, 1);
+  const mean = product ** (1 / comparisons.length);
+  return {
+    cells: comparisonCells(comparisons, referenceName, {}),
+    caption: `${captionOf(referenceName)} Geometric mean of the CPU ratios: ${mean.toFixed(3)}×.`,
+  };
+}
+
+function isComparison(result: Result): result is Comparison {
+  return result.reference !== undefined;
+}
+
+function captionOf(referenceName: string): string {
+  return `Each pair of figures is Odradek / ${referenceName}. A range spans the lowest and highest round.`;
 }
 
 function odradekCells(results: readonly Result[]): string[][] {
@@ -62,16 +82,22 @@ function odradekCells(results: readonly Result[]): string[][] {
   return [header, ...rows];
 }
 
-function comparisonCells(comparisons: readonly Comparison[], referenceName: string): string[][] {
+function comparisonCells(
+  comparisons: readonly Comparison[],
+  referenceName: string,
+  targets: { readonly cpu?: Target; readonly p99?: Target },
+): string[][] {
+  const titled = (title: string, target?: Target): string =>
+    target === undefined ? title : `${title}, ${formatTarget(target)}`;
   const header = [
     'Workload',
     'Nodes',
     'CPU per record (µs)',
-    `CPU ratio, ${formatTarget(CPU_TARGET)}`,
+    titled('CPU ratio', targets.cpu),
     'Records/s',
     'p50 (ms)',
     'p99 (ms)',
-    `p99 ratio, ${formatTarget(P99_TARGET)}`,
+    titled('p99 ratio', targets.p99),
   ];
   const rows = comparisons.map((comparison) => {
     const { workload, nodes, odradek, reference } = comparison;
@@ -84,11 +110,11 @@ function comparisonCells(comparisons: readonly Comparison[], referenceName: stri
       `${workload.label}${warmUpNote({ Odradek: odradek.isWarm, [referenceName]: reference.isWarm })}`,
       String(nodes),
       pair('cpuUs'),
-      ratio('cpuUs', CPU_TARGET),
+      ratio('cpuUs', targets.cpu),
       isFixed ? pair('recordsPerSecond') : `${pair('recordsPerSecond')}, ${ratio('recordsPerSecond')}`,
       pair('p50Ms'),
       pair('p99Ms'),
-      isFixed ? ratio('p99Ms', P99_TARGET) : '',
+      isFixed ? ratio('p99Ms', targets.p99) : '',
     ];
   });
   return [header, ...rows];

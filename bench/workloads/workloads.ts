@@ -14,7 +14,7 @@ import type { Report } from '../report.ts';
 import { WORKLOADS } from './catalog.ts';
 import { JavaClient } from './java-client.ts';
 import { type Measurement, measureWorkload } from './measure.ts';
-import { type Result, workloadReport } from './results.ts';
+import { baselineReport, type Result, workloadReport } from './results.ts';
 
 const NAMES = WORKLOADS.map(({ name }) => name);
 
@@ -56,6 +56,7 @@ export async function workloadRows(baseline?: string, flags: readonly string[] =
       ? kafkaProgram(tools, PRODUCTION_JVM_FLAGS)
       : odradekProgram(join(baseline, 'dist/odradek.mjs'), 'baseline');
   const programs = [profiled(ODRADEK_NODE), ...(flags.includes('--odradek-only') ? [] : [reference])];
+  const report = baseline === undefined ? workloadReport : baselineReport;
   const client = new JavaClient(tools);
   const results: Result[] = [];
   try {
@@ -74,11 +75,11 @@ export async function workloadRows(baseline?: string, flags: readonly string[] =
           const result = { workload, nodes, odradek: odradek as Measurement, reference: other };
           results.push(result);
           // Printed now, so that a later failure does not lose it.
-          console.error(workloadReport([result], reference.name).cells[1]?.join(' | '));
+          console.error(report([result], reference.name).cells[1]?.join(' | '));
         }
       });
     }
-    return workloadReport(results, reference.name);
+    return report(results, reference.name);
   } finally {
     client.close();
   }
