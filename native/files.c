@@ -182,7 +182,7 @@ static napi_value file_lock(napi_env env, napi_callback_info info) {
 }
 
 // pageCacheState(descriptor, position, length, probe) -> enum cache_state. Reports whether a range is in the
-// page cache, for tests and diagnostics.
+// page cache.
 static napi_value file_get_cache_state(napi_env env, napi_callback_info info) {
   napi_value arguments[4];
   bool probe = false;

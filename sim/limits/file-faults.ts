@@ -51,6 +51,8 @@ export class FileFaults {
       this.#remove([...file.parent.entries.values()].filter(({ name }) => name.startsWith(baseName)));
     else this.#remove([fault === 'remove' ? file : file.parent]);
     file.content.completeFlush(file.content.flushMark());
+    // A fault of the device shows only when the file is read from it again.
+    this.#node.machine.disk.evict([file]);
     const batch = validBatches(bytes).findLast((start) => start <= position);
     const detail = batch === undefined ? '' : ` (byte ${position - batch} of a batch)`;
     return `${fault} ${path}${fault.startsWith('remove') ? '' : ` at ${position} of ${bytes.length}${detail}`}`;

@@ -33,6 +33,7 @@ export interface FileOwner {
    * `nonBlocking`.
    */
   isCold(node: FileNode): boolean;
+  isCached(node: FileNode): boolean;
   nonBlocking(work: () => void): void;
   prefetch(node: FileNode, done: () => void): void;
   /** Called once a handle is closed and has no leases or pending operations. */
@@ -50,6 +51,7 @@ export class VirtualFile implements DiskFile, LeasedFile, WriteTarget {
   readonly #writable: boolean;
   readonly #writer: FileWriter;
   #open = true;
+  #cacheMisses = 0;
   #lastPath: string;
   readonly #leases = new Set<Lease>();
 
@@ -87,6 +89,7 @@ export class VirtualFile implements DiskFile, LeasedFile, WriteTarget {
   read(position: number, target: Buffer, targetStart: number, lengthBytes: number): number {
     this.#checkUsable(false);
     assert(targetStart + lengthBytes <= target.length, 'read does not fit in the target buffer');
+    if (!this.#disk.isCached(this.node)) this.#cacheMisses++;
     if (this.#disk.isCold(this.node))
       throw new ColdRead(this.path, (done) => this.#disk.prefetch(this.node, done));
     this.#throwOnFault('read');
@@ -96,6 +99,10 @@ export class VirtualFile implements DiskFile, LeasedFile, WriteTarget {
   /** A prefetch always loads the whole file. */
   readWindow(read: () => void): void {
     this.#disk.nonBlocking(read);
+  }
+
+  cacheMisses(): number {
+    return this.#disk.isCached(this.node) ? this.#cacheMisses : ++this.#cacheMisses;
   }
 
   truncate(sizeBytes: number): void {

@@ -135,11 +135,15 @@ export class VirtualDisk implements Disk, FileOwner {
   }
 
   /**
-   * Evicts all files from the page cache, so that the next non-blocking read throws `ColdRead`. Files are
+   * Evicts files from the page cache, so that the next non-blocking read throws `ColdRead`. Files are
    * never evicted otherwise.
    */
-  evict(): void {
-    for (const file of this.tree.files()) this.#cold.add(file);
+  evict(files: Iterable<FileNode> = this.tree.files()): void {
+    for (const file of files) this.#cold.add(file);
+  }
+
+  isCached(file: FileNode): boolean {
+    return !this.#cold.has(file);
   }
 
   /**

@@ -143,6 +143,12 @@ export interface DiskFile {
    */
   readWindow(read: () => void, position: number, lengthBytes: number): void;
   /**
+   * Probes the page cache for a leased range, and returns how many reads and probes of this handle missed it.
+   * While the count stays the same, the range has not been reloaded from the device through this handle.
+   * A probe counts as a miss if the system cannot tell.
+   */
+  cacheMisses(range: FileRange): number;
+  /**
    * Sets the file size. Before shrinking the file, revokes every lease taken through this handle that extends
    * past the new size. Growing fills with zeros. Must not be called with appends in flight.
    * @throws DiskError

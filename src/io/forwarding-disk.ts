@@ -176,6 +176,10 @@ export abstract class ForwardingFile implements DiskFile {
     }
   }
 
+  cacheMisses(range: FileRange): number {
+    return this.file.cacheMisses(range);
+  }
+
   #forwardColdRead(error: unknown): unknown {
     if (!(error instanceof ColdRead)) return error;
     const start = (end: DiskCallback): void => error.warm(() => end(null));

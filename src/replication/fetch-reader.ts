@@ -85,8 +85,13 @@ export class FetchReader {
       nonBlocking: options.nonBlocking === true,
     });
     // Another replica is about to take over, so return an error that clients retry.
-    if (read.errorCode === ErrorCode.CORRUPT_MESSAGE && this.isWithholding)
+    if (
+      this.isWithholding &&
+      (read.errorCode === ErrorCode.CORRUPT_MESSAGE || this.#withheldFrom < upperBoundOffset)
+    ) {
+      read.range?.release();
       return failRead(result, ErrorCode.KAFKA_STORAGE_ERROR);
+    }
     if (read.errorCode !== ErrorCode.NONE) return failRead(result, read.errorCode);
     this.#fillOffsets(log, result);
     result.range = read.range;

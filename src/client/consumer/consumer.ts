@@ -459,11 +459,14 @@ export class Consumer {
         this.#onError(state, result);
         return;
       }
-      const { records, nextOffset, lastEpoch } = result;
+      const { records, nextOffset } = result;
+      // An epoch above the leader's is corrupt or imported. A fetch with it would be out of range.
+      const isKnown = state.fetchEpoch < 0 || result.lastEpoch <= state.fetchEpoch;
+      const lastEpoch = isKnown ? result.lastEpoch : -1;
       const { highWatermark } = state;
       state.fetchOffset = nextOffset;
       state.nextOffset = nextOffset;
-      if (lastEpoch >= 0) state.lastEpoch = lastEpoch;
+      if (result.lastEpoch >= 0) state.lastEpoch = lastEpoch;
       // If every record was skipped, `poll` has nothing to return and the position advances right away.
       if (records.length > 0)
         state.chunk = { topic, partition, records, highWatermark, leaderEpoch: lastEpoch };

@@ -45,6 +45,15 @@ const LOSSES_OF_TRUST: Record<string, (harness: LogHarness) => void> = {
     harness.close();
     harness.open();
   },
+  'an eviction and a reload': (harness) => {
+    harness.disk.evict();
+    const options = { maxBytes: 1, upperBoundOffset: 99, minOneBatch: true, nonBlocking: true };
+    harness
+      .log()
+      .read(0, { ...options, checkOffsets: 'first' })
+      .cold?.warm(() => {});
+    harness.clock.runFor(1000);
+  },
   'ten minutes': (harness) => harness.clock.runFor(TRUST_MS),
   'a corruption report': (harness) => harness.log().corruption.report(0, 'a scrub failed'),
 };

@@ -1,7 +1,11 @@
-/** No CRC covers a batch's base offset, and a reader that receives a corrupt one skips records. */
+/**
+ * No CRC covers a batch's base offset and leader epoch. A consumer that receives a corrupt offset skips
+ * records, and one that receives a corrupt epoch may rewind or stall.
+ */
 import type { FileRange } from '../../io/disk.ts';
 import { BATCH_HEADER_BYTES, CURRENT_MAGIC } from '../../records/batch.ts';
 import type { LogCore } from '../log-core.ts';
+import { isEpochValid } from '../repair/valid-batches.ts';
 import type { Segment } from '../segment/segment.ts';
 import { type FetchedRange, headerReadBytes, segmentOf } from './batch-headers.ts';
 import { confirmBatch } from './checked-lookup.ts';
@@ -23,11 +27,14 @@ export function checkOffsets(
   options: ReadOptions,
 ): ReadResult {
   const { range } = result;
-  if (range === null || options.checkOffsets === undefined) return result;
+  if (range === null) return result;
   const fetched = { fetchOffset, range };
   const segment = segmentOf(core, fetched);
+  // Probed for every reader, because sending the range reloads it for the others too.
+  const cacheMisses = segment.file.cacheMisses(range);
+  if (options.checkOffsets === undefined) return result;
   if (options.checkOffsets === 'untrusted') {
-    segment.trusted.expire(segment.sizeBytes, core.resources.environment.clock.wallMs());
+    segment.trusted.expire(segment.sizeBytes, core.resources.environment.clock.wallMs(), cacheMisses);
     if (segment.trusted.has(range.position, range.position + range.lengthBytes)) return result;
   }
   try {
@@ -53,43 +60,56 @@ function checkedLength(
   if (!(options.nonBlocking === true ? disk.nonBlocking(confirm) : confirm())) return 0;
   if (options.checkOffsets === 'first') return range.lengthBytes;
   const lengthBytes = Math.min(range.lengthBytes, Math.max(MAX_CHECKED_BYTES, core.scanner.sizeBytes));
-  let end = position;
-  const scan = (): void => void (end = endOfOrderedBatches(core, segment, { position, lengthBytes }));
+  const found: Findings = { end: position, corruptEpochOffset: -1 };
+  const scan = (): void => scanOrderedBatches(core, segment, { position, lengthBytes }, found);
   if (options.nonBlocking === true) file.readWindow(scan, position, lengthBytes);
   else scan();
+  const { end, corruptEpochOffset } = found;
   if (end === position) core.onRecordsMissing(segment, Math.max(fetchOffset, segment.baseOffset));
   else segment.trusted.add(position, end);
+  // The records are intact, so they are served unless another replica takes over.
+  if (corruptEpochOffset >= 0) core.reportCorruption(corruptEpochOffset, 'a leader epoch is corrupt');
   return end - position;
 }
 
-/** Returns the position up to which the complete batches of a range follow each other. */
-function endOfOrderedBatches(
-  { scanner, segments, gaps, compute, logEndOffset }: LogCore,
+interface Findings {
+  /** The position up to which the complete batches of the range follow each other. */
+  end: number;
+  /** The first of those batches whose epoch contradicts the leader epoch cache, or -1. */
+  corruptEpochOffset: number;
+}
+
+function scanOrderedBatches(
+  core: LogCore,
   { file, sizeBytes, baseOffset: segmentStart }: Segment,
   { position, lengthBytes }: Pick<FileRange, 'position' | 'lengthBytes'>,
-): number {
+  found: Findings,
+): void {
+  const { scanner, segments, gaps, compute, logEndOffset } = core;
   const segmentEnd = segments.at(segments.floor(segmentStart) + 1)?.baseOffset ?? logEndOffset;
   const successorOffset = (): number =>
     scanner.endPosition === sizeBytes ? segmentEnd : (scanner.peekNext()?.baseOffset ?? -1);
   let lastPosition = position;
-  let end = position;
   scanner.over(file, position, position + lengthBytes, BATCH_HEADER_BYTES);
   while (scanner.next()) {
     const { baseOffset, lastOffset, previousEndOffset: expected } = scanner;
     // A legacy entry records only its last offset.
     const isLegacy = scanner.magic !== CURRENT_MAGIC;
     const follows =
-      end === position ||
+      found.end === position ||
       baseOffset === expected ||
       (baseOffset > expected &&
         (isLegacy || (gaps.explainsInnerGap(expected, baseOffset) && successorOffset() > lastOffset)));
     if (!follows) {
       // The previous batch may have a corrupt last offset delta instead, and not every consumer checks CRCs.
-      return scanner.over(file, lastPosition, end).next() && scanner.isValid(compute) ? end : lastPosition;
+      const isPreviousValid = scanner.over(file, lastPosition, found.end).next() && scanner.isValid(compute);
+      if (!isPreviousValid) found.end = lastPosition;
+      return;
     }
-    lastPosition = end;
-    end = scanner.endPosition;
+    if (found.corruptEpochOffset < 0 && !isEpochValid(core, baseOffset, scanner.leaderEpoch))
+      found.corruptEpochOffset = baseOffset;
+    lastPosition = found.end;
+    found.end = scanner.endPosition;
     scanner.setReadSize(headerReadBytes(scanner.sizeBytes));
   }
-  return end;
 }

@@ -17,7 +17,7 @@ export interface ReadOptions {
   readonly skipEmptyLastBatch?: boolean;
   /**
    * Whose base offsets to check. `first` suits a reader that compares the later batches itself. `untrusted`
-   * checks every batch that was not written or checked recently, and may shorten the range.
+   * checks every batch outside the `TrustedBytes`, and may shorten the range.
    */
   readonly checkOffsets?: 'first' | 'untrusted' | undefined;
   /** Whether to return `ReadResult.cold` instead of blocking on the disk. */

@@ -1,21 +1,27 @@
-/** After this long, bytes may have left the page cache and come back corrupt. */
+/** Bounds the effect of what the broker cannot see: another program that reloads or modifies the file. */
 export const TRUST_MS = 10 * 60_000;
 
-/** The parts of a segment that were written or checked recently, which consumers are sent unread. */
+/**
+ * The parts of a segment that have stayed in the page cache since they were written or checked. The device
+ * cannot have corrupted them, so consumers are sent them unread.
+ */
 export class TrustedBytes {
   /** The bytes from this position on were written in the current period. */
   #writtenFrom: number;
   #checkedStart = 0;
   #checkedEnd = 0;
   #periodStartMs: number;
+  #cacheMisses = 0;
 
   constructor(sizeBytes: number, createdMs: number) {
     this.#writtenFrom = sizeBytes;
     this.#periodStartMs = createdMs;
   }
 
-  expire(sizeBytes: number, nowMs: number): void {
-    if (Math.abs(nowMs - this.#periodStartMs) < TRUST_MS) return;
+  /** @param cacheMisses see `DiskFile.cacheMisses` */
+  expire(sizeBytes: number, nowMs: number, cacheMisses: number): void {
+    if (cacheMisses === this.#cacheMisses && Math.abs(nowMs - this.#periodStartMs) < TRUST_MS) return;
+    this.#cacheMisses = cacheMisses;
     this.#periodStartMs = nowMs;
     this.clear(sizeBytes);
   }

@@ -64,6 +64,23 @@ function coldReadSuite(name: string, factory: DiskFactory): void {
       env.evict(path);
       assert.equal(file.read(0, target, 0, 8000), 8000, 'an ordinary read blocks instead of throwing');
     }));
+
+  test(`${name} disk: cacheMisses reveals an eviction, even after a read has reloaded the range`, (context) =>
+    withDisk(context, factory, {}, async (env) => {
+      const file = env.disk.open(`${env.root}/f`, 'create');
+      await append(env, file, pattern(500_000));
+      assert.equal(await awaitCallback<DiskError | null>(env, (done) => file.flush(done)), null);
+      const range = file.lease(0, 500_000);
+      const [first, second] = [file.cacheMisses(range), file.cacheMisses(range)];
+      if (env.evict(file.path)) {
+        assert.equal(second, first);
+        file.read(0, Buffer.alloc(500_000), 0, 500_000);
+        assert.ok(file.cacheMisses(range) > second);
+      } else if (range.readAsync !== undefined) {
+        assert.ok(second > first, 'an implementation that cannot detect misses assumes one');
+      }
+      range.release();
+    }));
 }
 
 /** Tests methods that an implementation may omit. */

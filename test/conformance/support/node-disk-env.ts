@@ -78,6 +78,7 @@ class FaultyOperations {
       read: (descriptor, ...rest) => real.read(descriptor, ...rest),
       readCached: (descriptor, ...rest) => real.readCached(descriptor, ...rest),
       ...(real.readAsync === undefined ? {} : { readAsync: real.readAsync.bind(real) }),
+      ...(real.isCached === undefined ? {} : { isCached: real.isCached.bind(real) }),
       warm: (descriptor, ...rest) => real.warm(descriptor, ...rest),
       list: (path) => real.list(path),
       listSubdirectories: (path, done) => real.listSubdirectories(path, done),

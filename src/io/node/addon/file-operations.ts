@@ -15,6 +15,8 @@ const MODES: Readonly<Record<OpenMode, number>> = {
   'read-write': 2,
   read: 3,
 };
+/** A value of `enum cache_state`. */
+const CACHE_HIT = 1;
 /** Maximum results per wakeup. Each row holds the job ID, the result and the write duration. */
 const RESULT_ROWS = 256;
 const RESULT_FIELDS = 3;
@@ -156,6 +158,16 @@ export class AddonFileOperations implements FileOperations {
   ): number {
     const read = this.#binding.fileReadCached(descriptor, target, targetStart, lengthBytes, position);
     return read < 0 && errorName(read) === 'EAGAIN' ? -1 : checkResult(read, 'read');
+  }
+
+  isCached(descriptor: number, position: number, lengthBytes: number): boolean {
+    const binding = this.#binding;
+    if (binding.pageCacheState(descriptor, position, lengthBytes, false) === CACHE_HIT) return true;
+    // On overlayfs, `cachestat` reports every page as missing, even one that can be read without blocking.
+    return (
+      binding.pageCacheState(descriptor, position, lengthBytes, true) === CACHE_HIT &&
+      binding.pageCacheState(descriptor, position, 1, false) !== CACHE_HIT
+    );
   }
 
   warm(descriptor: number, position: number, lengthBytes: number, queueId: number, done: () => void): void {

@@ -84,6 +84,16 @@ export class AppendCache {
     return false;
   }
 
+  /** Whether `copy` would succeed for a range that starts at `position`. */
+  covers(newestId: number, position: number): boolean {
+    let id = newestId;
+    for (let visited = 0; visited < MAX_APPENDS_PER_READ && this.#has(id); visited++) {
+      if ((this.#rows[rowOf(id) + FILE_POSITION] as number) <= position) return true;
+      id = this.#rows[rowOf(id) + PREVIOUS_ID] as number;
+    }
+    return false;
+  }
+
   /** Whether neither the append's row nor its bytes have been overwritten. */
   #has(id: number): boolean {
     if (id === NOT_CACHED || id <= this.#lastId - ROWS) return false;

@@ -75,6 +75,9 @@ export interface FileOperations {
     done: (code: string | null, readBytes: number) => void,
   ): void;
 
+  /** Whether a range is known to be in the page cache. Only provided if misses can be detected. */
+  isCached?(descriptor: number, position: number, lengthBytes: number): boolean;
+
   /** Loads a range into the page cache on a worker thread. Calls `done` even on failure. */
   warm(descriptor: number, position: number, lengthBytes: number, queueId: number, done: () => void): void;
 

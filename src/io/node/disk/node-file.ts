@@ -5,6 +5,7 @@ import {
   type DiskCallback,
   DiskError,
   type DiskFile,
+  type FileRange,
   type OpenMode,
 } from '../../disk.ts';
 import { FileWriter, totalBytes, type WriteTarget } from '../../file-writer.ts';
@@ -112,6 +113,9 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
   #cachedAppendId: number = NOT_CACHED;
   /** Number of further appends to cache. Leases renew it, so that a file without readers is not copied. */
   #appendsToCache = 0;
+  #cacheMisses = 0;
+  /** Set during `readWindow`, which probes the page cache once for all its reads. */
+  #isInWindow = false;
   #path: string;
   #pathVersion: number;
   #isOpen = true;
@@ -182,7 +186,25 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
   read(position: number, target: Buffer, targetStart: number, lengthBytes: number): number {
     this.#assertUsable(false);
     assert(targetStart + lengthBytes <= target.length, 'read does not fit in the target buffer');
+    // Even a non-blocking read does not reveal every miss, because a fast device can complete it in time.
+    if (!this.#isInWindow) this.#probe(position, Math.min(lengthBytes, this.sizeBytes - position));
     return this.#read(position, target, targetStart, lengthBytes);
+  }
+
+  cacheMisses({ position, lengthBytes }: FileRange): number {
+    assert(this.pins > 0, 'a leased file must be pinned');
+    const { operations, appendCache } = this.#owner;
+    const isSentFromCopy =
+      operations.name === 'addon' &&
+      lengthBytes <= MAX_CACHED_BYTES &&
+      appendCache.covers(this.#cachedAppendId, position);
+    if (!isSentFromCopy) this.#probe(position, lengthBytes);
+    return this.#cacheMisses;
+  }
+
+  #probe(position: number, lengthBytes: number): void {
+    if (this.#owner.operations.isCached?.(this.#acquire('read'), position, lengthBytes) !== true)
+      this.#cacheMisses++;
   }
 
   truncate(sizeBytes: number): void {
@@ -306,11 +328,15 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
    * Runs `read` in non-blocking mode. On a page cache miss, throws a `ColdRead` that loads the whole window.
    */
   readWindow(read: () => void, position: number, lengthBytes: number): void {
+    this.#probe(position, lengthBytes);
+    this.#isInWindow = true;
     try {
       this.#owner.nonBlocking(read);
     } catch (error) {
       if (!(error instanceof ColdRead)) throw error;
       throw new ColdRead(this.path, (done) => this.#warm(position, lengthBytes, done));
+    } finally {
+      this.#isInWindow = false;
     }
   }
 
