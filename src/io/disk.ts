@@ -138,7 +138,8 @@ export interface DiskFile {
    */
   read(position: number, target: Buffer, targetStart: number, lengthBytes: number): number;
   /**
-   * Like `Disk.nonBlocking`, for many reads within one window of this file. A `ColdRead` loads all of it.
+   * Like `Disk.nonBlocking`, for many reads within one window of this file. A `ColdRead` loads all of it. The
+   * reads do not count toward `cacheMisses`, so the caller probes the window first.
    * @throws DiskError, ColdRead
    */
   readWindow(read: () => void, position: number, lengthBytes: number): void;

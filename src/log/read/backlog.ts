@@ -18,6 +18,7 @@ export function backlogBytes(core: LogCore, fetchOffset: number, upperBoundOffse
     maxBytes: Number.MAX_SAFE_INTEGER,
     upperBoundOffset,
     minOneBatch: true,
+    measureOnly: true,
     nonBlocking: true,
   });
   range?.release();

@@ -56,7 +56,7 @@ export function readBatchHeaders(core: LogCore, scan: HeaderScan): BatchHeader[]
 }
 
 /**
- * The caller skips offsets for good on the strength of these headers, so the scan ends before anything
+ * The caller permanently skips offsets based on these headers, so the scan ends before anything
  * implausible. The next read then starts there, and checks the segment.
  * @throws DiskError, ColdRead
  */

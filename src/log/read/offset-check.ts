@@ -1,6 +1,6 @@
 /**
  * No CRC covers a batch's base offset and leader epoch. A consumer that receives a corrupt offset skips
- * records, and one that receives a corrupt epoch may rewind or stall.
+ * records, and one that receives a future epoch may stall.
  */
 import type { FileRange } from '../../io/disk.ts';
 import { BATCH_HEADER_BYTES, CURRENT_MAGIC } from '../../records/batch.ts';
@@ -27,7 +27,7 @@ export function checkOffsets(
   options: ReadOptions,
 ): ReadResult {
   const { range } = result;
-  if (range === null) return result;
+  if (range === null || options.measureOnly === true) return result;
   const fetched = { fetchOffset, range };
   const segment = segmentOf(core, fetched);
   // Probed for every reader, because sending the range reloads it for the others too.
@@ -75,7 +75,7 @@ function checkedLength(
 interface Findings {
   /** The position up to which the complete batches of the range follow each other. */
   end: number;
-  /** The first of those batches whose epoch contradicts the leader epoch cache, or -1. */
+  /** The first of those batches whose leader epoch has not begun yet, or -1. */
   corruptEpochOffset: number;
 }
 
@@ -106,7 +106,9 @@ function scanOrderedBatches(
       if (!isPreviousValid) found.end = lastPosition;
       return;
     }
-    if (found.corruptEpochOffset < 0 && !isEpochValid(core, baseOffset, scanner.leaderEpoch))
+    // For other mismatches, only a scrub can tell whether the batch or the cache is wrong.
+    const isFutureEpoch = scanner.leaderEpoch > core.epochs.latestEpoch;
+    if (isFutureEpoch && found.corruptEpochOffset < 0 && !isEpochValid(core, baseOffset, scanner.leaderEpoch))
       found.corruptEpochOffset = baseOffset;
     lastPosition = found.end;
     found.end = scanner.endPosition;

@@ -20,6 +20,8 @@ export interface ReadOptions {
    * checks every batch outside the `TrustedBytes`, and may shorten the range.
    */
   readonly checkOffsets?: 'first' | 'untrusted' | undefined;
+  /** Set if only the length of the range is needed. */
+  readonly measureOnly?: boolean;
   /** Whether to return `ReadResult.cold` instead of blocking on the disk. */
   readonly nonBlocking?: boolean;
 }

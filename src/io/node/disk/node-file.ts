@@ -114,7 +114,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
   /** Number of further appends to cache. Leases renew it, so that a file without readers is not copied. */
   #appendsToCache = 0;
   #cacheMisses = 0;
-  /** Set during `readWindow`, which probes the page cache once for all its reads. */
+  /** Set during `readWindow`, whose reads are not probed. */
   #isInWindow = false;
   #path: string;
   #pathVersion: number;
@@ -328,7 +328,6 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
    * Runs `read` in non-blocking mode. On a page cache miss, throws a `ColdRead` that loads the whole window.
    */
   readWindow(read: () => void, position: number, lengthBytes: number): void {
-    this.#probe(position, lengthBytes);
     this.#isInWindow = true;
     try {
       this.#owner.nonBlocking(read);
