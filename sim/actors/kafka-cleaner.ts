@@ -17,7 +17,7 @@ export function dropTrailingEmptyBatches(disk: Disk, directory: string): number 
   const logs = disk.list(directory).filter(({ name }) => name.endsWith('.log'));
   // Kafka does this when it loads a log.
   for (const { name } of disk.list(directory))
-    if (name.endsWith('.deleted')) disk.remove(`${directory}/${name}`);
+    if (name.endsWith('.deleted') || name.includes('gap-evidence')) disk.remove(`${directory}/${name}`);
   let truncatedCount = 0;
   // Skip the last segment, which is active and therefore never cleaned.
   for (const { name } of logs.slice(0, -1)) {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { findHealthProblems, uncachedSource } from '../../src/client/admin/cluster-health.ts';
 import { offsetFileName } from '../../src/log/directory/file-names.ts';
+import { GAP_EVIDENCE_FILE } from '../../src/log/segment/gap-evidence.ts';
 import { LOG_DIR, VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 
@@ -43,6 +44,16 @@ test('a replica that lost its first and a middle segment is repaired without any
     assert.ok(cluster.disk(1).readFile(path).equals(cluster.disk(2).readFile(path)));
   assert.equal(cluster.partition('t').isr.length, 3);
   assert.deepEqual(await findings(cluster), []);
+});
+
+test('a replica that lost segments together with its gap evidence is repaired', async () => {
+  const cluster = await startCluster([1, 2, 3]);
+  await cluster.runFor(1_000);
+  cluster.disk(1).remove(`${LOG_DIR}/t-0/${GAP_EVIDENCE_FILE}`);
+  await restartWithout(cluster, [1], [0, 2]);
+  for (const path of [pathOf(0), pathOf(2)])
+    assert.ok(cluster.disk(1).readFile(path).equals(cluster.disk(2).readFile(path)));
+  assert.equal(cluster.partition('t').isr.length, 3);
 });
 
 test('replicas that all lost the same segment rejoin the ISR and report the loss', async () => {

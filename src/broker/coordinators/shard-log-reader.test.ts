@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { expectErrors } from '../../../test/harness/error-guard.ts';
 import { runSteps } from '../../base/steps.ts';
 import { GAP_EVIDENCE_FILE } from '../../log/segment/gap-evidence.ts';
+import { GAP_MARKER_FILE } from '../../log/segment/gap-marker.ts';
 import { LogHarness } from '../../log/testing/log-harness.ts';
 import { ShardLogReader } from './shard-log-reader.ts';
 
@@ -18,6 +20,18 @@ test('a log whose last records were removed by compaction is read to its end', (
   for (const suffix of ['.log', '.index', '.timeindex'])
     if (harness.disk.exists(last + suffix)) harness.disk.remove(last + suffix);
   harness.disk.remove(`/data/t-0/${GAP_EVIDENCE_FILE}`);
+  harness.disk.remove(`/data/t-0/${GAP_MARKER_FILE}`);
   const reader = new ShardLogReader(harness.open().log(), harness.compute, 1024);
   assert.deepEqual([reader.next(), reader.next(), reader.offset], [true, false, 2]);
+});
+
+test('a lost segment, which may have held a marker, is not skipped', () => {
+  expectErrors('log.records_missing_between_segments', 'log.records_missing_in_segment');
+  const harness = new LogHarness({ config: { cleanupPolicy: ['compact'], segmentBytes: 1024 } }).open();
+  for (let i = 0; i < 3; i++) harness.produce(harness.log(), harness.batchOf(1000, { key: 'k' }));
+  harness.close();
+  harness.disk.remove(`/data/t-0/${'1'.padStart(20, '0')}.log`);
+  const reader = new ShardLogReader(harness.open().log(), harness.compute, 4096);
+  assert.ok(reader.next());
+  assert.throws(() => reader.next(), { code: 'COORDINATOR_LOG_DAMAGED' });
 });

@@ -3,7 +3,6 @@ import { ErrorCode } from '../../base/errors.ts';
 import type { Compute } from '../../io/compute.ts';
 import { DiskError } from '../../io/disk.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
-import { GAP_EVIDENCE_FILE } from '../../log/segment/gap-evidence.ts';
 import type { Segment } from '../../log/segment/segment.ts';
 import { BATCH_HEADER_BYTES, BatchView, isCrcValid } from '../../records/batch.ts';
 
@@ -128,7 +127,7 @@ export function corruptLogError(file: string, cause: Error | null): BrokerError 
   return new BrokerError(
     'COORDINATOR_LOG_DAMAGED',
     `${file} is corrupt: ${cause?.message ?? 'no records'}; restore the file, or stop the broker and ` +
-      `delete it, its indexes and ${GAP_EVIDENCE_FILE}, which loses the state stored only in this file`,
+      'delete it, its indexes and both *gap-evidence* files, which loses the state stored only in this file',
     { cause },
   );
 }

@@ -8,6 +8,7 @@ import type { ProduceRules } from '../../records/validate.ts';
 import type { AppendHost } from './append-pipeline.ts';
 import type { PendingAppend } from './pending-append.ts';
 import type { LogCore } from '../log-core.ts';
+import { addGap, EMPTY_GAP_DIGEST, gapDigestOf } from '../segment/gap-digests.ts';
 import type { LogFlusher } from '../flush/log-flusher.ts';
 import { type RollParams, MAX_INDEX_VALUE, shouldRoll } from '../segment/roll-policy.ts';
 import { createSegment, type Segment } from '../segment/segment.ts';
@@ -105,6 +106,8 @@ export class LogWriter implements AppendHost {
     sealed.seal();
     segments.push(segment);
     core.gaps.allowTailGap(core.offsets.end, baseOffset);
+    if (sealed.gapDigest !== null && sealed.gapDigest !== EMPTY_GAP_DIGEST)
+      core.gaps.addDigest(gapDigestOf(sealed, baseOffset, sealed.gapDigest));
     core.gaps.isDirty = true;
     core.attachSegment(segment);
     core.tail.clear();
@@ -190,6 +193,8 @@ export class LogWriter implements AppendHost {
   #recordLeaderGap(segment: Segment, nextBaseOffset: number): void {
     const core = this.#core;
     core.gaps.allowInnerGapsBelow(nextBaseOffset);
+    const gapStart = Math.max(core.offsets.end, segment.baseOffset);
+    if (segment.gapDigest !== null) segment.gapDigest = addGap(segment.gapDigest, gapStart, nextBaseOffset);
     if (core.expectsGaps) return;
     core.irregularities.add('offset-gap');
     core.logger.warn('Replicated an offset gap although the topic is not compacted', {

@@ -1,4 +1,6 @@
-import { BatchView } from '../../records/batch.ts';
+import { BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
+import { highHalf, lowHalf } from '../../records/int64.ts';
+import { readLegacyEntry } from '../../records/legacy.ts';
 import {
   CLEANED_SUFFIX,
   LOG_SUFFIX,
@@ -9,6 +11,7 @@ import {
 } from '../directory/file-names.ts';
 import type { LogCore } from '../log-core.ts';
 import { OffsetIndex } from '../index/offset-index.ts';
+import { addGap, EMPTY_GAP_DIGEST, type GapDigest, gapDigestOf } from '../segment/gap-digests.ts';
 import { Segment } from '../segment/segment.ts';
 import { awaitDisk } from '../../io/disk-steps.ts';
 import { type Steps } from '../../base/steps.ts';
@@ -45,20 +48,32 @@ export class CleanedSegment {
     if (file.sizeBytes > 0) file.truncate(0);
     const { createdMs } = sources.at(-1) as Segment;
     this.segment = new Segment({ baseOffset, file, offsetIndex, timeIndex, txnIndex, createdMs });
+    this.segment.gapDigest = EMPTY_GAP_DIGEST;
     this.#indexIntervalBytes = core.config.indexIntervalBytes;
+  }
+
+  /** Null if the segment has corrupt bytes. */
+  digest(nextBaseOffset: number): GapDigest | null {
+    const { segment } = this;
+    return segment.gapDigest === null ? null : gapDigestOf(segment, nextBaseOffset, segment.gapDigest);
   }
 
   /** Queues the batch at `start` of `buffer`. The bytes must stay valid until `write` returns. */
   addBatch(buffer: Buffer, start: number, sizeBytes: number): void {
     const view = this.#view.moveTo(buffer, start);
-    this.endOffset = view.endOffset;
-    this.segment.add(
+    const { segment } = this;
+    const legacy = view.magic === CURRENT_MAGIC ? null : readLegacyEntry(buffer, start);
+    const { lastOffset } = legacy ?? view;
+    if (legacy === null && segment.gapDigest !== null)
+      segment.gapDigest = addGap(segment.gapDigest, this.endOffset, view.baseOffset);
+    this.endOffset = lastOffset + 1;
+    segment.add(
       {
-        lastOffset: view.lastOffset,
-        position: this.segment.sizeBytes,
+        lastOffset,
+        position: segment.sizeBytes,
         sizeBytes,
-        maxTimestampHigh: view.maxTimestampHigh,
-        maxTimestampLow: view.maxTimestampLow,
+        maxTimestampHigh: legacy === null ? view.maxTimestampHigh : highHalf(legacy.maxTimestampMs),
+        maxTimestampLow: legacy === null ? view.maxTimestampLow : lowHalf(legacy.maxTimestampMs),
       },
       this.#indexIntervalBytes,
     );
@@ -81,6 +96,7 @@ export class CleanedSegment {
   /** Queues corrupt bytes unchanged, as a placeholder for the batches up to `lastOffset`. */
   addCorruptBytes(bytes: Buffer, lastOffset: number): void {
     if (bytes.length === 0) return;
+    this.segment.gapDigest = null;
     const { sizeBytes: position } = this.segment;
     // The two halves of -1 (no timestamp), since a corrupt header cannot be trusted.
     const timestamps = { maxTimestampHigh: -1, maxTimestampLow: 0xffffffff };

@@ -4,6 +4,7 @@ import { BatchCursor } from '../../records/batch-cursor.ts';
 import type { RecordCursor } from '../../records/record-cursor.ts';
 import type { LogCore } from '../log-core.ts';
 import { seekBatch } from '../read/checked-lookup.ts';
+import { addGap, EMPTY_GAP_DIGEST, gapDigestOf } from '../segment/gap-digests.ts';
 import type { Segment } from '../segment/segment.ts';
 import type { SegmentDeleter } from '../segment/segment-deleter.ts';
 import type { Steps } from '../../base/steps.ts';
@@ -276,6 +277,7 @@ export class CleaningPass {
       const end = group[i + 1]?.baseOffset ?? groupEndOffset;
       transactions.enterSegment(this.#abortedIn(segment.baseOffset, end));
       this.#startReading(segment, 0, end);
+      let digest = EMPTY_GAP_DIGEST;
       while (yield* this.#reader.fill()) {
         const { filledBytes } = this.#reader;
         yield* throttle.acquire(filledBytes);
@@ -285,6 +287,7 @@ export class CleaningPass {
           const { magic, view } = this.#reader;
           if (magic === CURRENT_MAGIC && !gaps.explainsInnerGap(this.#expectedOffset, view.baseOffset))
             throw this.#reportMissingRecords(segment);
+          if (magic === CURRENT_MAGIC) digest = addGap(digest, this.#nextOffset, view.baseOffset);
           yield* this.#forEachBatch(visit);
         }
         const written = yield* output.write();
@@ -292,6 +295,8 @@ export class CleaningPass {
         yield* throttle.acquire(written);
       }
       if (!gaps.explainsTailGap(this.#expectedOffset, end)) throw this.#reportMissingRecords(segment);
+      if (gaps.contradicts(gapDigestOf(segment, end, digest)))
+        throw new UncleanableLogError(`A batch in ${segment.file.path} has a corrupt base offset`);
     }
   }
 
@@ -317,6 +322,7 @@ export class CleaningPass {
     yield* swapSegments(this.#core, this.#deleter, {
       sources: this.#sources,
       output,
+      endOffset,
       check: () => this.#checkNotAborted(),
     });
     this.#sources = [];

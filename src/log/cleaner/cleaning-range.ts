@@ -36,7 +36,9 @@ export function needsCleaning(range: CleaningRange, minRatio: number): boolean {
  * @throws DiskError
  */
 export function cleaningRange(core: LogCore, nowMs: number): CleaningRange {
-  const { segments, offsets, config, lastStableOffset } = core;
+  const { segments, offsets, config, gaps } = core;
+  // A record whose abort marker may be lost must not supersede a committed one.
+  const lastStableOffset = Math.min(core.lastStableOffset, gaps.firstUndecidedOffset(offsets.start));
   const all = segments.all();
   const isCheckpointInRange = offsets.cleaned >= offsets.start && offsets.cleaned <= offsets.end;
   const firstDirtyOffset = isCheckpointInRange ? offsets.cleaned : offsets.start;

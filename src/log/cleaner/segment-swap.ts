@@ -15,6 +15,8 @@ const MAX_RETRIES = 30;
 export interface SegmentSwap {
   readonly sources: readonly Segment[];
   readonly output: CleanedSegment;
+  /** Base offset of the segment after the sources. */
+  readonly endOffset: number;
   /** Throws if the sources have changed. */
   readonly check: () => void;
 }
@@ -35,13 +37,15 @@ export interface SegmentSwap {
  */
 export function* swapSegments(core: LogCore, deleter: SegmentDeleter, swap: SegmentSwap): Steps<void> {
   const { background } = core;
-  const { sources, output, check } = swap;
+  const { sources, output, endOffset, check } = swap;
+  const digest = output.digest(endOffset);
   const cleaned = output.segment;
   // Truncation, deletion and close wait for the swap.
   yield (resume) => background.beginExclusive(resume);
   core.isSwappingSegments = true;
   try {
     check();
+    if (digest !== null) core.gaps.addDigest(digest);
     // The evidence for the new segment's gaps must be durable before the gaps are.
     const error = yield* awaitDisk((done) => core.saveGaps(done));
     if (error !== null) throw error;
@@ -54,6 +58,7 @@ export function* swapSegments(core: LogCore, deleter: SegmentDeleter, swap: Segm
     core.gaps.isDirty ||= sources.length > 1;
     deleter.enqueue(sources);
     yield* completeSwap(core, deleter, cleaned, new Set(sources));
+    if (digest !== null) core.gaps.dropReplacedDigests(digest);
   } finally {
     core.isSwappingSegments = false;
     background.end();

@@ -5,6 +5,7 @@ import { LEADER_EPOCH_FILE, METADATA_TOPIC, PARTITION_METADATA_FILE } from '../d
 import { mostSevereError } from '../disk-errors.ts';
 import { GroupFlusher, type FlushHost } from './group-flusher.ts';
 import { GAP_EVIDENCE_FILE } from '../segment/gap-evidence.ts';
+import { createGapMarker } from '../segment/gap-marker.ts';
 import { IRREGULARITIES_FILE } from '../segment/irregularities.ts';
 import type { LogCore } from '../log-core.ts';
 import { formatPartitionMetadata } from '../directory/partition-metadata.ts';
@@ -89,6 +90,10 @@ export class LogFlusher implements FlushHost {
         ),
       );
       this.#gapFile.save();
+      this.#gapFile.whenSaved((error) => {
+        const { offline, resources, location } = this.#core;
+        if (error === null && !offline) createGapMarker(resources.environment.disk, location.path);
+      });
     }
     whenSaved(this.#gapFile, done);
   }

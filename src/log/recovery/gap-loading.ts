@@ -1,16 +1,60 @@
-/** Reconciles a log's gap evidence with its files, before recovery rebuilds or truncates any of them. */
+/** Reconciles a log's gap evidence with its files when the log is loaded. */
 import type { Steps } from '../../base/steps.ts';
+import type { DirectoryEntry } from '../../io/disk.ts';
 import { awaitDisk } from '../../io/disk-steps.ts';
 import { LOG_SUFFIX, METADATA_TOPIC, offsetFileName } from '../directory/file-names.ts';
-import type { AbortedTransaction } from '../index/transaction-index.ts';
-import { replayProducers } from '../producer/producer-replay.ts';
-import { ProducerStateManager } from '../producer/producer-state-manager.ts';
-import type { Segment } from '../segment/segment.ts';
-import { findOffset, LOOKUP_READ_BYTES } from '../read/offset-lookup.ts';
+import { LOOKUP_READ_BYTES } from '../read/offset-lookup.ts';
 import { GAP_EVIDENCE_FILE } from '../segment/gap-evidence.ts';
-import type { LoadContext } from './load-context.ts';
+import { createGapMarker, GAP_MARKER_FILE, removeGapEvidence } from '../segment/gap-marker.ts';
+import { orphanedIndexOffsets } from './interrupted-operations.ts';
+import type { LoadContext, LoadedSegments } from './load-context.ts';
 import type { SegmentEnd } from './segment-end.ts';
 import { openIndexes } from './trusted-segments.ts';
+
+/**
+ * Must run before recovery rebuilds or truncates any file.
+ * @param entries the directory listing from before orphaned indexes were removed
+ * @throws DiskError
+ */
+export function* reconcileGapEvidence(context: LoadContext, entries: readonly DirectoryEntry[]): Steps<void> {
+  const { expectedBaseOffsets, files, request, resources, path } = context;
+  const hasMarker = files.has(GAP_MARKER_FILE);
+  if (expectedBaseOffsets !== null) {
+    if (!hasMarker) createGapMarker(resources.environment.disk, path);
+    yield* recreateLostSegments(context, expectedBaseOffsets);
+  } else if (hasMarker) yield* distrustTailGaps(context);
+  else if (request.topic !== METADATA_TOPIC) yield* adoptTailGaps(context, orphanedIndexOffsets(entries));
+}
+
+/** Treats every tail gap as a loss after the evidence was lost. A repair confirms those that are legal. */
+function* distrustTailGaps(context: LoadContext): Steps<void> {
+  const { baseOffsets, checkpointedEpochs, snapshots, gaps, logger, request, path } = context;
+  logger.warn('The gap evidence is missing or corrupt; treating gaps between segments as lost records', {
+    event: 'log.gap_evidence_lost',
+    path,
+  });
+  const expected = new Set(baseOffsets);
+  const expectSegmentsIn = (start: number, end: number): void => {
+    // Each roll writes a snapshot.
+    for (const offset of [start, ...snapshots.offsets])
+      if (offset >= start && offset < end) expected.add(offset);
+  };
+  // The first epoch starts at the log start offset. After a crash, it may predate a deletion.
+  const [firstEpoch] = checkpointedEpochs.entries;
+  if (firstEpoch !== undefined) expectSegmentsIn(firstEpoch.startOffset, baseOffsets[0] ?? 0);
+  for (let i = 0; i + 1 < baseOffsets.length; i++) {
+    const nextOffset = baseOffsets[i + 1] as number;
+    const { endOffset } = yield* readTail(context, baseOffsets[i] as number);
+    if (endOffset >= nextOffset || mayBeUnflushed(request, nextOffset)) continue;
+    context.missingOffsets.push(endOffset);
+    expectSegmentsIn(endOffset, nextOffset);
+  }
+  yield* recreateLostSegments(
+    context,
+    [...expected].sort((a, b) => a - b),
+  );
+  gaps.allowInnerGapsBelow(Number.MAX_SAFE_INTEGER);
+}
 
 /**
  * Accepts the tail gaps of a log without evidence, such as one from Apache Kafka, unless its files show that
@@ -18,7 +62,7 @@ import { openIndexes } from './trusted-segments.ts';
  * @param orphans the base offsets of indexes that had no segment
  * @throws DiskError
  */
-export function* adoptTailGaps(context: LoadContext, orphans: readonly number[]): Steps<void> {
+function* adoptTailGaps(context: LoadContext, orphans: readonly number[]): Steps<void> {
   const { baseOffsets, gaps, irregularities, request, logger } = context;
   let hasGaps = false;
   for (let i = 0; i + 1 < baseOffsets.length; i++) {
@@ -61,7 +105,7 @@ export function mayBeUnflushed(
  * @param expected the base offsets in the evidence, which a crash may have left out of date
  * @throws DiskError
  */
-export function* recreateLostSegments(context: LoadContext, expected: readonly number[]): Steps<void> {
+function* recreateLostSegments(context: LoadContext, expected: readonly number[]): Steps<void> {
   const { baseOffsets, files, gaps, path, logStartOffset } = context;
   const { disk, clock } = context.resources.environment;
   // Otherwise the log was fully truncated after the evidence was saved.
@@ -85,35 +129,41 @@ export function* recreateLostSegments(context: LoadContext, expected: readonly n
 }
 
 /**
- * Records the transactions that are open where records are lost. Their transaction index entries may be lost
- * too, so the lack of one does not prove a commit.
+ * Brings the evidence up to date with the recovered log.
  * @throws DiskError
  */
-export function* findUndecidedTransactions(context: LoadContext, segments: readonly Segment[]): Steps<void> {
-  const { snapshots, scanner, resources, gaps } = context;
-  for (const offset of context.missingOffsets) {
-    const segment = segments.findLast(({ baseOffset }) => baseOffset <= offset);
-    if (segment === undefined || segment === segments.at(-1) || findOffset(segment, scanner, offset))
-      continue;
-    const producers = new ProducerStateManager<never>(resources.producerExpiration);
-    const nowMs = resources.environment.clock.wallMs();
-    yield* replayProducers({ producers, snapshots, scanner, nowMs, highWatermark: offset }, segments, offset);
-    const aborted: AbortedTransaction[] = [];
-    segment.txnIndex.collectAbortedTransactions(offset, offset, aborted);
-    for (const { hasOpenTransaction, currentTxnFirstOffset } of producers.entries())
-      if (hasOpenTransaction && !aborted.some(({ firstOffset }) => firstOffset === currentTxnFirstOffset))
-        gaps.addUndecided(currentTxnFirstOffset, offset);
-  }
+export function* finishGapEvidence(
+  context: LoadContext,
+  { segments, logEndOffset }: LoadedSegments,
+  hasLostRecords: boolean,
+): Steps<void> {
+  const { gaps, request, expectedBaseOffsets: expected, files, resources, path } = context;
+  const baseOffsets = segments.map(({ baseOffset }) => baseOffset);
+  const [firstOffset = 0] = baseOffsets;
+  gaps.truncateFromEnd(logEndOffset);
+  // A log with one segment has no tail gaps, and adopting it again is cheaper than writing the file.
+  if (expected === null) gaps.isDirty = context.baseOffsets.length > 1 || files.has(GAP_MARKER_FILE);
+  else gaps.isDirty ||= expected.join() !== baseOffsets.join();
+  // After an unclean shutdown, the controller already assumes that records may be missing.
+  const hasLostEnd = hasLostRecords && request.trusted;
+  if (hasLostEnd) gaps.hasLostEnd = true;
+  const listsDeletedSegments = (expected?.[0] ?? firstOffset) < firstOffset;
+  const wasDeleting = !request.trusted && firstOffset > 0 && context.logStartOffset === firstOffset;
+  if (!hasLostEnd && !listsDeletedSegments && !wasDeleting) return;
+  // The next checkpoints no longer show the loss or the deletion. The write also flushes the directory.
+  yield* saveGapEvidence(context, baseOffsets);
+  if (gaps.isDirty && listsDeletedSegments) yield* removeGapEvidence(resources.environment.disk, path);
 }
 
 /** A full disk must not prevent loading, so after a failure the write is left to the log's next flush. */
-export function* saveGapEvidence(context: LoadContext, baseOffsets: readonly number[]): Steps<void> {
+function* saveGapEvidence(context: LoadContext, baseOffsets: readonly number[]): Steps<void> {
   const { gaps, path, request } = context;
   if (request.topic === METADATA_TOPIC) return;
   const { disk, compute } = context.resources.environment;
   const content = Buffer.from(gaps.format(baseOffsets, compute));
   const error = yield* awaitDisk((done) => disk.replaceFile(`${path}/${GAP_EVIDENCE_FILE}`, content, done));
   gaps.isDirty = error !== null;
+  if (error === null) createGapMarker(disk, path);
 }
 
 /** Finds the end of a sealed segment. It is torn if a partial batch or an index entry lies beyond it. */

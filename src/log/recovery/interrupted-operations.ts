@@ -12,6 +12,7 @@ import {
   TXN_INDEX_SUFFIX,
 } from '../directory/file-names.ts';
 import { GAP_EVIDENCE_FILE } from '../segment/gap-evidence.ts';
+import { GAP_MARKER_FILE } from '../segment/gap-marker.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import { awaitDisk } from '../../io/disk-steps.ts';
 import { type Steps } from '../../base/steps.ts';
@@ -36,7 +37,7 @@ export function* completeInterruptedOperations(
   entries: readonly DirectoryEntry[],
 ): Steps<Map<string, DirectoryEntry>> {
   const names = entries
-    .filter((entry) => entry.kind === 'file' && entry.name !== GAP_EVIDENCE_FILE)
+    .filter(({ kind, name }) => kind === 'file' && name !== GAP_EVIDENCE_FILE && name !== GAP_MARKER_FILE)
     .map((entry) => entry.name);
   const hasNoTempFiles = !names.some((name) => TEMP_SUFFIX_PATTERN.test(name));
   if (hasNoTempFiles) return removeOrphanedIndexes(disk, path, entries);

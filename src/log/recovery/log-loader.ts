@@ -11,7 +11,6 @@ import {
   LEADER_EPOCH_FILE,
   LOG_START_FILE,
   LOG_SUFFIX,
-  METADATA_TOPIC,
   offsetFileName,
   offsetOfFileName,
   PARTITION_METADATA_FILE,
@@ -20,18 +19,10 @@ import {
 import { IRREGULARITIES_FILE, Irregularities } from '../segment/irregularities.ts';
 import type { PendingAppend } from '../append/pending-append.ts';
 import { GAP_EVIDENCE_FILE, GapEvidence } from '../segment/gap-evidence.ts';
-import {
-  adoptTailGaps,
-  findUndecidedTransactions,
-  recreateLostSegments,
-  saveGapEvidence,
-} from './gap-loading.ts';
+import { finishGapEvidence, reconcileGapEvidence } from './gap-loading.ts';
+import { findUndecidedTransactions } from './undecided-transactions.ts';
 import { LeaderEpochCache } from '../index/leader-epoch-cache.ts';
-import {
-  completeInterruptedOperations,
-  orphanedIndexOffsets,
-  removeSegmentFiles,
-} from './interrupted-operations.ts';
+import { completeInterruptedOperations, removeSegmentFiles } from './interrupted-operations.ts';
 import type { LoadedSegments, LoadContext, LoadRequest } from './load-context.ts';
 import { LogOffsets } from '../log-offsets.ts';
 import { recoverFrom } from './log-recovery.ts';
@@ -67,9 +58,7 @@ export function* loadLog(
   const entries = request.entries?.() ?? resources.environment.disk.list(request.location.path);
   const context = yield* createLoadContext(resources, scanner, request, entries);
   try {
-    if (context.expectedBaseOffsets !== null)
-      yield* recreateLostSegments(context, context.expectedBaseOffsets);
-    else if (request.topic !== METADATA_TOPIC) yield* adoptTailGaps(context, orphanedIndexOffsets(entries));
+    yield* reconcileGapEvidence(context, entries);
     return yield* load(context);
   } catch (error) {
     for (const resource of context.opened) resource.close();
@@ -141,24 +130,6 @@ function* load(context: LoadContext): Steps<PartitionLog> {
     gaps: context.gaps,
     missingOffset: firstMissingOffset < logEndOffset ? firstMissingOffset : null,
   });
-}
-
-function* finishGapEvidence(
-  context: LoadContext,
-  { segments, logEndOffset }: LoadedSegments,
-  hasLostRecords: boolean,
-): Steps<void> {
-  const { gaps, request, expectedBaseOffsets } = context;
-  const baseOffsets = segments.map(({ baseOffset }) => baseOffset);
-  gaps.truncateFromEnd(logEndOffset);
-  // A log with one segment has no tail gaps, and adopting it again is cheaper than writing the file.
-  if (expectedBaseOffsets === null) gaps.isDirty = context.baseOffsets.length > 1;
-  else gaps.isDirty ||= expectedBaseOffsets.join() !== baseOffsets.join();
-  // After an unclean shutdown, the controller already assumes that records may be missing.
-  if (!hasLostRecords || !request.trusted) return;
-  gaps.hasLostEnd = true;
-  // The checkpoints that prove the loss are about to be lowered.
-  yield* saveGapEvidence(context, baseOffsets);
 }
 
 /** Logs an error and returns true if the log ends below an offset that its own checkpoints record. */

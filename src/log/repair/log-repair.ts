@@ -1,8 +1,7 @@
 import { ErrorCode } from '../../base/errors.ts';
 import { runSteps, type Steps } from '../../base/steps.ts';
 import { DiskError } from '../../io/disk.ts';
-import { BATCH_HEADER_BYTES, BatchView, CURRENT_MAGIC, isCrcValid } from '../../records/batch.ts';
-import { readLegacyEntry } from '../../records/legacy.ts';
+import { BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
 import { ChunkReader } from '../cleaner/chunk-reader.ts';
 import { CleanedSegment } from '../cleaner/cleaned-segment.ts';
 import { CleaningAbortedError, UncleanableLogError } from '../cleaner/cleaning-error.ts';
@@ -10,6 +9,8 @@ import { swapSegments } from '../cleaner/segment-swap.ts';
 import type { LogCore } from '../log-core.ts';
 import { newScanner } from '../log-resources.ts';
 import { confirmedBatches } from '../append/confirmed-batches.ts';
+import { addGap, EMPTY_GAP_DIGEST, gapDigestOf } from '../segment/gap-digests.ts';
+import { MAX_INDEX_VALUE } from '../segment/roll-policy.ts';
 import type { Segment } from '../segment/segment.ts';
 import { isResourceExhausted } from '../disk-errors.ts';
 import { rebuildProducerState } from './producer-rebuild.ts';
@@ -17,7 +18,10 @@ import { restoreAbortedTransactions } from './restored-transactions.ts';
 import {
   findNextValidBatch,
   fitsAfterGap,
+  hasValidCrc,
   isValidBatch,
+  MIN_ENTRY_BYTES,
+  offsetsOf,
   type OffsetBounds,
   type ResumePoint,
 } from './valid-batches.ts';
@@ -51,6 +55,8 @@ interface Rewrite {
   readonly output: CleanedSegment;
   /** Base offset of the next segment. */
   readonly endOffset: number;
+  /** Whether all batches come from the leader, because it is unknown which one has a corrupt offset. */
+  readonly replacesAll: boolean;
   /** The current position in the source segment. */
   position: number;
   /** End offset of the last batch added to the output. */
@@ -66,9 +72,8 @@ interface Rewrite {
 }
 
 /**
- * Replaces the corrupt batches of a log with the leader's copies. Valid batches are always kept, so an
- * interrupted repair never loses data. As in compaction, a corrupt segment is rewritten to temporary files
- * and swapped in when complete.
+ * Replaces the corrupt batches of a log with the leader's copies. As in compaction, a corrupt segment is
+ * rewritten to temporary files and swapped in when complete, so an interrupted repair never loses data.
  *
  * ```
  * scan ──corrupt──▶ copy valid batches ──corrupt──▶ fetch from leader ──▶ copy … ──▶ swap ──▶ scan …
@@ -149,10 +154,14 @@ export class LogRepair {
 
   /** Deletes the partial output. No step may be running. */
   discard(): void {
+    this.#core.isRepairing = false;
+    this.#discardRewrite();
+  }
+
+  #discardRewrite(): void {
     const rewrite = this.#rewrite;
     this.#rewrite = null;
     this.fetchOffset = -1;
-    this.#core.isRepairing = false;
     if (rewrite === null || rewrite.output.isSwappedIn) return;
     try {
       rewrite.output.segment.onDirectoryRenamed(this.#core.location.path);
@@ -177,7 +186,7 @@ export class LogRepair {
       // state.
       this.#truncationCount = this.#core.truncationCount;
       if (error instanceof CleaningAbortedError) return done(ErrorCode.NONE, null);
-      if (error instanceof DiskError || error instanceof LegacyFormatError)
+      if (error instanceof DiskError || error instanceof SegmentOverflowError)
         return done(ErrorCode.KAFKA_STORAGE_ERROR, error.message);
       return done(ErrorCode.KAFKA_STORAGE_ERROR, this.#core.tasks.contain('repair', error).message);
     });
@@ -211,11 +220,15 @@ export class LogRepair {
       const segment = segments.at(i) as Segment;
       const endOffset = this.#segmentEndOffset(segment);
       const bounds = { nextOffset: segment.baseOffset, endOffset };
-      let canRewrite = true;
-      const visit = (): void => void (canRewrite &&= this.#view.magic === CURRENT_MAGIC);
+      let digest = EMPTY_GAP_DIGEST;
+      const visit = (_sizeBytes: number, previousEndOffset: number): void => {
+        if (this.#view.magic === CURRENT_MAGIC)
+          digest = addGap(digest, previousEndOffset, this.#view.baseOffset);
+      };
       if (!(yield* this.#readValidBatches(segment, 0, bounds, visit))) return segment;
       // These reads were served from the page cache, so write that copy to new blocks.
-      if (segment.hasFailedScrub && canRewrite) return segment;
+      if (segment.hasFailedScrub) return segment;
+      if (this.#core.gaps.contradicts(gapDigestOf(segment, endOffset, digest))) return segment;
       this.verifiedOffset = endOffset;
     }
     return null;
@@ -234,7 +247,7 @@ export class LogRepair {
     segment: Segment,
     position: number,
     bounds: OffsetBounds,
-    visit: (sizeBytes: number) => void,
+    visit: (sizeBytes: number, previousEndOffset: number) => void,
     afterChunk: () => Steps<void> = noOp,
   ): Steps<boolean> {
     const reader = this.#reader;
@@ -248,7 +261,8 @@ export class LogRepair {
           const { endOffset } = bounds;
           if (!isValidBatch(this.#core, view, reader.sizeBytes, { nextOffset, endOffset })) return false;
           const followsGap = view.magic === CURRENT_MAGIC && view.baseOffset > nextOffset;
-          nextOffset = batchEndOffset(view);
+          const previousEndOffset = nextOffset;
+          nextOffset = offsetsOf(view).endOffset;
           endPosition += reader.sizeBytes;
           if (
             followsGap &&
@@ -259,7 +273,7 @@ export class LogRepair {
             })
           )
             return false;
-          visit(reader.sizeBytes);
+          visit(reader.sizeBytes, previousEndOffset);
         }
         yield* afterChunk();
         yield;
@@ -276,28 +290,49 @@ export class LogRepair {
   *#startRewrite(corruptSegment: Segment): Steps<void> {
     if (corruptSegment === this.#core.segments.active) yield* this.#context.seal();
     this.#checkNotAborted();
-    this.#rewrite = {
-      source: corruptSegment,
-      output: new CleanedSegment(this.#core, [corruptSegment]),
-      endOffset: this.#segmentEndOffset(corruptSegment),
+    this.#rewrite = this.#newRewrite(corruptSegment, false);
+  }
+
+  #newRewrite(source: Segment, replacesAll: boolean): Rewrite {
+    const endOffset = this.#segmentEndOffset(source);
+    return {
+      source,
+      output: new CleanedSegment(this.#core, [source]),
+      endOffset,
+      replacesAll,
       position: 0,
-      nextOffset: corruptSegment.baseOffset,
-      corruptOffset: corruptSegment.baseOffset,
+      nextOffset: source.baseOffset,
+      corruptOffset: source.baseOffset,
       sparseEndOffset: 0,
       hasNewMarkers: false,
-      resumePoint: null,
+      resumePoint: replacesAll ? { position: source.sizeBytes, offset: endOffset } : null,
     };
+  }
+
+  #hasMisplacedBatch({ output, endOffset, replacesAll }: Rewrite): boolean {
+    const digest = output.digest(endOffset);
+    return !replacesAll && digest !== null && this.#core.gaps.contradicts(digest);
+  }
+
+  /** Restarts a rewrite without any local batches. Returns false if that has been tried already. */
+  #replaceAll({ source, replacesAll }: Rewrite): boolean {
+    if (replacesAll || this.unrecoverableRanges.has(source.baseOffset)) return false;
+    this.#checkNotAborted();
+    this.#discardRewrite();
+    this.#rewrite = this.#newRewrite(source, true);
+    this.fetchOffset = Math.max(source.baseOffset, this.#core.offsets.start);
+    return true;
   }
 
   /** Copies valid batches up to the next corrupt range. Returns true at the end of the segment. */
   *#copyValidBatches(rewrite: Rewrite): Steps<boolean> {
     const { source, output, endOffset } = rewrite;
+    let endsWithLegacyEntry = false;
     const copyBatch = (sizeBytes: number): void => {
       const { buffer, start, magic } = this.#view;
-      if (magic !== CURRENT_MAGIC) throw new LegacyFormatError(source.file.path);
-      output.addBatch(buffer, start, sizeBytes);
+      endsWithLegacyEntry = magic !== CURRENT_MAGIC;
+      addBatch(rewrite, buffer, start, sizeBytes);
       rewrite.position += sizeBytes;
-      rewrite.nextOffset = this.#view.endOffset;
     };
     const write = function* (): Steps<void> {
       yield* output.write();
@@ -306,6 +341,8 @@ export class LogRepair {
     const isEnd = yield* this.#readValidBatches(source, rewrite.position, bounds, copyBatch, write);
     yield* output.write();
     if (isEnd) return true;
+    // The corrupt offset may be that of a copied batch. A legacy entry is accepted after any gap.
+    if ((endsWithLegacyEntry || this.#hasMisplacedBatch(rewrite)) && this.#replaceAll(rewrite)) return false;
     const { position, nextOffset } = rewrite;
     const resume =
       position < source.sizeBytes
@@ -322,7 +359,12 @@ export class LogRepair {
 
   *#skipCorruptBatch(): Steps<void> {
     const rewrite = this.#rewrite;
-    if (rewrite !== null && rewrite.resumePoint !== null) {
+    if (rewrite?.replacesAll === true) {
+      // Fall back to the local batches, and keep reporting the segment as corrupt.
+      const { baseOffset } = rewrite.source;
+      this.unrecoverableRanges.set(baseOffset, Math.max(baseOffset, this.#core.offsets.start) + 1);
+      this.#discardRewrite();
+    } else if (rewrite !== null && rewrite.resumePoint !== null) {
       const { nextOffset, corruptOffset, resumePoint } = rewrite;
       const localBatch = this.#findLocalBatch(rewrite);
       // Without a readable header, it is unknown which corrupt bytes the leader's batches have already
@@ -332,10 +374,8 @@ export class LogRepair {
         isPartlyReplaced ? corruptOffset : nextOffset,
         localBatch?.offset ?? resumePoint.offset,
       );
-      if (isPartlyReplaced) this.discard();
+      if (isPartlyReplaced) this.#discardRewrite();
       else yield* this.#copyCorruptBytes(rewrite);
-      // `discard` clears the flag, but the repair continues.
-      this.#core.isRepairing = true;
     }
     yield* this.#advance();
   }
@@ -394,23 +434,25 @@ export class LogRepair {
     const startOffset = rewrite.nextOffset;
     let isRangeReplaced = false;
     let isCorrupt = false;
-    for (let position = 0; !isRangeReplaced && position + BATCH_HEADER_BYTES <= records.length; ) {
-      const { sizeBytes, baseOffset, endOffset, magic } = view.moveTo(records, position);
+    for (let position = 0; !isRangeReplaced && position + MIN_ENTRY_BYTES <= records.length; ) {
+      const { sizeBytes, magic } = view.moveTo(records, position);
       const isFullBatch = position + sizeBytes <= records.length;
       // A partial batch is legal only after a complete one.
       if (!isFullBatch && position > 0) break;
-      const hasHeader = isFullBatch && sizeBytes >= BATCH_HEADER_BYTES && magic === CURRENT_MAGIC;
-      isCorrupt = !hasHeader || !isCrcValid(compute, records, position, sizeBytes);
+      isCorrupt = !isFullBatch || !hasValidCrc(compute, view, sizeBytes);
       if (isCorrupt) break;
+      const { baseOffset, endOffset } = offsetsOf(view);
+      // Replicas agree on batch boundaries, so a local batch that ends within this one is misplaced.
+      const overlaps = baseOffset < rewrite.nextOffset && endOffset > rewrite.nextOffset;
+      if (overlaps && this.#replaceAll(rewrite)) return;
       if (baseOffset > rewrite.nextOffset) rewrite.sparseEndOffset = Math.min(baseOffset, resumeOffset);
       // Take only the batches in the corrupt range. The range is complete once the leader's batches reach its
       // end.
       isRangeReplaced = baseOffset >= resumeOffset;
       if (!isRangeReplaced && baseOffset >= rewrite.nextOffset) {
-        rewrite.output.addBatch(records, position, sizeBytes);
-        rewrite.nextOffset = endOffset;
+        addBatch(rewrite, records, position, sizeBytes);
         this.replacedBatches++;
-        rewrite.hasNewMarkers ||= view.isControl;
+        rewrite.hasNewMarkers ||= magic === CURRENT_MAGIC && view.isControl;
         isRangeReplaced = endOffset >= resumeOffset;
       }
       position += sizeBytes;
@@ -427,7 +469,12 @@ export class LogRepair {
   }
 
   *#finishRewrite(rewrite: Rewrite): Steps<void> {
-    const { source, output } = rewrite;
+    const { source, output, endOffset } = rewrite;
+    if (this.#hasMisplacedBatch(rewrite)) {
+      if (this.#replaceAll(rewrite)) return;
+      // Keep the recorded digest, so that a later repair can try again.
+      output.segment.gapDigest = null;
+    }
     yield* restoreAbortedTransactions(
       this.#core,
       { source, output: output.segment },
@@ -439,6 +486,7 @@ export class LogRepair {
     yield* swapSegments(this.#core, this.#core.deleter, {
       sources: [source],
       output,
+      endOffset,
       check: () => this.#checkNotAborted(),
     });
     const isInSegment = (offset: number): boolean =>
@@ -481,18 +529,20 @@ class CorruptLeaderBatchError extends Error {
   }
 }
 
-/** Thrown for a segment with magic 0 or 1 entries. */
-class LegacyFormatError extends Error {
+/** Thrown if the leader has more data for a segment's offsets than an index can address. */
+class SegmentOverflowError extends Error {
   constructor(path: string) {
-    super(`${path} contains batches in a legacy format and cannot be repaired`);
+    super(`${path} would exceed 2 GiB; stop the broker and remove this replica's partition directory`);
   }
 }
 
-/** Returns the offset after a batch of any magic. */
-function batchEndOffset(view: BatchView): number {
-  return view.magic === CURRENT_MAGIC
-    ? view.endOffset
-    : readLegacyEntry(view.buffer, view.start).lastOffset + 1;
+/** @throws SegmentOverflowError */
+function addBatch(rewrite: Rewrite, buffer: Buffer, start: number, sizeBytes: number): void {
+  const { source, output } = rewrite;
+  if (output.segment.sizeBytes + sizeBytes > MAX_INDEX_VALUE)
+    throw new SegmentOverflowError(source.file.path);
+  output.addBatch(buffer, start, sizeBytes);
+  rewrite.nextOffset = output.endOffset;
 }
 
 function* noOp(): Steps<void> {

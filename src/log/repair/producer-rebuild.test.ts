@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectErrors } from '../../../test/harness/error-guard.ts';
+import { assignOffsetAndEpoch } from '../../records/batch.ts';
 import { buildControlBatch } from '../../records/control-records.ts';
+import { DEFAULT_CLEANER_SETTINGS } from '../cleaner/log-cleaner.ts';
 import { offsetFileName } from '../directory/file-names.ts';
-import { LogHarness } from '../testing/log-harness.ts';
+import { LogHarness, readAll } from '../testing/log-harness.ts';
+import { repairWith } from '../testing/run-repair.ts';
 
 expectErrors('log.records_missing_between_segments', 'log.transactional_batch_corrupt');
 
@@ -15,10 +18,7 @@ const pathOf = (baseOffset: number, suffix = '.log'): string =>
 function logWithTransaction(type: 'COMMIT' | 'ABORT', segmentBytes = 1024): LogHarness {
   const harness = new LogHarness({ config: { segmentBytes } });
   const log = harness.open().log();
-  const marker = buildControlBatch(
-    { ...PRODUCER, records: [{ type, coordinatorEpoch: 0 }], timestampMs: harness.clock.wallMs() },
-    harness.compute,
-  );
+  const marker = markerOf(harness, type);
   harness.produce(log, harness.batchOf(1000));
   harness.produce(log, harness.batchOf(1000, { ...PRODUCER, baseSequence: 0, transactional: true }));
   harness.produce(log, marker, { origin: 'coordinator' });
@@ -37,18 +37,6 @@ function loseSegment({ disk }: LogHarness, baseOffset: number): Buffer {
       disk.remove(`/data/t-0/${name}`);
   }
   return batches;
-}
-
-/** @param batches null if the leader has lost them too */
-function repairWith(harness: LogHarness, batches: Buffer | null): void {
-  const repair = harness.log().corruption.repairFrom(0, new Map());
-  repair.advance(() =>
-    batches === null ? repair.skipCorruptBatch(() => {}) : repair.applyLeaderBatches(batches, () => {}),
-  );
-  harness.clock.runFor(1000);
-  assert.ok(repair.isComplete);
-  repair.discard();
-  harness.log().checkInvariants();
 }
 
 /** The first offsets of the aborted transactions for a READ_COMMITTED fetch, or null if it fails. */
@@ -107,4 +95,66 @@ test('a transaction whose marker may be lost cannot be read as committed until i
   assert.deepEqual(fetchAll(), [[], null, []]);
   repairWith(harness, batches);
   assert.deepEqual(fetchAll(), [[], [1], []]);
+});
+
+function markerOf(harness: LogHarness, type: 'COMMIT' | 'ABORT'): Buffer {
+  const records = [{ type, coordinatorEpoch: 0 }];
+  return buildControlBatch({ ...PRODUCER, records, timestampMs: harness.clock.wallMs() }, harness.compute);
+}
+
+/** Replicates a compacted log with one character per offset: plain, transactional, abort, commit or a gap. */
+function compactedLog(layout: string): LogHarness {
+  const harness = new LogHarness({ config: { segmentBytes: 1024, cleanupPolicy: ['compact'] } }).open();
+  for (const [offset, kind] of layout.split('').entries()) {
+    if (kind === '.') continue;
+    const producer = kind === 't' ? { ...PRODUCER, baseSequence: offset, transactional: true } : {};
+    const batch = 'ac'.includes(kind)
+      ? markerOf(harness, kind === 'a' ? 'ABORT' : 'COMMIT')
+      : harness.batchOf(1000, { ...producer, key: 'k' });
+    assignOffsetAndEpoch(batch, 0, offset, 0);
+    harness.produce(harness.log(), batch, { origin: 'replica' });
+    harness.clock.runFor(1000);
+  }
+  harness.log().highWatermark = layout.length;
+  harness.close();
+  return harness;
+}
+
+test('a marker that is restored to a compacted segment ends its transaction', () => {
+  const harness = compactedLog('pta.ap');
+  const batches = loseSegment(harness, 2);
+  repairWith(harness.open(), batches);
+  assert.equal(harness.log().lastStableOffset, 6);
+  assert.deepEqual(abortedAt(harness, 1), [1]);
+});
+
+test('a repair does not reopen a transaction whose marker the leader has compacted away', () => {
+  const harness = compactedLog('ptcp');
+  harness.disk.remove(pathOf(2));
+  repairWith(harness.open(), harness.disk.readFile(pathOf(3)));
+  assert.equal(harness.log().lastStableOffset, 4);
+});
+
+test('a record whose marker is lost does not supersede a committed record', () => {
+  const harness = compactedLog('ptap');
+  for (const suffix of ['.log', '.txnindex']) harness.disk.remove(pathOf(2, suffix));
+  harness.clock.runFor(600_000);
+  // The lag keeps the cleaner away from the replacement of the lost segment.
+  harness.config = { ...harness.config, minCompactionLagMs: 300_000 };
+  harness.managerOptions = { cleaner: DEFAULT_CLEANER_SETTINGS };
+  harness.open().clock.runFor(60_000);
+  assert.equal(readAll(harness.log(), 0, 1)[0]?.offset, 0);
+});
+
+test('a transaction index that was rebuilt from a corrupt marker does not prove a commit', () => {
+  const harness = logWithTransaction('ABORT');
+  const batches = Buffer.from(harness.disk.readFile(pathOf(2)));
+  harness.disk.replaceFile(pathOf(2), Buffer.from(batches).fill(0xff, 66, 70), assert.ifError);
+  harness.disk.remove(pathOf(2, '.txnindex'));
+  assert.equal(abortedAt(harness.open(), 1), null);
+  assert.equal(harness.log().corruption.takeMissingOffset(), 2);
+  harness.close();
+  assert.equal(abortedAt(harness.open(), 1), null);
+  repairWith(harness, batches);
+  assert.deepEqual(abortedAt(harness, 1), [1]);
 });

@@ -13,13 +13,19 @@ import { newScanner } from '../log-resources.ts';
 import { applyCurrentBatch, dropEvictedProducers, type ReplaySource } from '../producer/producer-replay.ts';
 import { ProducerStateManager } from '../producer/producer-state-manager.ts';
 import type { Segment } from '../segment/segment.ts';
+import { mergeAborted, mergeSnapshot, startingState } from './compacted-replay.ts';
 
 /** Beyond this many additional producers, those that a snapshot lacks are assumed to have been evicted. */
 const MAX_RESTORED_PRODUCERS = 10_000;
 
+interface ReplayedSegment {
+  readonly aborted: readonly AbortedTransaction[];
+  readonly isCompacted: boolean;
+}
+
 /**
- * Replays the log from the last snapshot before `offset`. A segment that is compacted or still corrupt may
- * lack markers, so the state derived from it earlier is kept, and the replay resumes at the next snapshot.
+ * Replays the log from the last usable snapshot before `offset`. A segment that is still corrupt may lack
+ * markers, so the state derived from it earlier is kept, and the replay resumes at the next usable snapshot.
  * @param check throws if the log has changed
  * @throws DiskError, CleaningAbortedError
  */
@@ -31,24 +37,26 @@ export function* rebuildProducerState(core: LogCore, offset: number, check: () =
   const producers = new ProducerStateManager<never>(resources.producerExpiration);
   producers.transactions.setHighWatermark(highWatermark);
   const source = { producers, snapshots, scanner: newScanner(), nowMs: clock.wallMs(), highWatermark };
-  const first = segments.findLastIndex(
-    ({ baseOffset }, i) =>
-      i === 0 || (baseOffset <= Math.min(offset, highWatermark) && snapshots.offsets.includes(baseOffset)),
-  );
+  const repairIndex = Math.max(core.segments.floor(offset), 0);
+  const { baseOffset: repairOffset } = segments[repairIndex] as Segment;
   let hasState = false;
+  let hasSeenCompaction = false;
 
   function* rebuildSegment(segment: Segment, next: Segment | undefined): Steps<void> {
     const { baseOffset } = segment;
     if (!hasState) {
-      const snapshot = yield* snapshots.newest(baseOffset);
-      // A snapshot above the high watermark omits transactions that still limit the last stable offset.
-      const isUsable = snapshot?.offset === baseOffset && baseOffset <= highWatermark;
-      if (!isUsable && segment !== segments[0]) return;
-      yield* producers.load(snapshot?.offset === baseOffset ? snapshot.entries : [], source.nowMs);
+      const entries = yield* startingState(core, segment, highWatermark);
+      if (entries === null) return;
+      yield* producers.load(entries, source.nowMs);
     }
-    const aborted = yield* replaySegment(core, source, segment, next?.baseOffset ?? end);
-    hasState = aborted !== null;
-    if (aborted === null) return;
+    const replayed = yield* replaySegment(core, source, segment, next?.baseOffset ?? end);
+    hasState = replayed !== null;
+    if (replayed === null) return;
+    hasSeenCompaction ||= replayed.isCompacted;
+    const aborted = hasSeenCompaction
+      ? mergeAborted(segment.txnIndex, replayed.aborted, repairOffset)
+      : replayed.aborted;
+    if (replayed.isCompacted && next !== undefined) yield* mergeSnapshot(source, next.baseOffset);
     yield* producers.expire(source.nowMs);
     if (!hasEntries(segment.txnIndex, aborted)) yield* replaceEntries(core, segment.txnIndex, aborted);
     if (next === undefined) {
@@ -63,37 +71,53 @@ export function* rebuildProducerState(core: LogCore, offset: number, check: () =
     yield* write(core, (done) => snapshots.write(next.baseOffset, producers, clock, done));
   }
 
-  for (let i = first; i < segments.length; i++) {
-    const segment = segments[i] as Segment;
-    for (const step of rebuildSegment(segment, segments[i + 1])) {
-      yield step;
+  function* checked<T>(segment: Segment, steps: Steps<T>): Steps<T> {
+    for (let step = steps.next(); ; step = steps.next()) {
+      if (step.done === true) return step.value;
+      yield step.value;
       check();
       const hasAppends = offsets.end !== end || !core.producers.hasNoPendingBatches;
       if (hasAppends || segment.baseOffset < core.segments.first.baseOffset)
         throw new CleaningAbortedError('the log changed');
     }
   }
+
+  let first = repairIndex;
+  for (; first > 0; first--) {
+    const segment = segments[first] as Segment;
+    if ((yield* checked(segment, startingState(core, segment, highWatermark))) !== null) break;
+  }
+  for (let i = first; i < segments.length; i++) {
+    const segment = segments[i] as Segment;
+    yield* checked(segment, rebuildSegment(segment, segments[i + 1]));
+  }
 }
 
-/** Returns the transactions that the segment aborts, or null unless all its batches are present and valid. */
+/** Returns null if a batch is corrupt or lost. */
 function* replaySegment(
-  { compute }: LogCore,
+  { compute, gaps }: LogCore,
   { producers, scanner }: ReplaySource,
   segment: Segment,
   endOffset: number,
-): Steps<AbortedTransaction[] | null> {
-  const found: AbortedTransaction[] = [];
+): Steps<ReplayedSegment | null> {
+  const aborted: AbortedTransaction[] = [];
   let nextOffset = segment.baseOffset;
+  let isCompacted = false;
   scanner.over(segment.file, 0, segment.sizeBytes);
   while (scanner.next()) {
-    if (scanner.magic !== CURRENT_MAGIC || scanner.baseOffset !== nextOffset) return null;
-    if (scanner.view.recordCount === 0 || !scanner.isValid(compute)) return null;
-    nextOffset = scanner.lastOffset + 1;
-    const aborted = applyCurrentBatch(producers, scanner);
-    if (aborted !== null) found.push(aborted);
+    const { baseOffset, lastOffset } = scanner;
+    if (!(baseOffset >= nextOffset && lastOffset < endOffset && scanner.isValid(compute))) return null;
+    if (scanner.magic === CURRENT_MAGIC) {
+      if (!gaps.explainsInnerGap(nextOffset, baseOffset)) return null;
+      isCompacted ||= baseOffset > nextOffset || scanner.view.recordCount === 0;
+    }
+    nextOffset = lastOffset + 1;
+    const transaction = applyCurrentBatch(producers, scanner);
+    if (transaction !== null) aborted.push(transaction);
     yield;
   }
-  return nextOffset === endOffset ? found : null;
+  if (!gaps.explainsTailGap(nextOffset, endOffset)) return null;
+  return { aborted, isCompacted: isCompacted || nextOffset < endOffset };
 }
 
 function hasEntries(index: TransactionIndex, entries: readonly AbortedTransaction[]): boolean {

@@ -1,11 +1,23 @@
 import { DiskError } from '../../io/disk.ts';
-import { BATCH_HEADER_BYTES, type BatchView, CURRENT_MAGIC, isCrcValid, NONE } from '../../records/batch.ts';
-import { isLegacyCrcValid } from '../../records/legacy.ts';
+import type { Compute } from '../../io/compute.ts';
+import {
+  BATCH_HEADER_BYTES,
+  BATCH_OVERHEAD_BYTES,
+  MIN_LEGACY_LENGTH,
+  type BatchView,
+  CURRENT_MAGIC,
+  isCrcValid,
+  NONE,
+} from '../../records/batch.ts';
+import { isLegacyCrcValid, readLegacyEntry } from '../../records/legacy.ts';
 import type { LogCore } from '../log-core.ts';
 import { CHUNK_BYTES, newScanner } from '../log-resources.ts';
 import { LOOKUP_READ_BYTES } from '../read/offset-lookup.ts';
 import type { Segment } from '../segment/segment.ts';
 import { isResourceExhausted } from '../disk-errors.ts';
+
+/** The size of the smallest batch of any magic. */
+export const MIN_ENTRY_BYTES = MIN_LEGACY_LENGTH + BATCH_OVERHEAD_BYTES;
 
 /** The range that a batch's offsets must fall within. */
 export interface OffsetBounds {
@@ -30,13 +42,28 @@ export function isValidBatch(
   sizeBytes: number,
   bounds: OffsetBounds,
 ): boolean {
-  const { compute } = core.resources.environment;
-  const { buffer, start } = view;
-  if (view.magic !== CURRENT_MAGIC) return isLegacyCrcValid(buffer, start);
-  if (sizeBytes < BATCH_HEADER_BYTES || !isCrcValid(compute, buffer, start, sizeBytes)) return false;
-  const { baseOffset, endOffset, partitionLeaderEpoch } = view;
-  if (baseOffset < bounds.nextOffset || endOffset <= baseOffset || endOffset > bounds.endOffset) return false;
-  return isEpochValid(core, baseOffset, partitionLeaderEpoch);
+  if (!hasValidCrc(core.compute, view, sizeBytes)) return false;
+  const { baseOffset, endOffset } = offsetsOf(view);
+  if (!(baseOffset >= bounds.nextOffset && endOffset > baseOffset && endOffset <= bounds.endOffset))
+    return false;
+  return view.magic !== CURRENT_MAGIC || isEpochValid(core, baseOffset, view.partitionLeaderEpoch);
+}
+
+/** Accepts any magic. The buffer must contain the entire batch. */
+export function hasValidCrc(
+  compute: Compute,
+  { buffer, start, magic }: BatchView,
+  sizeBytes: number,
+): boolean {
+  if (magic !== CURRENT_MAGIC) return sizeBytes >= MIN_ENTRY_BYTES && isLegacyCrcValid(buffer, start);
+  return sizeBytes >= BATCH_HEADER_BYTES && isCrcValid(compute, buffer, start, sizeBytes);
+}
+
+/** A legacy entry records only its last offset, which stands in for its base offset. */
+export function offsetsOf(view: BatchView): { readonly baseOffset: number; readonly endOffset: number } {
+  if (view.magic === CURRENT_MAGIC) return view;
+  const { lastOffset } = readLegacyEntry(view.buffer, view.start);
+  return { baseOffset: lastOffset, endOffset: lastOffset + 1 };
 }
 
 /** Whether the batch's epoch is consistent with the leader epoch cache. */

@@ -1,22 +1,14 @@
 import type { Steps } from '../../base/steps.ts';
 import { DiskError } from '../../io/disk.ts';
 import { retryOnColdRead } from '../../io/disk-steps.ts';
-import {
-  BATCH_HEADER_BYTES,
-  BATCH_OVERHEAD_BYTES,
-  BatchField,
-  BatchView,
-  CURRENT_MAGIC,
-  MIN_LEGACY_LENGTH,
-} from '../../records/batch.ts';
+import { BATCH_HEADER_BYTES, BatchField, BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
 import { isLegacyCrcValid, readLegacyEntry } from '../../records/legacy.ts';
 import { isResourceExhausted } from '../disk-errors.ts';
 import type { LogCore } from '../log-core.ts';
 import { readLog } from '../read/range-lookup.ts';
-import { isEpochValid } from '../repair/valid-batches.ts';
+import { isEpochValid, MIN_ENTRY_BYTES } from '../repair/valid-batches.ts';
+import { addGap, EMPTY_GAP_DIGEST, gapDigestOf } from '../segment/gap-digests.ts';
 import type { Segment } from '../segment/segment.ts';
-
-const MIN_ENTRY_BYTES = MIN_LEGACY_LENGTH + BATCH_OVERHEAD_BYTES;
 
 export interface ScrubContext {
   /** The read buffer, of at most `MAX_UNCACHED_READ_BYTES`. */
@@ -49,6 +41,8 @@ export class SegmentScrub {
   #windowEnd = 0;
   #position = 0;
   #nextOffset: number;
+  /** Null if part of the segment was skipped. */
+  #gapDigest: number | null = EMPTY_GAP_DIGEST;
   #epochMismatchCount = 0;
   #epochMismatchOffset = -1;
 
@@ -86,18 +80,47 @@ export class SegmentScrub {
 
   *#verifySegment(): Steps<boolean> {
     const { sizeBytes, baseOffset } = this.#segment;
-    // No replica serves the records below the log start offset, so they could not be repaired.
     const { start } = this.#core.offsets;
-    if (start > baseOffset) this.#position = (yield* this.#lookUp(start)) ?? sizeBytes;
+    if (start > baseOffset) yield* this.#skipDeletedBatches((yield* this.#lookUp(start)) ?? sizeBytes);
     while (this.#position < sizeBytes) {
       if (!(yield* this.#verifyBatch(sizeBytes - this.#position))) return false;
       yield;
     }
     if (!this.#core.gaps.explainsTailGap(Math.max(this.#nextOffset, start), this.#endOffset)) return false;
     // If several batches disagree with the leader epoch cache, it is the cache that is wrong.
-    if (this.#epochMismatchCount !== 1) return true;
+    if (this.#epochMismatchCount !== 1) return this.#verifyGapDigest();
     this.#nextOffset = this.#epochMismatchOffset;
     return false;
+  }
+
+  /** Batches below the log start offset could not be repaired, so they are read only for the gap digest. */
+  *#skipDeletedBatches(endPosition: number): Steps<void> {
+    const { baseOffset } = this.#segment;
+    try {
+      if (this.#core.gaps.mayBeSparse(baseOffset))
+        while (yield* this.#verifyBatch(endPosition - this.#position)) yield;
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+    }
+    this.#epochMismatchCount = 0;
+    if (this.#position === endPosition) return;
+    this.#gapDigest = null;
+    this.#nextOffset = baseOffset;
+    this.#position = endPosition;
+  }
+
+  /** Also records the digest of a segment that has none, such as one from Apache Kafka. */
+  #verifyGapDigest(): boolean {
+    if (this.#gapDigest === null) return true;
+    this.#checkUnchanged();
+    const { gaps } = this.#core;
+    const digest = gapDigestOf(this.#segment, this.#endOffset, this.#gapDigest);
+    if (gaps.contradicts(digest)) {
+      this.#nextOffset = this.#segment.baseOffset;
+      return false;
+    }
+    if (this.#gapDigest !== EMPTY_GAP_DIGEST) gaps.addDigest(digest);
+    return true;
   }
 
   /** Verifies the batch at the current position, and moves past it if it is valid. */
@@ -121,6 +144,7 @@ export class SegmentScrub {
       this.#epochMismatchOffset = baseOffset;
     }
     if (!this.#core.gaps.explainsInnerGap(this.#reportedOffset, baseOffset)) return false;
+    if (this.#gapDigest !== null) this.#gapDigest = addGap(this.#gapDigest, this.#nextOffset, baseOffset);
     this.#nextOffset = endOffset;
     this.#position += sizeBytes;
     return true;
@@ -131,7 +155,9 @@ export class SegmentScrub {
     const { window } = this.#context;
     const start = yield* this.#load(this.#position, Math.min(sizeBytes, window.length));
     if (sizeBytes <= window.length && !isLegacyCrcValid(window, start)) return false;
-    this.#nextOffset = readLegacyEntry(window, start).lastOffset + 1;
+    const { lastOffset } = readLegacyEntry(window, start);
+    if (!(lastOffset >= this.#nextOffset && lastOffset < this.#endOffset)) return false;
+    this.#nextOffset = lastOffset + 1;
     this.#position += sizeBytes;
     return true;
   }

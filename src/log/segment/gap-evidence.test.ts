@@ -10,6 +10,7 @@ import { DEFAULT_CLEANER_SETTINGS } from '../cleaner/log-cleaner.ts';
 import { offsetFileName } from '../directory/file-names.ts';
 import { LogHarness, readAll } from '../testing/log-harness.ts';
 import { GAP_EVIDENCE_FILE } from './gap-evidence.ts';
+import { GAP_MARKER_FILE } from './gap-marker.ts';
 
 expectErrors('log.records_missing_in_segment', 'log.records_missing_between_segments');
 
@@ -117,18 +118,52 @@ test('a compacted log ends at a tail that a power loss took, even below the high
   assert.equal(harness.open().log().logEndOffset, 10);
 });
 
-for (const state of ['removed', 'corrupt'])
-  test(`gaps are adopted once if the evidence is ${state}`, () => {
+test('gaps are adopted once if the evidence and its marker are removed', () => {
+  const harness = filledLog();
+  harness.close();
+  removeSegment(harness, 4);
+  harness.disk.remove(EVIDENCE);
+  harness.disk.remove(`/data/t-0/${GAP_MARKER_FILE}`);
+  assert.equal(readAll(harness.open().log()).length, 12);
+  harness.crash('power');
+  removeSegment(harness, 8);
+  assert.equal(harness.open().log().corruption.takeMissingOffset(), 8);
+  assert.equal(readError(harness, 4), 'CORRUPT_MESSAGE');
+});
+
+for (const state of ['missing', 'corrupt'])
+  for (const baseOffset of [0, 4, null])
+    test(`a log whose evidence is ${state} reports the loss of ${baseOffset ?? 'nothing'}`, () => {
+      const harness = filledLog();
+      harness.close();
+      if (baseOffset !== null) removeSegment(harness, baseOffset);
+      if (state === 'missing') harness.disk.remove(EVIDENCE);
+      else flip(harness, EVIDENCE, 20, 1);
+      for (const crash of ['power', 'process', 'power'] as const) {
+        assert.equal(harness.open().log().corruption.takeMissingOffset(), baseOffset);
+        harness.crash(crash);
+      }
+    });
+
+for (const isDiskFull of [false, true])
+  test(`a deletion that loading completes is not a loss after another crash, full disk: ${isDiskFull}`, () => {
     const harness = filledLog();
-    harness.close();
-    removeSegment(harness, 4);
-    if (state === 'removed') harness.disk.remove(EVIDENCE);
-    else flip(harness, EVIDENCE, 20, 1);
-    assert.equal(readAll(harness.open().log()).length, 12);
-    harness.crash('power');
-    removeSegment(harness, 8);
-    assert.equal(harness.open().log().corruption.takeMissingOffset(), 8);
-    assert.equal(readError(harness, 4), 'CORRUPT_MESSAGE');
+    const failWrites = (): (() => void) =>
+      harness.disk.faults.add({ operation: 'rename', pathPrefix: EVIDENCE, code: 'ENOSPC' });
+    // The first crash comes after the checkpoint of the log start offset, but before the evidence is written.
+    harness.crash('process');
+    harness.disk.replaceFile(
+      '/data/log-start-offset-checkpoint',
+      Buffer.from('0\n1\nt 0 8\n'),
+      assert.ifError,
+    );
+    if (isDiskFull) failWrites();
+    harness.open();
+    failWrites();
+    wait(harness, (done) => harness.log().saveLogStart(done));
+    harness.crash('process');
+    const log = harness.open().log();
+    assert.deepEqual([log.logStartOffset, log.corruption.takeMissingOffset()], [8, null]);
   });
 
 test('segments that retention deleted are not lost after a crash', () => {

@@ -1,4 +1,5 @@
 import type { Compute } from '../../io/compute.ts';
+import { compareDigest, type GapDigest } from './gap-digests.ts';
 
 /**
  * Apache Kafka and earlier releases remove every `.deleted` file when they load a log, so this file cannot
@@ -16,9 +17,12 @@ interface StoredEvidence {
   readonly tailGaps: readonly OffsetRange[];
   readonly baseOffsets: readonly number[];
   readonly hasLostEnd: boolean;
+  readonly undecided?: readonly OffsetRange[];
+  readonly digests?: readonly GapDigest[];
 }
 
 const NO_GAPS: readonly OffsetRange[] = [];
+const NO_DIGESTS: readonly GapDigest[] = [];
 
 /**
  * Decides which offset gaps of a log are legal. Every other missing offset is a lost record.
@@ -33,8 +37,9 @@ export class GapEvidence {
   #sparseEndOffset = 0;
   /** Disjoint and not adjacent. */
   #tailGaps = NO_GAPS;
+  #digests = NO_DIGESTS;
   #hasLostEnd = false;
-  /** Each runs from the start of a transaction to a loss that may include its marker. Derived on load. */
+  /** Each runs from the start of a transaction to a loss that may include its marker. */
   #undecided = NO_GAPS;
 
   /** Returns the evidence and the segments that existed when it was saved, or null if `text` is corrupt. */
@@ -47,16 +52,21 @@ export class GapEvidence {
     gaps.#sparseEndOffset = stored.sparseEndOffset;
     gaps.#tailGaps = stored.tailGaps;
     gaps.#hasLostEnd = stored.hasLostEnd;
+    gaps.#undecided = stored.undecided ?? NO_GAPS;
+    gaps.#digests = stored.digests ?? NO_DIGESTS;
     return { gaps, baseOffsets: stored.baseOffsets };
   }
 
   format(baseOffsets: readonly number[], compute: Compute): string {
+    this.#dropDigests(([, end]) => end <= (baseOffsets[0] ?? 0));
     const stored: StoredEvidence = {
       version: VERSION,
       sparseEndOffset: this.#sparseEndOffset,
       tailGaps: this.#tailGaps.filter(([, end]) => end > (baseOffsets[0] ?? 0)),
       baseOffsets,
       hasLostEnd: this.#hasLostEnd,
+      undecided: this.#undecided,
+      digests: this.#digests,
     };
     return withChecksum(JSON.stringify(stored), compute);
   }
@@ -69,6 +79,11 @@ export class GapEvidence {
   set hasLostEnd(hasLostEnd: boolean) {
     this.isDirty ||= hasLostEnd !== this.#hasLostEnd;
     this.#hasLostEnd = hasLostEnd;
+  }
+
+  /** Whether compaction may have removed records at or after `offset`. */
+  mayBeSparse(offset: number): boolean {
+    return offset < this.#sparseEndOffset;
   }
 
   /** An empty range needs no evidence. */
@@ -98,8 +113,38 @@ export class GapEvidence {
     this.isDirty = true;
   }
 
+  /** Whether the segment had other inner gaps when its digest was recorded. */
+  contradicts(digest: GapDigest): boolean {
+    return compareDigest(this.#digests, digest) === 'mismatch';
+  }
+
+  addDigest(digest: GapDigest): void {
+    if (compareDigest(this.#digests, digest) === 'match') return;
+    this.#digests = [...this.#digests, digest];
+    this.isDirty = true;
+  }
+
+  /** Drops the digests of the segments that were replaced by the one with `digest`. */
+  dropReplacedDigests(digest: GapDigest): void {
+    const [start, end] = digest;
+    this.#dropDigests((old) => old[0] >= start && old[0] < end && compareDigest([old], digest) !== 'match');
+  }
+
+  #dropDigests(isStale: (digest: GapDigest) => boolean): void {
+    if (this.#digests.length > 0) this.#digests = this.#digests.filter((digest) => !isStale(digest));
+  }
+
   addUndecided(firstOffset: number, lostOffset: number): void {
     this.#undecided = [...this.#undecided, [firstOffset, lostOffset]];
+    this.isDirty = true;
+  }
+
+  /** Clears the stored undecided transactions and returns their lost offsets, for loading to check again. */
+  takeUndecidedLosses(): number[] {
+    const lostOffsets = this.#undecided.map(([, end]) => end);
+    this.#undecided = NO_GAPS;
+    this.isDirty ||= lostOffsets.length > 0;
+    return lostOffsets;
   }
 
   dropUndecided(isResolved: (lostOffset: number) => boolean): void {
@@ -116,6 +161,7 @@ export class GapEvidence {
   /** Drops the evidence from `offset` on, because those offsets will be written again. */
   truncateFromEnd(offset: number): void {
     this.dropUndecided((lostOffset) => lostOffset >= offset);
+    this.#dropDigests(([, end]) => end > offset);
     if (offset >= this.#sparseEndOffset) return;
     this.#sparseEndOffset = offset;
     this.#tailGaps = this.#tailGaps

@@ -6,9 +6,11 @@ import { crc32 } from 'node:zlib';
 import { expectErrors } from '../../../test/harness/error-guard.ts';
 import { errorName } from '../../base/errors.ts';
 import { GAP_EVIDENCE_FILE } from './gap-evidence.ts';
+import { GAP_MARKER_FILE } from './gap-marker.ts';
 import { assignOffsetAndEpoch } from '../../records/batch.ts';
 import type { AppendResult } from '../append/append-request.ts';
 import { LogHarness, readAll } from '../testing/log-harness.ts';
+import { repairWith } from '../testing/run-repair.ts';
 import type { PartitionLog } from '../partition-log.ts';
 
 const DIRECTORY = '/data/t-0';
@@ -247,6 +249,7 @@ suite('a gap before the next segment in a log without gap evidence', () => {
     }
     harness.close();
     harness.disk.remove(`${DIRECTORY}/${GAP_EVIDENCE_FILE}`);
+    harness.disk.remove(`${DIRECTORY}/${GAP_MARKER_FILE}`);
     return { harness, batches };
   }
 
@@ -451,3 +454,24 @@ test('an emptied segment is still reported after a crash that prevented recordin
   log.read(baseOffset, { maxBytes: 1000, upperBoundOffset: log.logEndOffset, minOneBatch: true });
   assert.deepEqual(corruptOffsets, [baseOffset]);
 });
+
+for (const [fault, position] of [
+  ['a failed scrub', -1],
+  ['a corrupt offset', 7],
+  ['a corrupt CRC', 13],
+] as const)
+  test(`a legacy segment is rewritten after ${fault}`, () => {
+    const harness = new LogHarness({ config: { segmentBytes: 1024 } }).open();
+    const entries = [0, 1, 2, 3].map((offset) => legacyMessage(1, offset));
+    const original = Buffer.concat(entries);
+    replicate(harness, entries);
+    const log = harness.log();
+    harness.produce(log, harness.batchOf(1000));
+    const segment = log.segments[0] ?? assert.fail();
+    const { path } = segment.file;
+    if (position < 0) segment.hasFailedScrub = true;
+    else segment.file.write(position, Buffer.of(original.readUInt8(position) ^ 2));
+    repairWith(harness, original);
+    assert.equal(log.corruption.repairCount, 1);
+    assert.deepEqual(harness.disk.readFile(path), original);
+  });

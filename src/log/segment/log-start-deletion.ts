@@ -1,6 +1,6 @@
 import { DiskError } from '../../io/disk.ts';
 import type { LogCore } from '../log-core.ts';
-import { GAP_EVIDENCE_FILE } from './gap-evidence.ts';
+import { removeGapEvidence } from './gap-marker.ts';
 import type { Segment } from './segment.ts';
 import type { SegmentDeleter } from './segment-deleter.ts';
 import { isResourceExhausted, isOutOfDescriptors } from '../disk-errors.ts';
@@ -89,10 +89,9 @@ export class LogStartDeletion {
   *#unlinkOldest(): Steps<boolean> {
     const { location, resources } = this.#core;
     const { disk } = resources.environment;
+    if (this.#core.offline) return false;
     // The gap evidence may still list the segment. The retry writes the file again.
-    const evidencePath = `${location.path}/${GAP_EVIDENCE_FILE}`;
-    if (!this.#core.offline && disk.exists(evidencePath)) disk.remove(evidencePath);
-    const error = yield* awaitDisk((done) => disk.flushDirectory(location.path, done));
+    const error = yield* removeGapEvidence(disk, location.path);
     if (error !== null || this.#core.offline) return false;
     yield* this.#deleter.unlinkOldest();
     return true;

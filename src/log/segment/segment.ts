@@ -9,6 +9,7 @@ import {
   TIME_INDEX_SUFFIX,
   TXN_INDEX_SUFFIX,
 } from '../directory/file-names.ts';
+import { EMPTY_GAP_DIGEST } from './gap-digests.ts';
 import { OffsetIndex } from '../index/offset-index.ts';
 import { verifyTimeIndexEntry, LOOKUP_READ_BYTES } from '../read/offset-lookup.ts';
 import { replaceSuffix, SegmentIndexes } from '../index/segment-indexes.ts';
@@ -85,6 +86,8 @@ export class Segment {
   hasCorruptIndex = false;
   /** Set when the copy on the device is corrupt. Reads may still get an intact copy from the page cache. */
   hasFailedScrub = false;
+  /** Digest of the inner gaps written so far. Null if the segment was loaded, truncated or is corrupt. */
+  gapDigest: number | null = null;
   #isMaxTimestampUnverified = false;
   #timestampScan: TimestampScan | null = null;
   /** Bytes appended since the last index entry. */
@@ -307,6 +310,7 @@ export class Segment {
     // Invalidate the cached positions of the removed batches.
     this.positionCacheId = 0;
     this.trusted.clear(position);
+    this.gapDigest = null;
     this.file.truncate(position);
     this.restore(position);
     this.rescanTail(scanner);
@@ -463,6 +467,7 @@ export function createSegment(disk: Disk, directory: string, baseOffset: number,
     const segment = new Segment({ baseOffset, file, offsetIndex, timeIndex, txnIndex, createdMs: nowMs });
     if (file.sizeBytes > 0) file.truncate(0);
     else segment.markFlushed();
+    segment.gapDigest = EMPTY_GAP_DIGEST;
     return segment;
   } catch (error) {
     offsetIndex.table.close();

@@ -1,0 +1,88 @@
+/**
+ * Snapshots and transaction indexes reflect batches that compaction has since removed, but may not reflect
+ * those that a repair has restored. These functions combine them with a replay of the remaining batches.
+ */
+import type { Steps } from '../../base/steps.ts';
+import { NONE } from '../../records/batch.ts';
+import type { AbortedTransaction, TransactionIndex } from '../index/transaction-index.ts';
+import type { LogCore } from '../log-core.ts';
+import type { ProducerEntry } from '../producer/producer-entry.ts';
+import type { ReplaySource } from '../producer/producer-replay.ts';
+import type { Segment } from '../segment/segment.ts';
+
+/**
+ * Returns the producers at the base offset of `segment`, or null if a replay cannot start there.
+ * @throws DiskError
+ */
+export function* startingState(
+  core: LogCore,
+  { baseOffset }: Segment,
+  highWatermark: number,
+): Steps<ProducerEntry[] | null> {
+  const isFirst = baseOffset <= core.segments.first.baseOffset;
+  // A snapshot above the high watermark omits transactions that still limit the last stable offset.
+  if (!isFirst && (baseOffset > highWatermark || !core.snapshots.offsets.includes(baseOffset))) return null;
+  const snapshot = yield* core.snapshots.newest(baseOffset);
+  if (snapshot?.offset !== baseOffset) return isFirst ? [] : null;
+  if (!core.gaps.mayBeSparse(baseOffset)) return snapshot.entries;
+  // A transaction that has ended since may have been compacted away with its marker, and would stay open.
+  for (const entry of snapshot.entries) {
+    const { producerId, hasOpenTransaction, currentTxnFirstOffset } = entry;
+    if (!hasOpenTransaction) continue;
+    if (!isFirst) return null;
+    if (core.producers.get(producerId)?.currentTxnFirstOffset !== currentTxnFirstOffset)
+      entry.currentTxnFirstOffset = NONE;
+  }
+  return snapshot.entries;
+}
+
+/**
+ * Takes over the entries of the snapshot at `offset` that are ahead of the replay.
+ * @throws DiskError
+ */
+export function* mergeSnapshot(
+  { producers, snapshots, highWatermark, nowMs }: ReplaySource,
+  offset: number,
+): Steps<void> {
+  if (offset > highWatermark || !snapshots.offsets.includes(offset)) return;
+  const snapshot = yield* snapshots.newest(offset);
+  if (snapshot?.offset !== offset) return;
+  const merged = new Map([...producers.entries()].map((entry) => [entry.producerId, entry]));
+  for (const stored of snapshot.entries) {
+    const replayed = merged.get(stored.producerId);
+    if (!stored.hasOpenTransaction && (replayed === undefined || isAhead(stored, replayed)))
+      merged.set(stored.producerId, stored);
+    yield;
+  }
+  yield* producers.load([...merged.values()], nowMs);
+}
+
+/** @param stored has no open transaction */
+function isAhead(stored: ProducerEntry, replayed: ProducerEntry): boolean {
+  if (stored.epoch !== replayed.epoch) return stored.epoch > replayed.epoch;
+  const lead = (stored.lastBatch?.lastOffset ?? NONE) - (replayed.lastBatch?.lastOffset ?? NONE);
+  return lead > 0 || (lead === 0 && replayed.hasOpenTransaction);
+}
+
+/**
+ * Adds the replayed transactions to those in `index`. An existing entry is extended only to batches from
+ * `repairOffset` on: earlier ones may belong to a transaction whose commit marker the leader has removed.
+ * @throws DiskError
+ */
+export function mergeAborted(
+  index: TransactionIndex,
+  replayed: readonly AbortedTransaction[],
+  repairOffset: number,
+): AbortedTransaction[] {
+  const existing = Array.from({ length: index.count }, (_, i) => index.at(i));
+  const merged = new Map(existing.map((entry) => [entry.lastOffset, entry]));
+  for (const entry of replayed) {
+    const known = merged.get(entry.lastOffset) ?? entry;
+    merged.set(entry.lastOffset, {
+      ...entry,
+      firstOffset: Math.min(known.firstOffset, Math.max(entry.firstOffset, repairOffset)),
+      lastStableOffset: Math.min(known.lastStableOffset, entry.lastStableOffset),
+    });
+  }
+  return [...merged.values()].sort((a, b) => a.lastOffset - b.lastOffset);
+}

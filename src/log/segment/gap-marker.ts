@@ -1,0 +1,36 @@
+/** An empty file that distinguishes lost gap evidence from evidence that another broker has removed. */
+import type { Steps } from '../../base/steps.ts';
+import { type Disk, DiskError } from '../../io/disk.ts';
+import { awaitDisk } from '../../io/disk-steps.ts';
+import { GAP_EVIDENCE_FILE } from './gap-evidence.ts';
+
+/**
+ * Apache Kafka and earlier releases remove `.cleaned` files too, but a cleanup of `*.deleted` does not. Kafka
+ * parses the prefix as an offset and discards the swaps from there on, so it is the largest int64.
+ */
+export const GAP_MARKER_FILE = '9223372036854775807.gap-evidence.cleaned';
+
+/** Call once the evidence is durable. After a failure, the next save or load tries again. */
+export function createGapMarker(disk: Disk, directory: string): void {
+  const path = `${directory}/${GAP_MARKER_FILE}`;
+  try {
+    if (!disk.exists(path) && disk.exists(`${directory}/${GAP_EVIDENCE_FILE}`))
+      disk.open(path, 'open-or-create').close();
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+  }
+}
+
+/**
+ * Durably removes outdated evidence that a full disk prevents from being rewritten. The marker goes first.
+ * @returns the error if the directory could not be flushed
+ * @throws DiskError
+ */
+export function* removeGapEvidence(disk: Disk, directory: string): Steps<DiskError | null> {
+  for (const name of [GAP_MARKER_FILE, GAP_EVIDENCE_FILE]) {
+    if (disk.exists(`${directory}/${name}`)) disk.remove(`${directory}/${name}`);
+    const error = yield* awaitDisk((done) => disk.flushDirectory(directory, done));
+    if (error !== null) return error;
+  }
+  return null;
+}
