@@ -10,7 +10,11 @@ export interface MemoryLimits {
 /** Clients that the node already serves may exceed a share by this factor. */
 const EXISTING_CLIENT_FACTOR = 1.1;
 /** The part of a share that transient state may use, however much stored state there is. */
-const TRANSIENT_RESERVE = 0.1;
+const TRANSIENT_RESERVE = 0.08;
+/** The part of the heap that groups, producers and transactional IDs may use together. */
+const STATE_FRACTION = 0.66;
+/** Above what admission allows, so that only state taken over from other brokers gets here. */
+const MAX_LOADED_FRACTION = 0.78;
 
 /** One component's part of the budget. The component estimates its own usage. */
 export class MemoryShare {
@@ -27,7 +31,21 @@ export class MemoryShare {
   }
 
   get limitBytes(): number {
+    return Math.floor(this.scaledLimitBytes(1));
+  }
+
+  /** The limit if the budget were larger by `factor`. */
+  protected scaledLimitBytes(factor: number): number {
+    return factor * this.maxBytes;
+  }
+
+  protected get maxBytes(): number {
     return (this.#limitBytes ??= Math.floor(this.#computeLimit()));
+  }
+
+  /** Whether loading more stored state would exhaust the heap. */
+  get isHeapExhausted(): boolean {
+    return false;
   }
 
   /** May exceed the limit, because stored and replicated state is never rejected. */
@@ -54,7 +72,7 @@ export class MemoryShare {
   /** Like `admitGrowth`, but stored state, which may take days to expire, cannot lock the client out. */
   admitTransient(): boolean {
     const transientBytes = this.#transientSources.reduce((bytes, source) => bytes + source(), 0);
-    return transientBytes < this.limitBytes * TRANSIENT_RESERVE || this.admitGrowth();
+    return transientBytes < this.maxBytes * TRANSIENT_RESERVE || this.admitGrowth();
   }
 
   /** Whether a new client may add state. Counts a rejection if not. */
@@ -75,7 +93,49 @@ export class MemoryShare {
 
   #hasReached(factor: number): boolean {
     const { usedBytes } = this;
-    return usedBytes > 0 && usedBytes >= this.limitBytes * factor;
+    return usedBytes > 0 && usedBytes >= this.scaledLimitBytes(factor);
+  }
+}
+
+interface StatePool {
+  readonly shares: PooledShare[];
+  readonly limitBytes: () => number;
+  readonly maxLoadedBytes: () => number;
+}
+
+/** A share that may use whatever the others in its pool have neither used nor reserved. */
+class PooledShare extends MemoryShare {
+  readonly #pool: StatePool;
+  readonly #reservedFraction: number;
+  #maxLoadedBytes: number | null = null;
+
+  constructor(pool: StatePool, reservedFraction: number) {
+    super(pool.limitBytes);
+    this.#pool = pool;
+    this.#reservedFraction = reservedFraction;
+    pool.shares.push(this);
+  }
+
+  override get isHeapExhausted(): boolean {
+    const { usedBytes } = this;
+    if (usedBytes === 0 || usedBytes < this.#reservedBytes) return false;
+    return usedBytes + this.#claimedByOthers(1) > (this.#maxLoadedBytes ??= this.#pool.maxLoadedBytes());
+  }
+
+  protected override scaledLimitBytes(factor: number): number {
+    if (this.maxBytes === Number.POSITIVE_INFINITY) return this.maxBytes;
+    return Math.max(factor * this.#reservedBytes, factor * this.maxBytes - this.#claimedByOthers(factor));
+  }
+
+  get #reservedBytes(): number {
+    return this.#reservedFraction * this.maxBytes;
+  }
+
+  #claimedByOthers(factor: number): number {
+    let bytes = 0;
+    for (const share of this.#pool.shares)
+      if (share !== this) bytes += Math.max(share.usedBytes, factor * share.#reservedBytes);
+    return bytes;
   }
 }
 
@@ -94,20 +154,27 @@ export type MemoryBudget = Readonly<ReturnType<typeof createMemoryBudget>>;
  */
 export function createMemoryBudget(limits = UNLIMITED, configuredBytes = -1) {
   const totalBytes = configuredBytes > 0 ? configuredBytes : limits.processBytes;
-  const ofHeap = (fraction: number): MemoryShare =>
-    new MemoryShare(() => fraction * Math.min(limits.heapBytes(), totalBytes / 2));
+  const heapBytes = (): number => Math.min(limits.heapBytes(), totalBytes / 2);
+  const ofHeap = (fraction: number): MemoryShare => new MemoryShare(() => fraction * heapBytes());
+  const pool: StatePool = {
+    shares: [],
+    limitBytes: () => STATE_FRACTION * heapBytes(),
+    maxLoadedBytes: () => MAX_LOADED_FRACTION * Math.min(limits.heapBytes(), limits.processBytes),
+  };
+  const pooled = (reservedFraction: number): MemoryShare => new PooledShare(pool, reservedFraction);
   const ofTotal = (fraction: number, maxBytes = Number.POSITIVE_INFINITY): MemoryShare =>
     new MemoryShare(() => Math.min(fraction * totalBytes, maxBytes));
   return {
-    groups: ofHeap(0.53),
-    producers: ofHeap(0.12),
-    transactions: ofHeap(0.03),
+    groups: pooled(0.08),
+    producers: pooled(0.05),
+    transactions: pooled(0.02),
     // Fetch sessions are a cache that stays full, so they must not compete with share sessions.
     fetches: ofHeap(0.03),
     sessions: ofHeap(0.03),
     metrics: ofTotal(1 / 50),
     connections: ofTotal(1 / 8),
     requests: ofTotal(1 / 16, 512 * MIB),
+    responses: ofTotal(1 / 16),
     decompression: ofTotal(1 / 32, 256 * MIB),
     indexes: ofTotal(1 / 32, 64 * MIB),
     cleaner: ofTotal(1 / 32),

@@ -19,10 +19,17 @@ interface Task {
 export class StepRunner {
   readonly #clock: StepClock;
   readonly #ready: Task[] = [];
+  readonly #unstarted: Task[] = [];
+  readonly #maxReady: number;
   #running = false;
   #deferred = false;
 
-  constructor(clock: StepClock) {
+  /**
+   * @param maxReady new tasks wait while this many are taking turns, which bounds the memory of their partial
+   * results. A task that another one starts does not wait, because it may already hold such a result.
+   */
+  constructor(clock: StepClock, maxReady = Number.POSITIVE_INFINITY) {
+    this.#maxReady = maxReady;
     this.#clock = clock;
   }
 
@@ -30,7 +37,8 @@ export class StepRunner {
    * Schedules `steps`, which may start before this method returns. `done` receives the error or the result.
    */
   run<T>(steps: Steps<T>, done: StepsCallback<T>): void {
-    this.#ready.push({ steps, done: done as Task['done'] });
+    const mustWait = !this.#running && this.#ready.length >= this.#maxReady;
+    (mustWait ? this.#unstarted : this.#ready).push({ steps, done: done as Task['done'] });
     this.#wake();
   }
 
@@ -44,6 +52,8 @@ export class StepRunner {
     let stepCount = 0;
     for (let task = this.#ready.shift(); task !== undefined; task = this.#ready.shift()) {
       this.#step(task);
+      if (this.#unstarted.length > 0 && this.#ready.length < this.#maxReady)
+        this.#ready.push(this.#unstarted.shift() as Task);
       if (this.#ready.length === 0) continue;
       if (++stepCount < MAX_STEPS_PER_SLICE && this.#clock.monotonicMs() < deadlineMs) continue;
       this.#deferred = true;

@@ -79,7 +79,7 @@ export function createLogResources(
       monotonicMs: () => environment.clock.monotonicMs(),
     }),
     producerExpiration: { afterMs: producerIdExpirationMs },
-    producerMemory: new ProducerMemory(memory.producers),
+    producerMemory: new ProducerMemory(memory.producers, environment.clock),
     isFullyReplicated: () => true,
     isShuttingDown: false,
     corruption: { listener: null },

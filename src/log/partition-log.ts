@@ -309,18 +309,14 @@ export class PartitionLog extends ReadableLog {
   }
 
   /**
-   * See `ProducerStateManager.evict`. Recovery replays the active segment, so the log rolls before evicted
-   * entries could take much more memory than the retained ones.
+   * Rolls the log if recovery would rebuild too many expired producers from the active segment.
    * @throws DiskError
    */
-  *evictProducers(tick: number): Steps<void> {
+  *sealExpiredProducers(): Steps<void> {
     const core = this.#core;
-    yield* core.producers.evict(tick, core.offsets.highWatermark);
-    const { pressure, size } = core.producers;
-    if (pressure === null || pressure.unsavedEvictions <= size / 2) return;
-    if (core.closed || !this.#pipeline.isIdle || !core.background.isIdle) return;
-    yield* this.sealActive();
-    pressure.unsavedEvictions = 0;
+    if (!core.producers.needsSnapshot || core.closed) return;
+    yield (resume) => this.#pipeline.whenIdle(resume);
+    if (!core.closed && core.background.isIdle) yield* this.sealActive();
   }
 
   /**

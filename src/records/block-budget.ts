@@ -16,13 +16,13 @@ interface Waiter {
  * because each partition has at most one pending request.
  */
 export class BlockBudget {
-  readonly #maxBytes: number;
+  readonly maxBytes: number;
   #usedBytes = 0;
   #waiters: Waiter[] = [];
   #granting = false;
 
   constructor(maxBytes: number) {
-    this.#maxBytes = maxBytes;
+    this.maxBytes = maxBytes;
   }
 
   /** Bytes acquired and not yet released. */
@@ -48,7 +48,7 @@ export class BlockBudget {
   }
 
   #fits(bytes: number): boolean {
-    return this.#usedBytes === 0 || this.#usedBytes + bytes <= this.#maxBytes;
+    return this.#usedBytes === 0 || this.#usedBytes + bytes <= this.maxBytes;
   }
 
   /**

@@ -57,7 +57,8 @@ export interface ProducedBytes {
   readonly nowMs: number;
 }
 
-/** Maximum decompressed size of a produced batch. */
+/** The decompressed size of a produced batch is limited to the budget, but within these bounds. */
+const MIN_BLOCK_LIMIT_BYTES = 16 * 1024 * 1024;
 export const MAX_PRODUCED_BLOCK_BYTES = 128 * 1024 * 1024;
 /**
  * The initial budget reservation for decompression is the larger of `INITIAL_BLOCK_BYTES` and
@@ -70,7 +71,6 @@ const EXPECTED_COMPRESSION_RATIO = 8;
 /** Resources shared by all validators of a broker. */
 export interface ValidationResources {
   readonly compute: Compute;
-  /** Must allow at least `MAX_PRODUCED_BLOCK_BYTES`. */
   readonly budget: BlockBudget;
   readonly defer: Defer;
 }
@@ -131,8 +131,16 @@ export class ProduceValidator {
       return this.#validateFully(rules);
     const { buffer, start, end } = this;
     // If all records together are within the limit for one record, they need no individual check.
-    const maxOutputBytes = Math.min(this.#maxRecordBytes(rules), MAX_PRODUCED_BLOCK_BYTES);
+    const maxOutputBytes = Math.min(this.#maxRecordBytes(rules), this.#maxBlockBytes);
     return this.#compute.validateBatch(buffer, start, end, maxOutputBytes, this.#onBatchWalked);
+  }
+
+  /** Also limits streamed validation, because compaction and timestamp lookups hold the whole block. */
+  get #maxBlockBytes(): number {
+    // Records that the topic would accept uncompressed are also accepted compressed.
+    const { maxMessageBytes } = this.#rules as ProduceRules;
+    const bytes = Math.max(this.#budget.maxBytes, MIN_BLOCK_LIMIT_BYTES, maxMessageBytes);
+    return Math.min(bytes, MAX_PRODUCED_BLOCK_BYTES);
   }
 
   #maxRecordBytes({ maxDecompressedRecordBytes = MAX_PRODUCED_BLOCK_BYTES }: ProduceRules): number {
@@ -246,7 +254,7 @@ export class ProduceValidator {
     if (this.#view.codec === 0) return this.#validateBlock(buffer, start + BATCH_HEADER_BYTES, end);
     const inputBytes = end - start - BATCH_HEADER_BYTES;
     const initialBytes = Math.max(INITIAL_BLOCK_BYTES, EXPECTED_COMPRESSION_RATIO * inputBytes);
-    return this.#decompress(Math.min(initialBytes, MAX_PRODUCED_BLOCK_BYTES));
+    return this.#decompress(Math.min(initialBytes, this.#maxBlockBytes));
   }
 
   #maxOutputBytes = 0;
@@ -272,9 +280,9 @@ export class ProduceValidator {
     if (block !== null) return this.#validateBlock(block, 0, block.length);
     // The output exceeded the initial reservation. Release that before reserving the maximum, because
     // validators that wait while holding memory could deadlock.
-    if (error?.reason === 'limit-exceeded' && this.#maxOutputBytes < MAX_PRODUCED_BLOCK_BYTES) {
+    if (error?.reason === 'limit-exceeded' && this.#maxOutputBytes < this.#maxBlockBytes) {
       this.#shrinkReservation(0);
-      return this.#decompress(MAX_PRODUCED_BLOCK_BYTES);
+      return this.#decompress(this.#maxBlockBytes);
     }
     this.#rejectDecompression(error);
     return this.#finishRejected();
@@ -284,7 +292,7 @@ export class ProduceValidator {
     if (error?.reason === 'limit-exceeded') {
       this.#reject(
         ErrorCode.MESSAGE_TOO_LARGE,
-        `The batch decompresses to more than ${MAX_PRODUCED_BLOCK_BYTES} bytes`,
+        `The batch decompresses to more than ${this.#maxBlockBytes} bytes`,
       );
     } else if (error?.reason === 'unsupported') {
       this.#reject(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE, error.message);

@@ -9,6 +9,8 @@ import { ChunkCoalescer } from './chunk-coalescer.ts';
 
 /** Elements of the innermost array to encode before yielding; a few hundred microseconds of work. */
 const ELEMENTS_PER_STEP = 256;
+/** Responses of one API that are built concurrently. */
+export const MAX_CONCURRENT_RESPONSES = 4;
 
 type Fields = Readonly<Record<string, unknown>>;
 

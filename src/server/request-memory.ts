@@ -32,6 +32,10 @@ export class RequestMemory {
     return this.#pendingBytes + this.#queuedBytes;
   }
 
+  get pendingBytes(): number {
+    return this.#pendingBytes;
+  }
+
   /** Whether a large request may start. If not, the connection is starved until `onAvailable`. */
   admitLargeRequest(connection: Connection): boolean {
     return this.#admit(connection, this.#pendingBytes);

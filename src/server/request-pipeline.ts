@@ -12,6 +12,7 @@
  */
 import type { Logger } from '../base/logger.ts';
 import { type ConnectionId, type FrameTable, type SendPart, SMALL_FRAME_BYTES } from '../io/network.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
 import { logHandlerFailure, logMalformed } from './connections/connection-log.ts';
 import { ConnectionScheduler } from './connections/connection-scheduler.ts';
 import { type Connection, releaseParts } from './connections/connection.ts';
@@ -20,6 +21,7 @@ import type { Dispatcher } from './dispatcher.ts';
 import { type Frame, OwnedFrame, TableFrame } from './frame.ts';
 import type { ResponseSink, RequestContext } from './request-context.ts';
 import { RequestMemory, type RequestMemoryOptions } from './request-memory.ts';
+import { READ_APIS } from './response-memory.ts';
 import { ResponseSender, type ResponseSenderOptions } from './response-sender.ts';
 
 /** Frames that the network may deliver before the connection's credits are renewed. */
@@ -77,6 +79,10 @@ export class RequestPipeline implements ResponseSink {
     return this.#memory.retainedBytes;
   }
 
+  get pendingBytes(): number {
+    return this.#memory.pendingBytes;
+  }
+
   get isDraining(): boolean {
     return this.#isDraining;
   }
@@ -129,6 +135,10 @@ export class RequestPipeline implements ResponseSink {
     if (connection !== undefined) this.#sender.onSent(connection);
   }
 
+  onClosed(connection: Connection): void {
+    this.#sender.memory.onClosed(connection);
+  }
+
   /** Drops the frames, requests and responses of a closing connection. */
   discard(connection: Connection): void {
     this.#memory.remove(connection);
@@ -150,6 +160,8 @@ export class RequestPipeline implements ResponseSink {
       return;
     }
     if (!this.#sender.collect(connection)) this.#flushAndClose(connection);
+    // Responses are charged when they are sent, so large buffers must not pile up until the iteration ends.
+    else if (context.apiKey > ApiKey.FETCH && READ_APIS.has(context.apiKey)) this.#sender.flush(connection);
     this.scheduler.resume(connection);
   }
 
@@ -171,7 +183,11 @@ export class RequestPipeline implements ResponseSink {
     if (connection.isPaused || connection.isSerialized || this.#isDraining) return false;
     const isSmall = frame.end - frame.start <= SMALL_FRAME_BYTES;
     if (!isSmall && !this.#memory.admitLargeRequest(connection)) return false;
-    if (connection.pendingCount === 0) return true;
+    if (connection.pendingCount === 0) {
+      const { memory } = this.#sender;
+      if (!memory.isFull || frame.end - frame.start < API_KEY_BYTES) return true;
+      return memory.admit(connection, frame.buffer.readInt16BE(frame.start));
+    }
     if (connection.pendingCount >= MAX_OVERLAPPING || frame.end - frame.start < API_KEY_BYTES) return false;
     return connection.dispatcher.overlaps(frame.buffer.readInt16BE(frame.start));
   }

@@ -105,9 +105,7 @@ export class RequestServer {
         interBrokerListener: config.listeners.interBrokerName,
         // Clients must not be able to lock out the quorum.
         memory: options.highPriority === true ? undefined : memory.connections,
-        tlsListeners: config.listeners.broker
-          .filter(({ securityProtocol }) => securityProtocol.endsWith('SSL'))
-          .map(({ listenerName }) => listenerName),
+        tlsListeners: listenerNames(options, true),
         sampleCount: config.get('quota.window.num'),
         sampleMs: config.get('quota.window.size.seconds') * 1000,
       }),
@@ -115,11 +113,14 @@ export class RequestServer {
       dispatcher: this.table,
       peerLogger: this.#peerLog.logger,
       maxRetainedBytes: maxBytes,
+      responseShare: options.highPriority === true ? undefined : memory.responses,
+      zeroCopyListeners: zeroCopyListeners(options),
       budget: this.#budget,
       maxIdleMs: config.get('connections.max.idle.ms'),
     });
+    // The receive budget includes the queued frames.
     memory.requests.track(
-      () => this.#budget.usedBytes + this.#unauthenticatedBudget.usedBytes + this.connections.retainedBytes,
+      () => this.#budget.usedBytes + this.#unauthenticatedBudget.usedBytes + this.connections.pendingBytes,
     );
     this.connectionConfigs.applyConfigs(ConfigurationsImage.EMPTY);
   }
@@ -208,4 +209,15 @@ export class RequestServer {
     for (const listener of this.#listeners.values()) listener.close();
     this.#listeners.clear();
   }
+}
+
+function listenerNames({ config }: RequestServerOptions, usesTls: boolean): string[] {
+  return config.listeners.broker
+    .filter(({ securityProtocol }) => securityProtocol.endsWith('SSL') === usesTls)
+    .map(({ listenerName }) => listenerName);
+}
+
+/** Only the addon's network, which is the one with threads, uses `sendfile`. */
+function zeroCopyListeners(options: RequestServerOptions): string[] {
+  return options.network.setThreads === undefined ? [] : listenerNames(options, false);
 }

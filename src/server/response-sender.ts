@@ -1,16 +1,14 @@
-import { CallbackTimer, type TimerWheel } from '../base/timer-wheel.ts';
+import { CallbackTimer } from '../base/timer-wheel.ts';
 import type { ConnectionLimits, Network } from '../io/network.ts';
 import { isBytes } from '../io/send-queue.ts';
 import { type Connection, releaseParts } from './connections/connection.ts';
 import type { Counters } from './counters.ts';
+import { ResponseMemory, type ResponseMemoryOptions } from './response-memory.ts';
 
 /** Above this many unsent bytes, a connection starts no new request until all of them have been sent. */
 const MAX_UNSENT_BYTES = 1 << 20;
 
-export interface ResponseSenderOptions {
-  readonly network: Network;
-  readonly timerWheel: TimerWheel;
-  readonly monotonicMs: () => number;
+export interface ResponseSenderOptions extends ResponseMemoryOptions {
   readonly counters: Counters;
   /** Returns the limits that apply to a listener's connections after SASL authentication. */
   readonly authenticatedLimits?: (listener: string) => ConnectionLimits;
@@ -20,12 +18,14 @@ export interface ResponseSenderOptions {
 
 /** Sends responses in request order, and pauses a connection while it is throttled or under backpressure. */
 export class ResponseSender {
+  readonly memory: ResponseMemory;
   readonly #options: ResponseSenderOptions;
   readonly #network: Network;
   readonly #counters: Counters;
 
   constructor(options: ResponseSenderOptions) {
     this.#options = options;
+    this.memory = new ResponseMemory(options);
     this.#network = options.network;
     this.#counters = options.counters;
   }
@@ -73,10 +73,12 @@ export class ResponseSender {
     for (const part of parts) this.#counters.bytesSent += isBytes(part) ? part.length : part.lengthBytes;
     const unsentBytes = this.#network.send(connection.id, parts);
     if (unsentBytes > MAX_UNSENT_BYTES) connection.isBackpressured = true;
+    if (unsentBytes > 0) this.memory.retain(connection, parts, unsentBytes);
   }
 
   /** Called when the network has sent all queued bytes of the connection. */
   onSent(connection: Connection): void {
+    this.memory.onSent(connection);
     if (!connection.isBackpressured) return;
     connection.isBackpressured = false;
     this.#options.onUnblocked(connection);

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { findHealthProblems, uncachedSource } from '../../src/client/admin/cluster-health.ts';
 import { topologyOf } from '../../src/coordinator/group/streams/testing/streams-fixtures.ts';
+import { encodeRequest } from '../../src/protocol/headers.ts';
 import { DeleteGroupsRequest, DeleteGroupsResponse } from '../../src/protocol/messages/delete-groups.ts';
 import { JoinGroupRequest, JoinGroupResponse } from '../../src/protocol/messages/join-group.ts';
 import { ShareFetchRequest, ShareFetchResponse } from '../../src/protocol/messages/share-fetch.ts';
@@ -21,20 +22,22 @@ import {
   Fetch,
   FindCoordinator,
   OffsetCommit,
+  OffsetFetch,
   Produce,
 } from '../broker/helpers/apis.ts';
 import type { TestClient } from '../broker/helpers/test-client.ts';
 import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
+import type { Settings } from '../harness/cluster/virtual-node.ts';
 import { parseMetrics } from '../harness/metrics-page.ts';
 import { append, commit, idempotentBatch, initProducer, produceRequest, TOPIC } from './requests.ts';
 
 const { NONE, COORDINATOR_LOAD_IN_PROGRESS, NOT_ENOUGH_REPLICAS } = ErrorCode;
 
-async function start(brokers = [1]) {
+async function start(brokers = [1], overrides: Settings = {}) {
   const settings = {
     'odradek.memory.limit.bytes': String(1 << 20),
-    'odradek.producer.id.min.idle.ms': '20000',
     'group.initial.rebalance.delay.ms': '0',
+    ...overrides,
   };
   const cluster = await VirtualBrokers.startWith({ brokers, controllers: [1], settings });
   await cluster.createTopic(TOPIC, [[1], [1]]);
@@ -45,7 +48,7 @@ async function start(brokers = [1]) {
     parseMetrics(await cluster.metrics(1)).get(`odradek_memory_used_bytes{component="${component}"}`);
   /** Returns how many entries were accepted before the first rejection. */
   const fill = async (rejection: number, add: (i: number) => Promise<number>): Promise<number> => {
-    for (let i = 0; i < 500; i++) {
+    for (let i = 0; i < 1500; i++) {
       const code = await cluster.wait(add(i));
       if (code === rejection && i > 10) return i;
       assert.equal(code, NONE);
@@ -55,13 +58,18 @@ async function start(brokers = [1]) {
   return { cluster, client, usedBytes, fill };
 }
 
-test('at their share, new producers are rejected until idle ones are evicted', async () => {
-  const { cluster, client, usedBytes, fill } = await start();
+test('at their share, new producers are rejected until idle ones expire', async () => {
+  const { cluster, client, usedBytes, fill } = await start([1], {
+    'producer.id.expiration.ms': '25000',
+    'producer.id.expiration.check.interval.ms': '5000',
+    'log.flush.offset.checkpoint.interval.ms': '1000',
+  });
   const open = cluster.producer({ transactionalId: 'open' });
   await cluster.wait(open.begin());
   await cluster.wait(open.send({ topic: TOPIC, partition: 0, value: 'v' }));
   const log = () => cluster.broker(1).partition(TOPIC, 0)?.log;
-  const send = (id: number, sequence: number) => append(client, idempotentBatch(1e6 + id, sequence));
+  const send = (id: number, sequence: number) =>
+    append(client, idempotentBatch(1e6 + id, sequence, cluster.clock.wallMs()));
   const count = await fill(NOT_ENOUGH_REPLICAS, (i) => send(i, 0));
   assert.equal((await cluster.wait(initProducer(client))).errorCode, COORDINATOR_LOAD_IN_PROGRESS);
   await cluster.runFor(19_000);
@@ -73,11 +81,11 @@ test('at their share, new producers are rejected until idle ones are evicted', a
   assert.equal(await cluster.wait(send(count, 1)), NOT_ENOUGH_REPLICAS, 'it would overtake sequence 0');
   for (const sequence of [0, 1]) assert.equal(await cluster.wait(send(count, sequence)), NONE);
   await cluster.wait(open.commit());
-  await cluster.runFor(65_000);
+  await cluster.runFor(1000);
   cluster.node(1).kill('process');
   await cluster.startNode(1);
   await cluster.runFor(1000);
-  assert.equal(log()?.producerCount, 3, 'recovery does not rebuild evicted producers');
+  assert.equal(log()?.producerCount, 3, 'recovery does not rebuild expired producers');
   await cluster.wait(
     (await cluster.connect(1)).call(DeleteTopics, 5, { topicNames: [TOPIC], timeoutMs: 5000 }),
   );
@@ -85,31 +93,91 @@ test('at their share, new producers are rejected until idle ones are evicted', a
   assert.equal(await usedBytes('producers'), 0);
 });
 
-test('a producer that still retries a written batch is not evicted', async () => {
-  const { cluster, client, fill } = await start([1, 2]);
-  await cluster.createTopic('replicated', [[1, 2]], { 'min.insync.replicas': '2' });
-  const send = async (name: string) => {
-    const request = produceRequest(idempotentBatch(7, 0));
-    const topicData = request.topicData.map((topic) => ({ ...topic, name }));
-    const { responses } = await cluster.wait(
-      client.call(Produce, 11, { ...request, topicData, timeoutMs: 1000 }),
-    );
-    return responses[0]?.partitionResponses[0];
-  };
-  cluster.node(2).kill('process');
-  assert.equal((await send('replicated'))?.errorCode, ErrorCode.REQUEST_TIMED_OUT);
-  await send(TOPIC);
-  await fill(NOT_ENOUGH_REPLICAS, (i) => append(client, idempotentBatch(1e6 + i, 0), 1));
-  for (let i = 0; i < 4; i++) {
-    await cluster.runFor(10_000);
-    assert.notEqual((await send('replicated'))?.errorCode, NONE);
-    await send(TOPIC);
+test('a late retry is recognized although producers have used their share', async () => {
+  const { cluster, client, fill } = await start();
+  const batch = (id: number) => idempotentBatch(1e6 + id, 0, cluster.clock.wallMs());
+  await fill(NOT_ENOUGH_REPLICAS, (i) => append(client, batch(i)));
+  await cluster.runFor(16 * 60_000);
+  const retry = (await cluster.connect(1)).call(Produce, 11, produceRequest(batch(0)));
+  assert.equal((await cluster.wait(retry)).responses[0]?.partitionResponses[0]?.baseOffset, 0);
+});
+
+test('producers may use the memory that groups leave, except for their reserve', async () => {
+  const { client, fill, usedBytes } = await start();
+  await fill(NOT_ENOUGH_REPLICAS, (i) => append(client, idempotentBatch(1e6 + i, 0)));
+  assert.ok(Number(await usedBytes('producers')) > (1 << 20) * 0.3);
+  await fill(COORDINATOR_LOAD_IN_PROGRESS, (i) => commit(client, `g${i}`));
+  assert.ok(Number(await usedBytes('groups')) < (1 << 20) * 0.03);
+});
+
+/** Commits an offset with 4,000 bytes of metadata, and returns the error code. */
+async function commitLarge(client: TestClient, groupId: string): Promise<number> {
+  const partitions = [{ partitionIndex: 0, committedOffset: 7, committedMetadata: 'm'.repeat(4000) }];
+  const request = { groupId, memberId: '', topics: [{ name: TOPIC, partitions }] };
+  return (await client.call(OffsetCommit, 8, request)).topics[0]?.partitions[0]?.errorCode ?? -1;
+}
+
+test("a broker loads another one's groups only when they fit into its heap", async () => {
+  const heapBytes = 1 << 20;
+  const settings = { 'offsets.topic.num.partitions': '2', 'offsets.topic.replication.factor': '2' };
+  const cluster = await VirtualBrokers.startWith({ brokers: [1, 2], controllers: [1], settings, heapBytes });
+  await cluster.createTopic(TOPIC, [[1]]);
+  const [survivor, other] = [await cluster.connect(1), await cluster.connect(2)];
+  await cluster.wait(survivor.call(FindCoordinator, 3, { key: 'k', keyType: 0 }));
+  await cluster.runFor(1000);
+  const own: string[] = [];
+  let foreign = '';
+  for (let i = 0; i < 250; i++) {
+    if ((await cluster.wait(commitLarge(survivor, `g${i}`))) === NONE) own.push(`g${i}`);
+    if ((await cluster.wait(commitLarge(other, `g${i}`))) === NONE) foreign = `g${i}`;
   }
-  assert.equal(cluster.broker(1).partition(TOPIC, 1)?.log?.producerCount, 0);
-  await cluster.startNode(2);
-  await cluster.waitUntil('the ISR expands', () => cluster.partition('replicated').isr.length === 2);
-  const offsets = [(await send('replicated'))?.baseOffset, (await send(TOPIC))?.baseOffset];
-  assert.deepEqual(offsets, [0, 0]);
+  cluster.node(2).kill('process');
+  await cluster.runFor(30_000);
+  const metrics = parseMetrics(await cluster.metrics(1));
+  assert.ok(Number(metrics.get('odradek_memory_used_bytes{component="groups"}')) < heapBytes * 0.85);
+  const fetch = () =>
+    cluster.wait(survivor.call(OffsetFetch, 7, { groupId: foreign, topics: null, groups: [] }));
+  assert.equal((await fetch()).errorCode, COORDINATOR_LOAD_IN_PROGRESS);
+  assert.equal(await cluster.wait(commitLarge(survivor, own[0] as string)), NONE);
+  await cluster.wait(
+    survivor.call({ request: DeleteGroupsRequest, response: DeleteGroupsResponse }, 2, { groupsNames: own }),
+  );
+  await cluster.runFor(11_000);
+  assert.equal((await fetch()).topics[0]?.partitions[0]?.committedOffset, 7);
+});
+
+test('clients that do not read their responses are disconnected, and a burst of readers is not', async () => {
+  const { cluster, client, usedBytes } = await start([1], { 'odradek.memory.limit.bytes': String(32 << 20) });
+  await cluster.wait(commitLarge(client, 'g'));
+  const topics = [{ name: TOPIC, partitionIndexes: Array.from({ length: 250 }, () => 0) }];
+  const request = { groupId: 'g', topics, groups: [] };
+  const clients: TestClient[] = [];
+  while (clients.length < 12) clients.push(await cluster.connect(1));
+  await cluster.wait(Promise.all(clients.map((each) => each.call(OffsetFetch, 7, request))));
+  for (const each of clients) {
+    each.setReading(false);
+    for (let i = 0; i < 3; i++) each.sendOneWay(OffsetFetch.request, 7, request);
+  }
+  await cluster.runFor(3500);
+  const bytes = Number(await usedBytes('responses'));
+  assert.ok(bytes > 2 << 20 && bytes < 6 << 20, `${bytes} bytes`);
+  await cluster.wait(client.call(OffsetFetch, 7, request));
+  await cluster.runFor(7000);
+  assert.ok(cluster.node(1).log.filter(({ event }) => event === 'connection.responses_unread').length > 0);
+  assert.ok(Number(await usedBytes('responses')) <= 2 << 20);
+  for (const each of clients) each.close();
+  await cluster.runFor(1000);
+  assert.equal(await usedBytes('responses'), 0);
+});
+
+test('a queued request is counted once', async () => {
+  const { cluster, client, usedBytes } = await start();
+  const topics = [{ topic: TOPIC, partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1 }] }];
+  const fetch = encodeRequest(Fetch, 12, 1, 'c', { maxWaitMs: 5000, minBytes: 1, topics });
+  const queued = encodeRequest(ApiVersions, 0, 2, 'c'.repeat(90), {});
+  client.sendRaw(Buffer.concat([...fetch, ...queued] as Buffer[]));
+  await cluster.runFor(100);
+  assert.equal(await usedBytes('requests'), 100);
 });
 
 const member = { memberId: 'm', memberEpoch: 0, rebalanceTimeoutMs: 10_000 };
@@ -237,14 +305,15 @@ test('an abandoned fetch session neither blocks share consumers nor makes the br
   assert.deepEqual([errorCode, findings.filter(({ code }) => code === 'memory_share_full')], [NONE, []]);
 });
 
-test('a connection above the share waits until another one closes', async () => {
-  const { cluster, client, usedBytes } = await start();
-  for (let i = 0; i < 100 && Number(await usedBytes('connections')) < (1 << 20) / 8; i++)
-    await cluster.wait((await cluster.connect(1)).call(ApiVersions, 0, {}));
-  const waiting = await cluster.connect(1);
-  const response = waiting.call(ApiVersions, 0, {});
-  await cluster.runFor(1000);
-  assert.deepEqual(waiting.receivedCorrelationIds, []);
-  client.close();
-  await cluster.wait(response);
+test('a follower connects through a listener whose share clients have used', async () => {
+  const { cluster, client, usedBytes } = await start([1, 2]);
+  await cluster.createTopic('replicated', [[1, 2]]);
+  cluster.node(2).kill('process');
+  await cluster.waitUntil('the ISR shrinks', () => cluster.partition('replicated').isr.length === 1);
+  for (let i = 0; i < 55; i++) await cluster.connect(1);
+  await cluster.runFor(100);
+  assert.ok(Number(await usedBytes('connections')) < ((1 << 20) / 8) * 1.15);
+  await cluster.startNode(2);
+  await cluster.waitUntil('the ISR expands', () => cluster.partition('replicated').isr.length === 2);
+  await cluster.wait(client.call(ApiVersions, 0, {}));
 });

@@ -132,9 +132,9 @@ async function report(step: string): Promise<void> {
 async function overload(): Promise<void> {
   const someRejected = [NONE, COORDINATOR_LOAD_IN_PROGRESS];
   await Promise.all([
-    expectOutcomes('Producers', offerProducers(open, 100_000), someRejected),
+    expectOutcomes('Producers', offerProducers(open, 150_000), someRejected),
     expectOutcomes('Groups', offerGroups(open, 100_000), someRejected),
-    expectOutcomes('Transactional IDs', offerTransactionalIds(open, 20_000), someRejected),
+    expectOutcomes('Transactional IDs', offerTransactionalIds(open, 100_000), someRejected),
   ]);
   await report('Full of state');
   await Promise.all([

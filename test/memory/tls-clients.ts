@@ -1,5 +1,4 @@
 /** The worker behind `offerTlsClients`. */
-import { setImmediate } from 'node:timers/promises';
 import { connect, createSecureContext } from 'node:tls';
 import { parentPort, workerData } from 'node:worker_threads';
 import { ErrorCode } from '../../src/base/errors.ts';
@@ -9,21 +8,20 @@ import type { Outcomes } from './load.ts';
 
 const SESSIONS_PER_CLIENT = 2;
 const HOLD_MS = 5000;
-/** librdkafka's default of `socket.connection.setup.timeout.ms`, and Java's maximum. */
-const SETUP_TIMEOUT_MS = 30_000;
+/** As in the Java client, the setup timeout doubles after each failed attempt. */
+const SETUP_TIMEOUT_MS = 10_000;
+const MAX_SETUP_TIMEOUT_MS = 30_000;
 const MAX_ATTEMPTS = 12;
-/** Starting all clients in one event loop iteration would stall their own handshakes. */
-const STARTS_PER_ITERATION = 100;
 
 /** Each client reconnects until it has been served twice, and holds each connection for a while. */
 async function runClients(port: number, ca: string, total: number): Promise<Outcomes> {
   const secureContext = createSecureContext({ ca });
   const frame = Buffer.concat(encodeRequest(ApiVersions, 0, 1, 'tls', {}) as Buffer[]);
-  const attempt = (): Promise<boolean> =>
+  const attempt = (timeoutMs: number): Promise<boolean> =>
     new Promise((resolve) => {
       let isServed = false;
       const socket = connect({ host: '127.0.0.1', port, secureContext }, () => socket.write(frame));
-      socket.setTimeout(SETUP_TIMEOUT_MS, () => socket.destroy());
+      socket.setTimeout(timeoutMs, () => socket.destroy());
       socket.on('data', () => {
         isServed = true;
         socket.setTimeout(HOLD_MS);
@@ -33,13 +31,16 @@ async function runClients(port: number, ca: string, total: number): Promise<Outc
   const outcomes: Outcomes = new Map();
   const run = async (): Promise<void> => {
     let served = 0;
-    for (let i = 0; i < MAX_ATTEMPTS && served < SESSIONS_PER_CLIENT; i++) if (await attempt()) served++;
+    let timeoutMs = SETUP_TIMEOUT_MS;
+    for (let i = 0; i < MAX_ATTEMPTS && served < SESSIONS_PER_CLIENT; i++) {
+      const isServed = await attempt(timeoutMs);
+      if (isServed) served++;
+      timeoutMs = isServed ? SETUP_TIMEOUT_MS : Math.min(2 * timeoutMs, MAX_SETUP_TIMEOUT_MS);
+    }
     const code = served === SESSIONS_PER_CLIENT ? ErrorCode.NONE : ErrorCode.NETWORK_EXCEPTION;
     outcomes.set(code, (outcomes.get(code) ?? 0) + 1);
   };
-  const clients: Promise<void>[] = [];
-  while (clients.length < total) if (clients.push(run()) % STARTS_PER_ITERATION === 0) await setImmediate();
-  await Promise.all(clients);
+  await Promise.all(Array.from({ length: total }, run));
   return outcomes;
 }
 

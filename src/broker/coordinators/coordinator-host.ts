@@ -1,5 +1,6 @@
 import { assert } from '../../base/assert.ts';
 import { ErrorCode } from '../../base/errors.ts';
+import { CallbackTimer } from '../../base/timer-wheel.ts';
 import type { Coordinator } from '../../coordinator/runtime/coordinator.ts';
 import type { CoordinatorResult } from '../../coordinator/runtime/coordinator-result.ts';
 import { FixedPartitionCount } from '../../coordinator/runtime/partition-for.ts';
@@ -10,6 +11,8 @@ import { ProgressLink, type ProgressWatcher } from '../../replication/progress-w
 import type { MetadataCache } from '../cluster/metadata-cache.ts';
 import type { Partitions } from '../replicas/partitions.ts';
 import { HostedShard, type ShardHostOptions } from './hosted-shard.ts';
+
+const DEFERRED_LOAD_RETRY_MS = 10_000;
 
 export interface CoordinatorHostOptions<C extends Coordinator> extends ShardHostOptions<C> {
   /** Name of the internal topic. */
@@ -32,6 +35,7 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
   #loading = false;
   #closed = false;
   readonly #partitionCount = new FixedPartitionCount();
+  readonly #retryTimer = new CallbackTimer(() => this.#retryDeferred());
 
   constructor(options: CoordinatorHostOptions<C>) {
     this.#options = options;
@@ -113,6 +117,7 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
   /** Unloads all shards and stops following the metadata. */
   close(): void {
     this.#closed = true;
+    this.#options.timerWheel.cancel(this.#retryTimer);
     for (const hosted of this.#shards.values()) hosted.close();
     this.#shards.clear();
     for (const link of this.#awaitingLeadership.values()) link.unlink();
@@ -178,6 +183,26 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
     this.#loadNext();
   }
 
+  #scheduleRetry(): void {
+    const { clock, timerWheel } = this.#options;
+    timerWheel.schedule(this.#retryTimer, clock.monotonicMs() + DEFERRED_LOAD_RETRY_MS);
+  }
+
+  /** Deferred loads start over, because compaction may have removed unread tombstones. */
+  #retryDeferred(): void {
+    const deferred = [...this.#shards].filter(([, hosted]) => hosted.isDeferred);
+    if (deferred.length === 0) return;
+    if (this.#options.memoryShare?.isHeapExhausted === true) {
+      this.#scheduleRetry();
+      return;
+    }
+    for (const [index, hosted] of deferred) {
+      hosted.close();
+      this.#shards.delete(index);
+    }
+    this.#syncWithMetadata();
+  }
+
   #loadNext(): void {
     while (!this.#loading) {
       const hosted = this.#loadQueue.shift();
@@ -187,6 +212,7 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
       hosted.load(() => {
         assert(this.#loading, 'a load must complete once');
         this.#loading = false;
+        if (hosted.isDeferred) this.#scheduleRetry();
         this.#options.clock.defer(() => this.#loadNext());
       });
     }

@@ -54,6 +54,8 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
   readonly leaderEpoch: number;
   readonly shard: Shard<C>;
   wakePending = false;
+  /** Set if the load stopped for lack of memory. The shard stays `loading` until it is replaced. */
+  isDeferred = false;
   readonly #options: ShardHostOptions<C>;
   readonly #link = new ProgressLink(this, 0);
   readonly #timer = new CallbackTimer(() => this.#guard(() => this.#tick()));
@@ -162,6 +164,7 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
       types,
       compute,
       readBytes: loadBufferBytes,
+      memory: this.#options.memoryShare,
     };
     return runSteps(clock, loadShard(load, progress), (error, endOffset) => {
       if (this.shard.state === 'closed') return done();
@@ -174,6 +177,18 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
         });
         this.close();
         if (!log.offline) clock.schedule(clock.monotonicMs() + READ_RETRY_BACKOFF_MS, this.#reload);
+        return done();
+      }
+      if (endOffset === null) {
+        logger.warn(
+          'Not enough heap to load coordinator partition; its requests are rejected until it fits',
+          {
+            event: 'coordinator.load_deferred',
+            topic,
+            partition,
+          },
+        );
+        this.isDeferred = true;
         return done();
       }
       // Unlike a read error, a corrupt or invalid record would fail again, so the load is not retried.

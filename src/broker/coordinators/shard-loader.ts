@@ -3,6 +3,7 @@ import type { RecordTypes } from '../../coordinator/runtime/coordinator-record.t
 import type { Shard } from '../../coordinator/runtime/shard.ts';
 import type { Compute } from '../../io/compute.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
+import type { MemoryShare } from '../../base/memory-budget.ts';
 import type { Steps } from '../../base/steps.ts';
 import { ProtocolError } from '../../protocol/protocol-error.ts';
 import { BatchView } from '../../records/batch.ts';
@@ -18,6 +19,8 @@ import { corruptLogError, ShardLogReader } from './shard-log-reader.ts';
 
 /** Number of records replayed before yielding to the event loop. */
 const RECORDS_PER_STEP = 128;
+/** A check of the heap sums the usage of all shards, so it is not done for every small batch. */
+const BYTES_PER_HEAP_CHECK = 32 * 1024;
 
 export interface ShardLoadOptions<C extends Coordinator> {
   readonly shard: Shard<C>;
@@ -26,6 +29,7 @@ export interface ShardLoadOptions<C extends Coordinator> {
   readonly compute: Compute;
   /** Bytes per read, e.g. `offsets.load.buffer.size`. */
   readonly readBytes: number;
+  readonly memory?: MemoryShare | undefined;
 }
 
 export interface LoadProgress {
@@ -36,16 +40,23 @@ export interface LoadProgress {
 
 /**
  * Replays a partition's log into a shard in steps and returns the offset reached. Stops early if the shard is
- * closed.
+ * closed. Returns null if the heap has no room for the rest.
  * @throws BrokerError if the log cannot be read or contains a record that this version cannot apply
  */
 export function* loadShard<C extends Coordinator>(
   options: ShardLoadOptions<C>,
   progress: LoadProgress,
-): Steps<number> {
-  const { shard, log, compute, readBytes } = options;
+): Steps<number | null> {
+  const { shard, log, compute, readBytes, memory } = options;
   const reader = new ShardLogReader(log, compute, readBytes);
+  const view = new BatchView();
+  let uncheckedBytes = 0;
   while (shard.state === 'loading' && reader.next()) {
+    uncheckedBytes += view.moveTo(reader.buffer, reader.position).sizeBytes;
+    if (uncheckedBytes >= BYTES_PER_HEAP_CHECK) {
+      if (memory?.isHeapExhausted === true) return null;
+      uncheckedBytes = 0;
+    }
     yield* loadBatch(options, progress, reader);
     yield;
   }

@@ -158,14 +158,6 @@ export const odradekConfigs = {
       'Memory that the node divides among requests, connections, producers, groups and caches. -1 selects ' +
       "the container's limit, or the machine's memory.",
   }),
-  'odradek.producer.id.min.idle.ms': long({
-    default: 900_000,
-    rule: atLeast(0),
-    importance: 'LOW',
-    doc:
-      'How long a producer must be idle on a partition before its state may be evicted to free memory. Must ' +
-      "exceed the producers' delivery.timeout.ms, or a late retry may be written twice.",
-  }),
   'odradek.schema.registry.enable': boolean({
     default: false,
     importance: 'MEDIUM',

@@ -8,7 +8,7 @@ import { hasMemoryForMember } from './group-admission.ts';
 import { GROUP_METADATA } from './group-records.ts';
 import type { GroupState } from './group-state.ts';
 
-const GROUP_BYTES = 1700;
+const GROUP_BYTES = 2000;
 const CLASSIC_MEMBER_BYTES = 800;
 const RECORD_BYTES = 300;
 const JOIN_RECOUNT_INTERVAL_MS = 10_000;

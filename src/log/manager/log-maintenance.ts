@@ -8,7 +8,6 @@ import type { LogRegistry } from './log-registry.ts';
 import { LogSchedule } from './log-schedule.ts';
 import { MaintenanceScheduler } from './maintenance-scheduler.ts';
 import type { PartitionLog } from '../partition-log.ts';
-import { PRODUCER_TICK_MS, type ProducerMemory } from '../producer/producer-memory.ts';
 
 export interface LogMaintenanceOptions {
   /** `log.initial.task.delay.ms`: applies to retention and to recovery point and log start checkpoints. */
@@ -23,8 +22,6 @@ export interface LogMaintenanceOptions {
   readonly retentionCheckIntervalMs?: number;
   /** `producer.id.expiration.check.interval.ms`. */
   readonly producerIdExpirationCheckIntervalMs?: number;
-  /** `odradek.producer.id.min.idle.ms`. If omitted, no producer is evicted. */
-  readonly producerMinIdleMs?: number;
 }
 
 /**
@@ -36,9 +33,6 @@ export class LogMaintenance {
   readonly #registry: LogRegistry;
   readonly #scheduler: MaintenanceScheduler;
   readonly #producerExpiration: ProducerExpiration;
-  readonly #producerMemory: ProducerMemory;
-  readonly #minIdleTicks: number;
-  readonly #evictableProducers: LogSchedule;
   readonly #directoryChecks: LogSchedule;
   readonly #retention: LogSchedule;
   /**
@@ -56,11 +50,6 @@ export class LogMaintenance {
     this.#directoryChecks = new LogSchedule(registry, (log) => log.logEndOffset > 0);
     this.#retention = new LogSchedule(registry, (log) => log.logEndOffset > 0 || log.isDeletingSegments);
     this.#idleProducers = new LogSchedule(registry, (log) => log.producerCount > 0);
-    this.#producerMemory = resources.producerMemory;
-    this.#minIdleTicks = Math.ceil(
-      (options.producerMinIdleMs ?? Number.POSITIVE_INFINITY) / PRODUCER_TICK_MS,
-    );
-    this.#evictableProducers = new LogSchedule(registry, (log) => log.producerCount > 0);
     this.#unsavedTopicIds = new LogSchedule(registry, (log) => log.hasUnsavedTopicId);
     // The defaults are Kafka's.
     this.#scheduler = new MaintenanceScheduler(environment.clock, {
@@ -80,7 +69,6 @@ export class LogMaintenance {
       checkpointHighWatermarks: () => this.#checkpointAll('highWatermarks'),
       checkDirectoriesExist: () => this.#checkDirectoriesExist(),
       expireProducers: () => this.#expireProducers(),
-      evictProducers: () => this.#evictProducers(),
       applyRetention: () =>
         this.#visit('retention', this.#retention, 0, (log, nowMs) => this.#applyRetention(log, nowMs)),
       saveTopicIds: () => this.#visit('topic-id-write', this.#unsavedTopicIds, 0, (log) => log.saveTopicId()),
@@ -110,22 +98,12 @@ export class LogMaintenance {
     const schedule = this.#idleProducers;
     this.#visit('producer-expiration', schedule, this.#producerExpiration.afterMs, function* (log, nowMs) {
       schedule.revisitAt(log, yield* log.expireProducers(nowMs));
-    });
-  }
-
-  #evictProducers(): void {
-    const idleTick = ++this.#producerMemory.tick - this.#minIdleTicks;
-    if (idleTick <= 0 || !this.#producerMemory.needsEviction) return;
-    const schedule = this.#evictableProducers;
-    this.#visit('producer-expiration', schedule, 0, function* (log) {
       try {
-        yield* log.evictProducers(idleTick);
-        if (log.producerCount === 0) return;
+        yield* log.sealExpiredProducers();
       } catch (error) {
-        // The next visit retries the roll.
         if (!(error instanceof DiskError)) throw error;
+        schedule.revisitAt(log, Number.NEGATIVE_INFINITY);
       }
-      schedule.revisitAt(log, Number.NEGATIVE_INFINITY);
     });
   }
 

@@ -1,5 +1,4 @@
 import type { Clock, TimerHandle } from '../../io/clock.ts';
-import { PRODUCER_TICK_MS } from '../producer/producer-memory.ts';
 
 const DIRECTORY_CHECK_INTERVAL_MS = 2_000;
 const TOPIC_ID_SAVE_INTERVAL_MS = 300_000;
@@ -10,7 +9,6 @@ export interface MaintenanceTasks {
   checkpointHighWatermarks(): void;
   checkDirectoriesExist(): void;
   expireProducers(): void;
-  evictProducers(): void;
   applyRetention(): void;
   saveTopicIds(): void;
 }
@@ -44,7 +42,6 @@ export class MaintenanceScheduler {
     this.#schedulePeriodic(this.#intervals.highWatermarkMs, () => tasks.checkpointHighWatermarks());
     this.#schedulePeriodic(DIRECTORY_CHECK_INTERVAL_MS, () => tasks.checkDirectoriesExist());
     this.#schedulePeriodic(this.#intervals.expireProducersMs, () => tasks.expireProducers());
-    this.#schedulePeriodic(PRODUCER_TICK_MS, () => tasks.evictProducers());
     this.#schedulePeriodic(retentionMs, () => tasks.applyRetention(), initialDelayMs);
     this.#schedulePeriodic(TOPIC_ID_SAVE_INTERVAL_MS, () => tasks.saveTopicIds());
   }

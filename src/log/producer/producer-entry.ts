@@ -41,8 +41,6 @@ export class ProducerEntry {
   lastMarkerOffset: number = NONE;
   /** Timestamp of the last batch or marker, from which expiration is measured. */
   lastTimestampMs: number = NONE;
-  /** `ProducerMemory.tick` when the producer was last active, or 0 if not since the entry was loaded. */
-  lastTick = 0;
   /** The copy-on-write generation in which this entry was created. See `ProducerStateManager.freeze`. */
   readonly generation: number;
 

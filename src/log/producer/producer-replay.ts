@@ -37,7 +37,7 @@ export function applyCurrentBatch(
 }
 
 /**
- * Removes the producers that a replay up to `offset` has rebuilt, although they had been evicted by then.
+ * Removes the producers that a replay up to `offset` has rebuilt, although they had expired by then.
  * @throws DiskError
  */
 export function* dropEvictedProducers({ producers, snapshots }: ReplaySource, offset: number): Steps<void> {

@@ -15,7 +15,7 @@ import type { Steps } from '../../base/steps.ts';
 import type { AbortedTransaction } from '../index/transaction-index.ts';
 import { UnstableTransactions } from './unstable-transactions.ts';
 import { type GuardedProducer, isVerified, type VerificationGuard } from './verification-guard.ts';
-import { type ProducerMemory, ProducerPressure } from './producer-memory.ts';
+import type { ProducerMemory } from './producer-memory.ts';
 
 /** The state that a producer's next batch is validated against. */
 interface EffectiveState extends GuardedProducer {
@@ -93,9 +93,10 @@ export class ProducerStateManager<Ticket> {
   readonly transactions = new UnstableTransactions();
   readonly #expiration: ProducerExpiration;
   #memory: ProducerMemory | null = null;
-  #loadedTick = 0;
-  /** Created lazily. */
-  pressure: ProducerPressure | null = null;
+  /** This log's part of `ProducerMemory.expiredCount`. */
+  #expiredCount = 0;
+  /** Until then, unknown producers must start at sequence 0, because rejected ones are not tracked. */
+  #holdDeadlineMs: number | null = null;
 
   constructor(expiration: ProducerExpiration) {
     this.#expiration = expiration;
@@ -104,13 +105,23 @@ export class ProducerStateManager<Ticket> {
   /** Charges the entries to `memory` once the log is loaded. Null releases them. */
   attach(memory: ProducerMemory | null): void {
     this.#charge(-this.size);
+    this.#countExpired(-this.#expiredCount);
     this.#memory = memory;
-    this.#loadedTick = memory?.tick ?? 0;
     this.#charge(this.size);
   }
 
   #charge(entryCount: number): void {
     if (this.#memory !== null) this.#memory.entryCount += entryCount;
+  }
+
+  #countExpired(count: number): void {
+    this.#expiredCount += count;
+    if (this.#memory !== null) this.#memory.expiredCount += count;
+  }
+
+  /** Whether recovery needs a newer snapshot, because it would rebuild too many expired entries. */
+  get needsSnapshot(): boolean {
+    return this.#expiredCount > this.size / 10 && this.#memory?.wouldRecoveryExceedShare === true;
   }
 
   /** Number of producers with published batches. */
@@ -129,10 +140,11 @@ export class ProducerStateManager<Ticket> {
   }
 
   /**
-   * Returns a stable view of the entries, for use across event loop iterations. Entries are copied on write
-   * until the matching `unfreeze`, which must be called exactly once.
+   * Returns a stable view of the entries, for a snapshot that is written in steps. Entries are copied on
+   * write until the matching `unfreeze`, which must be called exactly once.
    */
   freeze(): readonly ProducerEntry[] {
+    this.#countExpired(-this.#expiredCount);
     this.#activeFreezes++;
     this.#generation++;
     return [...this.#entries.values()];
@@ -240,10 +252,7 @@ export class ProducerStateManager<Ticket> {
       );
     if (original !== undefined) return { kind: 'pending', ticket: original.ticket };
     const published = this.get(producerId)?.find(epoch, baseSequence, lastSequence) ?? null;
-    if (published === null) return null;
-    // This marks the producer as active, since it may have to retry again.
-    this.#mutableEntry(producerId);
-    return { kind: 'duplicate', batch: published };
+    return published === null ? null : { kind: 'duplicate', batch: published };
   }
 
   #checkSequence(batch: BatchView, state: EffectiveState): ProducerCheckResult<Ticket> {
@@ -260,10 +269,11 @@ export class ProducerStateManager<Ticket> {
   }
 
   #admitProducer(batch: BatchView): boolean {
-    if (this.#memory === null) return true;
-    const { share, tick } = this.#memory;
-    if (!share.admitGrowth()) (this.pressure ??= new ProducerPressure()).lastRejectionTick = tick;
-    else if (this.pressure?.mayOvertake(batch.baseSequence, tick) === true) this.onAppendRejected(batch);
+    const memory = this.#memory;
+    if (memory === null) return true;
+    const isHeld = this.#holdDeadlineMs !== null && !memory.hasPassed(this.#holdDeadlineMs);
+    if (!memory.share.admitGrowth()) this.#holdDeadlineMs = memory.holdDeadlineMs();
+    else if (isHeld && batch.baseSequence !== 0) this.onAppendRejected(batch);
     else return true;
     return false;
   }
@@ -388,7 +398,6 @@ export class ProducerStateManager<Ticket> {
       entry = entry.copy(this.#generation);
       this.#entries.set(producerId, entry);
     }
-    entry.lastTick = this.#memory?.tick ?? 0;
     this.#lastEntry = entry;
     return entry;
   }
@@ -432,7 +441,6 @@ export class ProducerStateManager<Ticket> {
   replaceWith(other: ProducerStateManager<never>): void {
     assert(this.hasNoPendingBatches, 'no batch may be reserved when the producer state is replaced');
     this.#charge(other.size - this.size);
-    this.#loadedTick = this.#memory?.tick ?? 0;
     this.#entries = other.#entries;
     this.#lastEntry = null;
     this.transactions.replaceWith(other.transactions);
@@ -455,20 +463,6 @@ export class ProducerStateManager<Ticket> {
     return this.removeIf((entry) => this.#isExpired(entry, nowMs));
   }
 
-  /** Removes the producers that have no open transaction and have been idle since before `tick`. */
-  *evict(tick: number, highWatermark: number): Steps<void> {
-    if (this.#loadedTick >= tick) return;
-    yield* this.removeIf((entry) => {
-      if (this.#memory === null || entry.hasOpenTransaction) return false;
-      // An uncommitted batch is still being retried, even if the retries are rejected before they get here.
-      if ((entry.lastBatch?.lastOffset ?? NONE) >= highWatermark) entry.lastTick = this.#memory.tick;
-      if (entry.lastTick >= tick) return false;
-      this.#memory.share.evictions++;
-      (this.pressure ??= new ProducerPressure()).unsavedEvictions++;
-      return true;
-    });
-  }
-
   /** Like `expire`, with any condition. */
   *removeIf(shouldRemove: (entry: ProducerEntry) => boolean): Steps<number> {
     const entries = this.#entries;
@@ -477,6 +471,7 @@ export class ProducerStateManager<Ticket> {
     for (const entry of entries.values()) {
       if (!this.#pending.has(entry.producerId) && shouldRemove(entry)) {
         this.#charge(-1);
+        this.#countExpired(1);
         entries.delete(entry.producerId);
         this.#lastEntry = null;
       } else if (!entry.hasOpenTransaction) oldestWriteMs = Math.min(oldestWriteMs, entry.lastTimestampMs);

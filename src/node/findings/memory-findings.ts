@@ -6,7 +6,7 @@ import type { NodeParts } from '../node-parts.ts';
 /** The other components only slow down at their share. */
 const REMEDIES = [
   ['groups', 'Delete unused groups or lower offsets.retention.minutes'],
-  ['producers', 'Make applications reuse their producers'],
+  ['producers', 'Reuse producers or lower producer.id.expiration.ms'],
   ['transactions', 'Reuse transactional IDs or lower transactional.id.expiration.ms'],
   ['sessions', 'Run fewer share consumers'],
   ['connections', 'Close unused clients or lower connections.max.idle.ms'],

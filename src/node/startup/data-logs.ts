@@ -34,7 +34,6 @@ export function openDataLogs(context: NodeContext, options: DataLogsOptions): Pr
     },
     ...logManagerConfigs(dynamicConfigs, metadataCache.image.configs),
     producerIdExpirationCheckIntervalMs: config.get('producer.id.expiration.check.interval.ms'),
-    producerMinIdleMs: config.get('odradek.producer.id.min.idle.ms'),
     retentionCheckIntervalMs: config.get('log.retention.check.interval.ms'),
     initialTaskDelayMs: config.get('log.initial.task.delay.ms'),
     recoveryPointIntervalMs: config.get('log.flush.offset.checkpoint.interval.ms'),

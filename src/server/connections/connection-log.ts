@@ -44,6 +44,16 @@ export function logClosed(
     });
 }
 
+export function logUnreadResponses(logger: Logger, connection: Connection): void {
+  logger.warn(
+    'Closed connection: the client did not read its responses while response memory was exhausted',
+    {
+      event: 'connection.responses_unread',
+      ...peerFields(connection),
+    },
+  );
+}
+
 /**
  * Logs an exception from a request handler.
  * @param context null if no request had been parsed yet.

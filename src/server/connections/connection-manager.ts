@@ -1,3 +1,4 @@
+import { CallbackTimer } from '../../base/timer-wheel.ts';
 import type { CloseReason, ConnectionId, NetworkHandler, Peer } from '../../io/network.ts';
 import { ConnectionAdmission, selectExcessConnections } from './connection-admission.ts';
 import { logClosed } from './connection-log.ts';
@@ -6,6 +7,9 @@ import { Connection } from './connection.ts';
 import type { Counters } from '../counters.ts';
 import { IdleConnectionReaper } from './idle-connection-reaper.ts';
 import { RequestPipeline, type RequestPipelineOptions } from '../request-pipeline.ts';
+
+/** How long a connection may use the followers' memory reserve without fetching as a follower. */
+const RESERVE_TIMEOUT_MS = 3000;
 
 export interface ConnectionManagerOptions extends Omit<RequestPipelineOptions, 'connections' | 'close'> {
   /**
@@ -31,6 +35,7 @@ export class ConnectionManager {
   readonly #pipeline: RequestPipeline;
   readonly #admission: ConnectionAdmission;
   readonly #idle: IdleConnectionReaper;
+  readonly #reserveTimers = new Map<Connection, CallbackTimer>();
   #serving = false;
   #onDrained: (() => void) | null = null;
 
@@ -61,6 +66,11 @@ export class ConnectionManager {
   /** Bytes retained by in-flight requests and queued frames. */
   get retainedBytes(): number {
     return this.#pipeline.retainedBytes;
+  }
+
+  /** Bytes retained by in-flight requests only. */
+  get pendingBytes(): number {
+    return this.#pipeline.pendingBytes;
   }
 
   /** Returns the network callbacks for the named listener. */
@@ -149,7 +159,18 @@ export class ConnectionManager {
 
   #onAdmitted(connection: Connection): void {
     if (this.#serving) this.#pipeline.grantCredits(connection);
+    if (this.#options.quotas.usesFollowerReserve(connection.listener)) this.#limitReserveUse(connection);
     this.#closeExcess();
+  }
+
+  #limitReserveUse(connection: Connection): void {
+    const { quotas, timerWheel, monotonicMs } = this.#options;
+    const timer = new CallbackTimer(() => {
+      if (!connection.isReplica && quotas.usesFollowerReserve(connection.listener))
+        this.#close(connection, 'now');
+    });
+    this.#reserveTimers.set(connection, timer);
+    timerWheel.schedule(timer, monotonicMs() + RESERVE_TIMEOUT_MS);
   }
 
   /**
@@ -172,6 +193,10 @@ export class ConnectionManager {
       logClosed(this.#options.peerLogger, connection, { reason, detail });
     this.#abandon(connection);
     this.#byId.delete(id);
+    const timer = this.#reserveTimers.get(connection);
+    if (timer !== undefined) this.#options.timerWheel.cancel(timer);
+    this.#reserveTimers.delete(connection);
+    this.#pipeline.onClosed(connection);
     this.#admission.onClosed(connection);
     this.#reportDrained();
   }

@@ -112,7 +112,19 @@ export class ConnectionQuotas {
   hasCapacity(listener: string): boolean {
     if ((this.#countByListener.get(listener) ?? 0) >= this.#quotaOf(listener).maxConnections) return false;
     if (this.isProtected(listener)) return true;
-    return this.#total < this.#settings.maxConnections && this.#options.memory?.admitNew() !== false;
+    if (this.#total >= this.#settings.maxConnections) return false;
+    const { memory, interBrokerListener } = this.#options;
+    return (listener === interBrokerListener ? memory?.admitGrowth() : memory?.admitNew()) ?? true;
+  }
+
+  /**
+   * Whether the listener's newest connections use the memory that is reserved for followers. On a single
+   * listener, a follower looks like a client until it fetches.
+   */
+  usesFollowerReserve(listener: string): boolean {
+    const { memory, interBrokerListener } = this.#options;
+    if (memory === undefined || listener !== interBrokerListener || this.isProtected(listener)) return false;
+    return memory.usedBytes > memory.limitBytes;
   }
 
   /**

@@ -123,6 +123,11 @@ export class TestClient {
     });
   }
 
+  /** While false, responses stay in the socket. */
+  setReading(isReading: boolean): void {
+    this.#network.setCredits(this.#connection, isReading ? 1_000_000 : 0);
+  }
+
   close(): void {
     this.#network.close(this.#connection, 'now');
   }

@@ -38,6 +38,8 @@ export interface Topology {
   /** Uses `controller.quorum.bootstrap.servers`, and formats only these nodes as voters. */
   readonly initialVoters?: readonly InitialVoter[];
   readonly seed?: number;
+  /** The heap limit that the memory budget assumes. */
+  readonly heapBytes?: number;
 }
 
 /** A parsed log line. */
@@ -124,9 +126,17 @@ export class VirtualNode {
       this.disk.crash(kind);
     };
     this.failure = null;
+    const { heapBytes = Number.POSITIVE_INFINITY } = this.#topology;
+    const memoryLimits = { processBytes: Number.POSITIVE_INFINITY, heapBytes: () => heapBytes };
     this.broker = await Broker.start({
       config: this.#config(),
-      ports: { ...storage, ...virtualSecurityPorts(storage.clock, this.host), network, http: this.#http },
+      ports: {
+        ...storage,
+        ...virtualSecurityPorts(storage.clock, this.host),
+        network,
+        http: this.#http,
+        memoryLimits,
+      },
       logger: this.#logger(),
       metadataObserver: { onMetadata: (_delta, image) => void this.images.push(image) },
       onStorageLost: (error) => {

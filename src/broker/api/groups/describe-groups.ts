@@ -12,7 +12,7 @@ import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
 import type { Services } from '../services.ts';
-import { respondInSteps, SteppedEncoding } from '../../../server/large-response.ts';
+import { MAX_CONCURRENT_RESPONSES, respondInSteps, SteppedEncoding } from '../../../server/large-response.ts';
 
 type Response = InputOf<typeof DescribeGroupsResponse>;
 
@@ -21,7 +21,7 @@ const GROUPS_PER_STEP = 256;
 const ENCODING = new SteppedEncoding(DescribeGroupsResponse, ['groups']);
 
 export function describeGroupsApi(services: Services, groups: GroupCoordinator): ApiHandler {
-  const runner = new StepRunner(services.clock);
+  const runner = new StepRunner(services.clock, MAX_CONCURRENT_RESPONSES);
   return api({
     apiKey: ApiKey.DESCRIBE_GROUPS,
     minVersion: 0,

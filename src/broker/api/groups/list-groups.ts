@@ -13,14 +13,14 @@ import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
 import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/authorizer.ts';
 import type { Services } from '../services.ts';
-import { respondInSteps, SteppedEncoding } from '../../../server/large-response.ts';
+import { MAX_CONCURRENT_RESPONSES, respondInSteps, SteppedEncoding } from '../../../server/large-response.ts';
 
 type Response = InputOf<typeof ListGroupsResponse>;
 
 const ENCODING = new SteppedEncoding(ListGroupsResponse, ['groups']);
 
 export function listGroupsApi(services: Services, groups: GroupCoordinator): ApiHandler {
-  const runner = new StepRunner(services.clock);
+  const runner = new StepRunner(services.clock, MAX_CONCURRENT_RESPONSES);
   return api({
     apiKey: ApiKey.LIST_GROUPS,
     minVersion: 0,

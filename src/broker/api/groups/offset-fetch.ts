@@ -21,7 +21,7 @@ import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
 import type { Services } from '../services.ts';
 import { replyOnce, countdown } from './handler-helpers.ts';
-import { respondLarge, SteppedEncoding } from '../../../server/large-response.ts';
+import { MAX_CONCURRENT_RESPONSES, respondLarge, SteppedEncoding } from '../../../server/large-response.ts';
 
 const FIRST_VERSION_WITH_GROUPS = 8;
 const FIRST_VERSION_WITH_TOPIC_IDS = 10;
@@ -45,7 +45,7 @@ const SINGLE_GROUP_BY_TOPIC = new SteppedEncoding(OffsetFetchResponse, ['topics'
 const SINGLE_GROUP_BY_PARTITION = new SteppedEncoding(OffsetFetchResponse, ['topics', 'partitions']);
 
 export function offsetFetchApi(services: Services, groups: GroupCoordinator): ApiHandler {
-  const runner = new StepRunner(services.clock);
+  const runner = new StepRunner(services.clock, MAX_CONCURRENT_RESPONSES);
   return api({
     apiKey: ApiKey.OFFSET_FETCH,
     minVersion: 1,

@@ -2,6 +2,7 @@
 import { ErrorCode } from '../../../base/errors.ts';
 import { partitionKey } from '../../../base/partition-key.ts';
 import { StepRunner } from '../../../base/step-runner.ts';
+import { MAX_CONCURRENT_RESPONSES } from '../../../server/large-response.ts';
 import type { Steps } from '../../../base/steps.ts';
 import { type Uuid, ZERO_UUID } from '../../../base/uuid.ts';
 import { appendErrorToResponseError } from '../../../coordinator/runtime/append-error.ts';
@@ -47,7 +48,7 @@ export function describeShareGroupOffsetsApi(
   services: ShareApiServices,
   groups: GroupCoordinator,
 ): ApiHandler {
-  const runner = new StepRunner(services.clock);
+  const runner = new StepRunner(services.clock, MAX_CONCURRENT_RESPONSES);
   function* describeAll(
     context: RequestContext,
     requested: readonly RequestGroup[],

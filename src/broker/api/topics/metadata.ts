@@ -16,6 +16,7 @@ import { MetadataRequest, MetadataResponse } from '../../../protocol/messages/me
 import type { InputOf } from '../../../protocol/schema.ts';
 import { createMissingTopics, defaultTopic, type NewTopicSettings } from '../../cluster/topic-creation.ts';
 import { StepRunner } from '../../../base/step-runner.ts';
+import { MAX_CONCURRENT_RESPONSES } from '../../../server/large-response.ts';
 import { canCreateTopic } from '../../../server/api/admin/create-topics.ts';
 import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/authorizer.ts';
@@ -47,7 +48,7 @@ type TopicOrError = TopicImage | TopicResponse;
 export function metadataApi(services: Services, offsetsTopic: NewTopicSettings): ApiHandler {
   // Large responses share one runner, so together they block the event loop no longer than a single one
   // would.
-  const runner = new StepRunner(services.clock);
+  const runner = new StepRunner(services.clock, MAX_CONCURRENT_RESPONSES);
   return api({
     apiKey: ApiKey.METADATA,
     minVersion: 0,

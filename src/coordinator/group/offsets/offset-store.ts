@@ -12,7 +12,7 @@ export type TopicOffsets = PersistentMap<number, OffsetAndMetadata>;
 /** Ids of the producers with a pending transactional commit, by topic and partition. */
 export type OpenTransactions = PersistentMap<string, PersistentMap<number, PersistentSet<number>>>;
 
-const OFFSET_BYTES = 152;
+const OFFSET_BYTES = 176;
 const MAP_BYTES = 200;
 /** A pending offset is also indexed by partition. */
 const PENDING_INDEX_BYTES = 400;
