@@ -1,4 +1,4 @@
-import { ZERO_UUID } from '../../base/uuid.ts';
+import { UUID_BYTES, uuidFromBytes, writeUuid, ZERO_UUID } from '../../base/uuid.ts';
 import { GroupMetadataKey, GroupMetadataValue } from '../../protocol/records/group-metadata.ts';
 import {
   LegacyOffsetCommitKey,
@@ -10,21 +10,36 @@ import {
   coordinatorRecord,
   RecordTypes,
   recordType,
+  type ValueTrailer,
 } from '../runtime/coordinator-record.ts';
 import { CONSUMER_RECORD_TYPES } from './consumer/records/consumer-records.ts';
 import type { OffsetAndMetadata } from './offsets/offset-and-metadata.ts';
 import { SHARE_GROUP_RECORD_TYPES } from './share/share-records.ts';
 import { STREAMS_GROUP_RECORD_TYPES } from './streams/streams-records.ts';
 
+/** The value version that carries an expire timestamp. */
+const VERSION_WITH_EXPIRY = 1;
+
+/** That version has no field for the topic id. */
+const TOPIC_ID_TRAILER: ValueTrailer = {
+  version: VERSION_WITH_EXPIRY,
+  encode({ topicId }: OffsetCommitValue): Buffer {
+    const bytes = Buffer.alloc(topicId === ZERO_UUID ? 0 : UUID_BYTES);
+    if (bytes.length > 0) writeUuid(bytes, 0, topicId);
+    return bytes;
+  },
+  decode: (bytes) => (bytes.length === UUID_BYTES ? { topicId: uuidFromBytes(bytes, 0) } : {}),
+};
+
 /** Type 0: a legacy offset commit, which is read but never written. */
 export const LEGACY_OFFSET_COMMIT = recordType(LegacyOffsetCommitKey, LegacyOffsetCommitValue, 0);
 /** Type 1: a committed offset. */
-export const OFFSET_COMMIT = recordType(OffsetCommitKey, OffsetCommitValue, 4);
+export const OFFSET_COMMIT = {
+  ...recordType(OffsetCommitKey, OffsetCommitValue, 4),
+  trailer: TOPIC_ID_TRAILER,
+};
 /** Type 2: a classic group. */
 export const GROUP_METADATA = recordType(GroupMetadataKey, GroupMetadataValue, 3);
-
-/** The value version that carries an expire timestamp. */
-const VERSION_WITH_EXPIRY = 1;
 
 /** The supported record types of `__consumer_offsets`. */
 export const GROUP_RECORD_TYPES = new RecordTypes([

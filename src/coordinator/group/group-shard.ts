@@ -1,5 +1,6 @@
 import { assert } from '../../base/assert.ts';
 import { ErrorCode } from '../../base/errors.ts';
+import { ZERO_UUID } from '../../base/uuid.ts';
 import type { Steps } from '../../base/steps.ts';
 import type { GroupMetadataKey, GroupMetadataValue } from '../../protocol/records/group-metadata.ts';
 import type { OffsetCommitKey, OffsetCommitValue } from '../../protocol/records/offset-commit.ts';
@@ -58,6 +59,7 @@ import {
   fetchStableOffsets,
   type OffsetFetchOutcome,
 } from './offsets/offset-fetch.ts';
+import { TopicIdBackfill } from './offsets/topic-id-backfill.ts';
 import { ShareGroups } from './share/share-groups.ts';
 import type { Rejection } from './modern/rejection.ts';
 import type { StreamsClient } from './streams/requests/membership.ts';
@@ -82,6 +84,7 @@ export class GroupShard implements Coordinator {
   readonly #consumer: ConsumerGroups;
   readonly #expiry: OffsetExpiry;
   readonly #deletedTopicCleaner: DeletedTopicCleaner;
+  readonly #backfill: TopicIdBackfill;
   readonly #deletion: GroupDeletion;
   readonly #memory: GroupMemory;
 
@@ -94,6 +97,7 @@ export class GroupShard implements Coordinator {
     this.streams = new StreamsGroups(this.state);
     this.#expiry = new OffsetExpiry(this.state);
     this.#deletedTopicCleaner = new DeletedTopicCleaner(this.state, this.share);
+    this.#backfill = new TopicIdBackfill(this.state);
     this.#deletion = new GroupDeletion(this.state);
     this.#memory = new GroupMemory(this.state);
   }
@@ -145,6 +149,7 @@ export class GroupShard implements Coordinator {
     // Each decoded record has its own copy of the topic id, which the offset must not retain.
     const topicId = this.state.metadata().topics.byId(value.topicId)?.id ?? value.topicId;
     const committed = offsetFromRecord(value, offset, topicId);
+    if (committed.topicId === ZERO_UUID) this.#backfill.onOffsetWithoutId();
     if (producerId === NO_PRODUCER) this.state.offsets.put(key, committed);
     else this.state.offsets.putPending(producerId, key, committed);
   }
@@ -160,6 +165,7 @@ export class GroupShard implements Coordinator {
     this.streams.onLoaded();
     this.#expiry.start();
     this.#deletedTopicCleaner.resume();
+    this.#backfill.onLoaded();
   }
 
   onUnloaded(): void {
@@ -179,11 +185,11 @@ export class GroupShard implements Coordinator {
   }
 
   fetchCommittedOffsets(request: OffsetFetchGroupRequest): OffsetFetchOutcome {
-    return fetchCommittedOffsets(this.state, request);
+    return fetchCommittedOffsets(this.state, request, this.#backfill.deletedNames);
   }
 
   fetchStableOffsets(request: OffsetFetchGroupRequest): CoordinatorResult<Steps<OffsetFetchGroupResponse>> {
-    return fetchStableOffsets(this.state, request);
+    return fetchStableOffsets(this.state, request, this.#backfill.deletedNames);
   }
 
   /** Writes a no-op record. Committing it proves that this broker is still the coordinator. */
@@ -197,6 +203,7 @@ export class GroupShard implements Coordinator {
 
   /** Removes deleted topics from all groups. A shard that is loading does so once it has loaded. */
   onTopicsDeleted(topics: DeletedTopics): void {
+    this.#backfill.onTopicsDeleted(topics);
     this.#deletedTopicCleaner.add(topics);
   }
 

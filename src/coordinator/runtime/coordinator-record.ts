@@ -25,6 +25,15 @@ export interface RecordType<K extends MessageSpec = MessageSpec, V extends Messa
   readonly keySchema: K;
   readonly valueSchema: V;
   readonly writtenVersion: number;
+  readonly trailer?: ValueTrailer;
+}
+
+/** Data after a value whose version has no tagged fields. Kafka and earlier releases ignore it. */
+export interface ValueTrailer {
+  readonly version: number;
+  encode(value: object): Buffer;
+  /** Returns the fields to add to the value. `bytes` is empty if the writer stored no trailer. */
+  decode(bytes: Buffer): object;
 }
 
 export interface EncodedRecord {
@@ -59,13 +68,14 @@ export function coordinatorRecord<K extends MessageSpec, V extends MessageSpec>(
 
 /** The caller owns the returned buffers. */
 export function encodeCoordinatorRecord(record: CoordinatorRecord): EncodedRecord {
-  const { keySchema, valueSchema } = record.type;
+  const { keySchema, valueSchema, trailer } = record.type;
   const key = codecOf(keySchema, 0).encode(record.key, TYPE_BYTES);
   key.writeInt16BE(keySchema.apiKey as number, 0);
   if (record.value === null) return { key, value: null };
   const value = codecOf(valueSchema, record.version).encode(record.value, VERSION_BYTES);
   value.writeInt16BE(record.version, 0);
-  return { key, value };
+  if (trailer?.version !== record.version) return { key, value };
+  return { key, value: Buffer.concat([value, trailer.encode(record.value)]) };
 }
 
 /** The record types of one internal topic, by type id. */
@@ -96,11 +106,10 @@ export class RecordTypes {
       throw new ProtocolError('length', `${type.valueSchema.name} is too short to contain a version`);
     }
     const version = value.readInt16BE(0);
-    return {
-      type,
-      key: decodedKey,
-      value: codecOf(type.valueSchema, version).decode(value, VERSION_BYTES),
-      version,
-    };
+    const codec = codecOf(type.valueSchema, version);
+    const decoded = codec.decode(value, VERSION_BYTES);
+    if (type.trailer?.version === version)
+      Object.assign(decoded, type.trailer.decode(value.subarray(codec.lastEnd)));
+    return { type, key: decodedKey, value: decoded, version };
   }
 }

@@ -181,3 +181,64 @@ test('an offset that missed the cleanup is not returned for a recreated topic', 
   commit(harness, 'g', 'gone', [0]);
   assert.deepEqual([fetch(true), fetch(false)], [[7], [7]]);
 });
+
+function fetchOffset(harness: GroupHarness, groupId = 'g'): number | undefined {
+  const topics = [{ name: 'gone', topicId: ZERO_UUID, partitionIndexes: [0] }];
+  const request = { groupId, memberId: null, memberEpoch: -1, topics };
+  const result = harness.shard.coordinator.fetchCommittedOffsets(request).response?.next();
+  assert.ok(result?.done === true);
+  return result.value.topics?.[0]?.partitions?.[0]?.committedOffset;
+}
+
+for (const { title, atCommit, atLoad, retentionTimeMs } of [
+  { title: 'without a topic id', atCommit: {}, atLoad: { gone: 1 }, retentionTimeMs: -1 },
+  { title: 'without a topic id or a topic', atCommit: {}, atLoad: {}, retentionTimeMs: -1 },
+  { title: 'with a retention time', atCommit: { gone: 1 }, atLoad: { gone: 1 }, retentionTimeMs: 60_000 },
+])
+  test(`an offset ${title} does not pass to a topic that is created while it has no coordinator`, () => {
+    const harness = harnessWithOffsets(0);
+    harness.metadata = metadataOf(atCommit);
+    harness.write(
+      (shard) => shard.commitOffsets({ ...commitRequest('g', 'gone', [0]), retentionTimeMs }, 4),
+      (errorCode) => assert.equal(errorCode, ErrorCode.NONE),
+    );
+    harness.metadata = metadataOf(atLoad);
+    harness.restart();
+    harness.advance(10);
+    assert.equal(fetchOffset(harness), 7);
+    recreateTopic(harness);
+    harness.restart();
+    harness.advance(10);
+    assert.equal(fetchOffset(harness), -1);
+  });
+
+test('adding a topic id to an offset does not override a pending transactional commit', () => {
+  const harness = harnessWithOffsets(0);
+  harness.metadata = metadataOf({});
+  commit(harness, 'g', 'gone', [0]);
+  harness.advance(10);
+  commitInTransaction(harness);
+  const [, pending] = harness.shard.coordinator.state.offsets.committedAndPending(KEY);
+  harness.metadata = metadataOf({ gone: 1 });
+  harness.restart();
+  harness.advance(10);
+  endTransaction(harness, true);
+  harness.advance(2_000);
+  assert.partialDeepStrictEqual(harness.shard.coordinator.state.offsets.get(KEY), {
+    commitTimestampMs: pending?.commitTimestampMs,
+    topicId: topicIdOf('gone'),
+  });
+});
+
+test('an offset without a topic id does not pass to a topic that is recreated while the shard loads', () => {
+  const harness = harnessWithOffsets();
+  harness.metadata = metadataOf({});
+  const groupIds = [...'abcdefghijklmnop'];
+  for (const groupId of groupIds) commit(harness, groupId, 'gone', [0]);
+  recreateTopic(harness);
+  harness.onLoading = (shard) => shard.notify((groups) => groups.onTopicsDeleted(DELETED), harness.now);
+  harness.restart();
+  for (const groupId of groupIds) assert.equal(fetchOffset(harness, groupId), -1);
+  harness.advance(2_000);
+  assert.equal(harness.shard.coordinator.state.offsets.get(KEY), undefined);
+});

@@ -33,6 +33,7 @@ export interface OffsetFetchOutcome {
  */
 interface OffsetSnapshot {
   readonly image: TopicsImage;
+  readonly deletedNames: ReadonlySet<string>;
   readonly group: Group | undefined;
   readonly offsets: GroupOffsets | undefined;
   /** Partitions with pending transactional commits, which are reported as unstable. */
@@ -46,10 +47,12 @@ interface OffsetSnapshot {
 export function fetchCommittedOffsets(
   state: GroupState,
   request: OffsetFetchGroupRequest,
+  deletedNames: ReadonlySet<string>,
 ): OffsetFetchOutcome {
   const { context, groups, offsets } = state;
   return fetchFromSnapshot(request, {
     image: state.metadata().topics,
+    deletedNames,
     group: context.committed(groups).get(request.groupId),
     offsets: context.committed(offsets.byGroup).get(request.groupId),
     openTransactions: undefined,
@@ -64,9 +67,11 @@ export function fetchCommittedOffsets(
 export function fetchStableOffsets(
   state: GroupState,
   request: OffsetFetchGroupRequest,
+  deletedNames: ReadonlySet<string>,
 ): CoordinatorResult<Steps<OffsetFetchGroupResponse>> {
   const { errorCode, response } = fetchFromSnapshot(request, {
     image: state.metadata().topics,
+    deletedNames,
     group: state.groups.get(request.groupId),
     offsets: state.offsets.groupOffsets(request.groupId),
     openTransactions: state.offsets.openTransactionsFor(request.groupId),
@@ -81,7 +86,7 @@ function fetchFromSnapshot(request: OffsetFetchGroupRequest, snapshot: OffsetSna
   // An unknown group is not an error; it is treated as a group without offsets.
   if (errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.GROUP_ID_NOT_FOUND)
     return { errorCode, response: null };
-  const offsets = errorCode === ErrorCode.NONE ? snapshot.offsets : undefined;
+  const offsets = errorCode === ErrorCode.NONE ? withoutObsoleteOffsets(snapshot) : undefined;
   const isUnstable = (topic: string, partition: number): boolean =>
     snapshot.openTransactions?.get(topic)?.has(partition) === true;
   return {
@@ -152,6 +157,19 @@ function* fetchRequestedTopics(
     responses.push({ name, topicId, partitions });
   }
   return responses;
+}
+
+/** Hides the offsets of deleted topics that have no topic id, until their tombstones are committed. */
+function withoutObsoleteOffsets({ offsets, deletedNames }: OffsetSnapshot): GroupOffsets | undefined {
+  let remaining = offsets;
+  for (const name of deletedNames) {
+    const partitions = offsets?.get(name);
+    if (partitions === undefined) continue;
+    let kept = partitions;
+    for (const [index, { topicId }] of partitions) if (topicId === ZERO_UUID) kept = kept.delete(index);
+    remaining = remaining?.set(name, kept);
+  }
+  return remaining;
 }
 
 function offsetResponse(partitionIndex: number, offset: OffsetAndMetadata): PartitionResponse {
