@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
+import { Admin } from '../../src/client/admin/admin.ts';
+import { alterConfigs, ConfigOperation, ResourceType } from '../../src/client/admin/configs.ts';
 import { Empty } from '../../src/gateway/api/common.ts';
 import {
   HangingTransactions,
@@ -7,6 +9,7 @@ import {
   TransactionList,
 } from '../../src/gateway/api/transactions/model.ts';
 import { Broker } from '../../src/index.ts';
+import { realPorts } from '../harness/clients/real-ports.ts';
 import { ApiCalls, startRestricted } from '../harness/gateway/api-calls.ts';
 import { startTestGateway } from '../harness/gateway/in-process.ts';
 import { OpenTransactions } from '../harness/gateway/open-transactions.ts';
@@ -112,6 +115,32 @@ test('a caller to whom some transactional IDs are hidden cannot abort a transact
   } finally {
     await owner.close();
     await superUser.close();
+  }
+});
+
+test('a caller who may only read the topic finds a hanging transaction, with a warning', async (t) => {
+  const { bootstrap, api: limited } = await startRestricted(t, ['bills'], [['topic', 'bills', 'READ']]);
+  const owner = new OpenTransactions({ bootstrap: [bootstrap] });
+  try {
+    const { ports, close } = realPorts();
+    const admin = new Admin(ports, { bootstrap: [bootstrap] });
+    const name = 'transaction.partition.verification.enable';
+    const change = { name, operation: ConfigOperation.SET, value: 'false' };
+    await alterConfigs(admin, [{ type: ResourceType.BROKER, name: '' }], [change]);
+    admin.close();
+    await close();
+    await retryUntilPasses(() => owner.hanging(9_000_001, 'bills'));
+    const healthy = await owner.ongoing('pay-1', 'bills');
+    const { transactions, warning } = await limited.ok(HangingTransactions, 'GET /transactions/hanging');
+    assert.deepEqual(
+      transactions.map(({ producerId }) => producerId),
+      ['9000001'],
+    );
+    assert.match(warning ?? '', /^Cannot verify/);
+    await limited.fails(/^403 TRANSACTIONAL_ID_AUTH/, 'GET /transactions/hanging?olderThanMs=0');
+    await healthy.commit();
+  } finally {
+    await owner.close();
   }
 });
 

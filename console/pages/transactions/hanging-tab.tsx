@@ -58,8 +58,9 @@ export function HangingTransactionsTab(): VNode {
         </Button>
       </Form>
       <QueryView query={query}>
-        {({ transactions, searchedPartitions, offlinePartitions }) => (
+        {({ transactions, searchedPartitions, offlinePartitions, warning }) => (
           <>
+            {warning !== null && <Notice tone="warning">{warning}.</Notice>}
             {offlinePartitions > 0 && (
               <Notice tone="warning">
                 Skipped {formatCount(offlinePartitions, 'partition')} without a leader.

@@ -16,8 +16,14 @@ export async function findHanging(args: readonly string[], flags: FindHangingFla
     const topics =
       args.length > 0 ? args : (await session.admin.describeTopics(null)).map(({ name }) => name);
     const partitions = await resolveTopicArguments(session, topics);
-    const cutoffMs = session.ports.clock.wallMs() - olderThanMs;
-    const hanging = await findHangingTransactions(session.admin, session.transactions, partitions, cutoffMs);
+    const age = { nowMs: session.ports.clock.wallMs(), olderThanMs };
+    const { hanging, warning } = await findHangingTransactions(
+      session.admin,
+      session.transactions,
+      partitions,
+      age,
+    );
+    if (warning !== null) session.note(`Warning: ${warning}.`);
     if (hanging.length === 0 && !session.json) {
       session.note('No hanging transactions found.');
       return;

@@ -15,26 +15,36 @@ const STATE_TOPIC = '__transaction_state';
 const UNNAMED_ID = 'odradek-authorization-probe';
 const CANNOT_VERIFY = 'Cannot verify that the transaction is hanging';
 
+/** Called when an ACL prevents a check or hides transactional IDs. The checks continue unless it throws. */
+export type OnDenied = (error: ClientError) => void;
+
 /**
  * Runs `list`, and returns its result only if ListTransactions was complete during that time.
  * @throws ClientError
  */
-export async function withAllTransactionsVisible<T>(admin: Admin, list: () => Promise<T>): Promise<T> {
-  await checkAllIdsAuthorized(admin);
-  const before = await coordinatorEpochs(admin);
+export async function withAllTransactionsVisible<T>(
+  admin: Admin,
+  list: () => Promise<T>,
+  onDenied: OnDenied,
+): Promise<T> {
+  await checkAllIdsAuthorized(admin, onDenied);
+  const before = await coordinatorEpochs(admin, onDenied);
   const result = await list();
   // The brokers are queried in turn, so a coordinator that moves can be missed by all of them.
-  if ((await coordinatorEpochs(admin)) === before) return result;
+  if ((await coordinatorEpochs(admin, onDenied)) === before) return result;
   throw unverifiable(ErrorCode.COORDINATOR_NOT_AVAILABLE, `${CANNOT_VERIFY}: a coordinator has moved; retry`);
 }
 
 /** IDs that match the same ACLs are authorized alike, so one probe for each resource pattern covers all. */
-async function checkAllIdsAuthorized(admin: Admin): Promise<void> {
+async function checkAllIdsAuthorized(admin: Admin, onDenied: OnDenied): Promise<void> {
   const resourceType = resourceTypeByName('TRANSACTIONAL_ID');
   assert(resourceType !== null, 'TRANSACTIONAL_ID is a resource type');
   const acls = await describeAcls(admin, { resourceType }).catch((error: unknown) => {
     if (error instanceof ClientError && error.errorCode === ErrorCode.SECURITY_DISABLED) return [];
-    throw error;
+    if (!(error instanceof ClientError) || error.errorCode !== ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
+      throw error;
+    onDenied(unverifiable(error.errorCode, `${CANNOT_VERIFY} without Describe on the cluster`));
+    return [];
   });
   const probes = acls.map(({ resourceName, patternType }) =>
     patternType === AclPattern.PREFIXED ? resourceName + UNNAMED_ID : resourceName,
@@ -44,15 +54,15 @@ async function checkAllIdsAuthorized(admin: Admin): Promise<void> {
   const { transactionStates } = await admin.request(DESCRIBE_TRANSACTIONS, () => ({ transactionalIds }));
   const denied = ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
   if (transactionStates.some(({ errorCode }) => errorCode === denied))
-    throw unverifiable(denied, `${CANNOT_VERIFY} without Describe on all transactional IDs`);
+    onDenied(unverifiable(denied, `${CANNOT_VERIFY} without Describe on all transactional IDs`));
 }
 
-async function coordinatorEpochs(admin: Admin): Promise<string> {
+async function coordinatorEpochs(admin: Admin, onDenied: OnDenied): Promise<string> {
   const [topic] = await admin.describeTopics([STATE_TOPIC]);
   if (topic === undefined || topic.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return '';
   if (topic.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED)
-    throw unverifiable(topic.errorCode, `${CANNOT_VERIFY} without Describe on topic ${STATE_TOPIC}`);
-  if (topic.errorCode !== ErrorCode.NONE || topic.partitions.some(({ leader }) => leader < 0))
+    onDenied(unverifiable(topic.errorCode, `${CANNOT_VERIFY} without Describe on topic ${STATE_TOPIC}`));
+  else if (topic.errorCode !== ErrorCode.NONE || topic.partitions.some(({ leader }) => leader < 0))
     throw unverifiable(
       ErrorCode.COORDINATOR_NOT_AVAILABLE,
       `${CANNOT_VERIFY} while ${STATE_TOPIC} has offline partitions`,

@@ -7,54 +7,80 @@ import type { Admin } from './admin.ts';
 import { withAllTransactionsVisible } from './coordinator-visibility.ts';
 import type { PartitionProducer, TransactionAdmin } from './transaction-admin.ts';
 
+/** The default of `transaction.max.timeout.ms`, after which a coordinator has ended its transaction. */
+const MAX_TIMEOUT_MS = 15 * 60_000;
+
+export interface HangingSearch {
+  readonly hanging: PartitionProducer[];
+  /** Set if the caller's ACLs did not allow the result to be verified. */
+  readonly warning: string | null;
+}
+
 /**
- * Returns the open transactions, last written at or before `cutoffMs`, whose coordinator does not list the
+ * Returns the open transactions, idle for at least `olderThanMs`, whose coordinator does not list the
  * partition and so will never write a marker to it.
- * @throws ClientError
+ * @throws ClientError, also if an offline coordinator or a hidden transactional ID may explain one of them
  */
 export async function findHangingTransactions(
   admin: Admin,
   transactions: TransactionAdmin,
   partitions: readonly TopicPartition[],
-  cutoffMs: number,
-): Promise<PartitionProducer[]> {
+  { nowMs, olderThanMs }: { readonly nowMs: number; readonly olderThanMs: number },
+): Promise<HangingSearch> {
   const open = (await transactions.producers(partitions)).filter(
-    ({ transactionStart, lastTimeMs }) => transactionStart !== null && lastTimeMs <= cutoffMs,
+    ({ transactionStart, lastTimeMs }) => transactionStart !== null && lastTimeMs <= nowMs - olderThanMs,
   );
-  const untracked = await filterUntracked(admin, transactions, open);
-  if (untracked.length === 0) return [];
+  let warning: string | null = null;
+  const untracked = await filterUntracked(admin, transactions, open, (error, unlisted) => {
+    const mayBeLive = unlisted.some(({ lastTimeMs }) => nowMs - lastTimeMs < MAX_TIMEOUT_MS);
+    if (mayBeLive && error.errorCode === ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED) throw error;
+    if (unlisted.length > 0) warning = error.message;
+  });
+  if (untracked.length === 0) return { hanging: [], warning: null };
   // A transaction that completed after the first lookup is no longer listed by its coordinator either.
   const affected = new Map(
     untracked.map((producer) => [partitionKey(producer.topic, producer.partition), producer]),
   );
   const stillOpen = new Set((await transactions.producers([...affected.values()])).map(transactionKey));
-  return untracked.filter((producer) => stillOpen.has(transactionKey(producer)));
+  const hanging = untracked.filter((producer) => stillOpen.has(transactionKey(producer)));
+  return { hanging, warning: hanging.length > 0 ? warning : null };
 }
 
 /**
  * Returns the open transactions that no coordinator tracks.
+ * @param onDenied may tolerate a missing ACL, given the producers for which no transactional ID is visible
  * @throws ClientError, also if an ACL or an offline coordinator may hide one of them
  */
 export async function filterUntracked(
   admin: Admin,
   transactions: TransactionAdmin,
   open: readonly PartitionProducer[],
+  onDenied: (error: ClientError, unlisted: readonly PartitionProducer[]) => void = (error) => {
+    throw error;
+  },
 ): Promise<PartitionProducer[]> {
-  const suspects = await filterUnlisted(transactions, open);
+  const { suspects, unlisted } = await findSuspects(transactions, open);
   if (suspects.length === 0) return [];
-  return await withAllTransactionsVisible(admin, () => filterUnlisted(transactions, suspects));
+  const confirmed = await withAllTransactionsVisible(
+    admin,
+    () => findSuspects(transactions, suspects),
+    (error) => onDenied(error, unlisted),
+  );
+  return confirmed.suspects;
 }
 
-async function filterUnlisted(
+async function findSuspects(
   transactions: TransactionAdmin,
   open: readonly PartitionProducer[],
-): Promise<PartitionProducer[]> {
-  if (open.length === 0) return [];
+): Promise<{ readonly suspects: PartitionProducer[]; readonly unlisted: PartitionProducer[] }> {
+  if (open.length === 0) return { suspects: [], unlisted: [] };
   const producerIds = [...new Set(open.map(({ producerId }) => producerId))];
+  const listed = new Set<number>();
   const tracked = new Set<string>();
   for (const { transactionalId } of await transactions.list({ producerIds })) {
     try {
       const { producerId, partitions } = await transactions.describe(transactionalId);
+      listed.add(producerId);
       for (const { topic, partition } of partitions)
         tracked.add(`${producerId} ${partitionKey(topic, partition)}`);
     } catch (error) {
@@ -64,9 +90,10 @@ async function filterUnlisted(
       if (!isExpired) throw error;
     }
   }
-  return open.filter(
+  const suspects = open.filter(
     ({ producerId, topic, partition }) => !tracked.has(`${producerId} ${partitionKey(topic, partition)}`),
   );
+  return { suspects, unlisted: suspects.filter(({ producerId }) => !listed.has(producerId)) };
 }
 
 function transactionKey({ producerId, topic, partition, transactionStart }: PartitionProducer): string {

@@ -78,6 +78,7 @@ export const HangingTransactions = z.object({
   transactions: z.array(HangingTransaction),
   searchedPartitions: z.number(),
   offlinePartitions: z.number().describe('Partitions that were not searched because they have no leader'),
+  warning: z.string().nullable().describe('Names a missing ACL that prevented verifying the result'),
 });
 export type HangingTransactions = z.infer<typeof HangingTransactions>;
 

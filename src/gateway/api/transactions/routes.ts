@@ -82,7 +82,8 @@ export const TRANSACTION_ROUTES: readonly Route[] = [
     summary: 'Find open transactions that are unknown to their coordinator',
     description:
       'Requires Read on the searched topics. Fails with 403 or 503 if a transaction may only appear to ' +
-      'hang, because an ACL hides its transactional ID or its coordinator is offline.',
+      'hang, because an ACL hides its transactional ID or its coordinator is offline. After 15 idle ' +
+      'minutes, a missing ACL only causes a warning.',
     query: HangingQuery,
     response: HangingTransactions,
     handle: ({ caller, query }) => findHanging(caller, query.topic ?? [], query.olderThanMs),
@@ -119,12 +120,11 @@ async function findHanging(
     partitions.map(({ partition, leader }) => ({ topic: name, partition, leader })),
   );
   const online = all.filter(({ leader }) => leader >= 0);
-  const cutoffMs = caller.ports.clock.wallMs() - olderThanMs;
-  const hanging = await findHangingTransactions(
+  const { hanging, warning } = await findHangingTransactions(
     caller.admin,
     caller.shared(createTransactionAdmin),
     online,
-    cutoffMs,
+    { nowMs: caller.ports.clock.wallMs(), olderThanMs },
   );
   return {
     transactions: hanging.map((producer) => ({
@@ -137,6 +137,7 @@ async function findHanging(
     })),
     searchedPartitions: online.length,
     offlinePartitions: all.length - online.length,
+    warning,
   };
 }
 
