@@ -198,6 +198,14 @@ test('deleted records are skipped, and acquired ones can still be acknowledged',
   assert.deepEqual(await cluster.offsets('trimmed'), [[15, 0]]);
 });
 
+test('the lag excludes deleted records', async () => {
+  await cluster.createQueue('expired');
+  await cluster.produce('expired', 10);
+  await cluster.alterOffset('expired', 0);
+  await brokers.wait(brokers.admin.deleteRecords([{ topic: 'expired', partition: 0, offset: 8 }]));
+  assert.deepEqual(await cluster.offsets('expired'), [[0, 2]]);
+});
+
 test('deleting the topic ends a waiting fetch, and later fetches do not spin', async () => {
   await cluster.createQueue('doomed');
   const a = await cluster.member('doomed');

@@ -217,6 +217,43 @@ for (const { name, accepted, newRecords, expected, offsets } of [
     assert.equal(await (await cluster.member(name, 'c')).fetch(), '');
   });
 
+/** Moves the leadership of a queue on brokers 1 and 2 to the one that is stopped, and stops the other. */
+async function electUncleanly(name: string, leader: 1 | 2): Promise<void> {
+  await brokers.stopNode(3 - leader);
+  await brokers.startNode(leader);
+  await brokers.wait(electLeaders(brokers.admin, 'unclean', [{ topic: name, partition: 0 }]));
+  await brokers.waitUntil(`broker ${leader} leads`, () => brokers.partition(name).leader === leader);
+  await brokers.runFor(3000);
+}
+
+test('an offset reset into records that an unclean election loses skips no new records', async () => {
+  await cluster.createQueue('reset', { replicas: [1, 2] });
+  await cluster.produce('reset', 10);
+  await brokers.stopNode(2);
+  await cluster.produce('reset', 100);
+  assert.equal(await cluster.alterOffset('reset', 110), ErrorCode.NONE);
+  await electUncleanly('reset', 2);
+  await brokers.startNode(1);
+  await cluster.produceBatch('reset', [{ value: 'new' }], brokers.producer());
+  assert.equal(await (await cluster.member('reset')).fetch({ maxWaitMs: 5000 }), '10');
+});
+
+test('records are not skipped when unclean elections alternate between diverged logs', async () => {
+  await cluster.createQueue('diverged', { replicas: [1, 2] });
+  await cluster.produce('diverged', 10);
+  await brokers.stopNode(2);
+  await cluster.produce('diverged', 100);
+  await electUncleanly('diverged', 2);
+  await cluster.produceBatch('diverged', [{ value: 'new' }], brokers.producer());
+  await electUncleanly('diverged', 1);
+  const a = await cluster.member('diverged');
+  assert.equal(await a.fetch({ maxWaitMs: 5000 }), '0-109');
+  assert.equal(await a.acknowledge('accept 0-109'), 'NONE');
+  await electUncleanly('diverged', 2);
+  await brokers.startNode(1);
+  assert.equal(await (await cluster.member('diverged', 'b')).fetch({ maxWaitMs: 5000 }), '10');
+});
+
 test('an offset reset past the end of the last writer epoch is not mistaken for a truncation', async () => {
   await cluster.createQueue('forward');
   await cluster.produce('forward', 3);

@@ -21,7 +21,10 @@ export interface CoordinatorLinkOptions {
   readonly onCompleted: (result: StateResult) => void;
 }
 
-export type LoadedState = Pick<StoredState, 'startOffset' | 'stateBatches' | 'writerEpoch'>;
+export type LoadedState = Pick<
+  StoredState,
+  'startOffset' | 'stateBatches' | 'writerEpoch' | 'precedingEpoch'
+>;
 
 /** An operation that takes longer than this suggests that the coordinator is unavailable. */
 export const STALL_MS = 1000;
@@ -75,7 +78,7 @@ export class CoordinatorLink {
       this.#stateEpoch = stateEpoch;
       this.#stored = { startOffset, hasBatches: stateBatches.length > 0 };
       this.#isVerificationRequested = false;
-      onLoaded({ startOffset, stateBatches, writerEpoch });
+      onLoaded({ startOffset, stateBatches, writerEpoch, precedingEpoch: result.precedingEpoch ?? -1 });
       return result;
     });
   }

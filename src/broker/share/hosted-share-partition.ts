@@ -345,9 +345,12 @@ export class HostedSharePartition implements DelayedOperation, ProgressWatcher {
   /** After an unclean election, the stored state may describe offsets that now belong to other records. */
   #onLoaded(loaded: LoadedState): void {
     if (this.check() !== null) return;
-    const { startOffset, stateBatches, writerEpoch } = loaded;
+    const { startOffset, stateBatches, writerEpoch, precedingEpoch } = loaded;
     const log = this.replica.log as PartitionLog;
-    const epochEnd = writerEpoch < this.#leaderEpoch ? log.endOffsetForEpoch(writerEpoch) : null;
+    let epochEnd = writerEpoch < this.#leaderEpoch ? log.endOffsetForEpoch(writerEpoch) : null;
+    // The writer's log had no records of the epochs in between.
+    if (epochEnd !== null && epochEnd.epoch < writerEpoch)
+      epochEnd = log.endOffsetForEpoch(precedingEpoch) ?? epochEnd;
     const endOffset = epochEnd?.endOffset ?? Infinity;
     const truncated = truncateState(loaded, endOffset);
     if (startOffset < 0) this.#needsOffsetReset = true;
@@ -355,8 +358,13 @@ export class HostedSharePartition implements DelayedOperation, ProgressWatcher {
     else this.#truncate(truncated, endOffset);
   }
 
+  get #logEpochs(): Pick<LoadedState, 'writerEpoch' | 'precedingEpoch'> {
+    const writerEpoch = this.#leaderEpoch;
+    return { writerEpoch, precedingEpoch: this.replica.log?.endOffsetForEpoch(writerEpoch - 1)?.epoch ?? -1 };
+  }
+
   #truncate(state: DeliveryState, endOffset: number): void {
-    this.#coordinator.write({ ...state, writerEpoch: this.#leaderEpoch, truncates: true }, () => {
+    this.#coordinator.write({ ...state, ...this.#logEpochs, truncates: true }, () => {
       this.#host.logger.warn('Rewound a share partition because its log was truncated', {
         event: 'share.state_truncated',
         groupId: this.key.groupId,
@@ -425,7 +433,7 @@ export class HostedSharePartition implements DelayedOperation, ProgressWatcher {
   }
 
   #send(state: SharePartition, write: DeliveryState): void {
-    this.#coordinator.write({ ...write, writerEpoch: this.#leaderEpoch, truncates: false }, () =>
+    this.#coordinator.write({ ...write, ...this.#logEpochs, truncates: false }, () =>
       this.#completeWrites(state.onWritten(), null),
     );
   }

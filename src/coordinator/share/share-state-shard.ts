@@ -101,8 +101,8 @@ export class ShareStateShard implements Coordinator {
     const entry = this.#entries.get(coordinatorKey(key));
     const rejection = validate(key, operation, entry);
     if (rejection !== null) return responseResult(rejection);
-    if (this.#metadata().topics.partition(key.topicId, key.partition) === undefined)
-      return responseResult({ errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION });
+    const partition = this.#metadata().topics.partition(key.topicId, key.partition);
+    if (partition === undefined) return responseResult({ errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION });
     switch (operation.kind) {
       case 'initialize': {
         const { stateEpoch, startOffset } = operation;
@@ -112,7 +112,8 @@ export class ShareStateShard implements Coordinator {
           startOffset,
           deliveryCompleteCount,
           leaderEpoch: 0,
-          writerEpoch: -1,
+          writerEpoch: startOffset === -1 ? -1 : partition.leaderEpoch,
+          precedingEpoch: -1,
           stateBatches: [],
         };
         return writeResult([this.#snapshot(key, state, entry)], OK);
@@ -154,6 +155,7 @@ export class ShareStateShard implements Coordinator {
       state.startOffset === startOffset ? state.deliveryCompleteCount : -1;
     const deliveryCompleteCount = Math.max(countOf(change), countOf(entry));
     const writerEpoch = change.writerEpoch < 0 ? -1 : Math.max(change.writerEpoch, entry.writerEpoch);
+    const { precedingEpoch } = writerEpoch === change.writerEpoch ? change : entry;
     const { key, snapshotEpoch, stateEpoch } = entry;
     if (entry.updatesSinceSnapshot < this.#config.updatesPerSnapshot) {
       const stateBatches = combineBatches(change.stateBatches, startOffset);
@@ -161,6 +163,7 @@ export class ShareStateShard implements Coordinator {
         snapshotEpoch,
         leaderEpoch,
         writerEpoch,
+        precedingEpoch,
         startOffset,
         deliveryCompleteCount,
         stateBatches,
@@ -169,7 +172,15 @@ export class ShareStateShard implements Coordinator {
     const stateBatches = combineBatches([...entry.stateBatches, ...change.stateBatches], startOffset);
     return this.#snapshot(
       key,
-      { stateEpoch, leaderEpoch, writerEpoch, startOffset, deliveryCompleteCount, stateBatches },
+      {
+        stateEpoch,
+        leaderEpoch,
+        writerEpoch,
+        precedingEpoch,
+        startOffset,
+        deliveryCompleteCount,
+        stateBatches,
+      },
       entry,
     );
   }
@@ -252,6 +263,7 @@ export class ShareStateShard implements Coordinator {
       deliveryCompleteCount: update.deliveryCompleteCount,
       leaderEpoch: Math.max(update.leaderEpoch, entry.leaderEpoch),
       writerEpoch: update.writerEpoch,
+      precedingEpoch: update.precedingEpoch,
       stateBatches: combineBatches([...entry.stateBatches, ...update.stateBatches], startOffset),
       updatesSinceSnapshot: entry.updatesSinceSnapshot + 1,
     });
@@ -297,8 +309,24 @@ function validate(
 }
 
 function storedStateOf(state: StoredState): StoredState {
-  const { stateEpoch, leaderEpoch, writerEpoch, startOffset, deliveryCompleteCount, stateBatches } = state;
-  return { stateEpoch, leaderEpoch, writerEpoch, startOffset, deliveryCompleteCount, stateBatches };
+  const {
+    stateEpoch,
+    leaderEpoch,
+    writerEpoch,
+    precedingEpoch,
+    startOffset,
+    deliveryCompleteCount,
+    stateBatches,
+  } = state;
+  return {
+    stateEpoch,
+    leaderEpoch,
+    writerEpoch,
+    precedingEpoch,
+    startOffset,
+    deliveryCompleteCount,
+    stateBatches,
+  };
 }
 
 function tombstone(key: SharePartitionKey): CoordinatorRecord {

@@ -26,10 +26,12 @@ export interface StoredState extends DeliveryState {
   /** The highest epoch of a partition leader that has read the state; fences earlier leaders. */
   readonly leaderEpoch: number;
   /**
-   * The partition's leader epoch at the last write, which identifies the log that the offsets refer to. -1
-   * after an initialization, or if the leader or the coordinator does not support it.
+   * The partition's leader epoch at the last write or offset reset, which identifies the log that the offsets
+   * refer to. -1 if there are no offsets yet, or if the leader or the coordinator does not support it.
    */
   readonly writerEpoch: number;
+  /** The epoch before `writerEpoch` in that log, or -1 if unknown. */
+  readonly precedingEpoch: number;
 }
 
 export interface StateWrite extends StoredState {
@@ -53,6 +55,16 @@ export interface StateResult extends Partial<StoredState> {
 /** Returns the key that is hashed to a partition of `__share_group_state`, and that FindCoordinator takes. */
 export function coordinatorKey({ groupId, topicId, partition }: SharePartitionKey): string {
   return `${groupId}:${topicId}:${partition}`;
+}
+
+/** An upper bound while the log starts among finished offsets, because only their number is known. */
+export function shareLag(
+  { startOffset, deliveryCompleteCount }: Omit<DeliveryState, 'stateBatches'>,
+  highWatermark: number,
+  logStartOffset: number,
+): number {
+  const finishedEnd = startOffset + Math.max(deliveryCompleteCount, 0);
+  return Math.max(highWatermark - Math.max(finishedEnd, logStartOffset), 0);
 }
 
 /** Returns the state without the offsets at and above `endOffset`, or null if it has none of them. */

@@ -6,7 +6,7 @@ import { MAX_CONCURRENT_RESPONSES } from '../../../server/large-response.ts';
 import type { Steps } from '../../../base/steps.ts';
 import { type Uuid, ZERO_UUID } from '../../../base/uuid.ts';
 import { appendErrorToResponseError } from '../../../coordinator/runtime/append-error.ts';
-import type { StateResult } from '../../../coordinator/share/share-state.ts';
+import { shareLag, type StateResult } from '../../../coordinator/share/share-state.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
   DescribeShareGroupOffsetsRequest,
@@ -157,7 +157,7 @@ function* fill({ share }: ShareApiServices, pending: readonly PendingPartition[]
       results = received;
       resume();
     });
-  const highWatermarks = new Map<string, number>();
+  const bounds = new Map<string, [highWatermark: number, logStartOffset: number]>();
   const queries = new Map<string, HighWatermarkQuery>();
   for (const [
     i,
@@ -168,7 +168,7 @@ function* fill({ share }: ShareApiServices, pending: readonly PendingPartition[]
   ] of pending.entries()) {
     const name = partitionKey(topic, partition);
     if (hasLag(results[i] as StateResult))
-      queries.set(name, { topic, partition, onResult: (offset) => highWatermarks.set(name, offset) });
+      queries.set(name, { topic, partition, onResult: (...offsets) => bounds.set(name, offsets) });
   }
   yield* share.findHighWatermarks([...queries.values()]);
   for (const [i, { topicName, partition }] of pending.entries()) {
@@ -179,11 +179,10 @@ function* fill({ share }: ShareApiServices, pending: readonly PendingPartition[]
     if (errorCode !== ErrorCode.NONE) continue;
     partition.startOffset = startOffset;
     partition.leaderEpoch = leaderEpoch;
-    const highWatermark = hasLag(result)
-      ? highWatermarks.get(partitionKey(topicName, partition.partitionIndex))
+    const offsets = hasLag(result)
+      ? bounds.get(partitionKey(topicName, partition.partitionIndex))
       : undefined;
-    if (highWatermark !== undefined)
-      partition.lag = Math.max(highWatermark - startOffset - deliveryCompleteCount, 0);
+    if (offsets !== undefined) partition.lag = shareLag({ startOffset, deliveryCompleteCount }, ...offsets);
   }
 }
 

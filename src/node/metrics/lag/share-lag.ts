@@ -1,5 +1,6 @@
 import type { Steps } from '../../../base/steps.ts';
 import type { HighWatermarkQuery, ShareServices } from '../../../broker/share/share-services.ts';
+import { shareLag } from '../../../coordinator/share/share-state.ts';
 import type { TopicsImage } from '../../../metadata/topics/topics-image.ts';
 
 const PARTITIONS_PER_STEP = 256;
@@ -26,10 +27,7 @@ export function* sampleShareLag(share: ShareServices, topics: TopicsImage): Step
     if (topic === undefined || startOffset < 0) continue;
     const row: ShareLag = { groupId, topic, partition, startOffset, lag: null };
     const onResult = (highWatermark: number, logStartOffset: number): void => {
-      row.lag = Math.max(
-        highWatermark - Math.max(startOffset + Math.max(deliveryCompleteCount, 0), logStartOffset),
-        0,
-      );
+      row.lag = shareLag({ startOffset, deliveryCompleteCount }, highWatermark, logStartOffset);
     };
     queries.push({ topic, partition, onResult });
     if (rows.push(row) % PARTITIONS_PER_STEP === 0) yield;
