@@ -57,16 +57,6 @@ export function coordinatorKey({ groupId, topicId, partition }: SharePartitionKe
   return `${groupId}:${topicId}:${partition}`;
 }
 
-/** An upper bound while the log starts among finished offsets, because only their number is known. */
-export function shareLag(
-  { startOffset, deliveryCompleteCount }: Omit<DeliveryState, 'stateBatches'>,
-  highWatermark: number,
-  logStartOffset: number,
-): number {
-  const finishedEnd = startOffset + Math.max(deliveryCompleteCount, 0);
-  return Math.max(highWatermark - Math.max(finishedEnd, logStartOffset), 0);
-}
-
 /** Returns the state without the offsets at and above `endOffset`, or null if it has none of them. */
 export function truncateState(
   state: Pick<DeliveryState, 'startOffset' | 'stateBatches'>,

@@ -6,7 +6,7 @@ import { MAX_CONCURRENT_RESPONSES } from '../../../server/large-response.ts';
 import type { Steps } from '../../../base/steps.ts';
 import { type Uuid, ZERO_UUID } from '../../../base/uuid.ts';
 import { appendErrorToResponseError } from '../../../coordinator/runtime/append-error.ts';
-import { shareLag, type StateResult } from '../../../coordinator/share/share-state.ts';
+import type { StateResult } from '../../../coordinator/share/share-state.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
   DescribeShareGroupOffsetsRequest,
@@ -16,6 +16,7 @@ import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
 import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
+import { shareLag } from '../../share/share-lag.ts';
 import type { HighWatermarkQuery } from '../../share/share-services.ts';
 import { checkGroup, type ShareApiServices } from './share-access.ts';
 

@@ -233,7 +233,7 @@ test('adding a topic id to an offset does not override a pending transactional c
 test('an offset without a topic id does not pass to a topic that is recreated while the shard loads', () => {
   const harness = harnessWithOffsets();
   harness.metadata = metadataOf({});
-  const groupIds = [...'abcdefghijklmnop'];
+  const groupIds = 'abcdefghijklmnop'.split('');
   for (const groupId of groupIds) commit(harness, groupId, 'gone', [0]);
   recreateTopic(harness);
   harness.onLoading = (shard) => shard.notify((groups) => groups.onTopicsDeleted(DELETED), harness.now);

@@ -1,6 +1,6 @@
 import type { Steps } from '../../../base/steps.ts';
 import type { HighWatermarkQuery, ShareServices } from '../../../broker/share/share-services.ts';
-import { shareLag } from '../../../coordinator/share/share-state.ts';
+import { shareLag } from '../../../broker/share/share-lag.ts';
 import type { TopicsImage } from '../../../metadata/topics/topics-image.ts';
 
 const PARTITIONS_PER_STEP = 256;
