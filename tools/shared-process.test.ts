@@ -23,7 +23,7 @@ const FILES = {
 };
 
 /** Runs the files in one process, which must fail, and returns the TAP output. */
-async function runFailing(t: TestContext, files: Record<string, string>): Promise<string> {
+async function runFailing(t: TestContext, files: Record<string, string>, entry = 'all.mjs'): Promise<string> {
   const { path, remove } = temporaryDirectory('shared');
   t.after(remove);
   for (const [name, source] of Object.entries(files)) writeFileSync(join(path, name), IMPORTS + source);
@@ -31,7 +31,7 @@ async function runFailing(t: TestContext, files: Record<string, string>): Promis
   writeFileSync(join(path, 'all.mjs'), `import { runFiles } from '${url('shared-process.ts')}'; ${call}`);
   const { stdout } = await run(
     process.execPath,
-    [`--import=${url('test-setup.mjs')}`, '--test', '--test-reporter=tap', join(path, 'all.mjs')],
+    [`--import=${url('test-setup.mjs')}`, '--test', '--test-reporter=tap', join(path, entry)],
     { timeoutMs: 30_000, expectCodes: [1], env: { NODE_TEST_CONTEXT: undefined } },
   );
   return stdout;
@@ -53,4 +53,9 @@ test('files that share a process keep their hooks, expected errors and failures 
 test('a process that exits early fails and names the files that it skipped', async (t) => {
   const files = { 'exits.mjs': `test('a', () => process.exit(0));`, 'skipped.mjs': `test('b', () => {});` };
   assert.match(await runFailing(t, files), /finished: exits.mjs, skipped.mjs/);
+});
+
+test('a file with its own process fails if it exits early', async (t) => {
+  for (const source of [`test('a', () => {}); test('b', () => process.exit(0));`, 'process.exit(0);'])
+    assert.match(await runFailing(t, { 'exits.mjs': source }, 'exits.mjs'), /before its tests had finished/);
 });
