@@ -43,7 +43,7 @@ struct tls_session {
   // State of the current receive or handshake step.
   size_t wanted_bytes, reads_left;
   bool has_plaintext, socket_drained;
-  bool established, received_any, input_ended;
+  bool established, received_any, sent_any, input_ended;
   int read_errno;  // reported once the input before it is consumed
   bool failed;     // by a fatal TLS error, after which OpenSSL must not be called
   int error;       // OpenSSL's code for that error
@@ -126,6 +126,7 @@ static int bio_write(BIO *bio, const char *data, size_t length, size_t *count) {
   openssl.BIO_clear_flags(bio, BIO_FLAGS_READ | BIO_FLAGS_SHOULD_RETRY);
   bool queued = byte_queue_length(&session->output) + length <= MAX_OUTPUT_BYTES &&
                 byte_queue_append(&session->output, data, length);
+  session->sent_any = true;
   *count = queued ? length : 0;
   return queued;
 }
@@ -418,7 +419,7 @@ enum handshake_status tls_handshake(struct transport *transport, struct tls_veri
   if (session->input_ended || session->read_errno != 0)
     return session->received_any ? HANDSHAKE_PEER_CLOSED : HANDSHAKE_PEER_SILENT;
   if (out_of_reads) return HANDSHAKE_UNFINISHED;
-  return session->received_any ? HANDSHAKE_WAITING : HANDSHAKE_NO_INPUT;
+  return session->sent_any ? HANDSHAKE_WAITING : HANDSHAKE_NO_HELLO;
 }
 
 int tls_error(const struct transport *transport) { return transport->tls->error; }

@@ -19,7 +19,7 @@ enum handshake_status {
   HANDSHAKE_UNFINISHED,   // more input is ready
   HANDSHAKE_PEER_CLOSED,  // by EOF or a socket error
   HANDSHAKE_PEER_SILENT,  // the same, before the peer sent anything
-  HANDSHAKE_NO_INPUT,     // waiting for the peer's first byte
+  HANDSHAKE_NO_HELLO,     // waiting for a complete ClientHello
   HANDSHAKE_FAILED,       // see `tls_error`; the alert is queued
 };
 

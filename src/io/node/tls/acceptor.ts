@@ -53,7 +53,7 @@ export class TlsAcceptor {
       start: () => {
         if (!socket.destroyed) this.#currentServer().emit('connection', socket);
       },
-      isSilent: () => socket.bytesRead === 0,
+      awaitsHello: () => socket.bytesWritten === 0,
       drop: (problem) => {
         this.#report(peer, problem);
         socket.destroy();

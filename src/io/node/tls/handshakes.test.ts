@@ -4,6 +4,7 @@ import net from 'node:net';
 import { type TestContext, test } from 'node:test';
 import tls from 'node:tls';
 import { limits, Recorder } from '../../../../test/conformance/support/network-helpers.ts';
+import { clientHello } from '../../testing/client-hello.ts';
 import { revocationList } from '../../../../test/harness/security/revocation.ts';
 import {
   testCa,
@@ -231,7 +232,7 @@ test('stalled handshakes time out, and those over the limit wait for their turn'
   );
 });
 
-test('silent connections make way for a waiting client, but a slow one does not', async (t) => {
+test('only peers without a complete ClientHello make way for a waiting client', async (t) => {
   const reported: TlsReport[] = [];
   const acceptor = new TlsAcceptor(tlsServer({}, reported), (socket) => socket.end(), {
     timeoutMs: 20_000,
@@ -241,16 +242,19 @@ test('silent connections make way for a waiting client, but a slow one does not'
   await once(server.listen(0, HOST), 'listening');
   t.after(() => server.close());
   const { port } = server.address() as net.AddressInfo;
-  for (const bytes of [[0x16], [], []]) {
+  const hello = await clientHello();
+  for (const bytes of [hello, [], [0x16], hello.subarray(0, -1)]) {
     const socket = net.connect(port, HOST).resume();
     t.after(() => socket.destroy());
     socket.on('error', () => undefined);
     await once(socket, 'connect');
     socket.write(Buffer.from(bytes));
   }
-  await once(tls.connect({ port, host: HOST, ca: testCa.certificate }).resume(), 'close');
+  const connect = () => once(tls.connect({ port, host: HOST, ca: testCa.certificate }).resume(), 'close');
+  // The first has waited as long as the evicted peers when its turn comes.
+  await Promise.all([connect(), connect()]);
   assert.deepEqual(
     reported.map(({ details }) => details['problem']),
-    Array(2).fill('the client sent nothing while other handshakes were waiting'),
+    Array(3).fill('the client sent no ClientHello while other handshakes were waiting'),
   );
 });

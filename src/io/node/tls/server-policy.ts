@@ -14,9 +14,9 @@ export interface HandshakeLimits {
 
 export const DEFAULT_HANDSHAKE_LIMITS: HandshakeLimits = { timeoutMs: 10_000, maxCount: 500 };
 
-/** How long after connecting a peer that has sent nothing may keep others waiting. */
-const MAX_SILENCE_MS = 2000;
-const SILENCE_CHECK_INTERVAL_MS = 100;
+/** How long after connecting a peer without a complete ClientHello may keep others waiting. */
+const MAX_HELLO_DELAY_MS = 2000;
+const HELLO_CHECK_INTERVAL_MS = 100;
 
 /** @throws BrokerError `TLS_INVALID` if the keys or certificates are unusable */
 export function loadServerContext(tls: TlsServer): ReloadingContext<TlsServerSettings> {
@@ -33,8 +33,8 @@ export function reportFailedHandshake(tls: TlsServer, address: string, problem: 
 
 interface QueuedHandshake {
   start(): void;
-  /** Whether the peer has sent nothing so far. */
-  isSilent(): boolean;
+  /** Whether the server has yet to respond to a ClientHello. */
+  awaitsHello(): boolean;
   /** Reports the problem and closes the connection. */
   drop(problem: string): void;
 }
@@ -42,26 +42,29 @@ interface QueuedHandshake {
 interface QueueEntry {
   readonly handshake: QueuedHandshake;
   readonly arrivalMs: number;
+  /** Whether an earlier check found it running, so that it has had time to read its input. */
+  wasChecked: boolean;
 }
 
 /**
  * Starts handshakes in the order of arrival, a limited number at a time. Evicting old ones instead would let
- * a crowd of retrying clients displace each other before any of them finishes. Only silent peers are evicted.
+ * a crowd of retrying clients displace each other before any of them finishes. Only peers that are late with
+ * their ClientHello are evicted.
  */
 export class HandshakeQueue<Connection> {
   readonly #maxCount: number;
   readonly #running = new Map<Connection, QueueEntry>();
   readonly #waiting = new Map<Connection, QueueEntry>();
-  #silenceCheck: NodeJS.Timeout | null = null;
+  #helloCheck: NodeJS.Timeout | null = null;
 
   constructor({ maxCount }: HandshakeLimits) {
     this.#maxCount = maxCount;
   }
 
   add(connection: Connection, handshake: QueuedHandshake): void {
-    this.#waiting.set(connection, { handshake, arrivalMs: monotonicMs() });
+    this.#waiting.set(connection, { handshake, arrivalMs: monotonicMs(), wasChecked: false });
     this.#startNext();
-    this.#scheduleSilenceCheck();
+    this.#scheduleHelloCheck();
   }
 
   /** Call when a handshake has succeeded or its connection has closed. */
@@ -87,20 +90,22 @@ export class HandshakeQueue<Connection> {
     entry.handshake.start();
   }
 
-  #scheduleSilenceCheck(): void {
-    if (this.#waiting.size > 0 && this.#silenceCheck === null)
-      this.#silenceCheck = setTimeout(() => this.#dropSilent(), SILENCE_CHECK_INTERVAL_MS).unref();
+  #scheduleHelloCheck(): void {
+    if (this.#waiting.size > 0 && this.#helloCheck === null)
+      this.#helloCheck = setTimeout(() => this.#dropStalled(), HELLO_CHECK_INTERVAL_MS).unref();
   }
 
-  #dropSilent(): void {
-    this.#silenceCheck = null;
-    const cutoffMs = monotonicMs() - MAX_SILENCE_MS;
-    for (const [connection, { handshake, arrivalMs }] of this.#running) {
+  #dropStalled(): void {
+    this.#helloCheck = null;
+    const cutoffMs = monotonicMs() - MAX_HELLO_DELAY_MS;
+    for (const [connection, entry] of this.#running) {
+      const { handshake, arrivalMs, wasChecked } = entry;
       if (this.#waiting.size === 0 || arrivalMs > cutoffMs) break;
-      if (!handshake.isSilent()) continue;
-      handshake.drop('the client sent nothing while other handshakes were waiting');
+      entry.wasChecked = true;
+      if (!wasChecked || !handshake.awaitsHello()) continue;
+      handshake.drop('the client sent no ClientHello while other handshakes were waiting');
       this.remove(connection);
     }
-    this.#scheduleSilenceCheck();
+    this.#scheduleHelloCheck();
   }
 }

@@ -96,7 +96,7 @@ class AcceptedConnection implements Handshake, HandshakeObserver, ConnectionTls 
     this.#listener.accepted.delete(this);
     this.#listener.pending.add(this, {
       start: () => this.#runHandshake(),
-      isSilent: () => this.#handshake?.isSilent === true,
+      awaitsHello: () => this.#handshake?.awaitsHello === true,
       drop: (problem) => this.#drop(problem),
     });
   }

@@ -101,7 +101,7 @@ export interface NativeHandshakeOptions {
 export class NativeHandshake {
   readonly #options: NativeHandshakeOptions;
   #isStarted = false;
-  #isSilent = false;
+  #awaitsHello = false;
   /** Why the peer's certificate was rejected, which says more than OpenSSL's resulting error. */
   #rejection: string | null = null;
 
@@ -109,14 +109,14 @@ export class NativeHandshake {
     this.#options = options;
   }
 
-  /** Whether the peer is known to have sent nothing so far. */
-  get isSilent(): boolean {
-    return this.#isSilent;
+  /** Whether the peer is known not to have sent a complete ClientHello. */
+  get awaitsHello(): boolean {
+    return this.#awaitsHello;
   }
 
   /** Requests a step, because the handshake is new or its socket has events. */
   wake(): void {
-    this.#isSilent = false;
+    this.#awaitsHello = false;
     this.#options.runner.schedule(this);
   }
 
@@ -127,7 +127,7 @@ export class NativeHandshake {
     const status = binding.tlsHandshake(handle, connection.slot, connection.generation, this.#verify);
     if (status === HandshakeStatus.DONE) observer.onSuccess();
     else if (status === HandshakeStatus.UNFINISHED) this.wake();
-    else if (status === HandshakeStatus.NO_INPUT) this.#isSilent = true;
+    else if (status === HandshakeStatus.NO_HELLO) this.#awaitsHello = true;
     else if (status < 0) {
       observer.onFailure(this.#rejection ?? describeTlsError(binding, -status, peerRole));
       this.wake();

@@ -17,6 +17,7 @@ import {
   type TlsReport,
   tlsClient,
 } from '../../../../../test/harness/security/tls.ts';
+import { clientHello } from '../../../testing/client-hello.ts';
 import { networkThreadCount, threadsOf } from '../../../../../test/harness/system/threads.ts';
 import {
   listenOn,
@@ -208,13 +209,14 @@ test('stalled handshakes time out, and those over the limit wait for their turn'
   assert.deepEqual(problems(), ['the handshake timed out', 'the handshake timed out']);
 });
 
-test('silent connections make way for a waiting client, but a slow one does not', { skip }, async (t) => {
+test('only peers without a complete ClientHello make way for a waiting client', { skip }, async (t) => {
   const { port, problems } = await listen(
     t,
     {},
     { tls: { handshakeLimits: { timeoutMs: 20_000, maxCount: 2 } } },
   );
-  for (const bytes of [[0x16], [], []]) {
+  const hello = await clientHello();
+  for (const bytes of [hello, [], [0x16], hello.subarray(0, -1)]) {
     const socket = net.connect(port, HOST).resume();
     t.after(() => socket.destroy());
     socket.on('error', () => undefined);
@@ -222,7 +224,10 @@ test('silent connections make way for a waiting client, but a slow one does not'
     socket.write(Buffer.from(bytes));
   }
   await connectTapped(t, port);
-  assert.deepEqual(problems(), Array(2).fill('the client sent nothing while other handshakes were waiting'));
+  assert.deepEqual(
+    problems(),
+    Array(3).fill('the client sent no ClientHello while other handshakes were waiting'),
+  );
 });
 
 test('a large frame is delivered wherever its records are split', { skip }, async (t) => {

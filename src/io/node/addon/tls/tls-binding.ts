@@ -39,5 +39,5 @@ export const HandshakeStatus = {
   UNFINISHED: 2,
   PEER_CLOSED: 3,
   PEER_SILENT: 4,
-  NO_INPUT: 5,
+  NO_HELLO: 5,
 } as const;
