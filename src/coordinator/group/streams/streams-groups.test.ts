@@ -19,6 +19,7 @@ import {
   topologyOf,
 } from './testing/streams-fixtures.ts';
 import { StreamsHarness, thread } from './testing/streams-harness.ts';
+import { PartitionCounts } from './topology/partition-counts.ts';
 
 const SESSION_TIMEOUT_MS = 45_000;
 const WITH_STANDBYS = { 'group.streams.num.standby.replicas': 1 };
@@ -374,4 +375,27 @@ test('a static member that returns under the same member id starts without task 
   harness.heartbeat(a, { memberEpoch: -2 });
   harness.heartbeat(a);
   assert.deepEqual(harness.shard.coordinator.streams.describe('g').members[0]?.taskOffsets, []);
+});
+
+test('a topology with too many input partitions is rejected', () => {
+  const harness = new StreamsHarness();
+  const sourceTopics = Array.from({ length: 21 }, (_, i) => `t${i}`);
+  harness.metadata = metadataOf(Object.fromEntries(sourceTopics.map((name) => [name, 125])));
+  const topology = topologyOf(...Array.from({ length: 400 }, () => ({ sourceTopics })));
+  assert.equal(harness.send(thread('a', { topology })), ErrorCode.STREAMS_INVALID_TOPOLOGY);
+});
+
+test('a reversed chain of repartition topics takes a linear number of lookups', (t) => {
+  const length = 100;
+  const links = Array.from({ length }, (_, i) => ({
+    repartitionSourceTopics: [internalTopic(`r${i + 1}`)],
+    repartitionSinkTopics: [`r${i}`],
+  }));
+  const chain = topologyOf(...links, { sourceTopics: ['input'], repartitionSinkTopics: [`r${length}`] });
+  const harness = new StreamsHarness();
+  const lookups = t.mock.method(PartitionCounts.prototype, 'expected');
+  assert.deepEqual(statusCodes(harness.heartbeat(thread('a', { topology: chain }))), [
+    StatusCode.MISSING_INTERNAL_TOPICS,
+  ]);
+  assert.ok(lookups.mock.callCount() < 20 * length);
 });

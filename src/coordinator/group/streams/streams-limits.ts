@@ -6,6 +6,8 @@ export const STREAMS_LIMITS = {
   topics: 10_000,
   /** Active tasks per group, so that an assignment fits in one batch. Also the task offsets per member. */
   tasks: 50_000,
+  /** Input partitions of all tasks, which a heartbeat response lists by endpoint. */
+  inputPartitions: 1_000_000,
   /** Total size of the ids, the endpoint and the client tags in a heartbeat. */
   memberMetadataBytes: 8_192,
   clientTags: 100,

@@ -88,6 +88,8 @@ function configure(
   const taskCount = configured.reduce((sum, subtopology) => sum + subtopology.taskCount, 0);
   if (taskCount > STREAMS_LIMITS.tasks)
     return invalidTopology(`The topology has ${taskCount} tasks; the maximum is ${STREAMS_LIMITS.tasks}.`);
+  if (counts.inputPartitionCount() > STREAMS_LIMITS.inputPartitions)
+    return invalidTopology(`A topology may read at most ${STREAMS_LIMITS.inputPartitions} partitions.`);
 
   const internalTopics = configured.flatMap((each) => [
     ...each.repartitionSourceTopics,

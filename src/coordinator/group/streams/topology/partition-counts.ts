@@ -24,6 +24,9 @@ export class PartitionCounts {
   readonly #fixed = new Map<string, number>();
   readonly #repartitionTopics = new Set<string>();
   readonly #decided = new Map<string, number>();
+  /** Subtopologies that cannot be derived until one of their inputs is, so that a pass can skip them. */
+  readonly #blocked = new Set<Subtopology>();
+  readonly #blockedByTopic = new Map<string, Set<Subtopology>>();
 
   constructor(topology: Topology, topics: TopicsImage) {
     this.#subtopologies = [...topology.subtopologies.values()];
@@ -58,6 +61,10 @@ export class PartitionCounts {
     return maxOf(inputTopicsOf(subtopology).map((topic) => this.#effective(topic)));
   }
 
+  inputPartitionCount(): number {
+    return this.#subtopologies.flatMap(inputTopicsOf).reduce((sum, topic) => sum + this.#effective(topic), 0);
+  }
+
   #effective(topic: string): number {
     return this.#topics.byName(topic)?.partitionCount ?? this.expected(topic);
   }
@@ -66,8 +73,10 @@ export class PartitionCounts {
   #deriveRepartitionTopics(): Rejection | null {
     let pending = this.#subtopologies;
     while (pending.length > 0) {
-      const remaining = pending.filter((subtopology) => !this.#deriveSinks(subtopology));
+      const remaining = pending.filter((each) => this.#blocked.has(each) || !this.#deriveSinks(each));
       if (remaining.length === pending.length) {
+        // Other subtopologies may have decided the sinks of the blocked ones.
+        if (remaining.every((each) => this.#deriveSinks(each))) break;
         return invalidTopology(
           'Failed to compute number of partitions for all repartition topics. There may be loops in the topology that cannot be resolved.',
         );
@@ -81,16 +90,29 @@ export class PartitionCounts {
   }
 
   /** Returns false if the subtopology has undecided sinks and none of its inputs is known yet. */
-  #deriveSinks({ repartitionSinkTopics, repartitionSourceTopics, sourceTopics }: Subtopology): boolean {
+  #deriveSinks(subtopology: Subtopology): boolean {
+    const { repartitionSinkTopics, repartitionSourceTopics, sourceTopics } = subtopology;
     const undecided = repartitionSinkTopics.filter((topic) => !this.#decided.has(topic));
     if (undecided.length === 0) return true;
     const count = maxOf([
       ...repartitionSourceTopics.map(({ name }) => this.expected(name)),
       ...sourceTopics.map((topic) => this.#effective(topic)),
     ]);
-    if (count === 0) return false;
-    for (const topic of undecided) this.#decided.set(topic, count);
+    if (count === 0) {
+      this.#block(subtopology, inputTopicsOf(subtopology));
+      return false;
+    }
+    for (const topic of undecided) {
+      this.#decided.set(topic, count);
+      for (const waiter of this.#blockedByTopic.get(topic) ?? []) this.#blocked.delete(waiter);
+    }
     return true;
+  }
+
+  #block(subtopology: Subtopology, topics: readonly string[]): void {
+    this.#blocked.add(subtopology);
+    for (const topic of topics)
+      this.#blockedByTopic.set(topic, (this.#blockedByTopic.get(topic) ?? new Set()).add(subtopology));
   }
 
   #enforceCopartitioning(): Status | null {
