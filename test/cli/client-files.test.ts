@@ -67,6 +67,15 @@ test('files and repeated options', async (t) => {
     assert.match(stderr, /topic none.*UNKNOWN_TOPIC_OR_PARTITION/);
   });
 
+  await t.test('the lag of an offset from a file excludes deleted records', async () => {
+    writeFileSync(file, 't,0,0\n');
+    await cli.text(['groups', 'reset-offsets', 'behind', '--from-file', file, '--execute']);
+    const describe = () => cli.text(['groups', 'describe', 'behind', '--json']);
+    assert.match(await describe(), /"lag": [1-9]/);
+    await cli.text(['topics', 'trim', 't', '--all', '-y']);
+    assert.match(await describe(), /"lag": 0/);
+  });
+
   await t.test('a repeated --append-config appends every value', async () => {
     const name = 'leader.replication.throttled.replicas';
     await cli.text([

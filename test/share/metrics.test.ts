@@ -35,4 +35,10 @@ test('the metrics count deliveries, and report the lag of a share group without 
     ),
     [0, 11, 1, 7],
   );
+
+  await brokers.wait(brokers.admin.deleteRecords([{ topic: 'jobs', partition: 0, offset: 9 }]));
+  await brokers.runFor(31_000);
+  const trimmed = [];
+  for (const id of [1, 2, 3]) trimmed.push(...parseMetrics(await brokers.metrics(id)));
+  assert.deepEqual(seriesOf(trimmed, 'odradek_share_group_lag_records'), { 'jobs/jobs/0': 1 });
 });

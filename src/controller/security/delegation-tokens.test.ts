@@ -78,7 +78,7 @@ test('requests are rejected without a secret key, for other principals and for u
   assert.equal(expire(harness, -1, later)[0], ErrorCode.NONE);
 });
 
-test('a token that has expired according to the log timestamp is removed within a minute', () => {
+test('a token that expires on an idle controller is removed within a minute', () => {
   // The first token expires after the last metadata record has been written.
   const harness = new ControllerHarness();
   create(harness, { tokenId: 'old', nowMs: 30_000 - HOUR_MS });
