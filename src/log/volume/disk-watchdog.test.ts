@@ -11,7 +11,7 @@ const HOUR_MS = 3_600_000;
 
 /** Submits all flushes at once. Returns the directories that failed, and after how many seconds. */
 function failuresOf(
-  flushes: { lane: typeof A; durationMs: number; sizeBytes?: number; kind?: 'write' }[],
+  flushes: { lane: typeof A; durationMs: number; sizeBytes?: number; kind?: 'write' | 'read' }[],
   timeoutMs = 30_000,
 ) {
   const clock = new VirtualClock();
@@ -63,4 +63,27 @@ test('a single hung call on a responsive disk times out after four times the dea
 
 test('a timeout of 0 disables the deadline', () => {
   assert.deepEqual(failuresOf([{ lane: A, durationMs: HOUR_MS }], 0), []);
+});
+
+test('small calls may wait for a large flush, whichever started first', () => {
+  const large = { lane: A, durationMs: 150_000, sizeBytes: 2 ** 30 };
+  for (const other of [
+    { lane: A },
+    { lane: B, kind: 'write' },
+    { lane: { ...A, isMetadata: true } },
+  ] as const) {
+    const small = { ...other, durationMs: 155_000 };
+    assert.deepEqual([...failuresOf([large, small]), ...failuresOf([small, large])], []);
+  }
+});
+
+test('concurrent large flushes share the bandwidth, but a hung read still fails their directory', () => {
+  const flushes = Array.from({ length: 4 }, () => ({ lane: A, durationMs: 500_000, sizeBytes: 2 ** 30 }));
+  assert.deepEqual(failuresOf(flushes), []);
+  assert.deepEqual(failuresOf([...flushes, { lane: A, durationMs: HOUR_MS, kind: 'read' }]), [['/a', 162]]);
+});
+
+test('a large flush extends the deadline of another call only while it runs', () => {
+  const large = { lane: B, durationMs: 5500, sizeBytes: 2 ** 30 };
+  assert.deepEqual(failuresOf([{ lane: A, durationMs: HOUR_MS }, large]), [['/a', 35]]);
 });

@@ -15,8 +15,10 @@ const TICK_MS = 1000;
 const STALLED_FRACTION = 1 / 3;
 /** Extends the deadline of a call while later calls complete, which shows that the device is alive. */
 const OVERTAKEN_FACTOR = 4;
-/** A flush gets extra time to write its bytes at this rate, about 8 MB/s. */
+/** Calls get extra time for pending flushes to write their bytes at this rate, about 8 MB/s. */
 const MIN_BYTES_PER_MS = 8192;
+/** A device runs at most this many flushes concurrently. Later ones are queued and delay nothing. */
+const MAX_RUNNING_FLUSHES = 8;
 /** How long a call that owns a buffer may outlast the failure of its directory. */
 const STUCK_AFTER_MS = 5000;
 
@@ -52,7 +54,9 @@ class CallQueue {
   /** The oldest call as of the last tick, if it is still pending. */
   oldest: PendingCall | null = null;
   ageMs = 0;
-  /** The part of `ageMs` since another call in the same lane completed. */
+  /** The part of `ageMs` that does not count because of large flushes. */
+  excusedMs = 0;
+  /** The time that counts since another call in the same lane completed. */
   silentMs = 0;
   isStalled = false;
 
@@ -67,20 +71,24 @@ class CallQueue {
     if (this.oldest === null || this.oldest.sequence < completed.sequence) return;
     this.oldest = null;
     this.ageMs = 0;
+    this.excusedMs = 0;
     this.silentMs = 0;
     this.isStalled = false;
   }
 
   /** Returns the time that counts toward the deadline of the oldest call. */
-  tick(): number {
+  tick(flushSizes: readonly number[]): number {
     if (this.oldest === null) {
       this.oldest = this.calls.values().next().value ?? null;
       return 0;
     }
     this.ageMs += TICK_MS;
-    this.silentMs += TICK_MS;
-    const transferMs = Math.floor((this.oldest.call.sizeBytes ?? 0) / MIN_BYTES_PER_MS);
-    return Math.max(this.silentMs - transferMs, (this.ageMs - transferMs) / OVERTAKEN_FACTOR);
+    // Other calls may wait for all flushes, through the journal or a thread. A read only competes with them.
+    const isRead = this.oldest.call.kind === 'read';
+    const bytes = isRead ? Math.max(0, ...flushSizes) : flushSizes.reduce((sum, size) => sum + size, 0);
+    if (this.excusedMs + TICK_MS <= bytes / MIN_BYTES_PER_MS) this.excusedMs += TICK_MS;
+    else this.silentMs += TICK_MS;
+    return Math.max(this.silentMs, (this.ageMs - this.excusedMs) / OVERTAKEN_FACTOR);
   }
 }
 
@@ -160,14 +168,25 @@ export class DiskWatchdog {
     this.#timer = clock.schedule(clock.monotonicMs() + TICK_MS, () => {
       this.#timer = null;
       this.#checkOverdue();
-      for (const queue of this.#queues()) this.#check(queue);
+      const flushSizes = this.#runningFlushSizes();
+      for (const queue of this.#queues()) this.#check(queue, flushSizes);
       if (this.hasHungCalls || this.#queues().some(({ calls }) => calls.size > 0)) this.#scheduleTick();
     });
   }
 
-  #check(queue: CallQueue): void {
+  /** Covers all directories, because they may share a device or threads. */
+  #runningFlushSizes(): number[] {
+    const flushes = [this.#dataQueues, this.#metadataQueues].flatMap((queues) => [
+      ...(queues.get('flush')?.calls ?? []),
+    ]);
+    return [...Map.groupBy(flushes, ({ lane }) => lane).values()].flatMap((calls) =>
+      calls.slice(0, MAX_RUNNING_FLUSHES).map(({ call }) => call.sizeBytes ?? 0),
+    );
+  }
+
+  #check(queue: CallQueue, flushSizes: readonly number[]): void {
     const { timeoutMs, logger } = this.#options;
-    const waitedMs = queue.tick();
+    const waitedMs = queue.tick(flushSizes);
     if (queue.oldest === null) return;
     const { call, lane } = queue.oldest;
     if (waitedMs >= timeoutMs) {
