@@ -3,6 +3,7 @@
 // that exits earlier, because Node's runner takes any exit with code 0 for a pass.
 import process from 'node:process';
 import { after } from 'node:test';
+import { isMainThread } from 'node:worker_threads';
 
 const GRACE_MS = 10_000;
 
@@ -12,7 +13,7 @@ if (process.env.NODE_TEST_CONTEXT !== undefined) {
     console.error('The process exited before its tests had finished');
     process.exitCode ||= 1;
   };
-  process.on('exit', failEarlyExit);
+  if (isMainThread) process.on('exit', failEarlyExit);
   after(() => {
     process.off('exit', failEarlyExit);
     setTimeout(() => {
