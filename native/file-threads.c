@@ -1,13 +1,15 @@
 // Runs file operations that may block on the device: syncs, reads into the page cache and, on slow disks,
 // writes. Each I/O queue has one lazily started thread per kind of work. JS must keep write buffers alive and
 // unmodified until the write completes. Results are delivered to JS in batches of up to RESULT_ROWS.
+#include <fcntl.h>
+
 #include "files.h"
 #include "hub.h"
 #include "scheduling.h"
 #include "threads.h"
 
 enum { RESULT_ROWS = 256, RESULT_FIELDS = 3 };
-enum work_kind { WORK_SYNC, WORK_WRITE, WORK_PREFETCH, WORK_KINDS };
+enum work_kind { WORK_SYNC, WORK_WRITE, WORK_PREFETCH, WORK_PROBE, WORK_KINDS };
 
 struct file_threads {
   struct hub hub;
@@ -46,6 +48,14 @@ static void run_write(struct job *job) {
 static void run_prefetch(struct job *job) {
   struct file_job *work = CONTAINER_OF(job, struct file_job, job);
   work->result = file_prefetch(work->fd, work->position, work->length);
+}
+
+// Evicts the file from the page cache first, so that the read reaches the device.
+static void run_probe(struct job *job) {
+  struct file_job *work = CONTAINER_OF(job, struct file_job, job);
+  char byte;
+  posix_fadvise(work->fd, 0, 0, POSIX_FADV_DONTNEED);
+  work->result = pread(work->fd, &byte, 1, 0) < 0 ? -errno : 0;
 }
 
 // Writes the results of completed jobs to the shared table and frees the jobs. Returns the number of rows and
@@ -158,7 +168,7 @@ static int submit(struct file_threads *threads, int64_t queue, enum work_kind ki
   struct worker **worker = &threads->workers[queue][kind];
   if (!*worker) *worker = worker_start(0);
   if (!*worker) return -EAGAIN;
-  static void (*const handlers[WORK_KINDS])(struct job *) = {run_sync, run_write, run_prefetch};
+  static void (*const handlers[WORK_KINDS])(struct job *) = {run_sync, run_write, run_prefetch, run_probe};
   work->job.run = handlers[kind];
   work->job.completions = &threads->done;
   hub_ref(&threads->hub);
@@ -171,8 +181,7 @@ static napi_value finish_submit(napi_env env, struct file_job *work, int error) 
   return addon_make_number(env, error);
 }
 
-// fileSyncLater(handle, queueId, descriptor, id) -> 0
-static napi_value sync_async(napi_env env, napi_callback_info info) {
+static napi_value submit_descriptor(napi_env env, napi_callback_info info, enum work_kind kind) {
   napi_value arguments[4];
   if (!addon_arguments(env, info, arguments, 4)) return NULL;
   struct file_threads *threads = threads_of(env, arguments[0]);
@@ -180,7 +189,17 @@ static napi_value sync_async(napi_env env, napi_callback_info info) {
   if (!work) return addon_make_number(env, -ENOMEM);
   work->fd = (int)addon_integer(env, arguments[2]);
   work->id = addon_number(env, arguments[3]);
-  return finish_submit(env, work, submit(threads, addon_integer(env, arguments[1]), WORK_SYNC, work));
+  return finish_submit(env, work, submit(threads, addon_integer(env, arguments[1]), kind, work));
+}
+
+// fileSyncLater(handle, queueId, descriptor, id) -> 0
+static napi_value sync_async(napi_env env, napi_callback_info info) {
+  return submit_descriptor(env, info, WORK_SYNC);
+}
+
+// fileProbeLater(handle, queueId, descriptor, id) -> 0
+static napi_value probe_async(napi_env env, napi_callback_info info) {
+  return submit_descriptor(env, info, WORK_PROBE);
 }
 
 // fileWarmLater(handle, queueId, descriptor, position, length, id) -> 0
@@ -259,6 +278,7 @@ bool file_threads_define(napi_env env, napi_value exports) {
       {"fileThreadsOpen", threads_open}, {"fileThreadsClose", threads_close},
       {"fileSyncLater", sync_async},     {"fileWriteLater", write_async},
       {"fileWriteParts", write_parts},   {"fileWarmLater", prefetch_async},
+      {"fileProbeLater", probe_async},
   };
   return addon_define(env, exports, functions, COUNT_OF(functions));
 }

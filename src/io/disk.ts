@@ -263,6 +263,11 @@ export interface Disk {
    * result is short at the end of the file.
    */
   readUncached(path: string, position: number, lengthBytes: number, done: UncachedReadCallback): void;
+  /**
+   * Reads the start of a small file from its device, and calls `done` whatever the result. Needed only where
+   * the network reads leased ranges itself, so that no call would reveal a hung device.
+   */
+  probe?(path: string, done: () => void): void;
   /** Reads a small file in full. */
   readFile(path: string): Buffer;
   /** Makes a directory's entries durable (`fsync` on a worker thread). */

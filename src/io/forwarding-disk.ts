@@ -101,6 +101,11 @@ export abstract class ForwardingDisk implements Disk {
     this.run({ kind: 'read', path, start }, (error) => done(error ?? bytes));
   }
 
+  probe(path: string, done: () => void): void {
+    if (this.disk.probe === undefined) done();
+    else this.run({ kind: 'read', path, start: (end) => this.disk.probe?.(path, () => end(null)) }, done);
+  }
+
   readFile(path: string): Buffer {
     return this.disk.readFile(path);
   }

@@ -2,6 +2,7 @@ import { BrokerError } from '../base/broker-error.ts';
 import type { Logger } from '../base/logger.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { Clock, TimerHandle } from '../io/clock.ts';
+import { META_PROPERTIES_FILE } from '../log/directory/file-names.ts';
 import type { LogDirectory } from '../log/directory/log-directory.ts';
 import { DiskHeadroom } from '../log/volume/disk-headroom.ts';
 import { DiskWatchdog } from '../log/volume/disk-watchdog.ts';
@@ -9,6 +10,7 @@ import { MonitoredDisk } from '../log/volume/monitored-disk.ts';
 import type { BrokerPorts } from './broker-ports.ts';
 
 const SPACE_CHECK_INTERVAL_MS = 2000;
+const PROBE_INTERVAL_MS = 10_000;
 
 /** Wraps the disk port with the safeguards for a node's log directories. */
 export class NodeStorage {
@@ -19,6 +21,8 @@ export class NodeStorage {
   /** By directory path. */
   readonly headrooms = new Map<string, DiskHeadroom>();
   readonly #clock: Clock;
+  /** By directory path. Infinite while a probe is pending, and absent if there is no deadline. */
+  readonly #nextProbeMs = new Map<string, number>();
   #timer: TimerHandle | null = null;
   #directories: readonly LogDirectory[] = [];
 
@@ -40,12 +44,14 @@ export class NodeStorage {
       this.headrooms.set(path, new DiskHeadroom({ disk, clock, logger, path, configuredBytes }));
     this.disk = new MonitoredDisk(disk, this.watchdog, this.headrooms);
     this.#clock = clock;
+    if (config.get('odradek.disk.timeout.ms') > 0)
+      for (const path of config.logDirs) this.#nextProbeMs.set(path, clock.monotonicMs() + PROBE_INTERVAL_MS);
   }
 
   /** Called once the directories are locked. */
   start(directories: readonly LogDirectory[]): void {
     this.#directories = directories;
-    this.#checkSpace();
+    this.#checkDirectories();
   }
 
   close(): void {
@@ -54,12 +60,24 @@ export class NodeStorage {
     this.watchdog.close();
   }
 
-  #checkSpace(): void {
+  /** Gives the watchdog a call to time in a directory that is read only through `sendfile`. */
+  #probeIfDue(path: string): void {
+    if (this.#clock.monotonicMs() < (this.#nextProbeMs.get(path) ?? Infinity)) return;
+    this.#nextProbeMs.set(path, Infinity);
+    this.disk.probe(`${path}/${META_PROPERTIES_FILE}`, () =>
+      this.#nextProbeMs.set(path, this.#clock.monotonicMs() + PROBE_INTERVAL_MS),
+    );
+  }
+
+  #checkDirectories(): void {
     for (const { path, offline } of this.#directories) {
       if (offline) this.headrooms.get(path)?.close();
-      else if (this.watchdog.stalledMs(path) === 0) this.headrooms.get(path)?.check();
+      else if (this.watchdog.stalledMs(path) === 0) {
+        this.headrooms.get(path)?.check();
+        this.#probeIfDue(path);
+      }
     }
     const deadlineMs = this.#clock.monotonicMs() + SPACE_CHECK_INTERVAL_MS;
-    this.#timer = this.#clock.schedule(deadlineMs, () => this.#checkSpace());
+    this.#timer = this.#clock.schedule(deadlineMs, () => this.#checkDirectories());
   }
 }

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { findHealthProblems, uncachedSource } from '../../src/client/admin/cluster-health.ts';
+import type { Disk } from '../../src/io/disk.ts';
 import { produce } from '../control/requests.ts';
 import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 import type { VirtualNode } from '../harness/cluster/virtual-node.ts';
@@ -93,4 +94,16 @@ test('a stall that ends before the deadline has no effect, even if the process w
   release();
   await cluster.runFor(15_000);
   assert.deepEqual([node.failure, (await node.http('/readyz')).status], [null, 200]);
+});
+
+test('a leader without writes loses its leadership when reads hang', async () => {
+  const { cluster, node, directory } = await startWithTwoDirectories();
+  let isHung = false;
+  const disk: Disk = node.disk;
+  disk.probe = (path, done) => (isHung && path.startsWith(directory) ? undefined : done());
+  await cluster.runFor(45_000);
+  assert.equal(cluster.partition('bad').leader, 1);
+  isHung = true;
+  await cluster.waitUntil('leadership moves', () => cluster.partition('bad').leader === 2, 45_000);
+  assert.deepEqual([cluster.partition('good').leader, node.failure], [1, null]);
 });

@@ -216,6 +216,7 @@ export interface FilesBinding {
   fileThreadsOpen(completed: (rows: number) => void, results: Float64Array): NativeHandle;
   fileThreadsClose(handle: NativeHandle): void;
   fileSyncLater(handle: NativeHandle, queueId: number, descriptor: number, id: number): number;
+  fileProbeLater(handle: NativeHandle, queueId: number, descriptor: number, id: number): number;
   fileWarmLater(
     handle: NativeHandle,
     queueId: number,

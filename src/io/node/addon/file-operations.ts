@@ -183,6 +183,12 @@ export class AddonFileOperations implements FileOperations {
     if (error < 0) this.#complete(id, error, 0);
   }
 
+  probe(descriptor: number, queueId: number, done: () => void): void {
+    const id = this.#addPending({ parts: null, done, queueId });
+    const error = this.#binding.fileProbeLater(this.#threadPool(), queueId, descriptor, id);
+    if (error < 0) this.#complete(id, error, 0);
+  }
+
   list(path: string): DirectoryEntry[] {
     const text = this.#binding.fileList(path);
     if (typeof text === 'number') throw systemError(text, 'opendir');

@@ -1,6 +1,9 @@
 import { assert } from '../../../base/assert.ts';
 import { Fifo } from '../../../base/fifo.ts';
 
+/** Writes and flushes that a device may always have in flight, however many hang on another. */
+const MIN_IO_PER_QUEUE = 4;
+
 /**
  * A file whose descriptor the cache may close and reopen at any time, unless it is pinned by a lease or an
  * in-flight call.
@@ -39,9 +42,8 @@ export class DescriptorCache {
   #oldest: CachedDescriptor | null = null;
   #newest: CachedDescriptor | null = null;
 
-  /** Number of writes and flushes in flight, and the operations waiting for one to finish. */
-  #inFlight = 0;
-  readonly #waiters = new Fifo<() => void>();
+  readonly #total = new InFlight();
+  readonly #byQueue: InFlight[] = [];
 
   constructor(maxDescriptors: number) {
     assert(maxDescriptors > 0, 'maxDescriptors must be positive');
@@ -104,29 +106,29 @@ export class DescriptorCache {
 
   /**
    * Whether another write or flush may take a descriptor while leaving enough for opening other files. If
-   * not, `retry` is called after other operations finish.
+   * not, `retry` is called after other operations of the same I/O queue finish.
    */
-  admitIo(retry: () => void): boolean {
-    if (this.#inFlight < Math.max(4, this.#maxDescriptors / 2)) return true;
-    this.#waiters.push(retry);
+  admitIo(queueId: number, retry: () => void): boolean {
+    if (this.#total.count < this.#maxDescriptors / 2) return true;
+    const queue = this.#inFlightOf(queueId);
+    if (queue.count < MIN_IO_PER_QUEUE) return true;
+    queue.waiters.push(retry);
     return false;
   }
 
   /** Called when a write or flush has pinned its descriptor. Must be paired with `endIo`. */
-  beginIo(): void {
-    this.#inFlight++;
+  beginIo(queueId: number): void {
+    this.#total.count++;
+    this.#inFlightOf(queueId).count++;
   }
 
-  endIo(): void {
-    this.#inFlight--;
-    // A completion frees about one descriptor, so only a few waiters are woken. The last completion wakes all
-    // of them, since no later one will.
-    const count = this.#inFlight === 0 ? Number.POSITIVE_INFINITY : 2;
-    for (let i = 0; i < count; i++) {
-      const retry = this.#waiters.shift();
-      if (retry === undefined) return;
-      setImmediate(retry);
-    }
+  endIo(queueId: number): void {
+    this.#total.end();
+    this.#inFlightOf(queueId).end();
+  }
+
+  #inFlightOf(queueId: number): InFlight {
+    return (this.#byQueue[queueId] ??= new InFlight());
   }
 
   /**
@@ -134,8 +136,8 @@ export class DescriptorCache {
    * and returns true.
    */
   retryOnShortage(error: unknown, retry: () => void): boolean {
-    if (!isOutOfDescriptors(error) || this.#inFlight === 0) return false;
-    this.#waiters.push(retry);
+    if (!isOutOfDescriptors(error) || this.#total.count === 0) return false;
+    this.#total.waiters.push(retry);
     return true;
   }
 
@@ -182,6 +184,23 @@ export class DescriptorCache {
     else file.newer.older = file.older;
     file.older = null;
     file.newer = null;
+  }
+}
+
+/** Writes and flushes in flight, and the operations waiting for one to finish. */
+class InFlight {
+  count = 0;
+  readonly waiters = new Fifo<() => void>();
+
+  end(): void {
+    // A completion frees about one descriptor, so only a few waiters are woken. The last completion wakes all
+    // of them, since no later one will.
+    const wakeCount = --this.count === 0 ? Number.POSITIVE_INFINITY : 2;
+    for (let i = 0; i < wakeCount; i++) {
+      const retry = this.waiters.shift();
+      if (retry === undefined) return;
+      setImmediate(retry);
+    }
   }
 }
 

@@ -1,5 +1,5 @@
 import type { DirectoryEntry, SubdirectoryListing, OpenMode } from '../../disk.ts';
-import type { JobQueue } from './job-queue.ts';
+import type { SharedJobQueue } from './shared-job-queue.ts';
 
 /** I/O queue for the directories passed to `Disk.prioritize`. Devices use the higher queue numbers. */
 export const PRIORITY_QUEUE_ID = 0;
@@ -17,7 +17,7 @@ export interface FileOperations {
   readonly name: 'addon' | 'portable';
 
   /** Admits jobs to libuv's pool, if the prioritized queue depends on a free thread there. */
-  readonly pool?: JobQueue;
+  readonly pool?: SharedJobQueue;
 
   /**
    * Opens read-write, or read-only for mode `read`, with close-on-exec and permissions 0666 minus the umask.
@@ -72,6 +72,7 @@ export interface FileOperations {
     descriptor: number,
     target: Buffer,
     position: number,
+    queueId: number,
     done: (code: string | null, readBytes: number) => void,
   ): void;
 
@@ -80,6 +81,8 @@ export interface FileOperations {
 
   /** Loads a range into the page cache on a worker thread. Calls `done` even on failure. */
   warm(descriptor: number, position: number, lengthBytes: number, queueId: number, done: () => void): void;
+  /** See `Disk.probe`. */
+  probe?(descriptor: number, queueId: number, done: () => void): void;
 
   /** Lists a directory in unspecified order. */
   list(path: string): DirectoryEntry[];

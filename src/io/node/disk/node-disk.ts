@@ -21,6 +21,8 @@ import { describeLockHolder } from './lock-holder.ts';
 import { NodeFile, type NodeFileOwner } from './node-file.ts';
 import { OpenPaths } from './open-paths.ts';
 import { processLocks } from './process-locks.ts';
+import type { StartJob } from './job-queue.ts';
+import { poolThreads, SharedJobQueue } from './shared-job-queue.ts';
 import { SpaceReclaimer } from './space-reclaimer.ts';
 import { UncachedReader } from './uncached-reader.ts';
 import { systemCode } from '../system-code.ts';
@@ -61,12 +63,18 @@ export class NodeDisk implements Disk, NodeFileOwner {
   readonly #prioritized = new Set<string>();
   /** Serializes file replacements and directory flushes per path. */
   readonly #tasks = new KeyedQueue();
+  readonly #pool: SharedJobQueue;
+  /** The descriptors of pending probes. */
+  readonly #probes = new Set<number>();
   /** Callbacks waiting for a directory flush that has not started yet; they all share that flush. */
   readonly #directoryFlushes = new Map<string, DiskCallback[]>();
 
   constructor(options: NodeDiskOptions) {
     this.operations = options.operations;
-    this.reclaimer = new SpaceReclaimer(options.operations);
+    this.#pool = options.operations.pool ?? new SharedJobQueue(poolThreads(), Math.max(1, poolThreads() - 1));
+    this.reclaimer = new SpaceReclaimer(options.operations, (device, start, done) =>
+      this.#pool.run(this.#queueIdOfDevice(device), start, done),
+    );
     const maxDescriptors = options.maxDescriptors ?? defaultMaxDescriptors();
     this.descriptors = new DescriptorCache(maxDescriptors);
     this.operations.reserveDescriptors(maxDescriptors);
@@ -109,10 +117,11 @@ export class NodeDisk implements Disk, NodeFileOwner {
   }
 
   makeDirectoryAsync(path: string, done: DiskCallback): void {
-    fs.mkdir(path, (error) => {
-      if (error === null || error.code === 'EEXIST') return done(null);
-      return done(new DiskError(systemCode(error), path, 'make directory', { cause: error }));
-    });
+    const start: StartJob = (_slot, onFinished) =>
+      fs.mkdir(path, (error) => onFinished(error === null ? null : systemCode(error)));
+    this.#pool.run(this.#deviceQueueIdOf(dirname(path)), start, (code) =>
+      done(code === null || code === 'EEXIST' ? null : new DiskError(code, path, 'make directory')),
+    );
   }
 
   rename(from: string, to: string): void {
@@ -139,12 +148,26 @@ export class NodeDisk implements Disk, NodeFileOwner {
   }
 
   readUncached(path: string, position: number, lengthBytes: number, done: UncachedReadCallback): void {
-    (this.#uncachedReader ??= new UncachedReader(this.operations.pool)).read(
-      path,
-      position,
-      lengthBytes,
-      done,
+    this.#uncachedReader ??= new UncachedReader((file, start, finish) =>
+      this.#pool.run(this.#deviceQueueIdOf(file), start, finish),
     );
+    this.#uncachedReader.read(path, position, lengthBytes, done);
+  }
+
+  probe(path: string, done: () => void): void {
+    const { operations } = this;
+    if (operations.probe === undefined) return done();
+    let descriptor: number;
+    try {
+      descriptor = operations.open(path, 'read');
+    } catch {
+      return done();
+    }
+    this.#probes.add(descriptor);
+    operations.probe(descriptor, this.#deviceQueueIdOf(path), () => {
+      if (this.#probes.delete(descriptor)) operations.close(descriptor);
+      done();
+    });
   }
 
   readFile(path: string): Buffer {
@@ -222,6 +245,8 @@ export class NodeDisk implements Disk, NodeFileOwner {
       for (const file of files) file.close();
       this.leases.close();
       this.operations.shutdown();
+      for (const descriptor of this.#probes) this.operations.close(descriptor);
+      this.#probes.clear();
       this.reclaimer.onIdle(done);
     };
     for (const file of files) file.onIdle(onIdle);
@@ -237,11 +262,28 @@ export class NodeDisk implements Disk, NodeFileOwner {
 
   inspect(descriptor: number, path: string): { sizeBytes: number; queueId: number } {
     const { size, dev } = fs.fstatSync(descriptor);
-    if (this.#isPrioritized(path)) return { sizeBytes: size, queueId: PRIORITY_QUEUE_ID };
-    let queueId = this.#queueIds.get(dev);
-    if (queueId === undefined)
-      this.#queueIds.set(dev, (queueId = PRIORITY_QUEUE_ID + 1 + this.#queueIds.size));
+    const queueId = this.#isPrioritized(path) ? PRIORITY_QUEUE_ID : this.#queueIdOfDevice(dev);
     return { sizeBytes: size, queueId };
+  }
+
+  queueIdOf(path: string): number {
+    return this.#isPrioritized(path) ? PRIORITY_QUEUE_ID : this.#deviceQueueIdOf(path);
+  }
+
+  #deviceQueueIdOf(path: string): number {
+    try {
+      return this.#queueIdOfDevice(fs.statSync(path).dev);
+    } catch {
+      // The call itself reports what is wrong with the path.
+      return dirname(path) === path ? PRIORITY_QUEUE_ID + 1 : this.#deviceQueueIdOf(dirname(path));
+    }
+  }
+
+  #queueIdOfDevice(device: number): number {
+    let queueId = this.#queueIds.get(device);
+    if (queueId === undefined)
+      this.#queueIds.set(device, (queueId = PRIORITY_QUEUE_ID + 1 + this.#queueIds.size));
+    return queueId;
   }
 
   unregister(file: NodeFile): void {
@@ -290,7 +332,8 @@ export class NodeDisk implements Disk, NodeFileOwner {
       return;
     }
     const retry = (): void => this.#syncPath(path, operation, done);
-    if (!this.#isPrioritized(path) && !this.descriptors.admitIo(retry)) return;
+    const queueId = this.queueIdOf(path);
+    if (queueId !== PRIORITY_QUEUE_ID && !this.descriptors.admitIo(queueId, retry)) return;
     let descriptor: number;
     try {
       descriptor = this.descriptors.openWithEviction(() => this.operations.open(path, 'read'));
@@ -299,10 +342,10 @@ export class NodeDisk implements Disk, NodeFileOwner {
       done(new DiskError(systemCode(error), path, operation, { cause: error }));
       return;
     }
-    this.descriptors.beginIo();
-    this.operations.sync(descriptor, this.inspect(descriptor, path).queueId, (code) => {
+    this.descriptors.beginIo(queueId);
+    this.operations.sync(descriptor, queueId, (code) => {
       this.operations.close(descriptor);
-      this.descriptors.endIo();
+      this.descriptors.endIo(queueId);
       done(code === null ? null : new DiskError(code, path, operation));
     });
   }

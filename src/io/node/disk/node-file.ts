@@ -30,6 +30,7 @@ export interface NodeFileOwner {
   readonly paths: OpenPaths<NodeFile>;
   /** Returns the size of an open file and the queue of its device. */
   inspect(descriptor: number, path: string): { sizeBytes: number; queueId: number };
+  queueIdOf(path: string): number;
   /**
    * Renames on disk and updates the paths of affected open files.
    * @throws DiskError
@@ -317,7 +318,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
   readLeasedAsync(target: Buffer, position: number, done: (code: string | null) => void): void {
     const { operations } = this.#owner;
     assert(operations.readAsync !== undefined && this.pins > 0, 'an asynchronous read requires a lease');
-    operations.readAsync(this.descriptor, target, position, (code, readBytes) => {
+    operations.readAsync(this.descriptor, target, position, this.queueId, (code, readBytes) => {
       if (code !== null || readBytes === target.length) done(code);
       else if (readBytes === 0) done('ESHORT');
       else this.readLeasedAsync(target.subarray(readBytes), position + readBytes, done);
@@ -359,10 +360,10 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
     const retry = (): void => this.writeParts(parts, position, done);
     const descriptor = this.#admitIo(retry) ? this.#tryPin(done, retry) : -1;
     if (descriptor < 0) return;
-    this.#owner.descriptors.beginIo();
+    this.#owner.descriptors.beginIo(this.#queueId);
     this.#owner.operations.write(descriptor, parts, position, this.queueId, (code, writtenBytes) => {
       this.#unpin();
-      this.#owner.descriptors.endIo();
+      this.#owner.descriptors.endIo(this.#queueId);
       if (code === null) this.#cacheAppend(parts, position, writtenBytes);
       done(code, writtenBytes);
     });
@@ -382,17 +383,18 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
     const retry = (): void => this.sync(done);
     const descriptor = this.#admitIo(retry) ? this.#tryPin(done, retry) : -1;
     if (descriptor < 0) return;
-    this.#owner.descriptors.beginIo();
+    this.#owner.descriptors.beginIo(this.#queueId);
     this.#owner.operations.sync(descriptor, this.queueId, (code) => {
       this.#unpin();
-      this.#owner.descriptors.endIo();
+      this.#owner.descriptors.endIo(this.#queueId);
       done(code);
     });
   }
 
   /** Prioritized files bypass the limit on in-flight I/O, so that they never wait for other files. */
   #admitIo(retry: () => void): boolean {
-    return this.#queueId === PRIORITY_QUEUE_ID || this.#owner.descriptors.admitIo(retry);
+    const queueId = this.#queueId < 0 ? this.#owner.queueIdOf(this.path) : this.#queueId;
+    return queueId === PRIORITY_QUEUE_ID || this.#owner.descriptors.admitIo(queueId, retry);
   }
 
   rollbackTo(sizeBytes: number): string | null {

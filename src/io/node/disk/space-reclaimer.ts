@@ -1,4 +1,5 @@
 import fs from 'node:fs';
+import { dirname } from 'node:path';
 import { systemCode } from '../system-code.ts';
 import type { FileOperations } from './file-operations.ts';
 import { type JobCallback, JobQueue, type StartJob } from './job-queue.ts';
@@ -8,12 +9,15 @@ export const LARGE_FILE_BYTES = 1 << 20;
 /** Beyond this many descriptors waiting to be closed, files are freed on the calling thread. */
 const MAX_HELD_DESCRIPTORS = 128;
 
+type RunInPool = (device: number, start: StartJob, done: JobCallback) => void;
+
 /**
  * Frees the blocks of deleted files on libuv's pool, one job per device at a time. The kernel frees a file
  * when its last name or descriptor goes away, which can take seconds for a segment.
  */
 export class SpaceReclaimer {
   readonly #operations: FileOperations;
+  readonly #runInPool: RunInPool;
   readonly #queues = new Map<number, JobQueue>();
   /** Feeds closes to `#queues` one at a time, so that their backlog cannot use up a removal's deadline. */
   readonly #closeQueues = new Map<number, JobQueue>();
@@ -21,7 +25,8 @@ export class SpaceReclaimer {
   #jobCount = 0;
   #heldCount = 0;
 
-  constructor(operations: FileOperations) {
+  constructor(operations: FileOperations, runInPool: RunInPool) {
+    this.#runInPool = runInPool;
     this.#operations = operations;
   }
 
@@ -31,7 +36,8 @@ export class SpaceReclaimer {
       fs.rm(path, { recursive: true, force: true }, (error) =>
         onFinished(error === null ? null : systemCode(error)),
       );
-    this.#run(attempt(() => fs.lstatSync(path).dev) ?? -1, start, done);
+    const stats = attempt(() => fs.lstatSync(path)) ?? attempt(() => fs.statSync(dirname(path)));
+    this.#run(stats?.dev ?? -1, start, done);
   }
 
   /** Runs `unlink`, which removes the name `path`. A large file is kept open meanwhile and freed later. */
@@ -80,13 +86,15 @@ export class SpaceReclaimer {
 
   #run(device: number, start: StartJob, done: JobCallback): void {
     const queue = queueOf(this.#queues, device);
-    const { pool } = this.#operations;
     this.#jobCount++;
-    queue.run(pool === undefined ? start : (_slot, onFinished) => pool.run(start, onFinished), (code) => {
-      this.#jobCount--;
-      done(code);
-      while (this.#jobCount === 0 && this.#idleCallbacks.length > 0) this.#idleCallbacks.shift()?.();
-    });
+    queue.run(
+      (_slot, onFinished) => this.#runInPool(device, start, onFinished),
+      (code) => {
+        this.#jobCount--;
+        done(code);
+        while (this.#jobCount === 0 && this.#idleCallbacks.length > 0) this.#idleCallbacks.shift()?.();
+      },
+    );
   }
 }
 

@@ -3,6 +3,7 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { skipOrFail } from '../../../../test/harness/environment.ts';
 import type { DiskError } from '../../disk.ts';
 import { AddonFileOperations } from '../addon/file-operations.ts';
 import { addonOrSkip } from '../../testing/network-fixture.ts';
@@ -75,7 +76,8 @@ test('portable flushes and reads together leave one libuv pool thread free', (t)
   t.mock.method(fs, 'read', () => void started.push('read'));
   const operations = new PortableFileOperations();
   for (let i = 0; i < SEGMENTS; i++) operations.sync(-1, PRIORITY_QUEUE_ID + 1, () => {});
-  for (let i = 0; i < SEGMENTS; i++) operations.readAsync(-1, Buffer.alloc(1), 0, () => {});
+  for (let i = 0; i < SEGMENTS; i++)
+    operations.readAsync(-1, Buffer.alloc(1), 0, PRIORITY_QUEUE_ID + 1, () => {});
   // Of the four pool threads, syncs may use two, and syncs and reads together three.
   assert.deepEqual(started, ['sync', 'sync', 'read']);
 });
@@ -92,4 +94,55 @@ test('portable flushes reserve one libuv pool thread for a prioritized directory
     segments: SEGMENTS,
     isPrioritized: true,
   });
+});
+
+for (const name of ['addon', 'portable'])
+  test(`${name}: a hung device leaves descriptors and threads for another`, {
+    skip,
+    timeout: 10_000,
+  }, async (t) => {
+    const [hung, healthy] = [fs.mkdtempSync('/dev/shm/odradek-'), fs.mkdtempSync(join(tmpdir(), 'odradek-'))];
+    const operations = name === 'addon' ? stuckAddon() : new PortableFileOperations();
+    t.after(() => {
+      operations.shutdown();
+      for (const path of [hung, healthy]) fs.rmSync(path, { recursive: true });
+    });
+    if (fs.statSync(hung).dev === fs.statSync(healthy).dev) return skipOrFail(t, 'needs two devices');
+    const disk = new NodeDisk({ clock: new NodeClock(), operations, maxDescriptors: SEGMENTS });
+    const flushAll = (directory: string, suffix: string) =>
+      Promise.all(
+        Array.from({ length: SEGMENTS }, (_, i) => {
+          const file = disk.open(`${directory}/${i}.${suffix}`, 'create');
+          return new Promise((done) => file.append([Buffer.from('x')], () => file.flush(done)));
+        }),
+      );
+    await new Promise((done) => disk.flushDirectory(healthy, done));
+    const { fdatasync } = fs;
+    let blockedThreads = 0;
+    t.mock.method(fs, 'fdatasync', (descriptor: number, done: fs.NoParamCallback) =>
+      isSegment(descriptor) ? blockedThreads++ : fdatasync(descriptor, done),
+    );
+    t.mock.method(fs, 'mkdir', () => blockedThreads++);
+    void flushAll(hung, 'segment');
+    for (let i = 0; i < SEGMENTS; i++) disk.makeDirectoryAsync(`${hung}/${i}`, () => {});
+    assert.deepEqual(await flushAll(healthy, 'log'), Array(SEGMENTS).fill(null));
+    assert.equal(await new Promise((done) => disk.removeAsync(`${healthy}/0.log`, done)), null);
+    assert.ok(blockedThreads < 4);
+  });
+
+test('a probe reads from the device although its file is cached', { skip }, async (t) => {
+  const root = fs.mkdtempSync(join(tmpdir(), 'odradek-probe-'));
+  t.after(() => fs.rmSync(root, { recursive: true }));
+  const TMPFS_MAGIC = 0x01021994;
+  if (fs.statfsSync(root).type === TMPFS_MAGIC) return skipOrFail(t, 'needs a block device');
+  const disk = new NodeDisk({
+    clock: new NodeClock(),
+    operations: new AddonFileOperations(binding ?? assert.fail()),
+  });
+  t.after(() => new Promise<void>((done) => disk.close(done)));
+  fs.writeFileSync(`${root}/file`, 'x', { flush: true });
+  const before = process.resourceUsage().fsRead;
+  for (const name of ['file', 'missing'])
+    await new Promise<void>((done) => disk.probe(`${root}/${name}`, done));
+  assert.ok(process.resourceUsage().fsRead > before);
 });

@@ -2,19 +2,21 @@ import fs from 'node:fs';
 import { assert } from '../../../base/assert.ts';
 import { DiskError, MAX_UNCACHED_READ_BYTES, type UncachedReadCallback } from '../../disk.ts';
 import { systemCode } from '../system-code.ts';
-import type { JobCallback, JobQueue, StartJob } from './job-queue.ts';
+import type { JobCallback, StartJob } from './job-queue.ts';
 
 /** Direct I/O needs the position, the length and the buffer aligned to the device's block size. */
 const BLOCK_BYTES = 4096;
 const BUFFER_BYTES = MAX_UNCACHED_READ_BYTES + BLOCK_BYTES;
 
+type RunInPool = (path: string, start: StartJob, done: JobCallback) => void;
+
 /** Reads with `O_DIRECT` on libuv's pool, or through the page cache where the system does not support it. */
 export class UncachedReader {
-  readonly #pool: JobQueue | undefined;
+  readonly #runInPool: RunInPool;
   #spare: Buffer | null = null;
 
-  constructor(pool: JobQueue | undefined) {
-    this.#pool = pool;
+  constructor(runInPool: RunInPool) {
+    this.#runInPool = runInPool;
   }
 
   /** See `Disk.readUncached`. */
@@ -45,7 +47,6 @@ export class UncachedReader {
       else done(target.subarray(skipBytes, Math.min(readBytes, skipBytes + lengthBytes)));
       this.#spare = buffer;
     };
-    if (this.#pool === undefined) start(0, finish);
-    else this.#pool.run(start, finish);
+    this.#runInPool(path, start, finish);
   }
 }

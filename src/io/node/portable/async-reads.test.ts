@@ -36,17 +36,17 @@ class SlowOperations extends PortableFileOperations {
     return this.read(...args);
   }
 
-  override readAsync(...[descriptor, target, position, done]: AsyncRead): void {
+  override readAsync(...[descriptor, target, position, queueId, done]: AsyncRead): void {
     this.requestedBytes += target.length;
-    if (this.readsToSuspend-- > 0) this.suspended.push([descriptor, target, position, done]);
-    else super.readAsync(descriptor, target.subarray(0, this.maxReadBytes), position, done);
+    if (this.readsToSuspend-- > 0) this.suspended.push([descriptor, target, position, queueId, done]);
+    else super.readAsync(descriptor, target.subarray(0, this.maxReadBytes), position, queueId, done);
   }
 
   /** Runs the suspended read, and resolves to its error code after the disk has handled the result. */
   resume(): Promise<string | null> {
-    const [descriptor, target, position, done] = this.suspended.shift() as AsyncRead;
+    const [descriptor, target, position, queueId, done] = this.suspended.shift() as AsyncRead;
     return new Promise((resolve) =>
-      super.readAsync(descriptor, target, position, (code, readBytes) => {
+      super.readAsync(descriptor, target, position, queueId, (code, readBytes) => {
         done(code, readBytes);
         resolve(code);
       }),
@@ -183,7 +183,7 @@ for (const transport of ['plaintext', 'TLS'] as const) {
       operations.readsToSuspend = 1;
       const failing = await send(file.lease(0, 1000));
       await waitUntil(() => operations.suspended.length === 1, 'the read');
-      operations.suspended.shift()?.[3]('EIO', 0);
+      operations.suspended.shift()?.[4]('EIO', 0);
       await assertAborted(failing, /EIO/);
       fs.truncateSync(file.path, 500);
       await assertAborted(await send(file.lease(0, 1000)), /ESHORT/);

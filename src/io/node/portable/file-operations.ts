@@ -1,7 +1,8 @@
 import fs from 'node:fs';
 import type { DirectoryEntry, SubdirectoryListing, OpenMode } from '../../disk.ts';
 import { type FileLock, type FileOperations, PRIORITY_QUEUE_ID } from '../disk/file-operations.ts';
-import { type JobCallback, JobQueue, type StartJob } from '../disk/job-queue.ts';
+import type { JobCallback, StartJob } from '../disk/job-queue.ts';
+import { poolThreads, SharedJobQueue } from '../disk/shared-job-queue.ts';
 import { systemCode } from '../system-code.ts';
 import { lockWithSqlite } from './sqlite-lock.ts';
 
@@ -15,9 +16,6 @@ const FLAGS: Record<OpenMode, number> = {
   read: process.platform === 'win32' ? O_RDWR : O_RDONLY,
 };
 
-/** Size of libuv's thread pool unless `UV_THREADPOOL_SIZE` is set. */
-const DEFAULT_POOL_THREADS = 4;
-
 /**
  * `FileOperations` on `node:fs`. Writes and lookups run inline; syncs and reads of data to be sent run on
  * libuv's thread pool.
@@ -25,9 +23,9 @@ const DEFAULT_POOL_THREADS = 4;
 export class PortableFileOperations implements FileOperations {
   readonly name = 'portable';
   /** Reserves one pool thread for the prioritized I/O queue. */
-  readonly pool = new JobQueue(Math.max(1, poolThreads() - 1));
+  readonly pool = new SharedJobQueue(Math.max(1, poolThreads() - 1));
   /** Reserves another thread for reads, so that slow syncs do not stall consumers and followers. */
-  readonly #syncs = new JobQueue(Math.max(1, poolThreads() - 2));
+  readonly #syncs = new SharedJobQueue(Math.max(1, poolThreads() - 2));
 
   open(path: string, mode: OpenMode): number {
     return fs.openSync(path, FLAGS[mode], 0o666);
@@ -93,10 +91,12 @@ export class PortableFileOperations implements FileOperations {
     descriptor: number,
     target: Buffer,
     position: number,
+    queueId: number,
     done: (code: string | null, readBytes: number) => void,
   ): void {
     let readBytes = 0;
     this.pool.run(
+      queueId,
       (_slot, onFinished) =>
         fs.read(descriptor, target, 0, target.length, position, (error, count) => {
           readBytes = count;
@@ -157,7 +157,7 @@ export class PortableFileOperations implements FileOperations {
   sync(descriptor: number, queueId: number, done: JobCallback): void {
     const start: StartJob = (_slot, onFinished) => syncInPool(descriptor, onFinished);
     if (queueId === PRIORITY_QUEUE_ID) syncInPool(descriptor, done);
-    else this.#syncs.run((_slot, onFinished) => this.pool.run(start, onFinished), done);
+    else this.#syncs.run(queueId, (_slot, onFinished) => this.pool.run(queueId, start, onFinished), done);
   }
 
   lock(path: string): FileLock | null {
@@ -169,8 +169,4 @@ export class PortableFileOperations implements FileOperations {
 
 function syncInPool(descriptor: number, done: JobCallback): void {
   fs.fdatasync(descriptor, (error) => done(error === null ? null : systemCode(error)));
-}
-
-function poolThreads(): number {
-  return Number.parseInt(process.env.UV_THREADPOOL_SIZE ?? '', 10) || DEFAULT_POOL_THREADS;
 }
