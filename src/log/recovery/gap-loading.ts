@@ -73,10 +73,12 @@ function* adoptTailGaps(context: LoadContext, orphans: readonly number[]): Steps
     hasGaps = true;
     const isLoss =
       isTorn ||
-      mayBeUnflushed(request, nextOffset) ||
       irregularities.has(`lost-after ${baseOffset}`) ||
       orphans.some((orphan) => orphan >= endOffset && orphan < nextOffset);
-    if (isLoss && !irregularities.has(`gap-after ${baseOffset}`)) {
+    const isLegal = irregularities.has(`gap-after ${baseOffset}`);
+    // Recovery truncates the log here.
+    if (!isLegal && mayBeUnflushed(request, nextOffset)) continue;
+    if (isLoss && !isLegal) {
       context.missingOffsets.push(endOffset);
       continue;
     }
@@ -108,15 +110,19 @@ export function mayBeUnflushed(
 function* recreateLostSegments(context: LoadContext, expected: readonly number[]): Steps<void> {
   const { baseOffsets, files, gaps, path, logStartOffset } = context;
   const { disk, clock } = context.resources.environment;
+  const [firstOffset = -1] = baseOffsets;
   // Otherwise the log was fully truncated after the evidence was saved.
-  if (!expected.includes(baseOffsets[0] ?? -1)) return;
+  if (!expected.includes(firstOffset)) return;
   for (const [i, baseOffset] of expected.entries()) {
     const name = offsetFileName(baseOffset, LOG_SUFFIX);
     if (files.has(name)) continue;
     const next = baseOffsets.findIndex((base) => base > baseOffset);
     const nextOffset = baseOffsets[next];
     if (nextOffset === undefined || (expected[i + 1] ?? nextOffset) <= logStartOffset) continue;
-    if (gaps.explainsTailGap(baseOffset, nextOffset) || mayBeUnflushed(context.request, nextOffset)) continue;
+    if (gaps.explainsTailGap(baseOffset, nextOffset)) continue;
+    // Recovery finds an unflushed gap only between segments. Before the first, it would pass for retention.
+    if (baseOffset < firstOffset) context.missingOffsets.push(baseOffset);
+    else if (mayBeUnflushed(context.request, nextOffset)) continue;
     if (next > 0) {
       // The cleaner may have merged the segment into the previous one.
       const previous = yield* readTail(context, baseOffsets[next - 1] as number);

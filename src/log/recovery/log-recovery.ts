@@ -166,9 +166,14 @@ function checkTruncationAllowed({ request, path }: LoadContext, baseOffset: numb
  * After a power loss, a gap without evidence is the unflushed tail of the previous segment, so the log ends
  * there. Any other loss is left for a repair.
  */
-function canFollow({ request, gaps }: LoadContext, baseOffset: number, logEndOffset: number): boolean {
+function canFollow(
+  { request, gaps, missingOffsets }: LoadContext,
+  baseOffset: number,
+  logEndOffset: number,
+): boolean {
   if (baseOffset <= logEndOffset) return baseOffset === logEndOffset;
   if (request.keepAfterGaps === undefined) return false;
+  if (missingOffsets.includes(logEndOffset)) return true;
   return gaps.explainsTailGap(logEndOffset, baseOffset) || !mayBeUnflushed(request, baseOffset);
 }
 

@@ -118,6 +118,19 @@ test('a compacted log ends at a tail that a power loss took, even below the high
   assert.equal(harness.open().log().logEndOffset, 10);
 });
 
+test('first segments that are lost above the recovery point are reported, and the rest is kept', () => {
+  const harness = filledLog();
+  harness.crash('power');
+  for (const baseOffset of [0, 4]) removeSegment(harness, baseOffset);
+  for (let i = 0; i < 2; i++) {
+    const log = harness.open().log();
+    assert.deepEqual([log.logStartOffset, log.corruption.takeMissingOffset(), log.logEndOffset], [0, 0, 16]);
+    harness.flush(log);
+    harness.clock.runFor(120_000);
+    harness.crash('power');
+  }
+});
+
 test('gaps are adopted once if the evidence and its marker are removed', () => {
   const harness = filledLog();
   harness.close();
