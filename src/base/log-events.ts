@@ -93,6 +93,7 @@ export type LogEvent =
   | 'log.directory_delete_failed'
   | 'log.duplicate_renamed'
   | 'log.epoch_checkpoint_corrupt'
+  | 'log.gap_evidence_lost'
   | 'log.load_postponed'
   | 'log.loaded'
   | 'log.loading'
