@@ -6,6 +6,8 @@ import type { ProduceRules } from '../records/validate.ts';
 import { BackgroundWork } from './flush/background-work.ts';
 import type { IndexOwner } from './index/entry-table.ts';
 import type { GapEvidence } from './segment/gap-evidence.ts';
+import type { HeaderEvidence } from './segment/header-evidence.ts';
+import { METADATA_TOPIC } from './directory/file-names.ts';
 import type { Irregularities } from './segment/irregularities.ts';
 import type { PendingAppend } from './append/pending-append.ts';
 import type { LeaderEpochCache } from './index/leader-epoch-cache.ts';
@@ -38,6 +40,7 @@ export interface LogParts {
   readonly epochs: LeaderEpochCache;
   readonly irregularities: Irregularities;
   readonly gaps: GapEvidence;
+  readonly headers: HeaderEvidence;
   readonly producers: ProducerStateManager<PendingAppend>;
   readonly snapshots: SnapshotStore;
   readonly offsets: LogOffsets;
@@ -73,6 +76,7 @@ export class LogCore implements IndexOwner {
   readonly epochs: LeaderEpochCache;
   readonly irregularities: Irregularities;
   readonly gaps: GapEvidence;
+  readonly headers: HeaderEvidence;
   readonly producers: ProducerStateManager<PendingAppend>;
   readonly snapshots: SnapshotStore;
   readonly offsets: LogOffsets;
@@ -100,6 +104,8 @@ export class LogCore implements IndexOwner {
   isBeingCleaned = false;
   isRepairing = false;
   isSwappingSegments = false;
+  /** See `LogCorruption.isRecreated`. */
+  isRecreated = false;
   /** See `LogCorruption.takeMissingOffset`. */
   missingOffset: number | null;
   /** Makes `gaps` and the list of segments durable. Set by `LogFlusher`. */
@@ -131,10 +137,43 @@ export class LogCore implements IndexOwner {
     this.#config = parts.config;
     this.#isDirectorySyncDeferred = parts.directoryEntriesDirty;
     this.gaps = parts.gaps;
+    this.headers = parts.headers;
     this.missingOffset = parts.missingOffset;
     this.maybeRequireDirectorySync();
     this.producers.transactions.setHighWatermark(parts.offsets.highWatermark);
-    for (const segment of this.segments.all()) this.attachSegment(segment);
+    for (const segment of this.segments.all()) segment.indexes.attach(resources.indexMemory, this);
+    if (!this.headers.exists) this.headers.trustBelow(this.offsets.end);
+    this.resetHeaderEvidence();
+  }
+
+  /** Called after a load or truncation. */
+  resetHeaderEvidence(): void {
+    this.headers.reset(this.offsets.end, this.epochs, this.irregularities.has('epoch-decrease'));
+    this.saveHeaderEvidence();
+  }
+
+  /** The metadata log has no gaps, and its epochs are checkpointed before its records are acknowledged. */
+  saveHeaderEvidence(): void {
+    if (this.headers.isDirty && this.topic !== METADATA_TOPIC && !this.offline)
+      this.headers.save(this.resources.environment.disk, this.location);
+  }
+
+  /** Starts a directory fsync, for file systems that may persist later writes before a rename. */
+  syncHeaderEvidence(): void {
+    if (!this.headers.exists || this.offline) return;
+    this.background.run(
+      (done) => this.resources.environment.disk.flushDirectory(this.location.path, done),
+      (error) => {
+        if (isResourceExhausted(error)) this.directoryDirty = true;
+        else if (!this.closed) this.directory.fail(error);
+      },
+    );
+  }
+
+  /** Lets recovery accept a last batch that follows a gap and is entirely below `offset`. */
+  trustGapsBelow(offset: number): void {
+    this.headers.trustBelow(offset);
+    this.directoryDirty = true;
   }
 
   /**
@@ -151,6 +190,10 @@ export class LogCore implements IndexOwner {
   attachSegment(segment: Segment): void {
     this.offsets.markChanged();
     segment.indexes.attach(this.resources.indexMemory, this);
+    if (segment !== this.segments.active || segment.sizeBytes === 0) return;
+    // A repair may have copied gaps from the leader.
+    this.trustGapsBelow(this.offsets.end);
+    this.saveHeaderEvidence();
   }
 
   onSpillStarted(): void {

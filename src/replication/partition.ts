@@ -43,8 +43,6 @@ export class Partition {
   /** Bytes of record batches received from producers and sent to consumers. */
   bytesIn = 0;
   bytesOut = 0;
-  /** Whether the replica predates this broker's startup, but its log had to be created. */
-  wasLogMissing = false;
   #log: PartitionLog | null = null;
   readonly #leader: PartitionLeader;
   readonly #reader: FetchReader;

@@ -29,7 +29,8 @@ async function startWithRecords(features = {}, configs = {}): Promise<VirtualBro
 /** Writes one batch per record, all of the same size. */
 async function produce(cluster: VirtualBrokers, count: number): Promise<void> {
   const producer = cluster.producer();
-  for (let i = 0; i < count; i++) await cluster.wait(producer.send({ topic: 't', partition: 0, value: 'v' }));
+  for (let i = 0; i < count; i++)
+    await cluster.wait(producer.send({ topic: 't', partition: 0, key: 'k', value: 'v' }));
 }
 
 async function keepRecords(cluster: VirtualBrokers, id: number, count: number): Promise<void> {
@@ -124,7 +125,6 @@ test('the only eligible replica is not elected after its partition directory was
   cluster.disk(3).removeTree(`${LOG_DIR}/t-0`);
   await cluster.startNode(3);
   await assertOffline(cluster);
-  // After another restart, the broker cannot tell that its empty log is a replacement.
   await cluster.stopNode(3);
   await cluster.startNode(3);
   await assertOffline(cluster);
@@ -153,3 +153,45 @@ test('an unclean election does not pass over an in-sync replica that is still ma
   healStale();
   await assertRecovers(cluster, RECORDS + 2, [2, 3]);
 });
+
+for (const [field, byte, mask] of [
+  ['leader epoch', 15, 1],
+  ['base offset', 7, 64],
+] as const)
+  test(`a flipped ${field} in the last batch does not make a shorter log win`, async () => {
+    const cluster = await startWithRecords({}, { 'cleanup.policy': 'compact' });
+    for (const node of cluster.nodes) node.kill();
+    await keepRecords(cluster, 3, 5);
+    const bytes = Buffer.from(cluster.disk(3).readFile(SEGMENT));
+    const position = (bytes.length / 5) * 4 + byte;
+    bytes.writeUInt8(bytes.readUInt8(position) ^ mask, position);
+    await cluster.wait(new Promise((done) => cluster.disk(3).replaceFile(SEGMENT, bytes, done)));
+    await start(cluster, [9, 1, 2, 3]);
+    await assertRecovers(cluster);
+  });
+
+for (const hasTopicId of [false, true])
+  test(`a recreated log ${hasTopicId ? 'with' : 'without'} a topic ID is not elected after a crash before its report`, async () => {
+    const cluster = await startWithRecords({}, { 'min.insync.replicas': '1' });
+    for (const id of [1, 2]) await cluster.stopNode(id);
+    await cluster.runFor(70_000);
+    await cluster.stopNode(3);
+    const disk = cluster.disk(3);
+    disk.removeTree(`${LOG_DIR}/t-0`);
+    cluster
+      .node(3)
+      .start()
+      .catch(() => {});
+    await cluster.waitUntil('the log is recreated', () => disk.exists(SEGMENT));
+    cluster.node(9).kill();
+    if (hasTopicId)
+      await cluster.waitUntil('the topic ID is saved', () =>
+        disk.exists(`${LOG_DIR}/t-0/partition.metadata`),
+      );
+    cluster.node(3).kill();
+    await start(cluster, [9, 3]);
+    await assertOffline(cluster);
+    await start(cluster, [1, 2]);
+    await assertRecovers(cluster);
+    assert.equal(disk.exists(`${LOG_DIR}/t-0/log-recreated`), false);
+  });

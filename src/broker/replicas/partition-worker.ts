@@ -176,11 +176,9 @@ export class PartitionWorker {
   /** Finds or creates the log. On failure, marks the partition offline and returns false. */
   #attachLog(work: Assignment): boolean {
     const { topic, partition } = work;
-    const { logger, logs } = this.#options;
-    const existing = logs.get(topic.name, partition.partition);
+    const { logger } = this.#options;
     try {
       partition.attach(this.#replicaLogs.getOrCreate(logSpecOf(work), this.#logConfigOf(topic.name)));
-      partition.wasLogMissing = work.existedAtStartup && partition.log !== existing;
       return true;
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;

@@ -96,6 +96,12 @@ export class ReplicaLogs {
   getOrCreate(spec: ReplicaLogSpec, config: LogConfig): PartitionLog {
     const { topic, topicId, partition, existedAtStartup } = spec;
     const log = this.#logs.get(topic, partition);
+    const mayHaveCopies = existedAtStartup && spec.registration.replicas.length > 1;
+    if (mayHaveCopies && log !== null) {
+      // A crash may have interrupted the creation of a replacement before it was marked.
+      if (log.topicId === ZERO_UUID && log.logEndOffset === 0) log.corruption.setRecreated(true);
+      else log.corruption.loadRecreated();
+    }
     // Only a topic that predates startup may adopt a log without a topic id. For a newer topic, the log is a
     // leftover of a deleted topic with the same name.
     if (existedAtStartup && log?.topicId === ZERO_UUID) log.adoptTopicId(topicId);
@@ -112,6 +118,7 @@ export class ReplicaLogs {
     }
     if (log !== null) this.#removeMismatched(log, spec);
     const created = this.#create(spec, config);
+    if (mayHaveCopies) created.corruption.setRecreated(true);
     if (this.#lostReplicas.delete(partitionKey(topicId, partition))) created.corruption.markRecordsLost();
     return created;
   }

@@ -182,11 +182,20 @@ export class LogWriter implements AppendHost {
     );
     tail.push(baseOffset, endOffset, position);
     this.#core.positionCache.onAppended(segment, baseOffset, position, sizeBytes);
-    if (batch.partitionLeaderEpoch !== epochs.latestEpoch)
-      epochs.assign(batch.partitionLeaderEpoch, baseOffset);
+    const epoch = batch.partitionLeaderEpoch;
+    if (epoch !== epochs.latestEpoch) epochs.assign(epoch, baseOffset);
+    if (epoch !== this.#core.headers.appendedEpoch || baseOffset > offsets.end) this.#recordHeader(batch);
     if (batch.hasProducerId) this.#publishProducer(segment, batch, hasReservation);
     if (baseOffset > offsets.end) this.#recordLeaderGap(segment, baseOffset);
     offsets.end = endOffset;
+  }
+
+  #recordHeader({ partitionLeaderEpoch, baseOffset, endOffset }: BatchView): void {
+    const core = this.#core;
+    core.headers.onAppended(partitionLeaderEpoch, baseOffset);
+    // A truncation may have left the log end offset past the last batch.
+    if (baseOffset > core.offsets.end || core.gaps.explainsTailGap(baseOffset - 1, baseOffset))
+      core.trustGapsBelow(endOffset);
   }
 
   /** Records a gap that the leader has confirmed; see `confirmedBatches`. */
@@ -228,7 +237,11 @@ export class LogWriter implements AppendHost {
   }
 
   onPublished(): void {
+    const core = this.#core;
+    const isFirstEvidence = !core.headers.exists;
+    core.saveHeaderEvidence();
     this.onAppended?.();
+    if (isFirstEvidence) core.syncHeaderEvidence();
     this.#flusher.onPublished();
   }
 

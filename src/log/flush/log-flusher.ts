@@ -235,7 +235,12 @@ export class LogFlusher implements FlushHost {
     const text = this.#epochContent();
     if (text === this.#epochText) return;
     this.#epochText = text;
-    this.#epochFile ??= this.#createWriter(LEADER_EPOCH_FILE, () => this.#epochContent());
+    this.#epochFile ??= this.#createWriter(LEADER_EPOCH_FILE, () => {
+      const content = this.#epochContent();
+      this.#core.headers.expectCheckpoint(content, this.#core.compute);
+      this.#core.saveHeaderEvidence();
+      return content;
+    });
     this.#epochFile.save();
   }
 
@@ -263,7 +268,9 @@ export class LogFlusher implements FlushHost {
   }
 
   onFlushSucceeded(endOffset: number): void {
-    const { offsets } = this.#core;
+    const { offsets, headers } = this.#core;
+    headers.hasUnflushedTruncation = false;
+    this.#core.saveHeaderEvidence();
     if (endOffset <= offsets.flushedEnd) return;
     offsets.flushedEnd = endOffset;
     this.onFlushed?.();

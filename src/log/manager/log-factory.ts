@@ -2,6 +2,7 @@ import { BrokerError } from '../../base/broker-error.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import { DiskError } from '../../io/disk.ts';
 import { futureDirectoryName, LOG_SUFFIX, partitionDirectoryName } from '../directory/file-names.ts';
+import { HeaderEvidence } from '../segment/header-evidence.ts';
 import { GapEvidence } from '../segment/gap-evidence.ts';
 import { Irregularities } from '../segment/irregularities.ts';
 import { LeaderEpochCache } from '../index/leader-epoch-cache.ts';
@@ -231,6 +232,7 @@ export class LogFactory {
       needsMetadataWrite: true,
       directoryEntriesDirty: true,
       gaps: new GapEvidence(),
+      headers: new HeaderEvidence(),
       missingOffset: null,
     });
   }

@@ -13,6 +13,7 @@ import {
 } from '../directory/file-names.ts';
 import { GAP_EVIDENCE_FILE } from '../segment/gap-evidence.ts';
 import { GAP_MARKER_FILE } from '../segment/gap-marker.ts';
+import { isHeaderEvidenceFile } from '../segment/header-evidence.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import { awaitDisk } from '../../io/disk-steps.ts';
 import { type Steps } from '../../base/steps.ts';
@@ -38,7 +39,8 @@ export function* completeInterruptedOperations(
 ): Steps<Map<string, DirectoryEntry>> {
   const names = entries
     .filter(({ kind, name }) => kind === 'file' && name !== GAP_EVIDENCE_FILE && name !== GAP_MARKER_FILE)
-    .map((entry) => entry.name);
+    .map((entry) => entry.name)
+    .filter((name) => !isHeaderEvidenceFile(name));
   const hasNoTempFiles = !names.some((name) => TEMP_SUFFIX_PATTERN.test(name));
   if (hasNoTempFiles) return removeOrphanedIndexes(disk, path, entries);
   for (const name of names) {

@@ -18,6 +18,7 @@ import type { CheckpointedOffsets } from '../log-offsets.ts';
 import type { LogLocation } from '../directory/log-location.ts';
 import type { LogResources } from '../log-resources.ts';
 import type { GapEvidence } from '../segment/gap-evidence.ts';
+import type { HeaderEvidence } from '../segment/header-evidence.ts';
 import { OffsetIndex } from '../index/offset-index.ts';
 import type { ProducerStateManager } from '../producer/producer-state-manager.ts';
 import { Segment } from '../segment/segment.ts';
@@ -93,6 +94,7 @@ export interface LoadContext {
   readonly needsEpochRebuild: boolean;
   readonly irregularities: Irregularities;
   readonly gaps: GapEvidence;
+  readonly headers: HeaderEvidence;
   /** The segments that the gap evidence lists, or null if the log has no valid evidence. */
   readonly expectedBaseOffsets: readonly number[] | null;
   /** The first offset of each unexplained gap between segments, and of each batch with a corrupt epoch. */
@@ -110,8 +112,9 @@ export interface LoadedSegments {
  * Returns the offset below which the log's last batch is trusted even if it follows an offset gap. Such a gap
  * could otherwise be a corrupt base offset, which no CRC covers.
  */
-export function trustedEndOffset({ request, irregularities }: LoadContext): number {
+export function trustedEndOffset({ request, irregularities, headers }: LoadContext): number {
   const { config, checkpointed } = request;
+  if (headers.exists) return Math.max(headers.trustedEndOffset, checkpointed.cleaned);
   if (
     config.cleanupPolicy.includes('compact') ||
     checkpointed.cleaned > 0 ||
@@ -141,9 +144,9 @@ export function recoveryOptions(context: LoadContext, i: number, previousEndOffs
     trustedEndOffset: trustedEndOffset(context),
     staleFromOffset: staleFromOffset(context),
     hasOrderedEpochs: context.request.topic === METADATA_TOPIC,
-    onCorruptEpoch: context.irregularities.has('epoch-decrease')
-      ? null
-      : (offset: number): void => void context.missingOffsets.push(offset),
+    hasEpochDecrease: context.irregularities.has('epoch-decrease'),
+    headers: context.headers,
+    onCorruptEpoch: (offset: number): void => void context.missingOffsets.push(offset),
     compute: context.resources.environment.compute,
     scanner: context.scanner,
     indexIntervalBytes: context.request.config.indexIntervalBytes,

@@ -16,6 +16,7 @@ import {
   PARTITION_METADATA_FILE,
   SNAPSHOT_SUFFIX,
 } from '../directory/file-names.ts';
+import { HeaderEvidence } from '../segment/header-evidence.ts';
 import { IRREGULARITIES_FILE, Irregularities } from '../segment/irregularities.ts';
 import type { PendingAppend } from '../append/pending-append.ts';
 import { GAP_EVIDENCE_FILE, GapEvidence } from '../segment/gap-evidence.ts';
@@ -128,6 +129,7 @@ function* load(context: LoadContext): Steps<PartitionLog> {
     needsMetadataWrite: !isWritten && topicId !== ZERO_UUID,
     directoryEntriesDirty: !request.trusted,
     gaps: context.gaps,
+    headers: context.headers,
     missingOffset: firstMissingOffset < logEndOffset ? firstMissingOffset : null,
   });
 }
@@ -194,7 +196,12 @@ function* createLoadContext(
   const txnChecksumText = textOf(TXN_CHECKSUM_FILE) ?? '';
   const partitionLogger = logger.child({ topic: request.topic, partition: request.partition });
   const checkpointedEpochs = readEpochs(epochText, partitionLogger);
-  const epochs = usableEpochs(checkpointedEpochs, { request, baseOffsets, files });
+  const headers = HeaderEvidence.load(disk, path, files.keys());
+  const isCheckpointCorrupt = headers.contradictsCheckpoint(epochText ?? '', request.trusted, compute);
+  if (!isCheckpointCorrupt) headers.expectCheckpoint(epochText ?? '', compute);
+  const epochs = isCheckpointCorrupt
+    ? null
+    : usableEpochs(checkpointedEpochs, { request, baseOffsets, files });
   const logStartOffset = validatedLogStartOffset(request, epochs, partitionLogger);
   // Finish deleting segments below the log start offset. Some may already be gone, so the rest need not be
   // contiguous.
@@ -225,9 +232,10 @@ function* createLoadContext(
     txnChecksums: parseTxnChecksums(txnChecksumText),
     epochs: epochs ?? new LeaderEpochCache(),
     checkpointedEpochs: checkpointedEpochs ?? new LeaderEpochCache(),
-    epochText: epochText ?? formatEpochCheckpoint([]),
+    epochText: isCheckpointCorrupt ? '' : (epochText ?? formatEpochCheckpoint([])),
     needsEpochRebuild: epochs === null,
     irregularities,
+    headers,
     gaps: evidence?.gaps ?? new GapEvidence(),
     expectedBaseOffsets: evidence?.baseOffsets ?? null,
     missingOffsets: [],

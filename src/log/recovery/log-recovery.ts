@@ -146,6 +146,7 @@ function truncateInvalidTail(
   });
   segment.file.truncate(segment.sizeBytes);
   segment.markDirty();
+  context.headers.hasUnflushedTruncation = true;
 }
 
 /** @throws BrokerError `METADATA_CORRUPT` if the request does not allow truncating the log */

@@ -1,9 +1,10 @@
 import type { Compute } from '../../io/compute.ts';
-import { CURRENT_MAGIC } from '../../records/batch.ts';
+import { BatchField, CURRENT_MAGIC } from '../../records/batch.ts';
 import type { BatchScanner } from '../segment/batch-scanner.ts';
 import type { LeaderEpochCache } from '../index/leader-epoch-cache.ts';
 import { applyCurrentBatch } from '../producer/producer-replay.ts';
 import type { ProducerStateManager } from '../producer/producer-state-manager.ts';
+import type { HeaderEvidence } from '../segment/header-evidence.ts';
 import { MAX_INDEX_VALUE } from '../segment/roll-policy.ts';
 import type { Segment } from '../segment/segment.ts';
 import type { Steps } from '../../base/steps.ts';
@@ -18,6 +19,7 @@ export interface RecoveryOptions {
   readonly epochs: LeaderEpochCache;
   /** The epochs in the checkpoint, which may be older or newer than the log. */
   readonly checkpointedEpochs: LeaderEpochCache;
+  readonly headers: HeaderEvidence;
   /** End offset of the last batch before the segment. */
   readonly previousEndOffset: number;
   /** The producer state to apply the batches to, or null if it needs no update. */
@@ -38,8 +40,10 @@ export interface RecoveryOptions {
   readonly staleFromOffset: number;
   /** True for the metadata log, whose epochs never decrease. */
   readonly hasOrderedEpochs: boolean;
-  /** Receives the offset of a batch with a corrupt leader epoch. Null if the log's epochs may decrease. */
-  readonly onCorruptEpoch: ((offset: number) => void) | null;
+  /** Whether the log is known to have imported batches with higher epochs than later ones. */
+  readonly hasEpochDecrease: boolean;
+  /** Receives the offset of a batch that is kept despite a corrupt leader epoch. */
+  readonly onCorruptEpoch: (offset: number) => void;
 }
 
 export interface RecoveredSegment {
@@ -58,7 +62,8 @@ export interface RecoveredSegment {
 
 /**
  * Scans a segment up to its first invalid batch, filling its empty indexes and updating the leader epochs. If
- * `producers` is set, also updates the producer state and the transaction index. Does not modify the file.
+ * `producers` is set, also updates the producer state and the transaction index. Writes to the file only
+ * to restore a corrupt leader epoch.
  * @throws DiskError
  */
 export function* recoverSegment(segment: Segment, options: RecoveryOptions): Steps<RecoveredSegment> {
@@ -74,12 +79,19 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
     scanner.next() &&
     isValidNextBatch(segment, options, { endOffset, lastEpoch, hasGaps: lastGapEnd > 0 })
   ) {
+    const leaderEpoch = correctedEpoch(options, lastEpoch, previousEndOffset);
+    if (leaderEpoch === null) break;
+    const isEpochLower = leaderEpoch < lastEpoch && leaderEpoch !== NO_EPOCH;
+    if (isEpochLower && scanner.baseOffset >= options.staleFromOffset) break;
+    if (leaderEpoch !== scanner.leaderEpoch) restoreEpoch(segment, leaderEpoch, options);
     segment.add(scanner, options.indexIntervalBytes);
-    const leaderEpoch = correctedEpoch(options, lastEpoch);
     epochs.recover(leaderEpoch, scanner.baseOffset, previousEndOffset, checkpointedEpochs);
     if (producers !== null && !applyToProducerState(segment, producers, options))
       corruptOffset = scanner.baseOffset;
-    if (scanner.baseOffset > endOffset) lastGapEnd = scanner.baseOffset;
+    if (scanner.baseOffset > endOffset) {
+      lastGapEnd = scanner.baseOffset;
+      options.headers.trustBelow(scanner.lastOffset + 1);
+    }
     if (leaderEpoch !== NO_EPOCH) lastEpoch = leaderEpoch;
     endOffset = scanner.lastOffset + 1;
     previousEndOffset = endOffset;
@@ -89,13 +101,42 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
 }
 
 /**
- * Returns the leader epoch of the scanner's current batch. No CRC covers it, so it is outvoted if two of
- * the previous batch, the next batch and the checkpoint agree on another one.
+ * Returns the leader epoch of the scanner's current batch, which no CRC covers, or null if the epoch is in
+ * doubt and the log must end before the batch.
  */
-function correctedEpoch(options: RecoveryOptions, lastEpoch: number): number {
-  const { scanner, checkpointedEpochs, staleFromOffset, onCorruptEpoch } = options;
+function correctedEpoch(
+  options: RecoveryOptions,
+  lastEpoch: number,
+  previousEndOffset: number,
+): number | null {
+  const { scanner, headers } = options;
   const { leaderEpoch, baseOffset, lastOffset } = scanner;
-  if (leaderEpoch === lastEpoch || leaderEpoch === NO_EPOCH || onCorruptEpoch === null) return leaderEpoch;
+  const expected = headers.epochOf(baseOffset);
+  if (leaderEpoch === expected || leaderEpoch === NO_EPOCH) return leaderEpoch;
+  if (expected === NO_EPOCH) return majorityEpoch(options, lastEpoch);
+  // Evidence that also contradicts an adjacent batch is out of date.
+  const next = scanner.peekNext();
+  const expectedBefore = headers.epochOf(previousEndOffset - 1);
+  const fitsPrevious = expectedBefore === lastEpoch || expectedBefore === NO_EPOCH || lastEpoch === NO_EPOCH;
+  const fitsNext = next === null || next.leaderEpoch === headers.epochOf(next.baseOffset);
+  if (!fitsPrevious || !fitsNext) {
+    const isUnconfirmed = next === null && leaderEpoch !== lastEpoch && lastOffset >= options.durableOffset;
+    return isUnconfirmed ? null : majorityEpoch(options, lastEpoch);
+  }
+  if (mayBeStale(options, baseOffset)) return null;
+  // The crash may have come between the write of the last batch and the update of the evidence.
+  const isSealed = options.nextSegmentOffset >= 0 && lastOffset < options.staleFromOffset;
+  return next !== null || isSealed || lastOffset < options.durableOffset ? expected : null;
+}
+
+/**
+ * Without header evidence, the epoch of a batch is outvoted if two of the previous batch, the next batch and
+ * the checkpoint agree on another one.
+ */
+function majorityEpoch(options: RecoveryOptions, lastEpoch: number): number {
+  const { scanner, checkpointedEpochs, hasEpochDecrease } = options;
+  const { leaderEpoch, baseOffset, lastOffset } = scanner;
+  if (leaderEpoch === lastEpoch || hasEpochDecrease) return leaderEpoch;
   const nextEpoch = scanner.peekNext()?.leaderEpoch ?? NO_EPOCH;
   const checkpointedEpoch = checkpointedEpochs.epochOf(baseOffset);
   const isInOrder = lastEpoch < leaderEpoch && leaderEpoch < nextEpoch;
@@ -104,11 +145,29 @@ function correctedEpoch(options: RecoveryOptions, lastEpoch: number): number {
   const votes = [
     lastEpoch,
     lastOffset < options.durableOffset ? checkpointedEpoch : NO_EPOCH,
-    lastOffset + 1 < staleFromOffset ? nextEpoch : NO_EPOCH,
+    mayBeStale(options, lastOffset + 1) ? NO_EPOCH : nextEpoch,
   ];
-  const majority = votes.find((epoch, i) => epoch >= 0 && votes.includes(epoch, i + 1));
-  if (majority !== undefined) onCorruptEpoch(baseOffset);
-  return majority ?? leaderEpoch;
+  return votes.find((epoch, i) => epoch >= 0 && votes.includes(epoch, i + 1)) ?? leaderEpoch;
+}
+
+/** Whether the batch at `offset` may be left over from a truncation that a power loss undid. */
+function mayBeStale({ staleFromOffset, headers }: RecoveryOptions, offset: number): boolean {
+  return offset >= staleFromOffset && (headers.hasUnflushedTruncation || !headers.exists);
+}
+
+/** Followers reject or copy a corrupt epoch, and this replica may have the only copy of the batch. */
+function restoreEpoch(
+  segment: Segment,
+  epoch: number,
+  { scanner, headers, onCorruptEpoch }: RecoveryOptions,
+): void {
+  onCorruptEpoch(scanner.baseOffset);
+  // A vote without the evidence may have relied on a corrupt checkpoint.
+  if (!headers.exists) return;
+  const bytes = Buffer.alloc(Int32Array.BYTES_PER_ELEMENT);
+  bytes.writeInt32BE(epoch);
+  segment.file.write(scanner.position + BatchField.partitionLeaderEpoch, bytes);
+  segment.markDirty();
 }
 
 /**
@@ -140,8 +199,7 @@ function isValidNextBatch(
   if (baseOffset < endOffset || lastOffset < baseOffset) return false;
   if (lastOffset - segment.baseOffset > MAX_INDEX_VALUE) return false;
   if (baseOffset > endOffset && !isGapLegal(options, hasGaps)) return false;
-  const isEpochLower = leaderEpoch < lastEpoch && leaderEpoch !== NO_EPOCH;
-  if (isEpochLower && baseOffset >= options.staleFromOffset) return false;
+  if (options.hasOrderedEpochs && leaderEpoch < lastEpoch && leaderEpoch !== NO_EPOCH) return false;
   // No CRC covers the epoch. If epochs never decrease, a corrupt epoch that is too high can be detected by
   // comparing it with that of the next batch.
   const shouldCheckEpoch = options.hasOrderedEpochs && leaderEpoch > lastEpoch;
@@ -152,16 +210,17 @@ function isValidNextBatch(
 
 /**
  * Whether the gap before the scanner's current batch is legal. No CRC covers the base offset, but a corrupt
- * one that is too high makes the batch overlap the next. The log's last batch has no successor, so it needs
- * earlier gaps in the segment or must be below `trustedEndOffset`. Legacy entries only record their last
- * offset and always pass.
+ * one that is too high makes the batch overlap the next. The log's last batch has no successor, so it must be
+ * below `trustedEndOffset`; without header evidence, earlier gaps in the segment suffice. Legacy entries only
+ * record their last offset and always pass.
  */
 function isGapLegal(
-  { scanner, nextSegmentOffset, trustedEndOffset }: RecoveryOptions,
+  { scanner, nextSegmentOffset, trustedEndOffset, headers }: RecoveryOptions,
   hasGaps: boolean,
 ): boolean {
   if (scanner.magic !== CURRENT_MAGIC) return true;
   const { lastOffset } = scanner;
   const nextBaseOffset = scanner.peekNext()?.baseOffset ?? nextSegmentOffset;
-  return nextBaseOffset < 0 ? hasGaps || lastOffset < trustedEndOffset : lastOffset < nextBaseOffset;
+  if (nextBaseOffset >= 0) return lastOffset < nextBaseOffset;
+  return lastOffset < trustedEndOffset || (hasGaps && !headers.exists);
 }

@@ -7,6 +7,8 @@ import { type UnrecoverableRanges, LogRepair, type RepairContext } from './log-r
 
 /** File in a partition directory that holds the offset from which the log may be corrupt. */
 const CORRUPTION_MARKER_FILE = 'damage-checkpoint';
+/** Empty file in the directory of a log that replaces a missing one. */
+const RECREATED_MARKER_FILE = 'log-recreated';
 
 /** Reports, persists and repairs corruption in a log. */
 export class LogCorruption {
@@ -40,6 +42,36 @@ export class LogCorruption {
     this.#core.gaps.hasLostEnd = hasLostEnd;
     // The next flush retries a failed write.
     this.#core.saveGaps(() => {});
+  }
+
+  /** Whether the log replaces a missing one, so that its emptiness says nothing about the partition. */
+  get isRecreated(): boolean {
+    return this.#core.isRecreated;
+  }
+
+  /** Restores `isRecreated` after a restart. It only matters for an empty log. */
+  loadRecreated(): void {
+    const { offsets, resources } = this.#core;
+    this.#core.isRecreated ||=
+      offsets.start === offsets.end && resources.environment.disk.exists(this.#recreatedPath);
+  }
+
+  /** Set it before `partition.metadata` is written, whose directory fsync makes the marker durable. */
+  setRecreated(isRecreated: boolean): void {
+    const { disk } = this.#core.resources.environment;
+    this.#core.isRecreated = isRecreated;
+    try {
+      if (isRecreated) disk.open(this.#recreatedPath, 'open-or-create').close();
+      else disk.remove(this.#recreatedPath);
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      // A leftover marker only makes an election wait for more replicas.
+      if (isRecreated) this.#core.reportFailure(error);
+    }
+  }
+
+  get #recreatedPath(): string {
+    return `${this.#core.location.path}/${RECREATED_MARKER_FILE}`;
   }
 
   /** Returns, once, the first offset that loading found to be lost or corrupt. */

@@ -90,6 +90,7 @@ export class LogTruncation {
       // An offline log may be partly truncated, so its checkpoints must stay low.
       if (!core.offline) core.offsets.setPendingTruncation(null);
       if (failure !== null && !core.offline) core.reportFailure(failure);
+      if (failure === null && !truncation.isFull) core.syncHeaderEvidence();
       host.pipeline.resume();
       done(failure);
     };
@@ -136,6 +137,10 @@ export class LogTruncation {
       takeOffline(error);
       return error;
     }
+    // A compacted segment may have become the active one.
+    core.trustGapsBelow(Math.max(core.offsets.flushedEnd, core.offsets.cleaned));
+    core.headers.hasUnflushedTruncation = true;
+    core.resetHeaderEvidence();
     pipeline.reset();
     core.onReadableRangeChanged?.();
     return null;

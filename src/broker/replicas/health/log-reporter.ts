@@ -48,6 +48,8 @@ export class LogReporter {
 
   /** Called when a replica's metadata changes or its log fails. */
   onChange(partition: Partition, registration = this.#registration(partition)): void {
+    const corruption = partition.log?.corruption;
+    if (corruption?.isRecreated === true && this.#hasCaughtUp(partition)) corruption.setRecreated(false);
     if (!needsReport(partition, registration)) return void this.#tracked.delete(partition);
     this.#tracked.add(partition);
     this.#unreported.add(partition);
@@ -67,6 +69,18 @@ export class LogReporter {
     if (this.#timer !== null) this.#options.clock.cancel(this.#timer);
   }
 
+  /** Metadata from before the registration may be arbitrarily stale. */
+  #hasCurrentMetadata(): boolean {
+    const brokerEpoch = this.#options.brokerEpoch();
+    return brokerEpoch >= 0 && this.#options.image().provenance.offset >= brokerEpoch;
+  }
+
+  #hasCaughtUp(partition: Partition): boolean {
+    const registration = this.#registration(partition);
+    if (registration === undefined || partition.hasLostRecords || !this.#hasCurrentMetadata()) return false;
+    return registration.leader !== NO_LEADER && registration.isr.includes(this.#options.brokerId);
+  }
+
   #schedule(delayMs: number): void {
     if (this.#closed || this.#inFlight || this.#unreported.size === 0) return;
     const { clock } = this.#options;
@@ -77,11 +91,10 @@ export class LogReporter {
   }
 
   #send(): void {
-    const { brokerId, channel, image } = this.#options;
+    const { brokerId, channel } = this.#options;
     if (this.#inFlight) return;
     const brokerEpoch = this.#options.brokerEpoch();
-    // Metadata from before the registration may be arbitrarily stale.
-    if (brokerEpoch < 0 || image().provenance.offset < brokerEpoch) return this.#schedule(RETRY_MS);
+    if (!this.#hasCurrentMetadata()) return this.#schedule(RETRY_MS);
     const reports = this.#takeReports();
     if (reports.size === 0) return this.#schedule(RETRY_MS);
     this.#inFlight = true;
@@ -134,7 +147,8 @@ export class LogReporter {
       directoryId: log?.directoryId ?? LOST_DIRECTORY,
       lastEpoch: hasRecords ? log.epochOfOffset(log.logEndOffset - 1) : -1,
       logEndOffset: log?.logEndOffset ?? -1,
-      isIncomplete: this.#options.isCorrupt(partition) || (partition.wasLogMissing && !hasRecords),
+      isIncomplete:
+        this.#options.isCorrupt(partition) || (partition.log?.corruption.isRecreated === true && !hasRecords),
       wantIneligible: partition.hasLostRecords && [...isr, ...elr].includes(this.#options.brokerId),
     };
   }

@@ -1,0 +1,154 @@
+// Elections rank logs by their last epoch and end offset, so no flipped bit may falsify either.
+import assert from 'node:assert/strict';
+import { suite, test } from 'node:test';
+import { assignOffsetAndEpoch, BatchField } from '../../records/batch.ts';
+import { LogHarness, readAll } from '../testing/log-harness.ts';
+import { expectErrors } from '../../../test/harness/error-guard.ts';
+
+expectErrors('log.records_missing_at_end');
+
+const SEGMENT = '/data/t-0/00000000000000000000.log';
+const CHECKPOINT = '/data/t-0/leader-epoch-checkpoint';
+const BATCH_BYTES = 100;
+const EPOCH_BYTE = BatchField.partitionLeaderEpoch + 3;
+const OFFSET_BYTE = BatchField.baseOffset + 7;
+const HISTORIES = [[1], [0, 0, 0], [0, 0, 1], [0, 1, 1], [0, 2, 3, 6], [2, 2, 6, 6]];
+
+const STOPS: Record<string, (harness: LogHarness) => void> = {
+  'a clean shutdown': (harness) => harness.close(),
+  'a process crash': (harness) => harness.crash('process'),
+  'a flush and a power loss': (harness) => {
+    harness.flush(harness.log());
+    harness.crash('power');
+  },
+};
+
+function replicate(harness: LogHarness, offset: number, leaderEpoch: number): void {
+  const batch = harness.batchOf(BATCH_BYTES, { key: 'k' });
+  assignOffsetAndEpoch(batch, 0, offset, leaderEpoch);
+  assert.equal(harness.append(harness.log(), batch, { origin: 'replica', leaderEpoch }).errorCode, 0);
+}
+
+function withEpochs(epochs: readonly number[], config = {}): LogHarness {
+  const harness = new LogHarness({ config }).open();
+  for (const [offset, epoch] of epochs.entries()) replicate(harness, offset, epoch);
+  return harness;
+}
+
+function compactedWithOffsets(offsets: readonly number[]): LogHarness {
+  const harness = new LogHarness({ config: { cleanupPolicy: ['compact'] } }).open();
+  for (const offset of offsets) replicate(harness, offset, 0);
+  return harness;
+}
+
+function flip({ disk }: LogHarness, path: string, position: number, bit: number): void {
+  const bytes = Buffer.from(disk.readFile(path));
+  bytes.writeUInt8(bytes.readUInt8(position) ^ (1 << bit), position);
+  disk.replaceFile(path, bytes, assert.ifError);
+}
+
+function reopenedEpochs(harness: LogHarness): number[] {
+  const log = harness.open().log();
+  return Array.from({ length: log.logEndOffset }, (_, offset) => log.epochOfOffset(offset));
+}
+
+for (const [name, stop] of Object.entries(STOPS))
+  suite(`after ${name}`, () => {
+    for (const hasCheckpoint of [true, false])
+      test(`a flipped epoch is never adopted, ${hasCheckpoint ? 'with' : 'without'} a checkpoint`, () => {
+        for (const epochs of HISTORIES)
+          for (const index of epochs.keys())
+            for (const bit of [0, 1, 2, 31]) {
+              const harness = withEpochs(epochs);
+              stop(harness);
+              if (!hasCheckpoint && harness.disk.exists(CHECKPOINT)) harness.disk.remove(CHECKPOINT);
+              flip(harness, SEGMENT, index * BATCH_BYTES + EPOCH_BYTE - (bit >> 3), bit & 7);
+              const found = reopenedEpochs(harness);
+              assert.deepEqual(found, epochs.slice(0, Math.max(found.length, epochs.length - 1)));
+              harness.crash('process');
+              assert.deepEqual(reopenedEpochs(harness), found);
+              assert.deepEqual(
+                readAll(harness.log()).map(({ epoch }) => epoch),
+                found,
+              );
+            }
+      });
+
+    test('a flipped bit in the checkpoint changes no epoch', () => {
+      const epochs = [0, 0, 2, 2, 2, 6];
+      for (let position = 0; position < '0\n3\n0 0\n2 2\n6 5\n'.length; position++)
+        for (const bit of [0, 1]) {
+          const harness = withEpochs(epochs, { segmentBytes: 2 * BATCH_BYTES });
+          harness.flush(harness.log());
+          harness.clock.runFor(61_000);
+          stop(harness);
+          flip(harness, CHECKPOINT, position, bit);
+          assert.deepEqual(reopenedEpochs(harness), epochs);
+        }
+    });
+
+    test('a flipped base offset does not raise the end of a compacted log', () => {
+      for (const last of [3, 4, 8])
+        for (const bit of [0, 2, 7]) {
+          const harness = compactedWithOffsets([0, 2, last]);
+          stop(harness);
+          flip(harness, SEGMENT, 2 * BATCH_BYTES + OFFSET_BYTE, bit);
+          assert.ok(harness.open().log().logEndOffset <= last + 1);
+        }
+    });
+
+    test('a last batch that follows a copied gap survives a change from compact to delete', () => {
+      const harness = compactedWithOffsets([0, 1, 5]);
+      stop(harness);
+      harness.config = { ...harness.config, cleanupPolicy: ['delete'] };
+      assert.equal(harness.open().log().logEndOffset, 6);
+    });
+
+    test('the only batch of a new epoch is kept, even if the evidence could not be updated', () => {
+      for (const isFull of [false, true]) {
+        const harness = withEpochs([0, 0]);
+        const heal = isFull ? harness.disk.faults.add({ operation: ['rename'], code: 'ENOSPC' }) : null;
+        replicate(harness, 2, 1);
+        heal?.();
+        stop(harness);
+        assert.deepEqual(reopenedEpochs(harness), [0, 0, 1]);
+      }
+    });
+  });
+
+test('a flipped epoch at the end of a sealed segment is corrected and reported for repair', () => {
+  const harness = withEpochs([0, 0, 0], { segmentBytes: 2 * BATCH_BYTES });
+  harness.crash('process');
+  flip(harness, SEGMENT, BATCH_BYTES + EPOCH_BYTE, 7);
+  assert.deepEqual(reopenedEpochs(harness), [0, 0, 0]);
+  assert.equal(harness.log().corruption.takeMissingOffset(), 1);
+});
+
+/** Loses power after the operating system has written back the segment, and nothing else. */
+function losePower(harness: LogHarness, segment = Buffer.from(harness.disk.readFile(SEGMENT))): void {
+  harness.disk.flushDirectory('/data', assert.ifError);
+  harness.crash('power');
+  harness.disk.replaceFile(SEGMENT, segment, assert.ifError);
+}
+
+test('a flipped epoch in an unflushed batch does not make the next batch look stale', () => {
+  const epochs = [0, 0, 0, 1, 1, 1];
+  for (const index of [1, 4]) {
+    const harness = withEpochs(epochs);
+    losePower(harness);
+    flip(harness, SEGMENT, index * BATCH_BYTES + EPOCH_BYTE, 4);
+    assert.deepEqual(reopenedEpochs(harness), epochs);
+  }
+});
+
+test('a new batch amid those of an undone truncation is not given their epoch', () => {
+  const harness = withEpochs([0, 0, 0, 0]);
+  const segment = Buffer.from(harness.disk.readFile(SEGMENT));
+  harness.log().truncateTo(1, assert.ifError);
+  harness.clock.runFor(1);
+  replicate(harness, 1, 1);
+  harness.disk.readFile(SEGMENT).copy(segment);
+  losePower(harness, segment);
+  const found = reopenedEpochs(harness);
+  assert.deepEqual(found, [0, 1].slice(0, Math.max(found.length, 1)));
+});

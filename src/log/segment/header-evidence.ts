@@ -1,0 +1,167 @@
+import type { Compute } from '../../io/compute.ts';
+import { type Disk, DiskError } from '../../io/disk.ts';
+import type { EpochEntry } from '../directory/checkpoint-file.ts';
+import type { LogLocation } from '../directory/log-location.ts';
+import type { LeaderEpochCache } from '../index/leader-epoch-cache.ts';
+
+/** Apache Kafka and earlier releases remove `.deleted` files, so the evidence cannot miss their appends. */
+const FILE_PATTERN = /^header-evidence_([01])_(\d+)_(\d+)_(\d+)((?:_\d+-\d+)*)\.deleted$/;
+/** Keeps the name within 255 bytes. */
+const MAX_EPOCHS = 6;
+/** The CRC of the empty string, which stands for a missing checkpoint. */
+const NO_CHECKPOINT = 0;
+
+export function isHeaderEvidenceFile(name: string): boolean {
+  return FILE_PATTERN.test(name);
+}
+
+/**
+ * A second copy of what decides an election but has no CRC: the latest leader epochs, and whether the last
+ * batch may follow an offset gap. It is stored in the name of an empty file, so that an update is one atomic
+ * rename without an fsync (ADR 57).
+ */
+export class HeaderEvidence {
+  /** The epoch of the last appended batch, or -1 if none was appended since the last load or truncation. */
+  appendedEpoch = -1;
+  isDirty = false;
+  #fileName: string | null = null;
+  /** Ascending by offset. The epochs of an imported log may decrease. */
+  #epochs: readonly EpochEntry[] = [];
+  #hasUnflushedTruncation = false;
+  #trustedEndOffset = 0;
+  #checkpointCrc = NO_CHECKPOINT;
+  #previousCheckpointCrc = NO_CHECKPOINT;
+
+  /**
+   * Reads the evidence from a directory listing. Several files, as a restored backup may leave, are removed.
+   * @throws DiskError
+   */
+  static load(disk: Disk, path: string, names: Iterable<string>): HeaderEvidence {
+    const evidence = new HeaderEvidence();
+    const candidates = [...names].filter(isHeaderEvidenceFile);
+    if (candidates.length > 1) for (const name of candidates.splice(0)) disk.remove(`${path}/${name}`);
+    const match = FILE_PATTERN.exec(candidates[0] ?? '');
+    if (match === null) return evidence;
+    const [fileName, truncated, trustedEndOffset, crc, previousCrc, epochs = ''] = match;
+    evidence.#fileName = fileName;
+    evidence.#hasUnflushedTruncation = truncated === '1';
+    evidence.#trustedEndOffset = Number(trustedEndOffset);
+    evidence.#checkpointCrc = Number(crc);
+    evidence.#previousCheckpointCrc = Number(previousCrc);
+    evidence.#epochs = [...epochs.matchAll(/(\d+)-(\d+)/g)].map(([, epoch, startOffset]) => ({
+      epoch: Number(epoch),
+      startOffset: Number(startOffset),
+    }));
+    return evidence;
+  }
+
+  get exists(): boolean {
+    return this.#fileName !== null;
+  }
+
+  /** If so, a power loss may bring back truncated batches, which the evidence does not describe. */
+  get hasUnflushedTruncation(): boolean {
+    return this.#hasUnflushedTruncation;
+  }
+
+  set hasUnflushedTruncation(value: boolean) {
+    this.isDirty ||= value !== this.#hasUnflushedTruncation;
+    this.#hasUnflushedTruncation = value;
+  }
+
+  /** Every batch of the active segment that follows a gap is entirely below this offset. */
+  get trustedEndOffset(): number {
+    return this.#trustedEndOffset;
+  }
+
+  trustBelow(offset: number): void {
+    if (offset <= this.#trustedEndOffset) return;
+    this.#trustedEndOffset = offset;
+    this.isDirty = true;
+  }
+
+  /** Returns -1 if the evidence does not reach back to `offset`. */
+  epochOf(offset: number): number {
+    return this.#epochs.findLast(({ startOffset }) => startOffset <= offset)?.epoch ?? -1;
+  }
+
+  onAppended(epoch: number, startOffset: number): void {
+    this.appendedEpoch = epoch;
+    if (epoch < 0 || epoch === this.#epochs.at(-1)?.epoch) return;
+    this.#epochs = [...this.#epochs, { epoch, startOffset }].slice(-MAX_EPOCHS);
+    this.isDirty = true;
+  }
+
+  /**
+   * Matches the evidence to a log that was loaded or truncated.
+   * @param hasEpochDecrease whether `cache` omits the epochs of imported batches
+   */
+  reset(endOffset: number, cache: LeaderEpochCache, hasEpochDecrease: boolean): void {
+    const entries = hasEpochDecrease ? this.#epochs : cache.entries;
+    this.#epochs = entries.filter(({ startOffset }) => startOffset < endOffset).slice(-MAX_EPOCHS);
+    if (this.epochOf(endOffset - 1) !== cache.epochOf(endOffset - 1)) this.#epochs = [];
+    this.#trustedEndOffset = Math.min(this.#trustedEndOffset, endOffset);
+    this.appendedEpoch = -1;
+    this.isDirty = true;
+  }
+
+  /** Call before the leader epoch checkpoint is replaced with `text`. */
+  expectCheckpoint(text: string, compute: Compute): void {
+    const crc = crcOf(text, compute);
+    if (crc === this.#checkpointCrc) return;
+    this.#previousCheckpointCrc = this.#checkpointCrc;
+    this.#checkpointCrc = crc;
+    this.isDirty = true;
+  }
+
+  /** A crash may have prevented the last replacement of the checkpoint. */
+  contradictsCheckpoint(text: string, wasCleanShutdown: boolean, compute: Compute): boolean {
+    if (!this.exists) return false;
+    const crc = crcOf(text, compute);
+    return crc !== this.#checkpointCrc && (wasCleanShutdown || crc !== this.#previousCheckpointCrc);
+  }
+
+  /**
+   * Outdated evidence would discredit a valid batch, so the file is removed if it cannot be renamed. After a
+   * failure the evidence stays dirty.
+   */
+  save(disk: Disk, { path }: LogLocation): void {
+    const previous = this.#fileName;
+    const name = this.#format();
+    const isNeeded = previous !== null || this.#epochs.length > 0;
+    this.isDirty = false;
+    if (name === previous || !isNeeded) return;
+    const isSaved = attempt(() => {
+      if (previous === null) disk.open(`${path}/${name}`, 'open-or-create').close();
+      else disk.rename(`${path}/${previous}`, `${path}/${name}`);
+      this.#fileName = name;
+    });
+    this.isDirty = !isSaved;
+    if (isSaved || previous === null) return;
+    attempt(() => {
+      if (disk.exists(`${path}/${previous}`)) disk.remove(`${path}/${previous}`);
+      this.#fileName = null;
+    });
+  }
+
+  #format(): string {
+    const epochs = this.#epochs.map(({ epoch, startOffset }) => `${epoch}-${startOffset}`);
+    const fields = [this.#trustedEndOffset, this.#checkpointCrc, this.#previousCheckpointCrc, ...epochs];
+    return `header-evidence_${Number(this.#hasUnflushedTruncation)}_${fields.join('_')}.deleted`;
+  }
+}
+
+function crcOf(text: string, compute: Compute): number {
+  const bytes = Buffer.from(text);
+  return compute.crc32c(bytes, 0, bytes.length, 0) >>> 0;
+}
+
+function attempt(operation: () => void): boolean {
+  try {
+    operation();
+    return true;
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    return false;
+  }
+}
