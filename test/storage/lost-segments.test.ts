@@ -77,7 +77,9 @@ test('a log with a corrupt topic ID is not taken for that of a deleted topic', a
   const path = `${LOG_DIR}/t-0/partition.metadata`;
   const original = cluster.disk(1).readFile(path).toString();
   const corrupt = original.replace(/(?<=topic_id: .{5})./, (character) => (character === 'a' ? 'c' : 'a'));
-  cluster.disk(1).replaceFile(path, Buffer.from(corrupt), assert.ifError);
+  assert.ifError(
+    await cluster.wait(new Promise((done) => cluster.disk(1).replaceFile(path, Buffer.from(corrupt), done))),
+  );
   await cluster.startNode(1);
   await cluster.runFor(5_000);
   assert.equal(cluster.broker(1).partition('t', 0)?.log?.logEndOffset, 4);
