@@ -18,6 +18,7 @@ export const FILE_FAULTS = [
 export type FileFault = (typeof FILE_FAULTS)[number];
 
 const METADATA_LOG = `${DATA_DIRECTORY}/__cluster_metadata-0`;
+const RECOVERY_POINTS = `${DATA_DIRECTORY}/recovery-point-offset-checkpoint`;
 /** The files that formatting writes. An operator restores them from a backup. */
 const FORMAT_FILE = /\/(meta\.properties|bootstrap\.checkpoint)$/;
 /** The base offset, length, leader epoch and magic. */
@@ -69,16 +70,20 @@ export class FileFaults {
 
   /** Does what an operator would after a failed startup. It never touches a partition's records. */
   restore(): void {
-    const { tree, wallMs } = this.#node.machine.disk;
-    for (const [path, bytes] of this.#backup) {
-      this.#remove([tree.find(path) ?? []].flat());
-      const { content, parent } = tree.createFile(path, wallMs);
-      content.write(0, bytes, 0);
-      content.completeFlush(content.flushMark());
-      if (parent !== null) tree.completeFlush(parent, tree.flushMark());
-    }
+    const { tree } = this.#node.machine.disk;
+    for (const [path, bytes] of this.#backup) this.#replace(path, bytes);
     if (this.#isMetadataDamaged) this.#remove([tree.find(METADATA_LOG) ?? []].flat());
     this.discardBackup();
+  }
+
+  /** Makes the next crash recovery validate the whole log, and truncate it at the first corrupt batch. */
+  resetRecoveryPoint(topic: string): void {
+    const file = this.#node.machine.disk.tree.find(RECOVERY_POINTS);
+    if (file?.kind !== 'file') return;
+    const text = contentOf(file)
+      .toString()
+      .replace(new RegExp(`^${topic} 0 \\d+$`, 'm'), `${topic} 0 0`);
+    this.#replace(RECOVERY_POINTS, Buffer.from(text));
   }
 
   /** Called when the disk is replaced. */
@@ -110,6 +115,15 @@ export class FileFaults {
       random.pick(batches) +
       random.below(random.pick([1, BYTES_OUTSIDE_CRC, BYTES_OUTSIDE_CRC, BATCH_HEADER_BYTES]))
     );
+  }
+
+  #replace(path: string, bytes: Buffer): void {
+    const { tree, wallMs } = this.#node.machine.disk;
+    this.#remove([tree.find(path) ?? []].flat());
+    const { content, parent } = tree.createFile(path, wallMs);
+    content.write(0, bytes, 0);
+    content.completeFlush(content.flushMark());
+    if (parent !== null) tree.completeFlush(parent, tree.flushMark());
   }
 
   #remove(nodes: readonly TreeNode[]): void {

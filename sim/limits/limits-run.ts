@@ -7,7 +7,7 @@ import type { ClusterNode } from '../cluster/cluster-node.ts';
 import type { World } from '../core/world.ts';
 import { type ClientHost, createClientHost } from '../replication/client-host.ts';
 import { INTACT_COPY_WINS } from './committed-records.ts';
-import { FILE_FAULTS, FileFaults } from './file-faults.ts';
+import { FILE_FAULTS, type FileFault, FileFaults } from './file-faults.ts';
 import { DISK_TIMEOUT_MS, type LimitsScenario } from './limits-scenario.ts';
 import { storedRecords } from './stored-records.ts';
 import { HOT_KEY, TopicLoad } from './topic-load.ts';
@@ -38,6 +38,8 @@ export class LimitsRun {
   readonly #machines: ClusterMachines;
   readonly #brokers: readonly ClusterNode[];
   readonly #files = new Map<ClusterNode, FileFaults>();
+  /** The topics in which the latest fault has destroyed the last copy of a record. */
+  readonly #topicsWithLoss = new Set<string>();
 
   constructor(world: World, scenario: LimitsScenario) {
     this.#world = world;
@@ -74,6 +76,7 @@ export class LimitsRun {
       else if (kind === 'corruption') this.#corrupt(victim);
       else await this.#restart(kind === 'outage' ? this.#machines.nodes : [victim]);
       await this.#restoreClusterIds();
+      await this.#acceptLosses();
       await this.#expectRecovery();
     } while (this.#world.failure === null && this.#world.clock.eventsRun < events);
     await this.#expectCleanup();
@@ -100,7 +103,7 @@ export class LimitsRun {
 
   #corrupt(node: ClusterNode): void {
     this.#expectErrors(node);
-    this.#world.note(`fault on running ${node.host}: ${this.#files.get(node)?.inject('corrupt')}`);
+    this.#world.note(`fault on running ${node.host}: ${this.#inject(node, 'corrupt')}`);
     this.#onLoss();
   }
 
@@ -131,10 +134,17 @@ export class LimitsRun {
       this.#files.get(node)?.discardBackup();
       node.replaceDisk('disk', () => undefined);
       await this.#machines.drive(() => !node.isReplacingDisk, RECOVERY_LIMIT_MS);
-    } else
-      this.#world.note(
-        `fault on ${node.host}: ${this.#files.get(node)?.inject(this.#random.pick(FILE_FAULTS))}`,
-      );
+    } else this.#world.note(`fault on ${node.host}: ${this.#inject(node, this.#random.pick(FILE_FAULTS))}`);
+  }
+
+  #inject(node: ClusterNode, fault: FileFault): string | undefined {
+    const offsetsOf = (topic: string): Set<number> =>
+      new Set(this.#brokers.flatMap(({ machine }) => [...storedRecords(machine.disk, topic).keys()]));
+    const before = this.loads.map(({ topic: { name } }) => ({ name, offsets: offsetsOf(name) }));
+    const description = this.#files.get(node)?.inject(fault);
+    for (const { name, offsets } of before)
+      if (!offsets.isSubsetOf(offsetsOf(name))) this.#topicsWithLoss.add(name);
+    return description;
   }
 
   async #hang(node: ClusterNode): Promise<void> {
@@ -162,6 +172,22 @@ export class LimitsRun {
       files.restore();
       restart();
     }
+  }
+
+  /** No follower can get past a corrupt batch that only the leader has, until an operator gives it up. */
+  async #acceptLosses(): Promise<void> {
+    if (this.#topicsWithLoss.size > 0) await this.#machines.runFor(2 * OPERATOR_DELAY_MS);
+    for (const topic of this.#topicsWithLoss) {
+      const partition = this.#machines.activeController.image?.topics.byName(topic)?.partition(0);
+      const leader = this.#brokers.find(({ plan }) => plan.id === partition?.leader);
+      if (leader === undefined || partition?.isr.length !== 1) continue;
+      this.#world.note(`the operator truncates ${topic} on ${leader.host}`);
+      const restart = this.#machines.takeDown(leader, 'kill');
+      this.#files.get(leader)?.resetRecoveryPoint(topic);
+      this.#onLoss();
+      restart();
+    }
+    this.#topicsWithLoss.clear();
   }
 
   #expectErrors({ machine }: ClusterNode): void {
