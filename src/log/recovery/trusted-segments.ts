@@ -5,6 +5,8 @@ import {
   offsetFileName,
   TIME_INDEX_SUFFIX,
 } from '../directory/file-names.ts';
+import { LeaderEpochCache } from '../index/leader-epoch-cache.ts';
+import { findOffset } from '../read/offset-lookup.ts';
 import {
   recoveryOptions,
   partitionFiles,
@@ -125,17 +127,42 @@ export function* scanSegment(
   previousEndOffset: number,
 ): Steps<ScannedSegment> {
   const baseOffset = context.baseOffsets[i] as number;
-  if (indexed !== null && !context.needsEpochRebuild)
-    return { segment: indexed, ...findSegmentEnd(indexed, context.scanner, trustedEndOffset(context)) };
+  const isLast = i === context.baseOffsets.length - 1;
+  if (indexed !== null && !context.needsEpochRebuild) {
+    const { endOffset, isTorn } = findSegmentEnd(indexed, context.scanner, trustedEndOffset(context));
+    return {
+      segment: indexed,
+      endOffset,
+      isTorn: isTorn || (isLast && hasCorruptEnd(context, indexed, endOffset)),
+    };
+  }
   indexed?.close();
   const segment = openUnindexed(context, baseOffset, openTrustedTransactionIndex(context, baseOffset));
   const { endOffset, tornBytes } = yield* recoverSegment(segment, {
     ...recoveryOptions(context, i, previousEndOffset),
+    // Replaying a sealed segment into a complete cache would remove the epochs of the later segments.
+    epochs:
+      isLast || context.needsEpochRebuild ? context.epochs : new LeaderEpochCache(context.epochs.entries),
     producers: null,
     durableOffset: Number.POSITIVE_INFINITY,
   });
-  if (i < context.baseOffsets.length - 1) yield* writeRebuiltIndexes(context, segment);
-  return { segment, endOffset, isTorn: tornBytes > 0 };
+  if (!isLast) yield* writeRebuiltIndexes(context, segment);
+  return {
+    segment,
+    endOffset,
+    isTorn: tornBytes > 0 || (isLast && hasCorruptEnd(context, segment, endOffset)),
+  };
+}
+
+/** A cleanly closed log ends at its recovery point. If it does not, its last offset delta may be corrupt. */
+function hasCorruptEnd(
+  { request, scanner, resources }: LoadContext,
+  segment: Segment,
+  endOffset: number,
+): boolean {
+  const { recoveryPoint } = request.checkpointed;
+  if (endOffset === recoveryPoint || !findOffset(segment, scanner, endOffset - 1)) return false;
+  return scanner.baseOffset < recoveryPoint && !scanner.isValid(resources.environment.compute);
 }
 
 function openTrustedTransactionIndex(context: LoadContext, baseOffset: number): TransactionIndex {
