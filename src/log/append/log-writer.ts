@@ -8,7 +8,7 @@ import type { ProduceRules } from '../../records/validate.ts';
 import type { AppendHost } from './append-pipeline.ts';
 import type { PendingAppend } from './pending-append.ts';
 import type { LogCore } from '../log-core.ts';
-import { addGap, EMPTY_GAP_DIGEST, gapDigestOf } from '../segment/gap-digests.ts';
+import { EMPTY_GAP_DIGEST, gapDigestOf, recordGap } from '../segment/gap-digests.ts';
 import type { LogFlusher } from '../flush/log-flusher.ts';
 import { type RollParams, MAX_INDEX_VALUE, shouldRoll } from '../segment/roll-policy.ts';
 import { createSegment, type Segment } from '../segment/segment.ts';
@@ -107,7 +107,7 @@ export class LogWriter implements AppendHost {
     segments.push(segment);
     core.gaps.allowTailGap(core.offsets.end, baseOffset);
     if (sealed.gapDigest !== null && sealed.gapDigest !== EMPTY_GAP_DIGEST)
-      core.gaps.addDigest(gapDigestOf(sealed, baseOffset, sealed.gapDigest));
+      core.gaps.addDigest(gapDigestOf(sealed, baseOffset, sealed.gapDigest, sealed.digestMarks));
     core.gaps.isDirty = true;
     core.attachSegment(segment);
     core.tail.clear();
@@ -186,7 +186,7 @@ export class LogWriter implements AppendHost {
     if (epoch !== epochs.latestEpoch) epochs.assign(epoch, baseOffset);
     if (epoch !== this.#core.headers.appendedEpoch || baseOffset > offsets.end) this.#recordHeader(batch);
     if (batch.hasProducerId) this.#publishProducer(segment, batch, hasReservation);
-    if (baseOffset > offsets.end) this.#recordLeaderGap(segment, baseOffset);
+    if (baseOffset > offsets.end) this.#recordLeaderGap(segment, position, baseOffset);
     offsets.end = endOffset;
   }
 
@@ -199,11 +199,11 @@ export class LogWriter implements AppendHost {
   }
 
   /** Records a gap that the leader has confirmed; see `confirmedBatches`. */
-  #recordLeaderGap(segment: Segment, nextBaseOffset: number): void {
+  #recordLeaderGap(segment: Segment, position: number, nextBaseOffset: number): void {
     const core = this.#core;
     core.gaps.allowInnerGapsBelow(nextBaseOffset);
     const gapStart = Math.max(core.offsets.end, segment.baseOffset);
-    if (segment.gapDigest !== null) segment.gapDigest = addGap(segment.gapDigest, gapStart, nextBaseOffset);
+    recordGap(segment, position, gapStart, nextBaseOffset);
     if (core.expectsGaps) return;
     core.irregularities.add('offset-gap');
     core.logger.warn('Replicated an offset gap although the topic is not compacted', {

@@ -11,7 +11,7 @@ import {
 } from '../directory/file-names.ts';
 import type { LogCore } from '../log-core.ts';
 import { OffsetIndex } from '../index/offset-index.ts';
-import { addGap, EMPTY_GAP_DIGEST, type GapDigest, gapDigestOf } from '../segment/gap-digests.ts';
+import { EMPTY_GAP_DIGEST, type GapDigest, gapDigestOf, recordGap } from '../segment/gap-digests.ts';
 import { Segment } from '../segment/segment.ts';
 import { awaitDisk } from '../../io/disk-steps.ts';
 import { type Steps } from '../../base/steps.ts';
@@ -55,7 +55,9 @@ export class CleanedSegment {
   /** Null if the segment has corrupt bytes. */
   digest(nextBaseOffset: number): GapDigest | null {
     const { segment } = this;
-    return segment.gapDigest === null ? null : gapDigestOf(segment, nextBaseOffset, segment.gapDigest);
+    return segment.gapDigest === null
+      ? null
+      : gapDigestOf(segment, nextBaseOffset, segment.gapDigest, segment.digestMarks);
   }
 
   /** Queues the batch at `start` of `buffer`. The bytes must stay valid until `write` returns. */
@@ -64,8 +66,7 @@ export class CleanedSegment {
     const { segment } = this;
     const legacy = view.magic === CURRENT_MAGIC ? null : readLegacyEntry(buffer, start);
     const { lastOffset } = legacy ?? view;
-    if (legacy === null && segment.gapDigest !== null)
-      segment.gapDigest = addGap(segment.gapDigest, this.endOffset, view.baseOffset);
+    if (legacy === null) recordGap(segment, segment.sizeBytes, this.endOffset, view.baseOffset);
     this.endOffset = lastOffset + 1;
     segment.add(
       {

@@ -9,6 +9,7 @@ import { isEpochValid } from '../repair/valid-batches.ts';
 import type { Segment } from '../segment/segment.ts';
 import { type FetchedRange, headerReadBytes, segmentOf } from './batch-headers.ts';
 import { confirmBatch } from './checked-lookup.ts';
+import { hasMovedBatch } from './moved-batches.ts';
 import { CORRUPT } from './range-lookup.ts';
 import type { ReadOptions, ReadResult } from './read-types.ts';
 
@@ -58,8 +59,19 @@ function checkedLength(
   const { disk } = core.resources.environment;
   const confirm = (): boolean => confirmBatch(core, segment, position, fetchOffset);
   if (!(options.nonBlocking === true ? disk.nonBlocking(confirm) : confirm())) return 0;
-  if (options.checkOffsets === 'first') return range.lengthBytes;
   const lengthBytes = Math.min(range.lengthBytes, Math.max(MAX_CHECKED_BYTES, core.scanner.sizeBytes));
+  if (
+    hasMovedBatch(core, segment, {
+      fetchOffset,
+      position,
+      lengthBytes,
+      nonBlocking: options.nonBlocking === true,
+    })
+  ) {
+    core.onRecordsMissing(segment, Math.max(fetchOffset, segment.baseOffset));
+    return 0;
+  }
+  if (options.checkOffsets === 'first') return lengthBytes;
   const found: Findings = { end: position, corruptEpochOffset: -1 };
   const scan = (): void => scanOrderedBatches(core, segment, { position, lengthBytes }, found);
   if (options.nonBlocking === true) file.readWindow(scan, position, lengthBytes);

@@ -17,7 +17,7 @@ export interface ReadOptions {
   readonly skipEmptyLastBatch?: boolean;
   /**
    * Whose base offsets to check. `first` suits a reader that compares the later batches itself. `untrusted`
-   * checks every batch outside the `TrustedBytes`, and may shorten the range.
+   * checks every batch outside the `TrustedBytes`. Both may shorten the range.
    */
   readonly checkOffsets?: 'first' | 'untrusted' | undefined;
   /** Set if only the length of the range is needed. */

@@ -7,7 +7,7 @@ import { isResourceExhausted } from '../disk-errors.ts';
 import type { LogCore } from '../log-core.ts';
 import { readLog } from '../read/range-lookup.ts';
 import { isEpochValid, MIN_ENTRY_BYTES } from '../repair/valid-batches.ts';
-import { addGap, EMPTY_GAP_DIGEST, gapDigestOf } from '../segment/gap-digests.ts';
+import { type DigestState, EMPTY_GAP_DIGEST, gapDigestOf, recordGap } from '../segment/gap-digests.ts';
 import type { Segment } from '../segment/segment.ts';
 
 export interface ScrubContext {
@@ -41,8 +41,8 @@ export class SegmentScrub {
   #windowEnd = 0;
   #position = 0;
   #nextOffset: number;
-  /** Null if part of the segment was skipped. */
-  #gapDigest: number | null = EMPTY_GAP_DIGEST;
+  /** Unknown if part of the segment was skipped. */
+  readonly #digest: DigestState = { gapDigest: EMPTY_GAP_DIGEST, digestMarks: null };
   #epochMismatchCount = 0;
   #epochMismatchOffset = -1;
 
@@ -104,22 +104,23 @@ export class SegmentScrub {
     }
     this.#epochMismatchCount = 0;
     if (this.#position === endPosition) return;
-    this.#gapDigest = null;
+    this.#digest.gapDigest = null;
     this.#nextOffset = baseOffset;
     this.#position = endPosition;
   }
 
   /** Also records the digest of a segment that has none, such as one from Apache Kafka. */
   #verifyGapDigest(): boolean {
-    if (this.#gapDigest === null) return true;
+    const { gapDigest, digestMarks } = this.#digest;
+    if (gapDigest === null) return true;
     this.#checkUnchanged();
     const { gaps } = this.#core;
-    const digest = gapDigestOf(this.#segment, this.#endOffset, this.#gapDigest);
+    const digest = gapDigestOf(this.#segment, this.#endOffset, gapDigest, digestMarks);
     if (gaps.contradicts(digest)) {
       this.#nextOffset = this.#segment.baseOffset;
       return false;
     }
-    if (this.#gapDigest !== EMPTY_GAP_DIGEST) gaps.addDigest(digest);
+    if (gapDigest !== EMPTY_GAP_DIGEST) gaps.addDigest(digest);
     return true;
   }
 
@@ -144,7 +145,7 @@ export class SegmentScrub {
       this.#epochMismatchOffset = baseOffset;
     }
     if (!this.#core.gaps.explainsInnerGap(this.#reportedOffset, baseOffset)) return false;
-    if (this.#gapDigest !== null) this.#gapDigest = addGap(this.#gapDigest, this.#nextOffset, baseOffset);
+    recordGap(this.#digest, this.#position, this.#nextOffset, baseOffset);
     this.#nextOffset = endOffset;
     this.#position += sizeBytes;
     return true;

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectErrors } from '../../../test/harness/error-guard.ts';
+import { errorName } from '../../base/errors.ts';
 import { assignOffsetAndEpoch } from '../../records/batch.ts';
 import { DEFAULT_CLEANER_SETTINGS } from '../cleaner/log-cleaner.ts';
 import { LogHarness } from '../testing/log-harness.ts';
@@ -80,3 +81,43 @@ test('neither the cleaner nor a failed repair accepts a moved batch', () => {
   harness.close();
   assert.deepEqual(run(harness, SCRUB), [0]);
 });
+
+for (const origin of ['cleaner', 'leader', 'Kafka'] as const)
+  test(`a fetch fails only near a moved batch of a large segment (gaps from ${origin})`, () => {
+    expectErrors('log.records_missing_in_segment');
+    const batchBytes = 300_000;
+    const removed = new Set([1, 14, 15, 17, 25]);
+    const config = { segmentBytes: 30 * batchBytes, cleanupPolicy: ['compact'] } as const;
+    const harness = new LogHarness({ config }).open();
+    const offsets = Array.from({ length: 40 }, (_, offset) => offset);
+    for (const offset of offsets) {
+      const batch = harness.batchOf(batchBytes, { key: String(removed.has(offset) ? 29 : offset) });
+      assignOffsetAndEpoch(batch, 0, offset, 0);
+      if (origin === 'cleaner' || !removed.has(offset))
+        harness.produce(harness.log(), batch, { origin: 'replica' });
+    }
+    harness.log().highWatermark = offsets.length;
+    harness.close();
+    for (const { name } of harness.disk.list('/data/t-0'))
+      if (origin === 'Kafka' && name.includes('gap-evidence')) harness.disk.remove(`/data/t-0/${name}`);
+    if (origin !== 'leader') assert.deepEqual(run(harness, origin === 'cleaner' ? CLEAN : SCRUB), []);
+    const failingOffsets = (maxBytes: number): number[] =>
+      offsets.filter((offset) => {
+        harness.disk.evict();
+        const options = {
+          maxBytes,
+          upperBoundOffset: 99,
+          minOneBatch: true,
+          checkOffsets: 'untrusted',
+        } as const;
+        const { range, errorCode } = harness.log().read(offset, options);
+        range?.release();
+        return errorName(errorCode) !== 'NONE';
+      });
+    harness.open();
+    assert.deepEqual([...failingOffsets(1), ...failingOffsets(2_500_000)], []);
+    const file = harness.disk.open(SEGMENT, 'read-write');
+    file.write(13 * batchBytes + 7, Buffer.of(14));
+    file.close();
+    assert.deepEqual(failingOffsets(1), [14, 15, 16, 17, 18, 19, 20]);
+  });

@@ -19,26 +19,59 @@ function mix(digest: number, offset: number): number {
   return product ^ (product >>> 15);
 }
 
+/** The state of a digest before the batch at `position`, which lets a fetch check part of a segment. */
+export type DigestMark = readonly [position: number, previousEndOffset: number, digest: number];
+
+/** Every batch that follows a gap starts less than this far after a mark or the start of its segment. */
+export const MARK_SPAN_BYTES = 1 << 20;
+
+export interface DigestState {
+  /** Null if the digest is unknown. */
+  gapDigest: number | null;
+  digestMarks: DigestMark[] | null;
+}
+
+/** Like `addGap`, for a digest that will be stored. The batch after the gap is at `position`. */
+export function recordGap(state: DigestState, position: number, start: number, end: number): void {
+  if (state.gapDigest === null || start >= end) return;
+  if (position >= (state.digestMarks?.at(-1)?.[0] ?? 0) + MARK_SPAN_BYTES)
+    (state.digestMarks ??= []).push([position, start, state.gapDigest]);
+  state.gapDigest = addGap(state.gapDigest, start, end);
+}
+
 /** The first three fields identify a version of a segment, so a stale entry applies to nothing. */
-export type GapDigest = readonly [baseOffset: number, endOffset: number, sizeBytes: number, digest: number];
+export type GapDigest = readonly [
+  baseOffset: number,
+  endOffset: number,
+  sizeBytes: number,
+  digest: number,
+  marks: readonly DigestMark[] | null,
+];
 
 /** @param endOffset the base offset of the next segment */
 export function gapDigestOf(
   { baseOffset, sizeBytes }: { readonly baseOffset: number; readonly sizeBytes: number },
   endOffset: number,
   digest: number,
+  marks: readonly DigestMark[] | null = null,
 ): GapDigest {
-  return [baseOffset, endOffset, sizeBytes, digest];
+  return [baseOffset, endOffset, sizeBytes, digest, marks];
 }
 
 /** During a swap, `known` has entries for both versions of a segment, and either may match. */
+export function digestsOfSegment(
+  known: readonly GapDigest[],
+  [baseOffset, endOffset, sizeBytes]: GapDigest,
+): GapDigest[] {
+  return known.filter(([base, end, size]) => base === baseOffset && end === endOffset && size === sizeBytes);
+}
+
 export function compareDigest(
   known: readonly GapDigest[],
-  [baseOffset, endOffset, sizeBytes, digest]: GapDigest,
+  actual: GapDigest,
 ): 'match' | 'mismatch' | 'unknown' {
-  const entries = known.filter(
-    ([base, end, size]) => base === baseOffset && end === endOffset && size === sizeBytes,
-  );
+  const [, , , digest] = actual;
+  const entries = digestsOfSegment(known, actual);
   if (entries.length === 0) return 'unknown';
   return entries.some(([, , , expected]) => expected === digest) ? 'match' : 'mismatch';
 }

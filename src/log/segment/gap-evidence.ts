@@ -113,6 +113,10 @@ export class GapEvidence {
     this.isDirty = true;
   }
 
+  get digests(): readonly GapDigest[] {
+    return this.#digests;
+  }
+
   /** Whether the segment had other inner gaps when its digest was recorded. */
   contradicts(digest: GapDigest): boolean {
     return compareDigest(this.#digests, digest) === 'mismatch';

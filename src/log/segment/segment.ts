@@ -9,7 +9,7 @@ import {
   TIME_INDEX_SUFFIX,
   TXN_INDEX_SUFFIX,
 } from '../directory/file-names.ts';
-import { EMPTY_GAP_DIGEST } from './gap-digests.ts';
+import { type DigestMark, EMPTY_GAP_DIGEST } from './gap-digests.ts';
 import { OffsetIndex } from '../index/offset-index.ts';
 import { verifyTimeIndexEntry, LOOKUP_READ_BYTES } from '../read/offset-lookup.ts';
 import { replaceSuffix, SegmentIndexes } from '../index/segment-indexes.ts';
@@ -88,6 +88,7 @@ export class Segment {
   hasFailedScrub = false;
   /** Digest of the inner gaps written so far. Null if the segment was loaded, truncated or is corrupt. */
   gapDigest: number | null = null;
+  digestMarks: DigestMark[] | null = null;
   #isMaxTimestampUnverified = false;
   #timestampScan: TimestampScan | null = null;
   /** Bytes appended since the last index entry. */
