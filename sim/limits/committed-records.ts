@@ -44,8 +44,8 @@ export class CommittedRecords {
     return missing < 0 ? this.endOffset : missing;
   }
 
-  /** Gives up the records beyond the longest intact log. A log cannot continue after a lost record. */
-  keepSurvivors(replicas: readonly Keys[]): void {
-    this.#keys.length = Math.max(...replicas.map((stored) => this.intactEnd(stored)));
+  /** Gives up the records from `offset` on. */
+  truncate(offset: number): void {
+    this.#keys.length = Math.min(this.#keys.length, offset);
   }
 }

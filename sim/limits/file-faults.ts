@@ -76,9 +76,13 @@ export class FileFaults {
     this.discardBackup();
   }
 
-  /** Makes the next crash recovery validate the whole log, and truncate it at the first corrupt batch. */
-  resetRecoveryPoint(topic: string): void {
-    const file = this.#node.machine.disk.tree.find(RECOVERY_POINTS);
+  /** Does what an operator would to give up the records from a corrupt batch on. */
+  giveUpFrom(topic: string, offset: number): void {
+    const { tree } = this.#node.machine.disk;
+    const isLater = ({ name, parent }: FileNode): boolean =>
+      parent?.name === `${topic}-0` && Number(/^\d{20}/.exec(name)?.[0]) > offset;
+    this.#remove([...tree.files()].filter(isLater));
+    const file = tree.find(RECOVERY_POINTS);
     if (file?.kind !== 'file') return;
     const text = contentOf(file)
       .toString()

@@ -7,6 +7,7 @@ import type { ClusterNode } from '../cluster/cluster-node.ts';
 import type { World } from '../core/world.ts';
 import { type ClientHost, createClientHost } from '../replication/client-host.ts';
 import { INTACT_COPY_WINS } from './committed-records.ts';
+import { DestroyedRecords } from './destroyed-records.ts';
 import { FILE_FAULTS, type FileFault, FileFaults } from './file-faults.ts';
 import { DISK_TIMEOUT_MS, type LimitsScenario } from './limits-scenario.ts';
 import { storedRecords } from './stored-records.ts';
@@ -38,8 +39,9 @@ export class LimitsRun {
   readonly #machines: ClusterMachines;
   readonly #brokers: readonly ClusterNode[];
   readonly #files = new Map<ClusterNode, FileFaults>();
-  /** The topics in which the latest fault has destroyed the last copy of a record. */
-  readonly #topicsWithLoss = new Set<string>();
+  readonly #losses: DestroyedRecords;
+  /** The first offset whose last copy the latest fault has destroyed. */
+  readonly #lostEverywhere = new Map<TopicLoad, number>();
 
   constructor(world: World, scenario: LimitsScenario) {
     this.#world = world;
@@ -54,6 +56,7 @@ export class LimitsRun {
         /\/[a-z]+-0\/\d+\.log$/.test(path) ? scenario.fsyncDelayMs : 0;
     }
     this.loads = scenario.topics.map((topic) => new TopicLoad(topic, this.#createHost(topic.name)));
+    this.#losses = new DestroyedRecords(scenario.topics.map(({ name }) => name));
     world.note(JSON.stringify(scenario));
   }
 
@@ -113,7 +116,9 @@ export class LimitsRun {
     const kinds = random.pick([['power'], ['kill'], ['clean'], ['clean', 'kill', 'power']] as const);
     for (const { machine } of this.#machines.nodes) machine.logCheck.recordFault('no-quorum');
     const restarts = nodes.map((node) =>
-      this.#machines.takeDown(node, node.machine.state === 'up' ? random.pick(kinds) : 'kill'),
+      this.#losses.during(node, () =>
+        this.#machines.takeDown(node, node.machine.state === 'up' ? random.pick(kinds) : 'kill'),
+      ),
     );
     await this.#machines.drive(() => nodes.every(({ machine }) => machine.state === 'down'), 3_000);
     // As a service manager does when a shutdown waits for a controller that is gone.
@@ -138,13 +143,7 @@ export class LimitsRun {
   }
 
   #inject(node: ClusterNode, fault: FileFault): string | undefined {
-    const offsetsOf = (topic: string): Set<number> =>
-      new Set(this.#brokers.flatMap(({ machine }) => [...storedRecords(machine.disk, topic).keys()]));
-    const before = this.loads.map(({ topic: { name } }) => ({ name, offsets: offsetsOf(name) }));
-    const description = this.#files.get(node)?.inject(fault);
-    for (const { name, offsets } of before)
-      if (!offsets.isSubsetOf(offsetsOf(name))) this.#topicsWithLoss.add(name);
-    return description;
+    return this.#losses.during(node, () => this.#files.get(node)?.inject(fault));
   }
 
   async #hang(node: ClusterNode): Promise<void> {
@@ -176,18 +175,24 @@ export class LimitsRun {
 
   /** No follower can get past a corrupt batch that only the leader has, until an operator gives it up. */
   async #acceptLosses(): Promise<void> {
-    if (this.#topicsWithLoss.size > 0) await this.#machines.runFor(2 * OPERATOR_DELAY_MS);
-    for (const topic of this.#topicsWithLoss) {
-      const partition = this.#machines.activeController.image?.topics.byName(topic)?.partition(0);
-      const leader = this.#brokers.find(({ plan }) => plan.id === partition?.leader);
-      if (leader === undefined || partition?.isr.length !== 1) continue;
-      this.#world.note(`the operator truncates ${topic} on ${leader.host}`);
+    for (const [load, offset] of new Map(this.#lostEverywhere)) {
+      const { name } = load.topic;
+      const partition = () => this.#machines.activeController.image?.topics.byName(name)?.partition(0);
+      for (let waitedMs = 0; waitedMs < 2 * OPERATOR_DELAY_MS; waitedMs += CHECK_INTERVAL_MS) {
+        if (this.#machines.findHealthProblem() === null && this.#findOutOfSync() === null) break;
+        await this.#machines.runFor(CHECK_INTERVAL_MS);
+      }
+      const leader = this.#brokers.find(({ plan }) => plan.id === partition()?.leader);
+      if (leader === undefined || partition()?.isr.length !== 1) continue;
+      if (storedRecords(leader.machine.disk, name).has(offset)) continue;
+      this.#world.note(`the operator truncates ${name} on ${leader.host}`);
       const restart = this.#machines.takeDown(leader, 'kill');
-      this.#files.get(leader)?.resetRecoveryPoint(topic);
+      this.#files.get(leader)?.giveUpFrom(name, offset);
+      load.committed.truncate(offset);
       this.#onLoss();
       restart();
     }
-    this.#topicsWithLoss.clear();
+    this.#lostEverywhere.clear();
   }
 
   #expectErrors({ machine }: ClusterNode): void {
@@ -199,11 +204,17 @@ export class LimitsRun {
     for (const load of this.loads) {
       const { committed, topic } = load;
       const replicas = this.#brokers.map(({ machine }) => storedRecords(machine.disk, topic.name));
-      const ends = replicas.map((stored) => committed.intactEnd(stored));
+      const destroyed = this.#brokers.map((node) => this.#losses.take(node, topic.name));
+      // A log cannot continue after a destroyed record, even one that compaction would have removed.
+      const ends = replicas.map((stored, i) =>
+        Math.min(committed.intactEnd(stored), ...(destroyed[i] ?? [])),
+      );
+      const lost = destroyed.flat().filter((offset) => !replicas.some((stored) => stored.has(offset)));
+      if (lost.length > 0) this.#lostEverywhere.set(load, Math.min(...lost));
       this.#world.note(
         `${topic.name} is committed to ${committed.endOffset}, and intact to ${ends.join(' ')}`,
       );
-      committed.keepSurvivors(replicas);
+      committed.truncate(Math.max(...ends));
       load.restart();
     }
   }
