@@ -12,6 +12,7 @@ import {
   tooLarge,
 } from './codecs/steps.ts';
 import { gzipCodec, type ZlibCodec, zstdCodec } from './codecs/zlib-codecs.ts';
+import { processMemoryLimits } from './memory-limits.ts';
 
 /** Inputs up to this size are processed inline, which is cheaper than dispatching to a worker thread. */
 export const INLINE_INPUT_BYTES = 64 * 1024;
@@ -19,6 +20,13 @@ export const INLINE_INPUT_BYTES = 64 * 1024;
 export const INLINE_OUTPUT_BYTES = 1024 * 1024;
 /** Inline decompression is abandoned if the input has more frames than this. */
 const INLINE_FRAMES = 4;
+
+/**
+ * The part of the process's memory that one output may use. A job peaks at twice its output, and a stored
+ * batch may have been accepted by a larger broker.
+ */
+const MAX_OUTPUT_FRACTION = 1 / 16;
+let processOutputLimitBytes: number | null = null;
 
 const SNAPPY = 2;
 
@@ -47,9 +55,11 @@ const CODECS: readonly Codec[] = [
 export function decompress(
   id: CompressionCodec,
   input: Buffer,
-  maxOutputBytes: number,
+  requestedLimitBytes: number,
   done: ComputeCallback,
 ): void {
+  processOutputLimitBytes ??= Math.floor(processMemoryLimits.processBytes * MAX_OUTPUT_FRACTION);
+  const maxOutputBytes = Math.min(requestedLimitBytes, processOutputLimitBytes);
   const codec = CODECS[id];
   // A raw snappy block cannot be split into steps, so a large one goes to the thread pool.
   if (id === SNAPPY && input.length > INLINE_INPUT_BYTES && isRaw(input)) {

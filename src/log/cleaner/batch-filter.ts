@@ -241,6 +241,8 @@ export function* awaitBytes(
       resume();
     });
   };
+  // The batch may be intact but too large for this broker, so it must not be reported as corrupt.
+  if (result instanceof Error && result.reason === 'limit-exceeded') throw result;
   return result as Buffer | ComputeError;
 }
 
