@@ -51,8 +51,8 @@ export class LogLifecycle {
         });
       };
       // Write a snapshot unless there is one at the log end. Errors are ignored, since startup can replay the
-      // log.
-      if ((snapshots.offsets.at(-1) ?? 0) >= offsets.end) return finish();
+      // log. If the log went offline meanwhile, its producer state may be incomplete.
+      if (this.#core.offline || (snapshots.offsets.at(-1) ?? 0) >= offsets.end) return finish();
       return snapshots.write(offsets.end, producers, this.#core.resources.environment.clock, finish);
     });
   }

@@ -334,6 +334,9 @@ export class PartitionLog extends ReadableLog {
    */
   *sealActive(): Steps<void> {
     yield (resume) => this.#pipeline.whenIdle(resume);
+    // A roll snapshots the producer state.
+    while (this.#truncation?.isRebuilding === true && !this.offline)
+      yield (resume) => this.#lifecycle.whenIdle(resume);
     const isEmpty = this.#core.segments.active.baseOffset === this.logEndOffset;
     if (!this.offline && !isEmpty)
       this.#writer.roll(this.logEndOffset, this.#core.resources.environment.clock.wallMs());

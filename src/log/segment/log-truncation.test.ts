@@ -273,3 +273,14 @@ for (const isFlushed of [false, true])
       assert.ok(harness.open().log().logStartOffset >= minStartOffset, `seed ${seed}`);
     }
   });
+
+test('truncation releases a large producer state before rebuilding it', () => {
+  const harness = new LogHarness().open();
+  const log = harness.log();
+  for (let producerId = 0; producerId < 5000; producerId++)
+    harness.produce(log, harness.batch(1, { producerId, producerEpoch: 0, baseSequence: 0 }));
+  log.truncateTo(4999, assert.ifError);
+  harness.clock.runUntilTrue(() => log.producerCount <= 1000 || log.producerCount === 4999);
+  assert.equal(log.producerCount, 1000);
+  assert.ok(harness.clock.runUntilTrue(() => log.producerCount === 4999));
+});

@@ -22,6 +22,9 @@ export interface TruncationHost {
   readonly takeOffline: (cause: Error) => void;
 }
 
+/** Old entries beyond this many are released before a rebuild, because two copies may not fit the heap. */
+const MAX_RETAINED_PRODUCERS = 1000;
+
 /**
  * Truncates a log, partially or fully. It waits until the log is idle, lowers the checkpointed offsets, and
  * then truncates the files. If the producer state depended on the removed batches, it is rebuilt from the
@@ -207,6 +210,8 @@ export class LogTruncation {
     background.begin();
     runSteps(resources.environment.clock, this.#replayProducers(), (thrown) => {
       this.#isRebuilding = false;
+      // Aborts a cleaning pass that started meanwhile and saw incomplete producer state.
+      this.#core.truncationCount++;
       const { location, tasks } = this.#core;
       const error =
         thrown === null || thrown instanceof DiskError
@@ -219,11 +224,14 @@ export class LogTruncation {
   }
 
   /**
-   * Keeps the old state until the replay completes, so that the last stable offset cannot advance too far.
+   * Keeps the old transactions during the replay, so that the last stable offset cannot advance too far.
    * @throws DiskError
    */
   *#replayProducers(): Steps<void> {
     const { resources, segments, snapshots, offsets, producers } = this.#core;
+    yield* producers.removeIf(
+      (entry) => producers.size > MAX_RETAINED_PRODUCERS && !entry.hasOpenTransaction,
+    );
     const rebuilt = new ProducerStateManager<never>(resources.producerExpiration);
     const source = {
       producers: rebuilt,
