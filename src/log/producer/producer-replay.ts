@@ -40,7 +40,7 @@ export function applyCurrentBatch(
  * Removes the producers that a replay up to `offset` has rebuilt, although they had expired by then.
  * @throws DiskError
  */
-export function* dropEvictedProducers({ producers, snapshots }: ReplaySource, offset: number): Steps<void> {
+export function* dropExpiredProducers({ producers, snapshots }: ReplaySource, offset: number): Steps<void> {
   if (producers.size === 0 || !snapshots.offsets.includes(offset)) return;
   const snapshot = yield* snapshots.newest(offset);
   if (snapshot?.offset !== offset) return;

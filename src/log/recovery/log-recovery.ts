@@ -9,7 +9,7 @@ import {
   openUnindexed,
   writeRebuiltIndexes,
 } from './load-context.ts';
-import { dropEvictedProducers, replayProducers } from '../producer/producer-replay.ts';
+import { dropExpiredProducers, replayProducers } from '../producer/producer-replay.ts';
 import { type RecoveredSegment, recoverSegment } from './segment-recovery.ts';
 import type { Segment } from '../segment/segment.ts';
 import { awaitDisk } from '../../io/disk-steps.ts';
@@ -99,7 +99,7 @@ export function* recoverFrom(
     }
     if (i > first) checkSealedEnd(context, segments.at(-1) as Segment, logEndOffset, baseOffset);
     if (i > first && baseOffset <= request.checkpointed.recoveryPoint)
-      yield* dropEvictedProducers(source, baseOffset);
+      yield* dropExpiredProducers(source, baseOffset);
     const { segment, endOffset, tornBytes } = yield* recoverSegmentAt(context, i, logEndOffset);
     segments.push(segment);
     logEndOffset = endOffset;

@@ -10,12 +10,12 @@ import { CleaningAbortedError } from '../cleaner/cleaning-error.ts';
 import type { AbortedTransaction, TransactionIndex } from '../index/transaction-index.ts';
 import type { LogCore } from '../log-core.ts';
 import { newScanner } from '../log-resources.ts';
-import { applyCurrentBatch, dropEvictedProducers, type ReplaySource } from '../producer/producer-replay.ts';
+import { applyCurrentBatch, dropExpiredProducers, type ReplaySource } from '../producer/producer-replay.ts';
 import { ProducerStateManager } from '../producer/producer-state-manager.ts';
 import type { Segment } from '../segment/segment.ts';
 import { mergeAborted, mergeSnapshot, startingState } from './compacted-replay.ts';
 
-/** Beyond this many additional producers, those that a snapshot lacks are assumed to have been evicted. */
+/** Beyond this many additional producers, those that a snapshot lacks are assumed to have expired. */
 const MAX_RESTORED_PRODUCERS = 10_000;
 
 interface ReplayedSegment {
@@ -67,7 +67,7 @@ export function* rebuildProducerState(core: LogCore, offset: number, check: () =
       return;
     }
     if (producers.size > core.producers.size + MAX_RESTORED_PRODUCERS)
-      yield* dropEvictedProducers(source, next.baseOffset);
+      yield* dropExpiredProducers(source, next.baseOffset);
     yield* write(core, (done) => snapshots.write(next.baseOffset, producers, clock, done));
   }
 
