@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { assignOffsetAndEpoch, BatchField } from '../../records/batch.ts';
+import { isHeaderEvidenceFile } from '../segment/header-evidence.ts';
 import { LogHarness, readAll } from '../testing/log-harness.ts';
 import { expectErrors } from '../../../test/harness/error-guard.ts';
 
@@ -151,4 +152,26 @@ test('a new batch amid those of an undone truncation is not given their epoch', 
   losePower(harness, segment);
   const found = reopenedEpochs(harness);
   assert.deepEqual(found, [0, 1].slice(0, Math.max(found.length, 1)));
+});
+
+test('with flush.messages=1, the acknowledged first batch of an epoch survives a power loss', () => {
+  const harness = new LogHarness({ config: { flushMessages: 1 }, disk: { entryLossProbability: 1 } }).open();
+  for (const leaderEpoch of [0, 0, 1]) harness.produce(harness.log(), harness.batch(1), { leaderEpoch });
+  harness.crash('power');
+  assert.deepEqual(reopenedEpochs(harness), [0, 0, 1]);
+});
+
+test('a backup with outdated evidence keeps a last batch whose epoch the checkpoint confirms', () => {
+  for (const newEpochs of [[1], [1, 2]])
+    for (const stop of Object.values(STOPS)) {
+      const harness = withEpochs([0, 0]);
+      const evidencePath = (): string =>
+        `/data/t-0/${harness.disk.list('/data/t-0').find(({ name }) => isHeaderEvidenceFile(name))?.name}`;
+      const outdatedPath = evidencePath();
+      for (const [i, epoch] of newEpochs.entries()) replicate(harness, 2 + i, epoch);
+      harness.flush(harness.log());
+      stop(harness);
+      harness.disk.rename(evidencePath(), outdatedPath);
+      assert.deepEqual(reopenedEpochs(harness), [0, 0, ...newEpochs]);
+    }
 });

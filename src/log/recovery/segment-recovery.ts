@@ -114,6 +114,10 @@ function correctedEpoch(
   const expected = headers.epochOf(baseOffset);
   if (leaderEpoch === expected || leaderEpoch === NO_EPOCH) return leaderEpoch;
   if (expected === NO_EPOCH) return majorityEpoch(options, lastEpoch);
+  // A live backup may have copied the evidence before the epoch began.
+  const isCheckpointed = leaderEpoch === options.checkpointedEpochs.epochOf(baseOffset);
+  if (isCheckpointed && leaderEpoch > headers.epochOf(Infinity) && !headers.hasUnflushedTruncation)
+    return leaderEpoch;
   // Evidence that also contradicts an adjacent batch is out of date.
   const next = scanner.peekNext();
   const expectedBefore = headers.epochOf(previousEndOffset - 1);
