@@ -23,7 +23,22 @@ export function* reconcileGapEvidence(context: LoadContext, entries: readonly Di
     if (!hasMarker) createGapMarker(resources.environment.disk, path);
     yield* recreateLostSegments(context, expectedBaseOffsets);
   } else if (hasMarker) yield* distrustTailGaps(context);
-  else if (request.topic !== METADATA_TOPIC) yield* adoptTailGaps(context, orphanedIndexOffsets(entries));
+  else if (request.topic !== METADATA_TOPIC) {
+    yield* adoptTailGaps(context, orphanedIndexOffsets(entries));
+    if (hasLostFirstSegment(context))
+      yield* recreateLostSegments(context, [context.logStartOffset, ...context.baseOffsets]);
+  }
+}
+
+/** Until a log's first roll is flushed, only the header evidence shows that it had earlier records. */
+function hasLostFirstSegment({
+  baseOffsets: [first = 0],
+  logStartOffset,
+  request,
+  headers,
+}: LoadContext): boolean {
+  if (request.trusted || request.checkpointed.recoveryPoint > first) return false;
+  return logStartOffset < first && headers.epochOf(first - 1) >= 0;
 }
 
 /** Treats every tail gap as a loss after the evidence was lost. A repair confirms those that are legal. */
@@ -49,11 +64,11 @@ function* distrustTailGaps(context: LoadContext): Steps<void> {
     context.missingOffsets.push(endOffset);
     expectSegmentsIn(endOffset, nextOffset);
   }
+  gaps.allowInnerGapsBelow(Number.MAX_SAFE_INTEGER);
   yield* recreateLostSegments(
     context,
     [...expected].sort((a, b) => a - b),
   );
-  gaps.allowInnerGapsBelow(Number.MAX_SAFE_INTEGER);
 }
 
 /**
@@ -127,6 +142,10 @@ function* recreateLostSegments(context: LoadContext, expected: readonly number[]
       // The cleaner may have merged the segment into the previous one.
       const previous = yield* readTail(context, baseOffsets[next - 1] as number);
       if (previous.isTorn || previous.endOffset > baseOffset) continue;
+    }
+    if (baseOffset < firstOffset && gaps.lostHeadEnd < firstOffset) {
+      gaps.lostHeadEnd = firstOffset;
+      yield* saveGapEvidence(context, expected);
     }
     disk.open(`${path}/${name}`, 'open-or-create').close();
     files.set(name, { name, kind: 'file', sizeBytes: 0, modifiedMs: clock.wallMs() });

@@ -174,7 +174,7 @@ function canFollow(
 ): boolean {
   if (baseOffset <= logEndOffset) return baseOffset === logEndOffset;
   if (request.keepAfterGaps === undefined) return false;
-  if (missingOffsets.includes(logEndOffset)) return true;
+  if (missingOffsets.includes(logEndOffset) || baseOffset <= gaps.lostHeadEnd) return true;
   return gaps.explainsTailGap(logEndOffset, baseOffset) || !mayBeUnflushed(request, baseOffset);
 }
 

@@ -126,9 +126,17 @@ test('first segments that are lost above the recovery point are reported, and th
     const log = harness.open().log();
     assert.deepEqual([log.logStartOffset, log.corruption.takeMissingOffset(), log.logEndOffset], [0, 0, 16]);
     harness.flush(log);
-    harness.clock.runFor(120_000);
     harness.crash('power');
   }
+});
+
+test('a first segment that is lost before the first gap evidence is written is reported', () => {
+  const harness = filledLog();
+  harness.crash('power');
+  removeSegment(harness, 0);
+  for (const path of [EVIDENCE, `/data/t-0/${GAP_MARKER_FILE}`]) harness.disk.remove(path);
+  const log = harness.open().log();
+  assert.deepEqual([log.logStartOffset, log.corruption.takeMissingOffset(), log.logEndOffset], [0, 0, 16]);
 });
 
 test('gaps are adopted once if the evidence and its marker are removed', () => {
