@@ -95,6 +95,7 @@ export class KillablePorts implements NodePorts {
       return network;
     };
     return {
+      zeroCopyAboveBytes: network.zeroCopyAboveBytes,
       listen: (options) =>
         networkIfAlive().listen({ ...options, handler: this.#guardedHandler(options.handler) }),
       connect: (options) => network.connect({ ...options, handler: this.#guardedHandler(options.handler) }),

@@ -160,6 +160,11 @@ export interface Listener {
 /** The broker's interface to sockets. */
 export interface Network {
   /**
+   * On plaintext connections, file ranges above this size are sent without being buffered. Omitted by
+   * implementations that buffer every range.
+   */
+  readonly zeroCopyAboveBytes?: number | undefined;
+  /**
    * Binds and listens; see `Listener.binding`. An empty host means all interfaces. `backlog` is the length of
    * the kernel's accept queue and defaults to 511.
    * @throws BrokerError `LISTEN_FAILED` with the address and the system error

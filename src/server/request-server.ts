@@ -114,7 +114,7 @@ export class RequestServer {
       peerLogger: this.#peerLog.logger,
       maxRetainedBytes: maxBytes,
       responseShare: options.highPriority === true ? undefined : memory.responses,
-      zeroCopyListeners: zeroCopyListeners(options),
+      plaintextListeners: listenerNames(options, false),
       budget: this.#budget,
       maxIdleMs: config.get('connections.max.idle.ms'),
     });
@@ -215,9 +215,4 @@ function listenerNames({ config }: RequestServerOptions, usesTls: boolean): stri
   return config.listeners.broker
     .filter(({ securityProtocol }) => securityProtocol.endsWith('SSL') === usesTls)
     .map(({ listenerName }) => listenerName);
-}
-
-/** Only the addon's network, which is the one with threads, uses `sendfile`. */
-function zeroCopyListeners(options: RequestServerOptions): string[] {
-  return options.network.setThreads === undefined ? [] : listenerNames(options, false);
 }

@@ -9,8 +9,6 @@ import type { Connection } from './connections/connection.ts';
 
 /** File ranges stay on disk, except for about this much that is buffered for encryption or sending. */
 const RANGE_BUFFER_BYTES = 256 * 1024;
-/** Smaller ranges may be copied from the append cache on any listener. */
-const SMALL_RANGE_BYTES = 24 * 1024;
 /** Responses to requests that have already started may exceed the share by this factor. */
 const HARD_LIMIT_FACTOR = 2;
 /** While the share is full, a client that reads nothing for this long is disconnected. */
@@ -26,8 +24,7 @@ export const READ_APIS: ReadonlySet<number> = new Set(
 export interface ResponseMemoryOptions {
   /** Unlimited if omitted. */
   readonly responseShare?: MemoryShare | undefined;
-  /** The listeners that send file ranges without buffering them. */
-  readonly zeroCopyListeners?: readonly string[];
+  readonly plaintextListeners?: readonly string[];
   readonly network: Network;
   readonly timerWheel: TimerWheel;
   readonly monotonicMs: () => number;
@@ -70,12 +67,14 @@ export class ResponseMemory {
   /** Charges parts that the network could not send immediately, until `onSent`. May close any connection. */
   retain(connection: Connection, parts: readonly SendPart[], unsentBytes: number): void {
     if (connection.isReplica) return;
-    const isZeroCopy = this.#options.zeroCopyListeners?.includes(connection.listener) === true;
+    const { network, plaintextListeners = [] } = this.#options;
+    const isPlaintext = plaintextListeners.includes(connection.listener);
+    const maxBufferedBytes = isPlaintext ? (network.zeroCopyAboveBytes ?? Infinity) : Infinity;
     let bufferBytes = 0;
     let rangeBytes = 0;
     for (const part of parts) {
       if (isBytes(part)) bufferBytes += part.length;
-      else if (!isZeroCopy || part.lengthBytes <= SMALL_RANGE_BYTES) rangeBytes += part.lengthBytes;
+      else if (part.lengthBytes <= maxBufferedBytes) rangeBytes += part.lengthBytes;
     }
     const earlierBytes = Math.min(this.#backlogBytes.get(connection) ?? 0, unsentBytes);
     this.#charge(connection, earlierBytes + bufferBytes + Math.min(rangeBytes, RANGE_BUFFER_BYTES));

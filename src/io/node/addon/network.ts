@@ -12,6 +12,7 @@ import type {
 } from '../../network.ts';
 import type { TlsClient, TlsServer } from '../../tls.ts';
 import { registerExitHooks } from '../../process/exit-hooks.ts';
+import { MAX_CACHED_BYTES } from '../disk/append-cache.ts';
 import { resolveHost } from '../host-address.ts';
 import { HostResolver } from '../host-resolver.ts';
 import type { NativeHandle, NetworkBinding } from './binding.ts';
@@ -75,6 +76,7 @@ export interface AddonNetworkOptions {
  * undercount on an open connection.
  */
 export class AddonNetwork implements Network {
+  readonly zeroCopyAboveBytes = MAX_CACHED_BYTES;
   readonly #binding: NetworkBinding;
   readonly #poison: boolean;
   readonly #memory: SharedMemory = createSharedMemory();
