@@ -23,7 +23,13 @@ export interface OffsetAndMetadata {
  * Whether an offset was committed for an earlier topic of the same name. Such an offset remains if its
  * coordinator failed before deleting it. It cannot belong to a later topic: a coordinator has seen its own
  * election, and therefore all the metadata that its predecessors acted on.
+ * @param wasNameDeleted decides for an offset without a topic id; see `TopicIdBackfill.deletedNames`
  */
-export function isOfDeletedTopic({ topicId }: OffsetAndMetadata, currentId: Uuid | undefined): boolean {
-  return topicId !== ZERO_UUID && currentId !== undefined && topicId !== currentId;
+export function isOfDeletedTopic(
+  { topicId }: OffsetAndMetadata,
+  currentId: Uuid | undefined,
+  wasNameDeleted = false,
+): boolean {
+  if (topicId === ZERO_UUID) return wasNameDeleted;
+  return currentId !== undefined && topicId !== currentId;
 }

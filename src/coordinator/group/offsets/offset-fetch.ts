@@ -86,35 +86,36 @@ function fetchFromSnapshot(request: OffsetFetchGroupRequest, snapshot: OffsetSna
   // An unknown group is not an error; it is treated as a group without offsets.
   if (errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.GROUP_ID_NOT_FOUND)
     return { errorCode, response: null };
-  const offsets = errorCode === ErrorCode.NONE ? withoutObsoleteOffsets(snapshot) : undefined;
+  const offsets = errorCode === ErrorCode.NONE ? snapshot.offsets : undefined;
   const isUnstable = (topic: string, partition: number): boolean =>
     snapshot.openTransactions?.get(topic)?.has(partition) === true;
   return {
     errorCode: ErrorCode.NONE,
-    response: buildGroupResponse(request, offsets, snapshot.image, isUnstable),
+    response: buildGroupResponse(request, offsets, snapshot, isUnstable),
   };
 }
 
 function* buildGroupResponse(
   { groupId, topics }: OffsetFetchGroupRequest,
   offsets: GroupOffsets | undefined,
-  image: TopicsImage,
+  known: KnownTopics,
   isUnstable: IsUnstable,
 ): Steps<OffsetFetchGroupResponse> {
   return {
     groupId,
     topics:
       topics === null
-        ? yield* fetchAllTopics(offsets, image, isUnstable)
-        : yield* fetchRequestedTopics(topics, offsets, image, isUnstable),
+        ? yield* fetchAllTopics(offsets, known, isUnstable)
+        : yield* fetchRequestedTopics(topics, offsets, known, isUnstable),
   };
 }
 
+type KnownTopics = Pick<OffsetSnapshot, 'image' | 'deletedNames'>;
 type IsUnstable = (topic: string, partition: number) => boolean;
 
 function* fetchAllTopics(
   offsets: GroupOffsets | undefined,
-  image: TopicsImage,
+  { image, deletedNames }: KnownTopics,
   isUnstable: IsUnstable,
 ): Steps<TopicResponse[]> {
   const responses: TopicResponse[] = [];
@@ -125,7 +126,8 @@ function* fetchAllTopics(
     for (const [index, offset] of partitions) {
       if (isUnstable(name, index))
         partitionResponses.push(noOffsetResponse(index, ErrorCode.UNSTABLE_OFFSET_COMMIT));
-      else if (!isOfDeletedTopic(offset, currentId)) partitionResponses.push(offsetResponse(index, offset));
+      else if (!isOfDeletedTopic(offset, currentId, deletedNames.has(name)))
+        partitionResponses.push(offsetResponse(index, offset));
       if (++count % OFFSETS_PER_STEP === 0) yield;
     }
     if (partitionResponses.length > 0)
@@ -137,7 +139,7 @@ function* fetchAllTopics(
 function* fetchRequestedTopics(
   topics: NonNullable<OffsetFetchGroupRequest['topics']>,
   offsets: GroupOffsets | undefined,
-  image: TopicsImage,
+  { image, deletedNames }: KnownTopics,
   isUnstable: IsUnstable,
 ): Steps<TopicResponse[]> {
   const responses: TopicResponse[] = [];
@@ -149,7 +151,7 @@ function* fetchRequestedTopics(
     for (const index of partitionIndexes) {
       const offset = committed?.get(index);
       if (isUnstable(name, index)) partitions.push(noOffsetResponse(index, ErrorCode.UNSTABLE_OFFSET_COMMIT));
-      else if (offset === undefined || isOfDeletedTopic(offset, currentId))
+      else if (offset === undefined || isOfDeletedTopic(offset, currentId, deletedNames.has(name)))
         partitions.push(noOffsetResponse(index, ErrorCode.NONE));
       else partitions.push(offsetResponse(index, offset));
       if (++count % OFFSETS_PER_STEP === 0) yield;
@@ -157,19 +159,6 @@ function* fetchRequestedTopics(
     responses.push({ name, topicId, partitions });
   }
   return responses;
-}
-
-/** Hides the offsets of deleted topics that have no topic id, until their tombstones are committed. */
-function withoutObsoleteOffsets({ offsets, deletedNames }: OffsetSnapshot): GroupOffsets | undefined {
-  let remaining = offsets;
-  for (const name of deletedNames) {
-    const partitions = offsets?.get(name);
-    if (partitions === undefined) continue;
-    let kept = partitions;
-    for (const [index, { topicId }] of partitions) if (topicId === ZERO_UUID) kept = kept.delete(index);
-    remaining = remaining?.set(name, kept);
-  }
-  return remaining;
 }
 
 function offsetResponse(partitionIndex: number, offset: OffsetAndMetadata): PartitionResponse {
