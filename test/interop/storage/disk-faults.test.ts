@@ -1,6 +1,7 @@
 // Injects disk faults into a running broker and checks the error codes that clients get, that the failure is
 // logged, that the fault loses no acknowledged record, and that partitions on other disks stay available.
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -254,6 +255,28 @@ test('a failed read closes the connection, and a client that reconnects reads ev
   await injection.detach();
   await fixture.checkAcknowledged(0);
   await fixture.mustProduce(0, 'after');
+});
+
+test('a segment that the device can no longer read is reported, although it is sent unread', async (t) => {
+  expectErrors('replica.corrupt');
+  const fixture = await FaultFixture.start(t);
+  await fixture.createTopic({ 'flush.messages': '1' });
+  const [bad] = fixture.directories;
+  const [partition, file] = [fixture.partitionIn(bad), fixture.logFile(bad)];
+  for (let i = 0; i < 5; i++) await fixture.mustProduce(partition, `${i} ${'y'.repeat(100_000)}`);
+  await fixture.checkAcknowledged(partition);
+  execFileSync('dd', [`if=${file}`, 'iflag=nocache', 'count=0', 'status=none']);
+  const calls = 'sendfile,pread64,preadv2,readahead,?fadvise64';
+  const injection = await injectFault(t, fixture, { calls, action: 'error=EIO', paths: [file] });
+  if (injection === null) return;
+  const reading = fixture.checkAcknowledged(partition);
+  await eventually(
+    'the error is logged',
+    () => fixture.broker.lines.some((line) => line.includes('EIO')),
+    WAIT,
+  );
+  await injection.detach();
+  await reading;
 });
 
 test('a slow disk delays only the partitions stored on it', async (t) => {
