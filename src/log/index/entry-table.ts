@@ -124,7 +124,7 @@ export class EntryTable implements SpillableTable {
     if (this.#memory !== null) return;
     this.#memory = memory;
     this.#reportTailSize(0, this.#tail?.length ?? 0);
-    if (this.#pages.length > 0) memory.onPageLoaded(this, this.#pageBytes);
+    if (this.#pages.length > 0) memory.onPageLoaded(this, this.#pageBytes());
   }
 
   /** Stops memory accounting and spilling when the segment leaves the log. An in-flight write continues. */
@@ -468,7 +468,7 @@ export class EntryTable implements SpillableTable {
     });
     this.#readPage(loaded, index);
     this.#nextPage = (this.#nextPage + 1) % MAX_PAGES;
-    this.#memory?.onPageLoaded(this, this.#pageBytes);
+    this.#memory?.onPageLoaded(this, this.#pageBytes());
     return (this.#currentPage = loaded);
   }
 
@@ -484,7 +484,7 @@ export class EntryTable implements SpillableTable {
     page.end = end;
   }
 
-  get #pageBytes(): number {
+  #pageBytes(): number {
     return this.#pages.length * PAGE_ENTRIES * this.entryBytes;
   }
 

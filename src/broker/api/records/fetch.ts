@@ -179,7 +179,7 @@ class FetchCall extends Timer implements FetchWaiter, DelayedOperation {
   }
 
   /** Whether this is a full fetch that `MAX_RANGES` may cut short. */
-  get #isWideFullFetch(): boolean {
+  #isWideFullFetch(): boolean {
     return this.#plan.session === null && this.#plan.partitions.length > MAX_RANGES;
   }
 
@@ -340,7 +340,7 @@ class FetchCall extends Timer implements FetchWaiter, DelayedOperation {
     let remainingBytes = this.#maxBytes;
     let rangeCount = 0;
     this.#firstSkipped = null;
-    const partitions = this.#isWideFullFetch
+    const partitions = this.#isWideFullFetch()
       ? this.#delayedFetches.skipped.readOrder(this.#context.connection, plan.partitions)
       : plan.partitions;
     for (const partition of partitions) {
@@ -385,7 +385,7 @@ class FetchCall extends Timer implements FetchWaiter, DelayedOperation {
       context.respond({ throttleTimeMs: throttleMs, errorCode: ErrorCode.NONE, sessionId, responses: [] });
       return;
     }
-    if (this.#isWideFullFetch)
+    if (this.#isWideFullFetch())
       this.#delayedFetches.skipped.onResponse(context.connection, this.#firstSkipped);
     // The time is needed only when a session is created.
     const finished = fetchSessions.finish(this.#plan, this.#plan.createSession ? clock.monotonicMs() : 0);

@@ -431,10 +431,10 @@ class PartitionAppend extends AcknowledgementWaiter {
 
   /** Whether the append is waiting for a local flush. */
   get isFlushing(): boolean {
-    return this.queued && this.#isFlushDue;
+    return this.queued && this.#isFlushDue();
   }
 
-  get #isFlushDue(): boolean {
+  #isFlushDue(): boolean {
     const { log } = this.partition;
     return log !== null && log.acknowledgedEndOffset < this.endOffset;
   }
@@ -481,7 +481,7 @@ class PartitionAppend extends AcknowledgementWaiter {
     const { acks } = this.#call;
     this.endOffset = outcome.endOffset;
     this.needsReplication = acks === ACKS_ALL;
-    if (acks === 0 || !(this.needsReplication || this.#isFlushDue)) return;
+    if (acks === 0 || !(this.needsReplication || this.#isFlushDue())) return;
     const immediateResult = this.partition.awaitAcknowledgement(this, this.#leaderEpoch);
     if (immediateResult === null) this.#call.addPendingAck(this);
     else if (immediateResult !== ErrorCode.NONE) this.#call.onPartitionError(this, immediateResult);

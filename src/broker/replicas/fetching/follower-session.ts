@@ -115,18 +115,18 @@ export class FollowerSession {
     for (const follower of changed) this.#sent.delete(follower);
     const unchanged = [...this.#sent.keys()];
     this.#sent.clear();
-    const fitsOneRequest = changed.length + unchanged.length <= this.#maxAddedPartitions;
+    const fitsOneRequest = changed.length + unchanged.length <= this.#maxAddedPartitions();
     const ordered = fitsOneRequest ? [...unchanged, ...changed] : [...unconfirmed, ...changed, ...unchanged];
     for (const follower of ordered) this.#toSend.add(follower);
   }
 
-  get #maxAddedPartitions(): number {
+  #maxAddedPartitions(): number {
     return this.#isDeclined ? Number.POSITIVE_INFINITY : MAX_ADDED_PARTITIONS;
   }
 
   /** Takes all changed partitions, and as many new ones as one request may add. */
   #takeListed(): readonly Follower[] {
-    let room = this.#maxAddedPartitions;
+    let room = this.#maxAddedPartitions();
     const listed: Follower[] = [];
     this.#unconfirmed = null;
     for (const follower of this.#toSend) {
