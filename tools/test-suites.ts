@@ -12,13 +12,17 @@ export interface Suite {
   readonly env?: Readonly<Record<string, string>>;
 }
 
-/** Tests that start processes, clusters or gateways, open released data, or replay many simulations. */
+/** Tests that start processes, clusters or gateways, open released or large data, or replay simulations. */
 const SYSTEM = [
   'test/{cli,cluster,control,corruption,gateway,memory,released,requests,share,storage,stress}/**/*.test.ts',
   'test/conformance/addon-{network-threads,validation}.test.ts',
   'src/io/node/addon/network-threads.test.ts',
   'test/embedded/{cluster,manual,tls-limits,types}.test.ts',
-  'test/broker/{fetch-sessions,replica-moves,threads}.test.ts',
+  'test/broker/{built-in-share-consumer,classic-groups,fetch-sessions,metadata,open-file-limit}.test.ts',
+  'test/broker/{producer-transactions,replica-moves,streams-groups,threads}.test.ts',
+  'src/{records/large-batches,log/read/batch-sizes}.test.ts',
+  'src/controller-server/{metadata-snapshots,quorum}.test.ts',
+  'src/coordinator/group/offsets/deleted-topic-cleaner.test.ts',
   'src/io/node/tls/{network,portable-handshakes}.test.ts',
   'src/io/node/addon/tls/*.test.ts',
   'sim/**/{coverage,determinism,regressions}.test.ts',
