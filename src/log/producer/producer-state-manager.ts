@@ -15,7 +15,7 @@ import type { Steps } from '../../base/steps.ts';
 import type { AbortedTransaction } from '../index/transaction-index.ts';
 import { UnstableTransactions } from './unstable-transactions.ts';
 import { type GuardedProducer, isVerified, type VerificationGuard } from './verification-guard.ts';
-import type { ProducerMemory } from './producer-memory.ts';
+import { ProducerAccount, type ProducerMemory } from './producer-memory.ts';
 
 /** The state that a producer's next batch is validated against. */
 interface EffectiveState extends GuardedProducer {
@@ -92,11 +92,8 @@ export class ProducerStateManager<Ticket> {
   /** The transactions that limit the last stable offset. */
   readonly transactions = new UnstableTransactions();
   readonly #expiration: ProducerExpiration;
-  #memory: ProducerMemory | null = null;
-  /** This log's part of `ProducerMemory.expiredCount`. */
-  #expiredCount = 0;
-  /** Until then, unknown producers must start at sequence 0, because rejected ones are not tracked. */
-  #holdDeadlineMs: number | null = null;
+  /** Null unless the log is open. */
+  #account: ProducerAccount | null = null;
 
   constructor(expiration: ProducerExpiration) {
     this.#expiration = expiration;
@@ -104,24 +101,13 @@ export class ProducerStateManager<Ticket> {
 
   /** Charges the entries to `memory` once the log is loaded. Null releases them. */
   attach(memory: ProducerMemory | null): void {
-    this.#charge(-this.size);
-    this.#countExpired(-this.#expiredCount);
-    this.#memory = memory;
-    this.#charge(this.size);
-  }
-
-  #charge(entryCount: number): void {
-    if (this.#memory !== null) this.#memory.entryCount += entryCount;
-  }
-
-  #countExpired(count: number): void {
-    this.#expiredCount += count;
-    if (this.#memory !== null) this.#memory.expiredCount += count;
+    this.#account?.close();
+    this.#account = memory === null ? null : new ProducerAccount(memory, this.size);
   }
 
   /** Whether recovery needs a newer snapshot, because it would rebuild too many expired entries. */
   get needsSnapshot(): boolean {
-    return this.#expiredCount > this.size / 10 && this.#memory?.wouldRecoveryExceedShare === true;
+    return this.#account?.needsSnapshot === true;
   }
 
   /** Number of producers with published batches. */
@@ -144,7 +130,7 @@ export class ProducerStateManager<Ticket> {
    * write until the matching `unfreeze`, which must be called exactly once.
    */
   freeze(): readonly ProducerEntry[] {
-    this.#countExpired(-this.#expiredCount);
+    this.#account?.onSnapshot();
     this.#activeFreezes++;
     this.#generation++;
     return [...this.#entries.values()];
@@ -269,13 +255,9 @@ export class ProducerStateManager<Ticket> {
   }
 
   #admitProducer(batch: BatchView): boolean {
-    const memory = this.#memory;
-    if (memory === null) return true;
-    const isHeld = this.#holdDeadlineMs !== null && !memory.hasPassed(this.#holdDeadlineMs);
-    if (!memory.share.admitGrowth()) this.#holdDeadlineMs = memory.holdDeadlineMs();
-    else if (isHeld && batch.baseSequence !== 0) this.onAppendRejected(batch);
-    else return true;
-    return false;
+    const admission = this.#account?.admit(batch.baseSequence) ?? 'admitted';
+    if (admission === 'held') this.onAppendRejected(batch);
+    return admission === 'admitted';
   }
 
   /** Records a reserved batch or marker. `check` takes it into account until `publish` or `dropPending`. */
@@ -390,7 +372,7 @@ export class ProducerStateManager<Ticket> {
     let entry = this.get(producerId);
     if (entry === null) {
       entry = new ProducerEntry(producerId, this.#generation);
-      this.#charge(1);
+      this.#account?.charge(1);
       this.#expectedSequences.delete(producerId);
       if (this.#entries === NO_ENTRIES) this.#entries = new Map();
       this.#entries.set(producerId, entry);
@@ -421,7 +403,7 @@ export class ProducerStateManager<Ticket> {
    * Replaces the state with a snapshot's unexpired entries. The state must not be used until this completes.
    */
   *load(entries: readonly ProducerEntry[], nowMs: number): Steps<void> {
-    assert(this.#memory === null, 'state must be loaded before it is attached');
+    assert(this.#account === null, 'state must be loaded before it is attached');
     this.clear();
     const open: ProducerEntry[] = [];
     if (entries.length > 0) this.#entries = new Map();
@@ -440,7 +422,7 @@ export class ProducerStateManager<Ticket> {
   /** Takes over the published state of `other`, which must not be used afterwards. */
   replaceWith(other: ProducerStateManager<never>): void {
     assert(this.hasNoPendingBatches, 'no batch may be reserved when the producer state is replaced');
-    this.#charge(other.size - this.size);
+    this.#account?.charge(other.size - this.size);
     this.#entries = other.#entries;
     this.#lastEntry = null;
     this.transactions.replaceWith(other.transactions);
@@ -448,7 +430,7 @@ export class ProducerStateManager<Ticket> {
 
   clear(): void {
     assert(this.hasNoPendingBatches, 'no batch may be reserved when the producer state is cleared');
-    this.#charge(-this.size);
+    this.#account?.charge(-this.size);
     this.#entries.clear();
     this.#lastEntry = null;
     this.transactions.clear();
@@ -470,8 +452,7 @@ export class ProducerStateManager<Ticket> {
     let checked = 0;
     for (const entry of entries.values()) {
       if (!this.#pending.has(entry.producerId) && shouldRemove(entry)) {
-        this.#charge(-1);
-        this.#countExpired(1);
+        this.#account?.onExpired();
         entries.delete(entry.producerId);
         this.#lastEntry = null;
       } else if (!entry.hasOpenTransaction) oldestWriteMs = Math.min(oldestWriteMs, entry.lastTimestampMs);
