@@ -5,6 +5,8 @@ export interface MemoryLimits {
   readonly processBytes: number;
   /** Returns the limit of the JavaScript heap. The first call is slow. */
   readonly heapBytes: () => number;
+  /** Includes garbage. If omitted, the estimates alone decide whether the heap is exhausted. */
+  readonly usedHeapBytes?: () => number;
 }
 
 /** Clients that the node already serves may exceed a share by this factor. */
@@ -13,8 +15,12 @@ const EXISTING_CLIENT_FACTOR = 1.1;
 const TRANSIENT_RESERVE = 0.08;
 /** The part of the heap that groups, producers and transactional IDs may use together. */
 const STATE_FRACTION = 0.66;
-/** Above what admission allows, so that only state taken over from other brokers gets here. */
-const MAX_LOADED_FRACTION = 0.78;
+/**
+ * The heap is exhausted if both the estimated state and the measured usage exceed their part of it. Neither
+ * suffices: an estimate can be twice the real size, and a measurement includes garbage.
+ */
+const MAX_ESTIMATED_FRACTION = 0.78;
+const MAX_MEASURED_FRACTION = 0.85;
 
 /** One component's part of the budget. The component estimates its own usage. */
 export class MemoryShare {
@@ -43,8 +49,8 @@ export class MemoryShare {
     return (this.#limitBytes ??= Math.floor(this.#computeLimit()));
   }
 
-  /** Whether loading more stored state would exhaust the heap. */
-  get isHeapExhausted(): boolean {
+  /** Whether the heap has no room for more stored state, given this much that is not tracked. */
+  isHeapExhausted(_untrackedBytes = 0): boolean {
     return false;
   }
 
@@ -100,14 +106,13 @@ export class MemoryShare {
 interface StatePool {
   readonly shares: PooledShare[];
   readonly limitBytes: () => number;
-  readonly maxLoadedBytes: () => number;
+  readonly exhaustsHeap: (estimatedBytes: number) => boolean;
 }
 
 /** A share that may use whatever the others in its pool have neither used nor reserved. */
 class PooledShare extends MemoryShare {
   readonly #pool: StatePool;
   readonly #reservedFraction: number;
-  #maxLoadedBytes: number | null = null;
 
   constructor(pool: StatePool, reservedFraction: number) {
     super(pool.limitBytes);
@@ -116,10 +121,10 @@ class PooledShare extends MemoryShare {
     pool.shares.push(this);
   }
 
-  override get isHeapExhausted(): boolean {
-    const { usedBytes } = this;
+  override isHeapExhausted(untrackedBytes = 0): boolean {
+    const usedBytes = this.usedBytes + untrackedBytes;
     if (usedBytes === 0 || usedBytes < this.#reservedBytes) return false;
-    return usedBytes + this.#claimedByOthers(1) > (this.#maxLoadedBytes ??= this.#pool.maxLoadedBytes());
+    return this.#pool.exhaustsHeap(usedBytes + this.#claimedByOthers(1));
   }
 
   protected override scaledLimitBytes(factor: number): number {
@@ -156,10 +161,15 @@ export function createMemoryBudget(limits = UNLIMITED, configuredBytes = -1) {
   const totalBytes = configuredBytes > 0 ? configuredBytes : limits.processBytes;
   const heapBytes = (): number => Math.min(limits.heapBytes(), totalBytes / 2);
   const ofHeap = (fraction: number): MemoryShare => new MemoryShare(() => fraction * heapBytes());
+  let realHeapBytes: number | null = null;
   const pool: StatePool = {
     shares: [],
     limitBytes: () => STATE_FRACTION * heapBytes(),
-    maxLoadedBytes: () => MAX_LOADED_FRACTION * Math.min(limits.heapBytes(), limits.processBytes),
+    exhaustsHeap(estimatedBytes) {
+      realHeapBytes ??= Math.min(limits.heapBytes(), limits.processBytes);
+      if (estimatedBytes <= MAX_ESTIMATED_FRACTION * realHeapBytes) return false;
+      return (limits.usedHeapBytes?.() ?? realHeapBytes) > MAX_MEASURED_FRACTION * realHeapBytes;
+    },
   };
   const pooled = (reservedFraction: number): MemoryShare => new PooledShare(pool, reservedFraction);
   const ofTotal = (fraction: number, maxBytes = Number.POSITIVE_INFINITY): MemoryShare =>

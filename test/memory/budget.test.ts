@@ -117,10 +117,18 @@ async function commitLarge(client: TestClient, groupId: string): Promise<number>
   return (await client.call(OffsetCommit, 8, request)).topics[0]?.partitions[0]?.errorCode ?? -1;
 }
 
-test("a broker loads another one's groups only when they fit into its heap", async () => {
+/** Fills two brokers with groups and kills one. The other's heap is measured as full. */
+async function deferTakeover() {
   const heapBytes = 1 << 20;
+  const heap = { usedBytes: heapBytes };
+  const memoryLimits = { heapBytes: () => heapBytes, usedHeapBytes: () => heap.usedBytes };
   const settings = { 'offsets.topic.num.partitions': '2', 'offsets.topic.replication.factor': '2' };
-  const cluster = await VirtualBrokers.startWith({ brokers: [1, 2], controllers: [1], settings, heapBytes });
+  const cluster = await VirtualBrokers.startWith({
+    brokers: [1, 2],
+    controllers: [1],
+    settings,
+    memoryLimits,
+  });
   await cluster.createTopic(TOPIC, [[1]]);
   const [survivor, other] = [await cluster.connect(1), await cluster.connect(2)];
   await cluster.wait(survivor.call(FindCoordinator, 3, { key: 'k', keyType: 0 }));
@@ -134,16 +142,47 @@ test("a broker loads another one's groups only when they fit into its heap", asy
   cluster.node(2).kill('process');
   await cluster.runFor(30_000);
   const metrics = parseMetrics(await cluster.metrics(1));
-  assert.ok(Number(metrics.get('odradek_memory_used_bytes{component="groups"}')) < heapBytes * 0.85);
+  assert.ok(Number(metrics.get('odradek_memory_used_bytes{component="groups"}')) < heapBytes * 0.7);
   const fetch = () =>
     cluster.wait(survivor.call(OffsetFetch, 7, { groupId: foreign, topics: null, groups: [] }));
   assert.equal((await fetch()).errorCode, COORDINATOR_LOAD_IN_PROGRESS);
+  return { cluster, survivor, own, fetch, heap };
+}
+
+test("a broker loads another one's groups if they are smaller than their estimate", async () => {
+  const { cluster, fetch, heap } = await deferTakeover();
+  heap.usedBytes /= 2;
+  await cluster.runFor(11_000);
+  assert.equal((await fetch()).topics[0]?.partitions[0]?.committedOffset, 7);
+});
+
+test("a broker loads another one's groups only when they fit into its heap", async () => {
+  const { cluster, survivor, own, fetch } = await deferTakeover();
   assert.equal(await cluster.wait(commitLarge(survivor, own[0] as string)), NONE);
   await cluster.wait(
     survivor.call({ request: DeleteGroupsRequest, response: DeleteGroupsResponse }, 2, { groupsNames: own }),
   );
   await cluster.runFor(11_000);
   assert.equal((await fetch()).topics[0]?.partitions[0]?.committedOffset, 7);
+});
+
+test('a broker loads its own groups however large their estimate is', async () => {
+  const topology = { brokers: [1], controllers: [1], settings: { 'offsets.topic.num.partitions': '1' } };
+  let heapBytes = 8 << 20;
+  const cluster = await VirtualBrokers.startWith({
+    ...topology,
+    memoryLimits: { heapBytes: () => heapBytes },
+  });
+  await cluster.createTopic(TOPIC, [[1]]);
+  const client = await cluster.connect(1);
+  await cluster.wait(client.call(FindCoordinator, 3, { key: 'k', keyType: 0 }));
+  await cluster.runFor(1000);
+  for (let i = 0; i < 120; i++) assert.equal(await cluster.wait(commitLarge(client, `g${i}`)), NONE);
+  cluster.node(1).kill('process');
+  heapBytes = 1 << 20;
+  await cluster.startNode(1);
+  await cluster.runFor(1000);
+  assert.equal(await cluster.wait(commitLarge(await cluster.connect(1), 'g119')), NONE);
 });
 
 test('clients that do not read their responses are disconnected, and a burst of readers is not', async () => {
@@ -227,6 +266,9 @@ for (const [type, join] of Object.entries(JOINS)) {
       async (i) => (await join(client, `g${i}`)).errorCode,
     );
     assert.equal(await cluster.wait(commit(client, 'existing')), NONE);
+    const startMs = cluster.clock.monotonicMs();
+    await cluster.wait(join(client, 'rejected'));
+    assert.equal(cluster.clock.monotonicMs() - startMs >= 500, /consumer|share|streams/.test(type));
     const findings = await cluster.wait(findHealthProblems(uncachedSource(cluster.admin)));
     assert.ok(findings.some(({ code }) => code === 'memory_share_full'));
     await cluster.runFor(60_000);

@@ -13,6 +13,8 @@ import type { Partitions } from '../replicas/partitions.ts';
 import { HostedShard, type ShardHostOptions } from './hosted-shard.ts';
 
 const DEFERRED_LOAD_RETRY_MS = 10_000;
+/** The retry also waits this many times as long as the deferred loads ran, which limits the wasted work. */
+const DEFERRED_LOAD_BACKOFF_FACTOR = 10;
 
 export interface CoordinatorHostOptions<C extends Coordinator> extends ShardHostOptions<C> {
   /** Name of the internal topic. */
@@ -36,6 +38,7 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
   #closed = false;
   readonly #partitionCount = new FixedPartitionCount();
   readonly #retryTimer = new CallbackTimer(() => this.#retryDeferred());
+  #wastedLoadMs = 0;
 
   constructor(options: CoordinatorHostOptions<C>) {
     this.#options = options;
@@ -183,16 +186,42 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
     this.#loadNext();
   }
 
+  /**
+   * A broker's own partitions always load. While it also leads those of another broker, running out of heap
+   * would pass even more state to the next one.
+   */
+  readonly #shouldDefer = (): boolean => {
+    const { memoryShare, metadataCache, topic } = this.#options;
+    if (memoryShare?.isHeapExhausted() !== true) return false;
+    const image = metadataCache.image.topics.byName(topic);
+    return [...this.#shards].some(
+      ([index, { partition }]) => image?.partition(index)?.replicas[0] !== partition.localId,
+    );
+  };
+
+  /** Releases the partial state. An empty shard rejects the requests until the retry. */
+  #defer(hosted: HostedShard<C>, durationMs: number): void {
+    hosted.close();
+    if (!hosted.isCurrent) return;
+    const empty = new HostedShard(this.#options, hosted.partition, () => {});
+    empty.isDeferred = true;
+    this.#shards.set(hosted.partition.partition, empty);
+    this.#wastedLoadMs += durationMs;
+    this.#scheduleRetry();
+  }
+
   #scheduleRetry(): void {
     const { clock, timerWheel } = this.#options;
-    timerWheel.schedule(this.#retryTimer, clock.monotonicMs() + DEFERRED_LOAD_RETRY_MS);
+    const delayMs = DEFERRED_LOAD_RETRY_MS + DEFERRED_LOAD_BACKOFF_FACTOR * this.#wastedLoadMs;
+    timerWheel.schedule(this.#retryTimer, clock.monotonicMs() + delayMs);
   }
 
   /** Deferred loads start over, because compaction may have removed unread tombstones. */
   #retryDeferred(): void {
+    this.#wastedLoadMs = 0;
     const deferred = [...this.#shards].filter(([, hosted]) => hosted.isDeferred);
     if (deferred.length === 0) return;
-    if (this.#options.memoryShare?.isHeapExhausted === true) {
+    if (this.#shouldDefer()) {
       this.#scheduleRetry();
       return;
     }
@@ -209,11 +238,13 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
       if (hosted === undefined) return;
       if (hosted.shard.state === 'closed') continue;
       this.#loading = true;
-      hosted.load(() => {
+      const { clock } = this.#options;
+      const startMs = clock.monotonicMs();
+      hosted.load(this.#shouldDefer, () => {
         assert(this.#loading, 'a load must complete once');
         this.#loading = false;
-        if (hosted.isDeferred) this.#scheduleRetry();
-        this.#options.clock.defer(() => this.#loadNext());
+        if (hosted.isDeferred) this.#defer(hosted, clock.monotonicMs() - startMs);
+        clock.defer(() => this.#loadNext());
       });
     }
   }

@@ -152,20 +152,13 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
   /**
    * Replays the partition. `done` is called exactly once, even if loading fails or the shard is closed first.
    */
-  load(done: () => void): void {
+  load(shouldDefer: () => boolean, done: () => void): void {
     const { types, compute, clock, loadBufferBytes, logger } = this.#options;
     const { log, topic, partition } = this.partition;
     if (log === null) return done();
     const startMs = clock.monotonicMs();
     const progress: LoadProgress = { records: 0, unknownRecords: 0 };
-    const load = {
-      shard: this.shard,
-      log,
-      types,
-      compute,
-      readBytes: loadBufferBytes,
-      memory: this.#options.memoryShare,
-    };
+    const load = { shard: this.shard, log, types, compute, readBytes: loadBufferBytes, shouldDefer };
     return runSteps(clock, loadShard(load, progress), (error, endOffset) => {
       if (this.shard.state === 'closed') return done();
       if (error instanceof BrokerError && error.code === 'COORDINATOR_LOG_UNREADABLE') {

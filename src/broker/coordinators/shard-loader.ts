@@ -3,7 +3,6 @@ import type { RecordTypes } from '../../coordinator/runtime/coordinator-record.t
 import type { Shard } from '../../coordinator/runtime/shard.ts';
 import type { Compute } from '../../io/compute.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
-import type { MemoryShare } from '../../base/memory-budget.ts';
 import type { Steps } from '../../base/steps.ts';
 import { ProtocolError } from '../../protocol/protocol-error.ts';
 import { BatchView } from '../../records/batch.ts';
@@ -29,7 +28,7 @@ export interface ShardLoadOptions<C extends Coordinator> {
   readonly compute: Compute;
   /** Bytes per read, e.g. `offsets.load.buffer.size`. */
   readonly readBytes: number;
-  readonly memory?: MemoryShare | undefined;
+  readonly shouldDefer?: () => boolean;
 }
 
 export interface LoadProgress {
@@ -40,21 +39,21 @@ export interface LoadProgress {
 
 /**
  * Replays a partition's log into a shard in steps and returns the offset reached. Stops early if the shard is
- * closed. Returns null if the heap has no room for the rest.
+ * closed. Returns null if the load is deferred.
  * @throws BrokerError if the log cannot be read or contains a record that this version cannot apply
  */
 export function* loadShard<C extends Coordinator>(
   options: ShardLoadOptions<C>,
   progress: LoadProgress,
 ): Steps<number | null> {
-  const { shard, log, compute, readBytes, memory } = options;
+  const { shard, log, compute, readBytes, shouldDefer } = options;
   const reader = new ShardLogReader(log, compute, readBytes);
   const view = new BatchView();
   let uncheckedBytes = 0;
   while (shard.state === 'loading' && reader.next()) {
     uncheckedBytes += view.moveTo(reader.buffer, reader.position).sizeBytes;
     if (uncheckedBytes >= BYTES_PER_HEAP_CHECK) {
-      if (memory?.isHeapExhausted === true) return null;
+      if (shouldDefer?.() === true) return null;
       uncheckedBytes = 0;
     }
     yield* loadBatch(options, progress, reader);

@@ -2,7 +2,7 @@ import { ErrorCode } from '../../base/errors.ts';
 import type { GroupState } from './group-state.ts';
 import { Rejection } from './modern/rejection.ts';
 
-/** Clients retry this error after a backoff, without looking up the coordinator again. */
+/** Clients retry this error without looking up the coordinator again. */
 export const GROUP_MEMORY_FULL = new Rejection(
   ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
   "The broker's memory for groups is full. Delete unused groups or give the broker more memory.",

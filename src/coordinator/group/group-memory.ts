@@ -11,6 +11,8 @@ import type { GroupState } from './group-state.ts';
 const GROUP_BYTES = 2000;
 const CLASSIC_MEMBER_BYTES = 800;
 const RECORD_BYTES = 300;
+/** `GROUP_BYTES` covers the few records of this size that have one instance per group. */
+const SMALL_RECORD_BYTES = 1000;
 const JOIN_RECOUNT_INTERVAL_MS = 10_000;
 
 /** The estimated size of the latest record of each key. */
@@ -76,7 +78,9 @@ export class GroupMemory {
         ? value !== null && (value as GroupMetadataValue).members.length > 0
         : 'memberId' in key;
     this.#memberRecords.set(name, hasMembers ? bytes : 0);
-    this.#groupRecords.set(name, hasMembers ? 0 : bytes);
+    // Tracking these would take a large part of an empty group's memory.
+    const isCovered = fields.length === 1 && bytes <= SMALL_RECORD_BYTES;
+    this.#groupRecords.set(name, hasMembers || isCovered ? 0 : bytes);
   }
 
   /** Whether a JoinGroup request may proceed. A new member is charged until the next recount. */

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import type { MemoryLimits } from '../../base/memory-budget.ts';
 
-export const processMemoryLimits: MemoryLimits = {
+export const processMemoryLimits: Required<MemoryLimits> = {
   get processBytes() {
     const machineBytes = process.getBuiltinModule('node:os').totalmem();
     // Without a container limit, this is either 0 or a huge number.
@@ -9,6 +9,7 @@ export const processMemoryLimits: MemoryLimits = {
   },
   heapBytes: () =>
     Math.min(process.getBuiltinModule('node:v8').getHeapStatistics().heap_size_limit, oldSpaceFlagBytes()),
+  usedHeapBytes: () => process.getBuiltinModule('node:v8').getHeapStatistics().used_heap_size,
 };
 
 /** The lowest limit of the process's cgroup and its ancestors. Node.js reads only the former. */

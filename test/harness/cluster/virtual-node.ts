@@ -7,6 +7,7 @@ import { VirtualHttpServer } from '../../../sim/virtual/http.ts';
 import { MachineClock } from '../../../sim/virtual/machine-clock.ts';
 import type { VirtualInternet } from '../../../sim/virtual/network.ts';
 import { virtualSecurityPorts } from '../../../sim/virtual/secrets.ts';
+import type { MemoryLimits } from '../../../src/base/memory-budget.ts';
 import type { BrokerError } from '../../../src/base/broker-error.ts';
 import { createLogger, type Logger } from '../../../src/base/logger.ts';
 import type { Random } from '../../../src/base/random.ts';
@@ -38,8 +39,8 @@ export interface Topology {
   /** Uses `controller.quorum.bootstrap.servers`, and formats only these nodes as voters. */
   readonly initialVoters?: readonly InitialVoter[];
   readonly seed?: number;
-  /** The heap limit that the memory budget assumes. */
-  readonly heapBytes?: number;
+  /** Unlimited by default. */
+  readonly memoryLimits?: Partial<MemoryLimits>;
 }
 
 /** A parsed log line. */
@@ -126,8 +127,11 @@ export class VirtualNode {
       this.disk.crash(kind);
     };
     this.failure = null;
-    const { heapBytes = Number.POSITIVE_INFINITY } = this.#topology;
-    const memoryLimits = { processBytes: Number.POSITIVE_INFINITY, heapBytes: () => heapBytes };
+    const memoryLimits = {
+      processBytes: Number.POSITIVE_INFINITY,
+      heapBytes: () => Number.POSITIVE_INFINITY,
+      ...this.#topology.memoryLimits,
+    };
     this.broker = await Broker.start({
       config: this.#config(),
       ports: {

@@ -12,7 +12,7 @@ import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
 import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import type { Services } from '../services.ts';
-import { replyOnce } from './handler-helpers.ts';
+import { replyToHeartbeat } from './handler-helpers.ts';
 
 export function consumerGroupHeartbeatApi(services: Services, groups: GroupCoordinator): ApiHandler {
   return api({
@@ -23,7 +23,7 @@ export function consumerGroupHeartbeatApi(services: Services, groups: GroupCoord
     response: ConsumerGroupHeartbeatResponse,
     handle(context, request) {
       const { authorizer } = services;
-      const reply = replyOnce(context);
+      const reply = replyToHeartbeat(services, context, request.memberEpoch);
       const fail = (errorCode: ErrorCode, errorMessage: string | null = null): void =>
         reply({ errorCode, errorMessage, memberEpoch: 0, heartbeatIntervalMs: 0, throttleTimeMs: 0 });
       if (!groups.isConsumerProtocolEnabled) return fail(ErrorCode.UNSUPPORTED_VERSION);

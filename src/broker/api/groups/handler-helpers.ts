@@ -1,4 +1,9 @@
+import { ErrorCode } from '../../../base/errors.ts';
+import { CallbackTimer } from '../../../base/timer-wheel.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
+import type { Services } from '../services.ts';
+
+const REJECTED_JOIN_DELAY_MS = 500;
 
 /**
  * Returns a function that sends a possibly delayed response at most once, and only if the request has not
@@ -10,6 +15,26 @@ export function replyOnce<R extends object>(context: RequestContext<R>): (respon
     if (replied || context.cancelled) return;
     replied = true;
     context.guard(() => context.respond(response));
+  };
+}
+
+/**
+ * Like `replyOnce`, but delays the rejection of a joining member while the memory for groups is full. The
+ * Java client repeats that heartbeat without a backoff and ignores its throttle time.
+ */
+export function replyToHeartbeat<R extends { readonly errorCode: number }>(
+  { clock, timerWheel, memory }: Services,
+  context: RequestContext<R>,
+  memberEpoch: number,
+): (response: R) => void {
+  const reply = replyOnce(context);
+  if (memberEpoch !== 0) return reply;
+  return (response) => {
+    if (response.errorCode !== ErrorCode.COORDINATOR_LOAD_IN_PROGRESS || !memory.groups.isFull)
+      return reply(response);
+    const timer = new CallbackTimer(() => reply(response));
+    context.onCancelled = () => timerWheel.cancel(timer);
+    return timerWheel.schedule(timer, clock.monotonicMs() + REJECTED_JOIN_DELAY_MS);
   };
 }
 

@@ -11,7 +11,7 @@ import {
 import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
-import { replyOnce } from '../groups/handler-helpers.ts';
+import { replyToHeartbeat } from '../groups/handler-helpers.ts';
 import { checkMember, checkPeers, type ShareApiServices } from './share-access.ts';
 
 export function shareGroupHeartbeatApi(services: ShareApiServices, groups: GroupCoordinator): ApiHandler {
@@ -23,7 +23,7 @@ export function shareGroupHeartbeatApi(services: ShareApiServices, groups: Group
     request: ShareGroupHeartbeatRequest,
     response: ShareGroupHeartbeatResponse,
     handle(context, request) {
-      const reply = replyOnce(context);
+      const reply = replyToHeartbeat(services, context, request.memberEpoch);
       const fail = (errorCode: ErrorCode, errorMessage: string | null = null): void =>
         reply({ errorCode, errorMessage, memberEpoch: 0, heartbeatIntervalMs: 0, throttleTimeMs: 0 });
       const error =

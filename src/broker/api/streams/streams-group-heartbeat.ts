@@ -18,7 +18,7 @@ import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import type { PeerProtocols } from '../../cluster/peer-protocols.ts';
 import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
-import { replyOnce } from '../groups/handler-helpers.ts';
+import { replyToHeartbeat } from '../groups/handler-helpers.ts';
 import type { Services } from '../services.ts';
 import { InternalTopicCreator } from './internal-topic-creator.ts';
 
@@ -39,7 +39,7 @@ export function streamsGroupHeartbeatApi(
     request: StreamsGroupHeartbeatRequest,
     response: StreamsGroupHeartbeatResponse,
     handle(context, request) {
-      const reply = replyOnce(context);
+      const reply = replyToHeartbeat(services, context, request.memberEpoch);
       const fail = (errorCode: ErrorCode, errorMessage: string | null = null): void =>
         reply({ ...EMPTY_RESPONSE, errorCode, errorMessage });
       if (!groups.isStreamsProtocolEnabled) return fail(ErrorCode.UNSUPPORTED_VERSION);
