@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate as nextIteration } from 'node:timers/promises';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { compareKeys, hashKey } from './key-hash.ts';
 import { type KeyHash, PersistentMap } from './persistent-map.ts';
@@ -211,4 +214,18 @@ test('an out-of-order snapshot and a rollback to a released snapshot both throw'
   assert.equal(timeline.hasSnapshot(1), false);
   assert.throws(() => timeline.snapshot(5), /must be greater than/);
   assert.throws(() => timeline.rollbackTo(1), /no snapshot/);
+});
+
+test('a released snapshot does not retain its state', async () => {
+  setFlagsFromString('--expose-gc');
+  const timeline = new Timeline();
+  const current = timeline.createValue({});
+  const old = new WeakRef(current.value);
+  timeline.snapshot(0);
+  current.value = {};
+  timeline.snapshot(1);
+  timeline.releaseBelow(1);
+  await nextIteration();
+  runInNewContext('gc()');
+  assert.deepEqual([old.deref(), timeline.snapshotCount], [undefined, 1]);
 });

@@ -51,7 +51,8 @@ export class Timeline {
 
   /** Releases all snapshots below `position`. */
   releaseBelow(position: number): void {
-    while (this.#first < this.#snapshots.length && this.#positionAt(this.#first) < position) this.#first++;
+    while (this.#first < this.#snapshots.length && this.#positionAt(this.#first) < position)
+      (this.#snapshots[this.#first++] as Snapshot).states = RELEASED;
     // Compact only when more than half of the array is released, so that releasing takes amortized O(1) time.
     if (this.#first > 32 && this.#first * 2 > this.#snapshots.length) {
       this.#snapshots = this.#snapshots.slice(this.#first);
@@ -123,8 +124,11 @@ export class Timeline {
 interface Snapshot {
   readonly position: number;
   /** The saved state of each part, in creation order. */
-  readonly states: readonly unknown[];
+  states: readonly unknown[];
 }
+
+/** A released snapshot stays in the array for a while, but must not keep old state in memory. */
+const RELEASED: readonly unknown[] = [];
 
 interface TimelinePart {
   save(): unknown;

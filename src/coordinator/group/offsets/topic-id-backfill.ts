@@ -19,7 +19,7 @@ const NO_TOPIC = METADATA_TOPIC_ID;
  */
 export class TopicIdBackfill {
   readonly #state: GroupState;
-  readonly #timer = new CallbackTimer(() => this.#state.context.perform(() => this.#step()));
+  readonly #timer = new CallbackTimer(() => this.#run());
   #deletedNames = new Set<string>();
   #steps: Steps<void> | null = null;
   #records: CoordinatorRecord[] = [];
@@ -54,6 +54,13 @@ export class TopicIdBackfill {
     else this.#state.context.schedule(this.#timer, delayMs);
   }
 
+  #run(): void {
+    const { context } = this.#state;
+    // Until a rewrite is committed, the old offsets stay in memory too.
+    if (context.memory.isHeapExhausted()) this.#continue(RETRY_DELAY_MS);
+    else context.perform(() => this.#step());
+  }
+
   #step(): CoordinatorResult<null> {
     this.#records = [];
     this.#steps ??= this.#scan();
@@ -74,8 +81,9 @@ export class TopicIdBackfill {
       if (offsets.committedAndPending(key).some(({ topicId }) => topicId === ZERO_UUID))
         this.#needsScan = true;
     let count = 0;
-    for (const [groupId, byTopic] of offsets.byGroup.view()) {
-      for (const [topic, partitions] of byTopic) {
+    // Iterating over a view would keep all old offsets in memory next to their rewritten copies.
+    for (const groupId of groupIdsOf(this.#state)) {
+      for (const [topic, partitions] of offsets.groupOffsets(groupId) ?? []) {
         for (const [partition, { topicId }] of partitions) {
           if (topicId === ZERO_UUID) this.#rewrite({ groupId, topic, partition });
           if (++count % OFFSETS_PER_STEP === 0) yield;
@@ -96,4 +104,8 @@ export class TopicIdBackfill {
     const topicId = metadata().topics.byName(key.topic)?.id ?? NO_TOPIC;
     this.#records.push(offsetCommitRecord(key, { ...offset, topicId }));
   }
+}
+
+function groupIdsOf({ offsets }: GroupState): string[] {
+  return [...offsets.byGroup.view().keys()];
 }
