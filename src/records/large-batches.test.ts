@@ -250,10 +250,10 @@ test('a compressed batch with a CRC mismatch is rejected as corrupt', async () =
   assert.equal((await validate(bytes)).code, ErrorCode.CORRUPT_MESSAGE);
 });
 
-test('a small budget limits how far a batch may expand, unless the topic accepts that size', async () => {
+test('a small budget limits how far a batch may expand only if the topic is compacted', async () => {
   const bytes = await batch(block({ count: 20_000, valueBytes: 1000 }), 20_000, 4);
-  const codeWith = async (maxMessageBytes: number) =>
-    (await validate(bytes, { maxMessageBytes }, new BlockBudget(16 << 20))).code;
-  assert.equal(await codeWith(bytes.length), ErrorCode.MESSAGE_TOO_LARGE);
-  assert.equal(await codeWith(32 << 20), ErrorCode.NONE);
+  const codeWith = async (compacted: boolean) =>
+    (await validate(bytes, { compacted, maxMessageBytes: bytes.length }, new BlockBudget(2 << 20))).code;
+  assert.equal(await codeWith(true), ErrorCode.MESSAGE_TOO_LARGE);
+  assert.equal(await codeWith(false), ErrorCode.NONE);
 });

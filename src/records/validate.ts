@@ -57,8 +57,9 @@ export interface ProducedBytes {
   readonly nowMs: number;
 }
 
-/** The decompressed size of a produced batch is limited to the budget, but within these bounds. */
-const MIN_BLOCK_LIMIT_BYTES = 16 * 1024 * 1024;
+/** A batch that expands to this many times the budget, a quarter of the memory, cannot be compacted. */
+const MAX_COMPACTED_BUDGETS = 8;
+/** Maximum decompressed size of a produced batch. */
 export const MAX_PRODUCED_BLOCK_BYTES = 128 * 1024 * 1024;
 /**
  * The initial budget reservation for decompression is the larger of `INITIAL_BLOCK_BYTES` and
@@ -101,6 +102,7 @@ export class ProduceValidator {
   /** Bytes currently reserved from the budget. */
   #reservedBytes = 0;
   #rules: ProduceRules | null = null;
+  #maxBlockBytes = MAX_PRODUCED_BLOCK_BYTES;
   #nowMs = 0;
   #done: () => void = noop;
 
@@ -122,6 +124,7 @@ export class ProduceValidator {
     this.start = bytes.start;
     this.end = bytes.end;
     this.#rules = rules;
+    this.#maxBlockBytes = rules.compacted ? maxCompactedBytes(this.#budget, rules) : MAX_PRODUCED_BLOCK_BYTES;
     this.#nowMs = bytes.nowMs;
     this.#done = done;
     if (!this.#checkFrame(bytes) || !this.#checkBaseOffsetAndSize(rules)) return done();
@@ -133,14 +136,6 @@ export class ProduceValidator {
     // If all records together are within the limit for one record, they need no individual check.
     const maxOutputBytes = Math.min(this.#maxRecordBytes(rules), this.#maxBlockBytes);
     return this.#compute.validateBatch(buffer, start, end, maxOutputBytes, this.#onBatchWalked);
-  }
-
-  /** Also limits streamed validation, because compaction and timestamp lookups hold the whole block. */
-  get #maxBlockBytes(): number {
-    // Records that the topic would accept uncompressed are also accepted compressed.
-    const { maxMessageBytes } = this.#rules as ProduceRules;
-    const bytes = Math.max(this.#budget.maxBytes, MIN_BLOCK_LIMIT_BYTES, maxMessageBytes);
-    return Math.min(bytes, MAX_PRODUCED_BLOCK_BYTES);
   }
 
   #maxRecordBytes({ maxDecompressedRecordBytes = MAX_PRODUCED_BLOCK_BYTES }: ProduceRules): number {
@@ -290,9 +285,11 @@ export class ProduceValidator {
 
   #rejectDecompression(error: ComputeError | null): void {
     if (error?.reason === 'limit-exceeded') {
+      const remedy =
+        this.#maxBlockBytes < MAX_PRODUCED_BLOCK_BYTES ? '. The broker needs more memory to compact it.' : '';
       this.#reject(
         ErrorCode.MESSAGE_TOO_LARGE,
-        `The batch decompresses to more than ${this.#maxBlockBytes} bytes`,
+        `The batch is too large to decompress: ${error.message}${remedy}`,
       );
     } else if (error?.reason === 'unsupported') {
       this.#reject(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE, error.message);
@@ -483,6 +480,11 @@ const ZSTD = 4;
 const MIN_ZSTD_PRODUCE_VERSION = 7;
 
 function noop(): void {}
+
+/** Records that the topic would accept uncompressed are also accepted compressed. */
+function maxCompactedBytes({ maxBytes }: BlockBudget, { maxMessageBytes }: ProduceRules): number {
+  return Math.min(Math.max(MAX_COMPACTED_BUDGETS * maxBytes, maxMessageBytes), MAX_PRODUCED_BLOCK_BYTES);
+}
 
 /** Returns an error message if the header of a client's batch is invalid, otherwise null. */
 function checkHeaderFields(view: BatchView): string | null {

@@ -6,6 +6,7 @@ import { compressSnappy, decompressRaw, decompressSnappy, isRaw } from './codecs
 import {
   asComputeError,
   codecCallback,
+  OutputTooLargeError,
   runIncrementally,
   runSync,
   type CodecSteps,
@@ -21,12 +22,13 @@ export const INLINE_OUTPUT_BYTES = 1024 * 1024;
 /** Inline decompression is abandoned if the input has more frames than this. */
 const INLINE_FRAMES = 4;
 
-/**
- * The part of the process's memory that one output may use. A job peaks at twice its output, and a stored
- * batch may have been accepted by a larger broker.
- */
-const MAX_OUTPUT_FRACTION = 1 / 16;
-let processOutputLimitBytes: number | null = null;
+/** Outputs above this part of the process's memory are decompressed one at a time, and only if they fit. */
+const HUGE_OUTPUT_FRACTION = 1 / 16;
+/** The chunks, their concatenation, and either the caller's copy or the garbage of the previous job. */
+const COPIES_PER_OUTPUT = 3;
+/** What a process needs outside its heap. */
+const RUNTIME_BYTES = 96 * 1024 * 1024;
+let processBytes: number | null = null;
 
 const SNAPPY = 2;
 
@@ -55,11 +57,40 @@ const CODECS: readonly Codec[] = [
 export function decompress(
   id: CompressionCodec,
   input: Buffer,
-  requestedLimitBytes: number,
+  maxOutputBytes: number,
   done: ComputeCallback,
 ): void {
-  processOutputLimitBytes ??= Math.floor(processMemoryLimits.processBytes * MAX_OUTPUT_FRACTION);
-  const maxOutputBytes = Math.min(requestedLimitBytes, processOutputLimitBytes);
+  const totalBytes = (processBytes ??= processMemoryLimits.processBytes);
+  const hugeBytes = Math.floor(totalBytes * HUGE_OUTPUT_FRACTION);
+  if (maxOutputBytes <= hugeBytes) return decompressWithin(id, input, maxOutputBytes, done);
+  return decompressWithin(id, input, hugeBytes, (failure, result) => {
+    if (!(failure instanceof OutputTooLargeError)) return done(failure, result);
+    return hugeJobs.run((finish) => {
+      const freeBytes = totalBytes - RUNTIME_BYTES - processMemoryLimits.usedHeapBytes();
+      const roomBytes = Math.max(hugeBytes, Math.floor(freeBytes / COPIES_PER_OUTPUT));
+      decompressWithin(id, input, Math.min(maxOutputBytes, roomBytes), (error, output) => {
+        finish();
+        const lacksMemory = error instanceof OutputTooLargeError && roomBytes < maxOutputBytes;
+        done(lacksMemory ? notEnoughMemory(roomBytes) : error, output);
+      });
+    });
+  });
+}
+
+function notEnoughMemory(roomBytes: number): ComputeError {
+  return new ComputeError(
+    'limit-exceeded',
+    `not enough memory for a batch that expands beyond ${roomBytes} bytes; raise the memory limit or ` +
+      'produce smaller batches',
+  );
+}
+
+function decompressWithin(
+  id: CompressionCodec,
+  input: Buffer,
+  maxOutputBytes: number,
+  done: ComputeCallback,
+): void {
   const codec = CODECS[id];
   // A raw snappy block cannot be split into steps, so a large one goes to the thread pool.
   if (id === SNAPPY && input.length > INLINE_INPUT_BYTES && isRaw(input)) {
@@ -126,6 +157,7 @@ export function compressSync(id: CompressionCodec, input: Buffer, level: number 
 }
 
 const largeJobs = new ConcurrencyLimiter(MAX_LARGE_JOBS);
+const hugeJobs = new ConcurrencyLimiter(1);
 
 /** Runs the first step immediately. If more steps remain, queues them as a large job. */
 function runCodecSteps(steps: CodecSteps, done: ComputeCallback): void {

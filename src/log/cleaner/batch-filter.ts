@@ -111,15 +111,15 @@ export function* filterBatch(
   const header = Buffer.from(batch.buffer.subarray(batch.start, batch.start + BATCH_HEADER_BYTES));
   header.writeInt32BE(kept.count, BatchField.recordCount);
   if (!batch.isLogAppendTime) header.writeBigInt64BE(kept.maxTimestamp, BatchField.maxTimestamp);
-  let block: Buffer = Buffer.concat(kept.parts);
+  let block: Buffer;
   if (needsHorizon) {
     const base = batch.buffer.readBigInt64BE(batch.start + BatchField.baseTimestamp);
     const horizon = BigInt(Math.min(Math.trunc(rules.newHorizonMs), Number.MAX_SAFE_INTEGER));
     // The horizon replaces the base timestamp, so the records' timestamp deltas must be rewritten.
     header.writeBigInt64BE(horizon, BatchField.baseTimestamp);
     header.writeInt16BE(batch.attributes | BatchAttribute.deleteHorizon, BatchField.attributes);
-    block = yield* shiftTimestamps(block, base - horizon);
-  }
+    block = yield* shiftTimestamps(kept.parts, base - horizon);
+  } else block = Buffer.concat(kept.parts);
   const codec = batch.codec as CompressionCodec;
   if (codec !== 0) {
     const uncompressed = block;
@@ -191,25 +191,30 @@ function emptyBatch(batch: BatchView, compute: Compute): Buffer {
 }
 
 /** Adds `shift` to each record's timestamp delta, to compensate for a changed base timestamp. */
-function* shiftTimestamps(block: Buffer, shift: bigint): Steps<Buffer<ArrayBuffer>> {
-  const out = Buffer.allocUnsafeSlow(block.length + maxGrowthBytes(block));
-  const cursor = new RecordCursor().reset(block, 0, block.length);
+function* shiftTimestamps(parts: readonly Buffer[], shift: bigint): Steps<Buffer<ArrayBuffer>> {
+  const out = Buffer.allocUnsafeSlow(
+    parts.reduce((sum, part) => sum + part.length + maxGrowthBytes(part), 0),
+  );
+  const cursor = new RecordCursor();
   // A varlong takes at most 10 bytes.
   const scratch = Buffer.alloc(10);
   let position = 0;
   let recordsRead = 0;
-  while (cursor.next()) {
-    const delta = (cursor.wideTimestampDelta ?? BigInt(cursor.timestampDelta)) + shift;
-    const remainingBytes = cursor.recordEnd - cursor.offsetDeltaStart;
-    const deltaBytes = isSafeInteger(delta)
-      ? writeVarlong(scratch, 0, Number(delta))
-      : writeVarlongWide(scratch, 0, BigInt.asIntN(64, delta));
-    // The record length covers the attributes byte, the new delta and the unchanged remainder.
-    position = writeVarint(out, position, 1 + deltaBytes + remainingBytes);
-    out[position++] = attributesOf(cursor);
-    position += scratch.copy(out, position, 0, deltaBytes);
-    position += block.copy(out, position, cursor.offsetDeltaStart, cursor.recordEnd);
-    if (++recordsRead % RECORDS_PER_STEP === 0) yield;
+  for (const block of parts) {
+    cursor.reset(block, 0, block.length);
+    while (cursor.next()) {
+      const delta = (cursor.wideTimestampDelta ?? BigInt(cursor.timestampDelta)) + shift;
+      const remainingBytes = cursor.recordEnd - cursor.offsetDeltaStart;
+      const deltaBytes = isSafeInteger(delta)
+        ? writeVarlong(scratch, 0, Number(delta))
+        : writeVarlongWide(scratch, 0, BigInt.asIntN(64, delta));
+      // The record length covers the attributes byte, the new delta and the unchanged remainder.
+      position = writeVarint(out, position, 1 + deltaBytes + remainingBytes);
+      out[position++] = attributesOf(cursor);
+      position += scratch.copy(out, position, 0, deltaBytes);
+      position += block.copy(out, position, cursor.offsetDeltaStart, cursor.recordEnd);
+      if (++recordsRead % RECORDS_PER_STEP === 0) yield;
+    }
   }
   return out.subarray(0, position);
 }

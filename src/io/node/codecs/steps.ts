@@ -36,8 +36,10 @@ export function asComputeError(error: unknown): ComputeError {
   return new ComputeError('corrupt', message, { cause: error });
 }
 
+export class OutputTooLargeError extends ComputeError {}
+
 export function tooLarge(maxOutputBytes: number): ComputeError {
-  return new ComputeError('limit-exceeded', `output exceeds ${maxOutputBytes} bytes`);
+  return new OutputTooLargeError('limit-exceeded', `output exceeds ${maxOutputBytes} bytes`);
 }
 
 /** Concatenates the chunks. A single chunk is not copied. */
