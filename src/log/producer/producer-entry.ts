@@ -15,6 +15,9 @@ export interface ProducerBatch {
   readonly timestampMs: number;
 }
 
+/** Limits the memory of a replay. Returns the entry, an equivalent one, or null if it is not needed. */
+export type EntryFilter = (entry: ProducerEntry) => ProducerEntry | null;
+
 export function firstSequenceOf(batch: ProducerBatch): number {
   return addToSequence(batch.lastSequence, SEQUENCE_MODULUS - batch.offsetDelta);
 }
@@ -59,6 +62,22 @@ export class ProducerEntry {
     copy.lastMarkerOffset = this.lastMarkerOffset;
     copy.lastTimestampMs = this.lastTimestampMs;
     return copy;
+  }
+
+  /**
+   * Returns whether `other` would be stored identically in a snapshot. If so, this entry takes over any
+   * earlier batches that it lacks, and `other` must not be used afterwards.
+   */
+  absorb(other: ProducerEntry): boolean {
+    const isEquivalent =
+      this.epoch === other.epoch &&
+      this.coordinatorEpoch === other.coordinatorEpoch &&
+      this.currentTxnFirstOffset === other.currentTxnFirstOffset &&
+      this.lastTimestampMs === other.lastTimestampMs &&
+      haveSameSuffix(this.#packed, other.#packed, FIELDS_PER_BATCH);
+    if (!isEquivalent) return false;
+    if (!haveSameSuffix(this.#packed, other.#packed, other.#packed.length)) this.#packed = other.#packed;
+    return true;
   }
 
   /** The retained batches, oldest first. Allocates a new array on each call. */
@@ -137,6 +156,11 @@ export class ProducerEntry {
     this.epoch = epoch;
     this.#packed = NO_BATCHES;
   }
+}
+
+function haveSameSuffix(a: readonly number[], b: readonly number[], length: number): boolean {
+  for (let i = 1; i <= length; i++) if (a.at(-i) !== b.at(-i)) return false;
+  return true;
 }
 
 /** Whether `sequence` comes after `other`, allowing for wraparound. */

@@ -26,6 +26,10 @@ export class ProducerMemory {
   get wouldRecoveryExceedShare(): boolean {
     return (this.entryCount + this.expiredCount) * ENTRY_BYTES > this.share.limitBytes;
   }
+
+  wouldExhaustHeap(extraEntries: number): boolean {
+    return this.share.isHeapExhausted(extraEntries * ENTRY_BYTES);
+  }
 }
 
 /** One log's part of the `ProducerMemory`. */

@@ -2,6 +2,7 @@ import { CURRENT_MAGIC } from '../../records/batch.ts';
 import { readTransactionMarker } from '../../records/transaction-marker.ts';
 import type { BatchScanner } from '../segment/batch-scanner.ts';
 import { findOffset } from '../read/offset-lookup.ts';
+import type { EntryFilter } from './producer-entry.ts';
 import type { ProducerStateManager } from './producer-state-manager.ts';
 import type { Segment } from '../segment/segment.ts';
 import type { SnapshotStore } from './snapshot-store.ts';
@@ -20,7 +21,10 @@ export interface ReplaySource {
    * Pass Infinity if that is not needed.
    */
   readonly highWatermark: number;
+  readonly filter?: EntryFilter;
 }
+
+export const onlyOpenTransactions: EntryFilter = (entry) => (entry.hasOpenTransaction ? entry : null);
 
 /**
  * Applies the scanner's current batch. Returns the transaction that it aborts, if any.
@@ -29,8 +33,22 @@ export interface ReplaySource {
 export function applyCurrentBatch(
   producers: ProducerStateManager<unknown>,
   scanner: BatchScanner,
+  filter?: EntryFilter,
 ): AbortedTransaction | null {
   if (scanner.magic !== CURRENT_MAGIC || !scanner.view.hasProducerId) return null;
+  if (filter === undefined) return applyBatch(producers, scanner);
+  const { producerId } = scanner.view;
+  // The filter may have returned an entry that belongs to another state.
+  producers.substitute(producerId, (entry) => entry.copy(entry.generation));
+  const aborted = applyBatch(producers, scanner);
+  producers.substitute(producerId, filter);
+  return aborted;
+}
+
+function applyBatch(
+  producers: ProducerStateManager<unknown>,
+  scanner: BatchScanner,
+): AbortedTransaction | null {
   if (!scanner.view.isControl) return producers.apply(scanner.view, null);
   // The marker type is in the record, so the whole batch must be read. Control batches are small.
   return scanner.loadBatch() < 0 ? null : producers.apply(scanner.view, readTransactionMarker(scanner.view));
@@ -42,9 +60,12 @@ export function applyCurrentBatch(
  */
 export function* dropExpiredProducers({ producers, snapshots }: ReplaySource, offset: number): Steps<void> {
   if (producers.size === 0 || !snapshots.offsets.includes(offset)) return;
-  const snapshot = yield* snapshots.newest(offset);
+  const retained = new Set<number>();
+  const snapshot = yield* snapshots.newest(offset, ({ producerId }) => {
+    retained.add(producerId);
+    return null;
+  });
   if (snapshot?.offset !== offset) return;
-  const retained = new Set(snapshot.entries.map(({ producerId }) => producerId));
   yield* producers.removeIf((entry) => !entry.hasOpenTransaction && !retained.has(entry.producerId));
 }
 
@@ -60,7 +81,7 @@ export function* replayProducers(
   segments: readonly Segment[],
   endOffset: number,
 ): Steps<void> {
-  const { producers, snapshots, scanner, nowMs } = source;
+  const { producers, snapshots, scanner, nowMs, filter } = source;
   const committedOffset = Math.min(
     endOffset,
     Math.max(source.highWatermark, segments[0]?.baseOffset ?? endOffset),
@@ -68,9 +89,9 @@ export function* replayProducers(
   // If there is no snapshot at or below the high watermark, replay the whole log if the high watermark is in
   // the first segment. Otherwise fall back to the newest snapshot.
   const isCommittedInFirstSegment = committedOffset < (segments[1]?.baseOffset ?? Number.POSITIVE_INFINITY);
-  const committedSnapshot = yield* snapshots.newest(committedOffset);
+  const committedSnapshot = yield* snapshots.newest(committedOffset, filter);
   const snapshot =
-    committedSnapshot ?? (isCommittedInFirstSegment ? null : yield* snapshots.newest(endOffset));
+    committedSnapshot ?? (isCommittedInFirstSegment ? null : yield* snapshots.newest(endOffset, filter));
   producers.transactions.setHighWatermark(source.highWatermark);
   yield* producers.load(snapshot?.entries ?? [], nowMs);
   const replayFromOffset = snapshot?.offset ?? 0;
@@ -82,7 +103,7 @@ export function* replayProducers(
     if (!findOffset(segment, scanner, Math.max(replayFromOffset, segment.baseOffset))) continue;
     scanner.over(segment.file, scanner.position, segment.sizeBytes);
     while (scanner.next() && scanner.lastOffset < endOffset) {
-      applyCurrentBatch(producers, scanner);
+      applyCurrentBatch(producers, scanner, filter);
       yield;
     }
   }

@@ -2,7 +2,7 @@ import type { Compute } from '../../io/compute.ts';
 import { NONE } from '../../records/batch.ts';
 import { readInt64, writeInt64 } from '../../records/int64.ts';
 import { CheckpointFormatError } from '../directory/checkpoint-file.ts';
-import { ProducerEntry } from './producer-entry.ts';
+import { type EntryFilter, ProducerEntry } from './producer-entry.ts';
 import { finishSteps, type Steps } from '../../base/steps.ts';
 
 /**
@@ -73,7 +73,11 @@ export function decodeProducerSnapshot(bytes: Buffer, compute: Compute): Produce
  * Decodes a snapshot incrementally.
  * @throws CheckpointFormatError if it is corrupt
  */
-export function* decodeInSteps(bytes: Buffer, compute: Compute): Steps<ProducerEntry[]> {
+export function* decodeInSteps(
+  bytes: Buffer,
+  compute: Compute,
+  filter: EntryFilter = (entry) => entry,
+): Steps<ProducerEntry[]> {
   if (bytes.length < HEADER_BYTES) throw new CheckpointFormatError('producer snapshot is truncated');
   const version = bytes.readInt16BE(0);
   if (version !== VERSION)
@@ -89,7 +93,8 @@ export function* decodeInSteps(bytes: Buffer, compute: Compute): Steps<ProducerE
   }
   const entries: ProducerEntry[] = [];
   for (let i = 0; i < count; i++) {
-    entries.push(decodeEntry(bytes, positionOf(i)));
+    const entry = filter(decodeEntry(bytes, positionOf(i)));
+    if (entry !== null) entries.push(entry);
     if (i % ENTRIES_PER_STEP === ENTRIES_PER_STEP - 1) yield;
   }
   return entries;

@@ -253,3 +253,14 @@ test('incremental expiration keeps producers that write between steps', () => {
     [0, 1999],
   );
 });
+
+test('a snapshot is not changed by appends to a state that a repair has rebuilt', () => {
+  const [state, rebuilt] = [stateWith(), new ProducerStateManager<never>({ afterMs: 1000 })];
+  rebuilt.freeze();
+  rebuilt.unfreeze();
+  rebuilt.apply(batch(0), null);
+  state.replaceWith(rebuilt);
+  const [entry] = state.freeze();
+  state.apply(batch(1, 1, { baseOffset: 1 }), null);
+  assert.equal(entry?.lastSequence, 0);
+});

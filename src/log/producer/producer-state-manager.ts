@@ -5,6 +5,7 @@ import type { TransactionMarker } from '../../records/transaction-marker.ts';
 import { FailedWrites } from './failed-writes.ts';
 import { PendingBatches } from './pending-batches.ts';
 import {
+  type EntryFilter,
   firstSequenceOf,
   isLaterSequence,
   isNextSequence,
@@ -131,9 +132,14 @@ export class ProducerStateManager<Ticket> {
    */
   freeze(): readonly ProducerEntry[] {
     this.#account?.onSnapshot();
+    this.copyOnWrite();
+    return [...this.#entries.values()];
+  }
+
+  /** Leaves the existing entry objects unchanged until the matching `unfreeze`. */
+  copyOnWrite(): void {
     this.#activeFreezes++;
     this.#generation++;
-    return [...this.#entries.values()];
   }
 
   /** Releases the view returned by one `freeze` call. */
@@ -368,6 +374,16 @@ export class ProducerStateManager<Ticket> {
     return null;
   }
 
+  /** Replaces or removes a producer's entry, if it has one. Its transaction must stay the same. */
+  substitute(producerId: number, filter: EntryFilter): void {
+    assert(this.#account === null, 'only a replay may substitute entries');
+    const entry = this.get(producerId);
+    if (entry === null) return;
+    this.#lastEntry = filter(entry);
+    if (this.#lastEntry === null) this.#entries.delete(producerId);
+    else this.#entries.set(producerId, this.#lastEntry);
+  }
+
   #mutableEntry(producerId: number): ProducerEntry {
     let entry = this.get(producerId);
     if (entry === null) {
@@ -409,7 +425,7 @@ export class ProducerStateManager<Ticket> {
     if (entries.length > 0) this.#entries = new Map();
     for (let i = 0; i < entries.length; i++) {
       const entry = entries[i] as ProducerEntry;
-      if (!this.#isExpired(entry, nowMs)) this.#entries.set(entry.producerId, entry);
+      if (!this.isExpired(entry, nowMs)) this.#entries.set(entry.producerId, entry);
       if (entry.hasOpenTransaction) open.push(entry);
       if (i % ENTRIES_LOADED_PER_STEP === ENTRIES_LOADED_PER_STEP - 1) yield;
     }
@@ -424,6 +440,7 @@ export class ProducerStateManager<Ticket> {
     assert(this.hasNoPendingBatches, 'no batch may be reserved when the producer state is replaced');
     this.#account?.charge(other.size - this.size);
     this.#entries = other.#entries;
+    this.#generation = Math.max(this.#generation, other.#generation);
     this.#lastEntry = null;
     this.transactions.replaceWith(other.transactions);
   }
@@ -442,7 +459,7 @@ export class ProducerStateManager<Ticket> {
    * @returns the time of the oldest last write among the producers that can still expire, or Infinity
    */
   expire(nowMs: number): Steps<number> {
-    return this.removeIf((entry) => this.#isExpired(entry, nowMs));
+    return this.removeIf((entry) => this.isExpired(entry, nowMs));
   }
 
   /** Like `expire`, with any condition. */
@@ -464,7 +481,7 @@ export class ProducerStateManager<Ticket> {
     return oldestWriteMs;
   }
 
-  #isExpired(entry: ProducerEntry, nowMs: number): boolean {
+  isExpired(entry: ProducerEntry, nowMs: number): boolean {
     return !entry.hasOpenTransaction && nowMs - entry.lastTimestampMs >= this.#expiration.afterMs;
   }
 

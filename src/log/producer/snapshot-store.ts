@@ -5,7 +5,7 @@ import { CheckpointFormatError } from '../directory/checkpoint-file.ts';
 import { offsetFileName, SNAPSHOT_SUFFIX } from '../directory/file-names.ts';
 import type { LogTasks } from '../log-tasks.ts';
 import type { LogLocation } from '../directory/log-location.ts';
-import type { ProducerEntry } from './producer-entry.ts';
+import type { EntryFilter, ProducerEntry } from './producer-entry.ts';
 import { decodeInSteps, encodeInSteps } from './producer-snapshot.ts';
 import type { ProducerStateManager } from './producer-state-manager.ts';
 import { runSteps, type Steps } from '../../base/steps.ts';
@@ -76,12 +76,15 @@ export class SnapshotStore {
    * finds.
    * @throws DiskError
    */
-  *newest(offset: number): Steps<{ readonly offset: number; readonly entries: ProducerEntry[] } | null> {
+  *newest(
+    offset: number,
+    filter?: EntryFilter,
+  ): Steps<{ readonly offset: number; readonly entries: ProducerEntry[] } | null> {
     for (const candidate of this.#offsets.toReversed()) {
       if (candidate > offset) continue;
       try {
         const bytes = this.#disk.readFile(this.#pathOf(candidate));
-        return { offset: candidate, entries: yield* decodeInSteps(bytes, this.#compute) };
+        return { offset: candidate, entries: yield* decodeInSteps(bytes, this.#compute, filter) };
       } catch (error) {
         if (!(error instanceof CheckpointFormatError)) throw error;
         this.#delete(candidate);

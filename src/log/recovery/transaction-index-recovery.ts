@@ -1,6 +1,11 @@
 import type { DirectoryEntry, Disk, DiskError } from '../../io/disk.ts';
 import { offsetFileName, TXN_INDEX_SUFFIX } from '../directory/file-names.ts';
-import { applyCurrentBatch, type ReplaySource, replayProducers } from '../producer/producer-replay.ts';
+import {
+  applyCurrentBatch,
+  onlyOpenTransactions,
+  type ReplaySource,
+  replayProducers,
+} from '../producer/producer-replay.ts';
 import { ProducerStateManager } from '../producer/producer-state-manager.ts';
 import type { Segment } from '../segment/segment.ts';
 import { awaitDisk } from '../../io/disk-steps.ts';
@@ -94,13 +99,13 @@ export function* replayAbortedTransactions(
   const { scanner } = source;
   const producers = new ProducerStateManager<never>({ afterMs: Number.POSITIVE_INFINITY });
   yield* replayProducers(
-    { ...source, producers, highWatermark: Number.POSITIVE_INFINITY },
+    { ...source, producers, highWatermark: Number.POSITIVE_INFINITY, filter: onlyOpenTransactions },
     earlier,
     segment.baseOffset,
   );
   scanner.over(segment.file, 0, segment.sizeBytes);
   while (scanner.next()) {
-    const aborted = applyCurrentBatch(producers, scanner);
+    const aborted = applyCurrentBatch(producers, scanner, onlyOpenTransactions);
     if (aborted !== null) onAborted(aborted);
     yield;
   }

@@ -1,7 +1,7 @@
 import type { Steps } from '../../base/steps.ts';
 import { CURRENT_MAGIC } from '../../records/batch.ts';
 import type { AbortedTransaction } from '../index/transaction-index.ts';
-import { replayProducers } from '../producer/producer-replay.ts';
+import { onlyOpenTransactions, replayProducers } from '../producer/producer-replay.ts';
 import { ProducerStateManager } from '../producer/producer-state-manager.ts';
 import { findOffset } from '../read/offset-lookup.ts';
 import type { Segment } from '../segment/segment.ts';
@@ -56,7 +56,15 @@ function* addOpenTransactions(
   const segment = segments.at(-1) as Segment;
   const producers = new ProducerStateManager<never>(resources.producerExpiration);
   const nowMs = resources.environment.clock.wallMs();
-  yield* replayProducers({ producers, snapshots, scanner, nowMs, highWatermark: offset }, segments, offset);
+  const source = {
+    producers,
+    snapshots,
+    scanner,
+    nowMs,
+    highWatermark: offset,
+    filter: onlyOpenTransactions,
+  };
+  yield* replayProducers(source, segments, offset);
   const aborted: AbortedTransaction[] = [];
   segment.txnIndex.collectAbortedTransactions(offset, offset, aborted);
   for (const { hasOpenTransaction, currentTxnFirstOffset } of producers.entries())

@@ -17,12 +17,12 @@ import type { Segment } from '../segment/segment.ts';
 export function* startingState(
   core: LogCore,
   { baseOffset }: Segment,
-  highWatermark: number,
+  { highWatermark, filter }: Required<ReplaySource>,
 ): Steps<ProducerEntry[] | null> {
   const isFirst = baseOffset <= core.segments.first.baseOffset;
   // A snapshot above the high watermark omits transactions that still limit the last stable offset.
   if (!isFirst && (baseOffset > highWatermark || !core.snapshots.offsets.includes(baseOffset))) return null;
-  const snapshot = yield* core.snapshots.newest(baseOffset);
+  const snapshot = yield* core.snapshots.newest(baseOffset, filter);
   if (snapshot?.offset !== baseOffset) return isFirst ? [] : null;
   if (!core.gaps.mayBeSparse(baseOffset)) return snapshot.entries;
   // A transaction that has ended since may have been compacted away with its marker, and would stay open.
@@ -41,20 +41,21 @@ export function* startingState(
  * @throws DiskError
  */
 export function* mergeSnapshot(
-  { producers, snapshots, highWatermark, nowMs }: ReplaySource,
+  { producers, snapshots, highWatermark, nowMs, filter }: Required<ReplaySource>,
   offset: number,
 ): Steps<void> {
   if (offset > highWatermark || !snapshots.offsets.includes(offset)) return;
-  const snapshot = yield* snapshots.newest(offset);
+  const snapshot = yield* snapshots.newest(offset, (stored) => {
+    if (stored.hasOpenTransaction) return null;
+    const replayed = producers.get(stored.producerId);
+    if (replayed === null) return filter(stored);
+    // Even an expired entry supersedes the replayed one.
+    return isAhead(stored, replayed) ? (filter(stored) ?? stored) : null;
+  });
   if (snapshot?.offset !== offset) return;
-  const merged = new Map([...producers.entries()].map((entry) => [entry.producerId, entry]));
-  for (const stored of snapshot.entries) {
-    const replayed = merged.get(stored.producerId);
-    if (!stored.hasOpenTransaction && (replayed === undefined || isAhead(stored, replayed)))
-      merged.set(stored.producerId, stored);
-    yield;
-  }
-  yield* producers.load([...merged.values()], nowMs);
+  const superseded = new Set(snapshot.entries.map(({ producerId }) => producerId));
+  const others = [...producers.entries()].filter(({ producerId }) => !superseded.has(producerId));
+  yield* producers.load(others.concat(snapshot.entries), nowMs);
 }
 
 /** @param stored has no open transaction */

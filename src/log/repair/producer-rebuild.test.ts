@@ -158,3 +158,16 @@ test('a transaction index that was rebuilt from a corrupt marker does not prove 
   repairWith(harness, batches);
   assert.deepEqual(abortedAt(harness, 1), [1]);
 });
+
+test('a repair reuses the entry of an unchanged producer, and restores its earlier batches', () => {
+  const harness = new LogHarness({ config: { segmentBytes: 1024 } }).open();
+  const sent = [0, 1, 2].map((baseSequence) => harness.batchOf(1000, { ...PRODUCER, baseSequence }));
+  for (const batch of sent) harness.produce(harness.log(), batch);
+  harness.close();
+  const batches = loseSegment(harness, 1);
+  const log = harness.open().log();
+  const entry = log.producer(PRODUCER.producerId);
+  repairWith(harness, batches);
+  assert.equal(log.producer(PRODUCER.producerId), entry);
+  assert.equal(harness.produce(log, sent[1] as Buffer).baseOffset, 1);
+});

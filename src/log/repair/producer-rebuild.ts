@@ -10,6 +10,7 @@ import { CleaningAbortedError } from '../cleaner/cleaning-error.ts';
 import type { AbortedTransaction, TransactionIndex } from '../index/transaction-index.ts';
 import type { LogCore } from '../log-core.ts';
 import { newScanner } from '../log-resources.ts';
+import type { EntryFilter } from '../producer/producer-entry.ts';
 import { applyCurrentBatch, dropExpiredProducers, type ReplaySource } from '../producer/producer-replay.ts';
 import { ProducerStateManager } from '../producer/producer-state-manager.ts';
 import type { Segment } from '../segment/segment.ts';
@@ -17,6 +18,7 @@ import { mergeAborted, mergeSnapshot, startingState } from './compacted-replay.t
 
 /** Beyond this many additional producers, those that a snapshot lacks are assumed to have expired. */
 const MAX_RESTORED_PRODUCERS = 10_000;
+const COPIES_PER_HEAP_CHECK = 1024;
 
 interface ReplayedSegment {
   readonly aborted: readonly AbortedTransaction[];
@@ -31,12 +33,13 @@ interface ReplayedSegment {
  */
 export function* rebuildProducerState(core: LogCore, offset: number, check: () => void): Steps<void> {
   const { snapshots, offsets, resources } = core;
-  const { clock } = resources.environment;
   const { highWatermark, end } = offsets;
   const segments = [...core.segments.all()];
   const producers = new ProducerStateManager<never>(resources.producerExpiration);
   producers.transactions.setHighWatermark(highWatermark);
-  const source = { producers, snapshots, scanner: newScanner(), nowMs: clock.wallMs(), highWatermark };
+  const nowMs = resources.environment.clock.wallMs();
+  const filter = sharingEntries(core, nowMs);
+  const source = { producers, snapshots, scanner: newScanner(), nowMs, highWatermark, filter };
   const repairIndex = Math.max(core.segments.floor(offset), 0);
   const { baseOffset: repairOffset } = segments[repairIndex] as Segment;
   let hasState = false;
@@ -45,9 +48,9 @@ export function* rebuildProducerState(core: LogCore, offset: number, check: () =
   function* rebuildSegment(segment: Segment, next: Segment | undefined): Steps<void> {
     const { baseOffset } = segment;
     if (!hasState) {
-      const entries = yield* startingState(core, segment, highWatermark);
+      const entries = yield* startingState(core, segment, source);
       if (entries === null) return;
-      yield* producers.load(entries, source.nowMs);
+      yield* producers.load(entries, nowMs);
     }
     const replayed = yield* replaySegment(core, source, segment, next?.baseOffset ?? end);
     hasState = replayed !== null;
@@ -57,7 +60,7 @@ export function* rebuildProducerState(core: LogCore, offset: number, check: () =
       ? mergeAborted(segment.txnIndex, replayed.aborted, repairOffset)
       : replayed.aborted;
     if (replayed.isCompacted && next !== undefined) yield* mergeSnapshot(source, next.baseOffset);
-    yield* producers.expire(source.nowMs);
+    yield* producers.expire(nowMs);
     if (!hasEntries(segment.txnIndex, aborted)) yield* replaceEntries(core, segment.txnIndex, aborted);
     if (next === undefined) {
       snapshots.removeAbove(baseOffset);
@@ -68,7 +71,7 @@ export function* rebuildProducerState(core: LogCore, offset: number, check: () =
     }
     if (producers.size > core.producers.size + MAX_RESTORED_PRODUCERS)
       yield* dropExpiredProducers(source, next.baseOffset);
-    yield* write(core, (done) => snapshots.write(next.baseOffset, producers, clock, done));
+    yield* writeSnapshot(core, producers, next.baseOffset);
   }
 
   function* checked<T>(segment: Segment, steps: Steps<T>): Steps<T> {
@@ -85,7 +88,7 @@ export function* rebuildProducerState(core: LogCore, offset: number, check: () =
   let first = repairIndex;
   for (; first > 0; first--) {
     const segment = segments[first] as Segment;
-    if ((yield* checked(segment, startingState(core, segment, highWatermark))) !== null) break;
+    if ((yield* checked(segment, startingState(core, segment, source))) !== null) break;
   }
   for (let i = first; i < segments.length; i++) {
     const segment = segments[i] as Segment;
@@ -93,10 +96,41 @@ export function* rebuildProducerState(core: LogCore, offset: number, check: () =
   }
 }
 
+/**
+ * The log keeps its state in case the repair is aborted, and two copies may not fit the heap. The replay
+ * therefore has its own entry for a producer only while that differs from the log's.
+ */
+function sharingEntries({ producers, resources }: LogCore, nowMs: number): EntryFilter {
+  const copied = new Set<number>();
+  return (entry) => {
+    if (entry.hasOpenTransaction) return entry;
+    const current = producers.get(entry.producerId);
+    if (current === null ? producers.isExpired(entry, nowMs) : current.absorb(entry)) {
+      copied.delete(entry.producerId);
+      return current;
+    }
+    const { size } = copied.add(entry.producerId);
+    if (size % COPIES_PER_HEAP_CHECK === 0 && resources.producerMemory.wouldExhaustHeap(size))
+      throw new Error('Not enough heap to rebuild the producer state; restart the broker with more memory');
+    return entry;
+  };
+}
+
+function writeSnapshot(core: LogCore, producers: ProducerStateManager<never>, offset: number): Steps<void> {
+  return write(core, (done) => {
+    // An append aborts the repair but not this write, so it must not change the shared entries.
+    core.producers.copyOnWrite();
+    core.snapshots.write(offset, producers, core.resources.environment.clock, (error) => {
+      core.producers.unfreeze();
+      done(error);
+    });
+  });
+}
+
 /** Returns null if a batch is corrupt or lost. */
 function* replaySegment(
   { compute, gaps }: LogCore,
-  { producers, scanner }: ReplaySource,
+  { producers, scanner, filter }: ReplaySource,
   segment: Segment,
   endOffset: number,
 ): Steps<ReplayedSegment | null> {
@@ -112,7 +146,7 @@ function* replaySegment(
       isCompacted ||= baseOffset > nextOffset || scanner.view.recordCount === 0;
     }
     nextOffset = lastOffset + 1;
-    const transaction = applyCurrentBatch(producers, scanner);
+    const transaction = applyCurrentBatch(producers, scanner, filter);
     if (transaction !== null) aborted.push(transaction);
     yield;
   }
