@@ -3,8 +3,11 @@ import { test } from 'node:test';
 import { SSD_LATENCY } from '../../../sim/virtual/disk.ts';
 import { expectErrors } from '../../../test/harness/error-guard.ts';
 import { errorName } from '../../base/errors.ts';
+import { runSteps } from '../../base/steps.ts';
 import type { DiskError } from '../../io/disk.ts';
-import { LogHarness, readAll } from '../testing/log-harness.ts';
+import { CleaningStats } from '../cleaner/cleaning-stats.ts';
+import { IoThrottle } from '../cleaner/io-throttle.ts';
+import { LogHarness, readAll, readBatches } from '../testing/log-harness.ts';
 import type { PartitionLog } from '../partition-log.ts';
 
 const CONFIG = { segmentBytes: 900, indexIntervalBytes: 200 };
@@ -197,7 +200,7 @@ test('truncation rebuilds the state of many producers incrementally, and concurr
   const harness = new LogHarness().open();
   const log = harness.log();
   const batches = Array.from({ length: 6_000 }, (_, producerId) =>
-    harness.batch(1, { producerId, producerEpoch: 0, baseSequence: 0 }),
+    harness.batch(harness.records(1, 100), { producerId, producerEpoch: 0, baseSequence: 0 }),
   );
   for (const batch of batches) harness.produce(log, batch);
   const events: string[] = [];
@@ -274,13 +277,64 @@ for (const isFlushed of [false, true])
     }
   });
 
-test('truncation releases a large producer state before rebuilding it', () => {
-  const harness = new LogHarness().open();
+/** Starts a truncation that leaves 2,999 producers, and runs it until it has released the old state. */
+function startRebuild(): { harness: LogHarness; log: PartitionLog } {
+  const harness = new LogHarness({ config: { cleanupPolicy: ['compact'] } }).open();
   const log = harness.log();
-  for (let producerId = 0; producerId < 5000; producerId++)
-    harness.produce(log, harness.batch(1, { producerId, producerEpoch: 0, baseSequence: 0 }));
-  log.truncateTo(4999, assert.ifError);
-  harness.clock.runUntilTrue(() => log.producerCount <= 1000 || log.producerCount === 4999);
+  for (let producerId = 0; producerId < 3000; producerId++) {
+    if (producerId === 200) runSteps(harness.clock, log.sealActive(), assert.ifError);
+    log.append(
+      harness.request(
+        harness.batch(harness.records(1, 100), { producerId, producerEpoch: 0, baseSequence: 0 }),
+      ),
+      () => {},
+    );
+    harness.waitUntilIdle(log);
+  }
+  log.highWatermark = 2500;
+  log.truncateTo(2999, () => {});
+  harness.clock.runUntilTrue(() => log.producerCount <= 1000 || log.producerCount === 2999);
   assert.equal(log.producerCount, 1000);
-  assert.ok(harness.clock.runUntilTrue(() => log.producerCount === 4999));
+  return { harness, log };
+}
+
+test('truncation releases a large producer state before rebuilding it', () => {
+  const { harness, log } = startRebuild();
+  assert.ok(harness.clock.runUntilTrue(() => log.producerCount === 2999));
+});
+
+test('a roll waits for the rebuilt producer state', () => {
+  const { harness, log } = startRebuild();
+  runSteps(harness.clock, log.sealActive(), assert.ifError);
+  harness.clock.runFor(1000);
+  log.highWatermark = 2999;
+  harness.close();
+  assert.equal(harness.open().log().producerCount, 2999);
+});
+
+test('a close that waits for a failing rebuild does not snapshot the released state', () => {
+  const { harness, log } = startRebuild();
+  log.close(() => {});
+  harness.disk.faults.add({ operation: 'read', times: 1 });
+  harness.clock.runFor(1000);
+  assert.deepEqual(snapshots(harness), [200]);
+});
+
+test('compaction during a rebuild keeps the last batch of every producer', () => {
+  const { harness, log } = startRebuild();
+  const { clock } = harness;
+  const context = {
+    mapBytes: 1 << 16,
+    loadFactor: 0.9,
+    bufferBytes: 1 << 20,
+    throttle: new IoThrottle(clock, 1e12),
+    stats: new CleaningStats(clock.monotonicMs()),
+    isStopped: () => false,
+  };
+  runSteps(clock, log.clean(log.cleaningRange(clock.wallMs()), context), () => {});
+  clock.runFor(1000);
+  assert.equal(
+    readBatches(log, 0, { maxBytes: 1 << 20, upperBoundOffset: 2999, minOneBatch: true }).length,
+    200,
+  );
 });
