@@ -61,6 +61,10 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
     return this.#partitionCount.of(this.#options.metadataCache.image.topics.byName(this.#options.topic));
   }
 
+  get isLoading(): boolean {
+    return this.#loading || this.#loadQueue.length > 0;
+  }
+
   /** Yields the coordinators that have finished loading. */
   *active(): IterableIterator<C> {
     for (const { shard } of this.#shards.values()) {

@@ -70,6 +70,7 @@ export class GroupCoordinator implements MetadataPublisher {
     const configs = new DynamicBrokerConfigs(config);
     const groupConfig: GroupConfig = {
       ...groupConfigOf(config, assignmentStepSize),
+      isLoadingShards: () => this.#host.isLoading,
       broker: () => effectiveBrokerConfig(configs, services.metadataCache.image.configs),
     };
     this.assignors = groupConfig.consumer.assignors;

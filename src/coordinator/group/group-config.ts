@@ -2,6 +2,8 @@ import type { ConfigReader } from '../../config/config-reader.ts';
 
 /** Group coordinator settings. */
 export interface GroupConfig {
+  /** Whether the broker is loading any group shard. */
+  readonly isLoadingShards?: () => boolean;
   /** `offset.metadata.max.bytes`. Despite its name, the limit is in UTF-16 code units, as in Kafka. */
   readonly offsetMetadataMaxLength: number;
   /** `offsets.retention.minutes`. */

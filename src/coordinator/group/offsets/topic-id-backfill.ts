@@ -8,7 +8,7 @@ import { type OffsetKey, offsetCommitRecord } from '../group-records.ts';
 import type { GroupState } from '../group-state.ts';
 import type { DeletedTopics } from './deleted-topic-cleaner.ts';
 
-const OFFSETS_PER_STEP = 1000;
+const OFFSETS_PER_STEP = 200;
 const RETRY_DELAY_MS = 1000;
 /** A reserved id, which matches no topic that is created later. */
 const NO_TOPIC = METADATA_TOPIC_ID;
@@ -55,9 +55,10 @@ export class TopicIdBackfill {
   }
 
   #run(): void {
-    const { context } = this.#state;
-    // Until a rewrite is committed, the old offsets stay in memory too.
-    if (context.memory.isHeapExhausted()) this.#continue(RETRY_DELAY_MS);
+    const { config, context } = this.#state;
+    // Rewrites need spare heap, and how much there is shows only when all shards have loaded.
+    if (config.isLoadingShards?.() === true || context.memory.isHeapExhausted())
+      this.#continue(RETRY_DELAY_MS);
     else context.perform(() => this.#step());
   }
 
