@@ -254,6 +254,28 @@ test('records are not skipped when unclean elections alternate between diverged 
   assert.equal(await (await cluster.member('diverged', 'b')).fetch({ maxWaitMs: 5000 }), '10');
 });
 
+for (const rounds of [1, 3])
+  test(`records are not skipped when a log returns that diverged for ${rounds} epochs`, async () => {
+    const name = `returned-${rounds}`;
+    const produce = () => cluster.produceBatch(name, [{ value: 'new' }], brokers.producer());
+    await cluster.createQueue(name, { replicas: [1, 2] });
+    await cluster.produce(name, 10);
+    await brokers.stopNode(2);
+    for (let round = 0; round < rounds; round++) {
+      if (round > 0) await electUncleanly(name, 1);
+      await produce();
+      await electUncleanly(name, 2);
+      await produce();
+    }
+    const a = await cluster.member(name);
+    assert.equal(await a.fetch({ maxWaitMs: 5000 }), `0-${9 + rounds}`);
+    assert.equal(await a.acknowledge(`accept 0-${9 + rounds}`), 'NONE');
+    await electUncleanly(name, 1);
+    await brokers.startNode(2);
+    await produce();
+    assert.equal(await (await cluster.member(name, 'b')).fetch({ maxWaitMs: 5000 }), `10-${10 + rounds}`);
+  });
+
 test('an offset reset past the end of the last writer epoch is not mistaken for a truncation', async () => {
   await cluster.createQueue('forward');
   await cluster.produce('forward', 3);

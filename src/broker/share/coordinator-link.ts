@@ -21,10 +21,7 @@ export interface CoordinatorLinkOptions {
   readonly onCompleted: (result: StateResult) => void;
 }
 
-export type LoadedState = Pick<
-  StoredState,
-  'startOffset' | 'stateBatches' | 'writerEpoch' | 'precedingEpoch'
->;
+export type LoadedState = Pick<StoredState, 'startOffset' | 'stateBatches' | 'writerEpoch' | 'epochHistory'>;
 
 /** An operation that takes longer than this suggests that the coordinator is unavailable. */
 export const STALL_MS = 1000;
@@ -78,7 +75,7 @@ export class CoordinatorLink {
       this.#stateEpoch = stateEpoch;
       this.#stored = { startOffset, hasBatches: stateBatches.length > 0 };
       this.#isVerificationRequested = false;
-      onLoaded({ startOffset, stateBatches, writerEpoch, precedingEpoch: result.precedingEpoch ?? -1 });
+      onLoaded({ startOffset, stateBatches, writerEpoch, epochHistory: result.epochHistory ?? [] });
       return result;
     });
   }

@@ -30,6 +30,7 @@ import type { DelayedOperation, WakeQueue } from '../replicas/wake-queue.ts';
 import { type BatchQuery, readBatches } from './batch-reader.ts';
 import { CoordinatorLink, type LoadedState } from './coordinator-link.ts';
 import type { DeadLetterWriter } from './dead-letter-writer.ts';
+import { divergenceOffset, epochHistoryOf } from './epoch-history.ts';
 import { findStartOffset } from './offset-reset.ts';
 import type { ShareCounters } from './share-counters.ts';
 import type { ShareSettings, ShareSettingsCache } from './share-settings.ts';
@@ -345,22 +346,18 @@ export class HostedSharePartition implements DelayedOperation, ProgressWatcher {
   /** After an unclean election, the stored state may describe offsets that now belong to other records. */
   #onLoaded(loaded: LoadedState): void {
     if (this.check() !== null) return;
-    const { startOffset, stateBatches, writerEpoch, precedingEpoch } = loaded;
+    const { startOffset, stateBatches, writerEpoch } = loaded;
     const log = this.replica.log as PartitionLog;
-    let epochEnd = writerEpoch < this.#leaderEpoch ? log.endOffsetForEpoch(writerEpoch) : null;
-    // The writer's log had no records of the epochs in between.
-    if (epochEnd !== null && epochEnd.epoch < writerEpoch)
-      epochEnd = log.endOffsetForEpoch(precedingEpoch) ?? epochEnd;
-    const endOffset = epochEnd?.endOffset ?? Infinity;
+    const endOffset = writerEpoch < this.#leaderEpoch ? divergenceOffset(log, loaded) : Infinity;
     const truncated = truncateState(loaded, endOffset);
     if (startOffset < 0) this.#needsOffsetReset = true;
     else if (truncated === null) this.#start(startOffset, stateBatches);
     else this.#truncate(truncated, endOffset);
   }
 
-  get #logEpochs(): Pick<LoadedState, 'writerEpoch' | 'precedingEpoch'> {
+  get #logEpochs(): Pick<LoadedState, 'writerEpoch' | 'epochHistory'> {
     const writerEpoch = this.#leaderEpoch;
-    return { writerEpoch, precedingEpoch: this.replica.log?.endOffsetForEpoch(writerEpoch - 1)?.epoch ?? -1 };
+    return { writerEpoch, epochHistory: epochHistoryOf(this.replica.log as PartitionLog, writerEpoch) };
   }
 
   #truncate(state: DeliveryState, endOffset: number): void {

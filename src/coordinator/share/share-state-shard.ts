@@ -22,6 +22,7 @@ import type { Coordinator, ShardContext } from '../runtime/coordinator.ts';
 import {
   coordinatorKey,
   type DeliveryState,
+  MAX_EPOCH_HISTORY,
   type SharePartitionKey,
   type StateOperation,
   type StateResult,
@@ -68,7 +69,7 @@ const NO_STATE: StateResult = {
   stateEpoch: 0,
 };
 
-const ENTRY_BYTES = 600;
+const ENTRY_BYTES = 1000;
 
 /**
  * The share coordinator for one partition of `__share_group_state`. The topic is not compacted, because
@@ -113,7 +114,7 @@ export class ShareStateShard implements Coordinator {
           deliveryCompleteCount,
           leaderEpoch: 0,
           writerEpoch: startOffset === -1 ? -1 : partition.leaderEpoch,
-          precedingEpoch: -1,
+          epochHistory: [],
           stateBatches: [],
         };
         return writeResult([this.#snapshot(key, state, entry)], OK);
@@ -155,7 +156,11 @@ export class ShareStateShard implements Coordinator {
       state.startOffset === startOffset ? state.deliveryCompleteCount : -1;
     const deliveryCompleteCount = Math.max(countOf(change), countOf(entry));
     const writerEpoch = change.writerEpoch < 0 ? -1 : Math.max(change.writerEpoch, entry.writerEpoch);
-    const { precedingEpoch } = writerEpoch === change.writerEpoch ? change : entry;
+    // Only a writer's first update stores its history.
+    const keepsHistory =
+      writerEpoch === entry.writerEpoch &&
+      (entry.epochHistory.length > 0 || writerEpoch !== change.writerEpoch);
+    const { epochHistory } = keepsHistory ? entry : change;
     const { key, snapshotEpoch, stateEpoch } = entry;
     if (entry.updatesSinceSnapshot < this.#config.updatesPerSnapshot) {
       const stateBatches = combineBatches(change.stateBatches, startOffset);
@@ -163,7 +168,7 @@ export class ShareStateShard implements Coordinator {
         snapshotEpoch,
         leaderEpoch,
         writerEpoch,
-        precedingEpoch,
+        epochHistory: keepsHistory ? [] : epochHistory.slice(0, MAX_EPOCH_HISTORY),
         startOffset,
         deliveryCompleteCount,
         stateBatches,
@@ -176,7 +181,7 @@ export class ShareStateShard implements Coordinator {
         stateEpoch,
         leaderEpoch,
         writerEpoch,
-        precedingEpoch,
+        epochHistory,
         startOffset,
         deliveryCompleteCount,
         stateBatches,
@@ -194,6 +199,7 @@ export class ShareStateShard implements Coordinator {
     return coordinatorRecord(SHARE_SNAPSHOT, key, {
       ...storedStateOf(state),
       stateBatches: [...state.stateBatches],
+      epochHistory: state.epochHistory.slice(0, MAX_EPOCH_HISTORY),
       snapshotEpoch: ((previous?.snapshotEpoch ?? -1) + 1) | 0,
       createTimestamp,
       writeTimestamp: this.#context.wallMs,
@@ -257,13 +263,14 @@ export class ShareStateShard implements Coordinator {
     if (entry === undefined || value === null) return undefined;
     const update = value as ExtendedUpdateValue;
     const startOffset = update.startOffset === -1 ? entry.startOffset : update.startOffset;
+    const keepsHistory = update.writerEpoch === entry.writerEpoch && update.epochHistory.length === 0;
     return this.#entries.set(name, {
       ...entry,
       startOffset,
       deliveryCompleteCount: update.deliveryCompleteCount,
       leaderEpoch: Math.max(update.leaderEpoch, entry.leaderEpoch),
       writerEpoch: update.writerEpoch,
-      precedingEpoch: update.precedingEpoch,
+      epochHistory: (keepsHistory ? entry : update).epochHistory,
       stateBatches: combineBatches([...entry.stateBatches, ...update.stateBatches], startOffset),
       updatesSinceSnapshot: entry.updatesSinceSnapshot + 1,
     });
@@ -313,7 +320,7 @@ function storedStateOf(state: StoredState): StoredState {
     stateEpoch,
     leaderEpoch,
     writerEpoch,
-    precedingEpoch,
+    epochHistory,
     startOffset,
     deliveryCompleteCount,
     stateBatches,
@@ -322,7 +329,7 @@ function storedStateOf(state: StoredState): StoredState {
     stateEpoch,
     leaderEpoch,
     writerEpoch,
-    precedingEpoch,
+    epochHistory,
     startOffset,
     deliveryCompleteCount,
     stateBatches,

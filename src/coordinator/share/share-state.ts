@@ -3,6 +3,7 @@ import type { Uuid } from '../../base/uuid.ts';
 import { combineBatches, isTerminal, type StateBatch } from './state-batches.ts';
 
 export const MAX_COMPLETE_COUNT = 0x7fff_ffff;
+export const MAX_EPOCH_HISTORY = 8;
 
 /** Identifies a share partition: one topic partition as consumed by one share group. */
 export interface SharePartitionKey {
@@ -20,6 +21,11 @@ export interface DeliveryState {
   readonly stateBatches: readonly StateBatch[];
 }
 
+export interface EpochStart {
+  readonly epoch: number;
+  readonly startOffset: number;
+}
+
 export interface StoredState extends DeliveryState {
   /** Raised by each initialization; fences leaders that loaded the state before it. */
   readonly stateEpoch: number;
@@ -30,8 +36,8 @@ export interface StoredState extends DeliveryState {
    * refer to. -1 if there are no offsets yet, or if the leader or the coordinator does not support it.
    */
   readonly writerEpoch: number;
-  /** The epoch before `writerEpoch` in that log, or -1 if unknown. */
-  readonly precedingEpoch: number;
+  /** The latest epochs of that log, from `writerEpoch` backward. Empty if unknown, as after a reset. */
+  readonly epochHistory: readonly EpochStart[];
 }
 
 export interface StateWrite extends StoredState {
