@@ -78,6 +78,11 @@ export const COMMANDS: readonly LazyCommand[] = [
     load: async () => (await import('./format/command.ts')).formatCommand(),
   },
   {
+    name: 'remap-producers',
+    summary: 'Rewrite the producer IDs of an imported partition',
+    load: async () => (await import('./remap-producers.ts')).remapProducersCommand(),
+  },
+  {
     name: 'random-uuid',
     summary: 'Generate a random cluster or directory ID',
     load: async () => (await import('./random-uuid.ts')).randomUuidCommand(),

@@ -16,6 +16,7 @@ import { prepareGatewayBroker } from '../released/gateway-broker.ts';
 const LINES = `--help
   start --check
   random-uuid
+  ! remap-producers .
   completion bash
   certificates node
   format -c server.properties -t q1Sh-9_ISia_zwGINzRvyQ --standalone

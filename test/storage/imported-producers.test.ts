@@ -9,6 +9,7 @@ import { Produce } from '../broker/helpers/apis.ts';
 import { compute } from '../broker/helpers/broker-harness.ts';
 import type { BrokerProcess } from '../harness/brokers/broker-process.ts';
 import { withClient } from '../harness/brokers/metadata-fixtures.ts';
+import { ODRADEK_PROGRAM } from '../harness/brokers/odradek-broker.ts';
 import { Cli } from '../harness/clients/cli.ts';
 import { ROOT_DIRECTORY } from '../harness/environment.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
@@ -26,7 +27,7 @@ async function produce({ port }: BrokerProcess, producerId: number, value: strin
   assert.deepEqual(errorsIn(await withClient(port, (client) => client.call(Produce, 9, request))), []);
 }
 
-test('a producer with the ID of an imported one loses no records, also after a crash', async (t) => {
+test('a producer with the ID of an imported one loses no records, also after a replay', async (t) => {
   const { path, remove } = temporaryDirectory('import');
   t.after(remove);
   const populate = async (name: string, values: readonly string[]) => {
@@ -43,15 +44,18 @@ test('a producer with the ID of an imported one loses no records, also after a c
   cpSync(join(directory, 'partition.metadata'), join(source.directory, 'partition.metadata'));
   rmSync(directory, { recursive: true });
   cpSync(source.directory, directory, { recursive: true });
-  execFileSync('sh', ['-ec', COMMANDS], { cwd: directory });
-  await broker.start();
-  await broker.stop();
+  const script = ['-ec', `alias odradek='"$0" "$1"'\n${COMMANDS}`, process.execPath, ODRADEK_PROGRAM];
+  const runCommands = () => execFileSync('sh', script, { cwd: directory, stdio: 'pipe' });
+  runCommands();
 
   await broker.start();
   await produce(broker, 0, 'c');
   await broker.kill();
+  // Like a new replica, the broker now derives the producer state from the batches alone.
+  for (const snapshot of globSync(join(directory, '*.snapshot'))) rmSync(snapshot);
   await broker.start();
   await produce(broker, 1, 'd');
   assert.equal(await new Cli(broker.bootstrap).text(['consume', 't']), 'a\nb\nc\nd\n');
+  assert.throws(runCommands, /not a partition directory of a cleanly stopped broker/);
   await broker.stop();
 });

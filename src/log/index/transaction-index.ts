@@ -12,12 +12,13 @@ import type { IndexMemory } from './index-memory.ts';
  * 18 lastOffset int64  | 26 lastStableOffset int64
  * ```
  */
-const TXN_ENTRY_BYTES = 34;
+export const TXN_ENTRY_BYTES = 34;
 const VERSION = 0;
 /** Parameters of 32-bit FNV-1a, which detects any single-byte change. */
 const FNV_OFFSET_BASIS = 0x811c9dc5;
 const FNV_PRIME = 0x01000193;
 const Field = { producerId: 2, firstOffset: 10, lastOffset: 18, lastStableOffset: 26 } as const;
+export const TXN_PRODUCER_ID_POSITION = Field.producerId;
 
 /** The part of an aborted transaction that is in one log. */
 export interface AbortedTransaction {

@@ -1,0 +1,98 @@
+/** Rewrites the producer IDs of an imported log, so that no replica takes new batches for duplicates. */
+import { BrokerError } from '../../base/broker-error.ts';
+import type { Steps } from '../../base/steps.ts';
+import type { Compute } from '../../io/compute.ts';
+import type { Disk, DiskCallback, DiskFile } from '../../io/disk.ts';
+import { awaitDisk } from '../../io/disk-steps.ts';
+import { BATCH_HEADER_BYTES, BatchField, computeBatchCrc, CURRENT_MAGIC } from '../../records/batch.ts';
+import { shiftCrcDifference } from '../../records/crc-shift.ts';
+import { readInt64, writeInt64 } from '../../records/int64.ts';
+import {
+  CLEAN_SHUTDOWN_FILE,
+  LOG_SUFFIX,
+  offsetOfFileName,
+  SNAPSHOT_SUFFIX,
+  TXN_INDEX_SUFFIX,
+} from '../directory/file-names.ts';
+import { TXN_ENTRY_BYTES, TXN_PRODUCER_ID_POSITION } from '../index/transaction-index.ts';
+import { TXN_CHECKSUM_FILE } from '../index/txn-checksums.ts';
+import { newScanner } from '../log-resources.ts';
+import { decodeProducerSnapshot, encodeProducerSnapshot } from './producer-snapshot.ts';
+
+/** Far above the IDs that any controller assigns. */
+const FIRST_IMPORTED_ID = 2 ** 52;
+
+/**
+ * Gives the same result on every replica, and completes an interrupted run.
+ * @param path the absolute path of a partition directory
+ * @returns the number of batches that were changed
+ * @throws BrokerError, DiskError, CheckpointFormatError
+ */
+export function* remapProducers(disk: Disk, compute: Compute, path: string): Steps<number> {
+  const names = disk.list(path).map(({ name }) => name);
+  const pathsOf = (suffix: string): string[] =>
+    names.filter((name) => offsetOfFileName(name, suffix) !== null).map((name) => `${path}/${name}`);
+  if (pathsOf(LOG_SUFFIX).length === 0 || !disk.exists(path.replace(/[^/\\]+$/, CLEAN_SHUTDOWN_FILE)))
+    throw new BrokerError(
+      'LOG_NOT_CLOSED',
+      `${path} is not a partition directory of a cleanly stopped broker`,
+    );
+  let batchCount = 0;
+  for (const segmentPath of pathsOf(LOG_SUFFIX)) {
+    const file = disk.open(segmentPath, 'read-write');
+    try {
+      batchCount += remapSegment(file, compute);
+      yield* write((done) => file.flush(done));
+    } finally {
+      file.close();
+    }
+  }
+  if (names.includes(TXN_CHECKSUM_FILE)) disk.remove(`${path}/${TXN_CHECKSUM_FILE}`);
+  for (const indexPath of pathsOf(TXN_INDEX_SUFFIX)) {
+    const bytes = disk.readFile(indexPath);
+    for (let start = 0; start + TXN_ENTRY_BYTES <= bytes.length; start += TXN_ENTRY_BYTES)
+      remapAt(bytes, start + TXN_PRODUCER_ID_POSITION);
+    yield* write((done) => disk.replaceFile(indexPath, bytes, done));
+  }
+  for (const snapshotPath of pathsOf(SNAPSHOT_SUFFIX)) {
+    const entries = decodeProducerSnapshot(disk.readFile(snapshotPath), compute);
+    for (const entry of entries) Object.assign(entry, { producerId: importedId(entry.producerId) });
+    yield* write((done) => disk.replaceFile(snapshotPath, encodeProducerSnapshot(entries, compute), done));
+  }
+  return batchCount;
+}
+
+/** Adjusts each CRC instead of recomputing it, so that a corrupt batch stays detectable. */
+function remapSegment(file: DiskFile, compute: Compute): number {
+  const scanner = newScanner().over(file, 0, file.sizeBytes);
+  const header = Buffer.alloc(BATCH_HEADER_BYTES);
+  let batchCount = 0;
+  while (scanner.next()) {
+    if (scanner.magic !== CURRENT_MAGIC) continue;
+    const { buffer, start, producerId } = scanner.view;
+    if (importedId(producerId) === producerId) continue;
+    buffer.copy(header, 0, start);
+    const oldCrc = computeBatchCrc(compute, header, 0, header.length);
+    remapAt(header, BatchField.producerId);
+    const newCrc = computeBatchCrc(compute, header, 0, header.length);
+    const difference = shiftCrcDifference(oldCrc ^ newCrc, scanner.sizeBytes - header.length);
+    header.writeInt32BE(header.readInt32BE(BatchField.crc) ^ difference, BatchField.crc);
+    file.write(scanner.position, header);
+    batchCount++;
+  }
+  if (scanner.stopReason === 'end') return batchCount;
+  throw new BrokerError('LOG_CORRUPT', `${file.path} is corrupt; copy it from another replica and try again`);
+}
+
+function remapAt(bytes: Buffer, position: number): void {
+  writeInt64(bytes, position, importedId(readInt64(bytes, position)));
+}
+
+function importedId(producerId: number): number {
+  return producerId >= 0 && producerId < FIRST_IMPORTED_ID ? FIRST_IMPORTED_ID + producerId : producerId;
+}
+
+function* write(start: (done: DiskCallback) => void): Steps<void> {
+  const error = yield* awaitDisk(start);
+  if (error !== null) throw error;
+}
