@@ -122,6 +122,7 @@ export type LogEvent =
   | 'log.task_failed'
   | 'log.transactional_batch_corrupt'
   | 'log.truncated'
+  | 'log.unexplained_gap_accepted'
   | 'log_dir.boot_id_delete_failed'
   | 'log_dir.boot_id_write_failed'
   | 'log_dir.checkpoint_corrupt'

@@ -146,7 +146,7 @@ export class LogCore implements IndexOwner {
     this.resetHeaderEvidence();
   }
 
-  /** Called after a load or truncation. */
+  /** Called after a load, and after the epochs have changed other than by an append. */
   resetHeaderEvidence(): void {
     this.headers.reset(this.offsets.end, this.epochs, this.irregularities.has('epoch-decrease'));
     this.saveHeaderEvidence();

@@ -15,6 +15,7 @@ import { LogStartDeletion } from './segment/log-start-deletion.ts';
 import { LogTruncation } from './segment/log-truncation.ts';
 import { LogWriter } from './append/log-writer.ts';
 import { ReadableLog } from './read/readable-log.ts';
+import { adoptUnconfirmedBatch } from './recovery/unconfirmed-batch.ts';
 import { LogCorruption } from './repair/log-corruption.ts';
 import { verifyDeletableSegments, countDeletableSegments, retentionDeadlineMs } from './segment/retention.ts';
 import { BatchView } from '../records/batch.ts';
@@ -129,7 +130,15 @@ export class PartitionLog extends ReadableLog {
    * persisted by a flush once the epoch has records.
    */
   assignEpoch(epoch: number, startOffset: number): void {
+    if (this.unconfirmedOffset !== null) adoptUnconfirmedBatch(this.#core, this.unconfirmedOffset, epoch);
     this.#core.epochs.assign(epoch, startOffset);
+  }
+
+  /** See `HeaderEvidence.unconfirmedOffset`. A leader adopts that batch, and a follower fetches it again. */
+  get unconfirmedOffset(): number | null {
+    const { headers, offsets } = this.#core;
+    if (headers.unconfirmedOffset === null || offsets.start === offsets.end) return null;
+    return Math.max(headers.unconfirmedOffset, offsets.start);
   }
 
   /** Makes everything published before the call durable. Calls made while a flush runs share the next one. */

@@ -95,17 +95,19 @@ export class Follower {
   get position(): FollowerPosition {
     const repairPosition = this.isRepairing ? this.#repair?.position : null;
     if (repairPosition) return repairPosition;
-    const { logEndOffset, latestEpoch, logStartOffset } = this.#log;
+    const { logEndOffset, latestEpoch, logStartOffset, unconfirmedOffset } = this.#log;
     return {
-      fetchOffset: logEndOffset,
-      lastFetchedEpoch: latestEpoch,
+      fetchOffset: unconfirmedOffset ?? logEndOffset,
+      lastFetchedEpoch:
+        unconfirmedOffset === null ? latestEpoch : this.#log.epochOfOffset(unconfirmedOffset - 1),
       logStartOffset: Math.min(logStartOffset, this.#durableLogStartOffset),
     };
   }
 
   /** Equals `position.fetchOffset`. */
   get fetchOffset(): number {
-    return this.#repair === null ? this.#log.logEndOffset : this.position.fetchOffset;
+    if (this.#repair !== null) return this.position.fetchOffset;
+    return this.#log.unconfirmedOffset ?? this.#log.logEndOffset;
   }
 
   /** Ends the epoch. Calls `done`, possibly synchronously, when no operation is in progress. */
@@ -130,7 +132,7 @@ export class Follower {
    */
   tryAdoptHighWatermark(highWatermark: number, logStartOffset: number): boolean {
     const log = this.#log;
-    if (this.isRepairing || this.#ended || log.offline) return false;
+    if (this.isRepairing || this.#ended || log.offline || log.unconfirmedOffset !== null) return false;
     if (logStartOffset > Math.min(this.#durableLogStartOffset, log.logStartOffset)) return false;
     this.#adoptHighWatermark(highWatermark);
     this.#onProgress();
@@ -140,6 +142,10 @@ export class Follower {
   /** Processes the leader's response to a fetch at `position`. */
   processResponse(fetched: FetchedRecords, nowMs: number, done: FollowerCallback): void {
     const finish = this.#beginOperation(done);
+    // Until a leader responds, this may be the only copy of the batch.
+    const { unconfirmedOffset } = this.#log;
+    if (unconfirmedOffset !== null)
+      return this.#log.truncateTo(unconfirmedOffset, this.#afterTruncation(finish));
     if (fetched.divergingEpoch !== null)
       return this.#log.truncateTo(
         this.#truncationOffset(fetched.divergingEpoch),
@@ -187,7 +193,7 @@ export class Follower {
       return this.#log.truncateFullyAndStartAt(leader.startOffset, onTruncated);
     // Restart the repair from the new log start offset.
     if (this.isRepairing) return onTruncated(null);
-    const corruptOffset = this.#corruptEpochOffset();
+    const corruptOffset = this.#log.unconfirmedOffset ?? this.#corruptEpochOffset();
     if (corruptOffset !== null) return this.#log.truncateTo(corruptOffset, onTruncated);
     // Nothing has changed, so an immediate fetch would fail in the same way.
     return finish(ErrorCode.OFFSET_OUT_OF_RANGE, 'the leader rejected a fetch offset that is within its log');

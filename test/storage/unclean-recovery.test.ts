@@ -5,6 +5,7 @@ import { electLeaders } from '../../src/client/admin/elections.ts';
 import { LOST_DIRECTORY } from '../../src/metadata/cluster/directory-id.ts';
 import { ELR_FEATURE } from '../../src/metadata/features/supported-features.ts';
 import { directoryOf, NO_LEADER } from '../../src/metadata/topics/partition-registration.ts';
+import { BatchField } from '../../src/records/batch.ts';
 import { LOG_DIR, VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 
@@ -86,6 +87,41 @@ test('the longest log wins although it left the ISR first and returns after a co
   await start(cluster, [9, 1]);
   await assertRecovers(cluster);
 });
+
+function assertIdenticalLogs(cluster: VirtualBrokers): void {
+  for (const id of [2, 3])
+    assert.deepEqual(cluster.disk(id).readFile(SEGMENT), cluster.disk(1).readFile(SEGMENT));
+}
+
+test('the only copy of a batch that is newer than its header evidence survives a total outage', async () => {
+  const cluster = await startWithRecords();
+  const disk = cluster.disk(3);
+  const evidencePath = (): string =>
+    `${LOG_DIR}/t-0/${disk.list(`${LOG_DIR}/t-0`).find(({ name }) => name.startsWith('header-'))?.name}`;
+  const [outdatedPath, oldRecords] = [evidencePath(), Buffer.from(disk.readFile(SEGMENT))];
+  await cluster.stopNode(1);
+  await produce(cluster, 1);
+  for (const id of [9, 2, 3]) cluster.node(id).kill();
+  disk.rename(evidencePath(), outdatedPath);
+  await cluster.wait(new Promise((done) => cluster.disk(2).replaceFile(SEGMENT, oldRecords, done)));
+  await start(cluster, [9, 3, 2, 1]);
+  await assertRecovers(cluster, RECORDS + 1);
+  assertIdenticalLogs(cluster);
+});
+
+for (const epoch of [1, 64])
+  for (const otherRecords of [4, 5, 6])
+    test(`a fifth and last batch with corrupt epoch ${epoch} is ranked against ${otherRecords} records`, async () => {
+      const cluster = await startWithRecords();
+      for (const node of cluster.nodes) node.kill();
+      for (const id of BROKERS) await keepRecords(cluster, id, id === 1 ? 5 : otherRecords);
+      const file = cluster.disk(1).open(SEGMENT, 'read-write');
+      file.write((4 * file.sizeBytes) / 5 + BatchField.partitionLeaderEpoch + 3, Buffer.of(epoch));
+      file.close();
+      await start(cluster, [9, 1, 2, 3]);
+      await assertRecovers(cluster, Math.max(otherRecords, 5));
+      assertIdenticalLogs(cluster);
+    });
 
 test('the missing replica is reported, and an unclean election picks the longest available log', async () => {
   const cluster = await startWithRecords();

@@ -2,8 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectErrors } from '../../../test/harness/error-guard.ts';
 import { runSteps } from '../../base/steps.ts';
-import { GAP_EVIDENCE_FILE } from '../../log/segment/gap-evidence.ts';
-import { GAP_MARKER_FILE } from '../../log/segment/gap-marker.ts';
 import { LogHarness } from '../../log/testing/log-harness.ts';
 import { ShardLogReader } from './shard-log-reader.ts';
 
@@ -19,8 +17,7 @@ test('a log whose last records were removed by compaction is read to its end', (
   const last = `/data/t-0/${'1'.padStart(20, '0')}`;
   for (const suffix of ['.log', '.index', '.timeindex'])
     if (harness.disk.exists(last + suffix)) harness.disk.remove(last + suffix);
-  harness.disk.remove(`/data/t-0/${GAP_EVIDENCE_FILE}`);
-  harness.disk.remove(`/data/t-0/${GAP_MARKER_FILE}`);
+  harness.removeEvidence();
   const reader = new ShardLogReader(harness.open().log(), harness.compute, 1024);
   assert.deepEqual([reader.next(), reader.next(), reader.offset], [true, false, 2]);
 });

@@ -127,7 +127,7 @@ export function corruptLogError(file: string, cause: Error | null): BrokerError 
   return new BrokerError(
     'COORDINATOR_LOG_DAMAGED',
     `${file} is corrupt: ${cause?.message ?? 'no records'}; restore the file, or stop the broker and ` +
-      'delete it, its indexes and both *gap-evidence* files, which loses the state stored only in this file',
+      'delete it, its indexes and all *-evidence* files, which loses the state stored only in this file',
     { cause },
   );
 }

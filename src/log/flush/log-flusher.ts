@@ -91,8 +91,10 @@ export class LogFlusher implements FlushHost {
       );
       this.#gapFile.save();
       this.#gapFile.whenSaved((error) => {
-        const { offline, resources, location } = this.#core;
-        if (error === null && !offline) createGapMarker(resources.environment.disk, location.path);
+        const { offline, resources, location, headers } = this.#core;
+        if (error !== null || offline) return;
+        createGapMarker(resources.environment.disk, location.path, headers);
+        this.#core.saveHeaderEvidence();
       });
     }
     whenSaved(this.#gapFile, done);

@@ -17,12 +17,13 @@ import { openIndexes } from './trusted-segments.ts';
  * @throws DiskError
  */
 export function* reconcileGapEvidence(context: LoadContext, entries: readonly DirectoryEntry[]): Steps<void> {
-  const { expectedBaseOffsets, files, request, resources, path } = context;
+  const { expectedBaseOffsets, files, request, resources, path, headers } = context;
   const hasMarker = files.has(GAP_MARKER_FILE);
   if (expectedBaseOffsets !== null) {
-    if (!hasMarker) createGapMarker(resources.environment.disk, path);
+    if (hasMarker) headers.hasGapEvidence = true;
+    else createGapMarker(resources.environment.disk, path, headers);
     yield* recreateLostSegments(context, expectedBaseOffsets);
-  } else if (hasMarker) yield* distrustTailGaps(context);
+  } else if (hasMarker || headers.hasGapEvidence) yield* distrustTailGaps(context);
   else if (request.topic !== METADATA_TOPIC) {
     yield* adoptTailGaps(context, orphanedIndexOffsets(entries));
     if (hasLostFirstSegment(context))
@@ -103,6 +104,17 @@ function* adoptTailGaps(context: LoadContext, orphans: readonly number[]): Steps
       baseOffset: nextOffset,
       logEndOffset: endOffset,
     });
+    // A replica of a formerly compacted topic looks the same, so the gap cannot be treated as a loss.
+    if (
+      !isLegal &&
+      !request.config.cleanupPolicy.includes('compact') &&
+      nextOffset > request.checkpointed.cleaned
+    )
+      logger.warn('Accepting an offset gap; the records were lost unless the topic was once compacted', {
+        event: 'log.unexplained_gap_accepted',
+        offset: endOffset,
+        nextOffset,
+      });
   }
   // The loader lowers this to the log end offset.
   gaps.allowInnerGapsBelow(Number.MAX_SAFE_INTEGER);
@@ -162,12 +174,13 @@ export function* finishGapEvidence(
   { segments, logEndOffset }: LoadedSegments,
   hasLostRecords: boolean,
 ): Steps<void> {
-  const { gaps, request, expectedBaseOffsets: expected, files, resources, path } = context;
+  const { gaps, request, expectedBaseOffsets: expected, files, resources, headers } = context;
   const baseOffsets = segments.map(({ baseOffset }) => baseOffset);
   const [firstOffset = 0] = baseOffsets;
   gaps.truncateFromEnd(logEndOffset);
   // A log with one segment has no tail gaps, and adopting it again is cheaper than writing the file.
-  if (expected === null) gaps.isDirty = context.baseOffsets.length > 1 || files.has(GAP_MARKER_FILE);
+  if (expected === null)
+    gaps.isDirty = context.baseOffsets.length > 1 || files.has(GAP_MARKER_FILE) || headers.hasGapEvidence;
   else gaps.isDirty ||= expected.join() !== baseOffsets.join();
   // After an unclean shutdown, the controller already assumes that records may be missing.
   const hasLostEnd = hasLostRecords && request.trusted;
@@ -177,7 +190,8 @@ export function* finishGapEvidence(
   if (!hasLostEnd && !listsDeletedSegments && !wasDeleting) return;
   // The next checkpoints no longer show the loss or the deletion. The write also flushes the directory.
   yield* saveGapEvidence(context, baseOffsets);
-  if (gaps.isDirty && listsDeletedSegments) yield* removeGapEvidence(resources.environment.disk, path);
+  if (gaps.isDirty && listsDeletedSegments)
+    yield* removeGapEvidence(resources.environment.disk, request.location, headers);
 }
 
 /** A full disk must not prevent loading, so after a failure the write is left to the log's next flush. */
@@ -188,7 +202,7 @@ function* saveGapEvidence(context: LoadContext, baseOffsets: readonly number[]):
   const content = Buffer.from(gaps.format(baseOffsets, compute));
   const error = yield* awaitDisk((done) => disk.replaceFile(`${path}/${GAP_EVIDENCE_FILE}`, content, done));
   gaps.isDirty = error !== null;
-  if (error === null) createGapMarker(disk, path);
+  if (error === null) createGapMarker(disk, path, context.headers);
 }
 
 /** Finds the end of a sealed segment. It is torn if a partial batch or an index entry lies beyond it. */

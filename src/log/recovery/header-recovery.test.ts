@@ -48,9 +48,12 @@ function flip({ disk }: LogHarness, path: string, position: number, bit: number)
   disk.replaceFile(path, bytes, assert.ifError);
 }
 
+/** Omits an unconfirmed batch, as elections do. */
 function reopenedEpochs(harness: LogHarness): number[] {
   const log = harness.open().log();
-  return Array.from({ length: log.logEndOffset }, (_, offset) => log.epochOfOffset(offset));
+  return Array.from({ length: log.unconfirmedOffset ?? log.logEndOffset }, (_, offset) =>
+    log.epochOfOffset(offset),
+  );
 }
 
 for (const [name, stop] of Object.entries(STOPS))
@@ -69,7 +72,7 @@ for (const [name, stop] of Object.entries(STOPS))
               harness.crash('process');
               assert.deepEqual(reopenedEpochs(harness), found);
               assert.deepEqual(
-                readAll(harness.log()).map(({ epoch }) => epoch),
+                readAll(harness.log(), 0, found.length).map(({ epoch }) => epoch),
                 found,
               );
             }
@@ -94,7 +97,7 @@ for (const [name, stop] of Object.entries(STOPS))
           const harness = compactedWithOffsets([0, 2, last]);
           stop(harness);
           flip(harness, SEGMENT, 2 * BATCH_BYTES + OFFSET_BYTE, bit);
-          assert.ok(harness.open().log().logEndOffset <= last + 1);
+          assert.ok(reopenedEpochs(harness).length <= last + 1);
         }
     });
 
@@ -161,17 +164,65 @@ test('with flush.messages=1, the acknowledged first batch of an epoch survives a
   assert.deepEqual(reopenedEpochs(harness), [0, 0, 1]);
 });
 
+function evidencePath({ disk }: LogHarness): string {
+  return `/data/t-0/${disk.list('/data/t-0').find(({ name }) => isHeaderEvidenceFile(name))?.name}`;
+}
+
 test('a backup with outdated evidence keeps a last batch whose epoch the checkpoint confirms', () => {
   for (const newEpochs of [[1], [1, 2]])
     for (const stop of Object.values(STOPS)) {
       const harness = withEpochs([0, 0]);
-      const evidencePath = (): string =>
-        `/data/t-0/${harness.disk.list('/data/t-0').find(({ name }) => isHeaderEvidenceFile(name))?.name}`;
-      const outdatedPath = evidencePath();
+      const outdatedPath = evidencePath(harness);
       for (const [i, epoch] of newEpochs.entries()) replicate(harness, 2 + i, epoch);
       harness.flush(harness.log());
       stop(harness);
-      harness.disk.rename(evidencePath(), outdatedPath);
+      harness.disk.rename(evidencePath(harness), outdatedPath);
       assert.deepEqual(reopenedEpochs(harness), [0, 0, ...newEpochs]);
     }
 });
+
+/** Restarts with the segments from after `change`, but the evidence and checkpoints from before it. */
+function restoreAfter(harness: LogHarness, hasRebooted: boolean, change: () => void): void {
+  const { disk } = harness;
+  const outdatedPath = evidencePath(harness);
+  change();
+  harness.flush(harness.log());
+  harness.crash(hasRebooted ? 'power' : 'process');
+  if (!disk.exists(outdatedPath)) disk.rename(evidencePath(harness), outdatedPath);
+  for (const path of [CHECKPOINT, '/data/recovery-point-offset-checkpoint'])
+    if (disk.exists(path)) disk.remove(path);
+  harness.open();
+}
+
+for (const hasRebooted of [false, true])
+  suite(`with outdated evidence, ${hasRebooted ? 'after' : 'without'} a reboot`, () => {
+    test('the batches of newer epochs are kept, also at the end of a segment', () => {
+      for (const newEpochs of [[1], [1, 2], [1, 1], [1, 1, 1, 2]])
+        for (const batchesPerSegment of [2, 3, 9]) {
+          const harness = withEpochs([0, 0], { segmentBytes: batchesPerSegment * BATCH_BYTES });
+          restoreAfter(harness, hasRebooted, () => {
+            for (const [i, epoch] of newEpochs.entries()) replicate(harness, 2 + i, epoch);
+          });
+          harness.log().assignEpoch(3, harness.log().logEndOffset);
+          harness.crash('process');
+          assert.deepEqual(reopenedEpochs(harness), [0, 0, ...newEpochs]);
+        }
+    });
+
+    test('a last batch after a newer gap is kept, and stays unconfirmed across restarts', () => {
+      const harness = compactedWithOffsets([0, 1]);
+      restoreAfter(harness, hasRebooted, () => replicate(harness, 5, 0));
+      for (const stop of Object.values(STOPS)) {
+        stop(harness);
+        const log = harness.open().log();
+        assert.deepEqual([log.unconfirmedOffset, log.logEndOffset], [2, 6]);
+      }
+    });
+
+    test('a batch that later appends have confirmed is not doubted again', () => {
+      const harness = withEpochs([0, 0]);
+      restoreAfter(harness, hasRebooted, () => replicate(harness, 2, 1));
+      restoreAfter(harness, hasRebooted, () => replicate(harness, 3, 1));
+      assert.deepEqual([harness.log().unconfirmedOffset, harness.log().logEndOffset], [null, 4]);
+    });
+  });

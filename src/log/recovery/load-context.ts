@@ -1,7 +1,8 @@
 import type { Logger } from '../../base/logger.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import type { DirectoryEntry } from '../../io/disk.ts';
-import type { BatchScanner } from '../segment/batch-scanner.ts';
+import { BATCH_HEADER_BYTES } from '../../records/batch.ts';
+import { BatchScanner } from '../segment/batch-scanner.ts';
 import {
   LOG_SUFFIX,
   METADATA_TOPIC,
@@ -112,9 +113,14 @@ export interface LoadedSegments {
  * Returns the offset below which the log's last batch is trusted even if it follows an offset gap. Such a gap
  * could otherwise be a corrupt base offset, which no CRC covers.
  */
-export function trustedEndOffset({ request, irregularities, headers }: LoadContext): number {
+export function trustedEndOffset(context: LoadContext): number {
+  const { headers, request } = context;
+  if (!headers.exists) return plausibleEndOffset(context);
+  return Math.max(headers.trustedEndOffset, request.checkpointed.cleaned);
+}
+
+function plausibleEndOffset({ request, irregularities }: LoadContext): number {
   const { config, checkpointed } = request;
-  if (headers.exists) return Math.max(headers.trustedEndOffset, checkpointed.cleaned);
   if (
     config.cleanupPolicy.includes('compact') ||
     checkpointed.cleaned > 0 ||
@@ -122,6 +128,30 @@ export function trustedEndOffset({ request, irregularities, headers }: LoadConte
   )
     return Number.POSITIVE_INFINITY;
   return Math.max(checkpointed.recoveryPoint, checkpointed.highWatermark);
+}
+
+function mayBeNewGap(context: LoadContext, start: number): boolean {
+  const { request, gaps, scanner } = context;
+  const { recoveryPoint } = request.checkpointed;
+  if (request.trusted) return false;
+  if (gaps.explainsTailGap(start, scanner.baseOffset)) return true;
+  // A flushed batch cannot end above the recovery point.
+  return scanner.lastOffset < (start < recoveryPoint ? recoveryPoint : plausibleEndOffset(context));
+}
+
+/** @throws DiskError */
+function peekSegment(
+  { baseOffsets, resources, path }: LoadContext,
+  i: number,
+): ReturnType<BatchScanner['peekNext']> {
+  const baseOffset = baseOffsets[i];
+  if (baseOffset === undefined) return null;
+  const file = resources.environment.disk.open(`${path}/${offsetFileName(baseOffset, LOG_SUFFIX)}`, 'read');
+  try {
+    return new BatchScanner(Buffer.alloc(2 * BATCH_HEADER_BYTES)).over(file, 0, file.sizeBytes).peekNext();
+  } finally {
+    file.close();
+  }
 }
 
 /**
@@ -142,6 +172,8 @@ export function recoveryOptions(context: LoadContext, i: number, previousEndOffs
     previousEndOffset,
     nextSegmentOffset: context.baseOffsets[i + 1] ?? -1,
     trustedEndOffset: trustedEndOffset(context),
+    mayBeNewGap: (start: number) => mayBeNewGap(context, start),
+    peekNextSegment: () => peekSegment(context, i + 1),
     staleFromOffset: staleFromOffset(context),
     hasOrderedEpochs: context.request.topic === METADATA_TOPIC,
     hasEpochDecrease: context.irregularities.has('epoch-decrease'),

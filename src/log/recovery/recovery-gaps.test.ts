@@ -2,8 +2,6 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { nullLogger } from '../../base/logger.ts';
 import { LogHarness, type ReadRecord, readAll } from '../testing/log-harness.ts';
-import { GAP_EVIDENCE_FILE } from '../segment/gap-evidence.ts';
-import { GAP_MARKER_FILE } from '../segment/gap-marker.ts';
 import type { LogConfig } from '../log-config.ts';
 import { openLogDirectories } from '../directory/open-directories.ts';
 
@@ -45,8 +43,7 @@ function logWithGap(cleanupPolicy: Policy): LogWithGap {
   // A cleaned segment has no index entries for removed batches.
   for (const suffix of ['.index', '.timeindex'])
     writeFile(harness, path.replace('.log', suffix), Buffer.alloc(0));
-  harness.disk.remove(`${DIRECTORY}/${GAP_EVIDENCE_FILE}`);
-  harness.disk.remove(`${DIRECTORY}/${GAP_MARKER_FILE}`);
+  harness.removeEvidence();
   harness.disk.flushDirectory(DIRECTORY, assert.ifError);
   for (const name of CHECKPOINTS)
     if (harness.disk.exists(`/data/${name}`)) harness.disk.remove(`/data/${name}`);

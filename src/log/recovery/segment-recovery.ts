@@ -1,5 +1,5 @@
 import type { Compute } from '../../io/compute.ts';
-import { BatchField, CURRENT_MAGIC } from '../../records/batch.ts';
+import { CURRENT_MAGIC } from '../../records/batch.ts';
 import type { BatchScanner } from '../segment/batch-scanner.ts';
 import type { LeaderEpochCache } from '../index/leader-epoch-cache.ts';
 import { applyCurrentBatch } from '../producer/producer-replay.ts';
@@ -33,6 +33,10 @@ export interface RecoveryOptions {
   readonly nextSegmentOffset: number;
   /** The log's last batch is trusted even after an offset gap if it is entirely below this offset. */
   readonly trustedEndOffset: number;
+  /** Whether a gap from `start` to the scanner's current batch may be newer than the header evidence. */
+  readonly mayBeNewGap: (start: number) => boolean;
+  /** Reads the first header of the next segment. */
+  readonly peekNextSegment: BatchScanner['peekNext'];
   /**
    * From this offset on, a power loss may have undone a truncation, so a lower leader epoch indicates a stale
    * batch. Below it, a lower epoch is legal: the earlier batches were imported from another topic.
@@ -67,7 +71,7 @@ export interface RecoveredSegment {
  * @throws DiskError
  */
 export function* recoverSegment(segment: Segment, options: RecoveryOptions): Steps<RecoveredSegment> {
-  const { scanner, epochs, checkpointedEpochs, producers } = options;
+  const { scanner, epochs, checkpointedEpochs, producers, headers } = options;
   const fileBytes = segment.file.sizeBytes;
   let endOffset = segment.baseOffset;
   let { previousEndOffset } = options;
@@ -79,6 +83,8 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
     scanner.next() &&
     isValidNextBatch(segment, options, { endOffset, lastEpoch, hasGaps: lastGapEnd > 0 })
   ) {
+    // Later appends show that an unconfirmed batch was accepted or replaced.
+    if (previousEndOffset > (headers.unconfirmedOffset ?? Infinity)) headers.unconfirmedOffset = null;
     const leaderEpoch = correctedEpoch(options, lastEpoch, previousEndOffset);
     if (leaderEpoch === null) break;
     const isEpochLower = leaderEpoch < lastEpoch && leaderEpoch !== NO_EPOCH;
@@ -90,7 +96,7 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
       corruptOffset = scanner.baseOffset;
     if (scanner.baseOffset > endOffset) {
       lastGapEnd = scanner.baseOffset;
-      options.headers.trustBelow(scanner.lastOffset + 1);
+      headers.trustBelow(scanner.lastOffset + 1);
     }
     if (leaderEpoch !== NO_EPOCH) lastEpoch = leaderEpoch;
     endOffset = scanner.lastOffset + 1;
@@ -101,8 +107,8 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
 }
 
 /**
- * Returns the leader epoch of the scanner's current batch, which no CRC covers, or null if the epoch is in
- * doubt and the log must end before the batch.
+ * Returns the leader epoch of the scanner's current batch, which no CRC covers, or null if the batch may be
+ * stale and the log must end before it. A last batch whose epoch stays in doubt is marked as unconfirmed.
  */
 function correctedEpoch(
   options: RecoveryOptions,
@@ -119,18 +125,21 @@ function correctedEpoch(
   if (isCheckpointed && leaderEpoch > headers.epochOf(Infinity) && !headers.hasUnflushedTruncation)
     return leaderEpoch;
   // Evidence that also contradicts an adjacent batch is out of date.
-  const next = scanner.peekNext();
+  const next = scanner.peekNext() ?? options.peekNextSegment();
   const expectedBefore = headers.epochOf(previousEndOffset - 1);
   const fitsPrevious = expectedBefore === lastEpoch || expectedBefore === NO_EPOCH || lastEpoch === NO_EPOCH;
   const fitsNext = next === null || next.leaderEpoch === headers.epochOf(next.baseOffset);
-  if (!fitsPrevious || !fitsNext) {
-    const isUnconfirmed = next === null && leaderEpoch !== lastEpoch && lastOffset >= options.durableOffset;
-    return isUnconfirmed ? null : majorityEpoch(options, lastEpoch);
+  if (!fitsPrevious && leaderEpoch === lastEpoch) return leaderEpoch;
+  if (next === null && lastOffset >= options.durableOffset) {
+    // The batch may be newer than the evidence, unless its epoch is out of order.
+    if (leaderEpoch >= Math.max(options.hasEpochDecrease ? 0 : lastEpoch, 0)) {
+      headers.unconfirmedOffset = previousEndOffset;
+      return leaderEpoch;
+    }
+    if (!fitsPrevious || baseOffset >= options.staleFromOffset) return null;
   }
-  if (mayBeStale(options, baseOffset)) return null;
-  // The crash may have come between the write of the last batch and the update of the evidence.
-  const isSealed = options.nextSegmentOffset >= 0 && lastOffset < options.staleFromOffset;
-  return next !== null || isSealed || lastOffset < options.durableOffset ? expected : null;
+  if (!fitsPrevious || !fitsNext) return majorityEpoch(options, lastEpoch);
+  return mayBeStale(options, baseOffset) ? null : expected;
 }
 
 /**
@@ -141,7 +150,7 @@ function majorityEpoch(options: RecoveryOptions, lastEpoch: number): number {
   const { scanner, checkpointedEpochs, hasEpochDecrease } = options;
   const { leaderEpoch, baseOffset, lastOffset } = scanner;
   if (leaderEpoch === lastEpoch || hasEpochDecrease) return leaderEpoch;
-  const nextEpoch = scanner.peekNext()?.leaderEpoch ?? NO_EPOCH;
+  const nextEpoch = (scanner.peekNext() ?? options.peekNextSegment())?.leaderEpoch ?? NO_EPOCH;
   const checkpointedEpoch = checkpointedEpochs.epochOf(baseOffset);
   const isInOrder = lastEpoch < leaderEpoch && leaderEpoch < nextEpoch;
   if (isInOrder || leaderEpoch === nextEpoch || leaderEpoch === checkpointedEpoch) return leaderEpoch;
@@ -167,11 +176,7 @@ function restoreEpoch(
 ): void {
   onCorruptEpoch(scanner.baseOffset);
   // A vote without the evidence may have relied on a corrupt checkpoint.
-  if (!headers.exists) return;
-  const bytes = Buffer.alloc(Int32Array.BYTES_PER_ELEMENT);
-  bytes.writeInt32BE(epoch);
-  segment.file.write(scanner.position + BatchField.partitionLeaderEpoch, bytes);
-  segment.markDirty();
+  if (headers.exists) segment.writeEpoch(scanner.position, epoch);
 }
 
 /**
@@ -202,7 +207,7 @@ function isValidNextBatch(
   const { baseOffset, lastOffset, leaderEpoch } = scanner;
   if (baseOffset < endOffset || lastOffset < baseOffset) return false;
   if (lastOffset - segment.baseOffset > MAX_INDEX_VALUE) return false;
-  if (baseOffset > endOffset && !isGapLegal(options, hasGaps)) return false;
+  if (baseOffset > endOffset && !acceptGap(options, endOffset, hasGaps)) return false;
   if (options.hasOrderedEpochs && leaderEpoch < lastEpoch && leaderEpoch !== NO_EPOCH) return false;
   // No CRC covers the epoch. If epochs never decrease, a corrupt epoch that is too high can be detected by
   // comparing it with that of the next batch.
@@ -215,16 +220,21 @@ function isValidNextBatch(
 /**
  * Whether the gap before the scanner's current batch is legal. No CRC covers the base offset, but a corrupt
  * one that is too high makes the batch overlap the next. The log's last batch has no successor, so it must be
- * below `trustedEndOffset`; without header evidence, earlier gaps in the segment suffice. Legacy entries only
- * record their last offset and always pass.
+ * below `trustedEndOffset` or is marked as unconfirmed; without header evidence, earlier gaps in the segment
+ * suffice. Legacy entries only record their last offset and always pass.
  */
-function isGapLegal(
-  { scanner, nextSegmentOffset, trustedEndOffset, headers }: RecoveryOptions,
+function acceptGap(
+  { scanner, nextSegmentOffset, trustedEndOffset, headers, mayBeNewGap }: RecoveryOptions,
+  start: number,
   hasGaps: boolean,
 ): boolean {
   if (scanner.magic !== CURRENT_MAGIC) return true;
   const { lastOffset } = scanner;
   const nextBaseOffset = scanner.peekNext()?.baseOffset ?? nextSegmentOffset;
   if (nextBaseOffset >= 0) return lastOffset < nextBaseOffset;
-  return lastOffset < trustedEndOffset || (hasGaps && !headers.exists);
+  if (lastOffset < trustedEndOffset) return true;
+  if (!headers.exists) return hasGaps;
+  if (!mayBeNewGap(start)) return false;
+  headers.unconfirmedOffset = start;
+  return true;
 }

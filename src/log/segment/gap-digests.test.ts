@@ -25,7 +25,7 @@ function sparseLog(origin: 'cleaner' | 'leader' | 'Kafka'): { harness: LogHarnes
   harness.log().highWatermark = 9;
   harness.close();
   for (const { name } of harness.disk.list('/data/t-0'))
-    if (origin === 'Kafka' && name.includes('gap-evidence')) harness.disk.remove(`/data/t-0/${name}`);
+    if (origin === 'Kafka' && name.includes('-evidence')) harness.disk.remove(`/data/t-0/${name}`);
   if (origin !== 'leader') assert.deepEqual(run(harness, origin === 'cleaner' ? CLEAN : SCRUB), []);
   return { harness, original: Buffer.from(harness.disk.readFile(SEGMENT)) };
 }
@@ -99,7 +99,7 @@ for (const origin of ['cleaner', 'leader', 'Kafka'] as const)
     harness.log().highWatermark = offsets.length;
     harness.close();
     for (const { name } of harness.disk.list('/data/t-0'))
-      if (origin === 'Kafka' && name.includes('gap-evidence')) harness.disk.remove(`/data/t-0/${name}`);
+      if (origin === 'Kafka' && name.includes('-evidence')) harness.disk.remove(`/data/t-0/${name}`);
     if (origin !== 'leader') assert.deepEqual(run(harness, origin === 'cleaner' ? CLEAN : SCRUB), []);
     const failingOffsets = (maxBytes: number): number[] =>
       offsets.filter((offset) => {

@@ -11,6 +11,7 @@ import { offsetFileName } from '../directory/file-names.ts';
 import { LogHarness, readAll } from '../testing/log-harness.ts';
 import { GAP_EVIDENCE_FILE } from './gap-evidence.ts';
 import { GAP_MARKER_FILE } from './gap-marker.ts';
+import { HeaderEvidence } from './header-evidence.ts';
 
 expectErrors('log.records_missing_in_segment', 'log.records_missing_between_segments');
 
@@ -135,16 +136,22 @@ test('a first segment that is lost before the first gap evidence is written is r
   harness.crash('power');
   removeSegment(harness, 0);
   for (const path of [EVIDENCE, `/data/t-0/${GAP_MARKER_FILE}`]) harness.disk.remove(path);
+  const headers = HeaderEvidence.load(
+    harness.disk,
+    '/data/t-0',
+    harness.disk.list('/data/t-0').map(({ name }) => name),
+  );
+  headers.hasGapEvidence = false;
+  headers.save(harness.disk, { path: '/data/t-0' });
   const log = harness.open().log();
   assert.deepEqual([log.logStartOffset, log.corruption.takeMissingOffset(), log.logEndOffset], [0, 0, 16]);
 });
 
-test('gaps are adopted once if the evidence and its marker are removed', () => {
+test('gaps are adopted once if all evidence files are removed', () => {
   const harness = filledLog();
   harness.close();
   removeSegment(harness, 4);
-  harness.disk.remove(EVIDENCE);
-  harness.disk.remove(`/data/t-0/${GAP_MARKER_FILE}`);
+  harness.removeEvidence();
   assert.equal(readAll(harness.open().log()).length, 12);
   harness.crash('power');
   removeSegment(harness, 8);
@@ -152,14 +159,15 @@ test('gaps are adopted once if the evidence and its marker are removed', () => {
   assert.equal(readError(harness, 4), 'CORRUPT_MESSAGE');
 });
 
-for (const state of ['missing', 'corrupt'])
+for (const state of ['missing', 'missing with its marker', 'corrupt'])
   for (const baseOffset of [0, 4, null])
     test(`a log whose evidence is ${state} reports the loss of ${baseOffset ?? 'nothing'}`, () => {
       const harness = filledLog();
       harness.close();
       if (baseOffset !== null) removeSegment(harness, baseOffset);
-      if (state === 'missing') harness.disk.remove(EVIDENCE);
-      else flip(harness, EVIDENCE, 20, 1);
+      if (state === 'corrupt') flip(harness, EVIDENCE, 20, 1);
+      else harness.disk.remove(EVIDENCE);
+      if (state === 'missing with its marker') harness.disk.remove(`/data/t-0/${GAP_MARKER_FILE}`);
       for (const crash of ['power', 'process', 'power'] as const) {
         assert.equal(harness.open().log().corruption.takeMissingOffset(), baseOffset);
         harness.crash(crash);
@@ -194,6 +202,19 @@ test('segments that retention deleted are not lost after a crash', () => {
   harness.crash('power');
   const log = harness.open().log();
   assert.deepEqual([log.logStartOffset, log.corruption.takeMissingOffset()], [8, null]);
+});
+
+test('a segment that was deleted to free a full disk is not lost after a crash', () => {
+  const harness = filledLog();
+  const heal = harness.disk.faults.add({ pathPrefix: '/data/log-start', code: 'ENOSPC' });
+  harness.disk.faults.add({ operation: 'rename', pathPrefix: EVIDENCE, code: 'ENOSPC' });
+  harness.log().advanceLogStart(4);
+  assert.ok(harness.clock.runUntilTrue(() => !harness.disk.exists(pathOf(0))));
+  assert.equal(harness.disk.exists(EVIDENCE), false);
+  harness.crash('process');
+  heal();
+  const log = harness.open().log();
+  assert.deepEqual([log.logStartOffset, log.corruption.takeMissingOffset()], [4, null]);
 });
 
 test('a lost log end is known until it is accepted', () => {

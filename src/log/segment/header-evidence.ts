@@ -5,7 +5,7 @@ import type { LogLocation } from '../directory/log-location.ts';
 import type { LeaderEpochCache } from '../index/leader-epoch-cache.ts';
 
 /** Apache Kafka and earlier releases remove `.deleted` files, so the evidence cannot miss their appends. */
-const FILE_PATTERN = /^header-evidence_([01])_(\d+)_(\d+)_(\d+)((?:_\d+-\d+)*)\.deleted$/;
+const FILE_PATTERN = /^header-evidence_([01])_([01])_(\d*)_(\d+)_(\d+)_(\d+)((?:_\d+-\d+)*)\.deleted$/;
 /** Keeps the name within 255 bytes. */
 const MAX_EPOCHS = 6;
 /** The CRC of the empty string, which stands for a missing checkpoint. */
@@ -24,10 +24,16 @@ export class HeaderEvidence {
   /** The epoch of the last appended batch, or -1 if none was appended since the last load or truncation. */
   appendedEpoch = -1;
   isDirty = false;
+  /**
+   * Where the log ends without its last batch, if that batch contradicted the evidence in recovery. It is
+   * either newer than the evidence or has a corrupt header. A change is saved by `reset`.
+   */
+  unconfirmedOffset: number | null = null;
   #fileName: string | null = null;
   /** Ascending by offset. The epochs of an imported log may decrease. */
   #epochs: readonly EpochEntry[] = [];
   #hasUnflushedTruncation = false;
+  #hasGapEvidence = false;
   #trustedEndOffset = 0;
   #checkpointCrc = NO_CHECKPOINT;
   #previousCheckpointCrc = NO_CHECKPOINT;
@@ -42,9 +48,20 @@ export class HeaderEvidence {
     if (candidates.length > 1) for (const name of candidates.splice(0)) disk.remove(`${path}/${name}`);
     const match = FILE_PATTERN.exec(candidates[0] ?? '');
     if (match === null) return evidence;
-    const [fileName, truncated, trustedEndOffset, crc, previousCrc, epochs = ''] = match;
+    const [
+      fileName,
+      truncated,
+      hasGapEvidence,
+      unconfirmed,
+      trustedEndOffset,
+      crc,
+      previousCrc,
+      epochs = '',
+    ] = match;
     evidence.#fileName = fileName;
     evidence.#hasUnflushedTruncation = truncated === '1';
+    evidence.#hasGapEvidence = hasGapEvidence === '1';
+    evidence.unconfirmedOffset = unconfirmed === '' ? null : Number(unconfirmed);
     evidence.#trustedEndOffset = Number(trustedEndOffset);
     evidence.#checkpointCrc = Number(crc);
     evidence.#previousCheckpointCrc = Number(previousCrc);
@@ -69,6 +86,16 @@ export class HeaderEvidence {
     this.#hasUnflushedTruncation = value;
   }
 
+  /** If so, missing gap evidence was lost: another broker would have removed this file too. */
+  get hasGapEvidence(): boolean {
+    return this.#hasGapEvidence;
+  }
+
+  set hasGapEvidence(value: boolean) {
+    this.isDirty ||= value !== this.#hasGapEvidence;
+    this.#hasGapEvidence = value;
+  }
+
   /** Every batch of the active segment that follows a gap is entirely below this offset. */
   get trustedEndOffset(): number {
     return this.#trustedEndOffset;
@@ -87,6 +114,8 @@ export class HeaderEvidence {
 
   onAppended(epoch: number, startOffset: number): void {
     this.appendedEpoch = epoch;
+    this.isDirty ||= this.unconfirmedOffset !== null;
+    this.unconfirmedOffset = null;
     if (epoch < 0 || epoch === this.#epochs.at(-1)?.epoch) return;
     this.#epochs = [...this.#epochs, { epoch, startOffset }].slice(-MAX_EPOCHS);
     this.isDirty = true;
@@ -101,6 +130,7 @@ export class HeaderEvidence {
     this.#epochs = entries.filter(({ startOffset }) => startOffset < endOffset).slice(-MAX_EPOCHS);
     if (this.epochOf(endOffset - 1) !== cache.epochOf(endOffset - 1)) this.#epochs = [];
     this.#trustedEndOffset = Math.min(this.#trustedEndOffset, endOffset);
+    if (endOffset <= (this.unconfirmedOffset ?? -1)) this.unconfirmedOffset = null;
     this.appendedEpoch = -1;
     this.isDirty = true;
   }
@@ -146,8 +176,10 @@ export class HeaderEvidence {
 
   #format(): string {
     const epochs = this.#epochs.map(({ epoch, startOffset }) => `${epoch}-${startOffset}`);
-    const fields = [this.#trustedEndOffset, this.#checkpointCrc, this.#previousCheckpointCrc, ...epochs];
-    return `header-evidence_${Number(this.#hasUnflushedTruncation)}_${fields.join('_')}.deleted`;
+    const flags = [this.#hasUnflushedTruncation, this.#hasGapEvidence].map(Number);
+    const offsets = [this.unconfirmedOffset ?? '', this.#trustedEndOffset];
+    const fields = [...flags, ...offsets, this.#checkpointCrc, this.#previousCheckpointCrc, ...epochs];
+    return `header-evidence_${fields.join('_')}.deleted`;
   }
 }
 

@@ -6,7 +6,6 @@ import { crc32 } from 'node:zlib';
 import { expectErrors } from '../../../test/harness/error-guard.ts';
 import { errorName } from '../../base/errors.ts';
 import { GAP_EVIDENCE_FILE } from './gap-evidence.ts';
-import { GAP_MARKER_FILE } from './gap-marker.ts';
 import { assignOffsetAndEpoch } from '../../records/batch.ts';
 import type { AppendResult } from '../append/append-request.ts';
 import { LogHarness, readAll } from '../testing/log-harness.ts';
@@ -248,8 +247,7 @@ suite('a gap before the next segment in a log without gap evidence', () => {
       replicate(harness, [batch]);
     }
     harness.close();
-    harness.disk.remove(`${DIRECTORY}/${GAP_EVIDENCE_FILE}`);
-    harness.disk.remove(`${DIRECTORY}/${GAP_MARKER_FILE}`);
+    harness.removeEvidence();
     return { harness, batches };
   }
 

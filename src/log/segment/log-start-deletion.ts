@@ -90,8 +90,9 @@ export class LogStartDeletion {
     const { location, resources } = this.#core;
     const { disk } = resources.environment;
     if (this.#core.offline) return false;
-    // The gap evidence may still list the segment. The retry writes the file again.
-    const error = yield* removeGapEvidence(disk, location.path);
+    // Both kinds of evidence may still cover the segment. The retry writes the gap evidence again.
+    this.#core.resetHeaderEvidence();
+    const error = yield* removeGapEvidence(disk, location, this.#core.headers);
     if (error !== null || this.#core.offline) return false;
     yield* this.#deleter.unlinkOldest();
     return true;

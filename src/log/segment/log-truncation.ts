@@ -143,6 +143,7 @@ export class LogTruncation {
     // A compacted segment may have become the active one.
     core.trustGapsBelow(Math.max(core.offsets.flushedEnd, core.offsets.cleaned));
     core.headers.hasUnflushedTruncation = true;
+    core.headers.unconfirmedOffset = null;
     core.resetHeaderEvidence();
     pipeline.reset();
     core.onReadableRangeChanged?.();

@@ -1,5 +1,6 @@
 import { assert } from '../../base/assert.ts';
 import type { Disk, DiskCallback, DiskFile } from '../../io/disk.ts';
+import { BatchField } from '../../records/batch.ts';
 import { compareHalves, fromHalves } from '../../records/int64.ts';
 import type { BatchScanner } from './batch-scanner.ts';
 import {
@@ -335,6 +336,17 @@ export class Segment {
       this.#flushedFileChanges < this.#fileChanges ||
       (sealed && this.#flushedIndexChanges < this.#indexChanges)
     );
+  }
+
+  /**
+   * Overwrites the leader epoch of the batch at `position`.
+   * @throws DiskError
+   */
+  writeEpoch(position: number, epoch: number): void {
+    const bytes = Buffer.alloc(Int32Array.BYTES_PER_ELEMENT);
+    bytes.writeInt32BE(epoch);
+    this.file.write(position + BatchField.partitionLeaderEpoch, bytes);
+    this.markDirty();
   }
 
   /** Marks the file as dirty after the caller has truncated it directly. */

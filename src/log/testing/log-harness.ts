@@ -101,6 +101,12 @@ export class LogHarness {
     this.disk.crash(kind);
   }
 
+  /** Removes the files of `t-0` that Apache Kafka and earlier releases remove when they load it. */
+  removeEvidence(): void {
+    for (const { name } of this.disk.list('/data/t-0'))
+      if (name.includes('-evidence')) this.disk.remove(`/data/t-0/${name}`);
+  }
+
   /** Returns the log of a partition, creating it if necessary. */
   log(topic = 't', partition = 0): PartitionLog {
     assert.ok(this.manager !== null);

@@ -140,15 +140,19 @@ export class LogReporter {
   #describe(partition: Partition, { leaderEpoch, isr, elr }: PartitionRegistration): ReplicaLogReport {
     const log = partition.isOffline ? null : partition.log;
     const hasRecords = log !== null && log.logEndOffset > log.logStartOffset;
+    // An unconfirmed batch counts as one record of the preceding epoch, and loses a tie.
+    const unconfirmedOffset = log?.unconfirmedOffset ?? null;
     return {
       topicId: partition.topicId,
       partitionIndex: partition.partition,
       leaderEpoch,
       directoryId: log?.directoryId ?? LOST_DIRECTORY,
-      lastEpoch: hasRecords ? log.epochOfOffset(log.logEndOffset - 1) : -1,
-      logEndOffset: log?.logEndOffset ?? -1,
+      lastEpoch: hasRecords ? log.epochOfOffset((unconfirmedOffset ?? log.logEndOffset) - 1) : -1,
+      logEndOffset: unconfirmedOffset === null ? (log?.logEndOffset ?? -1) : unconfirmedOffset + 1,
       isIncomplete:
-        this.#options.isCorrupt(partition) || (partition.log?.corruption.isRecreated === true && !hasRecords),
+        unconfirmedOffset !== null ||
+        this.#options.isCorrupt(partition) ||
+        (partition.log?.corruption.isRecreated === true && !hasRecords),
       wantIneligible: partition.hasLostRecords && [...isr, ...elr].includes(this.#options.brokerId),
     };
   }
