@@ -381,7 +381,8 @@ export class Cluster implements ClusterState, SimWorld {
     if (effect.records !== null) {
       const { localLog } = server;
       const first = localLog.indexAfter(effect.records.fromOffset);
-      const { endOffset } = effect.records;
+      // Like the real driver, serve only what has been written.
+      const endOffset = Math.min(effect.records.endOffset, server.disk.written.endOffset);
       batches = localLog.batches
         // Return a random number of batches, as a size limit would.
         .slice(first, first + this.random.between(1, 6))

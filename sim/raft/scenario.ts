@@ -202,6 +202,19 @@ const RECIPES = {
     kraftVersion: 1,
     faultEveryMs: 500,
   },
+  /** ADR 58: a static voter returns with an empty disk and keeps its identity. */
+  'empty-static-voter': {
+    faults: {
+      'lose-disk': 10,
+      'crash-leader': 3,
+      'isolate-leader': 2,
+      'cut-link': 4,
+      start: 5,
+      'heal-network': 4,
+    },
+    kraftVersion: 0,
+    faultEveryMs: 500,
+  },
   /** Only observers learn a candidate's epoch before it is lost, while the old leader keeps its majority. */
   'lost-candidate': {
     faults: { 'strand-candidate': 8, burst: 1, 'power-cycle': 1, start: 1 },

@@ -5,8 +5,8 @@ import type { Cluster } from './cluster.ts';
 
 /**
  * Whether the node can lose its disk without data loss: in every voter set that any node may still use, a
- * majority must keep their disks. With kraft.version 0, voters are identified by node ID alone, so no
- * controller may lose its disk.
+ * majority must keep their disks. With kraft.version 0, voters are identified by node ID alone, so a
+ * controller may lose its disk only while every voter has caught up once.
  */
 export function canLoseDisk(cluster: Cluster, id: number): boolean {
   if (!cluster.canBecomeVoter(id)) return true;
@@ -14,7 +14,11 @@ export function canLoseDisk(cluster: Cluster, id: number): boolean {
   const hasStaticVoters = sets.some(({ voters }) =>
     voters.some((voter) => voter.voterDirectoryId === ZERO_UUID),
   );
-  if (hasStaticVoters) return false;
+  const { size, ids } = cluster.configuredVoters;
+  const hasLog = (voterId: number): boolean =>
+    !isRecovering(cluster, voterId) &&
+    (cluster.nodes.get(voterId)?.simProcess?.machine.highWatermark ?? 0) > 0;
+  if (hasStaticVoters && (size < 3 || !ids.every(hasLog))) return false;
   return sets.every((voters) =>
     hasMajority(voters, (voter) => voter.voterId !== id && hasDisk(cluster, voter)),
   );
@@ -31,8 +35,18 @@ export function isRemovable(cluster: Cluster, voters: VoterSet, id: number): boo
  * effect.
  */
 export function hasQuorum(cluster: Cluster, without: ReadonlySet<number> = new Set()): boolean {
-  const isAvailable = (voter: Voter): boolean => !without.has(voter.voterId) && hasDisk(cluster, voter);
+  const isAvailable = (voter: Voter): boolean =>
+    !without.has(voter.voterId) &&
+    hasDisk(cluster, voter) &&
+    (without.size === 0 || !isRecovering(cluster, voter.voterId));
   return latestVoterSets(cluster).every((voters) => hasMajority(voters, isAvailable));
+}
+
+/** A static voter that has never caught up votes only if all voters are running (ADR 58). */
+function isRecovering(cluster: Cluster, id: number): boolean {
+  const disk = cluster.nodes.get(id)?.disk;
+  if (disk === undefined || cluster.configuredVoters.get(id) === null) return false;
+  return disk.written.endOffset === 0 || disk.election?.isRecovering === true;
 }
 
 /** Whether the node still has the directory that the voter entry refers to. */

@@ -182,6 +182,7 @@ export type LogEvent =
   | 'raft.leader_conflict'
   | 'raft.unexpected_batch'
   | 'raft.unexpected_snapshot_chunk'
+  | 'raft.vote_withheld'
   | 'raft.voter_set_mismatch'
   | 'registry.loaded'
   | 'registry.record_skipped'

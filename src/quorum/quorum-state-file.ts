@@ -19,6 +19,7 @@ export function formatQuorumState(state: ElectionState): string {
       leaderEpoch: state.epoch,
       votedId: state.votedId,
       votedDirectoryId: state.votedDirectoryId,
+      odradekRecovering: state.isRecovering,
       data_version: 1,
     });
   }
@@ -30,6 +31,7 @@ export function formatQuorumState(state: ElectionState): string {
     votedId: state.votedId,
     appliedOffset: 0,
     currentVoters: state.voterIds.map((voterId) => ({ voterId })),
+    odradekRecovering: state.isRecovering,
     data_version: 0,
   });
 }
@@ -72,6 +74,7 @@ export function parseQuorumState(text: string, path: string): ElectionState {
     votedId,
     votedDirectoryId: directoryId,
     kraftVersion: version,
+    ...(fields['odradekRecovering'] === true && { isRecovering: true }),
     voterIds: voters.map((voter: unknown) =>
       requireInteger((voter as Record<string, unknown> | null)?.['voterId']),
     ),

@@ -19,6 +19,8 @@ export interface ElectionState {
   readonly kraftVersion: number;
   /** Written only in data version 0. */
   readonly voterIds: readonly number[];
+  /** See `VoterRecovery`. */
+  readonly isRecovering?: true;
 }
 
 /** The state of a node that has never joined a quorum. */
@@ -38,6 +40,7 @@ export function isSameElectionState(a: ElectionState, b: ElectionState): boolean
     a.leaderId === b.leaderId &&
     a.votedId === b.votedId &&
     a.votedDirectoryId === b.votedDirectoryId &&
-    a.kraftVersion === b.kraftVersion
+    a.kraftVersion === b.kraftVersion &&
+    a.isRecovering === b.isRecovering
   );
 }

@@ -22,6 +22,7 @@ import type { LeaderState, RoleState } from './role-states.ts';
 import { randomElectionTimeoutMs, refetchBackoffMs } from './timeouts.ts';
 import { VoteTally } from './vote-tally.ts';
 import { VoterHistory } from './voter-history.ts';
+import { VoterRecovery } from './voter-recovery.ts';
 import { type Endpoint, type ReplicaKey, type Voter, VoterSet } from './voter-set.ts';
 
 /** The lowest supported kraft.version: a static voter set. */
@@ -68,6 +69,8 @@ export class Quorum {
    * removed deliberately and does not auto-join again until it restarts.
    */
   hasBeenVoter = false;
+  /** Null unless this voter started with an empty disk and has yet to catch up. */
+  recovery: VoterRecovery | null = null;
   nowMs: number;
   /** Fetching pauses until then after a failed write. */
   fetchResumeMs = -Infinity;
@@ -108,7 +111,12 @@ export class Quorum {
       if (initialState.snapshot.id.endOffset > 0) this.highWatermark = initialState.snapshot.id.endOffset;
     }
     for (const { offset, record } of initialState.controlRecords) this.replay(offset, record);
-    const election = initialState.election ?? INITIAL_ELECTION_STATE;
+    let election = initialState.election ?? INITIAL_ELECTION_STATE;
+    // In a dynamic quorum, a new disk has a new directory ID and therefore no vote.
+    const isStaticVoter = this.isVoter && this.voterHistory.kraftVersion === 0;
+    if (isStaticVoter && this.voters.size > 1 && this.log.endOffset === 0)
+      election = { ...election, isRecovering: true };
+    if (election.isRecovering === true) this.recovery = new VoterRecovery();
     this.#lastElectionState = election;
     // A placeholder until `#initialize` selects the role.
     this.role = { name: 'unattached', electionDeadlineMs: Infinity };
@@ -158,10 +166,13 @@ export class Quorum {
     return this.role.name === 'leader' ? this.role : null;
   }
 
-  /** Updates `hasBeenVoter`. */
+  /** Updates `hasBeenVoter` and `recovery`. */
   updateMembership(): void {
     const { votersOffset } = this.voterHistory;
     if (this.isVoter && votersOffset !== null && votersOffset < this.highWatermark) this.hasBeenVoter = true;
+    if (this.recovery?.hasCaughtUp(this) !== true) return;
+    this.recovery = null;
+    this.#persist();
   }
 
   /** The current leader's endpoints, or empty if unknown. */
@@ -266,6 +277,7 @@ export class Quorum {
       this.role.name === 'candidate' && this.role.votes.isWon,
       'only a candidate with a majority may become leader',
     );
+    this.recovery = null;
     this.#transitionTo(state, { epoch: this.epoch, leaderId: this.options.nodeId });
   }
 
@@ -541,6 +553,7 @@ export class Quorum {
       votedDirectoryId: this.vote?.directoryId ?? ZERO_UUID,
       kraftVersion: this.voterHistory.kraftVersion,
       voterIds: this.voters.ids,
+      ...(this.recovery !== null && { isRecovering: true }),
     };
     if (isSameElectionState(state, this.#lastElectionState)) return;
     this.#lastElectionState = state;

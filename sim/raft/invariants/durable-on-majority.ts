@@ -1,6 +1,7 @@
 import { ZERO_UUID } from '../../../src/base/uuid.ts';
 import type { Voter } from '../../../src/raft/voter-set.ts';
 import { type Batch, describeBatch } from '../batch.ts';
+import { directoryIdOf } from '../fixtures.ts';
 import type { SimNode } from '../node.ts';
 import { type ClusterState, type Invariant, RaftViolation } from './invariant.ts';
 
@@ -29,11 +30,14 @@ export class DurableOnMajority implements Invariant {
   }
 
   #isDurableOn(voter: Voter, batch: Batch): boolean {
-    // A static voter has no directory ID, so use the node's current disk.
-    const disk =
-      voter.voterDirectoryId === ZERO_UUID
-        ? this.#cluster.nodes.get(voter.voterId)?.disk
-        : this.#cluster.disks.get(voter.voterDirectoryId);
-    return disk?.isDurable(batch) === true;
+    const { disks } = this.#cluster;
+    if (voter.voterDirectoryId !== ZERO_UUID)
+      return disks.get(voter.voterDirectoryId)?.isDurable(batch) === true;
+    // A static voter has no directory ID, and may have lost its disk since it acknowledged the batch.
+    for (let index = 0; ; index++) {
+      const disk = disks.get(directoryIdOf(voter.voterId, index));
+      if (disk === undefined) return false;
+      if (disk.isDurable(batch)) return true;
+    }
   }
 }

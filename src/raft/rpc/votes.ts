@@ -57,10 +57,17 @@ function processVoteRequest(quorum: Quorum, body: RaftApis[typeof ApiKey.VOTE]['
   const { role } = quorum;
   // The sender has also lost the leader, so it may now grant a pre-vote that it rejected earlier.
   if (preVote && !isUpToDate && role.name === 'prospective') role.votes.clearRejection(replicaId);
-  const isGranted = preVote
+  const logEnd = { epoch: lastOffsetEpoch, endOffset: lastOffset };
+  quorum.recovery?.onVoteRequest(quorum, replicaId, logEnd);
+  const isEligible = preVote
     ? isUpToDate && canGrantPreVote(quorum)
     : replicaEpoch === quorum.epoch && canGrantVote(quorum, candidate, isUpToDate);
-  if (isGranted && !preVote && quorum.vote === null) quorum.voteFor(candidate);
+  const isGranted = isEligible && (quorum.recovery?.maySupport(quorum, logEnd) ?? true);
+  if (isGranted && !preVote && quorum.vote === null) {
+    // A voter that takes part in a cluster's first election has lost nothing.
+    if (lastOffset === 0) quorum.recovery = null;
+    quorum.voteFor(candidate);
+  }
   // The sender considers this node a voter but cannot get its vote; see `Quorum.canStartElection`.
   if (!isUpToDate && body.voterId !== NO_NODE && canGrantPreVote(quorum)) quorum.markPresumedVoter();
   return buildVoteResponse(quorum, ErrorCode.NONE, isGranted);

@@ -1,0 +1,62 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { LOG_DIR, VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
+
+const NODES = [1, 2, 3];
+
+/** Returns a stopped cluster in which only nodes 1 and 2 know the topic `late`. */
+async function outageWithStaleVoter(seed: number): Promise<VirtualBrokers> {
+  const cluster = await VirtualBrokers.startWith({ brokers: NODES, controllers: NODES, seed });
+  await cluster.stopNode(3);
+  await cluster.createTopic('late', [[1, 2]]);
+  await cluster.wait(cluster.producer().send({ topic: 'late', value: 'v' }));
+  for (const id of [1, 2]) cluster.node(id).kill();
+  return cluster;
+}
+
+async function replaceDisk(cluster: VirtualBrokers, id: number): Promise<void> {
+  cluster.disk(id).removeTree(LOG_DIR);
+  await cluster.wait(cluster.node(id).format());
+}
+
+async function assertRecovers(cluster: VirtualBrokers): Promise<void> {
+  await cluster.waitUntil('the replicas are in sync', () => cluster.partition('late').isr.length === 2);
+  for (const id of [1, 2]) assert.equal(cluster.broker(id).partition('late', 0)?.log?.logEndOffset, 1);
+}
+
+test('a static voter with an empty disk does not elect a stale one, even after a restart', async () => {
+  const cluster = await outageWithStaleVoter(1);
+  await replaceDisk(cluster, 1);
+  const starting = [cluster.node(3).start()];
+  cluster
+    .node(1)
+    .start()
+    .catch(() => undefined);
+  await cluster.runFor(10_000);
+  assert.equal(cluster.node(1).log.filter(({ event }) => event === 'raft.vote_withheld').length, 1);
+  cluster.node(1).kill();
+  starting.push(cluster.node(1).start());
+  await cluster.runFor(10_000);
+  await cluster.wait(Promise.all([...starting, cluster.node(2).start()]));
+  await assertRecovers(cluster);
+
+  // It has caught up, so its vote counts again.
+  for (const node of cluster.nodes) node.kill();
+  await cluster.wait(Promise.all([1, 3].map((id) => cluster.node(id).start())));
+  await cluster.createTopic('later', [[1, 3]]);
+});
+
+test('two voters with empty disks elect the intact one', async () => {
+  for (const seed of [1, 2, 3, 4]) {
+    const cluster = await outageWithStaleVoter(seed);
+    for (const id of [1, 3]) await replaceDisk(cluster, id);
+    await cluster.startAll();
+    await assertRecovers(cluster);
+  }
+});
+
+test('a majority of the static voters can create a cluster', async () => {
+  const cluster = new VirtualBrokers({ brokers: NODES, controllers: NODES });
+  await cluster.wait(Promise.all([1, 2].map((id) => cluster.node(id).start())), 10_000);
+  await cluster.createTopic('t', [[1, 2]]);
+});
