@@ -46,7 +46,7 @@ export function hasQuorum(cluster: Cluster, without: ReadonlySet<number> = new S
 function isRecovering(cluster: Cluster, id: number): boolean {
   const disk = cluster.nodes.get(id)?.disk;
   if (disk === undefined || cluster.configuredVoters.get(id) === null) return false;
-  return disk.written.endOffset === 0 || disk.election?.isRecovering === true;
+  return disk.election === null || disk.election.isRecovering === true;
 }
 
 /** Whether the node still has the directory that the voter entry refers to. */

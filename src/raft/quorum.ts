@@ -114,7 +114,7 @@ export class Quorum {
     let election = initialState.election ?? INITIAL_ELECTION_STATE;
     // In a dynamic quorum, a new disk has a new directory ID and therefore no vote.
     const isStaticVoter = this.isVoter && this.voterHistory.kraftVersion === 0;
-    if (isStaticVoter && this.voters.size > 1 && this.log.endOffset === 0)
+    if (isStaticVoter && this.voters.size > 1 && election.epoch === 0 && this.log.endOffset === 0)
       election = { ...election, isRecovering: true };
     if (election.isRecovering === true) this.recovery = new VoterRecovery();
     this.#lastElectionState = election;
