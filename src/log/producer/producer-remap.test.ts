@@ -6,7 +6,24 @@ import { buildControlBatch } from '../../records/control-records.ts';
 import { LogHarness, readBatches } from '../testing/log-harness.ts';
 import { remapProducers } from './producer-remap.ts';
 
-test('remapping twice keeps aborted transactions and CRCs, and frees the original producer ID', () => {
+const INDEX = '/data/t-0/00000000000000000000.txnindex';
+
+test('remapping twice keeps aborted transactions and CRCs, and frees the original producer ID', () =>
+  checkRemapAfter(() => {}));
+
+test('remapping does not hide a lost or corrupt transaction index', () => {
+  checkRemapAfter(({ disk }) => disk.remove(INDEX));
+  checkRemapAfter(({ disk }) =>
+    disk.replaceFile(INDEX, Buffer.from(disk.readFile(INDEX)).fill(6, 9, 10), assert.ifError),
+  );
+});
+
+test('remapping discards a corrupt snapshot', () =>
+  checkRemapAfter(({ disk }) =>
+    disk.replaceFile('/data/t-0/00000000000000000003.snapshot', Buffer.alloc(56), assert.ifError),
+  ));
+
+function checkRemapAfter(change: (harness: LogHarness) => void): void {
   const harness = new LogHarness().open();
   const { disk, clock, compute } = harness;
   const producer = { producerId: 7, producerEpoch: 0, baseSequence: 0, timestampMs: clock.wallMs() };
@@ -19,6 +36,7 @@ test('remapping twice keeps aborted transactions and CRCs, and frees the origina
   harness.produce(harness.log(), harness.batch(1));
   harness.log().highWatermark = 3;
   harness.close();
+  change(harness);
   for (const expected of [2, 0]) {
     let result: unknown;
     runSteps(
@@ -43,4 +61,4 @@ test('remapping twice keeps aborted transactions and CRCs, and frees the origina
     { producerId, firstOffset: 0, lastOffset: 1, lastStableOffset: 2 },
   ]);
   assert.equal(harness.produce(log, harness.batch(1, producer)).duplicate, false);
-});
+}

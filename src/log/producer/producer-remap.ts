@@ -7,6 +7,7 @@ import { awaitDisk } from '../../io/disk-steps.ts';
 import { BATCH_HEADER_BYTES, BatchField, computeBatchCrc, CURRENT_MAGIC } from '../../records/batch.ts';
 import { shiftCrcDifference } from '../../records/crc-shift.ts';
 import { readInt64, writeInt64 } from '../../records/int64.ts';
+import { CheckpointFormatError, formatNumbers } from '../directory/checkpoint-file.ts';
 import {
   CLEAN_SHUTDOWN_FILE,
   LOG_SUFFIX,
@@ -15,8 +16,9 @@ import {
   TXN_INDEX_SUFFIX,
 } from '../directory/file-names.ts';
 import { TXN_ENTRY_BYTES, TXN_PRODUCER_ID_POSITION } from '../index/transaction-index.ts';
-import { TXN_CHECKSUM_FILE } from '../index/txn-checksums.ts';
+import { parseTxnChecksums, TXN_CHECKSUM_FILE } from '../index/txn-checksums.ts';
 import { newScanner } from '../log-resources.ts';
+import { openTransactionIndex } from '../recovery/transaction-index-recovery.ts';
 import { decodeProducerSnapshot, encodeProducerSnapshot } from './producer-snapshot.ts';
 
 /** Far above the IDs that any controller assigns. */
@@ -26,7 +28,7 @@ const FIRST_IMPORTED_ID = 2 ** 52;
  * Gives the same result on every replica, and completes an interrupted run.
  * @param path the absolute path of a partition directory
  * @returns the number of batches that were changed
- * @throws BrokerError, DiskError, CheckpointFormatError
+ * @throws BrokerError, DiskError
  */
 export function* remapProducers(disk: Disk, compute: Compute, path: string): Steps<number> {
   const names = disk.list(path).map(({ name }) => name);
@@ -47,19 +49,39 @@ export function* remapProducers(disk: Disk, compute: Compute, path: string): Ste
       file.close();
     }
   }
-  if (names.includes(TXN_CHECKSUM_FILE)) disk.remove(`${path}/${TXN_CHECKSUM_FILE}`);
+  if (names.includes(TXN_CHECKSUM_FILE)) yield* dropMatchingChecksums(disk, path);
   for (const indexPath of pathsOf(TXN_INDEX_SUFFIX)) {
     const bytes = disk.readFile(indexPath);
     for (let start = 0; start + TXN_ENTRY_BYTES <= bytes.length; start += TXN_ENTRY_BYTES)
       remapAt(bytes, start + TXN_PRODUCER_ID_POSITION);
     yield* write((done) => disk.replaceFile(indexPath, bytes, done));
   }
-  for (const snapshotPath of pathsOf(SNAPSHOT_SUFFIX)) {
-    const entries = decodeProducerSnapshot(disk.readFile(snapshotPath), compute);
-    for (const entry of entries) Object.assign(entry, { producerId: importedId(entry.producerId) });
-    yield* write((done) => disk.replaceFile(snapshotPath, encodeProducerSnapshot(entries, compute), done));
-  }
+  for (const snapshotPath of pathsOf(SNAPSHOT_SUFFIX)) yield* remapSnapshot(disk, compute, snapshotPath);
   return batchCount;
+}
+
+/** Keeps the checksum of a lost or corrupt transaction index, so that the next load rebuilds the index. */
+function* dropMatchingChecksums(disk: Disk, path: string): Steps<void> {
+  const checksumPath = `${path}/${TXN_CHECKSUM_FILE}`;
+  const directory = { disk, path, files: new Map(disk.list(path).map((entry) => [entry.name, entry])) };
+  const kept: number[][] = [];
+  for (const [baseOffset, expected] of parseTxnChecksums(disk.readFile(checksumPath).toString())) {
+    const keep = (): unknown => kept.push([baseOffset, expected.entries, expected.checksum]);
+    openTransactionIndex(directory, baseOffset, expected, keep).close();
+  }
+  yield* write((done) => disk.replaceFile(checksumPath, Buffer.from(formatNumbers(kept)), done));
+}
+
+/** Removes a corrupt snapshot, as loading the log would. */
+function* remapSnapshot(disk: Disk, compute: Compute, path: string): Steps<void> {
+  try {
+    const entries = decodeProducerSnapshot(disk.readFile(path), compute);
+    for (const entry of entries) Object.assign(entry, { producerId: importedId(entry.producerId) });
+    yield* write((done) => disk.replaceFile(path, encodeProducerSnapshot(entries, compute), done));
+  } catch (error) {
+    if (!(error instanceof CheckpointFormatError)) throw error;
+    disk.remove(path);
+  }
 }
 
 /** Adjusts each CRC instead of recomputing it, so that a corrupt batch stays detectable. */
