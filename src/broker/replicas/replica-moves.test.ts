@@ -7,6 +7,7 @@ import { nullLogger } from '../../base/logger.ts';
 import { Random } from '../../base/random.ts';
 import { LogHarness, readAll, type ReadRecord } from '../../log/testing/log-harness.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
+import { BatchField } from '../../records/batch.ts';
 import type { FollowerCallback } from '../../replication/fetched-records.ts';
 import type { Follower } from '../../replication/follower.ts';
 import { Partition } from '../../replication/partition.ts';
@@ -30,7 +31,7 @@ class FollowerFixture {
   /** The records that the log should contain. */
   expected: ReadRecord[] = [];
 
-  constructor(seed: number, segmentBytes = 1_500_000) {
+  constructor(seed: number, segmentBytes = 1_500_000, prepare?: (harness: LogHarness) => void) {
     this.random = new Random(seed);
     const config = { segmentBytes };
     this.harness = new LogHarness({
@@ -39,6 +40,7 @@ class FollowerFixture {
       disk: { latency: SSD_LATENCY },
       config,
     }).open();
+    prepare?.(this.harness);
     const { manager, clock } = this.harness;
     assert.ok(manager !== null);
     const log = this.harness.log();
@@ -143,6 +145,25 @@ test('the copy of a large active segment is throttled and does not pause appends
   replica.append();
   harness.clock.runFor(60_000);
   assert.deepEqual([replica.log.directory.path, replica.log.logEndOffset], [to, 51]);
+});
+
+test('a move does not confirm a last batch with a corrupt epoch', () => {
+  const replica = new FollowerFixture(1, 1 << 20, (harness) => {
+    const log = harness.log();
+    for (let i = 0; i < 2; i++) harness.produce(log, harness.batchOf(100), { leaderEpoch: 1 });
+    harness.crash('process');
+    const file = harness.disk.open(`${log.path}/00000000000000000000.log`, 'read-write');
+    file.write(100 + BatchField.partitionLeaderEpoch + 3, Buffer.of(65));
+    file.close();
+    harness.open();
+  });
+  const to = replica.log.directory.path === '/a' ? '/b' : '/a';
+  assert.equal(replica.moves.move('t', 0, to), ErrorCode.NONE);
+  replica.harness.clock.runFor(1000);
+  assert.equal(replica.log.unconfirmedOffset, 1);
+  replica.partition.assign({ leaderId: 1, leaderEpoch: 1001, partitionEpoch: 1, replicas: [2, 1], isr: [1] });
+  replica.harness.clock.runFor(1000);
+  assert.deepEqual([replica.log.directory.path, replica.log.logEndOffset], [to, 2]);
 });
 
 test('an exception while copying abandons the move and resumes appends', (t) => {

@@ -16,7 +16,7 @@ const STEP_BYTES = 256 * 1024;
 /** Once the future log is at most this far behind, appends are paused and the rest is copied. */
 const FINISH_BYTES = STEP_BYTES;
 const MAX_CONCURRENT_MOVES = 2;
-const SWAP_POLL_MS = 100;
+const BLOCKED_POLL_MS = 100;
 /** File system limit on the length of a directory name. */
 const MAX_NAME_LENGTH = 255;
 /**
@@ -186,8 +186,10 @@ export class ReplicaMoves {
     if (maybeTruncateFuture(move, onStep)) return;
     const { clock, quota } = this.#options;
     const nowMs = clock.monotonicMs();
-    // Finishing pauses appends until the log is idle, so it must not start during a segment swap.
-    const waitMs = log.isSwappingSegments ? SWAP_POLL_MS : quota.waitMs(nowMs);
+    // Finishing pauses appends until the log is idle, so it must not start during a segment swap. The copy
+    // of an unconfirmed batch would count as confirmed.
+    const isBlocked = log.isSwappingSegments || log.unconfirmedOffset !== null;
+    const waitMs = isBlocked ? BLOCKED_POLL_MS : quota.waitMs(nowMs);
     if (waitMs > 0) {
       move.timer = clock.schedule(nowMs + waitMs, () => this.#step(move));
       return;
