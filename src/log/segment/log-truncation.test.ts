@@ -313,6 +313,7 @@ test('a roll waits for the rebuilt producer state', () => {
 });
 
 test('a close that waits for a failing rebuild does not snapshot the released state', () => {
+  expectErrors('log.offline');
   const { harness, log } = startRebuild();
   log.close(() => {});
   harness.disk.faults.add({ operation: 'read', times: 1 });
