@@ -1,9 +1,10 @@
+import type { Compute } from '../../io/compute.ts';
 import { CURRENT_MAGIC } from '../../records/batch.ts';
 import { readTransactionMarker } from '../../records/transaction-marker.ts';
 import type { BatchScanner } from '../segment/batch-scanner.ts';
-import { findOffset } from '../read/offset-lookup.ts';
 import type { EntryFilter } from './producer-entry.ts';
 import type { ProducerStateManager } from './producer-state-manager.ts';
+import { ReplayCursor } from './replay-cursor.ts';
 import type { Segment } from '../segment/segment.ts';
 import type { SnapshotStore } from './snapshot-store.ts';
 import type { Steps } from '../../base/steps.ts';
@@ -14,6 +15,7 @@ export interface ReplaySource {
   readonly producers: ProducerStateManager<unknown>;
   readonly snapshots: SnapshotStore;
   readonly scanner: BatchScanner;
+  readonly compute: Compute;
   /** Wall clock time, used to drop expired producers. */
   readonly nowMs: number;
   /**
@@ -74,13 +76,14 @@ export function* dropExpiredProducers({ producers, snapshots }: ReplaySource, of
  * or below the high watermark is preferred, because snapshots omit completed transactions, and those with a
  * marker at or above the high watermark still limit the last stable offset.
  * @param segments all segments below `endOffset`, in order
+ * @returns the offset of the first corrupt batch that was found, or null
  * @throws DiskError
  */
 export function* replayProducers(
   source: ReplaySource,
   segments: readonly Segment[],
   endOffset: number,
-): Steps<void> {
+): Steps<number | null> {
   const { producers, snapshots, scanner, nowMs, filter } = source;
   const committedOffset = Math.min(
     endOffset,
@@ -94,17 +97,41 @@ export function* replayProducers(
     committedSnapshot ?? (isCommittedInFirstSegment ? null : yield* snapshots.newest(endOffset, filter));
   producers.transactions.setHighWatermark(source.highWatermark);
   yield* producers.load(snapshot?.entries ?? [], nowMs);
-  const replayFromOffset = snapshot?.offset ?? 0;
-  for (let i = 0; i < segments.length; i++) {
-    const segment = segments[i] as Segment;
-    const nextBaseOffset = segments[i + 1]?.baseOffset ?? Number.POSITIVE_INFINITY;
-    if (nextBaseOffset <= replayFromOffset || segment.baseOffset >= endOffset || segment.sizeBytes === 0)
-      continue;
-    if (!findOffset(segment, scanner, Math.max(replayFromOffset, segment.baseOffset))) continue;
-    scanner.over(segment.file, scanner.position, segment.sizeBytes);
-    while (scanner.next() && scanner.lastOffset < endOffset) {
-      applyCurrentBatch(producers, scanner, filter);
+  let replayFromOffset = snapshot?.offset ?? 0;
+  let corruptOffset: number | null = null;
+  for (const [i, segment] of segments.entries()) {
+    const segmentEnd = Math.min(segments[i + 1]?.baseOffset ?? endOffset, endOffset);
+    if (segmentEnd <= replayFromOffset) continue;
+    const cursor = new ReplayCursor(source, segment, segmentEnd);
+    cursor.trySkipTo(replayFromOffset);
+    while (replayFromOffset < segmentEnd && cursor.next()) {
+      const { status } = cursor;
+      const isCorrupt = status === 'corrupt' || (status === 'ordered' && isCorruptTransactionalBatch(source));
+      if (isCorrupt || status === 'rebased') corruptOffset ??= cursor.offset;
+      if (isCorrupt) {
+        const offset = Math.max(cursor.offset, replayFromOffset);
+        replayFromOffset = (yield* loadSnapshotAbove(source, offset, endOffset)) ?? replayFromOffset;
+      } else if (scanner.lastOffset >= replayFromOffset) applyCurrentBatch(producers, scanner, filter);
       yield;
     }
   }
+  return corruptOffset;
+}
+
+/** Applying such a batch could leave a transaction open forever. */
+function isCorruptTransactionalBatch({ scanner, compute }: ReplaySource): boolean {
+  return scanner.magic === CURRENT_MAGIC && scanner.view.isTransactional && !scanner.isValid(compute);
+}
+
+/** Replaces the state with the newest snapshot in `(offset, endOffset]`, if any, and returns its offset. */
+function* loadSnapshotAbove(
+  { producers, snapshots, nowMs, filter }: ReplaySource,
+  offset: number,
+  endOffset: number,
+): Steps<number | null> {
+  if (!snapshots.offsets.some((candidate) => candidate > offset && candidate <= endOffset)) return null;
+  const snapshot = yield* snapshots.newest(endOffset, filter);
+  if (snapshot === null || snapshot.offset <= offset) return null;
+  yield* producers.load(snapshot.entries, nowMs);
+  return snapshot.offset;
 }

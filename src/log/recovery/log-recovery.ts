@@ -67,12 +67,14 @@ export function* recoverFrom(
   loaded: LoadedSegments,
 ): Steps<LoadedSegments> {
   const { request, producers, snapshots, scanner, resources, logger, path } = context;
-  const { clock } = resources.environment;
+  const { clock, compute } = resources.environment;
   const { highWatermark } = request.checkpointed;
-  const source = { producers, snapshots, scanner, nowMs: clock.wallMs(), highWatermark };
+  const source = { producers, snapshots, scanner, compute, nowMs: clock.wallMs(), highWatermark };
   const segments = [...loaded.segments];
   let { logEndOffset } = loaded;
-  yield* replayProducers(source, segments, logEndOffset);
+  const corruptOffset = yield* replayProducers(source, segments, logEndOffset);
+  if (corruptOffset !== null && corruptOffset >= context.logStartOffset)
+    context.missingOffsets.push(corruptOffset);
   // The checkpoint may be newer or older than the log after a crash, so rebuild the epochs from the batches.
   if (first < baseOffsets.length) context.epochs.truncateFromEnd(baseOffsets[first] as number);
   for (let i = first; i < baseOffsets.length; i++) {

@@ -7,6 +7,7 @@ import {
   replayProducers,
 } from '../producer/producer-replay.ts';
 import { ProducerStateManager } from '../producer/producer-state-manager.ts';
+import { ReplayCursor } from '../producer/replay-cursor.ts';
 import type { Segment } from '../segment/segment.ts';
 import { awaitDisk } from '../../io/disk-steps.ts';
 import { type Steps } from '../../base/steps.ts';
@@ -69,7 +70,7 @@ export function openTransactionIndexForRecovery(
 }
 
 /**
- * Fills the empty transaction index of segment `i` from its batches, which must be valid. The earlier
+ * Fills the empty transaction index of segment `i` from its batches up to `endOffset`. The earlier
  * segments are replayed to find the transactions that are open at its start.
  * @returns the error if the rebuilt index could not be written, otherwise null
  * @throws DiskError if a read fails
@@ -78,9 +79,10 @@ export function* rebuildTransactionIndex(
   source: Omit<ReplaySource, 'producers' | 'highWatermark'>,
   segments: readonly Segment[],
   i: number,
+  endOffset: number,
 ): Steps<DiskError | null> {
   const segment = segments[i] as Segment;
-  yield* replayAbortedTransactions(source, segments.slice(0, i), segment, (aborted) =>
+  yield* replayAbortedTransactions(source, segments.slice(0, i), { segment, endOffset }, (aborted) =>
     segment.addAborted(aborted),
   );
   // An empty index must have no file, because `TransactionIndex.open` treats an empty file as corrupt.
@@ -93,7 +95,7 @@ export function* rebuildTransactionIndex(
 export function* replayAbortedTransactions(
   source: Omit<ReplaySource, 'producers' | 'highWatermark'>,
   earlier: readonly Segment[],
-  segment: Segment,
+  { segment, endOffset }: { readonly segment: Segment; readonly endOffset: number },
   onAborted: (aborted: AbortedTransaction) => void,
 ): Steps<void> {
   const { scanner } = source;
@@ -103,9 +105,10 @@ export function* replayAbortedTransactions(
     earlier,
     segment.baseOffset,
   );
-  scanner.over(segment.file, 0, segment.sizeBytes);
-  while (scanner.next()) {
-    const aborted = applyCurrentBatch(producers, scanner, onlyOpenTransactions);
+  const cursor = new ReplayCursor(source, segment, endOffset);
+  while (cursor.next()) {
+    const aborted =
+      cursor.status === 'corrupt' ? null : applyCurrentBatch(producers, scanner, onlyOpenTransactions);
     if (aborted !== null) onAborted(aborted);
     yield;
   }

@@ -183,8 +183,9 @@ export function* rebuildCorruptTransactionIndexes(
       event: 'index.transaction_index_corrupt',
       path: txnIndex.path,
     });
-    const source = { snapshots, scanner, nowMs: resources.environment.clock.wallMs() };
-    const error = yield* rebuildTransactionIndex(source, segments, i);
+    const { clock, compute } = resources.environment;
+    const source = { snapshots, scanner, compute, nowMs: clock.wallMs() };
+    const error = yield* rebuildTransactionIndex(source, segments, i, context.baseOffsets[i + 1] ?? Infinity);
     if (error !== null)
       logger.warn('Failed to write rebuilt transaction index; check the disk', {
         event: 'index.transaction_index_write_failed',

@@ -60,6 +60,7 @@ function* addOpenTransactions(
     producers,
     snapshots,
     scanner,
+    compute: resources.environment.compute,
     nowMs,
     highWatermark: offset,
     filter: onlyOpenTransactions,

@@ -32,14 +32,14 @@ interface ReplayedSegment {
  * @throws DiskError, CleaningAbortedError
  */
 export function* rebuildProducerState(core: LogCore, offset: number, check: () => void): Steps<void> {
-  const { snapshots, offsets, resources } = core;
+  const { snapshots, offsets, resources, compute } = core;
   const { highWatermark, end } = offsets;
   const segments = [...core.segments.all()];
   const producers = new ProducerStateManager<never>(resources.producerExpiration);
   producers.transactions.setHighWatermark(highWatermark);
   const nowMs = resources.environment.clock.wallMs();
   const filter = sharingEntries(core, nowMs);
-  const source = { producers, snapshots, scanner: newScanner(), nowMs, highWatermark, filter };
+  const source = { producers, snapshots, scanner: newScanner(), compute, nowMs, highWatermark, filter };
   const repairIndex = Math.max(core.segments.floor(offset), 0);
   const { baseOffset: repairOffset } = segments[repairIndex] as Segment;
   let hasState = false;

@@ -23,11 +23,11 @@ export function* restoreAbortedTransactions(
       output.addAborted(source.txnIndex.at(copied++));
   };
   if (hasNewMarkers) {
-    const { snapshots, segments, resources } = core;
+    const { snapshots, segments, resources, compute } = core;
     const replay = replayAbortedTransactions(
-      { snapshots, scanner: newScanner(), nowMs: resources.environment.clock.wallMs() },
+      { snapshots, scanner: newScanner(), compute, nowMs: resources.environment.clock.wallMs() },
       segments.all().filter(({ baseOffset }) => baseOffset < source.baseOffset),
-      output,
+      { segment: output, endOffset: Number.POSITIVE_INFINITY },
       (aborted) => {
         copyThrough(aborted.lastOffset);
         if (aborted.lastOffset > output.txnIndex.lastOffset) output.addAborted(aborted);

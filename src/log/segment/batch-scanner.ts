@@ -9,7 +9,7 @@ import {
   isCrcValid,
   MIN_LEGACY_LENGTH,
 } from '../../records/batch.ts';
-import { highHalf, lowHalf, readInt64 } from '../../records/int64.ts';
+import { highHalf, lowHalf, readInt64, writeInt64 } from '../../records/int64.ts';
 import { isLegacyCrcValid, readLegacyEntry } from '../../records/legacy.ts';
 
 /** The smallest possible log entry: a magic 0 message with no key or value. */
@@ -136,6 +136,13 @@ export class BatchScanner {
     const start = this.#ensureBuffered(this.position, this.sizeBytes);
     if (start >= 0 && this.magic === CURRENT_MAGIC) this.view.moveTo(this.#chunk, start);
     return start;
+  }
+
+  /** Changes the base offset of the current batch in memory, until the batch is read from the file again. */
+  overrideBaseOffset(offset: number): void {
+    const { start } = this.view;
+    writeInt64(this.#chunk, start + BatchField.baseOffset, offset);
+    this.#parseHeader(start);
   }
 
   /** The buffer that the result of `loadBatch` points into. */

@@ -238,12 +238,15 @@ export class LogTruncation {
       producers: rebuilt,
       snapshots,
       scanner: newScanner(),
+      compute: this.#core.compute,
       nowMs: resources.environment.clock.wallMs(),
       highWatermark: offsets.highWatermark,
     };
     // Copy the list: segments below the log start may be removed meanwhile, although their files outlive the
     // replay.
-    yield* replayProducers(source, [...segments.all()], offsets.end);
+    const corruptOffset = yield* replayProducers(source, [...segments.all()], offsets.end);
     producers.replaceWith(rebuilt);
+    if (corruptOffset !== null && corruptOffset >= offsets.start)
+      this.#reportMissingRecords(segments.at(segments.floor(corruptOffset)) as Segment, corruptOffset);
   }
 }

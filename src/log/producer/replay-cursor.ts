@@ -1,0 +1,85 @@
+import type { Compute } from '../../io/compute.ts';
+import { CURRENT_MAGIC } from '../../records/batch.ts';
+import { findOffset } from '../read/offset-lookup.ts';
+import type { BatchScanner } from '../segment/batch-scanner.ts';
+import type { Segment } from '../segment/segment.ts';
+
+/**
+ * Moves a scanner over a segment that has not been validated, so that a replay sees ascending offsets within
+ * the segment. A corrupt base offset is inferred from the previous batch.
+ */
+export class ReplayCursor {
+  /** The current batch starts at or above this offset, even if it is corrupt. */
+  offset: number;
+  /** A `rebased` batch is intact except for its base offset. A `corrupt` one must not be applied. */
+  status: 'ordered' | 'rebased' | 'corrupt' = 'ordered';
+  readonly #scanner: BatchScanner;
+  readonly #compute: Compute;
+  readonly #segment: Segment;
+  readonly #endOffset: number;
+  #nextOffset: number;
+
+  constructor(source: { scanner: BatchScanner; compute: Compute }, segment: Segment, endOffset: number) {
+    this.#scanner = source.scanner.over(segment.file, 0, segment.sizeBytes);
+    this.#compute = source.compute;
+    this.#segment = segment;
+    this.#endOffset = endOffset;
+    this.offset = segment.baseOffset;
+    this.#nextOffset = segment.baseOffset;
+  }
+
+  /**
+   * Skips to the batch that starts at `offset`, if there certainly is one. Call before `next`.
+   * @throws DiskError
+   */
+  trySkipTo(offset: number): void {
+    const scanner = this.#scanner;
+    const segment = this.#segment;
+    if (offset <= segment.baseOffset) return;
+    const isFound =
+      findOffset(segment, scanner, offset) &&
+      scanner.baseOffset === offset &&
+      scanner.lastOffset < this.#successorOffset();
+    if (isFound) this.#nextOffset = offset;
+    scanner.over(segment.file, isFound ? scanner.position : 0, segment.sizeBytes);
+  }
+
+  /**
+   * A malformed rest of the segment counts as one corrupt batch.
+   * @throws DiskError
+   */
+  next(): boolean {
+    const scanner = this.#scanner;
+    this.offset = this.#nextOffset;
+    if (this.offset >= this.#endOffset) return false;
+    if (!scanner.next()) {
+      this.status = 'corrupt';
+      this.#nextOffset = this.#endOffset;
+      return scanner.stopReason === 'malformed';
+    }
+    this.status = this.#check();
+    if (this.status === 'rebased') scanner.overrideBaseOffset(this.offset);
+    this.#nextOffset = (this.status === 'corrupt' ? this.offset : scanner.lastOffset) + 1;
+    return true;
+  }
+
+  #check(): ReplayCursor['status'] {
+    const scanner = this.#scanner;
+    const { baseOffset, lastOffset } = scanner;
+    const successorOffset = this.#successorOffset();
+    const isInRange = this.offset <= baseOffset && baseOffset <= lastOffset && lastOffset < this.#endOffset;
+    if (scanner.magic !== CURRENT_MAGIC)
+      return isInRange && scanner.isValid(this.#compute) ? 'ordered' : 'corrupt';
+    if (isInRange && lastOffset + 1 === successorOffset) return 'ordered';
+    if (!scanner.isValid(this.#compute)) return 'corrupt';
+    if (isInRange && lastOffset < successorOffset) return 'ordered';
+    const rebasedLastOffset = this.offset + scanner.view.lastOffsetDelta;
+    if (rebasedLastOffset < Math.min(successorOffset, this.#endOffset)) return 'rebased';
+    // The successor leaves no room for this batch, so its own offset is the corrupt one.
+    return isInRange ? 'ordered' : 'corrupt';
+  }
+
+  #successorOffset(): number {
+    return this.#scanner.peekNext()?.baseOffset ?? this.#endOffset;
+  }
+}
