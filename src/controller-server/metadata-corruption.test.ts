@@ -9,7 +9,7 @@ import { expectErrors } from '../../test/harness/error-guard.ts';
 const SEGMENT = '00000000000000000000.log';
 
 /** Returns a machine whose controller created five topics and then stopped. */
-function stoppedMachine(): ControllerMachine {
+function stoppedMachine(idleMs = 0): ControllerMachine {
   const machine = new ControllerMachine();
   machine.start();
   machine.joinBroker();
@@ -20,6 +20,7 @@ function stoppedMachine(): ControllerMachine {
       CREATE_TOPICS_VERSION,
     );
   }
+  machine.clock.runFor(idleMs);
   machine.stop();
   return machine;
 }
@@ -81,6 +82,24 @@ test('without a clean shutdown marker, the log is truncated at the first invalid
   // Corrupt the records of the last batch, which created the fifth topic.
   write(machine, path, withFlippedBit(original, last + 70));
   assert.equal(machine.start().image.topics.size, 4);
+});
+
+test('committed metadata that is corrupt or missing after a crash fails startup until the loss is accepted', () => {
+  const machine = stoppedMachine(6000);
+  const [path, checkpoint] = [`${machine.logPath}/${SEGMENT}`, `${machine.logPath}/committed-offset`];
+  const original = machine.disk.readFile(path);
+  const start = batchPositions(original).findLast(
+    (position) => position < original.indexOf('\x03t3'),
+  ) as number;
+  for (const damaged of [withFlippedBit(original, start + 70), original.subarray(0, start)]) {
+    write(machine, path, damaged);
+    const error = machine.tryStart();
+    assert.equal(error?.code, 'METADATA_CORRUPT');
+    assert.ok(error?.message.includes(`remove ${checkpoint} to`), error?.message);
+    assert.deepEqual(machine.disk.readFile(path), damaged);
+  }
+  machine.disk.remove(checkpoint);
+  assert.equal(machine.start().image.topics.size, 3);
 });
 
 test('a corrupt quorum-state either fails startup with its path or still yields a higher epoch than the log', () => {

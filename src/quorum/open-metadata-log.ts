@@ -10,14 +10,14 @@ import { loadLog } from '../log/recovery/log-loader.ts';
 import { createLogResources, newScanner } from '../log/log-resources.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import { runSteps } from '../base/steps.ts';
+import { COMMIT_CHECKPOINT_FILE, readRequiredEndOffset } from './commit-checkpoint.ts';
 
 /**
  * Opens or creates `__cluster_metadata-0` in a directory. The log manager does not manage this log.
  *
  * The entire log is validated at every startup, because it is small and critical. After a crash it is
- * truncated at the first invalid batch, since nothing beyond that point was acknowledged. After a clean
- * shutdown an invalid batch means that the disk lost committed data, so startup fails rather than let the
- * node vote or lead with an incomplete log.
+ * truncated at a torn write. An invalid batch after a clean shutdown or below the commit checkpoint means
+ * that the disk lost committed data, so startup fails rather than let the node vote or lead without it.
  *
  * Fails with `DISK_FAILED` or `METADATA_CORRUPT`.
  */
@@ -31,8 +31,10 @@ export function openMetadataLog(
   // Prioritize this log's I/O: a vote or commit that waited behind the fsync of a data segment could cause an
   // election.
   environment.disk.prioritize?.(path);
+  let requiredEndOffset: number;
   try {
     environment.disk.makeDirectory(path);
+    requiredEndOffset = readRequiredEndOffset(environment.disk, path);
   } catch (error) {
     return onError(error);
   }
@@ -43,7 +45,10 @@ export function openMetadataLog(
     location: { path },
     config,
     trusted: false,
-    failOnCorruption: directory.hadCleanShutdown,
+    beforeTruncation: (endOffset: number, file: string, reason: string): void => {
+      if (directory.hadCleanShutdown || endOffset < requiredEndOffset)
+        throw corruption(endOffset, file, reason);
+    },
     // Recovery point 0 makes the loader validate every segment.
     checkpointed: { recoveryPoint: 0, logStartOffset: 0, highWatermark: 0, cleaned: 0 },
     defaultTopicId: METADATA_TOPIC_ID,
@@ -52,11 +57,31 @@ export function openMetadataLog(
     environment.clock,
     loadLog(createLogResources(environment), newScanner(), request),
     (error, log) => {
-      if (log !== undefined) return done(null, log);
-      if (!(error instanceof BrokerError)) return onError(error);
-      return restoreCleanShutdownMarker(environment, directory, () => done(error, null));
+      if (log === undefined) return error instanceof BrokerError ? reject(error) : onError(error);
+      const { logEndOffset } = log;
+      if (logEndOffset >= requiredEndOffset) return done(null, log);
+      const reason = `it ends at offset ${logEndOffset}, but was committed up to ${requiredEndOffset}`;
+      return log.close(() => reject(corruption(logEndOffset, path, reason)));
     },
   );
+
+  function corruption(endOffset: number, file: string, reason: string): BrokerError {
+    const markers = [
+      ...(directory.hadCleanShutdown ? [`${directory.path}/${CLEAN_SHUTDOWN_FILE}`] : []),
+      ...(endOffset < requiredEndOffset ? [`${path}/${COMMIT_CHECKPOINT_FILE}`] : []),
+    ];
+    return new BrokerError(
+      'METADATA_CORRUPT',
+      `${file} is corrupt: ${reason}. Restore the file, or remove ${markers.join(' and ')} to truncate the ` +
+        'log. That loses metadata unless the other controllers have a leader',
+    );
+  }
+
+  function reject(error: BrokerError): void {
+    if (directory.hadCleanShutdown)
+      restoreCleanShutdownMarker(environment, directory, () => done(error, null));
+    else done(error, null);
+  }
 
   function onError(error: unknown): void {
     if (!(error instanceof DiskError)) throw error;

@@ -22,6 +22,7 @@ import type {
 } from '../raft/raft-api.ts';
 import { RaftMachine } from '../raft/raft-machine.ts';
 import { buildControlBatch } from '../records/control-records.ts';
+import { CommitCheckpoint } from './commit-checkpoint.ts';
 import { QuorumStateWriter } from './quorum-state-writer.ts';
 import { SnapshotDownloader } from './snapshots/snapshot-downloader.ts';
 import { RaftLog } from './raft-log.ts';
@@ -78,6 +79,8 @@ export class RaftClient {
   readonly #listener: RaftClientListener;
   readonly #raftLog: RaftLog;
   readonly #quorumState: QuorumStateWriter;
+  /** Null on a broker, which can fetch any lost records again. */
+  readonly #checkpoint: CommitCheckpoint | null;
   readonly #downloader: SnapshotDownloader;
   /** Response callbacks of inbound requests, keyed by request ID. */
   readonly #responseCallbacks = new Map<number, PeerResponseCallback>();
@@ -147,6 +150,7 @@ export class RaftClient {
       onError: (error, isTransient) =>
         isTransient ? reportWriteFailure('quorum-state', error.message) : options.onDiskError(error),
     });
+    this.#checkpoint = options.raft.canBecomeVoter ? new CommitCheckpoint(clock, disk, log.path) : null;
     this.#downloader = new SnapshotDownloader(
       environment,
       store,
@@ -258,6 +262,7 @@ export class RaftClient {
     this.#closed = true;
     this.#raftLog.close();
     this.#quorumState.close();
+    this.#checkpoint?.close();
     if (this.#timer !== null) this.#environment.clock.cancel(this.#timer.handle);
     this.#timer = null;
     const callbacks = [...this.#responseCallbacks.values()];
@@ -268,6 +273,7 @@ export class RaftClient {
   #notifyProgress(): void {
     if (this.#closed || this.#isDraining) return;
     this.#armTimer();
+    this.#checkpoint?.advance(Math.min(this.machine.highWatermark, this.machine.flushedOffset));
     this.#listener.onProgress();
   }
 

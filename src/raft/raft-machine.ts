@@ -238,6 +238,10 @@ export class RaftMachine {
     return deadlineMs;
   }
 
+  get flushedOffset(): number {
+    return this.#quorum.log.flushedOffset;
+  }
+
   takeEffects(): RaftEffect[] {
     return this.#quorum.takeEffects();
   }

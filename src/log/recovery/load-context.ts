@@ -41,8 +41,8 @@ export interface LoadRequest {
   readonly trusted: boolean;
   /** The checkpointed offsets, each 0 if its checkpoint has no entry for the log. */
   readonly checkpointed: CheckpointedOffsets;
-  /** Whether corruption fails the load and leaves the files unchanged, instead of truncating the log. */
-  readonly failOnCorruption?: boolean;
+  /** Called before corruption in `file` truncates the log. Throwing fails the load and keeps the records. */
+  readonly beforeTruncation?: (endOffset: number, file: string, reason: string) => void;
   /**
    * Whether recovery keeps the segments after an offset gap; by default it deletes them. Use `all` if no
    * write can have been lost. Use `flushed` after a possible power loss, to keep them only if the gap is

@@ -1,5 +1,4 @@
-import { BrokerError } from '../../base/broker-error.ts';
-import { CLEAN_SHUTDOWN_FILE, LOG_SUFFIX, offsetFileName } from '../directory/file-names.ts';
+import { LOG_SUFFIX, offsetFileName } from '../directory/file-names.ts';
 import { removeSegmentFiles } from './interrupted-operations.ts';
 import {
   recoveryOptions,
@@ -85,9 +84,9 @@ export function* recoverFrom(
       continue;
     }
     if (i > 0 && !canFollow(context, baseOffset, logEndOffset)) {
-      checkTruncationAllowed(
-        context,
-        baseOffset,
+      context.request.beforeTruncation?.(
+        logEndOffset,
+        `${context.path}/${offsetFileName(baseOffset, LOG_SUFFIX)}`,
         `the segment is not contiguous with the previous one, which ends at offset ${logEndOffset}`,
       );
       logger.warn('Deleting segments that are not contiguous with the log end offset', {
@@ -135,9 +134,9 @@ function truncateInvalidTail(
   tornBytes: number,
 ): void {
   const { baseOffset } = segment;
-  checkTruncationAllowed(
-    context,
-    baseOffset,
+  context.request.beforeTruncation?.(
+    logEndOffset,
+    `${context.path}/${offsetFileName(baseOffset, LOG_SUFFIX)}`,
     `the last ${tornBytes} bytes, starting at offset ${logEndOffset}, are not valid batches`,
   );
   context.logger.warn('Truncating log at the first invalid batch', {
@@ -149,17 +148,6 @@ function truncateInvalidTail(
   segment.file.truncate(segment.sizeBytes);
   segment.markDirty();
   context.headers.hasUnflushedTruncation = true;
-}
-
-/** @throws BrokerError `METADATA_CORRUPT` if the request does not allow truncating the log */
-function checkTruncationAllowed({ request, path }: LoadContext, baseOffset: number, reason: string): void {
-  if (request.failOnCorruption !== true) return;
-  throw new BrokerError(
-    'METADATA_CORRUPT',
-    `${path}/${offsetFileName(baseOffset, LOG_SUFFIX)} is corrupt despite a clean shutdown: ${reason}. ` +
-      'Restore the file. To truncate the log and accept the data loss, remove ' +
-      `${CLEAN_SHUTDOWN_FILE} from ${request.directory.path}`,
-  );
 }
 
 /**
