@@ -204,12 +204,13 @@ const EMPTY_MEMBER = {
 suite('int64', () => {
   const codec = codecOf(FetchRequest, 12);
 
-  function decodeOffset(value: bigint): number {
+  /** The log start offset is 12 bytes after the fetch offset. */
+  function decodeOffset(value: bigint, field: 'fetchOffset' | 'logStartOffset' = 'fetchOffset'): number {
     const bytes = codec.encode(fetchRequest(0x1122334455667));
     const position = bytes.indexOf(Buffer.from('0001122334455667', 'hex'));
     assert(position > 0);
-    bytes.writeBigInt64BE(value, position);
-    return codec.decode(bytes).topics[0]?.partitions[0]?.fetchOffset as number;
+    bytes.writeBigInt64BE(value, position + (field === 'fetchOffset' ? 0 : 12));
+    return codec.decode(bytes).topics[0]?.partitions[0]?.[field] as number;
   }
 
   test('safe integers are decoded exactly', () => {
@@ -228,12 +229,13 @@ suite('int64', () => {
     for (const value of values) assert.equal(decodeOffset(BigInt(value)), value);
   });
 
-  test('a value beyond 2^53 causes a ProtocolError instead of being rounded', () => {
+  test('a value beyond 2^53 causes a ProtocolError unless the field is clamped', () => {
     const values = [2n ** 53n, 2n ** 53n + 1n, 2n ** 63n - 1n, -(2n ** 53n) - 1n, -(2n ** 63n), 2n ** 62n];
     for (const value of values) {
-      assertFails('int64', new RegExp(`FetchRequest v12 topics.partitions.fetchOffset: ${value} `), () =>
-        decodeOffset(value),
+      assertFails('int64', new RegExp(`FetchRequest v12 topics.partitions.logStartOffset: ${value} `), () =>
+        decodeOffset(value, 'logStartOffset'),
       );
+      assert.equal(decodeOffset(value), value < 0 ? Number.MIN_SAFE_INTEGER : Number.MAX_SAFE_INTEGER);
     }
   });
 

@@ -112,25 +112,22 @@ function fixedField(field: FieldLayout, offset: number, target: string, paths: P
   if (field.type !== 'int64') {
     return `${target} = ${fixedExpression(field.type as PrimitiveName, offset)};`;
   }
-  return int64Statement(offset, target, field.path, paths, field.declaredDefault === MAX_INT64);
+  return int64Statement(offset, target, field, paths);
 }
 
 /**
- * Emits a read of an int64 as a number. Values beyond ±2^53 are rejected, except for `Long.MAX_VALUE` if
- * `allowsMaxInt64` is set.
+ * Emits a read of an int64 as a number. Values beyond ±2^53 are rejected or clamped, except for
+ * `Long.MAX_VALUE` if it is the field's default.
  */
-function int64Statement(
-  offset: number,
-  target: string,
-  path: string,
-  paths: PathTable,
-  allowsMaxInt64: boolean,
-): string {
+function int64Statement(offset: number, target: string, field: FieldLayout, paths: PathTable): string {
   const low = `(${int32At(offset + 4)} >>> 0)`;
+  const outOfRange = field.clamped
+    ? `${target} = high < 0 ? ${Number.MIN_SAFE_INTEGER} : ${Number.MAX_SAFE_INTEGER}`
+    : `throw int64OutOfRange(${paths.of(field.path)}, b, p + ${offset})`;
   // The value is in [-2^53, 2^53) exactly if its high half is in [-2^21, 2^21), and 0x200000 is 2^21.
-  const exact = `if ((high + 0x200000) >>> 0 > 0x3fffff) throw int64OutOfRange(${paths.of(path)}, b, p + ${offset});
-${target} = high * 4294967296 + ${low};`;
-  if (!allowsMaxInt64) return `high = ${int32At(offset)};\n${exact}`;
+  const exact = `if ((high + 0x200000) >>> 0 > 0x3fffff) ${outOfRange};
+else ${target} = high * 4294967296 + ${low};`;
+  if (field.declaredDefault !== MAX_INT64) return `high = ${int32At(offset)};\n${exact}`;
   return `high = ${int32At(offset)};
 if (high === 0x7fffffff && ${low} === 0xffffffff) ${target} = ${MAX_INT64};
 else { ${exact} }`;
@@ -232,7 +229,7 @@ function elementStatement(
 ): string {
   if (typeof element !== 'string') return `${target} = read${element.id}(b, p, ${end});\np = at;`;
   const size = fixedSize(element);
-  if (element === 'int64') return `${int64Statement(0, target, field.path, paths, false)}\np += 8;`;
+  if (element === 'int64') return `${int64Statement(0, target, field, paths)}\np += 8;`;
   if (size !== null) return `${target} = ${fixedExpression(element, 0)};\np += ${size};`;
   const pathRef = paths.of(field.path);
   return `${readPrefix(element, field.flexible, end, pathRef)}

@@ -40,6 +40,7 @@ export interface FieldLayout {
   readonly flexible: boolean;
   readonly nullable: boolean;
   readonly ignorable: boolean;
+  readonly clamped: boolean;
   /** The default declared in the schema, or undefined for the type's default. */
   readonly declaredDefault: unknown;
   readonly entityType: EntityType | null;
@@ -111,6 +112,7 @@ export function layoutOf(schema: MessageSpec, version: number): MessageLayout {
       flexible: flexible && options.flexible !== 'none',
       nullable: options.nullable !== undefined && hasVersion(options.nullable, version),
       ignorable: options.ignorable === true,
+      clamped: options.clamped === true,
       declaredDefault: options.default,
       entityType: options.entityType ?? null,
     };

@@ -54,7 +54,7 @@ export interface DecodedTypes {
   uint16: number;
   int32: number;
   uint32: number;
-  /** Must be a safe integer; values beyond ±2^53 cause a ProtocolError. */
+  /** Must be a safe integer; values beyond ±2^53 cause a ProtocolError unless the field is `clamped`. */
   int64: number;
   /** An int64 that uses the full range, such as a hash or a record timestamp. */
   wideInt64: bigint;
@@ -92,6 +92,11 @@ export interface FieldOptions<T> {
   readonly zeroCopy?: true;
   /** Overrides the message's flexible versions for this field. */
   readonly flexible?: 'none';
+  /**
+   * Decodes an int64 beyond ±2^53 to the nearest safe integer instead of failing. Only for an offset that is
+   * checked against a log and never persisted.
+   */
+  readonly clamped?: true;
 }
 
 /** Runtime description of a field, used by the codec compiler. */

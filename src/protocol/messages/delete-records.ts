@@ -15,7 +15,7 @@ export const DeleteRecordsRequest = message(
       name: string('0+', { entityType: 'topicName' }),
       partitions: structs('0+', 'DeleteRecordsPartition', {
         partitionIndex: int32('0+'),
-        offset: int64('0+'),
+        offset: int64('0+', { clamped: true }),
       }),
     }),
     timeoutMs: int32('0+'),

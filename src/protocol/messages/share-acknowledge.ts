@@ -32,8 +32,8 @@ export const ShareAcknowledgeRequest = message(
       partitions: structs('0+', 'AcknowledgePartition', {
         partitionIndex: int32('0+', { mapKey: true }),
         acknowledgementBatches: structs('0+', 'AcknowledgementBatch', {
-          firstOffset: int64('0+'),
-          lastOffset: int64('0+'),
+          firstOffset: int64('0+', { clamped: true }),
+          lastOffset: int64('0+', { clamped: true }),
           acknowledgeTypes: array('0+', 'int8'),
         }),
       }),

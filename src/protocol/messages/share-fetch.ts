@@ -41,8 +41,8 @@ export const ShareFetchRequest = message(
         partitionIndex: int32('0+', { mapKey: true }),
         partitionMaxBytes: int32('0'),
         acknowledgementBatches: structs('0+', 'AcknowledgementBatch', {
-          firstOffset: int64('0+'),
-          lastOffset: int64('0+'),
+          firstOffset: int64('0+', { clamped: true }),
+          lastOffset: int64('0+', { clamped: true }),
           acknowledgeTypes: array('0+', 'int8'),
         }),
       }),
