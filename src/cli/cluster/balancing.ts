@@ -162,7 +162,7 @@ async function checkDrainable(session: Session, leaving: readonly number[], usag
   if (offline.length > 0)
     throw new PreconditionError(
       `cannot copy ${formatSomePartitions(offline)} without a leader; start a broker that was in sync, or give up ` +
-        'the missing records with "odradek topics elect-leaders --unclean" or by deleting the topic',
+        'the missing records with "odradek topics elect-leaders --unclean TOPIC" or by deleting the topic',
     );
 }
 

@@ -1,5 +1,6 @@
 /** The health checks behind `odradek cluster health` and the console's overview. */
 import { formatBytes, pluralize } from '../../base/units.ts';
+import { ZERO_UUID } from '../../base/uuid.ts';
 import {
   type Finding,
   NodeFindingsRequest,
@@ -20,7 +21,7 @@ import {
 import { describeConfigs, type ResourceConfigs, ResourceType } from './configs.ts';
 import { findUndersizedInternalTopics } from './internal-replicas.ts';
 import { filterPartitions } from './partition-filter.ts';
-import { describeQuorum, isSilent, type QuorumDescription } from './quorum-admin.ts';
+import { describeQuorum, isSilent, type QuorumDescription, type QuorumReplica } from './quorum-admin.ts';
 
 const MIN_FREE_DISK_SHARE = 0.05;
 const MAX_TOPICS_PER_REQUEST = 1_000;
@@ -41,7 +42,8 @@ const PARTITION_CHECKS = [
     filter: { unavailable: true },
     code: 'offline_partitions',
     summary: 'without a leader',
-    action: 'Start a broker that was in sync. "odradek topics elect-leaders --unclean" may lose records.',
+    action:
+      'Start a broker that was in sync. "odradek topics elect-leaders --unclean --all" may lose records.',
   },
   {
     filter: { underMinIsr: true },
@@ -99,12 +101,26 @@ async function checkQuorum(source: HealthSource): Promise<Finding[]> {
   const quorum = await source.quorum();
   return quorum.replicas
     .filter((replica) => replica.role === 'follower' && isSilent(replica, quorum))
-    .map(({ nodeId }) => ({
-      severity: 'error',
-      code: 'voter_down',
-      message: `Controller ${nodeId} is not fetching from the quorum leader.`,
-      action: `Start it, or run "odradek cluster remove-controller ${nodeId}" if it is permanently lost.`,
-    }));
+    .map((voter) => ({ severity: 'error', code: 'voter_down', ...explainSilentVoter(voter, quorum) }));
+}
+
+function explainSilentVoter(
+  { nodeId, directoryId }: QuorumReplica,
+  quorum: QuorumDescription,
+): Pick<Finding, 'message' | 'action'> {
+  const message = `Controller ${nodeId} is not fetching from the quorum leader.`;
+  // Only the voters of a dynamic quorum have directory IDs.
+  if (directoryId === ZERO_UUID)
+    return { message, action: 'Start it. A voter cannot be removed from a static quorum.' };
+  const remove = `"odradek cluster remove-controller ${nodeId}"`;
+  const isObserving = quorum.replicas.some(
+    (replica) => replica.nodeId === nodeId && !isSilent(replica, quorum),
+  );
+  if (!isObserving) return { message, action: `Start it, or run ${remove} if it is permanently lost.` };
+  return {
+    message: `Controller ${nodeId} is running with a new metadata directory, so it cannot vote.`,
+    action: `Run ${remove}, then "odradek cluster add-controller ${nodeId}".`,
+  };
 }
 
 async function checkBroker(
@@ -125,7 +141,7 @@ async function checkBroker(
   try {
     // In this order, because describing the directories may wait for a disk.
     findings.push(...(await describeFindings(source.admin, nodeId)));
-    findings.push(...(await checkLogDirs(source, nodeId)));
+    findings.push(...(await checkLogDirs(source, nodeId, findings)));
   } catch (error) {
     findings.push(...onError(error));
   }
@@ -143,7 +159,12 @@ async function describeFindings(admin: Admin, broker: number): Promise<Finding[]
   }));
 }
 
-async function checkLogDirs(source: HealthSource, broker: number): Promise<Finding[]> {
+/** @param reported the broker's own findings */
+async function checkLogDirs(
+  source: HealthSource,
+  broker: number,
+  reported: readonly Finding[],
+): Promise<Finding[]> {
   return (await source.logDirs(broker)).flatMap(({ path, error, totalBytes, usableBytes }): Finding[] => {
     const name = `Log directory ${path} of broker ${broker}`;
     if (error !== null) {
@@ -151,6 +172,8 @@ async function checkLogDirs(source: HealthSource, broker: number): Promise<Findi
       return [{ severity: 'error', code: 'log_dir_offline', message: `${name} is offline.`, action }];
     }
     if (totalBytes === null || usableBytes === null || usableBytes >= totalBytes * MIN_FREE_DISK_SHARE)
+      return [];
+    if (reported.some((finding) => finding.code === 'log_dir_full' && finding.message.startsWith(name)))
       return [];
     const message = `${name} has only ${formatBytes(usableBytes)} of ${formatBytes(totalBytes)} free.`;
     return [
