@@ -13,3 +13,14 @@ export class BrokerError extends Error {
     this.code = code;
   }
 }
+
+/** A `LISTEN_FAILED` of an HTTP server, to which the advice for Kafka listeners does not apply. */
+export class HttpListenError extends BrokerError {
+  /** Advice for command-line users, if the message has none. */
+  readonly hint: string | undefined;
+
+  constructor(message: string, options?: { cause?: unknown; hint?: string }) {
+    super('LISTEN_FAILED', message, options);
+    this.hint = options?.hint;
+  }
+}

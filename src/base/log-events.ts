@@ -10,6 +10,7 @@ export type LogEvent =
   | 'broker.fenced'
   | 'broker.heartbeat_failed'
   | 'broker.log_dir_offline'
+  | 'broker.memory_share_full'
   | 'broker.registration_failed'
   | 'broker.registration_update_failed'
   | 'cleaner.aborted'

@@ -27,6 +27,8 @@ export class MemoryShare {
   /** Number of entries that were rejected or delayed. */
   rejections = 0;
   evictions = 0;
+  /** Called whenever an admission is rejected. */
+  onRejected: (() => void) | null = null;
   readonly #computeLimit: () => number;
   readonly #sources: (() => number)[] = [];
   readonly #transientSources: (() => number)[] = [];
@@ -94,6 +96,7 @@ export class MemoryShare {
   #admit(factor: number): boolean {
     if (!this.#hasReached(factor)) return true;
     this.rejections++;
+    this.onRejected?.();
     return false;
   }
 

@@ -1,5 +1,5 @@
 /** The gateway's composition root. */
-import { BrokerError } from '../base/broker-error.ts';
+import { BrokerError, HttpListenError } from '../base/broker-error.ts';
 import type { Logger } from '../base/logger.ts';
 import { limitRepeats } from '../base/repeat-limiter.ts';
 import { formatAddress, isWildcard } from '../config/endpoints.ts';
@@ -132,7 +132,7 @@ function externalRegistryClients(
 function explainListenError(error: unknown, name: string, address: BindAddress): unknown {
   if (!(error instanceof BrokerError) || error.code !== 'LISTEN_FAILED') return error;
   const reason = error.message === 'EADDRINUSE' ? 'the port is in use; choose another one' : error.message;
-  return new BrokerError(error.code, `Cannot serve the ${name} on ${formatAddress(address)}: ${reason}`);
+  return new HttpListenError(`Cannot serve the ${name} on ${formatAddress(address)}: ${reason}`);
 }
 
 function warnIfExposed(config: GatewayConfig, server: string, { host }: BindAddress, logger: Logger): void {

@@ -20,7 +20,7 @@ import { LogTasks } from './log-tasks.ts';
 import type { ProducerStateManager } from './producer/producer-state-manager.ts';
 import { produceRules } from './append/produce-rules.ts';
 import type { SegmentList } from './segment/segment-list.ts';
-import { isResourceExhausted } from './disk-errors.ts';
+import { isOutOfDescriptors, isResourceExhausted } from './disk-errors.ts';
 import type { SnapshotStore } from './producer/snapshot-store.ts';
 import { rebuildIndexes } from './index/index-rebuild.ts';
 import type { Segment } from './segment/segment.ts';
@@ -311,10 +311,11 @@ export class LogCore implements IndexOwner {
    */
   onReadFailed(offset: number, error: DiskError): void {
     if (this.offline) return;
-    this.failureLogger.error('Failed to read from log; check the disk and the open file limit', {
+    this.failureLogger.error('Failed to read from log', {
       event: 'log.read_failed',
       offset,
       error,
+      hint: readFailureHint(error),
     });
     if (isResourceExhausted(error)) return this.reportFailure(error);
     const { segments } = this;
@@ -411,4 +412,9 @@ export class LogCore implements IndexOwner {
       ? Math.max(firstUnstableOffset, start)
       : highWatermark;
   }
+}
+
+function readFailureHint(error: DiskError): string {
+  if (error.code === 'ENOENT') return 'check whether another program deleted or moved the file';
+  return isOutOfDescriptors(error) ? 'check the open file limit' : 'check the disk';
 }

@@ -11,6 +11,7 @@ import { createPeerSecurity } from '../security/create-peer-security.ts';
 import { nodeTls } from '../security/tls/node-tls.ts';
 import { Counters } from '../server/counters.ts';
 import type { BrokerPorts } from './broker-ports.ts';
+import { warnOnRejections } from './memory-warnings.ts';
 import { NodeStorage } from './node-storage.ts';
 
 /** The dependencies that a node's components share. Unlike `NodeParts`, they exist before startup. */
@@ -34,6 +35,7 @@ export function createNodeContext(config: BrokerConfig, ports: BrokerPorts, logg
   const storage = new NodeStorage(config, ports, logger);
   const { disk } = storage;
   const memory = createMemoryBudget(ports.memoryLimits, config.get('odradek.memory.limit.bytes'));
+  warnOnRejections(memory, clock, logger);
   const dynamicConfigs = new DynamicBrokerConfigs(config);
   nodeTls(config).setLogger(logger, () => clock.monotonicMs());
   return {

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { formatError } from '../../src/cli/output/format-error.ts';
 import { Broker } from '../../src/index.ts';
 import { Cli } from '../harness/clients/cli.ts';
 import { NodeCluster } from '../harness/cluster/node-cluster.ts';
@@ -38,6 +39,8 @@ test('cluster health reports a stopped node, its partitions and a lost quorum', 
   );
   const { stdout } = await cli.call(['cluster', 'health']);
   assert.match(stdout, /^error: 1 partition below min\.insync\.replicas, .*: strict:0\.\n {2}Bring/m);
+  assert.doesNotMatch(stdout, /remove-controller/, 'the quorum is static');
+  assert.match(stdout, /"odradek topics elect-leaders --unclean --all"/);
   const produced = await cli.call(['produce', 'strict', '--timeout', '2s'], { input: 'x\n' });
   assert.match(
     produced.stderr,
@@ -64,6 +67,14 @@ test('a wrong advertised.listeners is named as the cause', async (t) => {
     new RegExp(`cannot connect to 127\\.0\\.0\\.1:${unusedPort}: .*advertised\\.listeners`),
   );
   assert.deepEqual(await health(cli), [1, ['broker_unreachable']]);
+});
+
+test('a busy admin port is named as the cause', async (t) => {
+  const settings = { 'odradek.admin.port': String(await freePort()) };
+  const broker = await Broker.start({ port: 0, settings });
+  t.after(() => broker.close());
+  const [line = ''] = await Broker.start({ port: 0, settings }).then(() => [], formatError);
+  assert.match(line, /EADDRINUSE.*; use --admin-port or odradek\.admin\.port to choose a different port$/);
 });
 
 test('log levels change at runtime, for all events or for one area', async (t) => {

@@ -110,6 +110,21 @@ test('producers may use the memory that groups leave, except for their reserve',
   assert.ok(Number(await usedBytes('groups')) < (1 << 20) * 0.03);
 });
 
+test('each share that rejects logs one warning per minute', async () => {
+  const { cluster, client, fill } = await start();
+  const warned = () =>
+    cluster
+      .node(1)
+      .log.flatMap(({ event, component }) => (event === 'broker.memory_share_full' ? [component] : []));
+  await fill(COORDINATOR_LOAD_IN_PROGRESS, (i) => commit(client, `g${i}`));
+  await fill(NOT_ENOUGH_REPLICAS, (i) => append(client, idempotentBatch(1e6 + i, 0)));
+  await cluster.wait(commit(client, 'rejected'));
+  assert.deepEqual(warned(), ['groups', 'producers']);
+  await cluster.runFor(60_000);
+  await cluster.wait(commit(client, 'rejected'));
+  assert.deepEqual(warned(), ['groups', 'producers', 'groups']);
+});
+
 /** Commits an offset with 4,000 bytes of metadata, and returns the error code. */
 async function commitLarge(client: TestClient, groupId: string): Promise<number> {
   const partitions = [{ partitionIndex: 0, committedOffset: 7, committedMetadata: 'm'.repeat(4000) }];

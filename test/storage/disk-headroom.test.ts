@@ -45,6 +45,7 @@ test('within the headroom, produce is rejected while a transaction commits and t
   assert.match(await cluster.metrics(1), /^odradek_log_directory_full\{.*\} 1$/m);
   const findings = await cluster.wait(findHealthProblems(uncachedSource(cluster.admin)));
   assert.ok(findings.some(({ code }) => code === 'log_dir_full'));
+  assert.ok(!findings.some(({ code }) => code === 'low_disk_space'), 'the directory is listed once');
   cluster.disk(1).remove('/filler');
   assert.equal(await cluster.wait(produce(client, 't')), ErrorCode.NONE);
 });
@@ -106,4 +107,7 @@ test('segments that await their deletion delay are unlinked when the volume fill
   leaveFree(cluster.disk(1), HEADROOM_BYTES / 2);
   await cluster.runFor(3000);
   assert.ok(cluster.disk(1).freeBytes(LOG_DIR) > 1_000_000);
+  const restored = () => cluster.node(1).log.find(({ event }) => event === 'log_dir.space_restored');
+  await cluster.waitUntil('the next measurement', () => restored() !== undefined, 5000);
+  assert.ok(Number(restored()?.['availableBytes']) > 1_000_000);
 });

@@ -7,7 +7,7 @@ import { expectErrors } from '../harness/error-guard.ts';
 import { LOG_DIR, VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 import { isEvent } from '../harness/logged-events.ts';
 
-expectErrors('log.read_failed', /read error EIO/, 'replica.unrepairable', 'coordinator.load_failed');
+expectErrors('log.read_failed', /read error (EIO|ENOENT)/, 'replica.unrepairable', 'coordinator.load_failed');
 
 const FIRST_SEGMENT = `${'0'.repeat(20)}.log`;
 
@@ -166,4 +166,19 @@ test('a valid batch that no coordinator can decode is not treated as disk corrup
   await cluster.runFor(5000);
   assert.ok(cluster.lines.some(isEvent('coordinator.load_failed')));
   assert.equal(cluster.partition('__consumer_offsets').leaderEpoch, leaderEpoch);
+});
+
+test('a missing segment is not blamed on the open file limit', async () => {
+  const cluster = await VirtualBrokers.start();
+  await cluster.createTopic('t', [[1, 2, 3]]);
+  await cluster.stopNode(3);
+  await cluster.wait(cluster.producer().send({ topic: 't', value: 'value' }));
+  cluster
+    .disk(1)
+    .faults.add({ operation: 'read', code: 'ENOENT', pathPrefix: `${LOG_DIR}/t-0/${FIRST_SEGMENT}` });
+  await cluster.startNode(3);
+  const line = () => cluster.lines.find(isEvent('log.read_failed')) ?? '';
+  await cluster.waitUntil('the read fails', () => line() !== '');
+  assert.match(line(), /deleted or moved/);
+  assert.doesNotMatch(line(), /open file limit/);
 });

@@ -1,3 +1,4 @@
+import { HttpListenError } from '../../base/broker-error.ts';
 import { describeError, isOperationalError, printable } from '../../base/printable.ts';
 
 /** CLI-specific hints appended to error messages, by error code. */
@@ -25,7 +26,7 @@ export function formatError(error: unknown): string[] {
   }
   const { code } = error as Error & { code: string };
   if (code === 'CONFIG_INVALID') return error.message.split('\n').map(errorLine);
-  const hint = HINTS[code];
+  const hint = error instanceof HttpListenError ? error.hint : HINTS[code];
   return [errorLine(describeError(error) + (hint === undefined ? '' : `; ${hint}`))];
 }
 

@@ -1,6 +1,6 @@
 /** Runs the gateway in a worker thread, so that it never delays the broker's event loop. */
 import { nextBackoffMs } from '../../base/backoff.ts';
-import { BrokerError } from '../../base/broker-error.ts';
+import { BrokerError, HttpListenError } from '../../base/broker-error.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { Clock, TimerHandle } from '../../io/clock.ts';
 import { startGatewayWorker, type WorkerHandle } from '../../io/process/worker-thread.ts';
@@ -73,7 +73,11 @@ export class GatewayThread {
     let startupError: BrokerError | null = null;
     const worker = startGatewayWorker<WorkerMessage>(this.#config, (message) => {
       if (message.type === 'log') this.#logger[message.level](message.message, message.fields);
-      else if (message.type === 'failed') startupError = new BrokerError(message.code, message.message);
+      else if (message.type === 'failed')
+        startupError =
+          message.code === 'LISTEN_FAILED'
+            ? new HttpListenError(message.message)
+            : new BrokerError(message.code, message.message);
       else {
         isReady = true;
         worker.setKeepsProcessAlive(this.#isClosed);

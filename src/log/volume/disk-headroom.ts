@@ -194,7 +194,11 @@ export class DiskHeadroom {
     this.isFull = isFull;
     const { logger, path } = this.#options;
     if (!isFull)
-      return logger.info('Log directory has free space again', { event: 'log_dir.space_restored', path });
+      return logger.info('Log directory has free space again', {
+        event: 'log_dir.space_restored',
+        path,
+        availableBytes,
+      });
     logger.warn('Log directory is full; rejecting produce requests until disk space is freed', {
       event: 'log_dir.full',
       path,

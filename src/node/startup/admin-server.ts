@@ -1,3 +1,5 @@
+import { assert } from '../../base/assert.ts';
+import { HttpListenError } from '../../base/broker-error.ts';
 import type { HttpListener } from '../../io/http.ts';
 import { adminHandler } from '../admin-http.ts';
 import { MetricsPage } from '../metrics/metrics-page.ts';
@@ -24,7 +26,11 @@ export function openAdminServer(context: NodeContext, parts: NodeParts): Promise
   });
   return new Promise((resolve, reject) => {
     ports.http.listen({ ...admin, handler }, (error, listener) => {
-      if (listener === null) return reject(error);
+      if (error !== null) {
+        const hint = 'use --admin-port or odradek.admin.port to choose a different port';
+        return reject(new HttpListenError(error.message, { cause: error.cause, hint }));
+      }
+      assert(listener !== null, 'listen must yield a listener or an error');
       const close = (done: () => void): void => {
         sampler.close();
         listener.close(done);
