@@ -70,6 +70,8 @@ const IGNORED_FIELD = /"(?:message|event|\w+Stack)":"(?:[^"\\]|\\.)*"/g;
  * fault injected on that node. Request handlers catch exceptions, so such errors are only visible in the log.
  */
 export class LogCheck {
+  /** Observes every checked line. */
+  onLine: ((line: string) => void) | null = null;
   readonly #world: World;
   readonly #host: string;
   readonly #causes = new Set<ErrorCause>();
@@ -102,6 +104,7 @@ export class LogCheck {
   check(line: string): void {
     // Skip summaries of repeated lines; the original has already been checked.
     if (line.includes('"suppressed":')) return;
+    this.onLine?.(line);
     if (PROGRAMMING_ERROR.test(line)) this.#fail(NO_ASSERTION_FAILS, line);
     else if (line.includes('"level":"error"') && !this.#isExplained(line))
       this.#fail(NO_UNEXPLAINED_ERROR, line);

@@ -1,9 +1,11 @@
 import type { Random } from '../../src/base/random.ts';
 import { Admin } from '../../src/client/admin/admin.ts';
+import type { AmbiguousElection } from '../../src/controller/partitions/unclean-recovery.ts';
 import { UNSECURED } from '../../src/security/peer-security.ts';
 import { Violation } from '../checkers/checker.ts';
 import { ClusterMachines } from '../cluster/cluster-machines.ts';
 import type { ClusterNode } from '../cluster/cluster-node.ts';
+import { resolveAmbiguousElections } from '../cluster/election-operator.ts';
 import type { World } from '../core/world.ts';
 import { type ClientHost, createClientHost } from '../replication/client-host.ts';
 import { INTACT_COPY_WINS } from './committed-records.ts';
@@ -57,6 +59,12 @@ export class LimitsRun {
     }
     this.loads = scenario.topics.map((topic) => new TopicLoad(topic, this.#createHost(topic.name)));
     this.#losses = new DestroyedRecords(scenario.topics.map(({ name }) => name));
+    resolveAmbiguousElections(
+      world,
+      this.#machines,
+      () => this.#createHost('operator'),
+      (topic, election) => this.#giveUpBatch(topic, election),
+    );
     world.note(JSON.stringify(scenario));
   }
 
@@ -193,6 +201,17 @@ export class LimitsRun {
       restart();
     }
     this.#lostEverywhere.clear();
+  }
+
+  /** The operator's election loses the unconfirmed batch unless the winner has it too. */
+  #giveUpBatch(name: string, { rival, offset }: AmbiguousElection): void {
+    const load = this.loads.find(({ topic }) => topic.name === name);
+    const winner = this.#brokers.find(({ id }) => id === rival);
+    if (load === undefined || winner === undefined) return;
+    load.committed.truncate(
+      Math.max(offset, load.committed.intactEnd(storedRecords(winner.machine.disk, name))),
+    );
+    load.restart();
   }
 
   #expectErrors({ machine }: ClusterNode): void {

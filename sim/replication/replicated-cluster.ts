@@ -3,6 +3,7 @@ import { UNSECURED } from '../../src/security/peer-security.ts';
 import { ClusterMachines, type UncleanStop } from '../cluster/cluster-machines.ts';
 import type { ClusterNode } from '../cluster/cluster-node.ts';
 import { clientSecurityFor } from '../cluster/cluster-security.ts';
+import { resolveAmbiguousElections } from '../cluster/election-operator.ts';
 import type { World } from '../core/world.ts';
 import { type ClientHost, createClientHost } from './client-host.ts';
 import {
@@ -79,6 +80,7 @@ export class ReplicatedCluster {
       inspect: () => this.#inspect(),
     });
     this.monitor = new ReplicaMonitor(world, this.machines.nodes);
+    resolveAmbiguousElections(world, this.machines, () => this.createHost('election-operator'));
   }
 
   /** Creates a client host. */

@@ -50,6 +50,7 @@ export type LogEvent =
   | 'controller.change_rejected'
   | 'controller.controller_registered'
   | 'controller.controller_unregistered'
+  | 'controller.election_ambiguous'
   | 'controller.isr_expanded'
   | 'controller.isr_shrunk'
   | 'controller.leader_elected'

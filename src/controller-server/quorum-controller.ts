@@ -116,6 +116,14 @@ export class QuorumController extends RequestChannel implements MetadataSource {
       random: environment.random.fork(),
       colocatedBrokerId: config.isBroker ? config.nodeId : null,
       kraftVersion: this.quorum,
+      onAmbiguousElection: (election) =>
+        this.#logger.warn(
+          'Cannot tell a new leader epoch from a corrupt one; an unclean election is needed',
+          {
+            event: 'controller.election_ambiguous',
+            ...election,
+          },
+        ),
     });
     this.#activeController = new ActiveController({
       environment,

@@ -28,7 +28,7 @@ import { ControllerState } from './controller-state.ts';
 import { electLeaders } from './partitions/elect-leaders.ts';
 import { updateFeatures } from './features.ts';
 import { PeriodicElections } from './partitions/periodic-elections.ts';
-import { UncleanRecovery } from './partitions/unclean-recovery.ts';
+import { type AmbiguityListener, UncleanRecovery } from './partitions/unclean-recovery.ts';
 import { allocateProducerIds } from './producer-ids.ts';
 import { createAcls, deleteAcls } from './security/acls.ts';
 import { alterClientQuotas } from './security/client-quotas.ts';
@@ -50,6 +50,7 @@ export interface ControllerOptions {
   readonly colocatedBrokerId: number | null;
   /** If omitted, `kraft.version` is fixed at 0. */
   readonly kraftVersion?: KraftVersionSource;
+  readonly onAmbiguousElection?: AmbiguityListener;
 }
 
 const FIXED_KRAFT_VERSION: KraftVersionSource = {
@@ -94,7 +95,7 @@ export class Controller {
         options.configRules.brokerSessionTimeoutMs,
         options.configRules.brokerDisconnectTimeoutMs,
       ),
-      recovery: new UncleanRecovery(this.#state),
+      recovery: new UncleanRecovery(this.#state, options.onAmbiguousElection),
       random: options.random,
       kraftVersion: options.kraftVersion ?? FIXED_KRAFT_VERSION,
     };

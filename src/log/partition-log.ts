@@ -141,6 +141,11 @@ export class PartitionLog extends ReadableLog {
     return Math.max(headers.unconfirmedOffset, offsets.start);
   }
 
+  /** See `HeaderEvidence.expectedEpoch`. */
+  get expectedEpoch(): number {
+    return this.unconfirmedOffset === null ? -1 : this.#core.headers.expectedEpoch;
+  }
+
   /** Makes everything published before the call durable. Calls made while a flush runs share the next one. */
   flush(done: DiskCallback): void {
     this.#flusher.flush(done);

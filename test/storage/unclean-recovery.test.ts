@@ -93,21 +93,121 @@ function assertIdenticalLogs(cluster: VirtualBrokers): void {
     assert.deepEqual(cluster.disk(id).readFile(SEGMENT), cluster.disk(1).readFile(SEGMENT));
 }
 
+function evidencePath(cluster: VirtualBrokers, id: number): string {
+  const files = cluster.disk(id).list(`${LOG_DIR}/t-0`);
+  return `${LOG_DIR}/t-0/${files.find(({ name }) => name.startsWith('header-'))?.name}`;
+}
+
 test('the only copy of a batch that is newer than its header evidence survives a total outage', async () => {
   const cluster = await startWithRecords();
   const disk = cluster.disk(3);
-  const evidencePath = (): string =>
-    `${LOG_DIR}/t-0/${disk.list(`${LOG_DIR}/t-0`).find(({ name }) => name.startsWith('header-'))?.name}`;
-  const [outdatedPath, oldRecords] = [evidencePath(), Buffer.from(disk.readFile(SEGMENT))];
+  const [outdatedPath, oldRecords] = [evidencePath(cluster, 3), Buffer.from(disk.readFile(SEGMENT))];
   await cluster.stopNode(1);
   await produce(cluster, 1);
   for (const id of [9, 2, 3]) cluster.node(id).kill();
-  disk.rename(evidencePath(), outdatedPath);
+  disk.rename(evidencePath(cluster, 3), outdatedPath);
   await cluster.wait(new Promise((done) => cluster.disk(2).replaceFile(SEGMENT, oldRecords, done)));
   await start(cluster, [9, 3, 2, 1]);
   await assertRecovers(cluster, RECORDS + 1);
   assertIdenticalLogs(cluster);
 });
+
+/**
+ * Restarts the cluster with a stale tail on broker 1, and an acknowledged but unconfirmed batch of the next
+ * epoch on `holders`. Also returns the contents of their segment. The batch is newer than its evidence,
+ * unless `epochMask` corrupts its epoch.
+ */
+async function startWithStaleTail(
+  staleRecords: number,
+  holders: readonly number[],
+  { features = {}, epochMask = 0 } = {},
+) {
+  const cluster = await startWithRecords(features);
+  const oldRecords = Buffer.from(cluster.disk(3).readFile(SEGMENT));
+  const outdatedPaths = [2, 3].map((id) => [id, evidencePath(cluster, id)] as const);
+  await cluster.stopNode(1);
+  await produce(cluster, 1);
+  for (const id of [9, 2, 3]) cluster.node(id).kill();
+  const acknowledged = Buffer.from(cluster.disk(3).readFile(SEGMENT));
+  const position = oldRecords.length + BatchField.partitionLeaderEpoch;
+  acknowledged.writeInt32BE(acknowledged.readInt32BE(position) ^ epochMask, position);
+  const replace = (id: number, bytes: Buffer) =>
+    cluster.wait(new Promise((done) => cluster.disk(id).replaceFile(SEGMENT, bytes, done)));
+  for (const [id, path] of outdatedPaths) {
+    if (epochMask === 0) cluster.disk(id).rename(evidencePath(cluster, id), path);
+    await replace(id, holders.includes(id) ? acknowledged : oldRecords);
+  }
+  const tail = Array.from({ length: staleRecords }, (_, i) => {
+    const batch = Buffer.from(oldRecords.subarray(-oldRecords.length / RECORDS));
+    batch.writeBigInt64BE(BigInt(RECORDS + i));
+    return batch;
+  });
+  await replace(1, Buffer.concat([oldRecords, ...tail]));
+  cluster.disk(1).remove(`${LOG_DIR}/.kafka_cleanshutdown`);
+  await start(cluster, [9, 3, 2, 1]);
+  return { cluster, acknowledged };
+}
+
+async function assertSurvives(cluster: VirtualBrokers, acknowledged: Buffer): Promise<void> {
+  await assertRecovers(cluster, RECORDS + 1);
+  // A leader may give the batch a new epoch.
+  const from = (acknowledged.length / (RECORDS + 1)) * RECORDS + BatchField.magic;
+  const stored = cluster.disk(1).readFile(SEGMENT).subarray(from, acknowledged.length);
+  assert.ok(acknowledged.subarray(from).equals(stored), 'the acknowledged batch was replaced');
+  assertIdenticalLogs(cluster);
+}
+
+async function assertAmbiguous(cluster: VirtualBrokers, claimant: number): Promise<void> {
+  await assertOffline(cluster);
+  const findings = await cluster.wait(findHealthProblems(uncachedSource(cluster.admin)));
+  assert.match(findings.find(({ code }) => code === 'election_ambiguous')?.message ?? '', /: t:0\.$/);
+  const line = cluster.node(9).log.find(({ event }) => event === 'controller.election_ambiguous');
+  assert.partialDeepStrictEqual(line, { partition: 't-0', broker: claimant });
+}
+
+async function electUnclean(cluster: VirtualBrokers): Promise<void> {
+  const [result] = await cluster.wait(electLeaders(cluster.admin, 'unclean', null));
+  assert.equal(result?.isElected, true);
+}
+
+for (const [staleRecords, holders] of [
+  [1, [3]],
+  [1, [2, 3]],
+  [3, [2, 3]],
+] as const)
+  test(`an unconfirmed epoch on brokers ${holders.join()} outranks a stale tail of ${staleRecords}`, async () => {
+    const { cluster, acknowledged } = await startWithStaleTail(staleRecords, holders);
+    await assertSurvives(cluster, acknowledged);
+  });
+
+for (const [name, features] of Object.entries(FEATURES))
+  test(`an operator chooses between the only copy of an epoch and a longer log, ${name}`, async () => {
+    const { cluster, acknowledged } = await startWithStaleTail(3, [3], { features });
+    await assertAmbiguous(cluster, 3);
+    await cluster.stopNode(1);
+    await electUnclean(cluster);
+    await cluster.startNode(1);
+    await assertSurvives(cluster, acknowledged);
+  });
+
+for (const epochMask of [1, 64]) {
+  test(`an epoch's only batch with flipped bit ${epochMask} outranks an equally long stale tail`, async () => {
+    const { cluster, acknowledged } = await startWithStaleTail(1, [3], { epochMask });
+    await assertSurvives(cluster, acknowledged);
+  });
+
+  test(`an epoch's only batch with flipped bit ${epochMask} blocks a longer log across restarts`, async () => {
+    const { cluster, acknowledged } = await startWithStaleTail(3, [3], { epochMask });
+    await assertAmbiguous(cluster, 3);
+    await cluster.stopNode(3);
+    await cluster.startNode(3);
+    await assertOffline(cluster);
+    await cluster.stopNode(1);
+    await electUnclean(cluster);
+    await cluster.startNode(1);
+    await assertSurvives(cluster, acknowledged);
+  });
+}
 
 for (const epoch of [1, 64])
   for (const otherRecords of [4, 5, 6])
@@ -119,6 +219,10 @@ for (const epoch of [1, 64])
       file.write((4 * file.sizeBytes) / 5 + BatchField.partitionLeaderEpoch + 3, Buffer.of(epoch));
       file.close();
       await start(cluster, [9, 1, 2, 3]);
+      if (epoch === 1 && otherRecords > 5) {
+        await assertAmbiguous(cluster, 1);
+        await electUnclean(cluster);
+      }
       await assertRecovers(cluster, Math.max(otherRecords, 5));
       assertIdenticalLogs(cluster);
     });
@@ -134,8 +238,7 @@ test('the missing replica is reported, and an unclean election picks the longest
   const finding = findings.find(({ code }) => code === 'election_awaits_replicas');
   assert.match(finding?.message ?? '', /^1 partition .* broker 1\b.*: t:0\.$/);
   assert.match(await cluster.metrics(9), /^odradek_unclean_recovery_partitions_count 1$/m);
-  const [result] = await cluster.wait(electLeaders(cluster.admin, 'unclean', null));
-  assert.equal(result?.isElected, true);
+  await electUnclean(cluster);
   await assertRecovers(cluster, 9, [2, 3]);
   assert.match(await cluster.metrics(9), /^odradek_unclean_recovery_partitions_count 0$/m);
 });
@@ -203,6 +306,10 @@ for (const [field, byte, mask] of [
     bytes.writeUInt8(bytes.readUInt8(position) ^ mask, position);
     await cluster.wait(new Promise((done) => cluster.disk(3).replaceFile(SEGMENT, bytes, done)));
     await start(cluster, [9, 1, 2, 3]);
+    if (field === 'leader epoch') {
+      await assertAmbiguous(cluster, 3);
+      await electUnclean(cluster);
+    }
     await assertRecovers(cluster);
   });
 

@@ -1,4 +1,4 @@
-/** The health check for leaderless partitions that wait for a replica with possibly more records. */
+/** The health check for leaderless partitions that wait for a more complete replica or an operator. */
 import { partitionKey } from '../../base/partition-key.ts';
 import { pluralize } from '../../base/units.ts';
 import type { Finding } from '../../protocol/extensions/node-findings.ts';
@@ -18,12 +18,15 @@ export async function checkAwaitedReplicas(admin: Admin, topics: readonly TopicI
   const eligible = await describeEligibleReplicas(admin, [...new Set(leaderless.map(({ topic }) => topic))]);
   const brokers = new Set<number>();
   const partitions: TopicPartition[] = [];
+  const ambiguous: TopicPartition[] = [];
   for (const { topic, partition, isr, replicas } of leaderless) {
     const {
       elr = [],
       lastKnownElr = [],
       offlineReplicas = [],
     } = eligible?.get(partitionKey(topic, partition)) ?? {};
+    if (eligible !== null && isr.length + elr.length + offlineReplicas.length === 0)
+      ambiguous.push({ topic, partition });
     if (offlineReplicas.length === 0 || offlineReplicas.length === replicas.length) continue;
     const candidates = [...isr, ...elr, ...lastKnownElr];
     const missing = offlineReplicas.filter((id) => candidates.includes(id));
@@ -31,6 +34,26 @@ export async function checkAwaitedReplicas(admin: Admin, topics: readonly TopicI
     for (const id of missing.length > 0 ? missing : offlineReplicas) brokers.add(id);
     partitions.push({ topic, partition });
   }
+  return [...describeAwaited(partitions, brokers), ...describeAmbiguous(ambiguous)];
+}
+
+function describeAmbiguous(partitions: readonly TopicPartition[]): Finding[] {
+  if (partitions.length === 0) return [];
+  return [
+    {
+      severity: 'error',
+      code: 'election_ambiguous',
+      message:
+        `${pluralize(partitions.length, 'partition')} with all replicas online, but none known to be the ` +
+        `most complete: ${formatSomePartitions(partitions)}.`,
+      action:
+        'If this persists, look for controller.election_ambiguous in the log of the active controller, ' +
+        'then run "odradek topics elect-leaders --unclean TOPIC", which may lose the batch named there.',
+    },
+  ];
+}
+
+function describeAwaited(partitions: readonly TopicPartition[], brokers: ReadonlySet<number>): Finding[] {
   if (partitions.length === 0) return [];
   const names = `${brokers.size === 1 ? 'broker' : 'brokers'} ${[...brokers].sort((a, b) => a - b).join(', ')}`;
   return [
@@ -40,7 +63,7 @@ export async function checkAwaitedReplicas(admin: Admin, topics: readonly TopicI
       message:
         `${pluralize(partitions.length, 'partition')} waiting for ${names}, which may have records that the ` +
         `available replicas lack: ${formatSomePartitions(partitions)}.`,
-      action: `Restore ${names}, or give up those records with "odradek topics elect-leaders --unclean TOPIC".`,
+      action: `Restore ${names}, or give up those records with "odradek topics elect-leaders --unclean --all".`,
     },
   ];
 }

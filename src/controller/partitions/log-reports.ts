@@ -34,8 +34,9 @@ export function* handleLogReports(
       continue;
     }
     // No leader has written in this epoch or a later one, so such a batch is imported or corrupt.
-    const lastEpoch = log.lastEpoch < partition.leaderEpoch ? log.lastEpoch : -1;
-    context.recovery.addReport(id, { brokerId: broker.id, brokerEpoch: broker.epoch, ...log, lastEpoch });
+    for (const field of ['lastEpoch', 'claimedEpoch', 'expectedEpoch'] as const)
+      if (log[field] >= partition.leaderEpoch) log[field] = -1;
+    context.recovery.addReport(id, { brokerId: broker.id, brokerEpoch: broker.epoch, ...log });
     // The metadata must remember the loss, because the broker forgets it when it restarts.
     const hasLostRecords = log.isIncomplete && partition.lastKnownElr.includes(broker.id);
     const record = electFromReports(context, id, { hasLostRecords });

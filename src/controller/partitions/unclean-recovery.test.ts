@@ -47,6 +47,9 @@ function setUp(kafkaIds: readonly number[] = [], replicas = [1, 2, 3], minIsr = 
       directoryId: logDirs[0] as string,
       lastEpoch: 0,
       logEndOffset,
+      claimedEpoch: -1,
+      expectedEpoch: -1,
+      claimedEndOffset: logEndOffset,
       isIncomplete: false,
       wantIneligible: false,
       ...overrides,
@@ -67,6 +70,8 @@ function setUp(kafkaIds: readonly number[] = [], replicas = [1, 2, 3], minIsr = 
 }
 
 test('logs are ranked by last epoch, end offset, known corruption and assignment order', () => {
+  const claim = { claimedEpoch: 1, logEndOffset: 5, claimedEndOffset: 7, isIncomplete: true };
+  const first = { ...claim, lastEpoch: -1, logEndOffset: 1 };
   const cases: [Partial<ReplicaLogReport>[], number][] = [
     [[{}, {}, {}], 1],
     [[{ isIncomplete: true }, {}, {}], 2],
@@ -77,6 +82,17 @@ test('logs are ranked by last epoch, end offset, known corruption and assignment
     [[{ lastEpoch: 16_384, logEndOffset: 5 }, {}, {}], 2],
     [[{}, { logEndOffset: -1 }, {}], NO_LEADER],
     [[{}, { leaderEpoch: 0 }, {}], NO_LEADER],
+    [[{}, claim, {}], NO_LEADER],
+    [[{}, claim, claim], 2],
+    [[{}, claim, { ...claim, logEndOffset: 6 }], NO_LEADER],
+    [[{}, claim, { ...claim, claimedEpoch: 2 }], NO_LEADER],
+    [[{}, claim, { lastEpoch: 1, logEndOffset: 7 }], 3],
+    [[{}, { ...claim, claimedEpoch: 64 }, {}], 1],
+    [[{}, { ...claim, claimedEndOffset: 10 }, {}], 2],
+    [[{ lastEpoch: -1 }, claim, { lastEpoch: -1 }], 1],
+    [[{ logEndOffset: 11 }, { expectedEpoch: 1 }, { expectedEpoch: 1 }], NO_LEADER],
+    [[{}, first, first], 2],
+    [[first, { ...first, claimedEpoch: 2 }, { lastEpoch: -1, logEndOffset: 0 }], NO_LEADER],
   ];
   for (const [logs, expected] of cases) {
     const { start, crash, report, leader } = setUp();

@@ -7,8 +7,15 @@ import type { Uuid } from '../../base/uuid.ts';
 import { isOnlineDirectory } from '../../metadata/cluster/directory-id.ts';
 import { LOG_REPORTS_MARKER } from '../../metadata/features/supported-features.ts';
 import { NO_LEADER, type PartitionRegistration } from '../../metadata/topics/partition-registration.ts';
-import type { ReplicaLogReport } from '../../protocol/extensions/replica-logs.ts';
 import type { ControllerState } from '../controller-state.ts';
+import {
+  confirmClaims,
+  findChallenger,
+  highestEpoch,
+  isEquallyComplete,
+  mostComplete,
+  type ReplicaLog,
+} from './log-ranking.ts';
 import type { TopicIdPartition } from './replica-index.ts';
 
 /**
@@ -17,14 +24,26 @@ import type { TopicIdPartition } from './replica-index.ts';
  */
 const SAME_OUTAGE_MS = 60_000;
 
-/** A replica's log as reported by one incarnation of its broker. */
-export interface ReplicaLog
-  extends Pick<
-    ReplicaLogReport,
-    'leaderEpoch' | 'directoryId' | 'lastEpoch' | 'logEndOffset' | 'isIncomplete'
-  > {
-  readonly brokerId: number;
-  readonly brokerEpoch: number;
+/** An election whose winner depends on whether the epoch of an unconfirmed batch is real or corrupt. */
+export interface AmbiguousElection {
+  readonly partition: string;
+  readonly leaderEpoch: number;
+  /** The replica whose batch at `offset` claims the epoch. */
+  readonly broker: number;
+  readonly offset: number;
+  readonly claimedEpoch: number;
+  /** The replica that an unclean election chooses. */
+  readonly rival: number;
+  readonly rivalEpoch: number;
+  readonly rivalEndOffset: number;
+}
+
+export type AmbiguityListener = (election: AmbiguousElection) => void;
+
+interface PartitionReports extends TopicIdPartition {
+  logs: readonly ReplicaLog[];
+  /** Whether the listener has been told that these logs are ambiguous. */
+  hasWarned?: boolean;
 }
 
 export interface RecoveryCandidates extends TopicIdPartition {
@@ -42,14 +61,16 @@ export interface RecoveredLeader {
 
 export class UncleanRecovery {
   readonly #state: ControllerState;
+  readonly #onAmbiguous: AmbiguityListener | undefined;
   /** At most one log per replica, by partition key. */
-  readonly #reports = new Map<string, TopicIdPartition & { logs: readonly ReplicaLog[] }>();
+  readonly #reports = new Map<string, PartitionReports>();
   /** Unlike a session, an entry outlives the fencing of its broker. */
   readonly #lastHeartbeatMs = new Map<number, number>();
   #activatedMs = 0;
 
-  constructor(state: ControllerState) {
+  constructor(state: ControllerState, onAmbiguous?: AmbiguityListener) {
     this.#state = state;
+    this.#onAmbiguous = onAmbiguous;
   }
 
   get hasReports(): boolean {
@@ -103,7 +124,7 @@ export class UncleanRecovery {
     return [leader, ...replicas.filter((id) => id !== leader && mayBeComplete(id))];
   }
 
-  /** Returns the most complete replica, or null while one that may be more complete is unavailable. */
+  /** Returns the most complete replica, or null if it is unavailable or another may be more complete. */
   chooseMostComplete(candidates: RecoveryCandidates): RecoveredLeader | null {
     const logs = this.#onlineLogs(candidates);
     const best = mostComplete(logs);
@@ -116,9 +137,12 @@ export class UncleanRecovery {
       this.#isRegistered(id) &&
       !logs.some(({ brokerId }) => brokerId === id);
     if (replicas.some(isMissing)) return null;
-    const isEqual = (log: ReplicaLog): boolean =>
-      log.lastEpoch === best.lastEpoch && compareLogs(log, best) === 0;
-    return logs.find((log) => candidates.isActive(log.brokerId) && isEqual(log)) ?? null;
+    const challenger = findChallenger(logs, best);
+    if (challenger !== undefined) {
+      this.#warnOnce(candidates, challenger, best);
+      return null;
+    }
+    return logs.find((log) => candidates.isActive(log.brokerId) && isEquallyComplete(log, best)) ?? null;
   }
 
   /** Returns the most complete replica on an active broker, or null until those brokers have reported. */
@@ -148,6 +172,22 @@ export class UncleanRecovery {
     );
   }
 
+  #warnOnce({ topicId, partitionId }: TopicIdPartition, challenger: ReplicaLog, rival: ReplicaLog): void {
+    const reports = this.#reports.get(partitionKey(topicId, partitionId));
+    if (reports === undefined || reports.hasWarned === true) return;
+    reports.hasWarned = true;
+    this.#onAmbiguous?.({
+      partition: `${this.#state.image.topics.byId(topicId)?.name}-${partitionId}`,
+      leaderEpoch: challenger.leaderEpoch,
+      broker: challenger.brokerId,
+      offset: challenger.logEndOffset - 1,
+      claimedEpoch: highestEpoch(challenger),
+      rival: rival.brokerId,
+      rivalEpoch: rival.lastEpoch,
+      rivalEndOffset: rival.logEndOffset,
+    });
+  }
+
   /** In assignment order. A report expires when its broker restarts or the leader epoch changes. */
   #currentLogs({ topicId, partitionId }: TopicIdPartition, partition: PartitionRegistration): ReplicaLog[] {
     const logs = this.#reports.get(partitionKey(topicId, partitionId))?.logs;
@@ -166,7 +206,7 @@ export class UncleanRecovery {
 
   #onlineLogs(candidates: RecoveryCandidates): ReplicaLog[] {
     const { cluster } = this.#state.image;
-    return this.#currentLogs(candidates, candidates.partition).filter(
+    return confirmClaims(this.#currentLogs(candidates, candidates.partition)).filter(
       ({ brokerId, directoryId, logEndOffset }) =>
         logEndOffset >= 0 && isOnlineDirectory(directoryId, cluster.broker(brokerId)?.logDirs ?? []),
     );
@@ -180,20 +220,4 @@ export class UncleanRecovery {
     const features = this.#state.image.cluster.broker(brokerId)?.features ?? [];
     return features.some(({ name }) => name === LOG_REPORTS_MARKER.name);
   }
-}
-
-/** Returns the first of the most complete logs. */
-function mostComplete(logs: readonly ReplicaLog[]): ReplicaLog | null {
-  let best: ReplicaLog | null = null;
-  // Logs without an epoch come last, so that they are never measured against a divergent tail.
-  for (const hasEpoch of [true, false])
-    for (const log of logs)
-      if (log.lastEpoch >= 0 === hasEpoch && (best === null || compareLogs(log, best) > 0)) best = log;
-  return best;
-}
-
-/** Positive if `a` is more complete. A log that retention has emptied has an end offset but no epoch. */
-function compareLogs(a: ReplicaLog, b: ReplicaLog): number {
-  const byEpoch = a.lastEpoch < 0 || b.lastEpoch < 0 ? 0 : a.lastEpoch - b.lastEpoch;
-  return byEpoch || a.logEndOffset - b.logEndOffset || Number(b.isIncomplete) - Number(a.isIncomplete);
 }

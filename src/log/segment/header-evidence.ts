@@ -5,8 +5,9 @@ import type { LogLocation } from '../directory/log-location.ts';
 import type { LeaderEpochCache } from '../index/leader-epoch-cache.ts';
 
 /** Apache Kafka and earlier releases remove `.deleted` files, so the evidence cannot miss their appends. */
-const FILE_PATTERN = /^header-evidence_([01])_([01])_(\d*)_(\d+)_(\d+)_(\d+)((?:_\d+-\d+)*)\.deleted$/;
-/** Keeps the name within 255 bytes. */
+const FILE_PATTERN =
+  /^header-evidence_([01])_([01])_(\d*)(?:-(\d+))?_(\d+)_(\d+)_(\d+)((?:_\d+-\d+)*)\.deleted$/;
+/** Keeps the name within 255 bytes for offsets of up to 15 digits. */
 const MAX_EPOCHS = 6;
 /** The CRC of the empty string, which stands for a missing checkpoint. */
 const NO_CHECKPOINT = 0;
@@ -24,11 +25,8 @@ export class HeaderEvidence {
   /** The epoch of the last appended batch, or -1 if none was appended since the last load or truncation. */
   appendedEpoch = -1;
   isDirty = false;
-  /**
-   * Where the log ends without its last batch, if that batch contradicted the evidence in recovery. It is
-   * either newer than the evidence or has a corrupt header. A change is saved by `reset`.
-   */
-  unconfirmedOffset: number | null = null;
+  #unconfirmedOffset: number | null = null;
+  #expectedEpoch = -1;
   #fileName: string | null = null;
   /** Ascending by offset. The epochs of an imported log may decrease. */
   #epochs: readonly EpochEntry[] = [];
@@ -53,6 +51,7 @@ export class HeaderEvidence {
       truncated,
       hasGapEvidence,
       unconfirmed,
+      expectedEpoch,
       trustedEndOffset,
       crc,
       previousCrc,
@@ -62,6 +61,7 @@ export class HeaderEvidence {
     evidence.#hasUnflushedTruncation = truncated === '1';
     evidence.#hasGapEvidence = hasGapEvidence === '1';
     evidence.unconfirmedOffset = unconfirmed === '' ? null : Number(unconfirmed);
+    evidence.#expectedEpoch = Number(expectedEpoch ?? -1);
     evidence.#trustedEndOffset = Number(trustedEndOffset);
     evidence.#checkpointCrc = Number(crc);
     evidence.#previousCheckpointCrc = Number(previousCrc);
@@ -74,6 +74,25 @@ export class HeaderEvidence {
 
   get exists(): boolean {
     return this.#fileName !== null;
+  }
+
+  /**
+   * Where the log ends without its last batch, if that batch contradicted the evidence in recovery. It is
+   * either newer than the evidence or has a corrupt header. A change is saved by `reset`.
+   */
+  get unconfirmedOffset(): number | null {
+    return this.#unconfirmedOffset;
+  }
+
+  set unconfirmedOffset(offset: number | null) {
+    if (offset === this.#unconfirmedOffset) return;
+    this.#unconfirmedOffset = offset;
+    this.#expectedEpoch = offset === null ? -1 : this.epochOf(offset);
+  }
+
+  /** The epoch that the evidence had for the unconfirmed batch before it was reset, or -1. */
+  get expectedEpoch(): number {
+    return this.#expectedEpoch;
   }
 
   /** If so, a power loss may bring back truncated batches, which the evidence does not describe. */
@@ -177,7 +196,8 @@ export class HeaderEvidence {
   #format(): string {
     const epochs = this.#epochs.map(({ epoch, startOffset }) => `${epoch}-${startOffset}`);
     const flags = [this.#hasUnflushedTruncation, this.#hasGapEvidence].map(Number);
-    const offsets = [this.unconfirmedOffset ?? '', this.#trustedEndOffset];
+    const expected = this.#expectedEpoch < 0 ? '' : `-${this.#expectedEpoch}`;
+    const offsets = [`${this.unconfirmedOffset ?? ''}${expected}`, this.#trustedEndOffset];
     const fields = [...flags, ...offsets, this.#checkpointCrc, this.#previousCheckpointCrc, ...epochs];
     return `header-evidence_${fields.join('_')}.deleted`;
   }

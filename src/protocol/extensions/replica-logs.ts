@@ -24,6 +24,15 @@ export const ReplicaLogsRequest = message(AssignReplicasToDirsRequest, () => ({
       lastEpoch: int32('0+'),
       /** -1 if the log is offline. */
       logEndOffset: int64('0+'),
+      /**
+       * The epoch that an unconfirmed last batch begins, or -1 (ADR 57). The fields above count such a batch
+       * as one record of the preceding epoch.
+       */
+      claimedEpoch: int32('0+'),
+      /** The epoch of an unconfirmed batch if its header is corrupt, or -1. */
+      expectedEpoch: int32('0+'),
+      /** The log end offset including all of an unconfirmed batch. */
+      claimedEndOffset: int64('0+'),
       /** Whether the log is known to be corrupt, truncated or recreated. */
       isIncomplete: bool('0+'),
       /** Requests removal from the ISR and the ELR, because the log has lost records. */

@@ -140,15 +140,21 @@ export class LogReporter {
   #describe(partition: Partition, { leaderEpoch, isr, elr }: PartitionRegistration): ReplicaLogReport {
     const log = partition.isOffline ? null : partition.log;
     const hasRecords = log !== null && log.logEndOffset > log.logStartOffset;
-    // An unconfirmed batch counts as one record of the preceding epoch, and loses a tie.
+    // An unconfirmed batch counts as one record of the preceding epoch.
     const unconfirmedOffset = log?.unconfirmedOffset ?? null;
+    const endOffset = log?.logEndOffset ?? -1;
+    const lastEpoch = hasRecords ? log.epochOfOffset((unconfirmedOffset ?? endOffset) - 1) : -1;
+    const claimedEpoch = hasRecords ? log.epochOfOffset(endOffset - 1) : -1;
     return {
       topicId: partition.topicId,
       partitionIndex: partition.partition,
       leaderEpoch,
       directoryId: log?.directoryId ?? LOST_DIRECTORY,
-      lastEpoch: hasRecords ? log.epochOfOffset((unconfirmedOffset ?? log.logEndOffset) - 1) : -1,
-      logEndOffset: unconfirmedOffset === null ? (log?.logEndOffset ?? -1) : unconfirmedOffset + 1,
+      lastEpoch,
+      logEndOffset: unconfirmedOffset === null ? endOffset : unconfirmedOffset + 1,
+      claimedEpoch: claimedEpoch > lastEpoch ? claimedEpoch : -1,
+      expectedEpoch: log?.expectedEpoch ?? -1,
+      claimedEndOffset: endOffset,
       isIncomplete:
         unconfirmedOffset !== null ||
         this.#options.isCorrupt(partition) ||
