@@ -34,3 +34,15 @@ test('the metadata log is created, survives a crash, and is ignored by the log m
   assert.equal(readAll(reopened).length, 3);
   assert.equal(reopened.latestEpoch, 1);
 });
+
+test('records that were recovered after a process crash survive a power loss, even on a full disk', () => {
+  const harness = new LogHarness().open();
+  const log = open(harness);
+  for (let i = 0; i < 200; i++) harness.produce(log, harness.batch(3), { origin: 'raft', leaderEpoch: 1 });
+  for (const kind of ['process', 'power'] as const) {
+    harness.crash(kind);
+    harness.open().disk.capacityBytes = 0;
+    assert.equal(open(harness).logEndOffset, 600, kind);
+    harness.disk.capacityBytes = Number.MAX_SAFE_INTEGER;
+  }
+});

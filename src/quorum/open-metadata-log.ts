@@ -3,6 +3,7 @@ import { METADATA_TOPIC_ID } from '../base/uuid.ts';
 import { DiskError } from '../io/disk.ts';
 import { formatCleanShutdown } from '../log/directory/clean-shutdown.ts';
 import { CLEAN_SHUTDOWN_FILE, METADATA_LOG_DIRECTORY, METADATA_TOPIC } from '../log/directory/file-names.ts';
+import { isResourceExhausted } from '../log/disk-errors.ts';
 import type { LogConfig } from '../log/log-config.ts';
 import type { LogDirectory } from '../log/directory/log-directory.ts';
 import type { LogEnvironment } from '../log/log-environment.ts';
@@ -59,11 +60,21 @@ export function openMetadataLog(
     (error, log) => {
       if (log === undefined) return error instanceof BrokerError ? reject(error) : onError(error);
       const { logEndOffset } = log;
-      if (logEndOffset >= requiredEndOffset) return done(null, log);
+      if (logEndOffset >= requiredEndOffset) return flushRecovered(log);
       const reason = `it ends at offset ${logEndOffset}, but was committed up to ${requiredEndOffset}`;
       return log.close(() => reject(corruption(logEndOffset, path, reason)));
     },
   );
+
+  /** Raft takes the loaded log as durable, but a killed process may have left its end in the page cache. */
+  function flushRecovered(log: PartitionLog): void {
+    if (directory.hadCleanShutdown || log.logEndOffset === 0) return done(null, log);
+    return log.flush((error) => {
+      // A full disk must not prevent startup. It fails the writes of the small files, which are retried.
+      if (error === null || isResourceExhausted(error)) done(null, log);
+      else log.close(() => onError(error));
+    });
+  }
 
   function corruption(endOffset: number, file: string, reason: string): BrokerError {
     const markers = [
