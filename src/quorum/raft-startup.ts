@@ -13,6 +13,7 @@ import type { RaftOptions, RaftInitialState } from '../raft/raft-api.ts';
 import type { RaftMachine } from '../raft/raft-machine.ts';
 import type { QuorumInfo } from '../raft/voter-history.ts';
 import { type Endpoint, type Voter, VoterSet } from '../raft/voter-set.ts';
+import { readRequiredEndOffset } from './commit-checkpoint.ts';
 import { parseQuorumState, QUORUM_STATE_FILE } from './quorum-state-file.ts';
 import { readSnapshotPreamble } from './snapshots/snapshot-format.ts';
 import { summarizeLog } from './raft-log.ts';
@@ -229,6 +230,7 @@ export function buildInitialState(
   const loaded = snapshots.find(({ id }) => id.endOffset === loadedEndOffset);
   return {
     election,
+    committedOffset: readRequiredEndOffset(environment.disk, log.path),
     log: summarizeLog(log, snapshots),
     snapshot:
       loaded === undefined

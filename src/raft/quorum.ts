@@ -98,11 +98,13 @@ export class Quorum {
     readonly generation: number;
   } | null = null;
   #correlationId = 0;
+  readonly #initialCommittedOffset: number;
   #announced = { leaderId: NO_NODE, epoch: -1 };
 
   constructor(options: RaftOptions, initialState: RaftInitialState, nowMs: number) {
     this.options = options;
     this.nowMs = nowMs;
+    this.#initialCommittedOffset = initialState.committedOffset ?? 0;
     this.log = new LogState(initialState.log);
     this.requests = new RequestManager(options.timeouts.retryBackoffMs);
     this.voterHistory = new VoterHistory(options.configuredVoters);
@@ -348,10 +350,11 @@ export class Quorum {
 
   /** Truncates the log. Truncating committed records is a fatal error, in which case this returns false. */
   truncate(endOffset: number): boolean {
-    if (endOffset < this.highWatermark) {
+    const committedOffset = Math.max(this.highWatermark, this.#initialCommittedOffset);
+    if (endOffset < committedOffset) {
       this.fail(
         `leader ${this.leaderId} of epoch ${this.epoch} requires truncation to offset ${endOffset}, ` +
-          `below the local high watermark ${this.highWatermark}: committed records were lost`,
+          `below the local high watermark ${committedOffset}: committed records were lost`,
       );
       return false;
     }

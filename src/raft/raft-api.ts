@@ -86,6 +86,8 @@ export interface RaftOptions {
 
 /** The state recovered from disk at startup. */
 export interface RaftInitialState {
+  /** The end offset of the records that were known to be committed before the restart. */
+  readonly committedOffset?: number;
   /** The contents of `quorum-state`, or null if the file does not exist. */
   readonly election: ElectionState | null;
   readonly log: LogSummary;

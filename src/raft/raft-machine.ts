@@ -284,7 +284,7 @@ export class RaftMachine {
       if (errorCode === ErrorCode.UNSUPPORTED_VERSION) {
         // This voter predates KIP-996, so skip the pre-vote and start a regular election.
         if (sent.apiKey === ApiKey.VOTE && quorum.role === sent.role && quorum.role.name === 'prospective') {
-          return quorum.becomeCandidate();
+          if (quorum.recovery?.maySupportSelf(quorum) ?? true) return quorum.becomeCandidate();
         }
         // This leader predates KIP-853, so retrying would be pointless.
         if (sent.apiKey === ApiKey.UPDATE_RAFT_VOTER && quorum.role.name === 'follower') {

@@ -32,6 +32,10 @@ export class VoterRecovery {
     if (quorum.voters.get(voterId) !== null) this.#logEnds.set(voterId, logEnd);
   }
 
+  maySupportSelf(quorum: LocalVoter): boolean {
+    return this.maySupport(quorum, { epoch: quorum.log.lastEpoch, endOffset: quorum.log.endOffset });
+  }
+
   /** Whether this voter may support a candidate, possibly itself, whose log ends at `logEnd`. */
   maySupport(quorum: LocalVoter, logEnd: EpochEndOffset): boolean {
     const others = quorum.voters.ids.filter((id) => id !== quorum.options.nodeId);

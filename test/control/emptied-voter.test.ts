@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LOG_DIR, VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
+import { expectErrors } from '../harness/error-guard.ts';
 
 const NODES = [1, 2, 3];
 
@@ -59,4 +60,23 @@ test('a majority of the static voters can create a cluster', async () => {
   const cluster = new VirtualBrokers({ brokers: NODES, controllers: NODES });
   await cluster.wait(Promise.all([1, 2].map((id) => cluster.node(id).start())), 10_000);
   await cluster.createTopic('t', [[1, 2]]);
+});
+
+test('an intact voter keeps its committed metadata if the others have created a new cluster', async () => {
+  expectErrors('controller.offline');
+  const cluster = new VirtualBrokers({ brokers: NODES, controllers: NODES });
+  const start = (ids: number[]) => cluster.wait(Promise.all(ids.map((id) => cluster.node(id).start())));
+  await start([1, 2]);
+  await cluster.createTopic('late', [[1, 2]]);
+  await cluster.runFor(6000);
+  for (const id of [1, 2]) cluster.node(id).kill();
+  await replaceDisk(cluster, 1);
+  // The restart takes the new cluster past the old one's epoch.
+  await start([1, 3]);
+  for (const id of [1, 3]) cluster.node(id).kill();
+  await start([1, 3]);
+  const segment = `${LOG_DIR}/__cluster_metadata-0/00000000000000000000.log`;
+  const original = cluster.disk(2).readFile(segment);
+  await assert.rejects(start([2]), /committed records were lost/);
+  assert.deepEqual(cluster.disk(2).readFile(segment), original);
 });
