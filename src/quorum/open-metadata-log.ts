@@ -60,21 +60,11 @@ export function openMetadataLog(
     (error, log) => {
       if (log === undefined) return error instanceof BrokerError ? reject(error) : onError(error);
       const { logEndOffset } = log;
-      if (logEndOffset >= requiredEndOffset) return flushRecovered(log);
+      if (logEndOffset >= requiredEndOffset) return flushRecovered(directory, log, done, onError);
       const reason = `it ends at offset ${logEndOffset}, but was committed up to ${requiredEndOffset}`;
       return log.close(() => reject(corruption(logEndOffset, path, reason)));
     },
   );
-
-  /** Raft takes the loaded log as durable, but a killed process may have left its end in the page cache. */
-  function flushRecovered(log: PartitionLog): void {
-    if (directory.hadCleanShutdown || log.logEndOffset === 0) return done(null, log);
-    return log.flush((error) => {
-      // A full disk must not prevent startup. It fails the writes of the small files, which are retried.
-      if (error === null || isResourceExhausted(error)) done(null, log);
-      else log.close(() => onError(error));
-    });
-  }
 
   function corruption(endOffset: number, file: string, reason: string): BrokerError {
     const markers = [
@@ -101,6 +91,21 @@ export function openMetadataLog(
       null,
     );
   }
+}
+
+/** Raft takes the loaded log as durable, but a killed process may have left its end in the page cache. */
+function flushRecovered(
+  directory: LogDirectory,
+  log: PartitionLog,
+  done: (error: null, log: PartitionLog) => void,
+  onError: (error: DiskError) => void,
+): void {
+  if (directory.hadCleanShutdown || log.logEndOffset === 0) return done(null, log);
+  return log.flush((error) => {
+    // A full disk must not prevent startup. It fails the writes of the small files, which are retried.
+    if (error === null || isResourceExhausted(error)) done(null, log);
+    else log.close(() => onError(error));
+  });
 }
 
 /**
