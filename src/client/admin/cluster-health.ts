@@ -141,7 +141,7 @@ async function checkBroker(
   try {
     // In this order, because describing the directories may wait for a disk.
     findings.push(...(await describeFindings(source.admin, nodeId)));
-    findings.push(...(await checkLogDirs(source, nodeId, findings)));
+    findings.push(...(await checkLogDirs(source, nodeId)));
   } catch (error) {
     findings.push(...onError(error));
   }
@@ -159,12 +159,7 @@ async function describeFindings(admin: Admin, broker: number): Promise<Finding[]
   }));
 }
 
-/** @param reported the broker's own findings */
-async function checkLogDirs(
-  source: HealthSource,
-  broker: number,
-  reported: readonly Finding[],
-): Promise<Finding[]> {
+async function checkLogDirs(source: HealthSource, broker: number): Promise<Finding[]> {
   return (await source.logDirs(broker)).flatMap(({ path, error, totalBytes, usableBytes }): Finding[] => {
     const name = `Log directory ${path} of broker ${broker}`;
     if (error !== null) {
@@ -172,8 +167,6 @@ async function checkLogDirs(
       return [{ severity: 'error', code: 'log_dir_offline', message: `${name} is offline.`, action }];
     }
     if (totalBytes === null || usableBytes === null || usableBytes >= totalBytes * MIN_FREE_DISK_SHARE)
-      return [];
-    if (reported.some((finding) => finding.code === 'log_dir_full' && finding.message.startsWith(name)))
       return [];
     const message = `${name} has only ${formatBytes(usableBytes)} of ${formatBytes(totalBytes)} free.`;
     return [
