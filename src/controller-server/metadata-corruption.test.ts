@@ -128,3 +128,15 @@ test('a corrupt quorum-state either fails startup with its path or still yields 
   }
   assert.ok(rejected > original.length, `only ${rejected} files were rejected`);
 });
+
+test('a last data batch with a raised leader epoch is treated as corrupt', () => {
+  const machine = stoppedMachine();
+  const path = `${machine.logPath}/${SEGMENT}`;
+  const marker = `${machine.config.metadataLogDir}/.kafka_cleanshutdown`;
+  const original = machine.disk.readFile(path);
+  write(machine, path, withFlippedBit(original, (batchPositions(original).at(-1) as number) + 15));
+  write(machine, marker, Buffer.from('{"version":0,"brokerEpoch":7}'));
+  for (const attempt of [1, 2]) assert.equal(machine.tryStart()?.code, 'METADATA_CORRUPT', `${attempt}`);
+  machine.disk.remove(marker);
+  assert.equal(machine.start().epoch, 2);
+});

@@ -133,7 +133,7 @@ function* replayBatch(
 }
 
 /** Reads batches starting with the one that contains `offset`. The last batch may be incomplete. */
-function readChunk(log: PartitionLog, offset: number, endOffset: number): Buffer {
+export function readChunk(log: PartitionLog, offset: number, endOffset: number): Buffer {
   const { errorCode, range, lengthBytes } = log.read(offset, {
     maxBytes: READ_CHUNK_BYTES,
     upperBoundOffset: endOffset,

@@ -5,6 +5,7 @@ import { METADATA_TOPIC_ID } from '../base/uuid.ts';
 import { DEFAULT_LOG_CONFIG } from '../log/log-config.ts';
 import { LogHarness, readAll } from '../log/testing/log-harness.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
+import { validateLastEpoch } from './last-epoch.ts';
 import { openMetadataLog } from './open-metadata-log.ts';
 
 function open(harness: LogHarness): PartitionLog {
@@ -45,4 +46,16 @@ test('records that were recovered after a process crash survive a power loss, ev
     assert.equal(open(harness).logEndOffset, 600, kind);
     harness.disk.capacityBytes = Number.MAX_SAFE_INTEGER;
   }
+});
+
+test('a last batch that starts an epoch must not be ahead of quorum-state', () => {
+  const harness = new LogHarness().open();
+  const log = open(harness);
+  harness.produce(log, harness.batch(1), { origin: 'raft', leaderEpoch: 1 });
+  harness.produce(log, harness.batch(1), { origin: 'raft', leaderEpoch: 18 });
+  validateLastEpoch(log, 18);
+  assert.throws(() => validateLastEpoch(log, 2), { code: 'METADATA_CORRUPT' });
+  // A second batch confirms the epoch.
+  harness.produce(log, harness.batch(1), { origin: 'raft', leaderEpoch: 18 });
+  validateLastEpoch(log, 2);
 });

@@ -7,11 +7,14 @@ import { isResourceExhausted } from '../log/disk-errors.ts';
 import type { LogConfig } from '../log/log-config.ts';
 import type { LogDirectory } from '../log/directory/log-directory.ts';
 import type { LogEnvironment } from '../log/log-environment.ts';
+import { awaitDisk } from '../io/disk-steps.ts';
+import type { LoadRequest } from '../log/recovery/load-context.ts';
 import { loadLog } from '../log/recovery/log-loader.ts';
 import { createLogResources, newScanner } from '../log/log-resources.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
-import { runSteps } from '../base/steps.ts';
+import { runSteps, type Steps } from '../base/steps.ts';
 import { COMMIT_CHECKPOINT_FILE, readRequiredEndOffset } from './commit-checkpoint.ts';
+import { lastBatchIfNewEpoch } from './last-epoch.ts';
 
 /**
  * Opens or creates `__cluster_metadata-0` in a directory. The log manager does not manage this log.
@@ -54,17 +57,15 @@ export function openMetadataLog(
     checkpointed: { recoveryPoint: 0, logStartOffset: 0, highWatermark: 0, cleaned: 0 },
     defaultTopicId: METADATA_TOPIC_ID,
   };
-  return runSteps(
-    environment.clock,
-    loadLog(createLogResources(environment), newScanner(), request),
-    (error, log) => {
-      if (log === undefined) return error instanceof BrokerError ? reject(error) : onError(error);
-      const { logEndOffset } = log;
-      if (logEndOffset >= requiredEndOffset) return flushRecovered(directory, log, done, onError);
-      const reason = `it ends at offset ${logEndOffset}, but was committed up to ${requiredEndOffset}`;
-      return log.close(() => reject(corruption(logEndOffset, path, reason)));
-    },
-  );
+  const load = loadLog(createLogResources(environment), newScanner(), request);
+  return runSteps(environment.clock, load, onLoaded);
+
+  function onLoaded(error: unknown, log?: PartitionLog): void {
+    if (log === undefined) return onError(error);
+    return runSteps(environment.clock, finishRecovery(log, request, requiredEndOffset), (failure) =>
+      failure === null ? done(null, log) : log.close(() => onError(failure)),
+    );
+  }
 
   function corruption(endOffset: number, file: string, reason: string): BrokerError {
     const markers = [
@@ -85,27 +86,39 @@ export function openMetadataLog(
   }
 
   function onError(error: unknown): void {
+    if (error instanceof BrokerError) return reject(error);
     if (!(error instanceof DiskError)) throw error;
-    done(
+    return done(
       new BrokerError('DISK_FAILED', `Cannot open the metadata log: ${error.message}`, { cause: error }),
       null,
     );
   }
 }
 
-/** Raft takes the loaded log as durable, but a killed process may have left its end in the page cache. */
-function flushRecovered(
-  directory: LogDirectory,
-  log: PartitionLog,
-  done: (error: null, log: PartitionLog) => void,
-  onError: (error: DiskError) => void,
-): void {
-  if (directory.hadCleanShutdown || log.logEndOffset === 0) return done(null, log);
-  return log.flush((error) => {
-    // A full disk must not prevent startup. It fails the writes of the small files, which are retried.
-    if (error === null || isResourceExhausted(error)) done(null, log);
-    else log.close(() => onError(error));
-  });
+/** Validates the end of the loaded log and makes it durable. */
+function* finishRecovery(log: PartitionLog, request: LoadRequest, requiredEndOffset: number): Steps<void> {
+  const { logEndOffset, path } = log;
+  if (logEndOffset < requiredEndOffset) {
+    const reason = `it ends at offset ${logEndOffset}, but was committed up to ${requiredEndOffset}`;
+    request.beforeTruncation?.(logEndOffset, path, reason);
+  }
+  // Every epoch starts with a control batch.
+  const batch = lastBatchIfNewEpoch(log);
+  if (batch !== null && !batch.isControl) {
+    const { baseOffset } = batch;
+    request.beforeTruncation?.(
+      baseOffset,
+      path,
+      `the batch at offset ${baseOffset} has an invalid leader epoch`,
+    );
+    const failure = yield* awaitDisk((done) => log.truncateTo(baseOffset, done));
+    if (failure !== null) throw failure;
+  }
+  if (request.directory.hadCleanShutdown || logEndOffset === 0) return;
+  // Raft takes the loaded log as durable, but a killed process may have left its end in the page cache.
+  const error = yield* awaitDisk((done) => log.flush(done));
+  // A full disk must not prevent startup. It fails the writes of the small files, which are retried.
+  if (error !== null && !isResourceExhausted(error)) throw error;
 }
 
 /**

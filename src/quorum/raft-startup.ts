@@ -14,6 +14,7 @@ import type { RaftMachine } from '../raft/raft-machine.ts';
 import type { QuorumInfo } from '../raft/voter-history.ts';
 import { type Endpoint, type Voter, VoterSet } from '../raft/voter-set.ts';
 import { readRequiredEndOffset } from './commit-checkpoint.ts';
+import { validateLastEpoch } from './last-epoch.ts';
 import { parseQuorumState, QUORUM_STATE_FILE } from './quorum-state-file.ts';
 import { readSnapshotPreamble } from './snapshots/snapshot-format.ts';
 import { summarizeLog } from './raft-log.ts';
@@ -94,6 +95,8 @@ export function readElectionState(
   const path = quorumStatePath(log);
   if (!disk.exists(path)) return null;
   const election = parseQuorumState(disk.readFile(path).toString(), path);
+  if (options.quorum?.canBecomeVoter === true && election.voterIds.length !== 1)
+    validateLastEpoch(log, election.epoch);
   if (options.quorum !== undefined) return election;
   const otherVoterIds = election.voterIds.filter((id) => id !== options.config.nodeId);
   if (otherVoterIds.length > 0) {
