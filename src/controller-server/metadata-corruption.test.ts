@@ -140,3 +140,22 @@ test('a last data batch with a raised leader epoch is treated as corrupt', () =>
   machine.disk.remove(marker);
   assert.equal(machine.start().epoch, 2);
 });
+
+test('a last LEADER_CHANGE batch with another epoch than its record is treated as corrupt', () => {
+  const machine = stoppedMachine();
+  machine.start();
+  machine.stop();
+  const path = `${machine.logPath}/${SEGMENT}`;
+  const original = machine.disk.readFile(path);
+  const view = new BatchView();
+  const start = batchPositions(original).findLast((at) => view.moveTo(original, at).isControl) as number;
+  assert.equal(view.partitionLeaderEpoch, 2);
+  const bytes = Buffer.from(original.subarray(0, start + view.sizeBytes));
+  const marker = `${machine.config.metadataLogDir}/.kafka_cleanshutdown`;
+  write(machine, marker, Buffer.from('{"version":0,"brokerEpoch":7}'));
+  for (const epoch of [1, 3, 2]) {
+    bytes.writeInt32BE(epoch, start + 12);
+    write(machine, path, bytes);
+    assert.equal(machine.tryStart()?.code, epoch === 2 ? undefined : 'METADATA_CORRUPT');
+  }
+});

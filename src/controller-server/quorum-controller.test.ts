@@ -48,7 +48,7 @@ test('the first startup writes the same files as Kafka: leader change, bootstrap
   const controller = machine.start();
   assert.equal(controller.state, 'leading');
   assert.deepEqual(describeBatches(machine), [
-    '0+1 e1 {"type":"LEADER_CHANGE","leaderId":1,"voterIds":[1],"grantingVoterIds":[1]}',
+    '0+1 e1 {"type":"LEADER_CHANGE","leaderId":1,"voterIds":[1],"grantingVoterIds":[1],"leaderEpoch":1}',
     '1+9 e1',
   ]);
   assert.equal(controller.committedEndOffset, 10);

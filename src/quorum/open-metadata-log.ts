@@ -14,7 +14,7 @@ import { createLogResources, newScanner } from '../log/log-resources.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import { runSteps, type Steps } from '../base/steps.ts';
 import { COMMIT_CHECKPOINT_FILE, readRequiredEndOffset } from './commit-checkpoint.ts';
-import { lastBatchIfNewEpoch } from './last-epoch.ts';
+import { findCorruptLastEpoch } from './last-epoch.ts';
 
 /**
  * Opens or creates `__cluster_metadata-0` in a directory. The log manager does not manage this log.
@@ -102,10 +102,8 @@ function* finishRecovery(log: PartitionLog, request: LoadRequest, requiredEndOff
     const reason = `it ends at offset ${logEndOffset}, but was committed up to ${requiredEndOffset}`;
     request.beforeTruncation?.(logEndOffset, path, reason);
   }
-  // Every epoch starts with a control batch.
-  const batch = lastBatchIfNewEpoch(log);
-  if (batch !== null && !batch.isControl) {
-    const { baseOffset } = batch;
+  const baseOffset = findCorruptLastEpoch(log);
+  if (baseOffset !== null) {
     request.beforeTruncation?.(
       baseOffset,
       path,

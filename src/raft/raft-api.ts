@@ -112,6 +112,7 @@ export type LeaderRecord =
       readonly leaderId: number;
       readonly voterIds: readonly number[];
       readonly grantingVoterIds: readonly number[];
+      readonly leaderEpoch: number;
     };
 
 /** An inbound request. The driver assigns `requestId`, and the response effect echoes it. */

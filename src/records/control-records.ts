@@ -21,6 +21,9 @@ export const ControlType = {
   KRAFT_VOTERS: 6,
 } as const;
 
+/** Far above the tags that Kafka assigns. */
+const LEADER_EPOCH_TAG = 16_000;
+
 /** A metadata quorum voter in a KRAFT_VOTERS record. */
 export interface VoterEntry {
   readonly voterId: number;
@@ -38,6 +41,8 @@ export type ControlRecord =
       readonly leaderId: number;
       readonly voterIds: readonly number[];
       readonly grantingVoterIds: readonly number[];
+      /** A copy of the batch's epoch that the CRC covers. Kafka and earlier releases ignore it. */
+      readonly leaderEpoch?: number;
     }
   | { readonly type: 'SNAPSHOT_HEADER'; readonly lastContainedLogTimestampMs: number }
   | { readonly type: 'SNAPSHOT_FOOTER' }
@@ -97,6 +102,7 @@ export function decodeControlRecord(key: Buffer | null, value: Buffer | null): C
         leaderId: reader.int32(),
         voterIds: reader.array(readVoterId),
         grantingVoterIds: reader.array(readVoterId),
+        ...(reader.seekTag(LEADER_EPOCH_TAG) && { leaderEpoch: reader.int32() }),
       };
     case ControlType.SNAPSHOT_HEADER:
       reader.int16(); // version
@@ -134,7 +140,9 @@ function encodeControlValue(record: Exclude<ControlRecord, { type: 'UNKNOWN' }>)
       writer.int32(record.leaderId);
       writer.array(record.voterIds, writeVoterId);
       writer.array(record.grantingVoterIds, writeVoterId);
-      break;
+      if (record.leaderEpoch === undefined) break;
+      writer.singleInt32Tag(LEADER_EPOCH_TAG, record.leaderEpoch);
+      return writer.bytes();
     case 'SNAPSHOT_HEADER':
       writer.int64(record.lastContainedLogTimestampMs);
       break;
@@ -248,6 +256,13 @@ class ValueWriter {
     this.unsignedVarint(0);
   }
 
+  singleInt32Tag(tag: number, value: number): void {
+    this.unsignedVarint(1);
+    this.unsignedVarint(tag);
+    this.unsignedVarint(Int32Array.BYTES_PER_ELEMENT);
+    this.int32(value);
+  }
+
   bytes(): Buffer {
     return Buffer.concat(this.#parts);
   }
@@ -302,10 +317,18 @@ class ValueReader {
   }
 
   skipTags(): void {
+    this.seekTag(null);
+  }
+
+  /** Moves to the value of a tagged field, or past all tagged fields if it is absent. */
+  seekTag(wanted: number | null): boolean {
     for (let remaining = this.unsignedVarint(); remaining > 0; remaining--) {
-      this.unsignedVarint();
-      this.#advance(this.unsignedVarint());
+      const tag = this.unsignedVarint();
+      const sizeBytes = this.unsignedVarint();
+      if (tag === wanted) return true;
+      this.#advance(sizeBytes);
     }
+    return false;
   }
 
   #advance(lengthBytes: number): number {

@@ -38,6 +38,7 @@ export function transitionToLeader(quorum: Quorum): void {
       leaderId: nodeId,
       voterIds: quorum.voters.ids,
       grantingVoterIds: state.grantingVoterIds,
+      leaderEpoch: quorum.epoch,
     },
   ];
   // A negative offset means that the voter set comes from the bootstrap snapshot, which is never replicated.
