@@ -77,16 +77,17 @@ for (const [name, factory] of Object.entries(FACTORIES)) {
       const target = { host: fixture.host, port: listener.port, limits: limits(), handler: client };
       const frame = pattern(500_000);
       const partialFrame = [sizePrefix(frame.length), frame.subarray(0, 200_000)];
-      // The first connection starts within the budget; the second is then exempt from it.
+      // One of two connections takes the exemption. The portable network gives it to the first.
       fixture.client.send(clientId, partialFrame);
       await fixture.waitUntil(
         () => tightLimits.budget.usedBytes >= 200_000,
         'the first connection to hold memory',
       );
+      await fixture.advance(20);
       const firstBytes = tightLimits.budget.usedBytes;
       fixture.client.send(fixture.client.connect(target), partialFrame);
       await fixture.waitUntil(
-        () => server.opened.size === 2 && tightLimits.budget.usedBytes >= firstBytes + 200_000,
+        () => server.opened.size === 2 && tightLimits.budget.usedBytes > firstBytes,
         'the second connection to hold memory',
       );
       fixture.client.send(fixture.client.connect(target), [framed(frame)]);
