@@ -35,17 +35,15 @@ export function isRemovable(cluster: Cluster, voters: VoterSet, id: number): boo
  * effect.
  */
 export function hasQuorum(cluster: Cluster, without: ReadonlySet<number> = new Set()): boolean {
-  const isAvailable = (voter: Voter): boolean =>
-    !without.has(voter.voterId) &&
-    hasDisk(cluster, voter) &&
-    (without.size === 0 || !isRecovering(cluster, voter.voterId));
-  return latestVoterSets(cluster).every((voters) => hasMajority(voters, isAvailable));
+  const isUp = (voter: Voter): boolean => !without.has(voter.voterId) && hasDisk(cluster, voter);
+  const votes = (voter: Voter): boolean => isUp(voter) && !isRecovering(cluster, voter.voterId);
+  return latestVoterSets(cluster).every((set) => set.voters.every(isUp) || hasMajority(set, votes));
 }
 
-/** A static voter that has never caught up votes only if all voters are running (ADR 58). */
+/** An initial voter that has never caught up votes only if all voters are running (ADR 58). */
 function isRecovering(cluster: Cluster, id: number): boolean {
   const disk = cluster.nodes.get(id)?.disk;
-  if (disk === undefined || cluster.configuredVoters.get(id) === null) return false;
+  if (disk === undefined || !cluster.initialVoterIds.includes(id)) return false;
   return disk.election === null || disk.election.isRecovering === true;
 }
 

@@ -63,7 +63,7 @@ test('a corrupt metadata log after a clean shutdown fails startup, is left untou
     for (const attempt of [1, 2]) {
       const error = machine.tryStart();
       assert.equal(error?.code, 'METADATA_CORRUPT', `attempt ${attempt}, batch at ${start}`);
-      assert.ok(error?.message.includes(path) && error.message.includes('Restore the file'));
+      assert.ok(error?.message.includes(path) && error.message.includes('restore the file'));
       assert.deepEqual(machine.disk.readFile(path), corrupt);
       assert.equal(machine.disk.readFile(marker).toString(), '{"version":0,"brokerEpoch":7}');
     }

@@ -4,14 +4,17 @@
 import { ErrorCode } from '../base/errors.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
 import {
-  BeginQuorumEpochRequest,
-  BeginQuorumEpochResponse,
-} from '../protocol/messages/begin-quorum-epoch.ts';
-import { EndQuorumEpochRequest, EndQuorumEpochResponse } from '../protocol/messages/end-quorum-epoch.ts';
+  RaftBeginEpochRequest,
+  RaftEndEpochRequest,
+  RaftFetchRequest,
+  RaftFetchResponse,
+  RaftVoteRequest,
+} from '../protocol/extensions/log-origin.ts';
+import { BeginQuorumEpochResponse } from '../protocol/messages/begin-quorum-epoch.ts';
+import { EndQuorumEpochResponse } from '../protocol/messages/end-quorum-epoch.ts';
 import { FetchSnapshotRequest, FetchSnapshotResponse } from '../protocol/messages/fetch-snapshot.ts';
-import { FetchRequest, FetchResponse } from '../protocol/messages/fetch.ts';
 import { UpdateRaftVoterRequest, UpdateRaftVoterResponse } from '../protocol/messages/update-raft-voter.ts';
-import { VoteRequest, VoteResponse } from '../protocol/messages/vote.ts';
+import { VoteResponse } from '../protocol/messages/vote.ts';
 import type { MessageSpec } from '../protocol/schema.ts';
 import { parseVersions, stableVersions } from '../protocol/versions.ts';
 import type { PeerResponseCallback, PeerRequest } from '../quorum/raft-transport.ts';
@@ -19,10 +22,10 @@ import { AclOperation, type Authorizer, CLUSTER_RESOURCE, ResourceType } from '.
 import { type ApiHandler, api } from '../server/dispatch-table.ts';
 
 const APIS: readonly (readonly [PeerRequest['apiKey'], MessageSpec, MessageSpec])[] = [
-  [ApiKey.FETCH, FetchRequest, FetchResponse],
-  [ApiKey.VOTE, VoteRequest, VoteResponse],
-  [ApiKey.BEGIN_QUORUM_EPOCH, BeginQuorumEpochRequest, BeginQuorumEpochResponse],
-  [ApiKey.END_QUORUM_EPOCH, EndQuorumEpochRequest, EndQuorumEpochResponse],
+  [ApiKey.FETCH, RaftFetchRequest, RaftFetchResponse],
+  [ApiKey.VOTE, RaftVoteRequest, VoteResponse],
+  [ApiKey.BEGIN_QUORUM_EPOCH, RaftBeginEpochRequest, BeginQuorumEpochResponse],
+  [ApiKey.END_QUORUM_EPOCH, RaftEndEpochRequest, EndQuorumEpochResponse],
   [ApiKey.FETCH_SNAPSHOT, FetchSnapshotRequest, FetchSnapshotResponse],
   [ApiKey.UPDATE_RAFT_VOTER, UpdateRaftVoterRequest, UpdateRaftVoterResponse],
 ];

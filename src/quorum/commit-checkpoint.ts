@@ -4,6 +4,7 @@
  */
 import type { Clock, TimerHandle } from '../io/clock.ts';
 import type { Disk } from '../io/disk.ts';
+import { formatNumberFile, readNumberFile } from './number-file.ts';
 import { parseSnapshotFileName } from './snapshots/snapshot-store.ts';
 
 export const COMMIT_CHECKPOINT_FILE = 'committed-offset';
@@ -14,16 +15,11 @@ const INTERVAL_MS = 5000;
  * @throws DiskError
  */
 export function readRequiredEndOffset(disk: Disk, logPath: string): number {
-  const offset = readOffset(disk, `${logPath}/${COMMIT_CHECKPOINT_FILE}`);
+  const offset = readNumberFile(disk, `${logPath}/${COMMIT_CHECKPOINT_FILE}`) ?? 0;
   const isCovered = disk
     .list(logPath)
     .some(({ name }) => (parseSnapshotFileName(name)?.endOffset ?? 0) >= offset);
   return isCovered ? 0 : offset;
-}
-
-/** The offset is stored twice, so that a corrupt checkpoint is ignored. */
-function readOffset(disk: Disk, path: string): number {
-  return disk.exists(path) ? Number(/^(\d+) \1\n$/.exec(disk.readFile(path).toString())?.[1] ?? 0) : 0;
 }
 
 export class CommitCheckpoint {
@@ -36,12 +32,12 @@ export class CommitCheckpoint {
   #timer: TimerHandle | null = null;
   #closed = false;
 
-  /** @throws DiskError */
-  constructor(clock: Clock, disk: Disk, logPath: string) {
+  /** @param offset from `readRequiredEndOffset` */
+  constructor(clock: Clock, disk: Disk, logPath: string, offset: number) {
     this.#clock = clock;
     this.#disk = disk;
     this.#path = `${logPath}/${COMMIT_CHECKPOINT_FILE}`;
-    this.#offset = readOffset(disk, this.#path);
+    this.#offset = offset;
     this.#writtenOffset = this.#offset;
   }
 
@@ -59,7 +55,7 @@ export class CommitCheckpoint {
   /** A failed write is only retried. The log's own writes report a failing disk. */
   #write(): void {
     const offset = this.#offset;
-    this.#disk.replaceFile(this.#path, Buffer.from(`${offset} ${offset}\n`), (error) => {
+    this.#disk.replaceFile(this.#path, Buffer.from(formatNumberFile(offset)), (error) => {
       if (error === null) this.#writtenOffset = offset;
       this.#timer = null;
       this.advance(offset);

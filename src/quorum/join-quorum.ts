@@ -57,6 +57,7 @@ export function* joinQuorum(joinOptions: JoinQuorumOptions): Steps<JoinQuorumRes
     transport: quorum?.transport ?? null,
     raft: buildRaftOptions(options, election),
     initialState: buildInitialState(environment, log, store, { election, loadedEndOffset, controlRecords }),
+    snapshotTimestampMs: loadedSnapshot?.image.provenance.timestampMs ?? -1,
     listener,
     outageMonitor: new WriteOutageMonitor(options),
     onDiskError: (error) => directory.fail(error),

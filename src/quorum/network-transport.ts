@@ -1,30 +1,34 @@
 import { ErrorCode } from '../base/errors.ts';
-import { API_VERSIONS, defineCall, FETCH } from '../client/apis.ts';
+import { API_VERSIONS, defineCall } from '../client/apis.ts';
 import type { Call } from '../client/call.ts';
 import { ClientError } from '../client/client-error.ts';
 import type { PeerConnections } from '../client/connection/peer-connections.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
-import { AddRaftVoterRequest, AddRaftVoterResponse } from '../protocol/messages/add-raft-voter.ts';
 import {
-  BeginQuorumEpochRequest,
-  BeginQuorumEpochResponse,
-} from '../protocol/messages/begin-quorum-epoch.ts';
-import { EndQuorumEpochRequest, EndQuorumEpochResponse } from '../protocol/messages/end-quorum-epoch.ts';
+  RaftBeginEpochRequest,
+  RaftEndEpochRequest,
+  RaftFetchRequest,
+  RaftFetchResponse,
+  RaftVoteRequest,
+} from '../protocol/extensions/log-origin.ts';
+import { AddRaftVoterRequest, AddRaftVoterResponse } from '../protocol/messages/add-raft-voter.ts';
+import { BeginQuorumEpochResponse } from '../protocol/messages/begin-quorum-epoch.ts';
+import { EndQuorumEpochResponse } from '../protocol/messages/end-quorum-epoch.ts';
 import { FetchSnapshotRequest, FetchSnapshotResponse } from '../protocol/messages/fetch-snapshot.ts';
 import { RemoveRaftVoterRequest, RemoveRaftVoterResponse } from '../protocol/messages/remove-raft-voter.ts';
 import { UpdateRaftVoterRequest, UpdateRaftVoterResponse } from '../protocol/messages/update-raft-voter.ts';
-import { VoteRequest, VoteResponse } from '../protocol/messages/vote.ts';
+import { VoteResponse } from '../protocol/messages/vote.ts';
 import type { RaftApis, OutboundRequest } from '../raft/raft-api.ts';
 import type { PeerMonitor } from './peer-monitor.ts';
 import type { PeerResponseCallback, PeerRequest, RaftSendResult, RaftTransport } from './raft-transport.ts';
 
 /** The APIs that quorum members send to each other. */
 const CALLS: Readonly<Record<OutboundRequest['apiKey'], Call<object, object>>> = {
-  [ApiKey.FETCH]: FETCH,
+  [ApiKey.FETCH]: defineCall(RaftFetchRequest, RaftFetchResponse, { retainsFrame: true }),
   [ApiKey.API_VERSIONS]: API_VERSIONS,
-  [ApiKey.VOTE]: defineCall(VoteRequest, VoteResponse),
-  [ApiKey.BEGIN_QUORUM_EPOCH]: defineCall(BeginQuorumEpochRequest, BeginQuorumEpochResponse),
-  [ApiKey.END_QUORUM_EPOCH]: defineCall(EndQuorumEpochRequest, EndQuorumEpochResponse),
+  [ApiKey.VOTE]: defineCall(RaftVoteRequest, VoteResponse),
+  [ApiKey.BEGIN_QUORUM_EPOCH]: defineCall(RaftBeginEpochRequest, BeginQuorumEpochResponse),
+  [ApiKey.END_QUORUM_EPOCH]: defineCall(RaftEndEpochRequest, EndQuorumEpochResponse),
   [ApiKey.FETCH_SNAPSHOT]: defineCall(FetchSnapshotRequest, FetchSnapshotResponse, { retainsFrame: true }),
   [ApiKey.ADD_RAFT_VOTER]: defineCall(AddRaftVoterRequest, AddRaftVoterResponse),
   [ApiKey.REMOVE_RAFT_VOTER]: defineCall(RemoveRaftVoterRequest, RemoveRaftVoterResponse),

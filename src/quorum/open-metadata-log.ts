@@ -3,7 +3,7 @@ import { METADATA_TOPIC_ID } from '../base/uuid.ts';
 import { DiskError } from '../io/disk.ts';
 import { formatCleanShutdown } from '../log/directory/clean-shutdown.ts';
 import { CLEAN_SHUTDOWN_FILE, METADATA_LOG_DIRECTORY, METADATA_TOPIC } from '../log/directory/file-names.ts';
-import { isResourceExhausted } from '../log/disk-errors.ts';
+import { isOutOfSpace } from '../log/disk-errors.ts';
 import type { LogConfig } from '../log/log-config.ts';
 import type { LogDirectory } from '../log/directory/log-directory.ts';
 import type { LogEnvironment } from '../log/log-environment.ts';
@@ -74,8 +74,8 @@ export function openMetadataLog(
     ];
     return new BrokerError(
       'METADATA_CORRUPT',
-      `${file} is corrupt: ${reason}. Restore the file, or remove ${markers.join(' and ')} to truncate the ` +
-        'log. That loses metadata unless the other controllers have a leader',
+      `${file} is corrupt: ${reason}. If another controller has the metadata, move ${path} away to fetch it ` +
+        `again. Otherwise restore the file, or remove ${markers.join(' and ')} to truncate the log, which loses metadata`,
     );
   }
 
@@ -115,8 +115,8 @@ function* finishRecovery(log: PartitionLog, request: LoadRequest, requiredEndOff
   if (request.directory.hadCleanShutdown || logEndOffset === 0) return;
   // Raft takes the loaded log as durable, but a killed process may have left its end in the page cache.
   const error = yield* awaitDisk((done) => log.flush(done));
-  // A full disk must not prevent startup. It fails the writes of the small files, which are retried.
-  if (error !== null && !isResourceExhausted(error)) throw error;
+  // A full disk must not prevent startup. It fails only the small files: a segment's fsync reports EIO.
+  if (error !== null && !isOutOfSpace(error)) throw error;
 }
 
 /**

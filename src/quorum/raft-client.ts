@@ -23,6 +23,7 @@ import type {
 import { RaftMachine } from '../raft/raft-machine.ts';
 import { buildControlBatch } from '../records/control-records.ts';
 import { CommitCheckpoint } from './commit-checkpoint.ts';
+import { OriginGuard } from './origin-guard.ts';
 import { QuorumStateWriter } from './quorum-state-writer.ts';
 import { SnapshotDownloader } from './snapshots/snapshot-downloader.ts';
 import { RaftLog } from './raft-log.ts';
@@ -59,6 +60,22 @@ export interface RaftClientListener {
   onFatalError(error: Error): void;
 }
 
+interface RaftClientOptions {
+  readonly environment: LogEnvironment;
+  readonly log: PartitionLog;
+  readonly store: MetadataSnapshotStore;
+  /** Null for a single-node quorum. */
+  readonly transport: RaftTransport | null;
+  readonly raft: RaftOptions;
+  readonly initialState: RaftInitialState;
+  /** The timestamp of the last record in the loaded snapshot, or -1. */
+  readonly snapshotTimestampMs: number;
+  readonly listener: RaftClientListener;
+  readonly outageMonitor: WriteOutageMonitor;
+  /** Called for disk errors that are not transient. */
+  readonly onDiskError: (error: DiskError) => void;
+}
+
 /** Warnings are rate limited because a misconfigured quorum triggers them on every request. */
 const WARNING_LIMITS = { maxPerInterval: 1, intervalMs: 60_000 };
 /** Maximum time that a leader waits during shutdown for the other voters to acknowledge its resignation. */
@@ -75,7 +92,7 @@ export class RaftClient {
   readonly #logger: Logger;
   readonly #log: PartitionLog;
   readonly #store: MetadataSnapshotStore;
-  readonly #transport: RaftTransport | null;
+  readonly #transport: OriginGuard | null;
   readonly #listener: RaftClientListener;
   readonly #raftLog: RaftLog;
   readonly #quorumState: QuorumStateWriter;
@@ -93,19 +110,7 @@ export class RaftClient {
   #onHandedOver: (() => void) | null = null;
   #timer: { readonly handle: TimerHandle; readonly deadlineMs: number } | null = null;
 
-  /** @param options.transport null for a single-node quorum */
-  constructor(options: {
-    readonly environment: LogEnvironment;
-    readonly log: PartitionLog;
-    readonly store: MetadataSnapshotStore;
-    readonly transport: RaftTransport | null;
-    readonly raft: RaftOptions;
-    readonly initialState: RaftInitialState;
-    readonly listener: RaftClientListener;
-    readonly outageMonitor: WriteOutageMonitor;
-    /** Called for disk errors that are not transient. */
-    readonly onDiskError: (error: DiskError) => void;
-  }) {
+  constructor(options: RaftClientOptions) {
     const { environment, log, store, listener, outageMonitor } = options;
     const { clock, disk } = environment;
     this.#environment = environment;
@@ -113,7 +118,6 @@ export class RaftClient {
     this.#logger = limitRepeats(environment.logger.child({ component: 'raft' }), limits).logger;
     this.#log = log;
     this.#store = store;
-    this.#transport = options.transport;
     this.#listener = listener;
     this.outageMonitor = outageMonitor;
     const reportWriteFailure = (file: QuorumFile, reason: string): void => {
@@ -150,7 +154,10 @@ export class RaftClient {
       onError: (error, isTransient) =>
         isTransient ? reportWriteFailure('quorum-state', error.message) : options.onDiskError(error),
     });
-    this.#checkpoint = options.raft.canBecomeVoter ? new CommitCheckpoint(clock, disk, log.path) : null;
+    const { committedOffset = 0 } = options.initialState;
+    this.#checkpoint = options.raft.canBecomeVoter
+      ? new CommitCheckpoint(clock, disk, log.path, committedOffset)
+      : null;
     this.#downloader = new SnapshotDownloader(
       environment,
       store,
@@ -161,6 +168,16 @@ export class RaftClient {
       (error) => outageMonitor.recordFailure('log', error.message),
     );
     this.machine = new RaftMachine(options.raft, options.initialState, clock.monotonicMs());
+    this.#transport =
+      options.transport &&
+      new OriginGuard({
+        ...options,
+        transport: options.transport,
+        machine: this.machine,
+        clusterId: options.raft.clusterId,
+        hasCommitted: () => Math.max(committedOffset, this.readableEndOffset) > 0,
+        onFatalError: (error) => listener.onFatalError(error),
+      });
   }
 
   /** Starts participating in the quorum. The client is idle until this is called. */
@@ -263,6 +280,7 @@ export class RaftClient {
     this.#raftLog.close();
     this.#quorumState.close();
     this.#checkpoint?.close();
+    this.#transport?.close();
     if (this.#timer !== null) this.#environment.clock.cancel(this.#timer.handle);
     this.#timer = null;
     const callbacks = [...this.#responseCallbacks.values()];

@@ -114,9 +114,11 @@ export class Quorum {
     }
     for (const { offset, record } of initialState.controlRecords) this.replay(offset, record);
     let election = initialState.election ?? INITIAL_ELECTION_STATE;
-    // In a dynamic quorum, a new disk has a new directory ID and therefore no vote.
-    const isStaticVoter = this.isVoter && this.voterHistory.kraftVersion === 0;
-    if (isStaticVoter && this.voters.size > 1 && election.epoch === 0 && this.log.endOffset === 0)
+    // A dynamic voter that has lost its log does not know the voters, but keeps its directory ID.
+    const mayHaveVoted = this.isVoter
+      ? this.voters.size > 1
+      : options.canBecomeVoter && this.voters.size === 0;
+    if (mayHaveVoted && election.epoch === 0 && this.log.endOffset === 0)
       election = { ...election, isRecovering: true };
     if (election.isRecovering === true) this.recovery = new VoterRecovery();
     this.#lastElectionState = election;
@@ -297,7 +299,7 @@ export class Quorum {
   }
 
   /** Casts this node's vote for the current epoch. */
-  voteFor(candidate: ReplicaKey): void {
+  voteFor(candidate: ReplicaKey, candidateEndOffset: number): void {
     const { role } = this;
     assert(
       role.name === 'unattached' || role.name === 'prospective',
@@ -308,6 +310,8 @@ export class Quorum {
       'cannot vote twice in an epoch, or when its leader is known',
     );
     this.vote = candidate;
+    // A voter that takes part in a cluster's first election has lost nothing.
+    if (candidateEndOffset === 0) this.recovery = null;
     const electionDeadlineMs = this.nowMs + this.#electionTimeoutMs();
     if (role.name === 'unattached') {
       this.role = {

@@ -42,7 +42,10 @@ export class VoterRecovery {
     if (others.some((id) => compareSnapshots(this.#logEnds.get(id) ?? logEnd, logEnd) > 0)) return false;
     // As far as this voter can tell, the cluster is new.
     if (logEnd.endOffset === 0) return true;
-    const missingVoters = others.filter((id) => !this.#logEnds.has(id)).join();
+    const missingVoters =
+      quorum.voters.get(quorum.options.nodeId) === null
+        ? 'unknown'
+        : others.filter((id) => !this.#logEnds.has(id)).join();
     if (missingVoters === '') return true;
     if (missingVoters !== this.#warnedIds)
       quorum.warn(

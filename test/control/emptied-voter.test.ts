@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { parseInitialVoters } from '../../src/node/format/initial-voters.ts';
 import { LOG_DIR, VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
-import { expectErrors } from '../harness/error-guard.ts';
 
 const NODES = [1, 2, 3];
 
 /** Returns a stopped cluster in which only nodes 1 and 2 know the topic `late`. */
-async function outageWithStaleVoter(seed: number): Promise<VirtualBrokers> {
-  const cluster = await VirtualBrokers.startWith({ brokers: NODES, controllers: NODES, seed });
+async function outageWithStaleVoter(seed: number, topology = {}): Promise<VirtualBrokers> {
+  const cluster = await VirtualBrokers.startWith({ brokers: NODES, controllers: NODES, seed, ...topology });
   await cluster.stopNode(3);
   await cluster.createTopic('late', [[1, 2]]);
   await cluster.wait(cluster.producer().send({ topic: 'late', value: 'v' }));
@@ -62,21 +62,19 @@ test('a majority of the static voters can create a cluster', async () => {
   await cluster.createTopic('t', [[1, 2]]);
 });
 
-test('an intact voter keeps its committed metadata if the others have created a new cluster', async () => {
-  expectErrors('controller.offline');
-  const cluster = new VirtualBrokers({ brokers: NODES, controllers: NODES });
-  const start = (ids: number[]) => cluster.wait(Promise.all(ids.map((id) => cluster.node(id).start())));
-  await start([1, 2]);
-  await cluster.createTopic('late', [[1, 2]]);
-  await cluster.runFor(6000);
-  for (const id of [1, 2]) cluster.node(id).kill();
-  await replaceDisk(cluster, 1);
-  // The restart takes the new cluster past the old one's epoch.
-  await start([1, 3]);
-  for (const id of [1, 3]) cluster.node(id).kill();
-  await start([1, 3]);
-  const segment = `${LOG_DIR}/__cluster_metadata-0/00000000000000000000.log`;
-  const original = cluster.disk(2).readFile(segment);
-  await assert.rejects(start([2]), /committed records were lost/);
-  assert.deepEqual(cluster.disk(2).readFile(segment), original);
-});
+for (const [loss, lose] of Object.entries({
+  'was formatted again': (cluster: VirtualBrokers) => replaceDisk(cluster, 1),
+  'lost its metadata log': (cluster: VirtualBrokers) =>
+    cluster.disk(1).removeTree(`${LOG_DIR}/__cluster_metadata-0`),
+})) {
+  test(`a dynamic voter that ${loss} but has the same directory ID does not elect a stale one`, async () => {
+    const voters = NODES.map((id) => `${id}@n${id}:9093:q${id}Sh-9_ISia_zwGINzRvyA`).join();
+    const cluster = await outageWithStaleVoter(1, { initialVoters: parseInitialVoters(voters) });
+    await lose(cluster);
+    const starting = [1, 3].map((id) => cluster.node(id).start());
+    await cluster.runFor(10_000);
+    assert.equal(cluster.node(1).log.filter(({ event }) => event === 'raft.vote_withheld').length, 1);
+    await cluster.wait(Promise.all([...starting, cluster.node(2).start()]));
+    await assertRecovers(cluster);
+  });
+}

@@ -26,9 +26,8 @@ export function pollProspective(quorum: Quorum): void {
 
 /** Voters with empty disks must not outvote one that has a log, so they give every voter time to object. */
 function mayBecomeCandidate(quorum: Quorum, votes: VoteTally, hasTimedOut: boolean): boolean {
-  const { recovery, log, voters, voterHistory } = quorum;
-  const isEmptyStaticVoter = log.endOffset === 0 && voterHistory.kraftVersion === 0;
-  if ((recovery === null && !isEmptyStaticVoter) || !votes.isWon) return votes.isWon;
+  const { recovery, log, voters } = quorum;
+  if ((recovery === null && log.endOffset > 0) || !votes.isWon) return votes.isWon;
   const silentCount = hasTimedOut ? votes.pendingVoterIds.length : 0;
   if (votes.grantingVoterIds.length + silentCount < voters.size) return false;
   return recovery?.maySupportSelf(quorum) ?? true;

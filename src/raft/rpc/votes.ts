@@ -63,11 +63,7 @@ function processVoteRequest(quorum: Quorum, body: RaftApis[typeof ApiKey.VOTE]['
     ? isUpToDate && canGrantPreVote(quorum)
     : replicaEpoch === quorum.epoch && canGrantVote(quorum, candidate, isUpToDate);
   const isGranted = isEligible && (quorum.recovery?.maySupport(quorum, logEnd) ?? true);
-  if (isGranted && !preVote && quorum.vote === null) {
-    // A voter that takes part in a cluster's first election has lost nothing.
-    if (lastOffset === 0) quorum.recovery = null;
-    quorum.voteFor(candidate);
-  }
+  if (isGranted && !preVote && quorum.vote === null) quorum.voteFor(candidate, lastOffset);
   // The sender considers this node a voter but cannot get its vote; see `Quorum.canStartElection`.
   if (!isUpToDate && body.voterId !== NO_NODE && canGrantPreVote(quorum)) quorum.markPresumedVoter();
   return buildVoteResponse(quorum, ErrorCode.NONE, isGranted);
