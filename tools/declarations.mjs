@@ -14,7 +14,7 @@ export declare const BrokerError: typeof odradek.BrokerError;
 export type BrokerError = odradek.BrokerError;
 `;
 
-/** Type errors are logged but do not fail the build; `npm run check` enforces them. */
+/** Skips type checking, which would double the time of the build; `npm run check` enforces it. */
 export function writeDeclarations({ root, log }) {
   const folder = join(root, 'dist/types');
   const tsc = join(root, 'node_modules/typescript/bin/tsc');

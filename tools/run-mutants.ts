@@ -51,13 +51,17 @@ function readMutant(path: string): Mutant {
   return { path, invariant, seed: Number(seed), scenario, command };
 }
 
-/** Copies the sources to a temporary directory, applies the patch, and returns the directory. */
-function applyMutant(mutant: Mutant): string {
+/** Copies the sources to a temporary directory. All mutants share it, and so Node's compile cache. */
+function copySources(): string {
   const copy = mkdtempSync(join(tmpdir(), 'odradek-mutant-'));
   for (const part of ['src', 'sim', 'package.json'])
     cpSync(join(ROOT, part), join(copy, part), { recursive: true });
   symlinkSync(join(ROOT, 'node_modules'), join(copy, 'node_modules'));
-  const apply = spawnSync('git', ['apply', '--verbose', join(ROOT, mutant.path)], {
+  return copy;
+}
+
+function applyPatch(mutant: Mutant, copy: string, ...flags: string[]): void {
+  const apply = spawnSync('git', ['apply', '--verbose', ...flags, join(ROOT, mutant.path)], {
     cwd: copy,
     encoding: 'utf8',
     // Keeps git from treating the copy as part of an enclosing repository.
@@ -65,7 +69,6 @@ function applyMutant(mutant: Mutant): string {
   });
   if (apply.status !== 0)
     throw new Error(`${mutant.path} no longer applies; regenerate it.\n${apply.stderr}`);
-  return copy;
 }
 
 /**
@@ -91,6 +94,7 @@ function isDetectedBy(mutant: Mutant, copy: string, seedArgs: readonly string[])
   const run = spawnSync(process.execPath, [...mutant.command, ...seedArgs, ...scenario], {
     cwd: copy,
     encoding: 'utf8',
+    env: { ...process.env, NODE_COMPILE_CACHE: join(copy, 'compile-cache') },
     timeout: RUN_TIMEOUT_MS,
     maxBuffer: 1 << 26,
   });
@@ -112,13 +116,15 @@ const mutants = listFiles('sim/mutants/*.patch')
   .map(readMutant);
 if (mutants.length === 0) throw new Error('no mutants were found');
 let missed = 0;
-for (const mutant of mutants) {
-  const copy = applyMutant(mutant);
-  try {
-    if (!isDetected(mutant, copy)) missed++;
-  } finally {
-    rmSync(copy, { recursive: true, force: true });
+const sources = copySources();
+try {
+  for (const mutant of mutants) {
+    applyPatch(mutant, sources);
+    if (!isDetected(mutant, sources)) missed++;
+    applyPatch(mutant, sources, '--reverse');
   }
+} finally {
+  rmSync(sources, { recursive: true, force: true });
 }
 console.log(`${mutants.length - missed} of ${mutants.length} mutants were detected`);
 process.exit(missed === 0 ? 0 : 1);

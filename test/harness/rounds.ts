@@ -1,6 +1,6 @@
 import process from 'node:process';
 
-/** `ODRADEK_ROUNDS=full`, which `npm run soak` sets, runs all randomized rounds. The default is a third. */
+/** `ODRADEK_ROUNDS=full`, which `npm run soak` sets, runs all variants and randomized rounds. */
 export const IS_FULL: boolean = process.env['ODRADEK_ROUNDS'] === 'full';
 
 /** Scales a test's full number of randomized rounds for this run, rounding up. */

@@ -88,6 +88,7 @@ function allStages(seed: number, referenceDirectory?: string): Stage[] {
     ...Array.from({ length: INTEROP_SHARDS }, (_, i) =>
       tests(`interop-${i + 1}`, ['--interop', `--shard=${i + 1}/${INTEROP_SHARDS}`], {
         ODRADEK_LOGINS: 'all',
+        ODRADEK_ROUNDS: 'full',
       }),
     ),
     tests('group-sequences', ['--interop', 'group-sequences'], randomSeedEnv),

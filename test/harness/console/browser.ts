@@ -70,14 +70,18 @@ export class ConsoleSession {
     await this.page.goto(this.url + path);
   };
 
+  readonly waitUntilLoaded = async (): Promise<void> => {
+    await this.page.locator('h1').waitFor();
+    await this.page.locator('.state.loading').first().waitFor({ state: 'hidden' });
+  };
+
   /**
    * Waits until nothing is loading, then fails on any serious or critical axe-core violation in either theme.
    * If `ODRADEK_SCREENSHOTS` names a directory, saves a screenshot of each theme there.
    */
   readonly checkPage = async (name: string): Promise<void> => {
     const { page } = this;
-    await page.locator('h1').waitFor();
-    await page.locator('.state.loading').first().waitFor({ state: 'hidden' });
+    await this.waitUntilLoaded();
     // Scripts that the debugger evaluates are exempt from the CSP, which stays in force for the application.
     if (!(await page.evaluate('"axe" in window'))) await page.evaluate(AXE_SOURCE);
     const violations: string[] = [];

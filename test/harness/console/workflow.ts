@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { after, type TestContext, test } from 'node:test';
 import { type APIRequestContext, type Browser, type Page, request } from 'playwright-core';
 import { toolOrSkip } from '../environment.ts';
+import { IS_FULL } from '../rounds.ts';
 import { eventually, TIMEOUT_FACTOR } from '../wait.ts';
 import { type ConsoleSession, launchBrowser, withSessions } from './browser.ts';
 import { ConsoleCluster, type Grant, type Scope, type User } from './console-cluster.ts';
@@ -79,13 +80,15 @@ async function startEnvironment(scope: Scope, chromium: string, secured: boolean
 function runWorkflow(
   t: TestContext,
   { browser, cluster, http }: Environment,
-  { run }: Workflow,
+  { run, only }: Workflow,
 ): Promise<void> {
   const { secured, cli } = cluster;
   return withSessions(browser, secured ? 'secured' : 'plain', async (open) => {
     const session = await open(cluster.url);
     if (secured) await signIn(session, cluster.admin);
-    const { page, url, goto, checkPage } = session;
+    const { page, url, goto } = session;
+    // The plain cluster shows the same pages, so only a full run checks their accessibility again.
+    const checkPage = secured && only === undefined && !IS_FULL ? session.waitUntilLoaded : session.checkPage;
     await run({
       t,
       page,

@@ -1,5 +1,5 @@
 // Installs the package into an empty project as a user would: from a tarball with install scripts disabled
-// and from git, with each supported npm version.
+// and from git.
 import assert from 'node:assert/strict';
 import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,6 +8,7 @@ import { after, before, suite, test } from 'node:test';
 import { BrokerProcess } from '../../harness/brokers/broker-process.ts';
 import { IN_CI, ROOT_DIRECTORY } from '../../harness/environment.ts';
 import { isEvent } from '../../harness/logged-events.ts';
+import { IS_FULL } from '../../harness/rounds.ts';
 import { run } from '../../harness/run.ts';
 import { freePort } from '../../harness/temporary.ts';
 import { checkGateway, GATEWAY_FLAGS } from './gateway-check.ts';
@@ -26,6 +27,11 @@ const NPM_VERSIONS = ['10', '11'];
 const OTHER_PACKAGES = ['kafkajs@2', 'typescript@5', '@types/node@22'];
 /** Sample programs that use the package. */
 const PROGRAMS = join(ROOT_DIRECTORY, 'testdata/package');
+
+/** Only a full run tries each installation route with every npm version. */
+function npmVersions(usual: string): string[] {
+  return IS_FULL ? NPM_VERSIONS : [usual];
+}
 
 /** Returns the entry point of an npm version installed by the `before` hook. */
 function npmScript(version: string): string {
@@ -141,14 +147,16 @@ suite('npm package', () => {
       assert.ok(names.includes(name), name);
   });
 
-  for (const npm of NPM_VERSIONS) {
+  for (const npm of npmVersions('11')) {
     test(`works when npm ${npm} installs it from a tarball with scripts disabled`, async () => {
       const directory = await install(`tarball-${npm}`, npm, tarball, { npm_config_ignore_scripts: 'true' });
       await checkBrokerAndCli(directory, npm, 'addon');
       await checkPrograms(directory);
       await checkTypes(directory);
     });
+  }
 
+  for (const npm of npmVersions('10')) {
     test(`works when npm ${npm} installs it from git without a C compiler`, async () => {
       const directory = await install(`git-${npm}`, npm, repository, { CC: '/nowhere/cc' });
       await checkBrokerAndCli(directory, npm, 'portable');
@@ -156,7 +164,7 @@ suite('npm package', () => {
     });
   }
 
-  for (const npm of NPM_VERSIONS) {
+  for (const npm of npmVersions('11')) {
     test(`works when npm ${npm} installs it globally from git`, async () => {
       const prefix = join(workDirectory.path, `global-${npm}`);
       const args = [npmScript(npm), 'install', '--global', '--prefix', prefix, repository];
