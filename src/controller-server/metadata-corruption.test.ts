@@ -159,3 +159,25 @@ test('a last LEADER_CHANGE batch with another epoch than its record is treated a
     assert.equal(machine.tryStart()?.code, epoch === 2 ? undefined : 'METADATA_CORRUPT');
   }
 });
+
+test('a batch of an earlier epoch between two of the current one is never relabeled', () => {
+  const machine = stoppedMachine();
+  machine.start();
+  for (const name of ['a', 'b', 'c']) {
+    const request = createTopics([{ name, numPartitions: 1, replicationFactor: 1 }]);
+    machine.call(ApiKey.CREATE_TOPICS, request, CREATE_TOPICS_VERSION);
+  }
+  machine.clock.runFor(6000);
+  machine.stop();
+  const path = `${machine.logPath}/${SEGMENT}`;
+  const bytes = Buffer.from(machine.disk.readFile(path));
+  const view = new BatchView();
+  const starts = batchPositions(bytes).filter((at) => view.moveTo(bytes, at).partitionLeaderEpoch === 2);
+  assert.ok(starts.length >= 4);
+  // A batch that is left over from an undone truncation looks the same.
+  bytes.writeInt32BE(1, (starts[2] as number) + 12);
+  write(machine, path, bytes);
+  assert.equal(machine.tryStart()?.code, 'METADATA_CORRUPT');
+  machine.disk.remove(`${machine.logPath}/committed-offset`);
+  assert.equal(machine.start().image.topics.size, 6);
+});

@@ -117,7 +117,6 @@ function correctedEpoch(
 ): number | null {
   const { scanner, headers } = options;
   const { leaderEpoch, baseOffset, lastOffset } = scanner;
-  if (isEpochOutlier(options, lastEpoch)) return lastEpoch;
   const expected = headers.epochOf(baseOffset);
   if (leaderEpoch === expected || leaderEpoch === NO_EPOCH) return leaderEpoch;
   if (expected === NO_EPOCH) return majorityEpoch(options, lastEpoch);
@@ -164,14 +163,6 @@ function majorityEpoch(options: RecoveryOptions, lastEpoch: number): number {
   return votes.find((epoch, i) => epoch >= 0 && votes.includes(epoch, i + 1)) ?? leaderEpoch;
 }
 
-/** Whether a data batch of the metadata log has another epoch than the one that both its neighbors have. */
-function isEpochOutlier(options: RecoveryOptions, lastEpoch: number): boolean {
-  const { scanner, hasOrderedEpochs } = options;
-  if (!hasOrderedEpochs || lastEpoch === NO_EPOCH || scanner.leaderEpoch === lastEpoch) return false;
-  if (scanner.magic !== CURRENT_MAGIC || scanner.view.isControl) return false;
-  return (scanner.peekNext() ?? options.peekNextSegment())?.leaderEpoch === lastEpoch;
-}
-
 /** Whether the batch at `offset` may be left over from a truncation that a power loss undid. */
 function mayBeStale({ staleFromOffset, headers }: RecoveryOptions, offset: number): boolean {
   return offset >= staleFromOffset && (headers.hasUnflushedTruncation || !headers.exists);
@@ -181,11 +172,11 @@ function mayBeStale({ staleFromOffset, headers }: RecoveryOptions, offset: numbe
 function restoreEpoch(
   segment: Segment,
   epoch: number,
-  { scanner, headers, hasOrderedEpochs, onCorruptEpoch }: RecoveryOptions,
+  { scanner, headers, onCorruptEpoch }: RecoveryOptions,
 ): void {
   onCorruptEpoch(scanner.baseOffset);
   // A vote without the evidence may have relied on a corrupt checkpoint.
-  if (headers.exists || hasOrderedEpochs) segment.writeEpoch(scanner.position, epoch);
+  if (headers.exists) segment.writeEpoch(scanner.position, epoch);
 }
 
 /**
@@ -217,7 +208,6 @@ function isValidNextBatch(
   if (baseOffset < endOffset || lastOffset < baseOffset) return false;
   if (lastOffset - segment.baseOffset > MAX_INDEX_VALUE) return false;
   if (baseOffset > endOffset && !acceptGap(options, endOffset, hasGaps)) return false;
-  if (isEpochOutlier(options, lastEpoch)) return scanner.isValid(options.compute);
   if (options.hasOrderedEpochs && leaderEpoch < lastEpoch && leaderEpoch !== NO_EPOCH) return false;
   // No CRC covers the epoch. If epochs never decrease, a corrupt epoch that is too high can be detected by
   // comparing it with that of the next batch.
