@@ -2,6 +2,7 @@ import type { Compute } from '../../io/compute.ts';
 import { CURRENT_MAGIC } from '../../records/batch.ts';
 import { readTransactionMarker } from '../../records/transaction-marker.ts';
 import type { BatchScanner } from '../segment/batch-scanner.ts';
+import { continuesSequence } from './corrupt-batches.ts';
 import type { EntryFilter } from './producer-entry.ts';
 import type { ProducerStateManager } from './producer-state-manager.ts';
 import { ReplayCursor } from './replay-cursor.ts';
@@ -105,22 +106,18 @@ export function* replayProducers(
     const cursor = new ReplayCursor(source, segment, segmentEnd);
     cursor.trySkipTo(replayFromOffset);
     while (replayFromOffset < segmentEnd && cursor.next()) {
-      const { status } = cursor;
-      const isCorrupt = status === 'corrupt' || (status === 'ordered' && isCorruptTransactionalBatch(source));
-      if (isCorrupt || status === 'rebased') corruptOffset ??= cursor.offset;
-      if (isCorrupt) {
+      const { status, isIntact } = cursor;
+      if (status !== 'ordered') corruptOffset ??= cursor.offset;
+      if (!isIntact) {
         const offset = Math.max(cursor.offset, replayFromOffset);
         replayFromOffset = (yield* loadSnapshotAbove(source, offset, endOffset)) ?? replayFromOffset;
-      } else if (scanner.lastOffset >= replayFromOffset) applyCurrentBatch(producers, scanner, filter);
+      }
+      const isUsable = isIntact || (status === 'bad-crc' && continuesSequence(producers, scanner));
+      if (isUsable && scanner.lastOffset >= replayFromOffset) applyCurrentBatch(producers, scanner, filter);
       yield;
     }
   }
   return corruptOffset;
-}
-
-/** Applying such a batch could leave a transaction open forever. */
-function isCorruptTransactionalBatch({ scanner, compute }: ReplaySource): boolean {
-  return scanner.magic === CURRENT_MAGIC && scanner.view.isTransactional && !scanner.isValid(compute);
 }
 
 /** Replaces the state with the newest snapshot in `(offset, endOffset]`, if any, and returns its offset. */

@@ -3,6 +3,7 @@ import { CURRENT_MAGIC } from '../../records/batch.ts';
 import { findOffset } from '../read/offset-lookup.ts';
 import type { BatchScanner } from '../segment/batch-scanner.ts';
 import type { Segment } from '../segment/segment.ts';
+import { isCorruptProducerBatch } from './corrupt-batches.ts';
 
 /**
  * Moves a scanner over a segment that has not been validated, so that a replay sees ascending offsets within
@@ -11,8 +12,11 @@ import type { Segment } from '../segment/segment.ts';
 export class ReplayCursor {
   /** The current batch starts at or above this offset, even if it is corrupt. */
   offset: number;
-  /** A `rebased` batch is intact except for its base offset. A `corrupt` one must not be applied. */
-  status: 'ordered' | 'rebased' | 'corrupt' = 'ordered';
+  /**
+   * A `rebased` batch is intact except for its base offset. The neighbors of a `bad-crc` batch confirm its
+   * offsets and length. Nothing is known about a `corrupt` one.
+   */
+  status: 'ordered' | 'rebased' | 'bad-crc' | 'corrupt' = 'ordered';
   readonly #scanner: BatchScanner;
   readonly #compute: Compute;
   readonly #segment: Segment;
@@ -26,6 +30,10 @@ export class ReplayCursor {
     this.#endOffset = endOffset;
     this.offset = segment.baseOffset;
     this.#nextOffset = segment.baseOffset;
+  }
+
+  get isIntact(): boolean {
+    return this.status === 'ordered' || this.status === 'rebased';
   }
 
   /**
@@ -70,7 +78,8 @@ export class ReplayCursor {
     const isInRange = this.offset <= baseOffset && baseOffset <= lastOffset && lastOffset < this.#endOffset;
     if (scanner.magic !== CURRENT_MAGIC)
       return isInRange && scanner.isValid(this.#compute) ? 'ordered' : 'corrupt';
-    if (isInRange && lastOffset + 1 === successorOffset) return 'ordered';
+    if (isInRange && lastOffset + 1 === successorOffset)
+      return isCorruptProducerBatch(scanner, this.#compute) ? 'bad-crc' : 'ordered';
     if (!scanner.isValid(this.#compute)) return 'corrupt';
     if (isInRange && lastOffset < successorOffset) return 'ordered';
     const rebasedLastOffset = this.offset + scanner.view.lastOffsetDelta;

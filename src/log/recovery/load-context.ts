@@ -86,6 +86,8 @@ export interface LoadContext {
   readonly snapshots: SnapshotStore;
   /** Base offsets of the trusted segments whose transaction index must be rebuilt. */
   readonly corruptTxnIndexes: Set<number>;
+  /** Base offsets of the segments in which the producer state replay may have skipped corrupt batches. */
+  readonly incompleteReplays: Set<number>;
   /** The expected transaction index checksums by base offset, and the file contents they were parsed from. */
   readonly txnChecksums: ReadonlyMap<number, TxnIndexChecksum>;
   readonly txnChecksumText: string;
@@ -98,7 +100,7 @@ export interface LoadContext {
   readonly headers: HeaderEvidence;
   /** The segments that the gap evidence lists, or null if the log has no valid evidence. */
   readonly expectedBaseOffsets: readonly number[] | null;
-  /** The first offset of each unexplained gap between segments, and of each batch with a corrupt epoch. */
+  /** The first offset of each unexplained gap between segments, and of the corrupt batches found. */
   readonly missingOffsets: number[];
 }
 

@@ -98,7 +98,7 @@ function* load(context: LoadContext): Steps<PartitionLog> {
   snapshots.removeStrays(new Set(segments.map((segment) => segment.baseOffset)));
   (segments.at(-1) as Segment).indexes.loadLastEntries();
   yield* finishGapEvidence(context, { segments, logEndOffset }, hasLostRecords);
-  yield* findUndecidedTransactions(context, segments);
+  yield* findUndecidedTransactions(context, { segments, logEndOffset });
   const firstMissingOffset = Math.max(Math.min(...context.missingOffsets), logStartOffset);
   return new PartitionLog(resources, {
     topic: request.topic,
@@ -227,6 +227,7 @@ function* createLoadContext(
     logStartOffset,
     producers: new ProducerStateManager<PendingAppend>(resources.producerExpiration),
     corruptTxnIndexes: new Set<number>(),
+    incompleteReplays: new Set<number>(),
     snapshots: new SnapshotStore(disk, compute, request.location, offsetsOf(SNAPSHOT_SUFFIX)),
     txnChecksumText,
     txnChecksums: parseTxnChecksums(txnChecksumText),

@@ -43,15 +43,17 @@ function* recoverSegmentAt(
   const { corruptOffset, lastGapEnd } = recovered;
   // The evidence for a replicated gap becomes durable only with the next flush.
   if (lastGapEnd >= durableOffset) context.gaps.allowInnerGapsBelow(lastGapEnd);
-  if (corruptOffset >= 0)
+  if (corruptOffset >= 0) {
+    context.incompleteReplays.add(baseOffset);
     logger.error(
-      'Found a corrupt transactional batch during log recovery; the transaction state may be incomplete',
+      'Found a corrupt idempotent or transactional batch during log recovery; the producer state may be incomplete',
       {
         event: 'log.transactional_batch_corrupt',
         segment: segment.file.path,
         damagedOffset: corruptOffset,
       },
     );
+  }
   return { segment, ...recovered };
 }
 
@@ -74,6 +76,10 @@ export function* recoverFrom(
   const corruptOffset = yield* replayProducers(source, segments, logEndOffset);
   if (corruptOffset !== null && corruptOffset >= context.logStartOffset)
     context.missingOffsets.push(corruptOffset);
+  // A later snapshot replaces what the replay could not apply.
+  const snapshotOffset = snapshots.offsets.findLast((offset) => offset <= logEndOffset) ?? 0;
+  for (const [i, { baseOffset }] of corruptOffset === null ? [] : segments.entries())
+    if ((baseOffsets[i + 1] ?? logEndOffset) > snapshotOffset) context.incompleteReplays.add(baseOffset);
   // The checkpoint may be newer or older than the log after a crash, so rebuild the epochs from the batches.
   if (first < baseOffsets.length) context.epochs.truncateFromEnd(baseOffsets[first] as number);
   for (let i = first; i < baseOffsets.length; i++) {

@@ -2,6 +2,7 @@ import type { Compute } from '../../io/compute.ts';
 import { CURRENT_MAGIC } from '../../records/batch.ts';
 import type { BatchScanner } from '../segment/batch-scanner.ts';
 import type { LeaderEpochCache } from '../index/leader-epoch-cache.ts';
+import { continuesSequence, isCorruptProducerBatch } from '../producer/corrupt-batches.ts';
 import { applyCurrentBatch } from '../producer/producer-replay.ts';
 import type { ProducerStateManager } from '../producer/producer-state-manager.ts';
 import type { HeaderEvidence } from '../segment/header-evidence.ts';
@@ -25,8 +26,8 @@ export interface RecoveryOptions {
   /** The producer state to apply the batches to, or null if it needs no update. */
   readonly producers: ProducerStateManager<unknown> | null;
   /**
-   * Batches entirely below this offset were flushed, so their CRCs are not checked, unless they are
-   * transactional and are applied to `producers`.
+   * Batches entirely below this offset were flushed, so their CRCs are not checked, unless they belong
+   * to a producer and are applied to `producers`.
    */
   readonly durableOffset: number;
   /** Base offset of the next segment, or -1 if there is none. */
@@ -57,10 +58,7 @@ export interface RecoveredSegment {
   readonly tornBytes: number;
   /** The end of the last offset gap before or between the batches, or 0 if there is none. */
   readonly lastGapEnd: number;
-  /**
-   * Base offset of the last flushed transactional batch that is corrupt and was not applied to the producer
-   * state, or -1 if there is none.
-   */
+  /** Base offset of the first flushed batch of a producer that is corrupt, or -1 if there is none. */
   readonly corruptOffset: number;
 }
 
@@ -92,7 +90,7 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
     if (leaderEpoch !== scanner.leaderEpoch) restoreEpoch(segment, leaderEpoch, options);
     segment.add(scanner, options.indexIntervalBytes);
     epochs.recover(leaderEpoch, scanner.baseOffset, previousEndOffset, checkpointedEpochs);
-    if (producers !== null && !applyToProducerState(segment, producers, options))
+    if (producers !== null && !applyToProducerState(segment, producers, options) && corruptOffset < 0)
       corruptOffset = scanner.baseOffset;
     if (scanner.baseOffset > endOffset) {
       lastGapEnd = scanner.baseOffset;
@@ -180,8 +178,8 @@ function restoreEpoch(
 }
 
 /**
- * Applies the scanner's current batch to the producer state and the transaction index. Skips a corrupt
- * transactional batch and returns false, because applying it could leave a transaction open forever.
+ * Applies the scanner's current batch to the producer state and the transaction index. Returns false if the
+ * batch is corrupt.
  */
 function applyToProducerState(
   segment: Segment,
@@ -189,12 +187,12 @@ function applyToProducerState(
   { scanner, durableOffset, compute }: RecoveryOptions,
 ): boolean {
   // `isValidNextBatch` skips the CRC of flushed batches.
-  const isUnchecked = scanner.lastOffset < durableOffset && scanner.magic === CURRENT_MAGIC;
-  if (isUnchecked && scanner.view.isTransactional && !scanner.isValid(compute)) return false;
+  const isCorrupt = scanner.lastOffset < durableOffset && isCorruptProducerBatch(scanner, compute);
+  if (isCorrupt && !continuesSequence(producers, scanner)) return false;
   const aborted = applyCurrentBatch(producers, scanner);
   // The index may already have the transaction, if its flushed entries were kept.
   if (aborted !== null && aborted.lastOffset > segment.txnIndex.lastOffset) segment.addAborted(aborted);
-  return true;
+  return !isCorrupt;
 }
 
 /** Whether the scanner's current batch is valid and may follow the previous ones. */

@@ -107,8 +107,7 @@ export function* replayAbortedTransactions(
   );
   const cursor = new ReplayCursor(source, segment, endOffset);
   while (cursor.next()) {
-    const aborted =
-      cursor.status === 'corrupt' ? null : applyCurrentBatch(producers, scanner, onlyOpenTransactions);
+    const aborted = cursor.isIntact ? applyCurrentBatch(producers, scanner, onlyOpenTransactions) : null;
     if (aborted !== null) onAborted(aborted);
     yield;
   }

@@ -1,57 +1,75 @@
 import type { Steps } from '../../base/steps.ts';
 import { CURRENT_MAGIC } from '../../records/batch.ts';
 import type { AbortedTransaction } from '../index/transaction-index.ts';
+import { mayBeMarker } from '../producer/corrupt-batches.ts';
 import { onlyOpenTransactions, replayProducers } from '../producer/producer-replay.ts';
 import { ProducerStateManager } from '../producer/producer-state-manager.ts';
+import { ReplayCursor } from '../producer/replay-cursor.ts';
 import { findOffset } from '../read/offset-lookup.ts';
 import type { Segment } from '../segment/segment.ts';
-import type { LoadContext } from './load-context.ts';
+import type { LoadContext, LoadedSegments } from './load-context.ts';
 
 /**
  * Records the transactions that are open where records are lost. Their transaction index entries may be lost
  * too, so the lack of one does not prove a commit.
  * @throws DiskError
  */
-export function* findUndecidedTransactions(context: LoadContext, segments: readonly Segment[]): Steps<void> {
-  const { scanner, gaps, missingOffsets, corruptTxnIndexes } = context;
+export function* findUndecidedTransactions(
+  context: LoadContext,
+  { segments, logEndOffset }: LoadedSegments,
+): Steps<void> {
+  const { scanner, gaps, missingOffsets, corruptTxnIndexes, incompleteReplays } = context;
   const suspectOffsets = gaps.takeUndecidedLosses();
-  for (const [i, segment] of segments.slice(0, -1).entries()) {
-    const { baseOffset: endOffset } = segments[i + 1] as Segment;
-    const isInSegment = (offset: number): boolean => offset >= segment.baseOffset && offset < endOffset;
-    const lostOffsets = new Set(
-      missingOffsets.filter((offset) => isInSegment(offset) && !findOffset(segment, scanner, offset)),
-    );
+  for (const [i, segment] of segments.entries()) {
+    const { baseOffset } = segment;
+    const endOffset = segments[i + 1]?.baseOffset ?? logEndOffset;
+    const isInSegment = (offset: number): boolean => offset >= baseOffset && offset < endOffset;
+    const losses = new Map<number, number>();
+    for (const offset of i + 1 < segments.length ? missingOffsets : [])
+      if (isInSegment(offset) && !findOffset(segment, scanner, offset)) losses.set(offset, endOffset);
     // An index that this or an earlier load has rebuilt lacks the entries for corrupt markers.
-    if (corruptTxnIndexes.has(segment.baseOffset) || suspectOffsets.some(isInSegment)) {
-      const offset = yield* firstInvalidOffset(context, segment, endOffset);
-      if (offset !== null && offset >= context.logStartOffset) lostOffsets.add(offset);
-    }
-    missingOffsets.push(...lostOffsets);
-    for (const offset of lostOffsets) yield* addOpenTransactions(context, segments.slice(0, i + 1), offset);
+    if (
+      corruptTxnIndexes.has(baseOffset) ||
+      incompleteReplays.has(baseOffset) ||
+      suspectOffsets.some(isInSegment)
+    )
+      yield* findLosses(context, segment, endOffset, losses);
+    for (const loss of losses) yield* addOpenTransactions(context, segments.slice(0, i + 1), loss);
   }
 }
 
-function* firstInvalidOffset(
-  { scanner, resources, gaps }: LoadContext,
+/** Reports the segment's first corruption, and adds the offset ranges that may hide a marker to `losses`. */
+function* findLosses(
+  { scanner, resources, gaps, missingOffsets, logStartOffset }: LoadContext,
   segment: Segment,
   endOffset: number,
-): Steps<number | null> {
-  let offset = segment.baseOffset;
-  scanner.over(segment.file, 0, segment.sizeBytes);
-  while (scanner.next()) {
-    const follows = scanner.magic !== CURRENT_MAGIC || gaps.explainsInnerGap(offset, scanner.baseOffset);
-    if (!follows || !scanner.isValid(resources.environment.compute)) return offset;
-    offset = scanner.lastOffset + 1;
+  losses: Map<number, number>,
+): Steps<void> {
+  let firstOffset: number | undefined;
+  const report = (start: number, end: number, mayHideMarker: boolean): void => {
+    if (end <= logStartOffset) return;
+    firstOffset ??= start;
+    if (mayHideMarker) losses.set(start, end);
+  };
+  const cursor = new ReplayCursor({ scanner, compute: resources.environment.compute }, segment, endOffset);
+  while (cursor.next()) {
+    const { offset, status } = cursor;
+    const { baseOffset, lastOffset, magic } = scanner;
+    if (status === 'corrupt') report(offset, offset + 1, true);
+    else if (magic === CURRENT_MAGIC && !gaps.explainsInnerGap(offset, baseOffset))
+      report(offset, baseOffset, true);
+    else if (status !== 'ordered') report(offset, lastOffset + 1, !cursor.isIntact && mayBeMarker(scanner));
     yield;
   }
-  return gaps.explainsTailGap(offset, endOffset) ? null : offset;
+  if (!gaps.explainsTailGap(cursor.offset, endOffset)) report(cursor.offset, endOffset, true);
+  if (firstOffset !== undefined) missingOffsets.push(firstOffset);
 }
 
 /** @param segments the last one contains `offset` */
 function* addOpenTransactions(
   { snapshots, scanner, resources, gaps }: LoadContext,
   segments: readonly Segment[],
-  offset: number,
+  [offset, endOffset]: readonly [number, number],
 ): Steps<void> {
   const segment = segments.at(-1) as Segment;
   const producers = new ProducerStateManager<never>(resources.producerExpiration);
@@ -68,7 +86,9 @@ function* addOpenTransactions(
   yield* replayProducers(source, segments, offset);
   const aborted: AbortedTransaction[] = [];
   segment.txnIndex.collectAbortedTransactions(offset, offset, aborted);
+  // A later abort marker may belong to the producer's next transaction.
+  const decided = aborted.filter(({ lastOffset }) => lastOffset < endOffset);
   for (const { hasOpenTransaction, currentTxnFirstOffset } of producers.entries())
-    if (hasOpenTransaction && !aborted.some(({ firstOffset }) => firstOffset === currentTxnFirstOffset))
+    if (hasOpenTransaction && !decided.some(({ firstOffset }) => firstOffset === currentTxnFirstOffset))
       gaps.addUndecided(currentTxnFirstOffset, offset);
 }

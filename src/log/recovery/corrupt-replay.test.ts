@@ -1,0 +1,113 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { expectErrors } from '../../../test/harness/error-guard.ts';
+import { BATCH_HEADER_BYTES, BatchField } from '../../records/batch.ts';
+import { buildControlBatch } from '../../records/control-records.ts';
+import { LogHarness } from '../testing/log-harness.ts';
+import { repairWith } from '../testing/run-repair.ts';
+
+expectErrors('log.transactional_batch_corrupt');
+
+const STEM = '/data/t-0/00000000000000000000';
+const PRODUCER = { producerId: 7, producerEpoch: 0 };
+const MARKER_TYPE_POSITION = BATCH_HEADER_BYTES + 8;
+
+type Shutdown = 'clean shutdown' | 'crash';
+type Flip = readonly [position: number, mask: number];
+
+/** Flushes the batches, stops the log and corrupts the second batch. Returns the intact segment. */
+function writeCorruptLog(harness: LogHarness, batches: Buffer[], shutdown: Shutdown, flip: Flip): Buffer {
+  for (const batch of batches) harness.produce(harness.log(), batch, { origin: 'coordinator' });
+  harness.close();
+  if (shutdown === 'crash') {
+    harness.flush(harness.open().log());
+    harness.crash('process');
+  }
+  const intact = Buffer.from(harness.disk.readFile(`${STEM}.log`));
+  const bytes = Buffer.from(intact);
+  const position = (batches[0] as Buffer).length + flip[0];
+  bytes.writeUInt8(bytes.readUInt8(position) ^ flip[1], position);
+  harness.disk.replaceFile(`${STEM}.log`, bytes, assert.ifError);
+  return intact;
+}
+
+function transactions(harness: LogHarness, types: readonly ('COMMIT' | 'ABORT')[]): Buffer[] {
+  const timestampMs = harness.clock.wallMs();
+  return types.flatMap((type, baseSequence) => [
+    harness.batch(1, { ...PRODUCER, baseSequence, transactional: true }),
+    buildControlBatch(
+      { ...PRODUCER, timestampMs, records: [{ type, coordinatorEpoch: 0 }] },
+      harness.compute,
+    ),
+  ]);
+}
+
+/** What a READ_COMMITTED fetch reports for offset 0, or null if it fails. */
+function firstOutcome(harness: LogHarness): string | null {
+  const { range } = harness.log().read(0, { maxBytes: 1, upperBoundOffset: 1, minOneBatch: true });
+  assert.ok(range !== null);
+  const aborted = harness.log().abortedTransactions(0, range, 1);
+  range.release();
+  if (!Array.isArray(aborted)) return null;
+  return aborted.some(({ firstOffset }) => firstOffset === 0) ? 'ABORT' : 'COMMIT';
+}
+
+for (const shutdown of ['clean shutdown', 'crash'] as const) {
+  test(`a corrupt idempotent batch is reported after a ${shutdown}, and makes no new batch a duplicate`, () => {
+    const { baseSequence, producerId, producerEpoch } = BatchField;
+    const flips: Flip[] = [
+      [baseSequence + 3, 0x02],
+      [producerId, 0x80],
+      [producerEpoch + 1, 0x01],
+    ];
+    for (const flip of flips) {
+      const harness = new LogHarness().open();
+      const batchAt = (sequence: number) => harness.batch(1, { ...PRODUCER, baseSequence: sequence });
+      const intact = writeCorruptLog(harness, [0, 1, 2].map(batchAt), shutdown, flip);
+      const log = harness.open().log();
+      assert.equal(harness.produce(log, batchAt(3)).baseOffset, 3);
+      assert.equal(log.corruption.takeMissingOffset(), 1);
+      repairWith(harness, intact);
+      assert.equal(harness.produce(log, batchAt(1)).baseOffset, 1);
+    }
+  });
+
+  test(`the retry of a batch with corrupt records is a duplicate after a ${shutdown}`, () => {
+    const harness = new LogHarness().open();
+    const batchAt = (baseSequence: number) => harness.batch(1, { ...PRODUCER, baseSequence });
+    writeCorruptLog(harness, [0, 1].map(batchAt), shutdown, [BATCH_HEADER_BYTES + 10, 0x01]);
+    harness.disk.remove('/data/t-0/00000000000000000002.snapshot');
+    const log = harness.open().log();
+    assert.equal(harness.produce(log, batchAt(1)).baseOffset, 1);
+    assert.equal(log.corruption.takeMissingOffset(), 1);
+  });
+
+  test(`a corrupt marker without an index leaves its transaction undecided after a ${shutdown}`, () => {
+    const flips: Flip[] = [
+      [MARKER_TYPE_POSITION, 0x01],
+      [BatchField.producerId + 7, 0x01],
+      [BatchField.attributes + 1, 0x30],
+    ];
+    for (const type of ['ABORT', 'COMMIT'] as const)
+      for (const flip of flips) {
+        const harness = new LogHarness().open();
+        const batches = transactions(harness, [type, type === 'ABORT' ? 'COMMIT' : 'ABORT']);
+        const intact = writeCorruptLog(harness, batches, shutdown, flip);
+        harness.disk.remove(`${STEM}.txnindex`);
+        assert.equal(firstOutcome(harness.open()), null);
+        assert.equal(harness.log().corruption.takeMissingOffset(), 1);
+        harness.close();
+        assert.equal(firstOutcome(harness.open()), null);
+        repairWith(harness, intact);
+        assert.equal(firstOutcome(harness), type);
+      }
+  });
+
+  test(`a corrupt abort marker does not expose its transaction after a ${shutdown}`, () => {
+    const harness = new LogHarness().open();
+    writeCorruptLog(harness, transactions(harness, ['ABORT', 'COMMIT']), shutdown, [MARKER_TYPE_POSITION, 1]);
+    // Crash recovery rebuilds the index of the active segment.
+    assert.equal(firstOutcome(harness.open()), shutdown === 'crash' ? null : 'ABORT');
+    assert.equal(harness.log().corruption.takeMissingOffset(), 1);
+  });
+}
