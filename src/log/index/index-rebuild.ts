@@ -1,5 +1,6 @@
 import { compareHalves } from '../../records/int64.ts';
 import { newScanner } from '../log-resources.ts';
+import { MAX_INDEX_VALUE } from '../segment/roll-policy.ts';
 import type { Segment } from '../segment/segment.ts';
 import { awaitDisk } from '../../io/disk-steps.ts';
 import { type Steps } from '../../base/steps.ts';
@@ -37,6 +38,7 @@ export function* rebuildIndexes(
       const { maxTimestampHigh, maxTimestampLow, baseOffset, lastOffset, sizeBytes } = scanner;
       // Offsets that overlap or run backward indicate a corrupt header, so no valid index can be built.
       if (baseOffset < nextOffset || lastOffset < baseOffset) return false;
+      if (lastOffset - segment.baseOffset > MAX_INDEX_VALUE) return false;
       nextOffset = lastOffset + 1;
       if (compareHalves(maxTimestampHigh, maxTimestampLow, max.high, max.low) > 0)
         Object.assign(max, { high: maxTimestampHigh, low: maxTimestampLow, offset: lastOffset });
