@@ -132,11 +132,11 @@ const TARGETED_CASES: readonly {
     outcome: 'incomplete',
   },
   {
-    title: 'no topic data is lost when a metadata batch has a leader epoch that is too high',
+    title: 'startup fails when a committed metadata batch has a leader epoch that is too high',
     mode: 'crash',
     corrupt: (image) =>
       corruptBatchField(image, '__cluster_metadata', 1, 'partitionLeaderEpoch', { byte: 1 }),
-    outcome: 'complete',
+    outcome: 'rejected',
   },
   {
     title: 'appends succeed when the last index entry has an offset beyond the log end offset',

@@ -32,6 +32,11 @@ export class ReplayCursor {
     this.#nextOffset = segment.baseOffset;
   }
 
+  /** The next batch starts at or above this offset. */
+  get nextOffset(): number {
+    return this.#nextOffset;
+  }
+
   get isIntact(): boolean {
     return this.status === 'ordered' || this.status === 'rebased';
   }

@@ -74,12 +74,7 @@ export function* recoverFrom(
   const segments = [...loaded.segments];
   let { logEndOffset } = loaded;
   const corruptOffset = yield* replayProducers(source, segments, logEndOffset);
-  if (corruptOffset !== null && corruptOffset >= context.logStartOffset)
-    context.missingOffsets.push(corruptOffset);
-  // A later snapshot replaces what the replay could not apply.
-  const snapshotOffset = snapshots.offsets.findLast((offset) => offset <= logEndOffset) ?? 0;
-  for (const [i, { baseOffset }] of corruptOffset === null ? [] : segments.entries())
-    if ((baseOffsets[i + 1] ?? logEndOffset) > snapshotOffset) context.incompleteReplays.add(baseOffset);
+  if (corruptOffset !== null) reportCorruptReplay(context, loaded, corruptOffset);
   // The checkpoint may be newer or older than the log after a crash, so rebuild the epochs from the batches.
   if (first < baseOffsets.length) context.epochs.truncateFromEnd(baseOffsets[first] as number);
   for (let i = first; i < baseOffsets.length; i++) {
@@ -131,6 +126,16 @@ export function* recoverFrom(
       segments: baseOffsets.length - first,
     });
   return { segments, logEndOffset };
+}
+
+function reportCorruptReplay(context: LoadContext, loaded: LoadedSegments, corruptOffset: number): void {
+  const { segments, logEndOffset } = loaded;
+  if (corruptOffset >= context.logStartOffset) context.missingOffsets.push(corruptOffset);
+  // A later snapshot replaces what the replay could not apply.
+  const snapshotOffset = context.snapshots.offsets.findLast((offset) => offset <= logEndOffset) ?? 0;
+  for (const [i, { baseOffset }] of segments.entries())
+    if ((segments[i + 1]?.baseOffset ?? logEndOffset) > Math.max(snapshotOffset, corruptOffset))
+      context.incompleteReplays.add(baseOffset);
 }
 
 function truncateInvalidTail(

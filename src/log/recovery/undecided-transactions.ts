@@ -55,7 +55,7 @@ function* findLosses(
   while (cursor.next()) {
     const { offset, status } = cursor;
     const { baseOffset, lastOffset, magic } = scanner;
-    if (status === 'corrupt') report(offset, offset + 1, true);
+    if (status === 'corrupt') report(offset, cursor.nextOffset, true);
     else if (magic === CURRENT_MAGIC && !gaps.explainsInnerGap(offset, baseOffset))
       report(offset, baseOffset, true);
     else if (status !== 'ordered') report(offset, lastOffset + 1, !cursor.isIntact && mayBeMarker(scanner));
@@ -88,6 +88,8 @@ function* addOpenTransactions(
   segment.txnIndex.collectAbortedTransactions(offset, offset, aborted);
   // A later abort marker may belong to the producer's next transaction.
   const decided = aborted.filter(({ lastOffset }) => lastOffset < endOffset);
+  // The index accounts for every lost offset, so no other marker is missing.
+  if (decided.length === endOffset - offset) return;
   for (const { hasOpenTransaction, currentTxnFirstOffset } of producers.entries())
     if (hasOpenTransaction && !decided.some(({ firstOffset }) => firstOffset === currentTxnFirstOffset))
       gaps.addUndecided(currentTxnFirstOffset, offset);
