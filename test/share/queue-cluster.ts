@@ -131,8 +131,7 @@ export class QueueCluster {
   /** Waits until each group has completed a record in every partition that is produced from now on. */
   async waitForProgress(groups: readonly ShareWorkers[], step: string): Promise<void> {
     const offsets = this.endOffsets.map((offset) => offset + 2 * RECORDS_PER_BATCH);
-    for (const workers of groups)
-      await eventually(`${workers.group} progresses ${step}`, () => workers.hasReached(offsets), WAIT);
+    for (const workers of groups) await workers.waitForOffsets(offsets, step, WAIT);
   }
 
   /** Stops producing, and checks that each group processes every record. */

@@ -14,6 +14,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"strings"
 	"sync"
@@ -164,6 +165,24 @@ func runShareWorkers(servers, topic, group string) {
 	workers.Wait()
 }
 
+// metadataRefresher refreshes metadata when a connection attempt fails, as the Java client does.
+//
+// Without it, a share consumer can stay with a frozen leader until MetadataMaxAge (five minutes). franz-go
+// abandons a ShareFetch after FetchMaxWait plus five seconds, before its two connection attempts have timed
+// out, and neither an abandoned fetch nor a failed ShareAcknowledge triggers a refresh. A short
+// MetadataMaxAge would also help, but would hide a live broker's failure to report a leader change.
+type metadataRefresher struct{ client *kgo.Client }
+
+func (h *metadataRefresher) OnNewClient(client *kgo.Client) {
+	h.client = client
+}
+
+func (h *metadataRefresher) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+	if err != nil {
+		h.client.ForceMetadataRefresh()
+	}
+}
+
 func shareWorker(ctx context.Context, servers, topic, group string) error {
 	var mutex sync.Mutex
 	// Whether all acknowledgements for a partition have succeeded since the last poll.
@@ -175,6 +194,10 @@ func shareWorker(ctx context.Context, servers, topic, group string) error {
 		kgo.FetchMaxWait(500*time.Millisecond),
 		kgo.RequestTimeoutOverhead(3*time.Second),
 		kgo.MetadataMinAge(500*time.Millisecond),
+		kgo.WithHooks(&metadataRefresher{}),
+		kgo.WithLogger(kgo.BasicLogger(os.Stderr, kgo.LogLevelInfo, func() string {
+			return time.Now().Format("15:04:05.000 ")
+		})),
 		kgo.ShareAckCallback(func(_ *kgo.Client, results kgo.ShareAckResults) {
 			mutex.Lock()
 			defer mutex.Unlock()
