@@ -34,7 +34,7 @@ export function validateLastEpoch(log: PartitionLog, persistedEpoch: number): vo
   throw new BrokerError(
     'METADATA_CORRUPT',
     `${log.path} is corrupt: its last batch has leader epoch ${epoch}, but quorum-state has ${persistedEpoch}. ` +
-      'Move the directory away to fetch the metadata from the other controllers',
+      'If another controller has the metadata, move the directory away to fetch it again. Otherwise restore it',
   );
 }
 

@@ -1,16 +1,17 @@
 /**
- * Keeps nodes apart whose metadata logs were created separately under one cluster ID (ADR 59). Such logs have
- * different records at the same offsets and epochs, which Raft cannot detect.
+ * Keeps nodes apart whose metadata logs have different records at the same offsets and epochs, which Raft
+ * cannot detect. That happens when the controllers are formatted again or restored from a backup (ADR 59).
  */
 import { BrokerError } from '../base/broker-error.ts';
 import { ErrorCode } from '../base/errors.ts';
+import { formatAddress } from '../config/endpoints.ts';
 import { DiskError } from '../io/disk.ts';
 import { SmallFileWriter } from '../log/flush/small-file-writer.ts';
 import type { LogEnvironment } from '../log/log-environment.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
 import type { LogOrigin } from '../protocol/extensions/log-origin.ts';
-import type { OutboundRequest } from '../raft/raft-api.ts';
+import type { OutboundRequest, RaftApis } from '../raft/raft-api.ts';
 import type { RaftMachine } from '../raft/raft-machine.ts';
 import { BatchView } from '../records/batch.ts';
 import { readChunk } from './metadata-replay.ts';
@@ -21,6 +22,8 @@ import type { PeerRequest, PeerResponseCallback, RaftSendResult, RaftTransport }
 const ORIGIN_FILE = 'log-origin';
 /** Valid as the response to every request that carries an origin. */
 const REJECTION = { errorCode: ErrorCode.INCONSISTENT_CLUSTER_ID, responses: [], topics: [] };
+
+type Fetch = RaftApis[typeof ApiKey.FETCH];
 
 interface OriginGuardOptions {
   readonly environment: LogEnvironment;
@@ -38,6 +41,9 @@ interface OriginGuardOptions {
 export class OriginGuard implements RaftTransport {
   readonly #options: OriginGuardOptions;
   readonly #file: SmallFileWriter;
+  readonly #foreignAddresses = new Set<string>();
+  /** Whether the leader accepted the last fetch, so that the next one need not prove its log end again. */
+  #isLogEndVerified = false;
   #createdAtMs: number;
   #createdBeforeMs: number;
   #closed = false;
@@ -58,19 +64,18 @@ export class OriginGuard implements RaftTransport {
   }
 
   send(request: OutboundRequest, done: (result: RaftSendResult) => void): void {
-    const body = { ...request.body, ...this.#origin() };
+    const isFetch = request.apiKey === ApiKey.FETCH;
+    const lastFetchedTimestampMs =
+      isFetch && !this.#isLogEndVerified ? this.#timestampBefore(request.body) : -1;
+    const body = { ...request.body, ...this.#origin(), lastFetchedTimestampMs };
     this.#options.transport.send({ ...request, body } as OutboundRequest, (result) => {
-      if (this.#closed) return;
-      const leaderOrigin = originOf(result.body ?? {});
-      if (!this.#isForeign(this.#origin(), leaderOrigin)) {
-        this.#adopt(leaderOrigin);
-        return done(result);
-      }
-      // A broker would register with that controller. A voter may instead elect a leader that has its log.
-      const { isVoter, leaderAddress } = this.#options.machine;
-      const { host, port } = request.destination;
-      if (!isVoter && leaderAddress?.host === host && leaderAddress.port === port) this.#fail(leaderOrigin);
-      return done({ body: { ...result.body, ...REJECTION } } as RaftSendResult);
+      if (isFetch) this.#isLogEndVerified = isAcceptedFetch(result.body as Fetch['response'] | null);
+      if (this.#closed || result.body === null) return done(result);
+      const address = formatAddress(request.destination);
+      if (result.body.errorCode === REJECTION.errorCode) this.#foreignAddresses.add(address);
+      else this.#foreignAddresses.delete(address);
+      this.#adopt(originOf(result.body));
+      return done(result);
     });
   }
 
@@ -79,18 +84,21 @@ export class OriginGuard implements RaftTransport {
     transport.serve((request, done) => {
       const hasSameClusterId = 'clusterId' in request.body && request.body.clusterId === clusterId;
       if (this.#closed || !hasSameClusterId) return handler(request, done);
-      const isLeaderFetch = (): boolean => request.apiKey === ApiKey.FETCH && machine.role === 'leader';
-      const respond: PeerResponseCallback = (body) =>
-        done(body !== null && isLeaderFetch() ? { ...body, ...this.#origin() } : body);
-      const [local, peer] = [this.#origin(), originOf(request.body)];
-      // A leader has all committed records, so it need not wait for a high watermark to compare its first.
-      const logCreatedAtMs =
-        local.logCreatedAtMs < 0 && isLeaderFetch() ? this.#readFirstTimestamp() : local.logCreatedAtMs;
-      if (!this.#isForeign({ ...local, logCreatedAtMs }, peer)) return handler(request, respond);
-      respond(REJECTION);
-      // The sender leads a quorum that includes this node.
-      if (request.apiKey === ApiKey.BEGIN_QUORUM_EPOCH) this.#fail(peer);
+      const peer = originOf(request.body);
+      if (this.#isForeign(this.#origin(), peer)) {
+        done(REJECTION);
+        // The sender leads a quorum that includes this node.
+        return request.apiKey === ApiKey.BEGIN_QUORUM_EPOCH ? this.#fail(peer) : undefined;
+      }
+      if (request.apiKey !== ApiKey.FETCH || machine.role !== 'leader') return handler(request, done);
+      if (this.#isForeignFetch(request.body as Fetch['request'], peer)) return done(REJECTION);
+      return handler(request, (body) => done(body && { ...body, ...this.#origin() }));
     });
+  }
+
+  /** Whether the last response from this address showed that it belongs to another cluster. */
+  isForeignAddress(address: { readonly host: string; readonly port: number }): boolean {
+    return this.#foreignAddresses.has(formatAddress(address));
   }
 
   isFailing(host: string, port: number): boolean {
@@ -103,7 +111,7 @@ export class OriginGuard implements RaftTransport {
   }
 
   #origin(): LogOrigin {
-    if (this.#createdAtMs < 0 && this.#options.hasCommitted()) this.#setCreatedAt(this.#readFirstTimestamp());
+    if (this.#createdAtMs < 0 && this.#options.hasCommitted()) this.#setCreatedAt(this.#firstTimestamp());
     const logCreatedAtMs = this.#createdAtMs;
     return { logCreatedAtMs, logCreatedBeforeMs: logCreatedAtMs < 0 ? this.#createdBeforeMs : -1 };
   }
@@ -121,15 +129,46 @@ export class OriginGuard implements RaftTransport {
     if (timestampMs >= 0) this.#file.save();
   }
 
-  /** Returns -1 if the batch at offset 0 is missing, corrupt or unreadable. */
-  #readFirstTimestamp(): number {
+  /** The checks that only a leader can make, because it has all committed records. */
+  #isForeignFetch(body: Fetch['request'], peer: LogOrigin): boolean {
+    const { machine } = this.#options;
+    if (this.#createdAtMs < 0 && machine.logStartOffset === 0) {
+      // Nothing is committed yet in a log that this leader has just created.
+      if (machine.epochAt(0) === machine.epoch && machine.highWatermark <= 0)
+        return Math.max(peer.logCreatedAtMs, peer.logCreatedBeforeMs) >= 0;
+      if (this.#isForeign(originOf({ logCreatedAtMs: this.#firstTimestamp() }), peer)) return true;
+    }
+    const { lastFetchedTimestampMs = -1 } = body as { readonly lastFetchedTimestampMs?: number };
+    const partition = body.topics[0]?.partitions[0];
+    if (lastFetchedTimestampMs < 0 || partition === undefined) return false;
+    // Only this leader can have written records in its epoch.
+    if (partition.lastFetchedEpoch === machine.epoch && partition.fetchOffset > machine.logEndOffset)
+      return true;
+    const timestampMs = this.#timestampBefore(body);
+    return timestampMs >= 0 && timestampMs !== lastFetchedTimestampMs;
+  }
+
+  #firstTimestamp(): number {
+    return this.#timestampAt(0, this.#options.machine.epochAt(0));
+  }
+
+  /** The timestamp of the local batch that precedes the fetch offset. */
+  #timestampBefore(fetch: object): number {
+    const partition = (fetch as Fetch['request']).topics[0]?.partitions[0];
+    return partition === undefined
+      ? -1
+      : this.#timestampAt(partition.fetchOffset - 1, partition.lastFetchedEpoch);
+  }
+
+  /** Returns -1 if the batch is missing, corrupt, unreadable or of another epoch. */
+  #timestampAt(offset: number, epoch: number): number {
     const { log, machine, environment } = this.#options;
-    if (machine.logStartOffset > 0 || log.logStartOffset > 0 || log.logEndOffset === 0) return -1;
+    if (offset < Math.max(machine.logStartOffset, log.logStartOffset) || offset >= log.logEndOffset)
+      return -1;
     try {
-      const buffer = readChunk(log, 0, log.logEndOffset);
+      const buffer = readChunk(log, offset, log.logEndOffset);
       const [first] = parseBatches(buffer, environment.compute);
-      // The epoch differs while the truncation of an uncommitted batch is pending.
-      return first?.epoch === machine.epochAt(0) ? new BatchView().moveTo(buffer, 0).maxTimestamp : -1;
+      return first?.epoch === epoch ? new BatchView().moveTo(buffer, 0).maxTimestamp : -1;
     } catch (error) {
       if (error instanceof DiskError || error instanceof BrokerError) return -1;
       throw error;
@@ -148,10 +187,15 @@ export class OriginGuard implements RaftTransport {
     const message =
       `${this.#options.log.path} was created ${describe(this.#origin())}, but the quorum leader's metadata log ` +
       `${describe(leaderOrigin)}. Controllers with empty disks or a different controller.quorum.voters have ` +
-      'created a second cluster with the same ID. Stop the nodes that have the unwanted log, usually the newer ' +
-      'one, move their __cluster_metadata-0 away, and start them after the other controllers';
+      'created a second cluster with the same ID. Do not delete this log if the running cluster lacks your ' +
+      'topics; see "A controller that lost its disk" in docs/recovery.md';
     this.#options.onFatalError(new BrokerError('METADATA_CORRUPT', message));
   }
+}
+
+function isAcceptedFetch(response: Fetch['response'] | null): boolean {
+  const partition = response?.responses[0]?.partitions[0];
+  return partition?.errorCode === ErrorCode.NONE && partition.divergingEpoch.epoch < 0;
 }
 
 function originOf(body: object): LogOrigin {

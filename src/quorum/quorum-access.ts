@@ -71,7 +71,7 @@ export class QuorumAccess implements QuorumChannel {
 
   /** The leader's controller listener, or null if unknown. */
   get leaderAddress(): { readonly host: string; readonly port: number } | null {
-    return this.#raftClient()?.machine.leaderAddress ?? null;
+    return this.#raftClient()?.leaderAddress ?? null;
   }
 
   /** Returns the error that an upgrade to this kraft.version would fail with, or null if it would succeed. */

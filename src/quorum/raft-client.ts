@@ -192,6 +192,12 @@ export class RaftClient {
     return Math.min(this.machine.highWatermark, this.#raftLog.writtenEndOffset);
   }
 
+  /** Null if the leader is unknown, or a controller of another cluster has taken its address. */
+  get leaderAddress(): RaftMachine['leaderAddress'] {
+    const address = this.machine.leaderAddress;
+    return address !== null && this.#transport?.isForeignAddress(address) === true ? null : address;
+  }
+
   /** Delivers an event to the machine and executes the resulting effects. */
   dispatch(event: (nowMs: number) => void): void {
     if (this.#closed) return;

@@ -260,7 +260,7 @@ export class Quorum {
   becomeCandidate(epoch = this.epoch + 1): void {
     assert(this.canStartElection, 'this node is not eligible to start an election');
     this.epoch = epoch;
-    this.vote = this.key;
+    this.#recordVote(this.key, this.log.endOffset);
     this.leaderId = NO_NODE;
     this.#persist();
     this.#transitionTo(
@@ -309,9 +309,7 @@ export class Quorum {
       this.vote === null && this.leaderId === NO_NODE,
       'cannot vote twice in an epoch, or when its leader is known',
     );
-    this.vote = candidate;
-    // A voter that takes part in a cluster's first election has lost nothing.
-    if (candidateEndOffset === 0) this.recovery = null;
+    this.#recordVote(candidate, candidateEndOffset);
     const electionDeadlineMs = this.nowMs + this.#electionTimeoutMs();
     if (role.name === 'unattached') {
       this.role = {
@@ -534,6 +532,12 @@ export class Quorum {
       this.emit({ type: 'stop-leading', epoch: previousEpoch });
     }
     this.#announceLeader();
+  }
+
+  #recordVote(candidate: ReplicaKey, candidateEndOffset: number): void {
+    this.vote = candidate;
+    // A voter that takes part in a cluster's first election has lost nothing.
+    if (candidateEndOffset === 0) this.recovery = null;
   }
 
   /** A candidate counts its own vote only once the vote is durable. */

@@ -382,8 +382,8 @@ export class RaftMachine {
   #warnClusterIdMismatch({ destination: { host, port } }: SentRequest): void {
     const { clusterId } = this.#quorum.options;
     this.#quorum.warn(
-      'Peer belongs to a different cluster; compare cluster.id in meta.properties on both nodes, and ' +
-        '__cluster_metadata-0/log-origin if the IDs match',
+      'Peer belongs to a different cluster; compare cluster.id in meta.properties on both nodes. If the IDs ' +
+        'match, controllers were formatted again or restored from a backup; see docs/recovery.md',
       { event: 'raft.cluster_id_mismatch', peer: `${host}:${port}`, localClusterId: clusterId },
     );
   }

@@ -78,3 +78,21 @@ for (const [loss, lose] of Object.entries({
     await assertRecovers(cluster);
   });
 }
+
+test('a majority that crashes during its first election still creates the cluster', async () => {
+  const cluster = new VirtualBrokers({ brokers: [], controllers: NODES });
+  const path = `${LOG_DIR}/__cluster_metadata-0/quorum-state`;
+  const stateOf = (id: number) =>
+    cluster.disk(id).exists(path) ? JSON.parse(cluster.disk(id).readFile(path).toString()) : {};
+  for (const id of [1, 2])
+    cluster
+      .node(id)
+      .start()
+      .catch(() => undefined);
+  const candidate = () => [1, 2].find((id) => stateOf(id).votedId === id);
+  await cluster.waitUntil('a voter is a candidate', () => candidate() !== undefined);
+  // Its first record may reach the disk before its next state does.
+  assert.equal(stateOf(candidate() ?? 0).odradekRecovering, undefined);
+  for (const id of [1, 2]) cluster.node(id).kill();
+  await cluster.wait(Promise.all([1, 2].map((id) => cluster.node(id).start())));
+});

@@ -8,6 +8,7 @@ import { int64, message, type MessageSpec, type Versions } from '../schema.ts';
 /** Far above the tags that Kafka assigns. Kafka and earlier releases ignore them. */
 const CREATED_AT_TAG = 16_000;
 const CREATED_BEFORE_TAG = 16_001;
+const LAST_FETCHED_TIMESTAMP_TAG = 16_002;
 
 /** Each field is -1 if unknown. */
 export interface LogOrigin {
@@ -25,7 +26,10 @@ function withLogOrigin(spec: MessageSpec, versions: Versions): MessageSpec {
   }));
 }
 
-export const RaftFetchRequest = withLogOrigin(FetchRequest, '12+');
+export const RaftFetchRequest = message(FetchRequest, () => ({
+  ...withLogOrigin(FetchRequest, '12+').fields(),
+  lastFetchedTimestampMs: int64('12+', { tag: LAST_FETCHED_TIMESTAMP_TAG, default: -1, ignorable: true }),
+}));
 export const RaftFetchResponse = withLogOrigin(FetchResponse, '12+');
 export const RaftVoteRequest = withLogOrigin(VoteRequest, '0+');
 export const RaftBeginEpochRequest = withLogOrigin(BeginQuorumEpochRequest, '1+');
