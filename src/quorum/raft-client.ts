@@ -23,10 +23,11 @@ import type {
 import { RaftMachine } from '../raft/raft-machine.ts';
 import { buildControlBatch } from '../records/control-records.ts';
 import { CommitCheckpoint } from './commit-checkpoint.ts';
+import { FlushCheckpoint } from './flush-checkpoint.ts';
 import { OriginGuard } from './origin-guard.ts';
 import { QuorumStateWriter } from './quorum-state-writer.ts';
 import { SnapshotDownloader } from './snapshots/snapshot-downloader.ts';
-import { RaftLog } from './raft-log.ts';
+import { RaftLog, type RaftLogListener } from './raft-log.ts';
 import { parseBatches, buildResponse, sliceBatches } from './raft-records.ts';
 import { quorumStatePath } from './raft-startup.ts';
 import type { PeerResponseCallback, PeerRequest, RaftSendResult, RaftTransport } from './raft-transport.ts';
@@ -126,7 +127,7 @@ export class RaftClient {
       // space.
       if (!this.machine.isOnlyVoter) outageMonitor.recordFailure(file, reason);
     };
-    this.#raftLog = new RaftLog(log, clock, {
+    const logListener: RaftLogListener = {
       onWritten: () => {
         outageMonitor.recordSuccess('log');
         this.#notifyProgress();
@@ -142,7 +143,8 @@ export class RaftClient {
         reportWriteFailure('log', why);
       },
       onFatalError: (error) => listener.onFatalError(error),
-    });
+    };
+    this.#raftLog = this.#createRaftLog(logListener, options.raft);
     this.#quorumState = new QuorumStateWriter({
       disk,
       clock,
@@ -178,6 +180,12 @@ export class RaftClient {
         hasCommitted: () => Math.max(committedOffset, this.readableEndOffset) > 0,
         onFatalError: (error) => listener.onFatalError(error),
       });
+  }
+
+  #createRaftLog(listener: RaftLogListener, { canBecomeVoter }: RaftOptions): RaftLog {
+    const { clock, disk } = this.#environment;
+    const hasPeers = (): boolean => canBecomeVoter && !this.machine.isOnlyVoter;
+    return new RaftLog(this.#log, clock, listener, new FlushCheckpoint(disk, this.#log.path, hasPeers));
   }
 
   /** Starts participating in the quorum. The client is idle until this is called. */

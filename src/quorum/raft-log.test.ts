@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type DiskLatency, SSD_LATENCY } from '../../sim/virtual/disk.ts';
 import { LogHarness, readAll } from '../log/testing/log-harness.ts';
-import { RaftLog } from './raft-log.ts';
+import { FlushCheckpoint, readFlushedOffset } from './flush-checkpoint.ts';
+import { RaftLog, type RaftLogListener } from './raft-log.ts';
 import { expectErrors } from '../../test/harness/error-guard.ts';
 
 /** Makes every write complete asynchronously. */
@@ -15,12 +16,14 @@ function openRaftLog(seed: number, latency: DiskLatency = SSD_LATENCY) {
   harness.waitUntilIdle(log);
   const failures: number[] = [];
   const flushed: number[] = [];
-  const raftLog = new RaftLog(log, harness.clock, {
+  const listener: RaftLogListener = {
     onWritten: () => undefined,
     onFlushed: (ticket) => flushed.push(ticket),
     onWriteFailed: (endOffset) => failures.push(endOffset),
     onFatalError: (error) => assert.fail(error),
-  });
+  };
+  const checkpoint = new FlushCheckpoint(harness.disk, log.path, () => true);
+  const raftLog = new RaftLog(log, harness.clock, listener, checkpoint);
   const append = (baseOffset: number, epoch: number): void => {
     const buffer = harness.batch(1, { baseOffset, partitionLeaderEpoch: epoch });
     raftLog.append({ buffer, baseOffset, endOffset: baseOffset + 1, epoch, origin: 'replica', nowMs: 0 });
@@ -79,4 +82,22 @@ test('the written end offset excludes records pending truncation', () => {
   assert.equal(raftLog.writtenEndOffset, 1);
   harness.clock.runFor(1000);
   assert.equal(raftLog.writtenEndOffset, 2);
+});
+
+test('the flush checkpoint never exceeds the log after a power loss during a truncation', () => {
+  for (let seed = 1; seed <= 60; seed++) {
+    const { harness, log, raftLog, append, flushed } = openRaftLog(seed);
+    for (const offset of [0, 1, 2]) append(offset, 1);
+    raftLog.flush(3, 1);
+    harness.clock.runUntilTrue(() => flushed.length > 0);
+    assert.equal(readFlushedOffset(harness.disk, log.path), 3);
+    append(3, 1);
+    raftLog.flush(4, 2);
+    harness.clock.runFor(seed % 3);
+    raftLog.truncate(1);
+    harness.clock.runFor(seed / 2);
+    raftLog.close();
+    harness.crash('power');
+    assert.ok(readFlushedOffset(harness.disk, log.path) <= harness.open().log().logEndOffset, `seed ${seed}`);
+  }
 });

@@ -5,6 +5,7 @@ import type { DiskError } from '../io/disk.ts';
 import type { AppendResult } from '../log/append/append-request.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import type { LogSummary, SnapshotInfo } from '../raft/log-state.ts';
+import type { FlushCheckpoint } from './flush-checkpoint.ts';
 
 /** Callbacks from `RaftLog`. They are asynchronous, except for an append that completes inline. */
 export interface RaftLogListener {
@@ -54,16 +55,20 @@ export class RaftLog {
   readonly #log: PartitionLog;
   readonly #clock: Clock;
   readonly #listener: RaftLogListener;
+  readonly #checkpoint: FlushCheckpoint;
   #writtenEndOffset: number;
   #pendingFlush: { readonly endOffset: number; readonly ticket: number } | null = null;
   #isFlushing = false;
+  /** The end of the records that the flush in flight covers and no truncation removes. */
+  #flushingEndOffset = 0;
   /** A pending truncation and the operations queued after it. */
   #queue: (Truncation | { readonly type: 'append'; readonly append: RaftAppend })[] = [];
   /** Incremented on each write failure, so that completions of earlier appends are ignored. */
   #generation = 0;
   #closed = false;
 
-  constructor(log: PartitionLog, clock: Clock, listener: RaftLogListener) {
+  constructor(log: PartitionLog, clock: Clock, listener: RaftLogListener, checkpoint: FlushCheckpoint) {
+    this.#checkpoint = checkpoint;
     this.#log = log;
     this.#clock = clock;
     this.#listener = listener;
@@ -143,13 +148,17 @@ export class RaftLog {
     if (truncation.isStarted) return;
     truncation.isStarted = true;
     const done = (error: DiskError | null): void => this.#onTruncationComplete(error);
-    if (truncation.isReset) this.#log.truncateFullyAndStartAt(truncation.endOffset, done);
-    else this.#log.truncateTo(truncation.endOffset, done);
+    const { isReset, endOffset } = truncation;
+    const truncate = (): void =>
+      isReset ? this.#log.truncateFullyAndStartAt(endOffset, done) : this.#log.truncateTo(endOffset, done);
+    this.#flushingEndOffset = Math.min(this.#flushingEndOffset, endOffset);
+    this.#checkpoint.lower(endOffset, truncate);
   }
 
   /** Stops all further callbacks. */
   close(): void {
     this.#closed = true;
+    this.#checkpoint.close();
   }
 
   #onAppendComplete(append: RaftAppend, outcome: AppendResult): void {
@@ -200,10 +209,12 @@ export class RaftLog {
     if (this.#writtenEndOffset < flush.endOffset) return;
     this.#pendingFlush = null;
     this.#isFlushing = true;
+    this.#flushingEndOffset = flush.endOffset;
     this.#log.flush((error) => {
       this.#isFlushing = false;
       if (this.#closed) return;
       if (error !== null) return this.#listener.onFatalError(error);
+      this.#checkpoint.advance(this.#flushingEndOffset);
       this.#listener.onFlushed(flush.ticket);
       this.#flushIfDue();
     });

@@ -14,6 +14,7 @@ import type { RaftMachine } from '../raft/raft-machine.ts';
 import type { QuorumInfo } from '../raft/voter-history.ts';
 import { type Endpoint, type Voter, VoterSet } from '../raft/voter-set.ts';
 import { readRequiredEndOffset } from './commit-checkpoint.ts';
+import { readFlushedOffset } from './flush-checkpoint.ts';
 import { validateLastEpoch } from './last-epoch.ts';
 import { parseQuorumState, QUORUM_STATE_FILE } from './quorum-state-file.ts';
 import { readSnapshotPreamble } from './snapshots/snapshot-format.ts';
@@ -231,8 +232,10 @@ export function buildInitialState(
     .filter(({ endOffset }) => endOffset <= log.logEndOffset)
     .map((id) => ({ id, sizeBytes: store.sizeOf(id) }));
   const loaded = snapshots.find(({ id }) => id.endOffset === loadedEndOffset);
+  const flushedOffset = readFlushedOffset(environment.disk, log.path);
   return {
     election,
+    hasLostState: flushedOffset > log.logEndOffset || (flushedOffset > 0 && election === null),
     committedOffset: readRequiredEndOffset(environment.disk, log.path),
     log: summarizeLog(log, snapshots),
     snapshot:

@@ -105,6 +105,7 @@ export class Quorum {
     this.options = options;
     this.nowMs = nowMs;
     this.#initialCommittedOffset = initialState.committedOffset ?? 0;
+    if (initialState.hasLostState === true) this.recovery = new VoterRecovery();
     this.log = new LogState(initialState.log);
     this.requests = new RequestManager(options.timeouts.retryBackoffMs);
     this.voterHistory = new VoterHistory(options.configuredVoters);

@@ -88,6 +88,8 @@ export interface RaftOptions {
 export interface RaftInitialState {
   /** The end offset of the records that were known to be committed before the restart. */
   readonly committedOffset?: number;
+  /** Whether flushed records or the election state are missing. See `VoterRecovery`. */
+  readonly hasLostState?: boolean;
   /** The contents of `quorum-state`, or null if the file does not exist. */
   readonly election: ElectionState | null;
   readonly log: LogSummary;

@@ -49,7 +49,7 @@ export class VoterRecovery {
     if (missingVoters === '') return true;
     if (missingVoters !== this.#warnedIds)
       quorum.warn(
-        'Withholding the vote because this voter started with an empty disk and others may have newer ' +
+        'Withholding the vote because this voter started with an empty or incomplete log and others may have newer ' +
           'metadata; start the missing voters',
         { event: 'raft.vote_withheld', missingVoters },
       );

@@ -47,6 +47,19 @@ test('a static voter with an empty disk does not elect a stale one, even after a
   await cluster.createTopic('later', [[1, 3]]);
 });
 
+test('a voter that lost the end of its log does not elect a stale one', async () => {
+  const cluster = await outageWithStaleVoter(1);
+  const path = `${LOG_DIR}/__cluster_metadata-0/00000000000000000000.log`;
+  const file = cluster.disk(1).open(path, 'read-write');
+  file.truncate(cluster.disk(1).readFile(path).indexOf('\x05late'));
+  file.close();
+  const starting = [1, 3].map((id) => cluster.node(id).start());
+  await cluster.runFor(10_000);
+  assert.equal(cluster.node(1).log.filter(({ event }) => event === 'raft.vote_withheld').length, 1);
+  await cluster.wait(Promise.all([...starting, cluster.node(2).start()]));
+  await assertRecovers(cluster);
+});
+
 test('two voters with empty disks elect the intact one', async () => {
   for (const seed of [1, 2, 3, 4]) {
     const cluster = await outageWithStaleVoter(seed);

@@ -1,0 +1,86 @@
+/**
+ * Records how much of the metadata log a voter has flushed, and may therefore have acknowledged. A log that
+ * is shorter at startup has lost records that a commit may depend on, which a torn write never does.
+ */
+import { type Disk, DiskError, type DiskFile } from '../io/disk.ts';
+import { readNumberFile } from './number-file.ts';
+
+const FLUSH_CHECKPOINT_FILE = 'flushed-offset';
+/** The file has a fixed size, so that it can be overwritten in place. */
+const OFFSET_DIGITS = 20;
+
+/**
+ * Returns 0 if the offset is unknown.
+ * @throws DiskError
+ */
+export function readFlushedOffset(disk: Disk, logPath: string): number {
+  return readNumberFile(disk, `${logPath}/${FLUSH_CHECKPOINT_FILE}`) ?? 0;
+}
+
+/** Ignores write errors. The next update retries, and the log's own writes report a failing disk. */
+export class FlushCheckpoint {
+  readonly #disk: Disk;
+  readonly #logPath: string;
+  readonly #isNeeded: () => boolean;
+  #offset: number;
+  /** Open while an fsync is in flight. */
+  #file: DiskFile | null = null;
+  #isDirty = false;
+  readonly #waiters: (() => void)[] = [];
+
+  /** @throws DiskError */
+  constructor(disk: Disk, logPath: string, isNeeded: () => boolean) {
+    this.#disk = disk;
+    this.#logPath = logPath;
+    this.#isNeeded = isNeeded;
+    this.#offset = readFlushedOffset(disk, logPath);
+  }
+
+  /** The offset survives a process crash immediately. Its fsync runs in the background. */
+  advance(offset: number): void {
+    if (offset > this.#offset && this.#isNeeded()) this.#write(offset);
+  }
+
+  /** Calls `done`, possibly inline, once the log may be truncated to `offset`. */
+  lower(offset: number, done: () => void): void {
+    if (offset >= this.#offset) return done();
+    this.#write(offset);
+    return this.#file === null ? done() : void this.#waiters.push(done);
+  }
+
+  /** Starts no further fsync, and drops the callbacks. */
+  close(): void {
+    this.#isDirty = false;
+    this.#waiters.length = 0;
+  }
+
+  #write(offset: number): void {
+    const digits = String(offset).padStart(OFFSET_DIGITS, '0');
+    const bytes = Buffer.from(`${digits} ${digits}\n`);
+    const isFlushing = this.#file !== null;
+    this.#offset = offset;
+    try {
+      this.#file ??= this.#disk.open(`${this.#logPath}/${FLUSH_CHECKPOINT_FILE}`, 'open-or-create');
+      if (this.#file.sizeBytes !== bytes.length) {
+        this.#file.truncate(bytes.length);
+        this.#disk.flushDirectory(this.#logPath, () => undefined);
+      }
+      this.#file.write(0, bytes);
+      this.#isDirty = true;
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+    }
+    if (!isFlushing) this.#flush();
+  }
+
+  #flush(): void {
+    if (this.#isDirty) {
+      this.#isDirty = false;
+      this.#file?.flush(() => this.#flush());
+      return;
+    }
+    this.#file?.close();
+    this.#file = null;
+    for (const done of this.#waiters.splice(0)) done();
+  }
+}
