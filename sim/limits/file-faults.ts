@@ -16,6 +16,8 @@ export const FILE_FAULTS = [
   'remove-log',
 ] as const;
 export type FileFault = (typeof FILE_FAULTS)[number];
+/** `voter` is the metadata log directory of a controller, and `broker` any other file. */
+export type FaultTarget = 'broker' | 'voter';
 
 const METADATA_LOG = `${DATA_DIRECTORY}/__cluster_metadata-0`;
 const RECOVERY_POINTS = `${DATA_DIRECTORY}/recovery-point-offset-checkpoint`;
@@ -36,9 +38,9 @@ export class FileFaults {
   }
 
   /** Returns a description for the trace. */
-  inject(fault: FileFault): string {
+  inject(fault: FileFault, target: FaultTarget): string {
     const isAboutLog = fault === 'remove-segment' || fault === 'remove-log';
-    const file = this.#pickFile(isAboutLog || this.#random.chance(0.6));
+    const file = this.#pickFile(target, isAboutLog || this.#random.chance(target === 'voter' ? 0.3 : 0.6));
     if (file === null || file.parent === null) return 'no file';
     const [path, bytes] = [pathOf(file), contentOf(file)];
     if (FORMAT_FILE.test(path) && !this.#backup.has(path)) this.#backup.set(path, bytes);
@@ -96,10 +98,11 @@ export class FileFaults {
     this.#isMetadataDamaged = false;
   }
 
-  #pickFile(onlySegments: boolean): FileNode | null {
+  #pickFile(target: FaultTarget, onlySegments: boolean): FileNode | null {
     const files = [...this.#node.machine.disk.tree.files()].filter((file) => {
       const path = pathOf(file);
-      // Raft assumes that a voter keeps its votes and its log.
+      if (target === 'voter')
+        return path.startsWith(METADATA_LOG) && (!onlySegments || path.endsWith('.log'));
       if (path.startsWith(METADATA_LOG) || FORMAT_FILE.test(path))
         return !onlySegments && !this.#node.plan.isController;
       return !onlySegments || (path.endsWith('.log') && file.content.sizeBytes > 0);

@@ -40,6 +40,8 @@ export class LimitsRun {
   readonly #random: Random;
   readonly #machines: ClusterMachines;
   readonly #brokers: readonly ClusterNode[];
+  /** The voters whose metadata may be damaged. They never change, because damage can stay latent. */
+  readonly #minority: readonly ClusterNode[];
   readonly #files = new Map<ClusterNode, FileFaults>();
   readonly #losses: DestroyedRecords;
   /** The first offset whose last copy the latest fault has destroyed. */
@@ -52,7 +54,9 @@ export class LimitsRun {
       onStartupFailure: (node) => this.#files.get(node)?.restore(),
     });
     this.#brokers = this.#machines.nodes.filter(({ plan }) => plan.isBroker);
-    for (const node of this.#brokers) {
+    const voters = this.#machines.nodes.filter(({ plan }) => plan.isController);
+    this.#minority = voters.length < 3 ? [] : [this.#random.pick(voters)];
+    for (const node of this.#machines.nodes) {
       this.#files.set(node, new FileFaults(node, this.#random));
       node.machine.disk.flushDelayMs = (path) =>
         /\/[a-z]+-0\/\d+\.log$/.test(path) ? scenario.fsyncDelayMs : 0;
@@ -81,10 +85,12 @@ export class LimitsRun {
         'outage',
         'outage',
         'hang',
+        ...this.#minority.map(() => 'voter'),
       ]);
       const victim = this.#random.pick(this.#brokers);
       if (kind === 'hang') await this.#hang(victim);
       else if (kind === 'corruption') this.#corrupt(victim);
+      else if (kind === 'voter') await this.#restartMinority();
       else await this.#restart(kind === 'outage' ? this.#machines.nodes : [victim]);
       await this.#restoreClusterIds();
       await this.#acceptLosses();
@@ -115,6 +121,7 @@ export class LimitsRun {
   #corrupt(node: ClusterNode): void {
     this.#expectErrors(node);
     this.#world.note(`fault on running ${node.host}: ${this.#inject(node, 'corrupt')}`);
+    for (const voter of this.#minority) this.#damageVoter(voter, 'corrupt');
     this.#onLoss();
   }
 
@@ -135,10 +142,23 @@ export class LimitsRun {
     for (const node of nodes)
       if (node.plan.isBroker && node !== spared && (spared === null || random.chance(0.6)))
         await this.#damage(node);
+    for (const voter of this.#minority)
+      if (nodes.includes(voter) && random.chance(0.8)) this.#damageVoter(voter, random.pick(FILE_FAULTS));
     this.#onLoss();
     const { clock } = this.#world;
     for (const restart of restarts)
       clock.schedule(clock.monotonicMs() + random.below(random.pick([50, 3_000])), restart);
+  }
+
+  /** A damaged voter and one that lags form a majority, which must not outvote the intact voter. */
+  async #restartMinority(): Promise<void> {
+    const { nodes } = this.#machines;
+    if (this.#random.chance(0.5)) return await this.#restart(this.#minority);
+    const others = nodes.filter((node) => node.plan.isController && !this.#minority.includes(node));
+    for (const { machine } of nodes) machine.logCheck.recordFault('no-quorum');
+    this.#machines.takeDown(this.#random.pick(others), 'kill');
+    await this.#machines.runFor(this.#random.between(1_000, 8_000));
+    return await this.#restart(nodes);
   }
 
   async #damage(node: ClusterNode): Promise<void> {
@@ -150,8 +170,13 @@ export class LimitsRun {
     } else this.#world.note(`fault on ${node.host}: ${this.#inject(node, this.#random.pick(FILE_FAULTS))}`);
   }
 
+  #damageVoter(node: ClusterNode, fault: FileFault): void {
+    this.#expectErrors(node);
+    this.#world.note(`fault on voter ${node.host}: ${this.#files.get(node)?.inject(fault, 'voter')}`);
+  }
+
   #inject(node: ClusterNode, fault: FileFault): string | undefined {
-    return this.#losses.during(node, () => this.#files.get(node)?.inject(fault));
+    return this.#losses.during(node, () => this.#files.get(node)?.inject(fault, 'broker'));
   }
 
   async #hang(node: ClusterNode): Promise<void> {

@@ -41,7 +41,7 @@ const BROKER_CHOICES: Choices = {
   'replica.fetch.response.max.bytes': [500, 3_000],
   'log.flush.offset.checkpoint.interval.ms': [500],
   'log.flush.start.offset.checkpoint.interval.ms': [500],
-  'metadata.log.max.record.bytes.between.snapshots': [2_000],
+  'metadata.max.retention.bytes': [1],
   'controlled.shutdown.enable': [false],
 };
 const TOPIC_CHOICES: Choices = {
@@ -82,6 +82,8 @@ export function drawLimitsScenario(random: Random): LimitsScenario {
       'log.cleaner.dedupe.buffer.size': '2000000',
       'odradek.disk.timeout.ms': String(DISK_TIMEOUT_MS),
       'odradek.log.scrub.interval.ms': random.pick(['1000', '4000']),
+      'metadata.log.max.record.bytes.between.snapshots': random.pick(['1000', '2000', '20971520']),
+      'metadata.log.segment.ms': random.pick(['2000', '604800000']),
       ...drawOverrides(BROKER_CHOICES, random),
     },
     topics: (['kept', random.pick(['compacted', 'compacted', 'expiring'] as const)] as const).map((name) =>

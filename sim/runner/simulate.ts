@@ -16,6 +16,8 @@ import { transactionCheckers } from '../checkers/transactions/transaction-checke
 import { FollowerRun } from '../broker/follower-run.ts';
 import { GroupRun } from '../groups/group-run.ts';
 import { drawGroupScenario, type GroupScenarioName, isGroupScenario } from '../groups/group-scenario.ts';
+import { ImageConsistencyChecker } from '../checkers/cluster/image-consistency.ts';
+import { SingleControllerChecker } from '../checkers/cluster/single-controller.ts';
 import { LimitsRun } from '../limits/limits-run.ts';
 import { drawLimitsScenario, LIMITS_SCENARIO } from '../limits/limits-scenario.ts';
 import { guaranteesDurability, durableTopicsOf, topicOf } from '../replication/replication-scenario.ts';
@@ -295,7 +297,7 @@ async function simulateLimits(options: SimulationOptions, random: Random): Promi
     isIdempotent: () => false,
     hasRetention: () => false,
     checkInternals: options.checkInternals ?? true,
-    checkers: [],
+    checkers: [new ImageConsistencyChecker(), new SingleControllerChecker()],
   });
   const run = new LimitsRun(world, drawLimitsScenario(random.fork()));
   await world.run(() => run.run(options.events ?? DEFAULT_CLUSTER_EVENTS));
