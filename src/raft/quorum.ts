@@ -69,7 +69,7 @@ export class Quorum {
    * removed deliberately and does not auto-join again until it restarts.
    */
   hasBeenVoter = false;
-  /** Null unless this voter started with an empty disk and has yet to catch up. */
+  /** Null unless this voter started with an empty or incomplete log and has yet to catch up. */
   recovery: VoterRecovery | null = null;
   nowMs: number;
   /** Fetching pauses until then after a failed write. */
@@ -489,6 +489,8 @@ export class Quorum {
     const votedForSelf =
       this.vote?.id === options.nodeId &&
       (this.vote.directoryId === options.directoryId || this.vote.directoryId === ZERO_UUID);
+    // Voters repeat their votes without comparing logs again, so a candidate that lost records starts over.
+    const mayResume = votedForSelf && this.canStartElection && this.recovery === null;
     const electionDeadlineMs = this.canStartElection ? this.nowMs + this.#electionTimeoutMs() : Infinity;
     // The only voter need not wait, since no other leader can have been elected.
     const isOnlyVoter = this.isVoter && this.voters.isOnlyVoter(this.key);
@@ -504,7 +506,7 @@ export class Quorum {
         },
         { epoch, leaderId },
       );
-    } else if (votedForSelf && leaderId === NO_NODE && log.lastEpoch < epoch && this.canStartElection) {
+    } else if (mayResume && leaderId === NO_NODE && log.lastEpoch < epoch) {
       // Resume the candidacy only if the epoch has no records; otherwise it already had a leader.
       this.becomeCandidate(epoch);
     } else if (leaderId !== NO_NODE && this.voters.endpointsOf(leaderId).length > 0) {

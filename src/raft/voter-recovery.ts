@@ -49,8 +49,8 @@ export class VoterRecovery {
     if (missingVoters === '') return true;
     if (missingVoters !== this.#warnedIds)
       quorum.warn(
-        'Withholding the vote because this voter started with an empty or incomplete log and others may have newer ' +
-          'metadata; start the missing voters',
+        'Withholding the vote because this voter started with an empty or incomplete log and others may ' +
+          'have newer metadata; start the missing voters',
         { event: 'raft.vote_withheld', missingVoters },
       );
     this.#warnedIds = missingVoters;
