@@ -22,7 +22,9 @@ function topicOn(name: string, ...partitions: number[][]) {
 
 test('the controller logs each change to brokers, topics and partitions with its reason', async () => {
   const cluster = await AclCluster.start();
-  assert.deepEqual(takeEvents(cluster).slice(-2), [
+  // The brokers start concurrently, so their events may interleave.
+  const startup = takeEvents(cluster).filter((event) => event.includes(`: ${BROKER_NODE} (`));
+  assert.deepEqual(startup, [
     'info controller.broker_registered: 2 (BrokerRegistration request from broker 2)',
     'info controller.broker_unfenced: 2 (heartbeat from broker 2)',
   ]);

@@ -12,7 +12,8 @@ const MARKER_BATCH_BYTES = 78;
  * @throws DiskError
  */
 export function isCorruptProducerBatch(scanner: BatchScanner, compute: Compute): boolean {
-  if (scanner.magic !== CURRENT_MAGIC) return false;
+  // No CRC covers the magic of a current batch, so a corrupt one can pass for a legacy entry.
+  if (scanner.magic !== CURRENT_MAGIC) return !scanner.isValid(compute);
   const { hasProducerId, producerEpoch, isTransactional } = scanner.view;
   return (hasProducerId || producerEpoch >= 0 || isTransactional) && !scanner.isValid(compute);
 }
@@ -33,5 +34,8 @@ export function continuesSequence(producers: ProducerStateManager<unknown>, scan
 
 /** Whether the current batch, which is corrupt, may be a transaction marker. */
 export function mayBeMarker({ view, magic, sizeBytes }: BatchScanner): boolean {
-  return sizeBytes === MARKER_BATCH_BYTES || (magic === CURRENT_MAGIC && view.isControl);
+  if (magic !== CURRENT_MAGIC) return sizeBytes === MARKER_BATCH_BYTES;
+  // A marker has no sequence. The timestamp rules out a zeroed header.
+  const isData = view.baseSequence >= 0 && view.maxTimestamp > 0;
+  return view.isControl || (sizeBytes === MARKER_BATCH_BYTES && !isData);
 }

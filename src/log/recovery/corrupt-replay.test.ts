@@ -42,14 +42,16 @@ function transactions(harness: LogHarness, types: readonly ('COMMIT' | 'ABORT')[
   ]);
 }
 
-/** What a READ_COMMITTED fetch reports for offset 0, or null if it fails. */
-function firstOutcome(harness: LogHarness): string | null {
-  const { range } = harness.log().read(0, { maxBytes: 1, upperBoundOffset: 1, minOneBatch: true });
+/** What a READ_COMMITTED fetch reports for the transaction that starts at `offset`, or null if it fails. */
+function firstOutcome(harness: LogHarness, offset = 0): string | null {
+  const { range } = harness
+    .log()
+    .read(offset, { maxBytes: 1, upperBoundOffset: offset + 1, minOneBatch: true });
   assert.ok(range !== null);
-  const aborted = harness.log().abortedTransactions(0, range, 1);
+  const aborted = harness.log().abortedTransactions(offset, range, offset + 1);
   range.release();
   if (!Array.isArray(aborted)) return null;
-  return aborted.some(({ firstOffset }) => firstOffset === 0) ? 'ABORT' : 'COMMIT';
+  return aborted.some(({ firstOffset }) => firstOffset === offset) ? 'ABORT' : 'COMMIT';
 }
 
 for (const shutdown of ['clean shutdown', 'crash'] as const) {
@@ -87,6 +89,7 @@ for (const shutdown of ['clean shutdown', 'crash'] as const) {
       [MARKER_TYPE_POSITION, 0x01],
       [BatchField.producerId + 7, 0x01],
       [BatchField.attributes + 1, 0x30],
+      [BatchField.magic, 0x02],
     ];
     for (const type of ['ABORT', 'COMMIT'] as const)
       for (const flip of flips) {
@@ -111,3 +114,26 @@ for (const shutdown of ['clean shutdown', 'crash'] as const) {
     assert.equal(harness.log().corruption.takeMissingOffset(), 1);
   });
 }
+
+test('a corrupt batch that begins an aborted transaction is not served as committed', () => {
+  for (const isLastBatch of [false, true]) {
+    const harness = new LogHarness().open();
+    const [data, marker] = transactions(harness, ['ABORT']) as [Buffer, Buffer];
+    const batches = [harness.batch(1), data, ...(isLastBatch ? [] : [marker])];
+    const intact = writeCorruptLog(harness, batches, 'crash', [BATCH_HEADER_BYTES + 10, 0x01]);
+    assert.equal(firstOutcome(harness.open(), 1), null);
+    harness.close();
+    assert.equal(firstOutcome(harness.open(), 1), null, `last batch: ${isLastBatch}`);
+    repairWith(harness, intact);
+    if (isLastBatch) harness.produce(harness.log(), marker, { origin: 'coordinator' });
+    assert.equal(firstOutcome(harness, 1), 'ABORT');
+  }
+});
+
+test('a corrupt data batch with the size of a marker leaves other transactions readable', () => {
+  const harness = new LogHarness().open();
+  const [data, marker] = transactions(harness, ['COMMIT']) as [Buffer, Buffer];
+  const other = harness.batchOf(marker.length, { producerId: 8, producerEpoch: 0, baseSequence: 0 });
+  writeCorruptLog(harness, [data, other, marker], 'crash', [BATCH_HEADER_BYTES + 10, 0x01]);
+  assert.equal(firstOutcome(harness.open()), 'COMMIT');
+});

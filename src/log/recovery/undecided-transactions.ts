@@ -59,6 +59,9 @@ function* findLosses(
     else if (magic === CURRENT_MAGIC && !gaps.explainsInnerGap(offset, baseOffset))
       report(offset, baseOffset, true);
     else if (status !== 'ordered') report(offset, lastOffset + 1, !cursor.isIntact && mayBeMarker(scanner));
+    // If the batch began an aborted transaction, a rebuilt index does not cover it.
+    if (status === 'bad-crc' && scanner.view.isTransactional && !mayBeMarker(scanner))
+      gaps.addUndecided(offset, lastOffset);
     yield;
   }
   if (!gaps.explainsTailGap(cursor.offset, endOffset)) report(cursor.offset, endOffset, true);

@@ -42,7 +42,7 @@ export class GapEvidence {
   #tailGaps = NO_GAPS;
   #digests = NO_DIGESTS;
   #hasLostEnd = false;
-  /** Each runs from the start of a transaction to a loss that may include its marker. */
+  /** Inclusive. Each runs from a transaction's start to a loss that may hide its marker or first batch. */
   #undecided = NO_GAPS;
 
   /** Returns the evidence and the segments that existed when it was saved, or null if `text` is corrupt. */
@@ -163,7 +163,7 @@ export class GapEvidence {
   /** The first offset from `offset` on whose transaction has an unknown outcome, or Infinity. */
   firstUndecidedOffset(offset: number): number {
     let first = Number.POSITIVE_INFINITY;
-    for (const [start, end] of this.#undecided) if (offset < end) first = Math.min(first, start);
+    for (const [start, end] of this.#undecided) if (offset <= end) first = Math.min(first, start);
     return Math.max(first, offset);
   }
 
