@@ -64,6 +64,34 @@ test('replicas that all lost the same segment rejoin the ISR and report the loss
   assert.deepEqual(await findings(cluster), ['replica_unrepairable', 'replica_unrepairable']);
 });
 
+for (const intact of [1, 2, 3])
+  test(`replicas that could not repair each other are repaired when replica ${intact} returns`, async () => {
+    expectErrors('replica.unrepairable');
+    const cluster = await startCluster([1, 2, 3]);
+    const original = cluster.disk(intact).readFile(pathOf(1));
+    await cluster.stopNode(intact);
+    await restartWithout(
+      cluster,
+      [1, 2, 3].filter((id) => id !== intact),
+      [1],
+    );
+    await cluster.startNode(intact);
+    await cluster.runFor(60_000);
+    for (const id of [1, 2, 3])
+      assert.ok(cluster.disk(id).readFile(pathOf(1)).equals(original), `replica ${id}`);
+    assert.deepEqual(await findings(cluster), []);
+  });
+
+test('leadership settles once no replica could supply a lost segment', async () => {
+  expectErrors('replica.unrepairable');
+  const cluster = await startCluster([1, 2, 3]);
+  await restartWithout(cluster, [1, 2, 3], [1]);
+  const { partitionEpoch, isr } = cluster.partition('t');
+  assert.equal(isr.length, 3);
+  await cluster.runFor(60_000);
+  assert.equal(cluster.partition('t').partitionEpoch, partitionEpoch);
+});
+
 test('the only replica starts after its deleted oldest segments', async () => {
   const cluster = await startCluster([1]);
   await restartWithout(cluster, [1], [0, 1]);

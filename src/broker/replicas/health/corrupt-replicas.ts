@@ -39,14 +39,23 @@ interface CorruptionState {
   isMarkerWriteDone: boolean;
   /** Whether the replica has been logged as unrepairable. */
   isUnrepairable: boolean;
+  /** The leader that is asked for every corrupt range, as opposed to one that takes over a repair halfway. */
+  sourceId: number;
+}
+
+/** The corruption that repairs have left in a log. */
+interface Unrepaired {
+  readonly ranges: RepairTask['unrecoverableRanges'];
+  /** The replicas that could not supply the ranges. */
+  readonly triedIds: Set<number>;
 }
 
 /** Reports corrupt replicas to the controller, drives their repair, and returns them to service. */
 export class CorruptReplicas {
   readonly #options: CorruptReplicasOptions;
   readonly #corrupt = new Map<Partition, CorruptionState>();
-  /** Offset ranges that no replica can repair. Has an entry for every partition in `#corrupt`. */
-  readonly #unrepairableRanges = new Map<Partition, RepairTask['unrecoverableRanges']>();
+  /** Has an entry for every partition in `#corrupt`. */
+  readonly #unrepaired = new Map<Partition, Unrepaired>();
 
   constructor(options: CorruptReplicasOptions) {
     this.#options = options;
@@ -60,14 +69,14 @@ export class CorruptReplicas {
 
   /** The replicas that await a repair, and those that a repair has left with lost records. */
   list(): { readonly topic: string; readonly partition: number; readonly isUnrepairable: boolean }[] {
-    return [...this.#unrepairableRanges].flatMap(([replica, ranges]) => {
+    return [...this.#unrepaired].flatMap(([replica, { ranges }]) => {
       const { topic, partition, log, stopped } = replica;
       const state = this.#corrupt.get(replica);
       const hasLostRange = [...ranges.values()].some((end) => end > (log?.logStartOffset ?? 0));
       if (!stopped && (state !== undefined || hasLostRange))
         return [{ topic, partition, isUnrepairable: state?.isUnrepairable ?? true }];
       this.#corrupt.delete(replica);
-      this.#unrepairableRanges.delete(replica);
+      this.#unrepaired.delete(replica);
       return [];
     });
   }
@@ -79,10 +88,10 @@ export class CorruptReplicas {
     withheldOffset = offset,
   ): void {
     if (partition === null) return;
-    const { brokerId, counters, image, logger } = this.#options;
-    const { log, topic, partition: index, topicId } = partition;
+    const { counters, logger } = this.#options;
+    const { log, topic, partition: index } = partition;
     // Corruption that is already known to be unrepairable is not reported again.
-    for (const [start, end] of this.#unrepairableRanges.get(partition) ?? [])
+    for (const [start, end] of this.#unrepaired.get(partition)?.ranges ?? [])
       if (offset >= start && offset < end) return;
     const existing = this.#corrupt.get(partition);
     // A repair in progress must go back to cover the new offset.
@@ -97,6 +106,32 @@ export class CorruptReplicas {
       what: reason,
       path: log.path,
     });
+    this.#unrepaired.get(partition)?.triedIds.clear();
+    this.#startRepair(partition, log, offset, withheldOffset);
+  }
+
+  /** Only a leader can supply records, so a leader with unrepaired ranges makes way for an untried replica. */
+  #maybeRetry(partition: Partition, { leader, isr }: PartitionRegistration): void {
+    const { log } = partition;
+    const unrepaired = this.#unrepaired.get(partition);
+    if (unrepaired === undefined || log === null || leader === NO_LEADER || this.#corrupt.has(partition))
+      return;
+    const { brokerId } = this.#options;
+    const { ranges, triedIds } = unrepaired;
+    const sourceIds = leader === brokerId ? isr : [leader];
+    const starts = [...ranges].flatMap(([start, end]) => (end > log.logStartOffset ? [start] : []));
+    if (starts.length === 0 || sourceIds.every((id) => id === brokerId || triedIds.has(id))) return;
+    ranges.clear();
+    const offset = Math.max(
+      log.logStartOffset,
+      starts.reduce((a, b) => Math.min(a, b)),
+    );
+    this.#startRepair(partition, log, offset, log.logEndOffset);
+  }
+
+  #startRepair(partition: Partition, log: PartitionLog, offset: number, withheldOffset: number): void {
+    const { brokerId, image, logger } = this.#options;
+    const { topic, partition: index, topicId } = partition;
     const corrupt = this.#add(partition, offset, false);
     corrupt.withheldOffset = withheldOffset;
     const current = image().topics.byId(topicId)?.partition(index);
@@ -140,6 +175,7 @@ export class CorruptReplicas {
     const offset = isSuspect ? (partition.log?.corruption.markedOffset ?? null) : null;
     if (offset !== null) this.#add(partition, offset, true).isMarkerWriteDone = true;
     this.#checkLoadedSegments(partition, registration);
+    this.#maybeRetry(partition, registration);
     if (!this.#corrupt.has(partition)) return false;
     this.#advance(partition, registration);
     return true;
@@ -183,17 +219,24 @@ export class CorruptReplicas {
   }
 
   #add(partition: Partition, offset: number, mayLackRecords: boolean): CorruptionState {
-    const unrepairableRanges = this.#unrepairableRanges.get(partition) ?? new Map<number, number>();
-    this.#unrepairableRanges.set(partition, unrepairableRanges);
+    const unrepaired = this.#unrepaired.get(partition) ?? { ranges: new Map(), triedIds: new Set() };
+    this.#unrepaired.set(partition, unrepaired);
     const task: RepairTask = {
       verifiedOffset: offset,
       isComplete: false,
       mayLackRecords,
       replacedBatches: 0,
-      unrecoverableRanges: unrepairableRanges,
+      unrecoverableRanges: unrepaired.ranges,
       onComplete: () => this.#onRepaired(partition),
     };
-    const corrupt = { task, offset, withheldOffset: offset, isMarkerWriteDone: false, isUnrepairable: false };
+    const corrupt = {
+      task,
+      offset,
+      withheldOffset: offset,
+      isMarkerWriteDone: false,
+      isUnrepairable: false,
+      sourceId: NO_LEADER,
+    };
     this.#corrupt.set(partition, corrupt);
     return corrupt;
   }
@@ -201,7 +244,9 @@ export class CorruptReplicas {
   #onRepaired(partition: Partition): void {
     const { image, logger } = this.#options;
     const { topic, topicId, partition: index } = partition;
-    const replacedBatches = this.#corrupt.get(partition)?.task.replacedBatches ?? 0;
+    const corrupt = this.#corrupt.get(partition);
+    const replacedBatches = corrupt?.task.replacedBatches ?? 0;
+    this.#unrepaired.get(partition)?.triedIds.add(corrupt?.sourceId ?? NO_LEADER);
     logger.info('Repaired corrupt replica', {
       event: 'replica.repaired',
       topic,
@@ -228,8 +273,10 @@ export class CorruptReplicas {
       this.#assign(partition, LOST_DIRECTORY);
     } else if (step === 'report') this.#serveWithoutRepair(partition, corrupt, registration, CANNOT_REPORT);
     else if (step === 'serve') this.#serveWithoutRepair(partition, corrupt, registration, NO_OTHER_REPLICA);
-    else if (step === 'repair') partition.repair(corrupt.task);
-    else if (step === 'restore') {
+    else if (step === 'repair') {
+      if (corrupt.task.unrecoverableRanges.size === 0) corrupt.sourceId = registration.leader;
+      partition.repair(corrupt.task);
+    } else if (step === 'restore') {
       // With a leader, the replica has caught up and rejoined the ISR.
       if (registration.leader !== NO_LEADER) partition.acceptLogEnd();
       this.#assign(partition, partition.log?.directoryId);
@@ -237,6 +284,7 @@ export class CorruptReplicas {
       partition.withhold(null);
       partition.log?.corruption.removeMarker();
       this.#corrupt.delete(partition);
+      this.#maybeRetry(partition, registration);
     }
   }
 
