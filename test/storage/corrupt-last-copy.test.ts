@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CLEAN_SHUTDOWN_FILE, offsetFileName } from '../../src/log/directory/file-names.ts';
+import { BatchField } from '../../src/records/batch.ts';
 import { LOG_DIR, VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 
@@ -33,4 +34,21 @@ test('resetting the recovery point gives up a corrupt batch that only the leader
   await cluster.runFor(20_000);
   assert.equal(cluster.partition('t').isr.length, 2);
   for (const id of [1, 2]) assert.equal(cluster.broker(id).partition('t', 0)?.log?.logEndOffset, 1);
+});
+
+test('the only copy of a batch with a corrupt leader epoch is corrected and replicated', async () => {
+  const cluster = await VirtualBrokers.start();
+  await cluster.createTopic('t', [[1, 2]], { 'min.insync.replicas': '1' });
+  await cluster.stopNode(2);
+  const producer = cluster.producer();
+  for (const value of ['a', 'b']) await cluster.wait(producer.send({ topic: 't', value }));
+  await cluster.stopNode(1);
+  const original = Buffer.from(cluster.disk(1).readFile(SEGMENT));
+  const file = cluster.disk(1).open(SEGMENT, 'read-write');
+  file.write(original.length / 2 + BatchField.partitionLeaderEpoch, Buffer.of(0x10));
+  file.close();
+  for (const id of [1, 2]) await cluster.startNode(id);
+  await cluster.runFor(30_000);
+  assert.equal(cluster.partition('t').isr.length, 2);
+  for (const id of [1, 2]) assert.deepEqual(cluster.disk(id).readFile(SEGMENT), original);
 });

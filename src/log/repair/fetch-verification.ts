@@ -70,7 +70,10 @@ function* verify(verification: Verification): Steps<boolean> {
         const { baseOffset, partitionLeaderEpoch: epoch } = view;
         if (!core.gaps.explainsInnerGap(verification.offset, baseOffset)) return false;
         // Followers reject an epoch that has not begun yet.
-        if (epoch > core.epochs.latestEpoch && !isEpochValid(core, baseOffset, epoch)) return false;
+        if (epoch > core.epochs.latestEpoch && !isEpochValid(core, baseOffset, epoch)) {
+          restoreEpoch(core, segment, range.position + verifiedBytes, baseOffset);
+          return false;
+        }
         verification.offset = view.endOffset;
       } else if (!isLegacyCrcValid(buffer, start)) return false;
       verifiedBytes += sizeBytes;
@@ -78,6 +81,20 @@ function* verify(verification: Verification): Steps<boolean> {
     yield;
   }
   return true;
+}
+
+/**
+ * This replica may have the only copy of the batch, so correct its epoch if both records of it agree.
+ * @throws DiskError
+ */
+function restoreEpoch(
+  { headers, epochs }: LogCore,
+  segment: Segment,
+  position: number,
+  offset: number,
+): void {
+  const epoch = headers.epochOf(offset);
+  if (epoch >= 0 && epoch === epochs.epochOf(offset)) segment.writeEpoch(position, epoch);
 }
 
 /**

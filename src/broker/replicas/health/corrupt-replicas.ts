@@ -110,7 +110,7 @@ export class CorruptReplicas {
     this.#startRepair(partition, log, offset, withheldOffset);
   }
 
-  /** Only a leader can supply records, so a leader with unrepaired ranges makes way for an untried replica. */
+  /** Only a leader can supply records, so one with unrepaired ranges resigns for an untried replica. */
   #maybeRetry(partition: Partition, { leader, isr }: PartitionRegistration): void {
     const { log } = partition;
     const unrepaired = this.#unrepaired.get(partition);
