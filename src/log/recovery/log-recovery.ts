@@ -108,9 +108,7 @@ export function* recoverFrom(
     request.onChecked?.(segment.file.sizeBytes);
     if (tornBytes > 0) {
       truncateInvalidTail(context, segment, logEndOffset, tornBytes);
-      // If the next segment starts at the new log end offset, no records were cut off (the tail was unused
-      // preallocated space, for example), so the later segments are kept.
-      if (baseOffsets[i + 1] !== logEndOffset) {
+      if (endsLog(context, logEndOffset, baseOffsets[i + 1] ?? Infinity)) {
         removeSegments(context, baseOffsets.slice(i + 1));
         break;
       }
@@ -126,6 +124,16 @@ export function* recoverFrom(
       segments: baseOffsets.length - first,
     });
   return { segments, logEndOffset };
+}
+
+/**
+ * Whether the segments from `nextOffset` on are deleted after the previous one was truncated. They stay if no
+ * records were cut off (the tail was preallocated space, for example), or if that segment had been flushed or
+ * compacted. It is then corrupt rather than torn, and the gap is left for a repair.
+ */
+function endsLog({ request }: LoadContext, logEndOffset: number, nextOffset: number): boolean {
+  const { recoveryPoint, cleaned } = request.checkpointed;
+  return nextOffset !== logEndOffset && nextOffset > Math.max(recoveryPoint, cleaned);
 }
 
 function reportCorruptReplay(context: LoadContext, loaded: LoadedSegments, corruptOffset: number): void {

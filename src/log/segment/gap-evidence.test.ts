@@ -119,6 +119,18 @@ test('a compacted log ends at a tail that a power loss took, even below the high
   assert.equal(harness.open().log().logEndOffset, 10);
 });
 
+test('a compacted segment that is cut within a batch is reported after a power loss, and the rest is kept', () => {
+  const harness = filledLog('compact');
+  harness.clock.runFor(60_000);
+  harness.crash('power');
+  edit(harness, pathOf(4), (bytes) => bytes.subarray(0, BATCH_BYTES + 30));
+  harness.disk.replaceFile('/data/recovery-point-offset-checkpoint', Buffer.from('0\n0\n'), assert.ifError);
+  const log = harness.open().log();
+  assert.equal(log.logEndOffset, 16);
+  assert.equal(log.corruption.takeMissingOffset(), 5);
+  assert.equal(readError(harness, 5), 'CORRUPT_MESSAGE');
+});
+
 test('first segments that are lost above the recovery point are reported, and the rest is kept', () => {
   const harness = filledLog();
   harness.crash('power');
