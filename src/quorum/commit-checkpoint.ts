@@ -15,7 +15,14 @@ const INTERVAL_MS = 5000;
  * @throws DiskError
  */
 export function readRequiredEndOffset(disk: Disk, logPath: string): number {
-  const offset = readNumberFile(disk, `${logPath}/${COMMIT_CHECKPOINT_FILE}`) ?? 0;
+  return unlessInSnapshot(disk, logPath, readNumberFile(disk, `${logPath}/${COMMIT_CHECKPOINT_FILE}`) ?? 0);
+}
+
+/**
+ * Returns `offset`, or 0 if a snapshot covers the log up to it.
+ * @throws DiskError
+ */
+export function unlessInSnapshot(disk: Disk, logPath: string, offset: number): number {
   const isCovered = disk
     .list(logPath)
     .some(({ name }) => (parseSnapshotFileName(name)?.endOffset ?? 0) >= offset);

@@ -3,9 +3,9 @@
  * is shorter at startup has lost records that a commit may depend on, which a torn write never does.
  */
 import { type Disk, DiskError, type DiskFile } from '../io/disk.ts';
-import { readNumberFile } from './number-file.ts';
+import { formatNumberFile, readNumberFile } from './number-file.ts';
 
-const FLUSH_CHECKPOINT_FILE = 'flushed-offset';
+export const FLUSH_CHECKPOINT_FILE = 'flushed-offset';
 /** The file has a fixed size, so that it can be overwritten in place. */
 const OFFSET_DIGITS = 20;
 
@@ -17,11 +17,25 @@ export function readFlushedOffset(disk: Disk, logPath: string): number {
   return readNumberFile(disk, `${logPath}/${FLUSH_CHECKPOINT_FILE}`) ?? 0;
 }
 
+/**
+ * Returns the offset after the last flushed change of the voter set, or 0 if it is unknown.
+ * @throws DiskError
+ */
+export function readVotersEndOffset(disk: Disk, logPath: string): number {
+  return readNumberFile(disk, `${logPath}/${FLUSH_CHECKPOINT_FILE}`, 1) ?? 0;
+}
+
+export interface FlushingVoter {
+  /** No checkpoint is needed otherwise. */
+  hasPeers(): boolean;
+  votersEndOffset(): number;
+}
+
 /** Ignores write errors. The next update retries, and the log's own writes report a failing disk. */
 export class FlushCheckpoint {
   readonly #disk: Disk;
   readonly #logPath: string;
-  readonly #isNeeded: () => boolean;
+  readonly #voter: FlushingVoter;
   #offset: number;
   /** Open while an fsync is in flight. */
   #file: DiskFile | null = null;
@@ -29,16 +43,16 @@ export class FlushCheckpoint {
   readonly #waiters: (() => void)[] = [];
 
   /** @throws DiskError */
-  constructor(disk: Disk, logPath: string, isNeeded: () => boolean) {
+  constructor(disk: Disk, logPath: string, voter: FlushingVoter) {
     this.#disk = disk;
     this.#logPath = logPath;
-    this.#isNeeded = isNeeded;
+    this.#voter = voter;
     this.#offset = readFlushedOffset(disk, logPath);
   }
 
   /** The offset survives a process crash immediately. Its fsync runs in the background. */
   advance(offset: number): void {
-    if (offset > this.#offset && this.#isNeeded()) this.#write(offset);
+    if (offset > this.#offset && this.#voter.hasPeers()) this.#write(offset);
   }
 
   /** Calls `done`, possibly inline, once the log may be truncated to `offset`. */
@@ -55,8 +69,8 @@ export class FlushCheckpoint {
   }
 
   #write(offset: number): void {
-    const digits = String(offset).padStart(OFFSET_DIGITS, '0');
-    const bytes = Buffer.from(`${digits} ${digits}\n`);
+    const offsets = [offset, Math.min(this.#voter.votersEndOffset(), offset)];
+    const bytes = Buffer.from(offsets.map((each) => formatNumberFile(each, OFFSET_DIGITS)).join(''));
     const isFlushing = this.#file !== null;
     this.#offset = offset;
     try {

@@ -12,12 +12,14 @@ function open(harness: LogHarness): PartitionLog {
   const { clock, disk, compute, random } = harness;
   const environment = { clock, disk, compute, random, logger: nullLogger };
   const directory = harness.directories[0] ?? assert.fail();
+  let failure: unknown = null;
   let log: PartitionLog | null = null;
   openMetadataLog(environment, directory, DEFAULT_LOG_CONFIG, (error, opened) => {
-    assert.equal(error, null);
+    failure = error;
     log = opened;
   });
-  clock.runUntilTrue(() => log !== null);
+  clock.runUntilTrue(() => log !== null || failure !== null);
+  if (failure !== null) throw failure;
   assert.ok(log !== null);
   return log;
 }
@@ -58,4 +60,14 @@ test('a last batch that starts an epoch must not be ahead of quorum-state', () =
   // A second batch confirms the epoch.
   harness.produce(log, harness.batch(1), { origin: 'raft', leaderEpoch: 18 });
   validateLastEpoch(log, 2);
+});
+
+test('startup fails if the recovered log cannot be flushed', () => {
+  const harness = new LogHarness().open();
+  harness.produce(open(harness), harness.batch(3), { origin: 'raft', leaderEpoch: 1 });
+  harness.crash('process');
+  harness
+    .open()
+    .disk.faults.add({ operation: 'flush', matches: (path) => path.endsWith('.log'), code: 'EMFILE' });
+  assert.throws(() => open(harness), { code: 'DISK_FAILED' });
 });

@@ -1,6 +1,6 @@
 import { BrokerError } from '../base/broker-error.ts';
 import { METADATA_TOPIC_ID } from '../base/uuid.ts';
-import { DiskError } from '../io/disk.ts';
+import { type Disk, DiskError } from '../io/disk.ts';
 import { formatCleanShutdown } from '../log/directory/clean-shutdown.ts';
 import { CLEAN_SHUTDOWN_FILE, METADATA_LOG_DIRECTORY, METADATA_TOPIC } from '../log/directory/file-names.ts';
 import { isOutOfSpace } from '../log/disk-errors.ts';
@@ -13,7 +13,8 @@ import { loadLog } from '../log/recovery/log-loader.ts';
 import { createLogResources, newScanner } from '../log/log-resources.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import { runSteps, type Steps } from '../base/steps.ts';
-import { COMMIT_CHECKPOINT_FILE, readRequiredEndOffset } from './commit-checkpoint.ts';
+import { COMMIT_CHECKPOINT_FILE, readRequiredEndOffset, unlessInSnapshot } from './commit-checkpoint.ts';
+import { FLUSH_CHECKPOINT_FILE, readVotersEndOffset } from './flush-checkpoint.ts';
 import { findCorruptLastEpoch } from './last-epoch.ts';
 
 /**
@@ -35,13 +36,14 @@ export function openMetadataLog(
   // Prioritize this log's I/O: a vote or commit that waited behind the fsync of a data segment could cause an
   // election.
   environment.disk.prioritize?.(path);
-  let requiredEndOffset: number;
+  let checkpoints: Checkpoint[];
   try {
     environment.disk.makeDirectory(path);
-    requiredEndOffset = readRequiredEndOffset(environment.disk, path);
+    checkpoints = readCheckpoints(environment.disk, path);
   } catch (error) {
     return onError(error);
   }
+  const requiredEndOffset = Math.max(...checkpoints.map(({ offset }) => offset));
   const request = {
     topic: METADATA_TOPIC,
     partition: 0,
@@ -70,7 +72,7 @@ export function openMetadataLog(
   function corruption(endOffset: number, file: string, reason: string): BrokerError {
     const markers = [
       ...(directory.hadCleanShutdown ? [`${directory.path}/${CLEAN_SHUTDOWN_FILE}`] : []),
-      ...(endOffset < requiredEndOffset ? [`${path}/${COMMIT_CHECKPOINT_FILE}`] : []),
+      ...checkpoints.filter(({ offset }) => endOffset < offset).map(({ name }) => `${path}/${name}`),
     ];
     return new BrokerError(
       'METADATA_CORRUPT',
@@ -95,11 +97,26 @@ export function openMetadataLog(
   }
 }
 
+/** A file with an offset that the log must reach. */
+interface Checkpoint {
+  readonly name: string;
+  readonly offset: number;
+}
+
+/** @throws DiskError */
+function readCheckpoints(disk: Disk, path: string): Checkpoint[] {
+  return [
+    { name: COMMIT_CHECKPOINT_FILE, offset: readRequiredEndOffset(disk, path) },
+    // With an outdated voter set, the node could take a minority for a quorum.
+    { name: FLUSH_CHECKPOINT_FILE, offset: unlessInSnapshot(disk, path, readVotersEndOffset(disk, path)) },
+  ];
+}
+
 /** Validates the end of the loaded log and makes it durable. */
 function* finishRecovery(log: PartitionLog, request: LoadRequest, requiredEndOffset: number): Steps<void> {
   const { logEndOffset, path } = log;
   if (logEndOffset < requiredEndOffset) {
-    const reason = `it ends at offset ${logEndOffset}, but was committed up to ${requiredEndOffset}`;
+    const reason = `it ends at offset ${logEndOffset}, but was flushed up to ${requiredEndOffset}`;
     request.beforeTruncation?.(logEndOffset, path, reason);
   }
   const baseOffset = findCorruptLastEpoch(log);

@@ -184,8 +184,11 @@ export class RaftClient {
 
   #createRaftLog(listener: RaftLogListener, { canBecomeVoter }: RaftOptions): RaftLog {
     const { clock, disk } = this.#environment;
-    const hasPeers = (): boolean => canBecomeVoter && !this.machine.isOnlyVoter;
-    return new RaftLog(this.#log, clock, listener, new FlushCheckpoint(disk, this.#log.path, hasPeers));
+    const checkpoint = new FlushCheckpoint(disk, this.#log.path, {
+      hasPeers: () => canBecomeVoter && !this.machine.isOnlyVoter,
+      votersEndOffset: () => this.machine.votersEndOffset,
+    });
+    return new RaftLog(this.#log, clock, listener, checkpoint);
   }
 
   /** Starts participating in the quorum. The client is idle until this is called. */

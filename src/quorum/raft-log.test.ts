@@ -22,7 +22,10 @@ function openRaftLog(seed: number, latency: DiskLatency = SSD_LATENCY) {
     onWriteFailed: (endOffset) => failures.push(endOffset),
     onFatalError: (error) => assert.fail(error),
   };
-  const checkpoint = new FlushCheckpoint(harness.disk, log.path, () => true);
+  const checkpoint = new FlushCheckpoint(harness.disk, log.path, {
+    hasPeers: () => true,
+    votersEndOffset: () => 0,
+  });
   const raftLog = new RaftLog(log, harness.clock, listener, checkpoint);
   const append = (baseOffset: number, epoch: number): void => {
     const buffer = harness.batch(1, { baseOffset, partitionLeaderEpoch: epoch });

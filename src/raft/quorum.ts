@@ -105,7 +105,6 @@ export class Quorum {
     this.options = options;
     this.nowMs = nowMs;
     this.#initialCommittedOffset = initialState.committedOffset ?? 0;
-    if (initialState.hasLostState === true) this.recovery = new VoterRecovery();
     this.log = new LogState(initialState.log);
     this.requests = new RequestManager(options.timeouts.retryBackoffMs);
     this.voterHistory = new VoterHistory(options.configuredVoters);
@@ -121,7 +120,8 @@ export class Quorum {
       : options.canBecomeVoter && this.voters.size === 0;
     if (mayHaveVoted && election.epoch === 0 && this.log.endOffset === 0)
       election = { ...election, isRecovering: true };
-    if (election.isRecovering === true) this.recovery = new VoterRecovery();
+    const { hasLostState = false } = initialState;
+    if (hasLostState || election.isRecovering === true) this.recovery = new VoterRecovery(hasLostState);
     this.#lastElectionState = election;
     // A placeholder until `#initialize` selects the role.
     this.role = { name: 'unattached', electionDeadlineMs: Infinity };

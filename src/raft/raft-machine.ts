@@ -182,6 +182,11 @@ export class RaftMachine {
     return role.download?.isFreezing === true || (role.hasFetched && nowMs < role.fetchDeadlineMs);
   }
 
+  /** The offset after the latest change of the voter set, or 0 if the log has none. */
+  get votersEndOffset(): number {
+    return (this.#quorum.voterHistory.votersOffset ?? -1) + 1;
+  }
+
   get isOnlyVoter(): boolean {
     return this.#quorum.isVoter && this.#quorum.voters.isOnlyVoter(this.#quorum.key);
   }

@@ -22,6 +22,12 @@ export class VoterRecovery {
   /** The first high watermark that a leader reported. It covers what was committed with the lost disk. */
   #targetOffset = -1;
   #warnedIds = '';
+  readonly #hadRecords: boolean;
+
+  /** @param hadRecords whether the disk proves that the cluster is not new */
+  constructor(hadRecords: boolean) {
+    this.#hadRecords = hadRecords;
+  }
 
   hasCaughtUp({ leaderHighWatermark, highWatermark, log }: LocalVoter): boolean {
     if (this.#targetOffset <= 0) this.#targetOffset = leaderHighWatermark;
@@ -41,7 +47,7 @@ export class VoterRecovery {
     const others = quorum.voters.ids.filter((id) => id !== quorum.options.nodeId);
     if (others.some((id) => compareSnapshots(this.#logEnds.get(id) ?? logEnd, logEnd) > 0)) return false;
     // As far as this voter can tell, the cluster is new.
-    if (logEnd.endOffset === 0) return true;
+    if (logEnd.endOffset === 0 && !this.#hadRecords) return true;
     const missingVoters =
       quorum.voters.get(quorum.options.nodeId) === null
         ? 'unknown'

@@ -4,6 +4,8 @@ import { parseInitialVoters } from '../../src/node/format/initial-voters.ts';
 import { LOG_DIR, VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 
 const NODES = [1, 2, 3];
+const METADATA = `${LOG_DIR}/__cluster_metadata-0`;
+const SEGMENT = `${METADATA}/00000000000000000000.log`;
 
 /** Returns a stopped cluster in which only nodes 1 and 2 know the topic `late`. */
 async function outageWithStaleVoter(seed: number, topology = {}): Promise<VirtualBrokers> {
@@ -49,9 +51,8 @@ test('a static voter with an empty disk does not elect a stale one, even after a
 
 test('a voter that lost the end of its log does not elect a stale one', async () => {
   const cluster = await outageWithStaleVoter(1);
-  const path = `${LOG_DIR}/__cluster_metadata-0/00000000000000000000.log`;
-  const file = cluster.disk(1).open(path, 'read-write');
-  file.truncate(cluster.disk(1).readFile(path).indexOf('\x05late'));
+  const file = cluster.disk(1).open(SEGMENT, 'read-write');
+  file.truncate(cluster.disk(1).readFile(SEGMENT).indexOf('\x05late'));
   file.close();
   const starting = [1, 3].map((id) => cluster.node(id).start());
   await cluster.runFor(10_000);
@@ -77,8 +78,7 @@ test('a majority of the static voters can create a cluster', async () => {
 
 for (const [loss, lose] of Object.entries({
   'was formatted again': (cluster: VirtualBrokers) => replaceDisk(cluster, 1),
-  'lost its metadata log': (cluster: VirtualBrokers) =>
-    cluster.disk(1).removeTree(`${LOG_DIR}/__cluster_metadata-0`),
+  'lost its metadata log': (cluster: VirtualBrokers) => cluster.disk(1).removeTree(METADATA),
 })) {
   test(`a dynamic voter that ${loss} but has the same directory ID does not elect a stale one`, async () => {
     const voters = NODES.map((id) => `${id}@n${id}:9093:q${id}Sh-9_ISia_zwGINzRvyA`).join();
@@ -94,7 +94,7 @@ for (const [loss, lose] of Object.entries({
 
 test('a majority that crashes during its first election still creates the cluster', async () => {
   const cluster = new VirtualBrokers({ brokers: [], controllers: NODES });
-  const path = `${LOG_DIR}/__cluster_metadata-0/quorum-state`;
+  const path = `${METADATA}/quorum-state`;
   const stateOf = (id: number) =>
     cluster.disk(id).exists(path) ? JSON.parse(cluster.disk(id).readFile(path).toString()) : {};
   for (const id of [1, 2])
@@ -108,4 +108,48 @@ test('a majority that crashes during its first election still creates the cluste
   assert.equal(stateOf(candidate() ?? 0).odradekRecovering, undefined);
   for (const id of [1, 2]) cluster.node(id).kill();
   await cluster.wait(Promise.all([1, 2].map((id) => cluster.node(id).start())));
+});
+
+test('voters that know that they had records do not create a second cluster', async () => {
+  const cluster = await outageWithStaleVoter(1);
+  for (const id of [1, 3]) {
+    const disk = cluster.disk(id);
+    for (const path of [SEGMENT, `${METADATA}/committed-offset`]) if (disk.exists(path)) disk.remove(path);
+  }
+  const starting = [1, 3].map((id) => cluster.node(id).start());
+  await cluster.runFor(10_000);
+  for (const id of [1, 3]) assert.equal(cluster.disk(id).readFile(SEGMENT).length, 0);
+  await cluster.wait(Promise.all([...starting, cluster.node(2).start()]));
+  await assertRecovers(cluster);
+});
+
+test('a voter that lost a change of the voter set does not fall back to the previous set', async () => {
+  const initialVoters = parseInitialVoters('1@n1:9093:q1Sh-9_ISia_zwGINzRvyA');
+  assert.ok(Array.isArray(initialVoters));
+  const cluster = new VirtualBrokers({
+    brokers: NODES,
+    controllers: NODES,
+    initialVoters,
+    settings: { 'controller.quorum.auto.join.enable': 'true' },
+  });
+  await cluster.startNode(1);
+  const standaloneLog = Buffer.from(cluster.disk(1).readFile(SEGMENT));
+  await cluster.wait(Promise.all([2, 3].map((id) => cluster.node(id).start())));
+  await cluster.runFor(10_000);
+  await cluster.createTopic('late', [[1, 2]]);
+  await cluster.wait(cluster.producer().send({ topic: 'late', value: 'v' }));
+  for (const node of cluster.nodes) node.kill();
+  const file = cluster.disk(1).open(SEGMENT, 'read-write');
+  file.truncate(standaloneLog.length);
+  file.close();
+  // This checkpoint lags by seconds.
+  cluster.disk(1).remove(`${METADATA}/committed-offset`);
+  await assert.rejects(cluster.startNode(1), {
+    code: 'METADATA_CORRUPT',
+    message: /remove \S+flushed-offset/,
+  });
+  cluster.node(1).kill();
+  cluster.disk(1).removeTree(METADATA);
+  await cluster.startAll();
+  await assertRecovers(cluster);
 });
