@@ -13,7 +13,7 @@ const pathOf = (baseOffset: number, suffix = '.log'): string =>
 
 /** Writes four segments with one record each. */
 async function startCluster(replicas: number[]): Promise<VirtualBrokers> {
-  const cluster = await VirtualBrokers.start();
+  const cluster = await VirtualBrokers.startWith({ brokers: replicas, controllers: [9] });
   await cluster.createTopic('t', [replicas], { 'segment.bytes': String(1 << 20) });
   const producer = cluster.producer();
   for (let i = 0; i < 4; i++)
@@ -64,30 +64,35 @@ test('replicas that all lost the same segment rejoin the ISR and report the loss
   assert.deepEqual(await findings(cluster), ['replica_unrepairable', 'replica_unrepairable']);
 });
 
-for (const intact of [1, 2, 3])
+for (const [replicas, intact] of [
+  [[1, 2, 3], 1],
+  [[1, 2, 3], 2],
+  [[1, 2, 3], 3],
+  [[1, 2, 3, 4, 5], 5],
+] as const)
   test(`replicas that could not repair each other are repaired when replica ${intact} returns`, async () => {
     expectErrors('replica.unrepairable');
-    const cluster = await startCluster([1, 2, 3]);
+    const cluster = await startCluster([...replicas]);
     const original = cluster.disk(intact).readFile(pathOf(1));
     await cluster.stopNode(intact);
     await restartWithout(
       cluster,
-      [1, 2, 3].filter((id) => id !== intact),
+      replicas.filter((id) => id !== intact),
       [1],
     );
     await cluster.startNode(intact);
     await cluster.runFor(60_000);
-    for (const id of [1, 2, 3])
+    for (const id of replicas)
       assert.ok(cluster.disk(id).readFile(pathOf(1)).equals(original), `replica ${id}`);
     assert.deepEqual(await findings(cluster), []);
   });
 
 test('leadership settles once no replica could supply a lost segment', async () => {
   expectErrors('replica.unrepairable');
-  const cluster = await startCluster([1, 2, 3]);
-  await restartWithout(cluster, [1, 2, 3], [1]);
+  const cluster = await startCluster([1, 2, 3, 4, 5]);
+  await restartWithout(cluster, [1, 2, 3, 4, 5], [1]);
   const { partitionEpoch, isr } = cluster.partition('t');
-  assert.equal(isr.length, 3);
+  assert.equal(isr.length, 5);
   await cluster.runFor(60_000);
   assert.equal(cluster.partition('t').partitionEpoch, partitionEpoch);
 });

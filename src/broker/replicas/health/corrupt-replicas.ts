@@ -252,6 +252,7 @@ export class CorruptReplicas {
       topic,
       partition: index,
       replacedBatches,
+      unrepairedRanges: corrupt?.task.unrecoverableRanges.size ?? 0,
     });
     const registration = image().topics.byId(topicId)?.partition(index);
     if (registration !== undefined) this.#advance(partition, registration);
