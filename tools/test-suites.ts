@@ -14,6 +14,7 @@ export interface Suite {
 
 /** Tests that start processes, clusters or gateways, open released or large data, or replay simulations. */
 const SYSTEM = [
+  'src/log/recovery/corruption-sweep.test.ts',
   'test/{cli,cluster,control,corruption,gateway,memory,released,requests,share,storage,stress}/**/*.test.ts',
   'test/conformance/addon-{network-threads,validation}.test.ts',
   'src/io/node/addon/network-threads.test.ts',

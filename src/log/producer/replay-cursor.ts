@@ -22,6 +22,7 @@ export class ReplayCursor {
   readonly #segment: Segment;
   readonly #endOffset: number;
   #nextOffset: number;
+  #nextPosition = 0;
 
   constructor(source: { scanner: BatchScanner; compute: Compute }, segment: Segment, endOffset: number) {
     this.#scanner = source.scanner.over(segment.file, 0, segment.sizeBytes);
@@ -54,26 +55,46 @@ export class ReplayCursor {
       scanner.baseOffset === offset &&
       scanner.lastOffset < this.#successorOffset();
     if (isFound) this.#nextOffset = offset;
-    scanner.over(segment.file, isFound ? scanner.position : 0, segment.sizeBytes);
+    this.#nextPosition = isFound ? scanner.position : 0;
+    scanner.over(segment.file, this.#nextPosition, segment.sizeBytes);
   }
 
   /**
-   * A malformed rest of the segment counts as one corrupt batch.
+   * Malformed bytes count as one corrupt batch, up to the next batch that a fetch can find.
    * @throws DiskError
    */
   next(): boolean {
     const scanner = this.#scanner;
     this.offset = this.#nextOffset;
     if (this.offset >= this.#endOffset) return false;
-    if (!scanner.next()) {
-      this.status = 'corrupt';
-      this.#nextOffset = this.#endOffset;
-      return scanner.stopReason === 'malformed';
-    }
-    this.status = this.#check();
+    const position = this.#nextPosition;
+    if (position >= this.#segment.sizeBytes) return false;
+    const hasHeader = scanner.next();
+    this.status = hasHeader ? this.#check() : 'corrupt';
+    this.#nextPosition = hasHeader ? scanner.endPosition : this.#segment.sizeBytes;
     if (this.status === 'rebased') scanner.overrideBaseOffset(this.offset);
-    this.#nextOffset = (this.status === 'corrupt' ? this.offset : scanner.lastOffset) + 1;
+    if (this.status === 'corrupt') this.#skipCorruptBytes(position);
+    else this.#nextOffset = scanner.lastOffset + 1;
     return true;
+  }
+
+  /** A corrupt length may span batches that are still reachable through the offset index. */
+  #skipCorruptBytes(position: number): void {
+    const scanner = this.#scanner;
+    const { file, sizeBytes, offsetIndex } = this.#segment;
+    this.#nextOffset = this.#nextPosition < sizeBytes ? this.offset + 1 : this.#endOffset;
+    for (let i = offsetIndex.firstFromPosition(position + 1); i >= 0 && i < offsetIndex.count; i++) {
+      const candidate = offsetIndex.positionAt(i);
+      if (candidate <= position || candidate >= this.#nextPosition) continue;
+      scanner.over(file, candidate, sizeBytes);
+      const isFound =
+        scanner.next() && scanner.baseOffset > this.offset && scanner.lastOffset <= offsetIndex.offsetAt(i);
+      if (!isFound) continue;
+      this.#nextPosition = candidate;
+      this.#nextOffset = Math.min(scanner.baseOffset, this.#endOffset);
+      break;
+    }
+    scanner.over(file, this.#nextPosition, sizeBytes);
   }
 
   #check(): ReplayCursor['status'] {

@@ -37,6 +37,7 @@ import { SnapshotStore } from '../producer/snapshot-store.ts';
 import type { DirectoryEntry } from '../../io/disk.ts';
 import { awaitDisk } from '../../io/disk-steps.ts';
 import { type Steps } from '../../base/steps.ts';
+import { salvageTail } from './salvage.ts';
 import { firstUnflushedSegment } from './unflushed-segments.ts';
 import {
   checkSealedEnd,
@@ -353,6 +354,7 @@ function* loadSegments(context: LoadContext): Steps<LoadedSegments> {
         segment.close();
         end = { ...(yield* scanSegment(context, i, null, endOffset)), isTorn: true };
       }
+      yield* salvageTail(context, end.segment, end.endOffset);
       end.segment.file.truncate(end.segment.sizeBytes);
       end.segment.markDirty();
     }

@@ -217,11 +217,11 @@ suite('crash recovery', () => {
     for (const { offset } of records) assert.equal(readAll(harness.log(), offset)[0]?.offset, offset);
   });
 
-  test('segments after the truncation point are deleted', () => {
+  test('segments after the truncation point are deleted after a power loss', () => {
     expectErrors('log.records_missing_at_end');
     const { harness, baseOffsets } = closedLog();
     harness.open();
-    harness.crash('process');
+    harness.crash('power');
     harness.disk.remove('/data/recovery-point-offset-checkpoint');
     const second = harness.disk.readFile(pathOf(baseOffsets[1] as number, '.log'));
     writeFile(harness, pathOf(baseOffsets[1] as number, '.log'), second.subarray(0, second.length - 1));

@@ -15,6 +15,7 @@ import { awaitDisk } from '../../io/disk-steps.ts';
 import { type Steps } from '../../base/steps.ts';
 import { openTransactionIndexForRecovery } from './transaction-index-recovery.ts';
 import { mayBeUnflushed } from './gap-loading.ts';
+import { salvageTail } from './salvage.ts';
 import { checkSealedEnd } from './trusted-segments.ts';
 
 /** Recovers segment `i`, which follows `logEndOffset`, and applies its batches to the producer state. */
@@ -106,14 +107,15 @@ export function* recoverFrom(
     segments.push(segment);
     logEndOffset = endOffset;
     request.onChecked?.(segment.file.sizeBytes);
+    const next = baseOffsets[i + 1];
     if (tornBytes > 0) {
-      truncateInvalidTail(context, segment, logEndOffset, tornBytes);
-      if (endsLog(context, logEndOffset, baseOffsets[i + 1] ?? Infinity)) {
+      yield* truncateInvalidTail(context, segment, logEndOffset, tornBytes);
+      // The later segments stay if no records were cut off, or if a repair must fill the gap.
+      if (next !== undefined && next !== logEndOffset && mayBeTorn(context, next)) {
         removeSegments(context, baseOffsets.slice(i + 1));
         break;
       }
     }
-    const next = baseOffsets[i + 1];
     if (next !== undefined) yield* sealRecoveredSegment(context, segment, Math.max(next, logEndOffset));
   }
   if (first < baseOffsets.length)
@@ -126,14 +128,9 @@ export function* recoverFrom(
   return { segments, logEndOffset };
 }
 
-/**
- * Whether the segments from `nextOffset` on are deleted after the previous one was truncated. They stay if no
- * records were cut off (the tail was preallocated space, for example), or if that segment had been flushed or
- * compacted. It is then corrupt rather than torn, and the gap is left for a repair.
- */
-function endsLog({ request }: LoadContext, logEndOffset: number, nextOffset: number): boolean {
-  const { recoveryPoint, cleaned } = request.checkpointed;
-  return nextOffset !== logEndOffset && nextOffset > Math.max(recoveryPoint, cleaned);
+/** Whether lost writes, rather than corruption, may explain an invalid batch just below `offset`. */
+function mayBeTorn({ request }: LoadContext, offset: number): boolean {
+  return request.keepAfterGaps === undefined ? !request.trusted : mayBeUnflushed(request, offset);
 }
 
 function reportCorruptReplay(context: LoadContext, loaded: LoadedSegments, corruptOffset: number): void {
@@ -146,12 +143,12 @@ function reportCorruptReplay(context: LoadContext, loaded: LoadedSegments, corru
       context.incompleteReplays.add(baseOffset);
 }
 
-function truncateInvalidTail(
+function* truncateInvalidTail(
   context: LoadContext,
   segment: Segment,
   logEndOffset: number,
   tornBytes: number,
-): void {
+): Steps<void> {
   const { baseOffset } = segment;
   context.request.beforeTruncation?.(
     logEndOffset,
@@ -164,6 +161,7 @@ function truncateInvalidTail(
     logEndOffset,
     tornBytes,
   });
+  if (!mayBeTorn(context, logEndOffset + 1)) yield* salvageTail(context, segment, logEndOffset);
   segment.file.truncate(segment.sizeBytes);
   segment.markDirty();
   context.headers.hasUnflushedTruncation = true;

@@ -212,7 +212,17 @@ function isValidNextBatch(
   const shouldCheckEpoch = options.hasOrderedEpochs && leaderEpoch > lastEpoch;
   const nextEpoch = shouldCheckEpoch ? (scanner.peekNext()?.leaderEpoch ?? NO_EPOCH) : NO_EPOCH;
   if (nextEpoch !== NO_EPOCH && nextEpoch < leaderEpoch) return false;
-  return lastOffset < options.durableOffset || scanner.isValid(options.compute);
+  const isTrusted = lastOffset < options.durableOffset && fitsSuccessor(segment, options);
+  return isTrusted || scanner.isValid(options.compute);
+}
+
+/** If not, the length or the last offset of the scanner's current batch may be corrupt. */
+function fitsSuccessor(segment: Segment, { scanner, nextSegmentOffset }: RecoveryOptions): boolean {
+  const { endPosition, lastOffset } = scanner;
+  if (endPosition === segment.file.sizeBytes) return nextSegmentOffset < 0 || lastOffset < nextSegmentOffset;
+  const next = scanner.peekNext();
+  if (next === null) return scanner.magic !== CURRENT_MAGIC;
+  return next.baseOffset > lastOffset && next.baseOffset - segment.baseOffset <= MAX_INDEX_VALUE;
 }
 
 /**

@@ -71,7 +71,7 @@ function* verify(verification: Verification): Steps<boolean> {
         if (!core.gaps.explainsInnerGap(verification.offset, baseOffset)) return false;
         // Followers reject an epoch that has not begun yet.
         if (epoch > core.epochs.latestEpoch && !isEpochValid(core, baseOffset, epoch)) {
-          restoreEpoch(core, segment, range.position + verifiedBytes, baseOffset);
+          correctEpochIfKnown(core, segment, range.position + verifiedBytes, baseOffset);
           return false;
         }
         verification.offset = view.endOffset;
@@ -87,7 +87,7 @@ function* verify(verification: Verification): Steps<boolean> {
  * This replica may have the only copy of the batch, so correct its epoch if both records of it agree.
  * @throws DiskError
  */
-function restoreEpoch(
+function correctEpochIfKnown(
   { headers, epochs }: LogCore,
   segment: Segment,
   position: number,
