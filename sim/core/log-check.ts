@@ -24,6 +24,7 @@ const EXPLAINED_EVENTS: Readonly<Record<ErrorCause, readonly LogEvent[]>> = {
     'replica.unrepairable',
     'index.rebuild_failed',
     'log.transactional_batch_corrupt',
+    'log.records_missing_in_segment',
   ],
   'lost-writes': [
     'log.records_missing_in_segment',
