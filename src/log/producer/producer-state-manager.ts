@@ -551,6 +551,12 @@ function checkGuard(
       ErrorCode.INVALID_TXN_STATE,
       `The batch of producer ${batch.producerId} is not part of an ongoing transaction`,
     );
+  // The coordinator has moved on, so a marker was lost. A commit must not include the earlier records.
+  if (state.hasOpenTransaction && batch.producerEpoch > state.epoch)
+    return rejected(
+      ErrorCode.INVALID_TXN_STATE,
+      `Producer ${batch.producerId} has a hanging transaction from epoch ${state.epoch} and must abort`,
+    );
   // With transaction version 2, every transaction has a new epoch and so starts at sequence 0.
   if (guard.bumpsEpoch && state.epoch === NONE && batch.baseSequence !== 0)
     return outOfOrder(batch, 'a new producer must start at 0');
