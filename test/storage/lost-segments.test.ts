@@ -12,8 +12,8 @@ const pathOf = (baseOffset: number, suffix = '.log'): string =>
   `${LOG_DIR}/t-0/${offsetFileName(baseOffset, suffix)}`;
 
 /** Writes four segments with one record each. */
-async function startCluster(replicas: number[]): Promise<VirtualBrokers> {
-  const cluster = await VirtualBrokers.startWith({ brokers: replicas, controllers: [9] });
+async function startCluster(replicas: number[], settings = {}): Promise<VirtualBrokers> {
+  const cluster = await VirtualBrokers.startWith({ brokers: replicas, controllers: [9], settings });
   await cluster.createTopic('t', [replicas], { 'segment.bytes': String(1 << 20) });
   const producer = cluster.producer();
   for (let i = 0; i < 4; i++)
@@ -94,6 +94,16 @@ test('leadership settles once no replica could supply a lost segment', async () 
   const { partitionEpoch, isr } = cluster.partition('t');
   assert.equal(isr.length, 5);
   await cluster.runFor(60_000);
+  assert.equal(cluster.partition('t').partitionEpoch, partitionEpoch);
+});
+
+test('leadership stays with a preferred leader that has forgotten which replicas it tried', async () => {
+  expectErrors('replica.unrepairable');
+  const cluster = await startCluster([1, 2, 3], { 'leader.imbalance.check.interval.seconds': '10' });
+  await restartWithout(cluster, [1, 2, 3], [1]);
+  await restartWithout(cluster, [1], []);
+  const { partitionEpoch } = cluster.partition('t');
+  await cluster.runFor(30_000);
   assert.equal(cluster.partition('t').partitionEpoch, partitionEpoch);
 });
 

@@ -48,6 +48,8 @@ interface Unrepaired {
   readonly ranges: RepairTask['unrecoverableRanges'];
   /** The replicas that could not supply the ranges. */
   readonly triedIds: Set<number>;
+  /** The untried replicas at the last resignation. */
+  resignedFor?: string;
 }
 
 /** Reports corrupt replicas to the controller, drives their repair, and returns them to service. */
@@ -106,7 +108,8 @@ export class CorruptReplicas {
       what: reason,
       path: log.path,
     });
-    this.#unrepaired.get(partition)?.triedIds.clear();
+    const ranges = this.#unrepaired.get(partition)?.ranges;
+    if (ranges !== undefined) this.#unrepaired.set(partition, { ranges, triedIds: new Set() });
     this.#startRepair(partition, log, offset, withheldOffset);
   }
 
@@ -118,9 +121,17 @@ export class CorruptReplicas {
       return;
     const { brokerId } = this.#options;
     const { ranges, triedIds } = unrepaired;
-    const sourceIds = leader === brokerId ? isr : [leader];
+    const sourceIds = (leader === brokerId ? isr : [leader]).filter(
+      (id) => id !== brokerId && !triedIds.has(id),
+    );
     const starts = [...ranges].flatMap(([start, end]) => (end > log.logStartOffset ? [start] : []));
-    if (starts.length === 0 || sourceIds.every((id) => id === brokerId || triedIds.has(id))) return;
+    if (starts.length === 0 || sourceIds.length === 0) return;
+    if (leader === brokerId) {
+      // The controller may never elect one of them.
+      const untried = sourceIds.sort((a, b) => a - b).join();
+      if (unrepaired.resignedFor === untried) return;
+      unrepaired.resignedFor = untried;
+    }
     ranges.clear();
     const offset = Math.max(
       log.logStartOffset,
