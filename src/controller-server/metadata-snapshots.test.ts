@@ -9,6 +9,7 @@ import { createTopics } from '../controller/testing/controller-harness.ts';
 import { RandomRequests } from '../controller/testing/random-requests.ts';
 import { PortableCompute } from '../io/node/portable/compute.ts';
 import type { LogDirectory } from '../log/directory/log-directory.ts';
+import { FlushCheckpoint, readFlushedOffset } from '../quorum/flush-checkpoint.ts';
 import { openMetadataLog } from '../quorum/open-metadata-log.ts';
 import {
   MetadataSnapshotStore,
@@ -357,58 +358,66 @@ test("a log that ends before the latest snapshot restarts at the snapshot's end 
   machine.stop();
 });
 
-test('a fetched snapshot that has not been installed replaces the log only at startup', () => {
-  const machine = new ControllerMachine({ configs: SMALL_LIMITS });
-  machine.start();
-  machine.joinBroker();
-  for (let i = 0; i < 30; i++)
-    machine.call(ApiKey.CREATE_TOPICS, createTopicRequest(`t${i}`), CREATE_TOPICS_VERSION);
-  machine.clock.runFor(1000);
-  machine.stop();
-  const { clock, disk, config } = machine;
-  const environment = { clock, disk, compute, logger: nullLogger, random: new Random(3) };
-  let log = null as PartitionLog | null;
-  openMetadataLog(
-    environment,
-    machine.directory as LogDirectory,
-    metadataLogConfig(config),
-    (_error, opened) => {
-      log = opened;
-    },
-  );
-  assert.ok(clock.runUntilTrue(() => log !== null));
-  const opened = log;
-  assert.ok(opened !== null);
-  const localSnapshot = MetadataSnapshotStore.open(disk, opened.path, new Random(4)).latest as SnapshotId;
-  const fetched = { endOffset: opened.logEndOffset + 100, epoch: localSnapshot.epoch };
-  let isWritten = false;
-  const content = disk.readFile(`${opened.path}/${snapshotFileName(localSnapshot)}`);
-  disk.replaceFile(`${opened.path}/${snapshotFileName(fetched)}`, content, () => {
-    isWritten = true;
-  });
-  assert.ok(clock.runUntilTrue(() => isWritten));
-  const manager = new MetadataSnapshots({
-    environment,
-    log: opened,
-    limits: snapshotLimits(config),
-    content: () => null,
-  });
-  const target = { accept: () => undefined, reset: () => undefined };
-  const load = (isStartup: boolean): SnapshotId | null => {
-    let loaded: LoadedSnapshot | null | undefined;
-    runSteps(clock, manager.load(target, isStartup), (_error, result) => {
-      loaded = result;
+for (const [kind, offsets, epochs] of [
+  ['a shorter', 100, 0],
+  ['a divergent', -1, 1],
+] as const)
+  test(`a fetched snapshot that has not been installed replaces ${kind} log only at startup`, () => {
+    const machine = new ControllerMachine({ configs: SMALL_LIMITS });
+    machine.start();
+    machine.joinBroker();
+    for (let i = 0; i < 30; i++)
+      machine.call(ApiKey.CREATE_TOPICS, createTopicRequest(`t${i}`), CREATE_TOPICS_VERSION);
+    machine.clock.runFor(1000);
+    machine.stop();
+    const { clock, disk, config } = machine;
+    const environment = { clock, disk, compute, logger: nullLogger, random: new Random(3) };
+    let log = null as PartitionLog | null;
+    openMetadataLog(
+      environment,
+      machine.directory as LogDirectory,
+      metadataLogConfig(config),
+      (_error, opened) => {
+        log = opened;
+      },
+    );
+    assert.ok(clock.runUntilTrue(() => log !== null));
+    const opened = log;
+    assert.ok(opened !== null);
+    const localSnapshot = MetadataSnapshotStore.open(disk, opened.path, new Random(4)).latest as SnapshotId;
+    const fetched = { endOffset: opened.logEndOffset + offsets, epoch: localSnapshot.epoch + epochs };
+    new FlushCheckpoint(disk, opened.path, { hasPeers: () => true, votersEndOffset: () => 0 }).advance(
+      opened.logEndOffset,
+    );
+    let isWritten = false;
+    const content = disk.readFile(`${opened.path}/${snapshotFileName(localSnapshot)}`);
+    disk.replaceFile(`${opened.path}/${snapshotFileName(fetched)}`, content, () => {
+      isWritten = true;
     });
-    assert.ok(clock.runUntilTrue(() => loaded !== undefined));
-    return loaded?.id ?? null;
-  };
-  const { logEndOffset } = opened;
-  assert.deepEqual(load(false), localSnapshot);
-  assert.equal(opened.logEndOffset, logEndOffset);
-  assert.deepEqual(load(true), fetched);
-  assert.equal(opened.logStartOffset, fetched.endOffset);
-  manager.close();
-});
+    assert.ok(clock.runUntilTrue(() => isWritten));
+    const manager = new MetadataSnapshots({
+      environment,
+      log: opened,
+      limits: snapshotLimits(config),
+      content: () => null,
+    });
+    const target = { accept: () => undefined, reset: () => undefined };
+    const load = (isStartup: boolean): SnapshotId | null => {
+      let loaded: LoadedSnapshot | null | undefined;
+      runSteps(clock, manager.load(target, isStartup), (_error, result) => {
+        loaded = result;
+      });
+      assert.ok(clock.runUntilTrue(() => loaded !== undefined));
+      return loaded?.id ?? null;
+    };
+    const { logEndOffset } = opened;
+    assert.deepEqual(load(false), localSnapshot);
+    assert.equal(opened.logEndOffset, logEndOffset);
+    assert.deepEqual(load(true), fetched);
+    assert.equal(opened.logStartOffset, fetched.endOffset);
+    assert.equal(readFlushedOffset(disk, opened.path), Math.min(logEndOffset, fetched.endOffset));
+    manager.close();
+  });
 
 test('a failed snapshot write is harmless and is retried', () => {
   const machine = new ControllerMachine({ configs: SMALL_LIMITS });

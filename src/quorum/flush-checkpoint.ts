@@ -3,6 +3,7 @@
  * is shorter at startup has lost records that a commit may depend on, which a torn write never does.
  */
 import { type Disk, DiskError, type DiskFile } from '../io/disk.ts';
+import type { PartitionLog } from '../log/partition-log.ts';
 import { formatNumberFile, readNumberFile } from './number-file.ts';
 
 export const FLUSH_CHECKPOINT_FILE = 'flushed-offset';
@@ -23,6 +24,16 @@ export function readFlushedOffset(disk: Disk, logPath: string): number {
  */
 export function readVotersEndOffset(disk: Disk, logPath: string): number {
   return readNumberFile(disk, `${logPath}/${FLUSH_CHECKPOINT_FILE}`, 1) ?? 0;
+}
+
+/**
+ * Lowers the checkpoint before startup replaces the log with a snapshot, unless it proves a loss.
+ * @throws DiskError
+ */
+export function lowerForSnapshot(disk: Disk, log: PartitionLog, endOffset: number, done: () => void): void {
+  if (readFlushedOffset(disk, log.path) > log.logEndOffset) return done();
+  const voter = { hasPeers: () => true, votersEndOffset: () => 0 };
+  return new FlushCheckpoint(disk, log.path, voter).lower(endOffset, done);
 }
 
 export interface FlushingVoter {

@@ -11,6 +11,7 @@ import {
   snapshotFileName,
 } from './snapshot-store.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
+import { lowerForSnapshot } from '../flush-checkpoint.ts';
 import { awaitDisk } from '../../io/disk-steps.ts';
 import { runSteps, type Steps } from '../../base/steps.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
@@ -234,6 +235,7 @@ export class MetadataSnapshots {
       'Metadata log ends before the latest snapshot; discarding the log and continuing from the snapshot',
       { event: 'metadata.log_reset', logEndOffset: log.logEndOffset, snapshot: snapshotFileName(id) },
     );
+    yield (resume) => lowerForSnapshot(this.#environment.disk, log, id.endOffset, resume);
     const error = yield* awaitDisk((done) => log.truncateFullyAndStartAt(id.endOffset, done));
     if (error !== null) throw error;
   }
