@@ -9,12 +9,12 @@ export const BOOT_ID_FILE = 'boot-id';
 
 /**
  * Whether the system has rebooted since the boot ID was recorded, so that unflushed writes may be lost.
- * Returns false if no boot ID is recorded.
+ * Returns null if no boot ID is recorded.
  * @throws DiskError
  */
-export function mayHaveLostWrites(disk: Disk, directory: string): boolean {
+export function mayHaveLostWrites(disk: Disk, directory: string): boolean | null {
   const recorded = readBootId(disk, directory);
-  return recorded !== null && recorded !== disk.bootId;
+  return recorded === null ? null : recorded !== disk.bootId;
 }
 
 /** Durably records the current boot ID. Writes nothing if the boot ID is unknown or already recorded. */

@@ -25,6 +25,8 @@ export const CLEANER_FILE = 'cleaner-offset-checkpoint';
 
 /** Per partition: the start offset of each leader epoch. */
 export const LEADER_EPOCH_FILE = 'leader-epoch-checkpoint';
+/** Per partition: the offset from which the log may be corrupt. */
+export const CORRUPTION_MARKER_FILE = 'damage-checkpoint';
 /** Per partition: the topic ID. */
 export const PARTITION_METADATA_FILE = 'partition.metadata';
 

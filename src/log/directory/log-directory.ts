@@ -9,8 +9,8 @@ export interface DirectoryProperties {
   readonly clusterId: string;
   readonly hadCleanShutdown: boolean;
   readonly markerBrokerEpoch: number;
-  /** Whether the system rebooted without a clean broker shutdown, so that unflushed writes may be lost. */
-  readonly mayHaveLostWrites: boolean;
+  /** Whether the system rebooted without a clean broker shutdown, or null if that is unknown. */
+  readonly mayHaveLostWrites: boolean | null;
 }
 
 /**
@@ -25,8 +25,8 @@ export class LogDirectory {
   readonly hadCleanShutdown: boolean;
   /** The broker epoch in the clean shutdown marker, or -1 if the marker was missing or malformed. */
   readonly markerBrokerEpoch: number;
-  /** Whether the system rebooted without a clean broker shutdown, so that unflushed writes may be lost. */
-  readonly mayHaveLostWrites: boolean;
+  /** Whether the system rebooted without a clean broker shutdown, or null if that is unknown. */
+  readonly mayHaveLostWrites: boolean | null;
   /** The listing prefetched when the directory was opened. The initial load consumes it. */
   listing: DirectoryListing | null = null;
   /**

@@ -88,7 +88,7 @@ export class ReplayCursor {
       if (candidate <= position || candidate >= this.#nextPosition) continue;
       scanner.over(file, candidate, sizeBytes);
       const isFound =
-        scanner.next() && scanner.baseOffset > this.offset && scanner.lastOffset <= offsetIndex.offsetAt(i);
+        scanner.next() && scanner.baseOffset >= this.offset && scanner.lastOffset <= offsetIndex.offsetAt(i);
       if (!isFound) continue;
       this.#nextPosition = candidate;
       this.#nextOffset = Math.min(scanner.baseOffset, this.#endOffset);

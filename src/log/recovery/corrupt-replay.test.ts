@@ -137,3 +137,11 @@ test('a corrupt data batch with the size of a marker leaves other transactions r
   writeCorruptLog(harness, [data, other, marker], 'crash', [BATCH_HEADER_BYTES + 10, 0x01]);
   assert.equal(firstOutcome(harness.open()), 'COMMIT');
 });
+
+test('a rebuilt transaction index covers the indexed batches after one whose length is too short', () => {
+  const harness = new LogHarness({ config: { indexIntervalBytes: 150 } }).open();
+  const batches = [...[0, 1, 2].map(() => harness.batchOf(100)), ...transactions(harness, ['ABORT'])];
+  writeCorruptLog(harness, batches, 'clean shutdown', [BatchField.batchLength + 3, 0x08]);
+  harness.disk.remove(`${STEM}.txnindex`);
+  assert.equal(firstOutcome(harness.open(), 3), 'ABORT');
+});

@@ -22,6 +22,7 @@ const FLIPS = [
   [BatchField.baseOffset + 7, 0x02],
   [BatchField.batchLength, 0x01],
   [BatchField.batchLength + 2, 0x01],
+  [BatchField.batchLength + 3, 0x02],
   [BatchField.magic, 0x02],
   [BatchField.attributes + 1, 0x10],
   [BatchField.lastOffsetDelta + 3, 0x08],
@@ -102,8 +103,12 @@ function closeAndRemove(harness: LogHarness, pattern: RegExp): void {
 for (const [outage, stop] of Object.entries<(harness: LogHarness) => void>({
   'a clean shutdown': (harness) => harness.close(),
   'the loss of the transaction state': (harness) => closeAndRemove(harness, /\.(txnindex|snapshot)$/),
-  'the loss of the indexes': (harness) => closeAndRemove(harness, /index$/),
-  'a process crash': (harness) => harness.crash('process'),
+  'the loss of the indexes': (harness) => closeAndRemove(harness, /(index|checksum)$/),
+  'a process crash': (harness) => {
+    // Let the high watermark be checkpointed.
+    harness.clock.runFor(6000);
+    harness.crash('process');
+  },
   'a power loss after a flush': (harness) => {
     harness.close();
     harness.flush(harness.open().log());
@@ -121,9 +126,7 @@ for (const [outage, stop] of Object.entries<(harness: LogHarness) => void>({
         checkOutcomes(harness.open(), batches, label);
         harness.close();
         checkOutcomes(harness.open(), batches, `${label}, restarted`);
-        const stored = Buffer.concat(
-          files(harness, /\.(log|salvaged)$/).map((path) => harness.disk.readFile(path)),
-        );
+        const stored = Buffer.concat(files(harness, /\.log$/).map((path) => harness.disk.readFile(path)));
         for (const [i, batch] of batches.entries())
           assert.ok(i === offset || stored.includes(batch), `batch ${i} is gone, ${label}`);
 

@@ -69,7 +69,7 @@ export function* loadDirectory(
   const { lazyLogs: discovered, ...found } = yield* findLogs(resources, directory, options.progress);
   if (directory.hadCleanShutdown && options.loadLazily) return { ...found, logs: [], lazyLogs: discovered };
   const logs: PartitionLog[] = [];
-  const keepAfterGaps = directory.mayHaveLostWrites ? 'flushed' : 'all';
+  const keepAfterGaps = directory.mayHaveLostWrites === true ? 'flushed' : 'all';
   const lazyLogs = discovered.flatMap((log): LazyLog[] =>
     options.isTiered(log.topic) ? [{ ...log, keepAfterGaps }] : [],
   );

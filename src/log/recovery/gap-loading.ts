@@ -44,7 +44,7 @@ function hasLostFirstSegment({
 
 /** Treats every tail gap as a loss after the evidence was lost. A repair confirms those that are legal. */
 function* distrustTailGaps(context: LoadContext): Steps<void> {
-  const { baseOffsets, checkpointedEpochs, snapshots, gaps, logger, request, path } = context;
+  const { baseOffsets, checkpointedEpochs, snapshots, gaps, logger, path } = context;
   logger.warn('The gap evidence is missing or corrupt; treating gaps between segments as lost records', {
     event: 'log.gap_evidence_lost',
     path,
@@ -61,7 +61,7 @@ function* distrustTailGaps(context: LoadContext): Steps<void> {
   for (let i = 0; i + 1 < baseOffsets.length; i++) {
     const nextOffset = baseOffsets[i + 1] as number;
     const { endOffset } = yield* readTail(context, baseOffsets[i] as number);
-    if (endOffset >= nextOffset || mayBeUnflushed(request, nextOffset)) continue;
+    if (endOffset >= nextOffset || mayBeUnflushed(context, nextOffset)) continue;
     context.missingOffsets.push(endOffset);
     expectSegmentsIn(endOffset, nextOffset);
   }
@@ -93,7 +93,7 @@ function* adoptTailGaps(context: LoadContext, orphans: readonly number[]): Steps
       orphans.some((orphan) => orphan >= endOffset && orphan < nextOffset);
     const isLegal = irregularities.has(`gap-after ${baseOffset}`);
     // Recovery truncates the log here.
-    if (!isLegal && mayBeUnflushed(request, nextOffset)) continue;
+    if (!isLegal && mayBeUnflushed(context, nextOffset)) continue;
     if (isLoss && !isLegal) {
       context.missingOffsets.push(endOffset);
       continue;
@@ -121,12 +121,26 @@ function* adoptTailGaps(context: LoadContext, orphans: readonly number[]): Steps
   if (hasGaps) yield* saveGapEvidence(context, baseOffsets);
 }
 
-/** Whether a power loss may have taken the records just below `offset`. */
-export function mayBeUnflushed(
-  { keepAfterGaps, checkpointed }: LoadContext['request'],
-  offset: number,
-): boolean {
-  return keepAfterGaps === 'flushed' && offset > Math.max(checkpointed.recoveryPoint, checkpointed.cleaned);
+/** Whether a power loss may have damaged the records just below `offset`. */
+export function mayBeTorn({ request, gaps }: LoadContext, offset: number): boolean {
+  const { keepAfterGaps, checkpointed, directory } = request;
+  const mayHaveLostWrites = keepAfterGaps === 'flushed' || directory.mayHaveLostWrites === null;
+  return (
+    !request.trusted &&
+    mayHaveLostWrites &&
+    offset > Math.max(checkpointed.recoveryPoint, checkpointed.cleaned, gaps.knownLossEnd)
+  );
+}
+
+/** Whether a gap just below `offset` counts as an unflushed tail. */
+export function mayBeUnflushed(context: LoadContext, offset: number): boolean {
+  return context.request.keepAfterGaps === 'flushed' && mayBeTorn(context, offset);
+}
+
+/** Keeps the next startup from taking the gap below `endOffset` for compaction or an unflushed tail. */
+export function* recordLoss(context: LoadContext, endOffset: number): Steps<void> {
+  context.gaps.knownLossEnd = Math.max(context.gaps.knownLossEnd, endOffset);
+  yield* saveGapEvidence(context, context.baseOffsets);
 }
 
 /**
@@ -149,14 +163,14 @@ function* recreateLostSegments(context: LoadContext, expected: readonly number[]
     if (gaps.explainsTailGap(baseOffset, nextOffset)) continue;
     // Recovery finds an unflushed gap only between segments. Before the first, it would pass for retention.
     if (baseOffset < firstOffset) context.missingOffsets.push(baseOffset);
-    else if (mayBeUnflushed(context.request, nextOffset)) continue;
+    else if (mayBeUnflushed(context, nextOffset)) continue;
     if (next > 0) {
       // The cleaner may have merged the segment into the previous one.
       const previous = yield* readTail(context, baseOffsets[next - 1] as number);
       if (previous.isTorn || previous.endOffset > baseOffset) continue;
     }
-    if (baseOffset < firstOffset && gaps.lostHeadEnd < firstOffset) {
-      gaps.lostHeadEnd = firstOffset;
+    if (baseOffset < firstOffset && gaps.knownLossEnd < firstOffset) {
+      gaps.knownLossEnd = firstOffset;
       yield* saveGapEvidence(context, expected);
     }
     disk.open(`${path}/${name}`, 'open-or-create').close();

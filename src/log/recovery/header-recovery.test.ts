@@ -226,3 +226,19 @@ for (const hasRebooted of [false, true])
       assert.deepEqual([harness.log().unconfirmedOffset, harness.log().logEndOffset], [null, 4]);
     });
   });
+
+test('a deleted segment that a power loss brings back does not change the epoch of a new batch', () => {
+  const harness = withEpochs([0, 0, 0, 0], { segmentBytes: 3 * BATCH_BYTES });
+  const deletedPath = '/data/t-0/00000000000000000003.log';
+  const deleted = Buffer.from(harness.disk.readFile(deletedPath));
+  restoreAfter(harness, true, () => {
+    harness.log().truncateTo(1, assert.ifError);
+    harness.clock.runFor(1000);
+    replicate(harness, 1, 1);
+    harness.disk.replaceFile(deletedPath, deleted, assert.ifError);
+  });
+  assert.deepEqual(
+    readAll(harness.log()).map(({ epoch }) => epoch),
+    [0, 1],
+  );
+});

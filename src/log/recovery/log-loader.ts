@@ -16,7 +16,7 @@ import {
   PARTITION_METADATA_FILE,
   SNAPSHOT_SUFFIX,
 } from '../directory/file-names.ts';
-import { HeaderEvidence } from '../segment/header-evidence.ts';
+import { HeaderEvidence, isHeaderEvidenceFile } from '../segment/header-evidence.ts';
 import { IRREGULARITIES_FILE, Irregularities } from '../segment/irregularities.ts';
 import type { PendingAppend } from '../append/pending-append.ts';
 import { GAP_EVIDENCE_FILE, GapEvidence } from '../segment/gap-evidence.ts';
@@ -26,7 +26,7 @@ import { LeaderEpochCache } from '../index/leader-epoch-cache.ts';
 import { completeInterruptedOperations, removeSegmentFiles } from './interrupted-operations.ts';
 import type { LoadedSegments, LoadContext, LoadRequest } from './load-context.ts';
 import { LogOffsets } from '../log-offsets.ts';
-import { recoverFrom } from './log-recovery.ts';
+import { recoverFrom, truncateFile } from './log-recovery.ts';
 import type { LogResources } from '../log-resources.ts';
 import { PartitionLog } from '../partition-log.ts';
 import { parsePartitionMetadata } from '../directory/partition-metadata.ts';
@@ -42,6 +42,7 @@ import { firstUnflushedSegment } from './unflushed-segments.ts';
 import {
   checkSealedEnd,
   openSegment,
+  recheckSealedEnd,
   scanSegment,
   rebuildCorruptTransactionIndexes,
 } from './trusted-segments.ts';
@@ -58,7 +59,13 @@ export function* loadLog(
   request: LoadRequest,
 ): Steps<PartitionLog> {
   const entries = request.entries?.() ?? resources.environment.disk.list(request.location.path);
-  const context = yield* createLoadContext(resources, scanner, request, entries);
+  // Without a boot ID, assume a power loss, unless the log is from Kafka and has no evidence for its gaps.
+  const assumesPowerLoss =
+    request.keepAfterGaps === 'all' &&
+    request.directory.mayHaveLostWrites === null &&
+    entries.some(({ name }) => isHeaderEvidenceFile(name));
+  const effective: LoadRequest = assumesPowerLoss ? { ...request, keepAfterGaps: 'flushed' } : request;
+  const context = yield* createLoadContext(resources, scanner, effective, entries);
   try {
     yield* reconcileGapEvidence(context, entries);
     return yield* load(context);
@@ -325,11 +332,12 @@ function readTopicId(context: LoadContext): { readonly topicId: Uuid; readonly i
 function* loadSegments(context: LoadContext): Steps<LoadedSegments> {
   const { request, needsEpochRebuild, baseOffsets } = context;
   const segments: Segment[] = [];
-  const firstUnflushed = request.trusted
-    ? baseOffsets.length
-    : firstUnflushedSegment(baseOffsets, request.checkpointed.recoveryPoint);
+  // Counted from the end, because salvaging inserts segments.
+  const unflushedCount = request.trusted
+    ? 0
+    : baseOffsets.length - firstUnflushedSegment(baseOffsets, request.checkpointed.recoveryPoint);
   let endOffset = baseOffsets[0] ?? 0;
-  for (let i = 0; i < firstUnflushed; i++) {
+  for (let i = 0; i < baseOffsets.length - unflushedCount; i++) {
     const segment = openSegment(context, baseOffsets[i] as number);
     // Unless a segment is scanned, it is assumed to end at the next segment's base offset.
     const isLast = i === baseOffsets.length - 1;
@@ -344,7 +352,7 @@ function* loadSegments(context: LoadContext): Steps<LoadedSegments> {
       });
       if (isLast) {
         end.segment.close();
-        return yield* recoverLastSegment(context, baseOffsets, {
+        return yield* recoverLastSegment(context, {
           segments,
           logEndOffset: baseOffsets[i] as number,
         });
@@ -355,27 +363,27 @@ function* loadSegments(context: LoadContext): Steps<LoadedSegments> {
         end = { ...(yield* scanSegment(context, i, null, endOffset)), isTorn: true };
       }
       yield* salvageTail(context, end.segment, end.endOffset);
-      end.segment.file.truncate(end.segment.sizeBytes);
-      end.segment.markDirty();
+      truncateFile(context, end.segment, end.endOffset);
     }
     segments.push(end?.segment ?? (segment as Segment));
     if (!isLast && end !== null)
       checkSealedEnd(context, end.segment, end.endOffset, baseOffsets[i + 1] as number);
+    else if (!isLast) recheckSealedEnd(context, segment as Segment, baseOffsets[i + 1] as number);
     endOffset = end?.endOffset ?? (baseOffsets[i + 1] as number);
     yield;
   }
   yield* rebuildCorruptTransactionIndexes(context, segments);
-  return yield* recoverFrom(context, baseOffsets, firstUnflushed, { segments, logEndOffset: endOffset });
+  return yield* recoverFrom(context, { segments, logEndOffset: endOffset });
 }
 
 /** Recovers the last segment from its start, while still trusting the earlier segments. */
-function* recoverLastSegment(
-  context: LoadContext,
-  baseOffsets: readonly number[],
-  loaded: LoadedSegments,
-): Steps<LoadedSegments> {
+function* recoverLastSegment(context: LoadContext, loaded: LoadedSegments): Steps<LoadedSegments> {
   const recoveryPoint = Math.min(context.request.checkpointed.recoveryPoint, loaded.logEndOffset);
-  const request = { ...context.request, checkpointed: { ...context.request.checkpointed, recoveryPoint } };
+  const request: LoadRequest = {
+    ...context.request,
+    keepAfterGaps: 'all',
+    checkpointed: { ...context.request.checkpointed, recoveryPoint },
+  };
   yield* rebuildCorruptTransactionIndexes(context, loaded.segments);
-  return yield* recoverFrom({ ...context, request }, baseOffsets, baseOffsets.length - 1, loaded);
+  return yield* recoverFrom({ ...context, request }, loaded);
 }

@@ -103,7 +103,7 @@ suite('crash recovery', () => {
     assert.equal(harness.append(harness.log(), retried, { leaderEpoch: last + 1 }).baseOffset, last);
   });
 
-  test('a corrupt byte in the unflushed range truncates the log at its batch', () => {
+  test('a corrupt byte in the unflushed range truncates the log at its batch after a power loss', () => {
     for (let round = 0; round < 100; round++) {
       const random = new Random(round, 9);
       const harness = new LogHarness({ seed: round }).open();
@@ -113,7 +113,10 @@ suite('crash recovery', () => {
         harness.produce(log, harness.batch(2));
         batchEndPositions.push(log.sizeBytes);
       }
-      harness.crash('process');
+      // Keep the files, but not the checkpoint of this flush.
+      harness.flush(log);
+      harness.crash('power');
+      writeFile(harness, '/data/recovery-point-offset-checkpoint', '0\n0\n');
       const bytes = harness.disk.readFile(pathOf(0, '.log'));
       const bytePosition = random.below(bytes.length);
       bytes[bytePosition] = (bytes[bytePosition] as number) ^ (1 << random.below(8));

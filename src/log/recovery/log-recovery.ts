@@ -14,7 +14,7 @@ import type { Segment } from '../segment/segment.ts';
 import { awaitDisk } from '../../io/disk-steps.ts';
 import { type Steps } from '../../base/steps.ts';
 import { openTransactionIndexForRecovery } from './transaction-index-recovery.ts';
-import { mayBeUnflushed } from './gap-loading.ts';
+import { mayBeTorn, mayBeUnflushed } from './gap-loading.ts';
 import { salvageTail } from './salvage.ts';
 import { checkSealedEnd } from './trusted-segments.ts';
 
@@ -59,20 +59,16 @@ function* recoverSegmentAt(
 }
 
 /**
- * Recovers the segments from index `first` on, which follow the trusted ones in `loaded`, and truncates the
- * log at the first invalid batch. Brings the producer state and epochs up to the log end.
+ * Recovers the segments that follow the trusted ones in `loaded`, and truncates the log at a torn write.
+ * Brings the producer state and epochs up to the log end.
  */
-export function* recoverFrom(
-  context: LoadContext,
-  baseOffsets: readonly number[],
-  first: number,
-  loaded: LoadedSegments,
-): Steps<LoadedSegments> {
-  const { request, producers, snapshots, scanner, resources, logger, path } = context;
+export function* recoverFrom(context: LoadContext, loaded: LoadedSegments): Steps<LoadedSegments> {
+  const { request, producers, snapshots, scanner, resources, logger, path, baseOffsets } = context;
   const { clock, compute } = resources.environment;
   const { highWatermark } = request.checkpointed;
   const source = { producers, snapshots, scanner, compute, nowMs: clock.wallMs(), highWatermark };
   const segments = [...loaded.segments];
+  const first = segments.length;
   let { logEndOffset } = loaded;
   const corruptOffset = yield* replayProducers(source, segments, logEndOffset);
   if (corruptOffset !== null) reportCorruptReplay(context, loaded, corruptOffset);
@@ -107,16 +103,15 @@ export function* recoverFrom(
     segments.push(segment);
     logEndOffset = endOffset;
     request.onChecked?.(segment.file.sizeBytes);
+    if (tornBytes > 0) yield* truncateInvalidTail(context, segment, logEndOffset, tornBytes);
     const next = baseOffsets[i + 1];
-    if (tornBytes > 0) {
-      yield* truncateInvalidTail(context, segment, logEndOffset, tornBytes);
-      // The later segments stay if no records were cut off, or if a repair must fill the gap.
-      if (next !== undefined && next !== logEndOffset && mayBeTorn(context, next)) {
-        removeSegments(context, baseOffsets.slice(i + 1));
-        break;
-      }
+    if (next === undefined) break;
+    // The later segments stay if no records were cut off, or if a repair must fill the gap.
+    if (tornBytes > 0 && next !== logEndOffset && endsLog(context, next)) {
+      removeSegments(context, baseOffsets.slice(i + 1));
+      break;
     }
-    if (next !== undefined) yield* sealRecoveredSegment(context, segment, Math.max(next, logEndOffset));
+    yield* sealRecoveredSegment(context, segment, Math.max(next, logEndOffset));
   }
   if (first < baseOffsets.length)
     logger.debug('Recovered log', {
@@ -128,9 +123,9 @@ export function* recoverFrom(
   return { segments, logEndOffset };
 }
 
-/** Whether lost writes, rather than corruption, may explain an invalid batch just below `offset`. */
-function mayBeTorn({ request }: LoadContext, offset: number): boolean {
-  return request.keepAfterGaps === undefined ? !request.trusted : mayBeUnflushed(request, offset);
+/** Whether an invalid batch just below `offset` ends the log, rather than leaving a gap for a repair. */
+function endsLog(context: LoadContext, offset: number): boolean {
+  return context.request.keepAfterGaps === undefined || mayBeTorn(context, offset);
 }
 
 function reportCorruptReplay(context: LoadContext, loaded: LoadedSegments, corruptOffset: number): void {
@@ -161,10 +156,17 @@ function* truncateInvalidTail(
     logEndOffset,
     tornBytes,
   });
-  if (!mayBeTorn(context, logEndOffset + 1)) yield* salvageTail(context, segment, logEndOffset);
-  segment.file.truncate(segment.sizeBytes);
-  segment.markDirty();
+  if (!endsLog(context, logEndOffset + 1)) yield* salvageTail(context, segment, logEndOffset);
+  truncateFile(context, segment, logEndOffset);
   context.headers.hasUnflushedTruncation = true;
+}
+
+/** Drops the bytes beyond the segment's size. Index entries for markers in a resulting gap are kept. */
+export function truncateFile({ baseOffsets }: LoadContext, segment: Segment, endOffset: number): void {
+  segment.file.truncate(segment.sizeBytes);
+  segment.txnIndex.loadLastEntry();
+  segment.txnIndex.truncateTo(baseOffsets.find((baseOffset) => baseOffset > segment.baseOffset) ?? endOffset);
+  segment.markDirty();
 }
 
 /**
@@ -174,15 +176,12 @@ function* truncateInvalidTail(
  * After a power loss, a gap without evidence is the unflushed tail of the previous segment, so the log ends
  * there. Any other loss is left for a repair.
  */
-function canFollow(
-  { request, gaps, missingOffsets }: LoadContext,
-  baseOffset: number,
-  logEndOffset: number,
-): boolean {
+function canFollow(context: LoadContext, baseOffset: number, logEndOffset: number): boolean {
+  const { request, gaps, missingOffsets } = context;
   if (baseOffset <= logEndOffset) return baseOffset === logEndOffset;
   if (request.keepAfterGaps === undefined) return false;
-  if (missingOffsets.includes(logEndOffset) || baseOffset <= gaps.lostHeadEnd) return true;
-  return gaps.explainsTailGap(logEndOffset, baseOffset) || !mayBeUnflushed(request, baseOffset);
+  if (missingOffsets.includes(logEndOffset)) return true;
+  return gaps.explainsTailGap(logEndOffset, baseOffset) || !mayBeUnflushed(context, baseOffset);
 }
 
 function isSegmentEmpty(context: LoadContext, baseOffset: number): boolean {

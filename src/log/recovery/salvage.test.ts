@@ -1,20 +1,25 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { SSD_LATENCY } from '../../../sim/virtual/disk.ts';
 import { expectErrors } from '../../../test/harness/error-guard.ts';
 import { CHUNK_BYTES } from '../log-resources.ts';
 import { LogHarness } from '../testing/log-harness.ts';
 
+expectErrors('log.records_missing_between_segments');
+
 const SEGMENT = '/data/t-0/00000000000000000000.log';
 
-/** Writes five batches, crashes the process, and zeroes the headers of some. Returns the intact batches. */
-function crashedLog(harness: LogHarness, batchBytes: number, corrupt: number[]): Buffer[] {
+/** Writes five batches, crashes the process, and zeroes 64 bytes of some. Returns the intact batches. */
+function crashedLog(harness: LogHarness, batchBytes: number, corrupt: number[], position = 0): Buffer[] {
   const log = harness.open().log();
   for (let i = 0; i < 5; i++) harness.produce(log, harness.batchOf(batchBytes));
   harness.crash('process');
   const bytes = Buffer.from(harness.disk.readFile(SEGMENT));
   const batches = [0, 1, 2, 3, 4].map((i) => bytes.subarray(i * batchBytes, (i + 1) * batchBytes));
-  for (const i of corrupt) batches[i]?.fill(0, 0, 64);
+  for (const i of corrupt) batches[i]?.fill(0, position, position + 64);
   harness.disk.replaceFile(SEGMENT, bytes, assert.ifError);
+  harness.disk.flushDirectory('/data', assert.ifError);
+  harness.clock.runFor(1000);
   return batches.filter((_, i) => !corrupt.includes(i));
 }
 
@@ -23,13 +28,78 @@ function salvaged({ disk }: LogHarness): Buffer[] {
   return files.map(({ name }) => disk.readFile(`/data/t-0/${name}`));
 }
 
-test('the batches between and after corrupt ones are salvaged, even if a header spans two reads', () => {
+test('batches with an uncertain place in the log are set aside, even if a header spans two reads', () => {
   for (const batchBytes of [200, CHUNK_BYTES - 16, CHUNK_BYTES - 15, CHUNK_BYTES + 1]) {
     const harness = new LogHarness();
     const intact = crashedLog(harness, batchBytes, [1, 3]);
     assert.equal(harness.open().log().logEndOffset, 1);
     harness.crash('power');
     assert.deepEqual(salvaged(harness), [Buffer.concat(intact.slice(1))]);
+  }
+});
+
+test('the batches between and after corrupt ones stay in the log, and every startup reports the gap', () => {
+  const harness = new LogHarness();
+  const intact = crashedLog(harness, 200, [1, 3], 100);
+  for (let startup = 0; startup < 2; startup++) {
+    const log = harness.open().log();
+    assert.deepEqual(
+      log.segments.map(({ file }) => harness.disk.readFile(file.path)),
+      intact,
+    );
+    assert.deepEqual([log.logEndOffset, log.corruption.takeMissingOffset(), salvaged(harness)], [5, 1, []]);
+    log.corruption.writeMarker(1, assert.ifError);
+    harness.close();
+  }
+});
+
+test('a batch within the value of a torn record does not enter the log', () => {
+  const harness = new LogHarness().open();
+  const value = harness.batch(1, { baseOffset: 2, partitionLeaderEpoch: 0 });
+  harness.produce(harness.log(), harness.batch(1));
+  harness.produce(harness.log(), harness.batch([{ key: null, value, timestampMs: harness.clock.wallMs() }]));
+  harness.crash('process');
+  harness.disk.replaceFile(SEGMENT, harness.disk.readFile(SEGMENT).subarray(0, -1), assert.ifError);
+  assert.equal(harness.open().log().logEndOffset, 1);
+});
+
+test('a crash at any step of the salvage loses no batch and does not hide the gap', () => {
+  for (let steps = 0, isDone = false; !isDone; steps++) {
+    const harness = new LogHarness({ disk: { latency: SSD_LATENCY } });
+    const intact = crashedLog(harness, 200, [1], 100);
+    harness.removeEvidence();
+    isDone = harness.tryOpen(steps);
+    harness.crash('process');
+    const log = harness.open().log();
+    assert.deepEqual(
+      Buffer.concat(log.segments.map(({ file }) => harness.disk.readFile(file.path))),
+      Buffer.concat(intact),
+    );
+    assert.equal(log.corruption.takeMissingOffset(), 1, `after ${steps} steps`);
+  }
+});
+
+test('a power loss right after the salvage does not take the gap for a torn tail', () => {
+  const harness = new LogHarness({ disk: { latency: SSD_LATENCY } });
+  crashedLog(harness, 200, [1], 100);
+  harness.open().crash('power');
+  assert.equal(harness.open().log().logEndOffset, 5);
+});
+
+test('without a boot ID, a short unflushed segment counts as torn', () => {
+  for (const [sizeBytes, isFromKafka] of [
+    [250, true],
+    [250, false],
+    [200, false],
+  ] as const) {
+    const harness = new LogHarness({ config: { segmentBytes: 400 } });
+    crashedLog(harness, 200, []);
+    harness.disk.remove('/data/boot-id');
+    harness.disk.replaceFile('/data/recovery-point-offset-checkpoint', Buffer.from('0\n0\n'), assert.ifError);
+    harness.disk.replaceFile(SEGMENT, harness.disk.readFile(SEGMENT).subarray(0, sizeBytes), assert.ifError);
+    if (isFromKafka) harness.removeEvidence();
+    const log = harness.open().log();
+    assert.deepEqual([log.logEndOffset, log.corruption.takeMissingOffset()], [1, null]);
   }
 });
 
@@ -46,7 +116,7 @@ test('the log is recovered even if there is no space for the salvaged batches', 
   crashedLog(harness, 200, [1]);
   harness.disk.faults.add({
     operation: 'append',
-    matches: (path) => path.endsWith('.salvaged'),
+    matches: (path) => path.includes('.salvaged'),
     code: 'ENOSPC',
   });
   assert.equal(harness.open().log().logEndOffset, 1);

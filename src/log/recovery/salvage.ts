@@ -1,52 +1,126 @@
 /**
- * Copies the valid batches that follow a corrupt one to a separate file before recovery truncates them. The
- * replica normally fetches them again, but it may have the only copy.
+ * Saves the valid batches that follow a corrupt one before recovery truncates their segment, because this
+ * replica may have the only copy. They become segments of their own if their place in the log is certain.
  */
 import type { Steps } from '../../base/steps.ts';
 import { type DiskCallback, DiskError, type DiskFile } from '../../io/disk.ts';
 import { awaitDisk } from '../../io/disk-steps.ts';
 import { BatchField, CURRENT_MAGIC } from '../../records/batch.ts';
 import { readInt64 } from '../../records/int64.ts';
-import { offsetFileName } from '../directory/file-names.ts';
+import { LOG_SUFFIX, offsetFileName } from '../directory/file-names.ts';
 import { CHUNK_BYTES } from '../log-resources.ts';
 import { MAX_INDEX_VALUE } from '../segment/roll-policy.ts';
 import type { Segment } from '../segment/segment.ts';
+import { mayBeTorn, recordLoss } from './gap-loading.ts';
 import type { LoadContext } from './load-context.ts';
 
+/** Adjacent batches with valid CRCs and ascending offsets. */
+interface Run {
+  readonly position: number;
+  readonly baseOffset: number;
+  /** Set for a single batch whose base offset or epoch may be corrupt. */
+  readonly isSuspect: boolean;
+  endPosition: number;
+  endOffset: number;
+}
+
+/** The end of the batches before a corrupt one. */
+type RunEnd = Pick<Run, 'endPosition' | 'endOffset'>;
+
 /**
- * Salvages the part of the file beyond the segment's size. A failure does not stop recovery.
+ * Salvages the part of the file beyond the segment's size, which may add segments to `context`. A failure
+ * does not stop recovery.
  * @param endOffset the end of the batches that stay in the segment
  */
 export function* salvageTail(context: LoadContext, segment: Segment, endOffset: number): Steps<void> {
-  const { logger, resources } = context;
-  const { disk, clock } = resources.environment;
-  const path = `${context.path}/${offsetFileName(endOffset, `.${clock.wallMs()}.salvaged`)}`;
-  let output: DiskFile | undefined;
+  const { logger, resources, baseOffsets, files } = context;
+  const modifiedMs = resources.environment.clock.wallMs();
+  const uncertain: Run[] = [];
+  let previous: RunEnd = { endPosition: segment.sizeBytes, endOffset };
+  let nextIndex = baseOffsets.indexOf(segment.baseOffset) + 1;
   try {
-    for (const bytes of validBatches(context, segment)) {
-      if (bytes === null) yield;
-      else {
-        output ??= disk.open(path, 'open-or-create');
-        yield* complete((done) => output?.append([bytes], done));
+    const nextOffset = baseOffsets[nextIndex];
+    if (nextOffset !== undefined && endOffset < nextOffset && !mayBeTorn(context, nextOffset))
+      yield* recordLoss(context, nextOffset);
+    for (const run of yield* findRuns(context, segment, writtenOffset(context, nextOffset))) {
+      if (!belongsInLog(context, segment.file, [previous, run], nextOffset)) {
+        uncertain.push(run);
+        continue;
       }
+      yield* recordLoss(context, run.baseOffset);
+      const name = offsetFileName(run.baseOffset, LOG_SUFFIX);
+      yield* save(context, segment.file, [run], name);
+      files.set(name, { name, kind: 'file', sizeBytes: run.endPosition - run.position, modifiedMs });
+      baseOffsets.splice(nextIndex++, 0, run.baseOffset);
+      previous = run;
     }
-    if (output === undefined) return;
-    yield* complete((done) => output?.flush(done));
-    yield* complete((done) => disk.flushDirectory(context.path, done));
-    logger.warn('Saved the valid batches after a corrupt one; delete the file if a replica has them', {
-      event: 'log.batches_salvaged',
-      path,
-      sizeBytes: output.sizeBytes,
-    });
+    if (uncertain.length > 0)
+      yield* save(context, segment.file, uncertain, offsetFileName(endOffset, `.${modifiedMs}.salvaged`));
+    else if (previous.endOffset === endOffset) return;
+    yield* complete((done) => resources.environment.disk.flushDirectory(context.path, done));
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
-    logger.error('Failed to save all valid batches after a corrupt one; check the disk', {
+    logger.error('Failed to save the valid batches after a corrupt one; check the disk', {
       event: 'log.salvage_failed',
-      path,
       error,
     });
+  }
+}
+
+/**
+ * A record value may itself contain batches, so valid CRCs are not enough. The run must start where the
+ * corrupt batch says that it ends, or else fill the rest of a file that cannot be torn there.
+ */
+function belongsInLog(
+  context: LoadContext,
+  file: DiskFile,
+  [previous, run]: readonly [RunEnd, Run],
+  nextSegmentOffset: number | undefined,
+): boolean {
+  const { scanner } = context;
+  if (run.isSuspect || mayBeTorn(context, run.baseOffset)) return false;
+  if (run.baseOffset <= previous.endOffset || run.endOffset > (nextSegmentOffset ?? Infinity)) return false;
+  if (run.baseOffset <= writtenOffset(context, nextSegmentOffset) && run.endPosition === file.sizeBytes)
+    return true;
+  return (
+    scanner.over(file, previous.endPosition, file.sizeBytes).next() && scanner.endPosition === run.position
+  );
+}
+
+/** The offset up to which a segment is known to have been written. */
+function writtenOffset(
+  { request: { checkpointed } }: LoadContext,
+  nextSegmentOffset: number | undefined,
+): number {
+  return nextSegmentOffset ?? Math.max(checkpointed.recoveryPoint, checkpointed.highWatermark);
+}
+
+function* save(context: LoadContext, source: DiskFile, runs: readonly Run[], name: string): Steps<void> {
+  const path = `${context.path}/${name}`;
+  const output = context.resources.environment.disk.open(`${path}.tmp`, 'create');
+  try {
+    for (const run of runs) yield* copy(source, run, output);
+    yield* complete((done) => output.flush(done));
+    output.renameTo(path);
+  } catch (error) {
+    output.unlink();
+    throw error;
   } finally {
-    output?.close();
+    output.close();
+  }
+  context.logger.warn('Moved the valid batches after a corrupt one to a new file', {
+    event: 'log.batches_salvaged',
+    path,
+    baseOffset: (runs[0] as Run).baseOffset,
+    endOffset: (runs.at(-1) as Run).endOffset,
+  });
+}
+
+function* copy(source: DiskFile, run: Run, target: DiskFile): Steps<void> {
+  for (let { position } = run; position < run.endPosition; position += CHUNK_BYTES) {
+    const bytes = Buffer.alloc(Math.min(CHUNK_BYTES, run.endPosition - position));
+    source.read(position, bytes, 0, bytes.length);
+    yield* complete((done) => target.append([bytes], done));
   }
 }
 
@@ -55,24 +129,38 @@ function* complete(start: (done: DiskCallback) => void): Steps<void> {
   if (error !== null) throw error;
 }
 
-/** Yields runs of whole batches with valid CRCs, or null after a step that found none. */
-function* validBatches({ scanner, resources }: LoadContext, segment: Segment): Generator<Buffer | null> {
+function* findRuns(
+  { scanner, resources }: LoadContext,
+  segment: Segment,
+  knownEndOffset: number,
+): Steps<Run[]> {
   const { file } = segment;
   const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
-  for (let start = segment.sizeBytes; start < file.sizeBytes; ) {
-    let end = start;
+  const runs: Run[] = [];
+  for (
+    let start = segment.sizeBytes;
+    start < file.sizeBytes;
+    start = skipToHeader(segment, start + 1, chunk)
+  ) {
     scanner.over(file, start, file.sizeBytes);
-    while (end - start < CHUNK_BYTES && scanner.next() && scanner.isValid(resources.environment.compute))
-      end = scanner.endPosition;
-    if (end === start) {
-      start = skipToHeader(segment, start + 1, chunk);
-      yield null;
-    } else {
-      const bytes = Buffer.allocUnsafe(end - start);
-      yield bytes.subarray(0, file.read(start, bytes, 0, bytes.length));
-      start = end;
+    while (scanner.next() && scanner.isValid(resources.environment.compute)) {
+      const { position, baseOffset, endPosition, lastOffset } = scanner;
+      const end = { endPosition, endOffset: lastOffset + 1 };
+      const last = runs.at(-1);
+      const isAdjacent = last?.endPosition === position;
+      const overlaps = isAdjacent && baseOffset < last.endOffset;
+      // Either of two overlapping batches may be misplaced, unless a successor confirms the second.
+      const isSuspect =
+        position === segment.sizeBytes ||
+        (overlaps && (scanner.peekNext()?.baseOffset ?? knownEndOffset) !== end.endOffset);
+      if (isAdjacent && !overlaps && !last.isSuspect) Object.assign(last, end);
+      else runs.push({ position, baseOffset, isSuspect, ...end });
+      start = endPosition;
+      yield;
     }
+    yield;
   }
+  return runs;
 }
 
 /** Returns the next position that may start a batch of the segment, searching at most one chunk. */

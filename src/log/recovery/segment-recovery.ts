@@ -60,6 +60,7 @@ export interface RecoveredSegment {
   readonly lastGapEnd: number;
   /** Base offset of the first flushed batch of a producer that is corrupt, or -1 if there is none. */
   readonly corruptOffset: number;
+  readonly hasMarkers: boolean;
 }
 
 /**
@@ -75,6 +76,7 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
   let { previousEndOffset } = options;
   let lastGapEnd = 0;
   let corruptOffset = -1;
+  let hasMarkers = false;
   let lastEpoch = epochs.epochOf(segment.baseOffset - 1);
   scanner.over(segment.file, 0, fileBytes);
   while (
@@ -89,6 +91,7 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
     if (isEpochLower && scanner.baseOffset >= options.staleFromOffset) break;
     if (leaderEpoch !== scanner.leaderEpoch) restoreEpoch(segment, leaderEpoch, options);
     segment.add(scanner, options.indexIntervalBytes);
+    hasMarkers ||= scanner.magic === CURRENT_MAGIC && scanner.view.isControl;
     epochs.recover(leaderEpoch, scanner.baseOffset, previousEndOffset, checkpointedEpochs);
     if (producers !== null && !applyToProducerState(segment, producers, options) && corruptOffset < 0)
       corruptOffset = scanner.baseOffset;
@@ -101,7 +104,7 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
     previousEndOffset = endOffset;
     yield;
   }
-  return { endOffset, tornBytes: fileBytes - segment.sizeBytes, lastGapEnd, corruptOffset };
+  return { endOffset, tornBytes: fileBytes - segment.sizeBytes, lastGapEnd, corruptOffset, hasMarkers };
 }
 
 /**
@@ -123,7 +126,7 @@ function correctedEpoch(
   if (isCheckpointed && leaderEpoch > headers.epochOf(Infinity) && !headers.hasUnflushedTruncation)
     return leaderEpoch;
   // Evidence that also contradicts an adjacent batch is out of date.
-  const next = scanner.peekNext() ?? options.peekNextSegment();
+  const next = peekSuccessor(options);
   const expectedBefore = headers.epochOf(previousEndOffset - 1);
   const fitsPrevious = expectedBefore === lastEpoch || expectedBefore === NO_EPOCH || lastEpoch === NO_EPOCH;
   const fitsNext = next === null || next.leaderEpoch === headers.epochOf(next.baseOffset);
@@ -148,7 +151,7 @@ function majorityEpoch(options: RecoveryOptions, lastEpoch: number): number {
   const { scanner, checkpointedEpochs, hasEpochDecrease } = options;
   const { leaderEpoch, baseOffset, lastOffset } = scanner;
   if (leaderEpoch === lastEpoch || hasEpochDecrease) return leaderEpoch;
-  const nextEpoch = (scanner.peekNext() ?? options.peekNextSegment())?.leaderEpoch ?? NO_EPOCH;
+  const nextEpoch = peekSuccessor(options)?.leaderEpoch ?? NO_EPOCH;
   const checkpointedEpoch = checkpointedEpochs.epochOf(baseOffset);
   const isInOrder = lastEpoch < leaderEpoch && leaderEpoch < nextEpoch;
   if (isInOrder || leaderEpoch === nextEpoch || leaderEpoch === checkpointedEpoch) return leaderEpoch;
@@ -159,6 +162,13 @@ function majorityEpoch(options: RecoveryOptions, lastEpoch: number): number {
     mayBeStale(options, lastOffset + 1) ? NO_EPOCH : nextEpoch,
   ];
   return votes.find((epoch, i) => epoch >= 0 && votes.includes(epoch, i + 1)) ?? leaderEpoch;
+}
+
+/** Ignores a next segment that is not contiguous, if a power loss may have undone its deletion. */
+function peekSuccessor(options: RecoveryOptions): ReturnType<BatchScanner['peekNext']> {
+  const { scanner, staleFromOffset, nextSegmentOffset } = options;
+  const isDetached = scanner.baseOffset >= staleFromOffset && nextSegmentOffset !== scanner.lastOffset + 1;
+  return scanner.peekNext() ?? (isDetached ? null : options.peekNextSegment());
 }
 
 /** Whether the batch at `offset` may be left over from a truncation that a power loss undid. */

@@ -1,5 +1,6 @@
 import type { DirectoryEntry, Disk } from '../../io/disk.ts';
 import {
+  CORRUPTION_MARKER_FILE,
   LOG_SUFFIX,
   OFFSET_INDEX_SUFFIX,
   offsetFileName,
@@ -40,6 +41,13 @@ export function checkSealedEnd(
     offset,
     nextOffset,
   });
+}
+
+/** Finds the gaps again that were unrepaired at shutdown. */
+export function recheckSealedEnd(context: LoadContext, segment: Segment, nextOffset: number): void {
+  if (!context.files.has(CORRUPTION_MARKER_FILE)) return;
+  const { endOffset } = findSegmentEnd(segment, context.scanner, nextOffset);
+  checkSealedEnd(context, segment, endOffset, nextOffset);
 }
 
 /**
@@ -138,7 +146,7 @@ export function* scanSegment(
   }
   indexed?.close();
   const segment = openUnindexed(context, baseOffset, openTrustedTransactionIndex(context, baseOffset));
-  const { endOffset, tornBytes } = yield* recoverSegment(segment, {
+  const { endOffset, tornBytes, hasMarkers } = yield* recoverSegment(segment, {
     ...recoveryOptions(context, i, previousEndOffset),
     // Replaying a sealed segment into a complete cache would remove the epochs of the later segments.
     epochs:
@@ -146,6 +154,12 @@ export function* scanSegment(
     producers: null,
     durableOffset: Number.POSITIVE_INFINITY,
   });
+  // The transaction index may have been lost with the others.
+  if (indexed === null && hasMarkers && segment.txnIndex.count === 0) {
+    context.corruptTxnIndexes.add(baseOffset);
+    // An empty file counts as corrupt, so the next load rebuilds it if this one is interrupted.
+    context.resources.environment.disk.open(segment.txnIndex.path, 'open-or-create').close();
+  }
   if (!isLast) yield* writeRebuiltIndexes(context, segment);
   return {
     segment,
@@ -179,7 +193,7 @@ export function* rebuildCorruptTransactionIndexes(
   const { corruptTxnIndexes, snapshots, scanner, logger, resources } = context;
   for (const [i, { baseOffset, txnIndex }] of segments.entries()) {
     if (!corruptTxnIndexes.has(baseOffset)) continue;
-    logger.warn('Rebuilding corrupt transaction index', {
+    logger.warn('Rebuilding missing or corrupt transaction index', {
       event: 'index.transaction_index_corrupt',
       path: txnIndex.path,
     });

@@ -1,12 +1,11 @@
 import type { Steps } from '../../base/steps.ts';
 import { type DiskCallback, DiskError } from '../../io/disk.ts';
+import { CORRUPTION_MARKER_FILE } from '../directory/file-names.ts';
 import type { LogCore } from '../log-core.ts';
 import { type ScrubContext, type ScrubResult, SegmentScrub } from '../scrub/segment-scrub.ts';
 import { verifyBatches } from './fetch-verification.ts';
 import { type UnrecoverableRanges, LogRepair, type RepairContext } from './log-repair.ts';
 
-/** File in a partition directory that holds the offset from which the log may be corrupt. */
-const CORRUPTION_MARKER_FILE = 'damage-checkpoint';
 /** Empty file in the directory of a log that replaces a missing one. */
 const RECREATED_MARKER_FILE = 'log-recreated';
 

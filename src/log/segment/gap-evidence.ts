@@ -18,7 +18,7 @@ interface StoredEvidence {
   readonly baseOffsets: readonly number[];
   readonly hasLostEnd: boolean;
   readonly undecided?: readonly OffsetRange[];
-  readonly lostHeadEnd?: number;
+  readonly knownLossEnd?: number;
   readonly digests?: readonly GapDigest[];
 }
 
@@ -34,8 +34,8 @@ const NO_DIGESTS: readonly GapDigest[] = [];
 export class GapEvidence {
   /** Whether the file is out of date. */
   isDirty = false;
-  /** The segments below this offset were lost, so a gap there is not an unflushed tail. */
-  lostHeadEnd = 0;
+  /** Records below this offset were lost to corruption, so a gap there is not an unflushed tail. */
+  knownLossEnd = 0;
   /** Inner gaps that end at or below this offset are legal. */
   #sparseEndOffset = 0;
   /** Disjoint and not adjacent. */
@@ -56,7 +56,7 @@ export class GapEvidence {
     gaps.#tailGaps = stored.tailGaps;
     gaps.#hasLostEnd = stored.hasLostEnd;
     gaps.#undecided = stored.undecided ?? NO_GAPS;
-    gaps.lostHeadEnd = stored.lostHeadEnd ?? 0;
+    gaps.knownLossEnd = stored.knownLossEnd ?? 0;
     gaps.#digests = stored.digests ?? NO_DIGESTS;
     return { gaps, baseOffsets: stored.baseOffsets };
   }
@@ -70,7 +70,7 @@ export class GapEvidence {
       baseOffsets,
       hasLostEnd: this.#hasLostEnd,
       undecided: this.#undecided,
-      lostHeadEnd: this.lostHeadEnd,
+      knownLossEnd: this.knownLossEnd,
       digests: this.#digests,
     };
     return withChecksum(JSON.stringify(stored), compute);
@@ -171,8 +171,8 @@ export class GapEvidence {
   truncateFromEnd(offset: number): void {
     this.dropUndecided((lostOffset) => lostOffset >= offset);
     this.#dropDigests(([, end]) => end > offset);
-    this.isDirty ||= offset < this.lostHeadEnd;
-    this.lostHeadEnd = Math.min(this.lostHeadEnd, offset);
+    this.isDirty ||= offset < this.knownLossEnd;
+    this.knownLossEnd = Math.min(this.knownLossEnd, offset);
     if (offset >= this.#sparseEndOffset) return;
     this.#sparseEndOffset = offset;
     this.#tailGaps = this.#tailGaps

@@ -49,6 +49,12 @@ export class LogHarness {
 
   /** Starts a log manager and runs the clock until its logs are loaded. */
   open(): this {
+    assert.ok(this.tryOpen(Number.POSITIVE_INFINITY));
+    return this;
+  }
+
+  /** Like `open`, but returns false if the logs are still loading after `maxSteps` steps of the clock. */
+  tryOpen(maxSteps: number): boolean {
     const environment = {
       clock: this.#hostClock,
       disk: this.disk,
@@ -74,10 +80,10 @@ export class LogHarness {
         );
       },
     );
-    this.clock.runUntilTrue(() => this.manager !== null || failure !== null);
+    let steps = 0;
+    this.clock.runUntilTrue(() => this.manager !== null || failure !== null || steps++ >= maxSteps);
     if (failure !== null) throw failure as Error;
-    assert.ok(this.manager !== null);
-    return this;
+    return this.manager !== null;
   }
 
   /** Shuts down cleanly. */
