@@ -339,3 +339,17 @@ test('compaction during a rebuild keeps the last batch of every producer', () =>
     200,
   );
 });
+
+test('a power loss after a truncation brings back no truncated records', () => {
+  for (let seed = 1; seed <= 10; seed++) {
+    const harness = new LogHarness({ seed }).open();
+    const log = harness.log();
+    for (let i = 0; i < 3; i++) harness.produce(log, harness.batch(1));
+    harness.flush(log);
+    let isDone = false;
+    log.truncateTo(1, () => void (isDone = true));
+    assert.ok(harness.clock.runUntilTrue(() => isDone));
+    harness.crash('power');
+    assert.equal(harness.open().log().logEndOffset, 1);
+  }
+});

@@ -103,7 +103,8 @@ export class LogTruncation {
         if (core.offline) return finish(new DiskError('EIO', core.location.path, 'truncate'));
         const failure = this.#applyToFiles(action);
         if (truncation.isFull && failure === null) return this.#flushDirectory(finish);
-        return this.#isRebuilding ? this.#rebuildProducers(finish) : finish(failure);
+        const flush: DiskCallback = (cause) => (cause === null ? this.#flushActive(finish) : finish(cause));
+        return this.#isRebuilding ? this.#rebuildProducers(flush) : flush(failure);
       });
     });
   }
@@ -113,6 +114,18 @@ export class LogTruncation {
     this.#host.resetCheckpoints((error) => {
       if (error === null && isFull && !this.#host.deleter.isQueueEmpty) this.#core.saveGaps(done);
       else done(error);
+    });
+  }
+
+  /** Otherwise a power loss may restore truncated batches below newer ones, which hides the divergence. */
+  #flushActive(done: DiskCallback): void {
+    const { background, segments, offline } = this.#core;
+    if (offline) return done(null);
+    background.begin();
+    return segments.active.file.flush((error) => {
+      if (error !== null) this.#host.takeOffline(error);
+      background.end();
+      done(error);
     });
   }
 
