@@ -85,6 +85,17 @@ export class LeaderEpochCache {
     this.assign(epoch, baseOffset);
   }
 
+  /** Records the epoch of a repaired batch if it starts there. Returns whether the cache changed. */
+  restore(epoch: number, offset: number): boolean {
+    const index = this.#floorOfOffset(offset);
+    const next = this.#entries[index + 1];
+    if (next === undefined || epoch > next.epoch || epoch <= this.epochOf(offset)) return false;
+    if (this.#entries[index]?.startOffset === offset) return false;
+    this.#entries.splice(index + 1, epoch === next.epoch ? 1 : 0, { epoch, startOffset: offset });
+    this.#onChange();
+    return true;
+  }
+
   /** Removes the epochs that start at or after `endOffset`. */
   truncateFromEnd(endOffset: number): void {
     const previousCount = this.#entries.length;

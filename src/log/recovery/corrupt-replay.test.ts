@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectErrors } from '../../../test/harness/error-guard.ts';
-import { BATCH_HEADER_BYTES, BatchField } from '../../records/batch.ts';
+import { assignOffsetAndEpoch, BATCH_HEADER_BYTES, BatchField } from '../../records/batch.ts';
 import { buildControlBatch } from '../../records/control-records.ts';
 import { LogHarness } from '../testing/log-harness.ts';
 import { repairWith } from '../testing/run-repair.ts';
@@ -144,4 +144,32 @@ test('a rebuilt transaction index covers the indexed batches after one whose len
   writeCorruptLog(harness, batches, 'clean shutdown', [BatchField.batchLength + 3, 0x08]);
   harness.disk.remove(`${STEM}.txnindex`);
   assert.equal(firstOutcome(harness.open(), 3), 'ABORT');
+});
+
+test('the repair of a lost commit marker in a compacted log restores its outcome and its epoch', () => {
+  expectErrors('log.records_missing_between_segments');
+  for (const hasEvidence of [true, false]) {
+    const harness = new LogHarness({ config: { cleanupPolicy: ['compact'] } }).open();
+    const batches = transactions(harness, ['COMMIT', 'ABORT']);
+    for (const [i, batch] of batches.entries()) {
+      assignOffsetAndEpoch(batch, 0, i < 3 ? i : 5, Math.min(i, 1));
+      harness.produce(harness.log(), batch, { origin: 'replica', leaderEpoch: 1 });
+    }
+    harness.log().highWatermark = 6;
+    harness.crash('process');
+    const position = (batches[0] as Buffer).length + MARKER_TYPE_POSITION;
+    harness.disk.replaceFile(
+      `${STEM}.log`,
+      Buffer.concat(batches).fill(9, position, position + 1),
+      assert.ifError,
+    );
+    if (!hasEvidence) harness.removeEvidence();
+    const log = harness.open().log();
+    if (hasEvidence) assert.equal(log.epochOfOffset(1), 1);
+    repairWith(harness, Buffer.concat(batches));
+    assert.deepEqual(
+      [firstOutcome(harness), firstOutcome(harness, 2), log.epochOfOffset(1)],
+      ['COMMIT', 'ABORT', 1],
+    );
+  }
 });

@@ -1,6 +1,7 @@
 /** Corrupts each header field of each batch of a transactional log, and checks what survives a restart. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { SSD_LATENCY } from '../../../sim/virtual/disk.ts';
 import { expectErrors } from '../../../test/harness/error-guard.ts';
 import { BATCH_HEADER_BYTES, BatchField } from '../../records/batch.ts';
 import { buildControlBatch } from '../../records/control-records.ts';
@@ -99,6 +100,25 @@ function closeAndRemove(harness: LogHarness, pattern: RegExp): void {
   harness.close();
   for (const path of files(harness, pattern)) harness.disk.remove(path);
 }
+
+test('a crash at any step of a salvage changes no outcome and does not hide the gap', () => {
+  for (const kind of ['process', 'power'] as const)
+    for (let steps = 0, isDone = false; !isDone; steps++) {
+      const harness = new LogHarness({ disk: { latency: SSD_LATENCY } });
+      const batches = writeLog(harness);
+      harness.close();
+      flip(harness, batches[8] as Buffer, BatchField.batchLength, 0x01);
+      harness.clock.runFor(1000);
+      harness.disk.remove('/data/.kafka_cleanshutdown');
+      harness.disk.remove(`${PATH}/aborted-transactions-checksum`);
+      isDone = harness.tryOpen(steps);
+      harness.crash(kind);
+      const label = `${kind} crash after ${steps} steps`;
+      assert.equal(harness.open().log().corruption.takeMissingOffset(), 8, label);
+      assert.ok(checkOutcomes(harness, batches, label) > 0);
+      assert.deepEqual(files(harness, /salvaged/), [], label);
+    }
+});
 
 for (const [outage, stop] of Object.entries<(harness: LogHarness) => void>({
   'a clean shutdown': (harness) => harness.close(),

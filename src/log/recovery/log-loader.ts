@@ -41,7 +41,7 @@ import { salvageTail } from './salvage.ts';
 import { firstUnflushedSegment } from './unflushed-segments.ts';
 import {
   checkSealedEnd,
-  openSegment,
+  openUnlessSplit,
   recheckSealedEnd,
   scanSegment,
   rebuildCorruptTransactionIndexes,
@@ -338,7 +338,7 @@ function* loadSegments(context: LoadContext): Steps<LoadedSegments> {
     : baseOffsets.length - firstUnflushedSegment(baseOffsets, request.checkpointed.recoveryPoint);
   let endOffset = baseOffsets[0] ?? 0;
   for (let i = 0; i < baseOffsets.length - unflushedCount; i++) {
-    const segment = openSegment(context, baseOffsets[i] as number);
+    const segment = openUnlessSplit(context, i);
     // Unless a segment is scanned, it is assumed to end at the next segment's base offset.
     const isLast = i === baseOffsets.length - 1;
     const needsScan = segment === null || segment.sizeBytes === 0 || needsEpochRebuild;

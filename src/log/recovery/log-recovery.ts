@@ -150,7 +150,7 @@ function* truncateInvalidTail(
     `${context.path}/${offsetFileName(baseOffset, LOG_SUFFIX)}`,
     `the last ${tornBytes} bytes, starting at offset ${logEndOffset}, are not valid batches`,
   );
-  context.logger.warn('Truncating log at the first invalid batch', {
+  context.logger.warn('Truncating segment at the first invalid batch', {
     event: 'log.truncated',
     baseOffset,
     logEndOffset,

@@ -43,14 +43,18 @@ export function* salvageTail(context: LoadContext, segment: Segment, endOffset: 
     if (nextOffset !== undefined && endOffset < nextOffset && !mayBeTorn(context, nextOffset))
       yield* recordLoss(context, nextOffset);
     for (const run of yield* findRuns(context, segment, writtenOffset(context, nextOffset))) {
+      const name = offsetFileName(run.baseOffset, LOG_SUFFIX);
+      const sizeBytes = run.endPosition - run.position;
+      // An interrupted startup has already saved this run.
+      const isSaved = run.baseOffset > endOffset && (files.get(name)?.sizeBytes ?? 0) >= sizeBytes;
+      if (isSaved && !run.isSuspect) continue;
       if (!belongsInLog(context, segment.file, [previous, run], nextOffset)) {
         uncertain.push(run);
         continue;
       }
       yield* recordLoss(context, run.baseOffset);
-      const name = offsetFileName(run.baseOffset, LOG_SUFFIX);
       yield* save(context, segment.file, [run], name);
-      files.set(name, { name, kind: 'file', sizeBytes: run.endPosition - run.position, modifiedMs });
+      files.set(name, { name, kind: 'file', sizeBytes, modifiedMs });
       baseOffsets.splice(nextIndex++, 0, run.baseOffset);
       previous = run;
     }

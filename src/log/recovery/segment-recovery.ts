@@ -92,6 +92,7 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
     if (leaderEpoch !== scanner.leaderEpoch) restoreEpoch(segment, leaderEpoch, options);
     segment.add(scanner, options.indexIntervalBytes);
     hasMarkers ||= scanner.magic === CURRENT_MAGIC && scanner.view.isControl;
+    if (scanner.baseOffset > previousEndOffset) recoverEpochsInGap(options, leaderEpoch, previousEndOffset);
     epochs.recover(leaderEpoch, scanner.baseOffset, previousEndOffset, checkpointedEpochs);
     if (producers !== null && !applyToProducerState(segment, producers, options) && corruptOffset < 0)
       corruptOffset = scanner.baseOffset;
@@ -105,6 +106,15 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
     yield;
   }
   return { endOffset, tornBytes: fileBytes - segment.sizeBytes, lastGapEnd, corruptOffset, hasMarkers };
+}
+
+/** A lost batch may have started an epoch that is newer than the checkpoint. */
+function recoverEpochsInGap(options: RecoveryOptions, leaderEpoch: number, start: number): void {
+  const { scanner, epochs, checkpointedEpochs, headers } = options;
+  const end = scanner.baseOffset;
+  if (checkpointedEpochs.epochOf(end) === leaderEpoch || headers.epochOf(end) !== leaderEpoch) return;
+  for (const { epoch, startOffset } of headers.epochsIn(start, end))
+    if (epoch > epochs.latestEpoch && epoch <= leaderEpoch) epochs.assign(epoch, startOffset);
 }
 
 /**

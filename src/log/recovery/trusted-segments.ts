@@ -88,7 +88,7 @@ function areIndexesPlausible(offsetIndex: OffsetIndex, timeIndex: TimeIndex, log
  * Opens a segment with its existing indexes. Returns null if they are missing or implausible.
  * @throws DiskError
  */
-export function openSegment(context: LoadContext, baseOffset: number): Segment | null {
+function openSegment(context: LoadContext, baseOffset: number): Segment | null {
   const { files, path, resources, opened } = context;
   const { disk } = resources.environment;
   const logName = offsetFileName(baseOffset, LOG_SUFFIX);
@@ -117,6 +117,22 @@ export function openSegment(context: LoadContext, baseOffset: number): Segment |
   timeIndex.table.release();
   txnIndex.release();
   return segment;
+}
+
+/**
+ * Like `openSegment`, but also returns null if segment `i` ends at a known loss. A split may move it below
+ * the recovery point before its truncation and its rebuilt indexes are durable.
+ * @throws DiskError
+ */
+export function openUnlessSplit(context: LoadContext, i: number): Segment | null {
+  const { baseOffsets, gaps, scanner } = context;
+  const segment = openSegment(context, baseOffsets[i] as number);
+  const nextOffset = baseOffsets[i + 1] ?? Infinity;
+  if (segment === null || nextOffset > gaps.knownLossEnd) return segment;
+  const { endOffset, isTorn } = findSegmentEnd(segment, scanner, nextOffset);
+  if (!isTorn && endOffset <= nextOffset && gaps.explainsTailGap(endOffset, nextOffset)) return segment;
+  segment.close();
+  return null;
 }
 
 interface ScannedSegment extends SegmentEnd {

@@ -4,7 +4,7 @@
  */
 import type { Steps } from '../../base/steps.ts';
 import { NONE } from '../../records/batch.ts';
-import type { AbortedTransaction, TransactionIndex } from '../index/transaction-index.ts';
+import type { AbortedTransaction } from '../index/transaction-index.ts';
 import type { LogCore } from '../log-core.ts';
 import type { ProducerEntry } from '../producer/producer-entry.ts';
 import type { ReplaySource } from '../producer/producer-replay.ts';
@@ -66,16 +66,14 @@ function isAhead(stored: ProducerEntry, replayed: ProducerEntry): boolean {
 }
 
 /**
- * Adds the replayed transactions to those in `index`. An existing entry is extended only to batches from
+ * Adds the replayed transactions to the `existing` ones. An entry is extended only to batches from
  * `repairOffset` on: earlier ones may belong to a transaction whose commit marker the leader has removed.
- * @throws DiskError
  */
 export function mergeAborted(
-  index: TransactionIndex,
+  existing: readonly AbortedTransaction[],
   replayed: readonly AbortedTransaction[],
   repairOffset: number,
 ): AbortedTransaction[] {
-  const existing = Array.from({ length: index.count }, (_, i) => index.at(i));
   const merged = new Map(existing.map((entry) => [entry.lastOffset, entry]));
   for (const entry of replayed) {
     const known = merged.get(entry.lastOffset) ?? entry;

@@ -452,6 +452,10 @@ export class LogRepair {
       if (!isRangeReplaced && baseOffset >= rewrite.nextOffset) {
         addBatch(rewrite, records, position, sizeBytes);
         this.replacedBatches++;
+        // Recovery cannot see an epoch that starts in a gap.
+        const fillsGap = magic === CURRENT_MAGIC && rewrite.position === rewrite.source.sizeBytes;
+        if (fillsGap && this.#core.epochs.restore(view.partitionLeaderEpoch, baseOffset))
+          this.#core.resetHeaderEvidence();
         rewrite.hasNewMarkers ||= magic === CURRENT_MAGIC && view.isControl;
         isRangeReplaced = endOffset >= resumeOffset;
       }

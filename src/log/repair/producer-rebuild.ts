@@ -23,6 +23,8 @@ const COPIES_PER_HEAP_CHECK = 1024;
 interface ReplayedSegment {
   readonly aborted: readonly AbortedTransaction[];
   readonly isCompacted: boolean;
+  /** The existing index entries, except those that span an earlier marker of their producer. */
+  readonly indexed: readonly AbortedTransaction[];
 }
 
 /**
@@ -42,6 +44,7 @@ export function* rebuildProducerState(core: LogCore, offset: number, check: () =
   const source = { producers, snapshots, scanner: newScanner(), compute, nowMs, highWatermark, filter };
   const repairIndex = Math.max(core.segments.floor(offset), 0);
   const { baseOffset: repairOffset } = segments[repairIndex] as Segment;
+  const lastMarkers = new Map<number, number>();
   let hasState = false;
   let hasSeenCompaction = false;
 
@@ -52,12 +55,12 @@ export function* rebuildProducerState(core: LogCore, offset: number, check: () =
       if (entries === null) return;
       yield* producers.load(entries, nowMs);
     }
-    const replayed = yield* replaySegment(core, source, segment, next?.baseOffset ?? end);
+    const replayed = yield* replaySegment(core, { ...source, lastMarkers }, segment, next?.baseOffset ?? end);
     hasState = replayed !== null;
     if (replayed === null) return;
     hasSeenCompaction ||= replayed.isCompacted;
     const aborted = hasSeenCompaction
-      ? mergeAborted(segment.txnIndex, replayed.aborted, repairOffset)
+      ? mergeAborted(replayed.indexed, replayed.aborted, repairOffset)
       : replayed.aborted;
     if (replayed.isCompacted && next !== undefined) yield* mergeSnapshot(source, next.baseOffset);
     yield* producers.expire(nowMs);
@@ -129,12 +132,14 @@ function writeSnapshot(core: LogCore, producers: ProducerStateManager<never>, of
 
 /** Returns null if a batch is corrupt or lost. */
 function* replaySegment(
-  { compute, gaps }: LogCore,
-  { producers, scanner, filter }: ReplaySource,
+  { compute, gaps, offsets }: LogCore,
+  { producers, scanner, filter, lastMarkers }: ReplaySource & { lastMarkers: Map<number, number> },
   segment: Segment,
   endOffset: number,
 ): Steps<ReplayedSegment | null> {
   const aborted: AbortedTransaction[] = [];
+  const existing = Array.from({ length: segment.txnIndex.count }, (_, i) => segment.txnIndex.at(i));
+  const indexed = new Map(existing.map((entry) => [entry.lastOffset, entry]));
   let nextOffset = segment.baseOffset;
   let isCompacted = false;
   scanner.over(segment.file, 0, segment.sizeBytes);
@@ -144,6 +149,13 @@ function* replaySegment(
     if (scanner.magic === CURRENT_MAGIC) {
       if (!gaps.explainsInnerGap(nextOffset, baseOffset)) return null;
       isCompacted ||= baseOffset > nextOffset || scanner.view.recordCount === 0;
+      if (scanner.view.isControl && gaps.mayBeSparse(offsets.start)) {
+        const { producerId } = scanner.view;
+        // An entry that was derived while the previous marker was lost also covers that transaction.
+        if ((indexed.get(lastOffset)?.firstOffset ?? Infinity) < (lastMarkers.get(producerId) ?? -1))
+          indexed.delete(lastOffset);
+        lastMarkers.set(producerId, lastOffset);
+      }
     }
     nextOffset = lastOffset + 1;
     const transaction = applyCurrentBatch(producers, scanner, filter);
@@ -151,7 +163,7 @@ function* replaySegment(
     yield;
   }
   if (!gaps.explainsTailGap(nextOffset, endOffset)) return null;
-  return { aborted, isCompacted: isCompacted || nextOffset < endOffset };
+  return { aborted, indexed: [...indexed.values()], isCompacted: isCompacted || nextOffset < endOffset };
 }
 
 function hasEntries(index: TransactionIndex, entries: readonly AbortedTransaction[]): boolean {

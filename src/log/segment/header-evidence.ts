@@ -131,6 +131,11 @@ export class HeaderEvidence {
     return this.#epochs.findLast(({ startOffset }) => startOffset <= offset)?.epoch ?? -1;
   }
 
+  /** Returns the epochs that start in `[start, end)`. */
+  epochsIn(start: number, end: number): EpochEntry[] {
+    return this.#epochs.filter(({ startOffset }) => startOffset >= start && startOffset < end);
+  }
+
   onAppended(epoch: number, startOffset: number): void {
     this.appendedEpoch = epoch;
     this.isDirty ||= this.unconfirmedOffset !== null;
