@@ -342,14 +342,15 @@ test('compaction during a rebuild keeps the last batch of every producer', () =>
 
 test('a power loss after a truncation brings back no truncated records', () => {
   for (let seed = 1; seed <= 10; seed++) {
-    const harness = new LogHarness({ seed }).open();
+    const harness = new LogHarness({ seed, config: { segmentBytes: 200 } }).open();
     const log = harness.log();
-    for (let i = 0; i < 3; i++) harness.produce(log, harness.batch(1));
+    for (let i = 0; i < 3; i++) harness.produce(log, harness.batchOf(100));
     harness.flush(log);
     let isDone = false;
     log.truncateTo(1, () => void (isDone = true));
     assert.ok(harness.clock.runUntilTrue(() => isDone));
     harness.crash('power');
+    assert.ok(!harness.disk.exists('/data/t-0/00000000000000000002.log'));
     assert.equal(harness.open().log().logEndOffset, 1);
   }
 });

@@ -1,5 +1,6 @@
 import { type DiskCallback, DiskError } from '../../io/disk.ts';
 import type { AppendPipeline } from '../append/append-pipeline.ts';
+import { isResourceExhausted } from '../disk-errors.ts';
 import type { LogCore } from '../log-core.ts';
 import type { PendingTruncation } from '../log-offsets.ts';
 import { newScanner } from '../log-resources.ts';
@@ -93,7 +94,6 @@ export class LogTruncation {
       // An offline log may be partly truncated, so its checkpoints must stay low.
       if (!core.offline) core.offsets.setPendingTruncation(null);
       if (failure !== null && !core.offline) core.reportFailure(failure);
-      if (failure === null && !truncation.isFull) core.syncHeaderEvidence();
       host.pipeline.resume();
       done(failure);
     };
@@ -102,8 +102,8 @@ export class LogTruncation {
       return core.background.whenIdle(() => {
         if (core.offline) return finish(new DiskError('EIO', core.location.path, 'truncate'));
         const failure = this.#applyToFiles(action);
-        if (truncation.isFull && failure === null) return this.#flushDirectory(finish);
-        const flush: DiskCallback = (cause) => (cause === null ? this.#flushActive(finish) : finish(cause));
+        const flush: DiskCallback = (cause) =>
+          cause === null ? this.#flush(truncation, finish) : finish(cause);
         return this.#isRebuilding ? this.#rebuildProducers(flush) : flush(failure);
       });
     });
@@ -117,26 +117,23 @@ export class LogTruncation {
     });
   }
 
-  /** Otherwise a power loss may restore truncated batches below newer ones, which hides the divergence. */
-  #flushActive(done: DiskCallback): void {
-    const { background, segments, offline } = this.#core;
+  /** Otherwise a power loss may mix truncated batches with newer ones, which hides the divergence. */
+  #flush({ isFull }: PendingTruncation, done: DiskCallback): void {
+    const { background, segments, resources, location, offline } = this.#core;
     if (offline) return done(null);
-    background.begin();
-    return segments.active.file.flush((error) => {
+    const finish: DiskCallback = (error) => {
       if (error !== null) this.#host.takeOffline(error);
       background.end();
       done(error);
-    });
-  }
-
-  #flushDirectory(done: DiskCallback): void {
-    const { background, resources, location } = this.#core;
+    };
+    const flushDirectory = (): void =>
+      resources.environment.disk.flushDirectory(location.path, (error) =>
+        // Without a free descriptor, a partial truncation leaves this to the log's next flush.
+        finish(!isFull && error !== null && isResourceExhausted(error) ? null : error),
+      );
     background.begin();
-    resources.environment.disk.flushDirectory(location.path, (error) => {
-      if (error !== null) this.#host.takeOffline(error);
-      background.end();
-      done(error);
-    });
+    if (isFull) return flushDirectory();
+    return segments.active.file.flush((error) => (error === null ? flushDirectory() : finish(error)));
   }
 
   #applyToFiles(action: () => void): DiskError | null {
