@@ -85,6 +85,7 @@ for (const shutdown of ['clean shutdown', 'crash'] as const) {
   });
 
   test(`a corrupt marker without an index leaves its transaction undecided after a ${shutdown}`, () => {
+    expectErrors('log.records_missing_between_segments', 'log.records_missing_in_segment');
     const flips: Flip[] = [
       [MARKER_TYPE_POSITION, 0x01],
       [BatchField.producerId + 7, 0x01],

@@ -219,7 +219,7 @@ function* saveGapEvidence(context: LoadContext, baseOffsets: readonly number[]):
   if (error === null) createGapMarker(disk, path, context.headers);
 }
 
-/** Finds the end of a sealed segment. It is torn if a partial batch or an index entry lies beyond it. */
+/** Finds the end of a sealed segment. It is torn if an invalid batch or an index entry lies beyond it. */
 function* readTail(context: LoadContext, baseOffset: number): Steps<SegmentEnd> {
   const { scanner, path, resources } = context;
   const { offsetIndex, timeIndex } = openIndexes(context, baseOffset);
@@ -234,6 +234,7 @@ function* readTail(context: LoadContext, baseOffset: number): Steps<SegmentEnd> 
     let endOffset = baseOffset;
     scanner.over(file, position, file.sizeBytes, LOOKUP_READ_BYTES);
     while (scanner.next()) {
+      if (scanner.baseOffset < endOffset) return { endOffset, isTorn: true };
       endOffset = scanner.lastOffset + 1;
       yield;
     }

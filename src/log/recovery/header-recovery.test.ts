@@ -242,3 +242,12 @@ test('a deleted segment that a power loss brings back does not change the epoch 
     [0, 1],
   );
 });
+
+test('a flipped magic in a flushed last batch does not put it in the previous epoch', () => {
+  const harness = withEpochs([0, 1]);
+  harness.close();
+  harness.disk.remove(SEGMENT.replace('.log', '.index'));
+  flip(harness, SEGMENT, BATCH_BYTES + BatchField.magic, 1);
+  assert.deepEqual(reopenedEpochs(harness), [0]);
+  assert.ok(harness.log().corruption.hasLostRecords);
+});

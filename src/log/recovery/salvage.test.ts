@@ -121,3 +121,15 @@ test('the log is recovered even if there is no space for the salvaged batches', 
   });
   assert.equal(harness.open().log().logEndOffset, 1);
 });
+
+test('without evidence, a lowered offset at the end of a segment does not pass for compaction', () => {
+  const harness = new LogHarness({ config: { segmentBytes: 400 } });
+  crashedLog(harness, 200, []);
+  harness.removeEvidence();
+  harness.disk.replaceFile(
+    SEGMENT,
+    Buffer.from(harness.disk.readFile(SEGMENT)).fill(0, 200, 208),
+    assert.ifError,
+  );
+  assert.equal(harness.open().log().corruption.takeMissingOffset(), 1);
+});

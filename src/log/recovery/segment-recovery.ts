@@ -232,7 +232,10 @@ function isValidNextBatch(
   const shouldCheckEpoch = options.hasOrderedEpochs && leaderEpoch > lastEpoch;
   const nextEpoch = shouldCheckEpoch ? (scanner.peekNext()?.leaderEpoch ?? NO_EPOCH) : NO_EPOCH;
   if (nextEpoch !== NO_EPOCH && nextEpoch < leaderEpoch) return false;
-  const isTrusted = lastOffset < options.durableOffset && fitsSuccessor(segment, options);
+  const mayHaveCorruptMagic =
+    scanner.magic !== CURRENT_MAGIC && options.headers.epochOf(baseOffset) !== NO_EPOCH;
+  const isTrusted =
+    lastOffset < options.durableOffset && !mayHaveCorruptMagic && fitsSuccessor(segment, options);
   return isTrusted || scanner.isValid(options.compute);
 }
 
