@@ -174,3 +174,29 @@ test('the repair of a lost commit marker in a compacted log restores its outcome
     );
   }
 });
+
+test('an abort marker that is lost with the end of the log does not abort the records that replace it', () => {
+  expectErrors('log.records_missing_at_end');
+  for (const shutdown of ['clean shutdown', 'crash'] as const)
+    for (const isClean of [true, false]) {
+      const harness = new LogHarness().open();
+      const [data, marker] = transactions(harness, ['ABORT']) as [Buffer, Buffer];
+      const first = harness.batch(1);
+      for (const batch of [first, data, marker])
+        harness.produce(harness.log(), batch, { origin: 'coordinator' });
+      harness.close();
+      if (shutdown === 'crash') harness.disk.remove('/data/.kafka_cleanshutdown');
+      harness.disk.replaceFile(
+        `${STEM}.log`,
+        harness.disk.readFile(`${STEM}.log`).subarray(0, first.length),
+        assert.ifError,
+      );
+      const log = harness.open().log();
+      for (const batch of transactions(harness, ['COMMIT']))
+        harness.produce(log, batch, { origin: 'coordinator' });
+      assert.equal(firstOutcome(harness, 1), 'COMMIT', shutdown);
+      if (isClean) harness.close();
+      else harness.crash('process');
+      assert.equal(firstOutcome(harness.open(), 1), 'COMMIT', shutdown);
+    }
+});

@@ -104,7 +104,7 @@ function* load(context: LoadContext): Steps<PartitionLog> {
   epochs.truncateFromStart(logStartOffset);
   snapshots.removeAbove(logEndOffset);
   snapshots.removeStrays(new Set(segments.map((segment) => segment.baseOffset)));
-  (segments.at(-1) as Segment).indexes.loadLastEntries();
+  prepareForAppends(segments.at(-1) as Segment, logEndOffset);
   yield* finishGapEvidence(context, { segments, logEndOffset }, hasLostRecords);
   yield* findUndecidedTransactions(context, { segments, logEndOffset });
   const firstMissingOffset = Math.max(Math.min(...context.missingOffsets), logStartOffset);
@@ -140,6 +140,16 @@ function* load(context: LoadContext): Steps<PartitionLog> {
     headers: context.headers,
     missingOffset: firstMissingOffset < logEndOffset ? firstMissingOffset : null,
   });
+}
+
+/** @throws DiskError */
+function prepareForAppends(active: Segment, logEndOffset: number): void {
+  active.indexes.loadLastEntries();
+  if (active.txnIndex.lastOffset < logEndOffset) return;
+  // The entries of lost markers would abort the records that reuse their offsets.
+  active.txnIndex.truncateTo(logEndOffset);
+  active.indexes.loadLastEntries();
+  active.markDirty();
 }
 
 /** Logs an error and returns true if the log ends below an offset that its own checkpoints record. */
