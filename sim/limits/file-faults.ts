@@ -1,5 +1,6 @@
 /** Corrupts and removes the files of a broker. */
 import type { Random } from '../../src/base/random.ts';
+import { BOOT_ID_FILE } from '../../src/log/directory/boot-id-file.ts';
 import { BATCH_HEADER_BYTES } from '../../src/records/batch.ts';
 import type { ClusterNode } from '../cluster/cluster-node.ts';
 import { DATA_DIRECTORY } from '../core/simulated-node.ts';
@@ -83,7 +84,7 @@ export class FileFaults {
     const { tree } = this.#node.machine.disk;
     const isLater = ({ name, parent }: FileNode): boolean =>
       parent?.name === `${topic}-0` && Number(/^\d{20}/.exec(name)?.[0]) > offset;
-    this.#remove([...tree.files()].filter(isLater));
+    this.#remove([...tree.files()].filter((each) => isLater(each) || each.name === BOOT_ID_FILE));
     const file = tree.find(RECOVERY_POINTS);
     if (file?.kind !== 'file') return;
     const text = contentOf(file)
