@@ -75,29 +75,21 @@ for (const [name, factory] of Object.entries(FACTORIES)) {
         serverLimits: tightLimits,
       });
       const target = { host: fixture.host, port: listener.port, limits: limits(), handler: client };
-      const frame = pattern(500_000);
-      const partialFrame = [sizePrefix(frame.length), frame.subarray(0, 200_000)];
-      // One of two connections takes the exemption. The portable network gives it to the first.
-      fixture.client.send(clientId, partialFrame);
+      const frame = pattern(6_000_000);
+      // A connection can grow this far beyond its first buffer only with the exemption.
+      fixture.client.send(clientId, [sizePrefix(frame.length), frame.subarray(0, 5_000_000)]);
       await fixture.waitUntil(
-        () => tightLimits.budget.usedBytes >= 200_000,
-        'the first connection to hold memory',
+        () => tightLimits.budget.usedBytes >= 4_000_000,
+        'the first connection to take the exemption',
       );
+      fixture.client.send(fixture.client.connect(target), [framed(frame.subarray(0, 500_000))]);
+      await fixture.waitUntil(() => server.opened.size === 2, 'the second connection');
       await fixture.advance(20);
-      const firstBytes = tightLimits.budget.usedBytes;
-      fixture.client.send(fixture.client.connect(target), partialFrame);
-      await fixture.waitUntil(
-        () => server.opened.size === 2 && tightLimits.budget.usedBytes > firstBytes,
-        'the second connection to hold memory',
-      );
-      fixture.client.send(fixture.client.connect(target), [framed(frame)]);
-      await fixture.waitUntil(() => server.opened.size === 3, 'the third connection');
-      await fixture.advance(20);
-      assert.equal(server.frames.length, 0, 'the third connection is waiting for memory');
-      const third = [...server.opened.keys()][2] ?? 0;
-      server.withoutCallbacks(() => fixture.server.setLimits?.(third, limits()));
-      await fixture.waitUntil(() => server.frames.length === 1, "the third connection's frame");
-      assert.equal(server.frames[0]?.connection, third);
-      assert.ok(server.received[0]?.equals(frame));
+      assert.equal(server.frames.length, 0, 'the second connection is waiting for memory');
+      const second = [...server.opened.keys()][1] ?? 0;
+      server.withoutCallbacks(() => fixture.server.setLimits?.(second, limits()));
+      await fixture.waitUntil(() => server.frames.length === 1, "the second connection's frame");
+      assert.equal(server.frames[0]?.connection, second);
+      assert.ok(server.received[0]?.equals(frame.subarray(0, 500_000)));
     }));
 }
