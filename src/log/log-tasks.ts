@@ -41,7 +41,6 @@ export interface TaskOwner {
   readonly partition: number;
   readonly logger: Logger;
   readonly closed: boolean;
-  readonly repairCount: number;
   takeOffline(cause: Error): void;
 }
 
@@ -53,13 +52,17 @@ export interface QuarantinedTask {
   readonly reason: string;
 }
 
-/** The quarantined tasks of all logs. A quarantine ends when its log is repaired or closed. */
+/** The quarantined tasks of all logs. A quarantine ends when its log is repaired, truncated or closed. */
 export class TaskQuarantine {
-  readonly #byOwner = new Map<TaskOwner, { repairCount: number; reasons: Map<LogTask, string> }>();
+  readonly #byOwner = new Map<TaskOwner, Map<LogTask, string>>();
 
   add(owner: TaskOwner, task: LogTask, reason: string): void {
     const reasons = this.#reasonsOf(owner) ?? new Map<LogTask, string>();
-    this.#byOwner.set(owner, { repairCount: owner.repairCount, reasons: reasons.set(task, reason) });
+    this.#byOwner.set(owner, reasons.set(task, reason));
+  }
+
+  release(owner: TaskOwner): void {
+    this.#byOwner.delete(owner);
   }
 
   has(owner: TaskOwner, task: LogTask): boolean {
@@ -76,10 +79,8 @@ export class TaskQuarantine {
   }
 
   #reasonsOf(owner: TaskOwner): Map<LogTask, string> | null {
-    const entry = this.#byOwner.get(owner);
-    if (entry?.repairCount === owner.repairCount && !owner.closed) return entry.reasons;
-    this.#byOwner.delete(owner);
-    return null;
+    if (owner.closed) this.release(owner);
+    return this.#byOwner.get(owner) ?? null;
   }
 }
 

@@ -34,7 +34,7 @@ export function quarantineUnloadable(resources: LogResources, log: LazyLog, erro
   const { topic, partition, directory } = log;
   const logger = resources.environment.logger.child({ topic, partition });
   const takeOffline = (): void => void (directory.hasFailedLog = true);
-  const owner = { topic, partition, logger, closed: false, repairCount: 0, takeOffline };
+  const owner = { topic, partition, logger, closed: false, takeOffline };
   new LogTasks(owner, resources.quarantine).contain('load', error);
   return { ...log, isQuarantined: true };
 }

@@ -155,14 +155,17 @@ export class LogRepair {
   /** Deletes the partial output. No step may be running. */
   discard(): void {
     this.#core.isRepairing = false;
-    this.#discardRewrite();
+    this.#endRewrite();
   }
 
-  #discardRewrite(): void {
+  #endRewrite(): void {
     const rewrite = this.#rewrite;
     this.#rewrite = null;
     this.fetchOffset = -1;
-    if (rewrite === null || rewrite.output.isSwappedIn) return;
+    if (rewrite === null) return;
+    // Even an aborted rewrite may have confirmed the gap at which a task failed.
+    if (!this.#core.offline) this.#core.resources.quarantine.release(this.#core);
+    if (rewrite.output.isSwappedIn) return;
     try {
       rewrite.output.segment.onDirectoryRenamed(this.#core.location.path);
       rewrite.output.segment.removeFiles();
@@ -318,7 +321,7 @@ export class LogRepair {
   #replaceAll({ source, replacesAll }: Rewrite): boolean {
     if (replacesAll || this.unrecoverableRanges.has(source.baseOffset)) return false;
     this.#checkNotAborted();
-    this.#discardRewrite();
+    this.#endRewrite();
     this.#rewrite = this.#newRewrite(source, true);
     this.fetchOffset = Math.max(source.baseOffset, this.#core.offsets.start);
     return true;
@@ -363,7 +366,7 @@ export class LogRepair {
       // Fall back to the local batches, and keep reporting the segment as corrupt.
       const { baseOffset } = rewrite.source;
       this.unrecoverableRanges.set(baseOffset, Math.max(baseOffset, this.#core.offsets.start) + 1);
-      this.#discardRewrite();
+      this.#endRewrite();
     } else if (rewrite !== null && rewrite.resumePoint !== null) {
       const { nextOffset, corruptOffset, resumePoint } = rewrite;
       const localBatch = this.#findLocalBatch(rewrite);
@@ -374,7 +377,7 @@ export class LogRepair {
         isPartlyReplaced ? corruptOffset : nextOffset,
         localBatch?.offset ?? resumePoint.offset,
       );
-      if (isPartlyReplaced) this.#discardRewrite();
+      if (isPartlyReplaced) this.#endRewrite();
       else yield* this.#copyCorruptBytes(rewrite);
     }
     yield* this.#advance();
@@ -498,7 +501,7 @@ export class LogRepair {
     if (![...this.unrecoverableRanges.keys()].some(isInSegment)) this.#core.gaps.dropUndecided(isInSegment);
     this.verifiedOffset = rewrite.endOffset;
     this.#core.repairCount++;
-    this.#rewrite = null;
+    this.#endRewrite();
   }
 
   /** @throws CleaningAbortedError if the repair was stopped or the log has changed */

@@ -155,6 +155,7 @@ export class LogTruncation {
     core.headers.hasUnflushedTruncation = true;
     core.headers.unconfirmedOffset = null;
     core.resetHeaderEvidence();
+    core.resources.quarantine.release(core);
     pipeline.reset();
     core.onReadableRangeChanged?.();
     return null;
