@@ -113,3 +113,25 @@ test('a failed assertion is not contained', (t) => {
   });
   assert.throws(() => harness.clock.runFor(60_000), AssertionFailure);
 });
+
+for (const remedy of ['a truncation removes', 'an aborted repair confirms'])
+  test(`compaction resumes once ${remedy} the gap at which it failed`, () => {
+    expectErrors('cleaner.uncleanable', /log.records_missing/);
+    const { harness, bad: closed } = open({ cleanupPolicy: ['compact'] });
+    const [, lost = '', next = ''] = closed.segments.map(({ file }) => file.path);
+    harness.close();
+    harness.disk.remove(lost);
+    const log = harness.open().log('bad');
+    harness.clock.runFor(60_000);
+    assert.deepEqual(quarantined(harness), ['bad compaction task']);
+    if (remedy === 'a truncation removes') log.truncateTo(1, assert.ifError);
+    else {
+      const repair = log.corruption.repairFrom(0, new Map());
+      repair.advance(() => {
+        harness.disk.faults.add({ operation: 'flush', code: 'ENOSPC', times: 1 });
+        repair.applyLeaderBatches(harness.disk.readFile(next), () => repair.discard());
+      });
+    }
+    harness.clock.runFor(60_000);
+    assert.deepEqual([log.corruption.repairCount, quarantined(harness)], [0, []]);
+  });
