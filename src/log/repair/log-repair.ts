@@ -20,6 +20,7 @@ import {
   fitsAfterGap,
   hasValidCrc,
   isValidBatch,
+  mayFollowMovedBatch,
   MIN_ENTRY_BYTES,
   offsetsOf,
   type OffsetBounds,
@@ -344,15 +345,20 @@ export class LogRepair {
     const isEnd = yield* this.#readValidBatches(source, rewrite.position, bounds, copyBatch, write);
     yield* output.write();
     if (isEnd) return true;
-    // The corrupt offset may be that of a copied batch. A legacy entry is accepted after any gap.
-    if ((endsWithLegacyEntry || this.#hasMisplacedBatch(rewrite)) && this.#replaceAll(rewrite)) return false;
     const { position, nextOffset } = rewrite;
+    // The corrupt offset may be that of a copied batch, which a fetch from here would then duplicate.
+    const isMisplaced =
+      this.#hasMisplacedBatch(rewrite) ||
+      mayFollowMovedBatch(this.#core, source, position, { nextOffset, endOffset });
+    // A legacy entry is accepted after any gap.
+    if ((isMisplaced || endsWithLegacyEntry) && this.#replaceAll(rewrite)) return false;
     const resume =
       position < source.sizeBytes
         ? findNextValidBatch(this.#core, source, position, { nextOffset, endOffset })
         : { position, offset: endOffset };
     rewrite.resumePoint = resume;
     rewrite.corruptOffset = nextOffset;
+    if (isMisplaced) this.unrecoverableRanges.set(nextOffset, resume.offset);
     // Records below the log start offset need no repair, and the leader may no longer have them.
     if (resume.offset <= this.#core.offsets.start || this.unrecoverableRanges.has(nextOffset))
       yield* this.#copyCorruptBytes(rewrite);

@@ -97,6 +97,29 @@ export function fitsAfterGap(
 }
 
 /**
+ * Whether only the unexplained gap before it discredits the batch at `position`. In a sparse segment, the
+ * previous batch may then have moved down into a legal gap.
+ * @throws DiskError
+ */
+export function mayFollowMovedBatch(
+  { gaps, scanner }: LogCore,
+  { file, sizeBytes, baseOffset }: Segment,
+  position: number,
+  { nextOffset, endOffset }: OffsetBounds,
+): boolean {
+  if (position === 0 || !gaps.mayBeSparse(baseOffset)) return false;
+  try {
+    if (!scanner.over(file, position, sizeBytes, LOOKUP_READ_BYTES).next()) return false;
+    if (scanner.magic !== CURRENT_MAGIC || gaps.explainsInnerGap(nextOffset, scanner.baseOffset))
+      return false;
+    return scanner.lastOffset < (scanner.peekNext()?.baseOffset ?? endOffset);
+  } catch (error) {
+    if (!(error instanceof DiskError) || isResourceExhausted(error)) throw error;
+    return false;
+  }
+}
+
+/**
  * Finds the next valid batch after the corrupt one at `position`. Tries the corrupt batch's length field
  * first, then the offset index entries. Unreadable bytes are skipped in growing strides, because each failed
  * read may be slow.
