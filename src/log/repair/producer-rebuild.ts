@@ -9,7 +9,7 @@ import { CURRENT_MAGIC } from '../../records/batch.ts';
 import { CleaningAbortedError } from '../cleaner/cleaning-error.ts';
 import type { AbortedTransaction, TransactionIndex } from '../index/transaction-index.ts';
 import type { LogCore } from '../log-core.ts';
-import { newScanner } from '../log-resources.ts';
+import { type LogResources, newScanner } from '../log-resources.ts';
 import type { EntryFilter } from '../producer/producer-entry.ts';
 import { applyCurrentBatch, dropExpiredProducers, type ReplaySource } from '../producer/producer-replay.ts';
 import { ProducerStateManager } from '../producer/producer-state-manager.ts';
@@ -19,12 +19,14 @@ import { mergeAborted, mergeSnapshot, startingState } from './compacted-replay.t
 /** Beyond this many additional producers, those that a snapshot lacks are assumed to have expired. */
 const MAX_RESTORED_PRODUCERS = 10_000;
 const COPIES_PER_HEAP_CHECK = 1024;
+/** This many marker offsets take about as much memory as a producer. */
+const MARKERS_PER_PRODUCER = 8;
 
 interface ReplayedSegment {
   readonly aborted: readonly AbortedTransaction[];
   readonly isCompacted: boolean;
-  /** The existing index entries, except those that span an earlier marker of their producer. */
-  readonly indexed: readonly AbortedTransaction[];
+  /** The last offsets of the index entries that span an earlier marker of their producer. */
+  readonly staleOffsets: ReadonlySet<number>;
 }
 
 /**
@@ -60,7 +62,7 @@ export function* rebuildProducerState(core: LogCore, offset: number, check: () =
     if (replayed === null) return;
     hasSeenCompaction ||= replayed.isCompacted;
     const aborted = hasSeenCompaction
-      ? mergeAborted(replayed.indexed, replayed.aborted, repairOffset)
+      ? mergeAborted(entriesExcept(segment.txnIndex, replayed.staleOffsets), replayed.aborted, repairOffset)
       : replayed.aborted;
     if (replayed.isCompacted && next !== undefined) yield* mergeSnapshot(source, next.baseOffset);
     yield* producers.expire(nowMs);
@@ -113,10 +115,14 @@ function sharingEntries({ producers, resources }: LogCore, nowMs: number): Entry
       return current;
     }
     const { size } = copied.add(entry.producerId);
-    if (size % COPIES_PER_HEAP_CHECK === 0 && resources.producerMemory.wouldExhaustHeap(size))
-      throw new Error('Not enough heap to rebuild the producer state; restart the broker with more memory');
+    if (size % COPIES_PER_HEAP_CHECK === 0) requireHeap(resources, size);
     return entry;
   };
+}
+
+function requireHeap({ producerMemory }: LogResources, producerCount: number): void {
+  if (producerMemory.wouldExhaustHeap(producerCount))
+    throw new Error('Not enough heap to rebuild the producer state; restart the broker with more memory');
 }
 
 function writeSnapshot(core: LogCore, producers: ProducerStateManager<never>, offset: number): Steps<void> {
@@ -132,14 +138,16 @@ function writeSnapshot(core: LogCore, producers: ProducerStateManager<never>, of
 
 /** Returns null if a batch is corrupt or lost. */
 function* replaySegment(
-  { compute, gaps, offsets }: LogCore,
+  { compute, gaps, offsets, resources }: LogCore,
   { producers, scanner, filter, lastMarkers }: ReplaySource & { lastMarkers: Map<number, number> },
   segment: Segment,
   endOffset: number,
 ): Steps<ReplayedSegment | null> {
   const aborted: AbortedTransaction[] = [];
-  const existing = Array.from({ length: segment.txnIndex.count }, (_, i) => segment.txnIndex.at(i));
-  const indexed = new Map(existing.map((entry) => [entry.lastOffset, entry]));
+  const { txnIndex } = segment;
+  const staleOffsets = new Set<number>();
+  let slot = 0;
+  let markerCount = 0;
   let nextOffset = segment.baseOffset;
   let isCompacted = false;
   scanner.over(segment.file, 0, segment.sizeBytes);
@@ -149,11 +157,16 @@ function* replaySegment(
     if (scanner.magic === CURRENT_MAGIC) {
       if (!gaps.explainsInnerGap(nextOffset, baseOffset)) return null;
       isCompacted ||= baseOffset > nextOffset || scanner.view.recordCount === 0;
+      // An aborted transaction and its merged copies take about as much memory as a producer.
+      if (scanner.view.isControl && ++markerCount % COPIES_PER_HEAP_CHECK === 0)
+        requireHeap(resources, aborted.length + lastMarkers.size / MARKERS_PER_PRODUCER);
       if (scanner.view.isControl && gaps.mayBeSparse(offsets.start)) {
         const { producerId } = scanner.view;
+        while (slot < txnIndex.count && txnIndex.at(slot).lastOffset < lastOffset) slot++;
+        const entry = slot < txnIndex.count ? txnIndex.at(slot) : null;
         // An entry that was derived while the previous marker was lost also covers that transaction.
-        if ((indexed.get(lastOffset)?.firstOffset ?? Infinity) < (lastMarkers.get(producerId) ?? -1))
-          indexed.delete(lastOffset);
+        if (entry?.lastOffset === lastOffset && entry.firstOffset < (lastMarkers.get(producerId) ?? -1))
+          staleOffsets.add(lastOffset);
         lastMarkers.set(producerId, lastOffset);
       }
     }
@@ -163,7 +176,12 @@ function* replaySegment(
     yield;
   }
   if (!gaps.explainsTailGap(nextOffset, endOffset)) return null;
-  return { aborted, indexed: [...indexed.values()], isCompacted: isCompacted || nextOffset < endOffset };
+  return { aborted, staleOffsets, isCompacted: isCompacted || nextOffset < endOffset };
+}
+
+function entriesExcept(index: TransactionIndex, lastOffsets: ReadonlySet<number>): AbortedTransaction[] {
+  const entries = Array.from({ length: index.count }, (_, i) => index.at(i));
+  return entries.filter(({ lastOffset }) => !lastOffsets.has(lastOffset));
 }
 
 function hasEntries(index: TransactionIndex, entries: readonly AbortedTransaction[]): boolean {
