@@ -1,7 +1,7 @@
 import { bootstrapRecords } from '../controller/activation.ts';
 import type { Compute } from '../io/compute.ts';
 import type { Disk } from '../io/disk.ts';
-import { awaitDisk } from '../io/disk-steps.ts';
+import { completeDisk } from '../io/disk-steps.ts';
 import { type Steps } from '../base/steps.ts';
 import { BOOTSTRAP_FILE, BOOTSTRAP_SNAPSHOT_FILE } from '../log/directory/file-names.ts';
 import type { MetadataRecord } from '../metadata/metadata-record.ts';
@@ -31,8 +31,7 @@ export function* openBootstrap(
   const records = bootstrapRecords();
   if (options.isNew) {
     const content = formatBootstrap(records, options.nowMs, compute);
-    const error = yield* awaitDisk((done) => disk.replaceFile(path, content, done));
-    if (error !== null) throw error;
+    yield* completeDisk((done) => disk.replaceFile(path, content, done));
   }
   return records;
 }

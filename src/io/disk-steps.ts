@@ -16,6 +16,12 @@ export function* awaitDisk(start: (done: DiskCallback) => void): Steps<DiskError
   return result;
 }
 
+/** Like `awaitDisk`, but throws the error. */
+export function* completeDisk(start: (done: DiskCallback) => void): Steps<void> {
+  const error = yield* awaitDisk(start);
+  if (error !== null) throw error;
+}
+
 /**
  * Runs `work` without blocking on the disk. On a page cache miss, a worker thread loads the data and `work`
  * is retried, so it must be idempotent. Falls back to blocking reads after `MAX_COLD_READS` attempts, which

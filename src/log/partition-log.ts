@@ -11,6 +11,8 @@ import { LogFlusher } from './flush/log-flusher.ts';
 import { LogLifecycle } from './log-lifecycle.ts';
 import type { LogResources } from './log-resources.ts';
 import type { LogTasks } from './log-tasks.ts';
+import { hasDigestedGaps } from './segment/gap-digests.ts';
+import { GapSealer } from './segment/gap-sealer.ts';
 import { LogStartDeletion } from './segment/log-start-deletion.ts';
 import { LogTruncation } from './segment/log-truncation.ts';
 import { LogWriter } from './append/log-writer.ts';
@@ -46,6 +48,8 @@ export class PartitionLog extends ReadableLog {
   #truncation: LogTruncation | null = null;
   /** Created lazily. */
   #logStartDeletion: LogStartDeletion | null = null;
+  /** Created lazily. */
+  #gapSealer: GapSealer | null = null;
   /** Set by `LogRegistry`. Null for a log that no checkpoint lists. */
   checkpoints: LogCheckpoints | null = null;
 
@@ -60,11 +64,12 @@ export class PartitionLog extends ReadableLog {
       txnChecksums: parts.txnChecksumsDirty,
       metadata: parts.needsMetadataWrite,
     });
-    this.#writer = new LogWriter(core, this.#flusher, (cause) => this.takeOffline(cause));
+    this.#writer = new LogWriter(core, this.#flusher, this);
     this.#pipeline = new AppendPipeline(this.#writer, resources.validation, core.producers, resources.gate);
     this.#topicIdBarrier = new TopicIdBarrier(core, this.#flusher, this.#pipeline, parts.needsMetadataWrite);
     this.#writer.setRollJitter(core.segments.active);
     this.#lifecycle = new LogLifecycle(core, this.#flusher, this.#pipeline);
+    this.scheduleGapSeal();
   }
 
   /**
@@ -234,6 +239,7 @@ export class PartitionLog extends ReadableLog {
       resetCheckpoints: (done) =>
         this.checkpoints === null ? done(null) : this.checkpoints.reset(this, done),
       takeOffline: (cause) => this.takeOffline(cause),
+      scheduleGapSeal: () => this.scheduleGapSeal(),
     });
     return this.#truncation;
   }
@@ -338,7 +344,8 @@ export class PartitionLog extends ReadableLog {
    * closed regardless.
    */
   close(done: DiskCallback): void {
-    this.#lifecycle.close(done);
+    if (this.offline) this.#gapSealer?.close();
+    this.#lifecycle.close(() => this.#gapSealer?.close(), done);
   }
 
   /**
@@ -347,10 +354,29 @@ export class PartitionLog extends ReadableLog {
    * @throws DiskError
    */
   *sealActive(): Steps<void> {
+    yield* this.#whenRollable();
+    this.#rollUnlessEmpty();
+  }
+
+  /** See `GapSealer`. */
+  scheduleGapSeal(): void {
+    if (!hasDigestedGaps(this.#core.segments.active)) return;
+    this.#gapSealer ??= new GapSealer(
+      this.#core,
+      () => this.#whenRollable(),
+      () => this.#rollUnlessEmpty(),
+    );
+    this.#gapSealer.schedule();
+  }
+
+  *#whenRollable(): Steps<void> {
     yield (resume) => this.#pipeline.whenIdle(resume);
     // A roll snapshots the producer state.
     while (this.#truncation?.isRebuilding === true && !this.offline)
       yield (resume) => this.#lifecycle.whenIdle(resume);
+  }
+
+  #rollUnlessEmpty(): void {
     const isEmpty = this.#core.segments.active.baseOffset === this.logEndOffset;
     if (!this.offline && !isEmpty)
       this.#writer.roll(this.logEndOffset, this.#core.resources.environment.clock.wallMs());
@@ -396,6 +422,7 @@ export class PartitionLog extends ReadableLog {
    */
   abandon(done: () => void): void {
     this.#lifecycle.closeFiles(null, done);
+    this.#gapSealer?.close();
   }
 
   /** Takes the log offline if its directory has disappeared, since writes to unlinked files would be lost. */

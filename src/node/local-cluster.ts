@@ -8,7 +8,7 @@ import { randomUuid } from '../base/uuid.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { formatProperties, parseProperties } from '../config/sources/properties.ts';
 import { type Disk, DiskError, type DiskLock } from '../io/disk.ts';
-import { awaitDisk } from '../io/disk-steps.ts';
+import { completeDisk } from '../io/disk-steps.ts';
 import {
   lockDirectory,
   createDirectoryDurably,
@@ -105,8 +105,7 @@ function* resolveClusterId({ ports, directory, nodes, clusterId }: LocalClusterO
     ['cluster.id', id],
     ['nodes', String(nodes.length)],
   ]);
-  const error = yield* awaitDisk((done) => disk.replaceFile(file, Buffer.from(text), done));
-  if (error !== null) throw error;
+  yield* completeDisk((done) => disk.replaceFile(file, Buffer.from(text), done));
   return id;
 }
 

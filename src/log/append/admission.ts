@@ -68,6 +68,7 @@ export function validateReplicatedBatches(
           `${nextOffset}`,
       };
     }
+    if (baseOffset > nextOffset && legacy === null) entry.hasGaps = true;
     if (position === entry.start) entry.baseOffset = baseOffset;
     entry.maxTimestampMs = Math.max(entry.maxTimestampMs, legacy?.maxTimestampMs ?? view.maxTimestamp);
     nextOffset = lastOffset + 1;

@@ -8,12 +8,17 @@ import type { ProduceRules } from '../../records/validate.ts';
 import type { AppendHost } from './append-pipeline.ts';
 import type { PendingAppend } from './pending-append.ts';
 import type { LogCore } from '../log-core.ts';
-import { EMPTY_GAP_DIGEST, gapDigestOf, recordGap } from '../segment/gap-digests.ts';
+import { gapDigestOf, hasDigestedGaps, recordGap } from '../segment/gap-digests.ts';
 import type { LogFlusher } from '../flush/log-flusher.ts';
 import { type RollParams, MAX_INDEX_VALUE, shouldRoll } from '../segment/roll-policy.ts';
 import { createSegment, type Segment } from '../segment/segment.ts';
 import { isReadOnly, isResourceExhausted } from '../disk-errors.ts';
 import type { DiskHeadroom, WriteClass } from '../volume/disk-headroom.ts';
+
+interface WriterOwner {
+  takeOffline(cause: Error): void;
+  scheduleGapSeal(): void;
+}
 
 /**
  * Performs the log operations of the `AppendPipeline`: choosing and rolling segments, and publishing written
@@ -22,15 +27,15 @@ import type { DiskHeadroom, WriteClass } from '../volume/disk-headroom.ts';
 export class LogWriter implements AppendHost {
   readonly #core: LogCore;
   readonly #flusher: LogFlusher;
-  readonly #takeOffline: (cause: Error) => void;
+  readonly #owner: WriterOwner;
   readonly #headroom: DiskHeadroom | undefined;
   /** Called after each group of appends is published. */
   onAppended: (() => void) | null = null;
 
-  constructor(core: LogCore, flusher: LogFlusher, takeOffline: (cause: Error) => void) {
+  constructor(core: LogCore, flusher: LogFlusher, owner: WriterOwner) {
     this.#core = core;
     this.#flusher = flusher;
-    this.#takeOffline = takeOffline;
+    this.#owner = owner;
     this.#headroom = core.resources.environment.headroomOf?.(core.location.path);
   }
 
@@ -55,12 +60,12 @@ export class LogWriter implements AppendHost {
   }
 
   segmentFor(entry: PendingAppend): Segment {
-    const { segments, config, scanner, offsets } = this.#core;
+    const { segments, offsets } = this.#core;
     if (this.#headroom?.hasCredit(entry.sizeBytes) === false) {
       const error = this.#headroom.admit(this.#writeClassOf(entry), entry.sizeBytes);
       if (error !== null) throw error;
     }
-    if (!shouldRoll(segments.active, rollParamsOf(entry), config, scanner)) return segments.active;
+    if (!this.#needsRoll(segments.active, entry)) return segments.active;
     // Start the new segment at the log end offset rather than at the batch's base offset, so that recovery
     // can distinguish a lost tail from a compaction gap. That is impossible if the gap is too large for the
     // index's relative offsets.
@@ -75,12 +80,16 @@ export class LogWriter implements AppendHost {
   }
 
   hasRoom(segment: Segment, pendingBytes: number, entry: PendingAppend): boolean {
-    const { config, scanner } = this.#core;
-    const limitBytes = Math.min(config.segmentBytes, MAX_INDEX_VALUE);
+    const limitBytes = Math.min(this.#core.config.segmentBytes, MAX_INDEX_VALUE);
     if (segment.sizeBytes + pendingBytes + entry.sizeBytes > limitBytes) return false;
     // Close to the headroom, each append is admitted separately.
     if (this.#headroom?.hasCredit(pendingBytes + entry.sizeBytes) === false) return false;
-    return !shouldRoll(segment, rollParamsOf(entry), config, scanner);
+    return !this.#needsRoll(segment, entry);
+  }
+
+  #needsRoll(segment: Segment, entry: PendingAppend): boolean {
+    if (entry.hasGaps && segment.gapDigest === null && segment.sizeBytes > 0) return true;
+    return shouldRoll(segment, rollParamsOf(entry), this.#core.config, this.#core.scanner);
   }
 
   /**
@@ -106,7 +115,7 @@ export class LogWriter implements AppendHost {
     sealed.seal();
     segments.push(segment);
     core.gaps.allowTailGap(core.offsets.end, baseOffset);
-    if (sealed.gapDigest !== null && sealed.gapDigest !== EMPTY_GAP_DIGEST)
+    if (hasDigestedGaps(sealed))
       core.gaps.addDigest(gapDigestOf(sealed, baseOffset, sealed.gapDigest, sealed.digestMarks));
     core.gaps.isDirty = true;
     core.attachSegment(segment);
@@ -204,6 +213,7 @@ export class LogWriter implements AppendHost {
     core.gaps.allowInnerGapsBelow(nextBaseOffset);
     const gapStart = Math.max(core.offsets.end, segment.baseOffset);
     recordGap(segment, position, gapStart, nextBaseOffset);
+    this.#owner.scheduleGapSeal();
     if (core.expectsGaps) return;
     core.irregularities.add('offset-gap');
     core.logger.warn('Replicated an offset gap although the topic is not compacted', {
@@ -246,14 +256,14 @@ export class LogWriter implements AppendHost {
   }
 
   takeOffline(error: Error): void {
-    this.#takeOffline(error);
+    this.#owner.takeOffline(error);
   }
 
   onWriteFailed(error: DiskError): void {
     // A read-only file system fails the whole directory, so that the controller moves its leaderships.
     if (isReadOnly(error)) this.#core.directory.fail(error);
     // The partial write could not be truncated, so the file no longer matches the log.
-    else if (error.code === 'ECUT') this.#takeOffline(error);
+    else if (error.code === 'ECUT') this.takeOffline(error);
     else {
       this.#core.failureLogger.error('Failed to append to log; the write was rolled back', {
         event: 'log.append_failed',

@@ -18,6 +18,8 @@ export class PendingAppend {
   /** Set when the offsets are reserved. */
   baseOffset = -1;
   endOffset = -1;
+  /** Whether a replicated batch follows an offset gap. */
+  hasGaps = false;
   maxTimestampMs = -1;
   logAppendTimeMs = -1;
   /** Bytes of the memory budget that a rebuilt batch holds until the append completes. */

@@ -13,7 +13,7 @@ import type { LogCore } from '../log-core.ts';
 import { OffsetIndex } from '../index/offset-index.ts';
 import { EMPTY_GAP_DIGEST, type GapDigest, gapDigestOf, recordGap } from '../segment/gap-digests.ts';
 import { Segment } from '../segment/segment.ts';
-import { awaitDisk } from '../../io/disk-steps.ts';
+import { completeDisk } from '../../io/disk-steps.ts';
 import { type Steps } from '../../base/steps.ts';
 import { TimeIndex } from '../index/time-index.ts';
 import { TransactionIndex } from '../index/transaction-index.ts';
@@ -119,8 +119,7 @@ export class CleanedSegment {
     this.#parts = [];
     this.#partsBytes = 0;
     if (parts.length === 0) return 0;
-    const error = yield* awaitDisk((done) => this.segment.file.append(parts, done));
-    if (error !== null) throw error;
+    yield* completeDisk((done) => this.segment.file.append(parts, done));
     return bytes;
   }
 
@@ -130,7 +129,6 @@ export class CleanedSegment {
    */
   *finish(): Steps<void> {
     this.segment.seal();
-    const error = yield* awaitDisk((done) => this.segment.flush(true, done));
-    if (error !== null) throw error;
+    yield* completeDisk((done) => this.segment.flush(true, done));
   }
 }

@@ -1,16 +1,13 @@
 import { DiskError } from '../../io/disk.ts';
 import { CLEANED_SUFFIX, SWAP_SUFFIX } from '../directory/file-names.ts';
 import type { CleanedSegment } from './cleaned-segment.ts';
+import { flushPartitionDirectory, retryWhileExhausted } from '../flush/required-steps.ts';
 import type { LogCore } from '../log-core.ts';
 import type { Segment } from '../segment/segment.ts';
 import type { SegmentDeleter } from '../segment/segment-deleter.ts';
 import { isResourceExhausted } from '../disk-errors.ts';
-import { awaitDisk } from '../../io/disk-steps.ts';
+import { completeDisk } from '../../io/disk-steps.ts';
 import { type Steps } from '../../base/steps.ts';
-
-/** Delay and limit for retrying a step that failed for lack of disk space or file descriptors. */
-const RETRY_MS = 1000;
-const MAX_RETRIES = 30;
 
 export interface SegmentSwap {
   readonly sources: readonly Segment[];
@@ -47,8 +44,7 @@ export function* swapSegments(core: LogCore, deleter: SegmentDeleter, swap: Segm
     check();
     if (digest !== null) core.gaps.addDigest(digest);
     // The evidence for the new segment's gaps must be durable before the gaps are.
-    const error = yield* awaitDisk((done) => core.saveGaps(done));
-    if (error !== null) throw error;
+    yield* completeDisk((done) => core.saveGaps(done));
     yield* renameDurably(core, () => cleaned.indexes.rename(CLEANED_SUFFIX, SWAP_SUFFIX));
     yield* renameDurably(core, () => cleaned.renameLog(CLEANED_SUFFIX, SWAP_SUFFIX));
     check();
@@ -77,8 +73,13 @@ function* completeSwap(
     () => renameDurably(core, () => cleaned.renameLog(SWAP_SUFFIX, '')),
     () => renameDurably(core, () => cleaned.indexes.rename(SWAP_SUFFIX, '')),
   ];
+  const onDelayed = (error: DiskError): void =>
+    core.logger.warn('Segment swap ran out of disk space or file descriptors; retrying', {
+      event: 'log.swap_delayed',
+      error,
+    });
   try {
-    for (const step of steps) yield* retryWhileExhausted(core, step);
+    for (const step of steps) yield* retryWhileExhausted(core, step, onDelayed);
     core.snapshots.removeStrays(new Set(core.segments.all().map(({ baseOffset }) => baseOffset)));
   } catch (error) {
     // Only the next startup can complete the swap. The log must not stay online until then: a second swap or
@@ -92,34 +93,7 @@ function* completeSwap(
   }
 }
 
-/** Retries are limited because the swap blocks retention and truncation. */
-function* retryWhileExhausted(core: LogCore, step: () => Steps<void>): Steps<void> {
-  const { clock } = core.resources.environment;
-  for (let retries = 0; ; retries++) {
-    try {
-      return yield* step();
-    } catch (error) {
-      const isTransient = error instanceof DiskError && isResourceExhausted(error);
-      if (!isTransient || core.offline || core.resources.isShuttingDown || retries === MAX_RETRIES)
-        throw error;
-      if (retries === 0)
-        core.logger.warn('Segment swap ran out of disk space or file descriptors; retrying', {
-          event: 'log.swap_delayed',
-          error,
-        });
-    }
-    yield (resume) => void clock.schedule(clock.monotonicMs() + RETRY_MS, resume);
-  }
-}
-
 function* renameDurably(core: LogCore, action: () => void): Steps<void> {
   action();
   yield* flushPartitionDirectory(core);
-}
-
-/** Looks up the path on each call, because the directory may have been renamed. */
-function* flushPartitionDirectory(core: LogCore): Steps<void> {
-  const { disk } = core.resources.environment;
-  const error = yield* awaitDisk((done) => disk.flushDirectory(core.location.path, done));
-  if (error !== null) throw error;
 }

@@ -1,6 +1,6 @@
 import { Fifo } from '../../base/fifo.ts';
 import { DiskError } from '../../io/disk.ts';
-import { awaitDisk } from '../../io/disk-steps.ts';
+import { completeDisk } from '../../io/disk-steps.ts';
 import { afterDeletionDelay } from '../volume/deletion-delay.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import { runSteps, type Steps } from '../../base/steps.ts';
@@ -60,8 +60,7 @@ export class DirectoryDeleter {
     const entries = disk.exists(path) ? disk.list(path) : [];
     for (const target of [...entries.map(({ name }) => `${path}/${name}`), path]) {
       if (this.#closed) return;
-      const error = yield* awaitDisk((done) => disk.removeAsync(target, done));
-      if (error !== null) throw error;
+      yield* completeDisk((done) => disk.removeAsync(target, done));
       yield;
     }
   }

@@ -1,7 +1,7 @@
 import { BrokerError } from '../../base/broker-error.ts';
 import type { Steps } from '../../base/steps.ts';
 import { type Disk, DiskError, type DiskLock } from '../../io/disk.ts';
-import { awaitDisk } from '../../io/disk-steps.ts';
+import { completeDisk } from '../../io/disk-steps.ts';
 import { CheckpointFormatError } from './checkpoint-file.ts';
 import {
   LOCK_FILE,
@@ -29,8 +29,7 @@ export function* createDirectoryDurably(disk: Disk, path: string): Steps<void> {
     parents.push(parentOf(current));
   disk.makeDirectory(path);
   for (const parent of parents.toReversed()) {
-    const error = yield* awaitDisk((done) => disk.flushDirectory(parent, done));
-    if (error !== null) throw error;
+    yield* completeDisk((done) => disk.flushDirectory(parent, done));
   }
 }
 

@@ -2,7 +2,7 @@ import { BrokerError } from '../../base/broker-error.ts';
 import { runSteps, type Steps } from '../../base/steps.ts';
 import { randomUuid, ZERO_UUID } from '../../base/uuid.ts';
 import { DiskError, type DiskLock } from '../../io/disk.ts';
-import { awaitDisk } from '../../io/disk-steps.ts';
+import { awaitDisk, completeDisk } from '../../io/disk-steps.ts';
 import { mayHaveLostWrites, writeBootId } from './boot-id-file.ts';
 import { parseCleanShutdown } from './clean-shutdown.ts';
 import { DirectoryListing } from './directory-listing.ts';
@@ -162,8 +162,7 @@ function toleratedFailure(options: OpenDirectoriesOptions, path: string, error: 
 }
 
 function* recordBootId({ disk }: LogEnvironment, path: string): Steps<void> {
-  const error = yield* awaitDisk((done) => writeBootId(disk, path, done));
-  if (error !== null) throw error;
+  yield* completeDisk((done) => writeBootId(disk, path, done));
 }
 
 /** Reads the clean shutdown marker and durably removes it. */
@@ -176,8 +175,7 @@ function* consumeCleanShutdownMarker(
   if (!disk.exists(file)) return { hadCleanShutdown: false, markerBrokerEpoch: -1 };
   const markerBrokerEpoch = parseCleanShutdown(disk.readFile(file).toString());
   disk.remove(file);
-  const error = yield* awaitDisk((done) => disk.flushDirectory(path, done));
-  if (error !== null) throw error;
+  yield* completeDisk((done) => disk.flushDirectory(path, done));
   return { hadCleanShutdown: true, markerBrokerEpoch };
 }
 

@@ -2,7 +2,7 @@ import { compareHalves } from '../../records/int64.ts';
 import { newScanner } from '../log-resources.ts';
 import { MAX_INDEX_VALUE } from '../segment/roll-policy.ts';
 import type { Segment } from '../segment/segment.ts';
-import { awaitDisk } from '../../io/disk-steps.ts';
+import { completeDisk } from '../../io/disk-steps.ts';
 import { type Steps } from '../../base/steps.ts';
 
 /** The offset index entry and time index entry for one batch. */
@@ -69,7 +69,6 @@ export function* rebuildIndexes(
   segment.offsetOfMaxTimestamp = max.offset;
   segment.onIndexesRebuilt(bytesSinceEntry);
   if (isSealed()) segment.seal();
-  const error = yield* awaitDisk((done) => segment.indexes.persist(isSealed(), done));
-  if (error !== null) throw error;
+  yield* completeDisk((done) => segment.indexes.persist(isSealed(), done));
   return true;
 }

@@ -3,7 +3,7 @@ import { BrokerError } from '../../base/broker-error.ts';
 import type { Steps } from '../../base/steps.ts';
 import type { Compute } from '../../io/compute.ts';
 import type { Disk, DiskCallback, DiskFile } from '../../io/disk.ts';
-import { awaitDisk } from '../../io/disk-steps.ts';
+import { completeDisk } from '../../io/disk-steps.ts';
 import { BATCH_HEADER_BYTES, BatchField, computeBatchCrc, CURRENT_MAGIC } from '../../records/batch.ts';
 import { shiftCrcDifference } from '../../records/crc-shift.ts';
 import { readInt64, writeInt64 } from '../../records/int64.ts';
@@ -115,6 +115,5 @@ function importedId(producerId: number): number {
 }
 
 function* write(start: (done: DiskCallback) => void): Steps<void> {
-  const error = yield* awaitDisk(start);
-  if (error !== null) throw error;
+  yield* completeDisk(start);
 }

@@ -4,6 +4,7 @@ import type { DirectoryEntry } from '../../io/disk.ts';
 import { awaitDisk } from '../../io/disk-steps.ts';
 import { LOG_SUFFIX, METADATA_TOPIC, offsetFileName } from '../directory/file-names.ts';
 import { LOOKUP_READ_BYTES } from '../read/offset-lookup.ts';
+import { gapDigestOf, hasDigestedGaps } from '../segment/gap-digests.ts';
 import { GAP_EVIDENCE_FILE } from '../segment/gap-evidence.ts';
 import { createGapMarker, GAP_MARKER_FILE, removeGapEvidence } from '../segment/gap-marker.ts';
 import { orphanedIndexOffsets } from './interrupted-operations.ts';
@@ -137,10 +138,16 @@ export function mayBeUnflushed(context: LoadContext, offset: number): boolean {
   return context.request.keepAfterGaps === 'flushed' && mayBeTorn(context, offset);
 }
 
-/** Keeps the next startup from taking the gap below `endOffset` for compaction or an unflushed tail. */
+/**
+ * Keeps the next startup from taking the gap below `endOffset` for compaction or an unflushed tail.
+ * @throws DiskError
+ */
 export function* recordLoss(context: LoadContext, endOffset: number): Steps<void> {
   context.gaps.knownLossEnd = Math.max(context.gaps.knownLossEnd, endOffset);
   yield* saveGapEvidence(context, context.baseOffsets);
+  // The marker needs no space, and without evidence it makes every tail gap count as a loss.
+  if (context.gaps.isDirty && context.request.topic !== METADATA_TOPIC)
+    context.resources.environment.disk.open(`${context.path}/${GAP_MARKER_FILE}`, 'open-or-create').close();
 }
 
 /**
@@ -196,6 +203,11 @@ export function* finishGapEvidence(
   if (expected === null)
     gaps.isDirty = context.baseOffsets.length > 1 || files.has(GAP_MARKER_FILE) || headers.hasGapEvidence;
   else gaps.isDirty ||= expected.join() !== baseOffsets.join();
+  for (const [i, segment] of segments.slice(0, -1).entries()) {
+    if (!hasDigestedGaps(segment)) continue;
+    const digest = gapDigestOf(segment, baseOffsets[i + 1] as number, segment.gapDigest, segment.digestMarks);
+    if (!gaps.contradicts(digest)) gaps.addDigest(digest);
+  }
   // After an unclean shutdown, the controller already assumes that records may be missing.
   const hasLostEnd = hasLostRecords && request.trusted;
   if (hasLostEnd) gaps.hasLostEnd = true;

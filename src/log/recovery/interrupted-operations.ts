@@ -15,7 +15,7 @@ import { GAP_EVIDENCE_FILE } from '../segment/gap-evidence.ts';
 import { GAP_MARKER_FILE } from '../segment/gap-marker.ts';
 import { isHeaderEvidenceFile } from '../segment/header-evidence.ts';
 import type { LogEnvironment } from '../log-environment.ts';
-import { awaitDisk } from '../../io/disk-steps.ts';
+import { completeDisk } from '../../io/disk-steps.ts';
 import { type Steps } from '../../base/steps.ts';
 
 const INDEX_SUFFIXES = [OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX, TXN_INDEX_SUFFIX] as const;
@@ -178,8 +178,7 @@ function* finishSwaps(
 }
 
 function* flushDirectory(disk: Disk, path: string): Steps<void> {
-  const error = yield* awaitDisk((done) => disk.flushDirectory(path, done));
-  if (error !== null) throw error;
+  yield* completeDisk((done) => disk.flushDirectory(path, done));
 }
 
 /** Returns the base offset in the name of a segment's log or index file, or null for any other name. */

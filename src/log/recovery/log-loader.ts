@@ -19,6 +19,7 @@ import {
 import { HeaderEvidence, isHeaderEvidenceFile } from '../segment/header-evidence.ts';
 import { IRREGULARITIES_FILE, Irregularities } from '../segment/irregularities.ts';
 import type { PendingAppend } from '../append/pending-append.ts';
+import { EMPTY_GAP_DIGEST } from '../segment/gap-digests.ts';
 import { GAP_EVIDENCE_FILE, GapEvidence } from '../segment/gap-evidence.ts';
 import { finishGapEvidence, reconcileGapEvidence } from './gap-loading.ts';
 import { findUndecidedTransactions } from './undecided-transactions.ts';
@@ -35,7 +36,7 @@ import { SegmentList } from '../segment/segment-list.ts';
 import { type Segment, createSegment } from '../segment/segment.ts';
 import { SnapshotStore } from '../producer/snapshot-store.ts';
 import type { DirectoryEntry } from '../../io/disk.ts';
-import { awaitDisk } from '../../io/disk-steps.ts';
+import { completeDisk } from '../../io/disk-steps.ts';
 import { type Steps } from '../../base/steps.ts';
 import { salvageTail } from './salvage.ts';
 import { firstUnflushedSegment } from './unflushed-segments.ts';
@@ -144,6 +145,7 @@ function* load(context: LoadContext): Steps<PartitionLog> {
 
 /** @throws DiskError */
 function prepareForAppends(active: Segment, logEndOffset: number): void {
+  if (active.sizeBytes === 0) active.gapDigest = EMPTY_GAP_DIGEST;
   active.indexes.loadLastEntries();
   if (active.txnIndex.lastOffset < logEndOffset) return;
   // The entries of lost markers would abort the records that reuse their offsets.
@@ -189,8 +191,7 @@ function reportMissingTail(context: LoadContext, logEndOffset: number): boolean 
  * @throws DiskError
  */
 function* flushPartitionDirectory({ resources, path }: LoadContext): Steps<void> {
-  const error = yield* awaitDisk((done) => resources.environment.disk.flushDirectory(path, done));
-  if (error !== null) throw error;
+  yield* completeDisk((done) => resources.environment.disk.flushDirectory(path, done));
 }
 
 function* createLoadContext(

@@ -133,3 +133,13 @@ test('without evidence, a lowered offset at the end of a segment does not pass f
   );
   assert.equal(harness.open().log().corruption.takeMissingOffset(), 1);
 });
+
+test('a gap whose evidence could not be written is not taken for compaction by the next startup', () => {
+  const harness = new LogHarness();
+  crashedLog(harness, 200, [1], 100);
+  const clearFault = harness.disk.faults.add({ pathPrefix: '/data/t-0/gap-evidence', code: 'ENOSPC' });
+  assert.equal(harness.open().log().corruption.takeMissingOffset(), 1);
+  harness.crash('process');
+  clearFault();
+  assert.equal(harness.open().log().corruption.takeMissingOffset(), 1);
+});

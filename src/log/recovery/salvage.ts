@@ -3,8 +3,8 @@
  * replica may have the only copy. They become segments of their own if their place in the log is certain.
  */
 import type { Steps } from '../../base/steps.ts';
-import { type DiskCallback, DiskError, type DiskFile } from '../../io/disk.ts';
-import { awaitDisk } from '../../io/disk-steps.ts';
+import { DiskError, type DiskFile } from '../../io/disk.ts';
+import { completeDisk } from '../../io/disk-steps.ts';
 import { BatchField, CURRENT_MAGIC } from '../../records/batch.ts';
 import { readInt64 } from '../../records/int64.ts';
 import { LOG_SUFFIX, offsetFileName } from '../directory/file-names.ts';
@@ -61,7 +61,7 @@ export function* salvageTail(context: LoadContext, segment: Segment, endOffset: 
     if (uncertain.length > 0)
       yield* save(context, segment.file, uncertain, offsetFileName(endOffset, `.${modifiedMs}.salvaged`));
     else if (previous.endOffset === endOffset) return;
-    yield* complete((done) => resources.environment.disk.flushDirectory(context.path, done));
+    yield* completeDisk((done) => resources.environment.disk.flushDirectory(context.path, done));
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
     logger.error('Failed to save the valid batches after a corrupt one; check the disk', {
@@ -104,7 +104,7 @@ function* save(context: LoadContext, source: DiskFile, runs: readonly Run[], nam
   const output = context.resources.environment.disk.open(`${path}.tmp`, 'create');
   try {
     for (const run of runs) yield* copy(source, run, output);
-    yield* complete((done) => output.flush(done));
+    yield* completeDisk((done) => output.flush(done));
     output.renameTo(path);
   } catch (error) {
     output.unlink();
@@ -123,14 +123,10 @@ function* save(context: LoadContext, source: DiskFile, runs: readonly Run[], nam
 function* copy(source: DiskFile, run: Run, target: DiskFile): Steps<void> {
   for (let { position } = run; position < run.endPosition; position += CHUNK_BYTES) {
     const bytes = Buffer.alloc(Math.min(CHUNK_BYTES, run.endPosition - position));
-    source.read(position, bytes, 0, bytes.length);
-    yield* complete((done) => target.append([bytes], done));
+    if (source.read(position, bytes, 0, bytes.length) < bytes.length)
+      throw new DiskError('ESHORT', source.path, 'read');
+    yield* completeDisk((done) => target.append([bytes], done));
   }
-}
-
-function* complete(start: (done: DiskCallback) => void): Steps<void> {
-  const error = yield* awaitDisk(start);
-  if (error !== null) throw error;
 }
 
 function* findRuns(

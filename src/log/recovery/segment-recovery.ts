@@ -5,6 +5,7 @@ import type { LeaderEpochCache } from '../index/leader-epoch-cache.ts';
 import { continuesSequence, isCorruptProducerBatch } from '../producer/corrupt-batches.ts';
 import { applyCurrentBatch } from '../producer/producer-replay.ts';
 import type { ProducerStateManager } from '../producer/producer-state-manager.ts';
+import { rebuildGapDigest } from '../segment/digest-rebuild.ts';
 import type { HeaderEvidence } from '../segment/header-evidence.ts';
 import { MAX_INDEX_VALUE } from '../segment/roll-policy.ts';
 import type { Segment } from '../segment/segment.ts';
@@ -105,6 +106,7 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
     previousEndOffset = endOffset;
     yield;
   }
+  if (lastGapEnd > 0) yield* rebuildGapDigest(options, segment);
   return { endOffset, tornBytes: fileBytes - segment.sizeBytes, lastGapEnd, corruptOffset, hasMarkers };
 }
 

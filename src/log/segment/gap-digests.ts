@@ -31,6 +31,10 @@ export interface DigestState {
   digestMarks: DigestMark[] | null;
 }
 
+export function hasDigestedGaps(state: DigestState): state is DigestState & { gapDigest: number } {
+  return state.gapDigest !== null && state.gapDigest !== EMPTY_GAP_DIGEST;
+}
+
 /** Like `addGap`, for a digest that will be stored. The batch after the gap is at `position`. */
 export function recordGap(state: DigestState, position: number, start: number, end: number): void {
   if (state.gapDigest === null || start >= end) return;

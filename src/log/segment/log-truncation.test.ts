@@ -354,3 +354,24 @@ test('a power loss after a truncation brings back no truncated records', () => {
     assert.equal(harness.open().log().logEndOffset, 1);
   }
 });
+
+test('a truncation without free file descriptors completes only once it is durable', () => {
+  const harness = new LogHarness({ config: CONFIG }).open();
+  const log = harness.log();
+  for (let i = 0; i < 3; i++) harness.produce(log, harness.batchOf(800));
+  harness.flush(log);
+  const clearFault = harness.disk.faults.add({
+    operation: 'flushDirectory',
+    pathPrefix: log.path,
+    code: 'EMFILE',
+  });
+  const results: unknown[] = [];
+  log.truncateTo(1, (error) => void results.push(error));
+  harness.clock.runFor(5000);
+  assert.equal(results.length, 0);
+  clearFault();
+  harness.clock.runFor(2000);
+  assert.deepEqual(results, [null]);
+  harness.crash('power');
+  assert.equal(harness.open().log().logEndOffset, 1);
+});

@@ -1,12 +1,14 @@
 import { type DiskCallback, DiskError } from '../../io/disk.ts';
+import { completeDisk } from '../../io/disk-steps.ts';
 import type { AppendPipeline } from '../append/append-pipeline.ts';
-import { isResourceExhausted } from '../disk-errors.ts';
+import { flushPartitionDirectory, retryWhileExhausted } from '../flush/required-steps.ts';
 import type { LogCore } from '../log-core.ts';
 import type { PendingTruncation } from '../log-offsets.ts';
 import { newScanner } from '../log-resources.ts';
 import { inspectOffset } from '../read/checked-lookup.ts';
 import { replayProducers } from '../producer/producer-replay.ts';
 import { ProducerStateManager } from '../producer/producer-state-manager.ts';
+import { restoreGapDigest, truncateGapDigest } from './digest-rebuild.ts';
 import { createSegment, type Segment } from './segment.ts';
 import type { SegmentDeleter } from './segment-deleter.ts';
 import { finishSteps, runSteps, type Steps } from '../../base/steps.ts';
@@ -21,6 +23,7 @@ export interface TruncationHost {
   /** Lowers any checkpointed offsets that are ahead of the log. */
   readonly resetCheckpoints: (done: DiskCallback) => void;
   readonly takeOffline: (cause: Error) => void;
+  readonly scheduleGapSeal: () => void;
 }
 
 /** Old entries beyond this many are released before a rebuild, because two copies may not fit the heap. */
@@ -119,21 +122,19 @@ export class LogTruncation {
 
   /** Otherwise a power loss may mix truncated batches with newer ones, which hides the divergence. */
   #flush({ isFull }: PendingTruncation, done: DiskCallback): void {
-    const { background, segments, resources, location, offline } = this.#core;
-    if (offline) return done(null);
-    const finish: DiskCallback = (error) => {
+    const core = this.#core;
+    if (core.offline) return done(new DiskError('EIO', core.location.path, 'truncate'));
+    function* flush(): Steps<void> {
+      if (!isFull) yield* completeDisk((flushed) => core.segments.active.file.flush(flushed));
+      yield* retryWhileExhausted(core, () => flushPartitionDirectory(core));
+    }
+    core.background.begin();
+    runSteps(core.resources.environment.clock, flush(), (error) => {
+      if (error !== null && !(error instanceof DiskError)) throw error;
       if (error !== null) this.#host.takeOffline(error);
-      background.end();
+      core.background.end();
       done(error);
-    };
-    const flushDirectory = (): void =>
-      resources.environment.disk.flushDirectory(location.path, (error) =>
-        // Without a free descriptor, a partial truncation leaves this to the log's next flush.
-        finish(!isFull && error !== null && isResourceExhausted(error) ? null : error),
-      );
-    background.begin();
-    if (isFull) return flushDirectory();
-    return segments.active.file.flush((error) => (error === null ? flushDirectory() : finish(error)));
+    });
   }
 
   #applyToFiles(action: () => void): DiskError | null {
@@ -156,6 +157,7 @@ export class LogTruncation {
     core.headers.unconfirmedOffset = null;
     core.resetHeaderEvidence();
     core.resources.quarantine.release(core);
+    this.#host.scheduleGapSeal();
     pipeline.reset();
     core.onReadableRangeChanged?.();
     return null;
@@ -170,11 +172,18 @@ export class LogTruncation {
   #truncateFiles(offset: number): boolean {
     const { segments, producers, snapshots, scanner, gaps } = this.#core;
     const index = segments.floor(offset);
-    const { outcome, position, endOffset } = inspectOffset(this.#core, segments.at(index) as Segment, offset);
-    if (index + 1 < segments.count) for (const segment of segments.removeFrom(index + 1)) segment.discard();
-    const { active } = segments;
+    const active = segments.at(index) as Segment;
+    const next = segments.at(index + 1);
+    const { outcome, position, endOffset } = inspectOffset(this.#core, active, offset);
+    if (next !== undefined) {
+      restoreGapDigest(gaps, active, next.baseOffset);
+      for (const segment of segments.removeFrom(index + 1)) segment.discard();
+    }
     active.indexes.loadLastEntries();
     active.truncate(position, endOffset, scanner);
+    // The next append would follow a gap that it does not record.
+    if (endOffset < offset) active.gapDigest = null;
+    else if (position === 0 || gaps.mayBeSparse(endOffset)) truncateGapDigest(this.#core, active);
     gaps.truncateFromEnd(endOffset);
     if (endOffset < offset && outcome === 'corrupt') this.#reportMissingRecords(active, endOffset);
     else if (endOffset < offset) this.#recordGap(endOffset, offset);

@@ -87,7 +87,7 @@ export class Segment {
   hasCorruptIndex = false;
   /** Set when the copy on the device is corrupt. Reads may still get an intact copy from the page cache. */
   hasFailedScrub = false;
-  /** Digest of the inner gaps written so far. Null if the segment was loaded, truncated or is corrupt. */
+  /** Digest of the inner gaps written so far. Null if it is unknown, as in most loaded segments. */
   gapDigest: number | null = null;
   digestMarks: DigestMark[] | null = null;
   #isMaxTimestampUnverified = false;
@@ -312,7 +312,6 @@ export class Segment {
     // Invalidate the cached positions of the removed batches.
     this.positionCacheId = 0;
     this.trusted.clear(position);
-    this.gapDigest = null;
     this.file.truncate(position);
     this.restore(position);
     this.rescanTail(scanner);

@@ -6,7 +6,7 @@ import { randomUuid, type Uuid } from '../../base/uuid.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Compute } from '../../io/compute.ts';
 import { type Disk, DiskError } from '../../io/disk.ts';
-import { awaitDisk } from '../../io/disk-steps.ts';
+import { completeDisk } from '../../io/disk-steps.ts';
 import {
   checkOwnership,
   containsLogs,
@@ -226,8 +226,7 @@ function* write(disk: Disk, plan: ReadonlyMap<string, readonly NewFile[]>): Step
       for (const { name, content } of files) {
         if (name.startsWith(METADATA_LOG_DIRECTORY))
           yield* createDirectoryDurably(disk, `${path}/${METADATA_LOG_DIRECTORY}`);
-        const error = yield* awaitDisk((done) => disk.replaceFile(`${path}/${name}`, content, done));
-        if (error !== null) throw error;
+        yield* completeDisk((done) => disk.replaceFile(`${path}/${name}`, content, done));
       }
     }
   } finally {

@@ -12,7 +12,7 @@ import {
 } from './snapshot-store.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import { lowerForSnapshot } from '../flush-checkpoint.ts';
-import { awaitDisk } from '../../io/disk-steps.ts';
+import { awaitDisk, completeDisk } from '../../io/disk-steps.ts';
 import { runSteps, type Steps } from '../../base/steps.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataRecord } from '../../metadata/metadata-record.ts';
@@ -236,8 +236,7 @@ export class MetadataSnapshots {
       { event: 'metadata.log_reset', logEndOffset: log.logEndOffset, snapshot: snapshotFileName(id) },
     );
     yield (resume) => lowerForSnapshot(this.#environment.disk, log, id.endOffset, resume);
-    const error = yield* awaitDisk((done) => log.truncateFullyAndStartAt(id.endOffset, done));
-    if (error !== null) throw error;
+    yield* completeDisk((done) => log.truncateFullyAndStartAt(id.endOffset, done));
   }
 
   /** Accounts for record bytes appended or replayed since the latest snapshot. */
@@ -364,8 +363,7 @@ export class MetadataSnapshots {
       }
       yield;
     }
-    const error = yield* awaitDisk((done) => writer.freeze(done));
-    if (error !== null) throw error;
+    yield* completeDisk((done) => writer.freeze(done));
     this.#timestamps.set(snapshotFileName(id), lastContainedLogTimestampMs);
     this.#logger.info('Wrote metadata snapshot', {
       event: 'metadata.snapshot_written',

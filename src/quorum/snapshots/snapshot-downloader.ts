@@ -8,7 +8,7 @@ import {
   type SnapshotId,
   type SnapshotWriter,
 } from './snapshot-store.ts';
-import { awaitDisk } from '../../io/disk-steps.ts';
+import { completeDisk } from '../../io/disk-steps.ts';
 import { runSteps, type Steps } from '../../base/steps.ts';
 import type { FrozenSnapshot } from '../../raft/raft-api.ts';
 import { VoterSet } from '../../raft/voter-set.ts';
@@ -148,8 +148,7 @@ export class SnapshotDownloader {
    * @throws BrokerError, DiskError
    */
   *#freezeSteps({ id, writer }: Download): Steps<FrozenSnapshot> {
-    const error = yield* awaitDisk((done) => writer.freeze(done));
-    if (error !== null) throw error;
+    yield* completeDisk((done) => writer.freeze(done));
     const reader = this.#store.openReader(id);
     try {
       const { sizeBytes } = reader;
