@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import type { DiskFault } from '../../../sim/virtual/disk-faults.ts';
 import { expectErrors } from '../../../test/harness/error-guard.ts';
+import { SEAL_DELAY_MS } from '../segment/gap-sealer.ts';
 import { LogHarness, readAll, TOPIC_ID } from '../testing/log-harness.ts';
 import type { PartitionLog } from '../partition-log.ts';
 
@@ -157,4 +158,25 @@ suite('a promotion that fails', () => {
         harness.open();
         assert.equal(readAll(harness.log()).length, 2);
       });
+});
+
+test('a promotion waits for the writes of a segment that is sealed meanwhile', () => {
+  for (let waitMs = SEAL_DELAY_MS - 30; waitMs < SEAL_DELAY_MS; waitMs += 3) {
+    const harness = new LogHarness({ paths: ['/a', '/b'], disk: { latency: SLOW_LATENCY } }).open();
+    const { manager, directories, clock } = harness;
+    const log = harness.log();
+    const target = directories.find((directory) => directory !== log.directory);
+    assert.ok(manager !== null && target !== undefined);
+    const future = manager.futures.create(log, target, 0);
+    const batch = harness.batch(1);
+    batch.writeBigInt64BE(5n, 0);
+    for (const each of [log, future]) {
+      harness.produce(each, batch, { origin: 'replica' });
+      harness.flush(each);
+    }
+    clock.runFor(waitMs);
+    manager.futures.replaceCurrent(log, future, assert.ifError);
+    clock.runFor(100);
+    assert.ok(harness.log() === future && directories.every(({ offline }) => !offline));
+  }
 });

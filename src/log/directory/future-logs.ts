@@ -135,12 +135,15 @@ export class FutureLogs {
       if (error !== null) return fail(error);
       return checkpoints.saveLogStarts((startError) => {
         if (startError !== null) return fail(startError);
-        const isCurrent = current.get(topic, partition) === log && this.get(topic, partition) === future;
-        // Either log may have been deleted or gone offline while the checkpoints were written.
-        if (!isCurrent || log.offline || future.offline) return fail(abandonedError(future));
-        return this.#rename(log, future, (renameError) =>
-          renameError === null ? this.#promote(log, future, done) : fail(renameError),
-        );
+        // A timer may roll either log, and a rename would fail the writes of that roll.
+        return log.whenIdle(() => {
+          const isCurrent = current.get(topic, partition) === log && this.get(topic, partition) === future;
+          // Either log may have been deleted or gone offline while the checkpoints were written.
+          if (!isCurrent || log.offline || future.offline) return fail(abandonedError(future));
+          return this.#rename(log, future, (renameError) =>
+            renameError === null ? this.#promote(log, future, done) : fail(renameError),
+          );
+        });
       });
     });
   }
@@ -158,13 +161,16 @@ export class FutureLogs {
     this.#successors.set(log, future);
     return this.#flushRename(log, (flushError) => {
       if (flushError !== null) return done(flushError);
-      // The log was deleted during the flush, and its name may already belong to a new topic.
-      if (!this.#successors.has(log)) return done(abandonedError(future));
-      const promotedPath = `${future.directory.path}/${partitionDirectoryName(topic, partition)}`;
-      const moveError = tryFileOperation(future.directory, () => disk.rename(future.path, promotedPath));
-      if (moveError !== null) return this.#rollBack(log, originalPath, () => done(moveError));
-      future.onDirectoryRenamed(promotedPath);
-      return done(null);
+      return future.whenIdle(() => {
+        // The log was deleted during the flush, and its name may already belong to a new topic.
+        if (!this.#successors.has(log)) return done(abandonedError(future));
+        const promotedPath = `${future.directory.path}/${partitionDirectoryName(topic, partition)}`;
+        const moveError = tryFileOperation(future.directory, () => disk.rename(future.path, promotedPath));
+        if (moveError !== null)
+          return log.whenIdle(() => this.#rollBack(log, originalPath, () => done(moveError)));
+        future.onDirectoryRenamed(promotedPath);
+        return done(null);
+      });
     });
   }
 
@@ -186,6 +192,7 @@ export class FutureLogs {
 
   /** Renames `log` back from `-delete`. If that fails, it goes offline and startup promotes its successor. */
   #rollBack(log: PartitionLog, originalPath: string, done: () => void): void {
+    if (!this.#successors.has(log)) return done();
     const { disk } = this.#options.environment;
     const error = tryFileOperation(log.directory, () => disk.rename(log.path, originalPath));
     if (error !== null) {

@@ -10,6 +10,7 @@ import {
 } from './load-context.ts';
 import { dropExpiredProducers, replayProducers } from '../producer/producer-replay.ts';
 import { type RecoveredSegment, recoverSegment } from './segment-recovery.ts';
+import { digestsOfSegment, EMPTY_GAP_DIGEST, gapDigestOf } from '../segment/gap-digests.ts';
 import type { Segment } from '../segment/segment.ts';
 import { awaitDisk } from '../../io/disk-steps.ts';
 import { type Steps } from '../../base/steps.ts';
@@ -81,7 +82,7 @@ export function* recoverFrom(context: LoadContext, loaded: LoadedSegments): Step
       removeSegments(context, [baseOffset]);
       continue;
     }
-    if (i > 0 && !canFollow(context, baseOffset, logEndOffset)) {
+    if (i > 0 && !canFollow(context, segments.at(-1) as Segment, baseOffset, logEndOffset)) {
       context.request.beforeTruncation?.(
         logEndOffset,
         `${context.path}/${offsetFileName(baseOffset, LOG_SUFFIX)}`,
@@ -176,11 +177,19 @@ export function truncateFile({ baseOffsets }: LoadContext, segment: Segment, end
  * After a power loss, a gap without evidence is the unflushed tail of the previous segment, so the log ends
  * there. Any other loss is left for a repair.
  */
-function canFollow(context: LoadContext, baseOffset: number, logEndOffset: number): boolean {
+function canFollow(
+  context: LoadContext,
+  previous: Segment,
+  baseOffset: number,
+  logEndOffset: number,
+): boolean {
   const { request, gaps, missingOffsets } = context;
   if (baseOffset <= logEndOffset) return baseOffset === logEndOffset;
   if (request.keepAfterGaps === undefined) return false;
   if (missingOffsets.includes(logEndOffset)) return true;
+  // A segment that still has the size at which it was sealed has lost no tail.
+  if (digestsOfSegment(gaps.digests, gapDigestOf(previous, baseOffset, EMPTY_GAP_DIGEST)).length > 0)
+    return true;
   return gaps.explainsTailGap(logEndOffset, baseOffset) || !mayBeUnflushed(context, baseOffset);
 }
 

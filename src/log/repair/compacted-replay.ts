@@ -70,18 +70,24 @@ function isAhead(stored: ProducerEntry, replayed: ProducerEntry): boolean {
  * `repairOffset` on: earlier ones may belong to a transaction whose commit marker the leader has removed.
  */
 export function mergeAborted(
-  existing: readonly AbortedTransaction[],
-  replayed: readonly AbortedTransaction[],
+  existing: Iterable<AbortedTransaction>,
+  replayed: AbortedTransaction[],
   repairOffset: number,
 ): AbortedTransaction[] {
-  const merged = new Map(existing.map((entry) => [entry.lastOffset, entry]));
-  for (const entry of replayed) {
-    const known = merged.get(entry.lastOffset) ?? entry;
-    merged.set(entry.lastOffset, {
-      ...entry,
-      firstOffset: Math.min(known.firstOffset, Math.max(entry.firstOffset, repairOffset)),
-      lastStableOffset: Math.min(known.lastStableOffset, entry.lastStableOffset),
-    });
+  // Both are sorted by last offset. `replayed` is updated in place, because a copy may not fit the heap.
+  const { length } = replayed;
+  let i = 0;
+  for (const known of existing) {
+    while (i < length && (replayed[i] as AbortedTransaction).lastOffset < known.lastOffset) i++;
+    const entry = replayed[i];
+    if (entry?.lastOffset !== known.lastOffset) {
+      replayed.push(known);
+      continue;
+    }
+    const firstOffset = Math.min(known.firstOffset, Math.max(entry.firstOffset, repairOffset));
+    const lastStableOffset = Math.min(known.lastStableOffset, entry.lastStableOffset);
+    if (firstOffset !== entry.firstOffset || lastStableOffset !== entry.lastStableOffset)
+      replayed[i] = { ...entry, firstOffset, lastStableOffset };
   }
-  return [...merged.values()].sort((a, b) => a.lastOffset - b.lastOffset);
+  return replayed.length === length ? replayed : replayed.sort((a, b) => a.lastOffset - b.lastOffset);
 }

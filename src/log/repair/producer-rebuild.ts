@@ -23,7 +23,7 @@ const COPIES_PER_HEAP_CHECK = 1024;
 const MARKERS_PER_PRODUCER = 8;
 
 interface ReplayedSegment {
-  readonly aborted: readonly AbortedTransaction[];
+  readonly aborted: AbortedTransaction[];
   readonly isCompacted: boolean;
   /** The last offsets of the index entries that span an earlier marker of their producer. */
   readonly staleOffsets: ReadonlySet<number>;
@@ -157,7 +157,7 @@ function* replaySegment(
     if (scanner.magic === CURRENT_MAGIC) {
       if (!gaps.explainsInnerGap(nextOffset, baseOffset)) return null;
       isCompacted ||= baseOffset > nextOffset || scanner.view.recordCount === 0;
-      // An aborted transaction and its merged copies take about as much memory as a producer.
+      // An aborted transaction takes at most as much memory as a producer.
       if (scanner.view.isControl && ++markerCount % COPIES_PER_HEAP_CHECK === 0)
         requireHeap(resources, aborted.length + lastMarkers.size / MARKERS_PER_PRODUCER);
       if (scanner.view.isControl && gaps.mayBeSparse(offsets.start)) {
@@ -179,9 +179,14 @@ function* replaySegment(
   return { aborted, staleOffsets, isCompacted: isCompacted || nextOffset < endOffset };
 }
 
-function entriesExcept(index: TransactionIndex, lastOffsets: ReadonlySet<number>): AbortedTransaction[] {
-  const entries = Array.from({ length: index.count }, (_, i) => index.at(i));
-  return entries.filter(({ lastOffset }) => !lastOffsets.has(lastOffset));
+function* entriesExcept(
+  index: TransactionIndex,
+  lastOffsets: ReadonlySet<number>,
+): Iterable<AbortedTransaction> {
+  for (let i = 0; i < index.count; i++) {
+    const entry = index.at(i);
+    if (!lastOffsets.has(entry.lastOffset)) yield entry;
+  }
 }
 
 function hasEntries(index: TransactionIndex, entries: readonly AbortedTransaction[]): boolean {

@@ -170,6 +170,7 @@ export class GapEvidence {
   /** Drops the evidence from `offset` on, because those offsets will be written again. */
   truncateFromEnd(offset: number): void {
     this.dropUndecided((lostOffset) => lostOffset >= offset);
+    this.isDirty ||= this.#digests.some(([, end]) => end > offset);
     this.#dropDigests(([, end]) => end > offset);
     this.isDirty ||= offset < this.knownLossEnd;
     this.knownLossEnd = Math.min(this.knownLossEnd, offset);

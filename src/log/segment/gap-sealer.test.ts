@@ -74,3 +74,48 @@ for (const history of HISTORIES)
     assert.deepEqual(disk.readFile(path), original);
     assert.ok(canRead(harness, 28));
   });
+
+test('a crash during the first roll after a truncation leaves no stale digest', () => {
+  const latency = {
+    appendMs: [0, 0],
+    flushMs: [2, 2],
+    flushDirectoryMs: [0, 0],
+    inlineAppends: 1,
+  } as const;
+  const harness = new LogHarness({ config: { cleanupPolicy: ['compact'] }, disk: { latency } }).open();
+  const log = harness.log();
+  const replicateAndRoll = (offsets: readonly number[], epoch: number): void => {
+    for (const baseOffset of offsets) {
+      const batch = harness.batchOf(100, { key: 'k' });
+      assignOffsetAndEpoch(batch, 0, baseOffset, epoch);
+      harness.produce(log, batch, { origin: 'replica', leaderEpoch: epoch });
+    }
+    harness.clock.runUntilTrue(() => log.segments.length === 2);
+  };
+  replicateAndRoll([3, 8, 9], 0);
+  let isTruncated = false;
+  log.truncateTo(4, () => void (isTruncated = true));
+  harness.clock.runUntilTrue(() => isTruncated);
+  replicateAndRoll([6, 9], 1);
+  harness.crash('process');
+  assert.equal(harness.open().log().corruption.takeMissingOffset(), null);
+  assert.ok(canRead(harness, 6));
+});
+
+test('a last batch that moved down is not taken for an unflushed tail after a power loss', () => {
+  expectErrors('log.records_missing_between_segments');
+  const harness = new LogHarness({ config: { cleanupPolicy: ['compact'] } }).open();
+  const batch = harness.batchOf(100, { key: 'k' });
+  assignOffsetAndEpoch(batch, 0, 8, 0);
+  harness.produce(harness.log(), batch, { origin: 'replica' });
+  harness.clock.runFor(SEAL_DELAY_MS + 100);
+  const { path } = harness.log().segments[0]?.file ?? assert.fail();
+  harness.crash('power');
+  const file = harness.disk.open(path, 'open-or-create');
+  file.write(7, Buffer.of(4));
+  file.close();
+  assert.equal(harness.open().log().logEndOffset, 9);
+  assert.ok(!canRead(harness, 4));
+  repairWith(harness, batch);
+  assert.deepEqual(harness.disk.readFile(path), batch);
+});

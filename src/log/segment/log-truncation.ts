@@ -1,5 +1,5 @@
 import { type DiskCallback, DiskError } from '../../io/disk.ts';
-import { completeDisk } from '../../io/disk-steps.ts';
+import { awaitDisk, completeDisk } from '../../io/disk-steps.ts';
 import type { AppendPipeline } from '../append/append-pipeline.ts';
 import { flushPartitionDirectory, retryWhileExhausted } from '../flush/required-steps.ts';
 import type { LogCore } from '../log-core.ts';
@@ -127,6 +127,8 @@ export class LogTruncation {
     function* flush(): Steps<void> {
       if (!isFull) yield* completeDisk((flushed) => core.segments.active.file.flush(flushed));
       yield* retryWhileExhausted(core, () => flushPartitionDirectory(core));
+      // Stale evidence would contradict the next roll after a crash. The next flush retries a failed write.
+      yield* awaitDisk((saved) => core.saveGaps(saved));
     }
     core.background.begin();
     runSteps(core.resources.environment.clock, flush(), (error) => {
