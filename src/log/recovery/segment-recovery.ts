@@ -44,7 +44,7 @@ export interface RecoveryOptions {
    * batch. Below it, a lower epoch is legal: the earlier batches were imported from another topic.
    */
   readonly staleFromOffset: number;
-  /** True for the metadata log, whose epochs never decrease. */
+  /** True for the metadata log, which has no gaps and whose epochs never decrease. */
   readonly hasOrderedEpochs: boolean;
   /** Whether the log is known to have imported batches with higher epochs than later ones. */
   readonly hasEpochDecrease: boolean;
@@ -227,7 +227,8 @@ function isValidNextBatch(
   const { baseOffset, lastOffset, leaderEpoch } = scanner;
   if (baseOffset < endOffset || lastOffset < baseOffset) return false;
   if (lastOffset - segment.baseOffset > MAX_INDEX_VALUE) return false;
-  if (baseOffset > endOffset && !acceptGap(options, endOffset, hasGaps)) return false;
+  if (baseOffset > endOffset && (options.hasOrderedEpochs || !acceptGap(options, endOffset, hasGaps)))
+    return false;
   if (options.hasOrderedEpochs && leaderEpoch < lastEpoch && leaderEpoch !== NO_EPOCH) return false;
   // No CRC covers the epoch. If epochs never decrease, a corrupt epoch that is too high can be detected by
   // comparing it with that of the next batch.
