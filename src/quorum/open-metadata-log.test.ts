@@ -71,3 +71,14 @@ test('startup fails if the recovered log cannot be flushed', () => {
     .disk.faults.add({ operation: 'flush', matches: (path) => path.endsWith('.log'), code: 'EMFILE' });
   assert.throws(() => open(harness), { code: 'DISK_FAILED' });
 });
+
+test('two corrupt base offsets in a row are not taken for a gap', () => {
+  const harness = new LogHarness().open();
+  const log = open(harness);
+  for (let i = 0; i < 4; i++) harness.produce(log, harness.batchOf(100), { origin: 'raft', leaderEpoch: 1 });
+  const { file } = log.segments[0] ?? assert.fail();
+  file.write(107, Buffer.of(129));
+  file.write(203, Buffer.of(1));
+  harness.crash('process');
+  assert.equal(open(harness.open()).logEndOffset, 1);
+});
