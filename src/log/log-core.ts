@@ -108,6 +108,8 @@ export class LogCore implements IndexOwner {
   isRecreated = false;
   /** See `LogCorruption.takeMissingOffset`. */
   missingOffset: number | null;
+  /** Whether any records were found to be lost or corrupt since the log was loaded. */
+  hasFoundLoss: boolean;
   /** Makes `gaps` and the list of segments durable. Set by `LogFlusher`. */
   saveGaps!: (done: DiskCallback) => void;
   /** Number of segments repaired since the log was loaded. */
@@ -139,6 +141,7 @@ export class LogCore implements IndexOwner {
     this.gaps = parts.gaps;
     this.headers = parts.headers;
     this.missingOffset = parts.missingOffset;
+    this.hasFoundLoss = parts.missingOffset !== null;
     this.maybeRequireDirectorySync();
     this.producers.transactions.setHighWatermark(parts.offsets.highWatermark);
     for (const segment of this.segments.all()) segment.indexes.attach(resources.indexMemory, this);
@@ -333,6 +336,7 @@ export class LogCore implements IndexOwner {
     const { topic, partition, segments } = this;
     const segment = segments.at(Math.max(segments.floor(offset), 0)) as Segment;
     segment.trusted.clear(segment.sizeBytes);
+    this.hasFoundLoss = true;
     this.resources.corruption.listener?.({ topic, partition, offset, reason });
   }
 

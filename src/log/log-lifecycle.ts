@@ -29,19 +29,11 @@ export class LogLifecycle {
   /**
    * Drains in-flight work, snapshots the producer state, flushes, and closes the files even on an error. An
    * offline log is closed without a snapshot or flush.
-   * @param onDrained may start more work, which is drained too
    */
-  close(onDrained: () => void, done: DiskCallback): void {
+  close(done: DiskCallback): void {
     if (this.#core.offline) return this.closeFiles(null, done);
     this.#pipeline.rejectIfPaused('The log is being closed');
     return this.whenIdle(() => {
-      onDrained();
-      this.#flushAndClose(done);
-    });
-  }
-
-  #flushAndClose(done: DiskCallback): void {
-    this.whenIdle(() => {
       const { segments, snapshots, producers, offsets } = this.#core;
       try {
         segments.active.trim();

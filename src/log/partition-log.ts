@@ -11,8 +11,6 @@ import { LogFlusher } from './flush/log-flusher.ts';
 import { LogLifecycle } from './log-lifecycle.ts';
 import type { LogResources } from './log-resources.ts';
 import type { LogTasks } from './log-tasks.ts';
-import { hasDigestedGaps } from './segment/gap-digests.ts';
-import { GapSealer } from './segment/gap-sealer.ts';
 import { LogStartDeletion } from './segment/log-start-deletion.ts';
 import { LogTruncation } from './segment/log-truncation.ts';
 import { LogWriter } from './append/log-writer.ts';
@@ -48,8 +46,6 @@ export class PartitionLog extends ReadableLog {
   #truncation: LogTruncation | null = null;
   /** Created lazily. */
   #logStartDeletion: LogStartDeletion | null = null;
-  /** Created lazily. */
-  #gapSealer: GapSealer | null = null;
   /** Set by `LogRegistry`. Null for a log that no checkpoint lists. */
   checkpoints: LogCheckpoints | null = null;
 
@@ -64,12 +60,11 @@ export class PartitionLog extends ReadableLog {
       txnChecksums: parts.txnChecksumsDirty,
       metadata: parts.needsMetadataWrite,
     });
-    this.#writer = new LogWriter(core, this.#flusher, this);
+    this.#writer = new LogWriter(core, this.#flusher);
     this.#pipeline = new AppendPipeline(this.#writer, resources.validation, core.producers, resources.gate);
     this.#topicIdBarrier = new TopicIdBarrier(core, this.#flusher, this.#pipeline, parts.needsMetadataWrite);
     this.#writer.setRollJitter(core.segments.active);
     this.#lifecycle = new LogLifecycle(core, this.#flusher, this.#pipeline);
-    this.scheduleGapSeal();
   }
 
   /**
@@ -239,7 +234,6 @@ export class PartitionLog extends ReadableLog {
       resetCheckpoints: (done) =>
         this.checkpoints === null ? done(null) : this.checkpoints.reset(this, done),
       takeOffline: (cause) => this.takeOffline(cause),
-      scheduleGapSeal: () => this.scheduleGapSeal(),
     });
     return this.#truncation;
   }
@@ -344,8 +338,7 @@ export class PartitionLog extends ReadableLog {
    * closed regardless.
    */
   close(done: DiskCallback): void {
-    if (this.offline) this.#gapSealer?.close();
-    this.#lifecycle.close(() => this.#gapSealer?.close(), done);
+    this.#lifecycle.close(done);
   }
 
   /**
@@ -354,29 +347,10 @@ export class PartitionLog extends ReadableLog {
    * @throws DiskError
    */
   *sealActive(): Steps<void> {
-    yield* this.#whenRollable();
-    this.#rollUnlessEmpty();
-  }
-
-  /** See `GapSealer`. */
-  scheduleGapSeal(): void {
-    if (!hasDigestedGaps(this.#core.segments.active)) return;
-    this.#gapSealer ??= new GapSealer(
-      this.#core,
-      () => this.#whenRollable(),
-      () => this.#rollUnlessEmpty(),
-    );
-    this.#gapSealer.schedule();
-  }
-
-  *#whenRollable(): Steps<void> {
     yield (resume) => this.#pipeline.whenIdle(resume);
     // A roll snapshots the producer state.
     while (this.#truncation?.isRebuilding === true && !this.offline)
       yield (resume) => this.#lifecycle.whenIdle(resume);
-  }
-
-  #rollUnlessEmpty(): void {
     const isEmpty = this.#core.segments.active.baseOffset === this.logEndOffset;
     if (!this.offline && !isEmpty)
       this.#writer.roll(this.logEndOffset, this.#core.resources.environment.clock.wallMs());
@@ -422,7 +396,6 @@ export class PartitionLog extends ReadableLog {
    */
   abandon(done: () => void): void {
     this.#lifecycle.closeFiles(null, done);
-    this.#gapSealer?.close();
   }
 
   /** Takes the log offline if its directory has disappeared, since writes to unlinked files would be lost. */

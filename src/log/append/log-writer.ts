@@ -8,17 +8,12 @@ import type { ProduceRules } from '../../records/validate.ts';
 import type { AppendHost } from './append-pipeline.ts';
 import type { PendingAppend } from './pending-append.ts';
 import type { LogCore } from '../log-core.ts';
-import { gapDigestOf, hasDigestedGaps, recordGap } from '../segment/gap-digests.ts';
+import { recordGap } from '../segment/gap-digests.ts';
 import type { LogFlusher } from '../flush/log-flusher.ts';
 import { type RollParams, MAX_INDEX_VALUE, shouldRoll } from '../segment/roll-policy.ts';
 import { createSegment, type Segment } from '../segment/segment.ts';
 import { isReadOnly, isResourceExhausted } from '../disk-errors.ts';
 import type { DiskHeadroom, WriteClass } from '../volume/disk-headroom.ts';
-
-interface WriterOwner {
-  takeOffline(cause: Error): void;
-  scheduleGapSeal(): void;
-}
 
 /**
  * Performs the log operations of the `AppendPipeline`: choosing and rolling segments, and publishing written
@@ -27,15 +22,14 @@ interface WriterOwner {
 export class LogWriter implements AppendHost {
   readonly #core: LogCore;
   readonly #flusher: LogFlusher;
-  readonly #owner: WriterOwner;
   readonly #headroom: DiskHeadroom | undefined;
+  #hasNewGap = false;
   /** Called after each group of appends is published. */
   onAppended: (() => void) | null = null;
 
-  constructor(core: LogCore, flusher: LogFlusher, owner: WriterOwner) {
+  constructor(core: LogCore, flusher: LogFlusher) {
     this.#core = core;
     this.#flusher = flusher;
-    this.#owner = owner;
     this.#headroom = core.resources.environment.headroomOf?.(core.location.path);
   }
 
@@ -115,9 +109,7 @@ export class LogWriter implements AppendHost {
     sealed.seal();
     segments.push(segment);
     core.gaps.allowTailGap(core.offsets.end, baseOffset);
-    if (hasDigestedGaps(sealed))
-      core.gaps.addDigest(gapDigestOf(sealed, baseOffset, sealed.gapDigest, sealed.digestMarks));
-    core.gaps.isDirty = true;
+    core.gaps.onRolled(sealed, baseOffset);
     core.attachSegment(segment);
     core.tail.clear();
     core.directoryDirty = true;
@@ -193,27 +185,35 @@ export class LogWriter implements AppendHost {
     this.#core.positionCache.onAppended(segment, baseOffset, position, sizeBytes);
     const epoch = batch.partitionLeaderEpoch;
     if (epoch !== epochs.latestEpoch) epochs.assign(epoch, baseOffset);
-    if (epoch !== this.#core.headers.appendedEpoch || baseOffset > offsets.end) this.#recordHeader(batch);
+    if (epoch !== this.#core.headers.appendedEpoch || baseOffset > offsets.end)
+      this.#recordHeader(segment, batch);
     if (batch.hasProducerId) this.#publishProducer(segment, batch, hasReservation);
-    if (baseOffset > offsets.end) this.#recordLeaderGap(segment, position, baseOffset);
+    if (baseOffset > offsets.end) this.#recordLeaderGap(segment, baseOffset);
     offsets.end = endOffset;
   }
 
-  #recordHeader({ partitionLeaderEpoch, baseOffset, endOffset }: BatchView): void {
+  #recordHeader(
+    segment: Segment,
+    { partitionLeaderEpoch, baseOffset, endOffset, sizeBytes }: BatchView,
+  ): void {
     const core = this.#core;
     core.headers.onAppended(partitionLeaderEpoch, baseOffset);
     // A truncation may have left the log end offset past the last batch.
-    if (baseOffset > core.offsets.end || core.gaps.explainsTailGap(baseOffset - 1, baseOffset))
-      core.trustGapsBelow(endOffset);
+    if (baseOffset === core.offsets.end && !core.gaps.explainsTailGap(baseOffset - 1, baseOffset)) return;
+    core.trustGapsBelow(endOffset);
+    const position = segment.sizeBytes - sizeBytes;
+    const gapStart =
+      core.gaps.digestedOffsetAt(segment, position) ?? Math.max(core.offsets.end, segment.baseOffset);
+    if (gapStart === baseOffset) return;
+    recordGap(segment, position, gapStart, baseOffset);
+    core.gaps.setActiveDigest(segment, endOffset);
+    this.#hasNewGap = true;
   }
 
   /** Records a gap that the leader has confirmed; see `confirmedBatches`. */
-  #recordLeaderGap(segment: Segment, position: number, nextBaseOffset: number): void {
+  #recordLeaderGap(segment: Segment, nextBaseOffset: number): void {
     const core = this.#core;
     core.gaps.allowInnerGapsBelow(nextBaseOffset);
-    const gapStart = Math.max(core.offsets.end, segment.baseOffset);
-    recordGap(segment, position, gapStart, nextBaseOffset);
-    this.#owner.scheduleGapSeal();
     if (core.expectsGaps) return;
     core.irregularities.add('offset-gap');
     core.logger.warn('Replicated an offset gap although the topic is not compacted', {
@@ -252,11 +252,14 @@ export class LogWriter implements AppendHost {
     core.saveHeaderEvidence();
     this.onAppended?.();
     if (isFirstEvidence) core.syncHeaderEvidence();
-    this.#flusher.onPublished();
+    // Until its digest is durable, recovery cannot tell a gap from a corrupt base offset.
+    if (this.#hasNewGap) this.#flusher.flushNow();
+    else this.#flusher.onPublished();
+    this.#hasNewGap = false;
   }
 
   takeOffline(error: Error): void {
-    this.#owner.takeOffline(error);
+    this.#core.takeOffline(error);
   }
 
   onWriteFailed(error: DiskError): void {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import type { DiskFault } from '../../../sim/virtual/disk-faults.ts';
 import { expectErrors } from '../../../test/harness/error-guard.ts';
-import { SEAL_DELAY_MS } from '../segment/gap-sealer.ts';
+import { runSteps } from '../../base/steps.ts';
 import { LogHarness, readAll, TOPIC_ID } from '../testing/log-harness.ts';
 import type { PartitionLog } from '../partition-log.ts';
 
@@ -161,7 +161,7 @@ suite('a promotion that fails', () => {
 });
 
 test('a promotion waits for the writes of a segment that is sealed meanwhile', () => {
-  for (let waitMs = SEAL_DELAY_MS - 30; waitMs < SEAL_DELAY_MS; waitMs += 3) {
+  for (let delayMs = 3; delayMs <= 30; delayMs += 3) {
     const harness = new LogHarness({ paths: ['/a', '/b'], disk: { latency: SLOW_LATENCY } }).open();
     const { manager, directories, clock } = harness;
     const log = harness.log();
@@ -169,12 +169,12 @@ test('a promotion waits for the writes of a segment that is sealed meanwhile', (
     assert.ok(manager !== null && target !== undefined);
     const future = manager.futures.create(log, target, 0);
     const batch = harness.batch(1);
-    batch.writeBigInt64BE(5n, 0);
     for (const each of [log, future]) {
       harness.produce(each, batch, { origin: 'replica' });
       harness.flush(each);
     }
-    clock.runFor(waitMs);
+    for (const each of [log, future])
+      clock.schedule(clock.monotonicMs() + delayMs, () => runSteps(clock, each.sealActive(), assert.ifError));
     manager.futures.replaceCurrent(log, future, assert.ifError);
     clock.runFor(100);
     assert.ok(harness.log() === future && directories.every(({ offline }) => !offline));

@@ -34,11 +34,8 @@ interface Span {
  * @throws DiskError, ColdRead
  */
 export function hasMovedBatch(core: LogCore, segment: Segment, range: CheckedRange): boolean {
-  const { segments, gaps } = core;
   const { file } = segment;
-  const next = segments.at(segments.floor(segment.baseOffset) + 1);
-  if (next === undefined) return false;
-  const digests = digestsOfSegment(gaps.digests, gapDigestOf(segment, next.baseOffset, EMPTY_GAP_DIGEST));
+  const digests = digestsFor(core, segment, range);
   const contradicts = (digest: GapDigest): boolean => {
     const span = spanAround(digest, range);
     const [position] = span.start;
@@ -53,6 +50,20 @@ export function hasMovedBatch(core: LogCore, segment: Segment, range: CheckedRan
     return result && hasValidCrcs(core, segment, span);
   };
   return digests.length > 0 && digests.every(contradicts);
+}
+
+function digestsFor(
+  { segments, gaps, offsets }: LogCore,
+  segment: Segment,
+  range: CheckedRange,
+): GapDigest[] {
+  const next = segments.at(segments.floor(segment.baseOffset) + 1);
+  if (next !== undefined) return digestsOfSegment(gaps.digests, segment, next.baseOffset);
+  const active = gaps.activeDigestOf(segment);
+  if (active === null) return [];
+  const [, endOffset, endPosition, digest, marks] = active;
+  const isAfterAllGaps = range.position >= endPosition && range.fetchOffset >= endOffset;
+  return isAfterAllGaps ? [] : [gapDigestOf(segment, offsets.end, digest, marks)];
 }
 
 function spanAround(

@@ -4,9 +4,11 @@ import type { DirectoryEntry } from '../../io/disk.ts';
 import { awaitDisk } from '../../io/disk-steps.ts';
 import { LOG_SUFFIX, METADATA_TOPIC, offsetFileName } from '../directory/file-names.ts';
 import { LOOKUP_READ_BYTES } from '../read/offset-lookup.ts';
+import { loadActiveDigest } from '../segment/active-digest.ts';
 import { gapDigestOf, hasDigestedGaps } from '../segment/gap-digests.ts';
 import { GAP_EVIDENCE_FILE } from '../segment/gap-evidence.ts';
 import { createGapMarker, GAP_MARKER_FILE, removeGapEvidence } from '../segment/gap-marker.ts';
+import type { Segment } from '../segment/segment.ts';
 import { orphanedIndexOffsets } from './interrupted-operations.ts';
 import type { LoadContext, LoadedSegments } from './load-context.ts';
 import type { SegmentEnd } from './segment-end.ts';
@@ -203,6 +205,10 @@ export function* finishGapEvidence(
   if (expected === null)
     gaps.isDirty = context.baseOffsets.length > 1 || files.has(GAP_MARKER_FILE) || headers.hasGapEvidence;
   else gaps.isDirty ||= expected.join() !== baseOffsets.join();
+  const active = segments.at(-1) as Segment;
+  const storedDigest = gaps.activeDigestOf(active);
+  loadActiveDigest(gaps, active, logEndOffset);
+  const hasNewDigest = gaps.activeDigestOf(active) !== storedDigest;
   for (const [i, segment] of segments.slice(0, -1).entries()) {
     if (!hasDigestedGaps(segment)) continue;
     const digest = gapDigestOf(segment, baseOffsets[i + 1] as number, segment.gapDigest, segment.digestMarks);
@@ -211,13 +217,15 @@ export function* finishGapEvidence(
   // After an unclean shutdown, the controller already assumes that records may be missing.
   const hasLostEnd = hasLostRecords && request.trusted;
   if (hasLostEnd) gaps.hasLostEnd = true;
-  const listsDeletedSegments = (expected?.[0] ?? firstOffset) < firstOffset;
+  const isStale = gaps.hasStaleDigests || (expected?.[0] ?? firstOffset) < firstOffset;
+  gaps.hasStaleDigests = false;
   const wasDeleting = !request.trusted && firstOffset > 0 && context.logStartOffset === firstOffset;
-  if (!hasLostEnd && !listsDeletedSegments && !wasDeleting) return;
+  if (!hasLostEnd && !isStale && !wasDeleting && !hasNewDigest) return;
   // The next checkpoints no longer show the loss or the deletion. The write also flushes the directory.
   yield* saveGapEvidence(context, baseOffsets);
-  if (gaps.isDirty && listsDeletedSegments)
-    yield* removeGapEvidence(resources.environment.disk, request.location, headers);
+  const hasFoundLoss = context.missingOffsets.length > 0;
+  if (gaps.isDirty && isStale)
+    yield* removeGapEvidence(resources.environment.disk, request.location, headers, hasFoundLoss);
 }
 
 /** A full disk must not prevent loading, so after a failure the write is left to the log's next flush. */

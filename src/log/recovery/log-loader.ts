@@ -19,7 +19,6 @@ import {
 import { HeaderEvidence, isHeaderEvidenceFile } from '../segment/header-evidence.ts';
 import { IRREGULARITIES_FILE, Irregularities } from '../segment/irregularities.ts';
 import type { PendingAppend } from '../append/pending-append.ts';
-import { EMPTY_GAP_DIGEST } from '../segment/gap-digests.ts';
 import { GAP_EVIDENCE_FILE, GapEvidence } from '../segment/gap-evidence.ts';
 import { finishGapEvidence, reconcileGapEvidence } from './gap-loading.ts';
 import { findUndecidedTransactions } from './undecided-transactions.ts';
@@ -145,7 +144,6 @@ function* load(context: LoadContext): Steps<PartitionLog> {
 
 /** @throws DiskError */
 function prepareForAppends(active: Segment, logEndOffset: number): void {
-  if (active.sizeBytes === 0) active.gapDigest = EMPTY_GAP_DIGEST;
   active.indexes.loadLastEntries();
   if (active.txnIndex.lastOffset < logEndOffset) return;
   // The entries of lost markers would abort the records that reuse their offsets.

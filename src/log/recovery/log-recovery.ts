@@ -10,7 +10,7 @@ import {
 } from './load-context.ts';
 import { dropExpiredProducers, replayProducers } from '../producer/producer-replay.ts';
 import { type RecoveredSegment, recoverSegment } from './segment-recovery.ts';
-import { digestsOfSegment, EMPTY_GAP_DIGEST, gapDigestOf } from '../segment/gap-digests.ts';
+import { digestsOfSegment } from '../segment/gap-digests.ts';
 import type { Segment } from '../segment/segment.ts';
 import { awaitDisk } from '../../io/disk-steps.ts';
 import { type Steps } from '../../base/steps.ts';
@@ -188,8 +188,7 @@ function canFollow(
   if (request.keepAfterGaps === undefined) return false;
   if (missingOffsets.includes(logEndOffset)) return true;
   // A segment that still has the size at which it was sealed has lost no tail.
-  if (digestsOfSegment(gaps.digests, gapDigestOf(previous, baseOffset, EMPTY_GAP_DIGEST)).length > 0)
-    return true;
+  if (digestsOfSegment(gaps.digests, previous, baseOffset).length > 0) return true;
   return gaps.explainsTailGap(logEndOffset, baseOffset) || !mayBeUnflushed(context, baseOffset);
 }
 

@@ -143,3 +143,17 @@ test('a gap whose evidence could not be written is not taken for compaction by t
   clearFault();
   assert.equal(harness.open().log().corruption.takeMissingOffset(), 1);
 });
+
+test('two corrupt base offsets in a row do not extend the log', () => {
+  for (const position of [203, 206]) {
+    const harness = new LogHarness().open();
+    for (let i = 0; i < 6; i++) harness.produce(harness.log(), harness.batchOf(100));
+    const { file } = harness.log().segments[0] ?? assert.fail();
+    file.write(107, Buffer.of(129));
+    file.write(position, Buffer.of(1));
+    harness.crash('process');
+    assert.equal(harness.open().log().logEndOffset, 1);
+    const saved = harness.disk.list('/data/t-0').find(({ name }) => name.endsWith('.salvaged'));
+    assert.equal(saved?.sizeBytes, 500);
+  }
+});

@@ -42,13 +42,13 @@ export function* salvageTail(context: LoadContext, segment: Segment, endOffset: 
     const nextOffset = baseOffsets[nextIndex];
     if (nextOffset !== undefined && endOffset < nextOffset && !mayBeTorn(context, nextOffset))
       yield* recordLoss(context, nextOffset);
-    for (const run of yield* findRuns(context, segment, writtenOffset(context, nextOffset))) {
+    for (const run of yield* findRuns(context, segment, writtenOffset(context, segment, nextOffset))) {
       const name = offsetFileName(run.baseOffset, LOG_SUFFIX);
       const sizeBytes = run.endPosition - run.position;
       // An interrupted startup has already saved this run.
       const isSaved = run.baseOffset > endOffset && (files.get(name)?.sizeBytes ?? 0) >= sizeBytes;
       if (isSaved && !run.isSuspect) continue;
-      if (!belongsInLog(context, segment.file, [previous, run], nextOffset)) {
+      if (!belongsInLog(context, segment, [previous, run], nextOffset)) {
         uncertain.push(run);
         continue;
       }
@@ -77,14 +77,18 @@ export function* salvageTail(context: LoadContext, segment: Segment, endOffset: 
  */
 function belongsInLog(
   context: LoadContext,
-  file: DiskFile,
+  segment: Segment,
   [previous, run]: readonly [RunEnd, Run],
   nextSegmentOffset: number | undefined,
 ): boolean {
   const { scanner } = context;
+  const { file } = segment;
   if (run.isSuspect || mayBeTorn(context, run.baseOffset)) return false;
   if (run.baseOffset <= previous.endOffset || run.endOffset > (nextSegmentOffset ?? Infinity)) return false;
-  if (run.baseOffset <= writtenOffset(context, nextSegmentOffset) && run.endPosition === file.sizeBytes)
+  if (
+    run.baseOffset <= writtenOffset(context, segment, nextSegmentOffset) &&
+    run.endPosition === file.sizeBytes
+  )
     return true;
   return (
     scanner.over(file, previous.endPosition, file.sizeBytes).next() && scanner.endPosition === run.position
@@ -93,10 +97,14 @@ function belongsInLog(
 
 /** The offset up to which a segment is known to have been written. */
 function writtenOffset(
-  { request: { checkpointed } }: LoadContext,
+  { request: { checkpointed }, gaps }: LoadContext,
+  segment: Segment,
   nextSegmentOffset: number | undefined,
 ): number {
-  return nextSegmentOffset ?? Math.max(checkpointed.recoveryPoint, checkpointed.highWatermark);
+  const [, digestedOffset = 0] = gaps.activeDigestOf(segment) ?? [];
+  return (
+    nextSegmentOffset ?? Math.max(checkpointed.recoveryPoint, checkpointed.highWatermark, digestedOffset)
+  );
 }
 
 function* save(context: LoadContext, source: DiskFile, runs: readonly Run[], name: string): Steps<void> {
@@ -130,7 +138,7 @@ function* copy(source: DiskFile, run: Run, target: DiskFile): Steps<void> {
 }
 
 function* findRuns(
-  { scanner, resources }: LoadContext,
+  { scanner, resources, gaps }: LoadContext,
   segment: Segment,
   knownEndOffset: number,
 ): Steps<Run[]> {
@@ -149,11 +157,16 @@ function* findRuns(
       const last = runs.at(-1);
       const isAdjacent = last?.endPosition === position;
       const overlaps = isAdjacent && baseOffset < last.endOffset;
-      // Either of two overlapping batches may be misplaced, unless a successor confirms the second.
+      const nextOffset = scanner.peekNext()?.baseOffset;
+      const isContiguous = isAdjacent && !last.isSuspect && baseOffset === last.endOffset;
+      // Either of two overlapping batches may be misplaced, unless its other neighbor confirms it.
       const isSuspect =
         position === segment.sizeBytes ||
-        (overlaps && (scanner.peekNext()?.baseOffset ?? knownEndOffset) !== end.endOffset);
-      if (isAdjacent && !overlaps && !last.isSuspect) Object.assign(last, end);
+        lastOffset - segment.baseOffset > MAX_INDEX_VALUE ||
+        (gaps.digestedOffsetAt(segment, endPosition) ?? end.endOffset) !== end.endOffset ||
+        (overlaps && (nextOffset ?? knownEndOffset) !== end.endOffset) ||
+        (!isContiguous && lastOffset >= Math.max(nextOffset ?? Infinity, knownEndOffset));
+      if (isAdjacent && !overlaps && !last.isSuspect && !isSuspect) Object.assign(last, end);
       else runs.push({ position, baseOffset, isSuspect, ...end });
       start = endPosition;
       yield;

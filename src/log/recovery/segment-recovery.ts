@@ -5,7 +5,9 @@ import type { LeaderEpochCache } from '../index/leader-epoch-cache.ts';
 import { continuesSequence, isCorruptProducerBatch } from '../producer/corrupt-batches.ts';
 import { applyCurrentBatch } from '../producer/producer-replay.ts';
 import type { ProducerStateManager } from '../producer/producer-state-manager.ts';
-import { rebuildGapDigest } from '../segment/digest-rebuild.ts';
+import { extendGapDigest, restoreGapDigest } from '../segment/active-digest.ts';
+import { addGap, EMPTY_GAP_DIGEST } from '../segment/gap-digests.ts';
+import type { GapEvidence } from '../segment/gap-evidence.ts';
 import type { HeaderEvidence } from '../segment/header-evidence.ts';
 import { MAX_INDEX_VALUE } from '../segment/roll-policy.ts';
 import type { Segment } from '../segment/segment.ts';
@@ -22,6 +24,7 @@ export interface RecoveryOptions {
   /** The epochs in the checkpoint, which may be older or newer than the log. */
   readonly checkpointedEpochs: LeaderEpochCache;
   readonly headers: HeaderEvidence;
+  readonly gaps: GapEvidence;
   /** End offset of the last batch before the segment. */
   readonly previousEndOffset: number;
   /** The producer state to apply the batches to, or null if it needs no update. */
@@ -44,12 +47,12 @@ export interface RecoveryOptions {
    * batch. Below it, a lower epoch is legal: the earlier batches were imported from another topic.
    */
   readonly staleFromOffset: number;
-  /** True for the metadata log, which has no gaps and whose epochs never decrease. */
-  readonly hasOrderedEpochs: boolean;
+  /** The metadata log has no gaps, and its epochs never decrease. */
+  readonly isMetadataLog: boolean;
   /** Whether the log is known to have imported batches with higher epochs than later ones. */
   readonly hasEpochDecrease: boolean;
-  /** Receives the offset of a batch that is kept despite a corrupt leader epoch. */
-  readonly onCorruptEpoch: (offset: number) => void;
+  /** Receives an offset at or before a batch that is kept despite a corrupt leader epoch or base offset. */
+  readonly onCorruptHeader: (offset: number) => void;
 }
 
 export interface RecoveredSegment {
@@ -76,6 +79,7 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
   let endOffset = segment.baseOffset;
   let { previousEndOffset } = options;
   let lastGapEnd = 0;
+  let digest = EMPTY_GAP_DIGEST;
   let corruptOffset = -1;
   let hasMarkers = false;
   let lastEpoch = epochs.epochOf(segment.baseOffset - 1);
@@ -99,6 +103,7 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
       corruptOffset = scanner.baseOffset;
     if (scanner.baseOffset > endOffset) {
       lastGapEnd = scanner.baseOffset;
+      if (scanner.magic === CURRENT_MAGIC) digest = addGap(digest, endOffset, lastGapEnd);
       headers.trustBelow(scanner.lastOffset + 1);
     }
     if (leaderEpoch !== NO_EPOCH) lastEpoch = leaderEpoch;
@@ -106,7 +111,12 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
     previousEndOffset = endOffset;
     yield;
   }
-  if (lastGapEnd > 0) yield* rebuildGapDigest(options, segment);
+  const stored = options.gaps.activeDigestOf(segment);
+  if (stored !== null || lastGapEnd > 0) {
+    const digested = restoreGapDigest(segment, stored);
+    if (lastGapEnd > digested[1]) yield* extendGapDigest(options, segment, digested);
+    if ((segment.gapDigest ?? digest) !== digest) options.onCorruptHeader(segment.baseOffset);
+  }
   return { endOffset, tornBytes: fileBytes - segment.sizeBytes, lastGapEnd, corruptOffset, hasMarkers };
 }
 
@@ -192,9 +202,9 @@ function mayBeStale({ staleFromOffset, headers }: RecoveryOptions, offset: numbe
 function restoreEpoch(
   segment: Segment,
   epoch: number,
-  { scanner, headers, onCorruptEpoch }: RecoveryOptions,
+  { scanner, headers, onCorruptHeader }: RecoveryOptions,
 ): void {
-  onCorruptEpoch(scanner.baseOffset);
+  onCorruptHeader(scanner.baseOffset);
   // A vote without the evidence may have relied on a corrupt checkpoint.
   if (headers.exists) segment.writeEpoch(scanner.position, epoch);
 }
@@ -227,12 +237,14 @@ function isValidNextBatch(
   const { baseOffset, lastOffset, leaderEpoch } = scanner;
   if (baseOffset < endOffset || lastOffset < baseOffset) return false;
   if (lastOffset - segment.baseOffset > MAX_INDEX_VALUE) return false;
-  if (baseOffset > endOffset && (options.hasOrderedEpochs || !acceptGap(options, endOffset, hasGaps)))
-    return false;
-  if (options.hasOrderedEpochs && leaderEpoch < lastEpoch && leaderEpoch !== NO_EPOCH) return false;
+  const digestedOffset = options.gaps.digestedOffsetAt(segment, scanner.endPosition);
+  if (digestedOffset !== null && digestedOffset !== lastOffset + 1) return false;
+  const followsUnknownGap = baseOffset > endOffset && digestedOffset === null;
+  if (followsUnknownGap && (options.isMetadataLog || !acceptGap(options, endOffset, hasGaps))) return false;
+  if (options.isMetadataLog && leaderEpoch < lastEpoch && leaderEpoch !== NO_EPOCH) return false;
   // No CRC covers the epoch. If epochs never decrease, a corrupt epoch that is too high can be detected by
   // comparing it with that of the next batch.
-  const shouldCheckEpoch = options.hasOrderedEpochs && leaderEpoch > lastEpoch;
+  const shouldCheckEpoch = options.isMetadataLog && leaderEpoch > lastEpoch;
   const nextEpoch = shouldCheckEpoch ? (scanner.peekNext()?.leaderEpoch ?? NO_EPOCH) : NO_EPOCH;
   if (nextEpoch !== NO_EPOCH && nextEpoch < leaderEpoch) return false;
   const mayHaveCorruptMagic =
@@ -258,15 +270,20 @@ function fitsSuccessor(segment: Segment, { scanner, nextSegmentOffset }: Recover
  * suffice. Legacy entries only record their last offset and always pass.
  */
 function acceptGap(
-  { scanner, nextSegmentOffset, trustedEndOffset, headers, mayBeNewGap }: RecoveryOptions,
+  { scanner, nextSegmentOffset, trustedEndOffset, headers, gaps, mayBeNewGap }: RecoveryOptions,
   start: number,
   hasGaps: boolean,
 ): boolean {
   if (scanner.magic !== CURRENT_MAGIC) return true;
   const { lastOffset } = scanner;
   const nextBaseOffset = scanner.peekNext()?.baseOffset ?? nextSegmentOffset;
-  if (nextBaseOffset >= 0) return lastOffset < nextBaseOffset;
+  if (nextBaseOffset >= 0 && nextBaseOffset <= lastOffset + 1) return lastOffset < nextBaseOffset;
   if (lastOffset < trustedEndOffset) return true;
+  if (nextBaseOffset >= 0) {
+    // A successor that follows a gap itself may be corrupt too.
+    const isExplained = lastOffset < nextSegmentOffset && gaps.explainsInnerGap(start, scanner.baseOffset);
+    return isExplained || !headers.exists || mayBeNewGap(start);
+  }
   if (!headers.exists) return hasGaps;
   if (!mayBeNewGap(start)) return false;
   headers.unconfirmedOffset = start;

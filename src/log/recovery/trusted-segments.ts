@@ -19,6 +19,7 @@ import {
 import { OffsetIndex } from '../index/offset-index.ts';
 import { findSegmentEnd, type SegmentEnd } from './segment-end.ts';
 import { recoverSegment } from './segment-recovery.ts';
+import { restoreGapDigest } from '../segment/active-digest.ts';
 import { Segment } from '../segment/segment.ts';
 import type { Steps } from '../../base/steps.ts';
 import { TimeIndex } from '../index/time-index.ts';
@@ -154,6 +155,8 @@ export function* scanSegment(
   const isLast = i === context.baseOffsets.length - 1;
   if (indexed !== null && !context.needsEpochRebuild) {
     const { endOffset, isTorn } = findSegmentEnd(indexed, context.scanner, trustedEndOffset(context));
+    const stored = context.gaps.activeDigestOf(indexed);
+    if (stored !== null && stored[2] <= indexed.sizeBytes) restoreGapDigest(indexed, stored);
     return {
       segment: indexed,
       endOffset,
@@ -186,11 +189,12 @@ export function* scanSegment(
 
 /** A cleanly closed log ends at its recovery point. If it does not, its last offset delta may be corrupt. */
 function hasCorruptEnd(
-  { request, scanner, resources }: LoadContext,
+  { request, scanner, resources, gaps }: LoadContext,
   segment: Segment,
   endOffset: number,
 ): boolean {
   const { recoveryPoint } = request.checkpointed;
+  if ((gaps.digestedOffsetAt(segment, segment.sizeBytes) ?? endOffset) !== endOffset) return true;
   if (endOffset === recoveryPoint || !findOffset(segment, scanner, endOffset - 1)) return false;
   return scanner.baseOffset < recoveryPoint && !scanner.isValid(resources.environment.compute);
 }

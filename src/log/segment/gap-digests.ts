@@ -1,6 +1,6 @@
 /**
  * A corrupt base offset that moves its batch within a legal gap contradicts neither of its neighbors. It does
- * change the gap before the batch, so a digest of each sealed segment's inner gaps reveals it.
+ * change the gap before the batch, so a digest of each segment's inner gaps reveals it.
  */
 
 /** The digest of a segment without inner gaps. */
@@ -52,9 +52,14 @@ export type GapDigest = readonly [
   marks: readonly DigestMark[] | null,
 ];
 
+export interface SegmentExtent {
+  readonly baseOffset: number;
+  readonly sizeBytes: number;
+}
+
 /** @param endOffset the base offset of the next segment */
 export function gapDigestOf(
-  { baseOffset, sizeBytes }: { readonly baseOffset: number; readonly sizeBytes: number },
+  { baseOffset, sizeBytes }: SegmentExtent,
   endOffset: number,
   digest: number,
   marks: readonly DigestMark[] | null = null,
@@ -65,7 +70,8 @@ export function gapDigestOf(
 /** During a swap, `known` has entries for both versions of a segment, and either may match. */
 export function digestsOfSegment(
   known: readonly GapDigest[],
-  [baseOffset, endOffset, sizeBytes]: GapDigest,
+  { baseOffset, sizeBytes }: SegmentExtent,
+  endOffset: number,
 ): GapDigest[] {
   return known.filter(([base, end, size]) => base === baseOffset && end === endOffset && size === sizeBytes);
 }
@@ -74,8 +80,8 @@ export function compareDigest(
   known: readonly GapDigest[],
   actual: GapDigest,
 ): 'match' | 'mismatch' | 'unknown' {
-  const [, , , digest] = actual;
-  const entries = digestsOfSegment(known, actual);
+  const [baseOffset, endOffset, sizeBytes, digest] = actual;
+  const entries = digestsOfSegment(known, { baseOffset, sizeBytes }, endOffset);
   if (entries.length === 0) return 'unknown';
   return entries.some(([, , , expected]) => expected === digest) ? 'match' : 'mismatch';
 }

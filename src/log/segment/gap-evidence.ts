@@ -1,5 +1,11 @@
 import type { Compute } from '../../io/compute.ts';
-import { compareDigest, type GapDigest } from './gap-digests.ts';
+import {
+  compareDigest,
+  type DigestState,
+  type GapDigest,
+  gapDigestOf,
+  type SegmentExtent,
+} from './gap-digests.ts';
 
 /**
  * Apache Kafka and earlier releases remove every `.deleted` file when they load a log, so this file cannot
@@ -20,6 +26,7 @@ interface StoredEvidence {
   readonly undecided?: readonly OffsetRange[];
   readonly knownLossEnd?: number;
   readonly digests?: readonly GapDigest[];
+  readonly activeDigest?: GapDigest | null;
 }
 
 const NO_GAPS: readonly OffsetRange[] = [];
@@ -34,6 +41,8 @@ const NO_DIGESTS: readonly GapDigest[] = [];
 export class GapEvidence {
   /** Whether the file is out of date. */
   isDirty = false;
+  /** Whether the file may have a digest of batches that are gone. It would contradict their replacements. */
+  hasStaleDigests = false;
   /** Records below this offset were lost to corruption, so a gap there is not an unflushed tail. */
   knownLossEnd = 0;
   /** Inner gaps that end at or below this offset are legal. */
@@ -41,6 +50,8 @@ export class GapEvidence {
   /** Disjoint and not adjacent. */
   #tailGaps = NO_GAPS;
   #digests = NO_DIGESTS;
+  /** Covers the active segment at least up to its last gap, so other appends do not change it. */
+  #activeDigest: GapDigest | null = null;
   #hasLostEnd = false;
   /** Inclusive. Each runs from a transaction's start to a loss that may hide its marker or first batch. */
   #undecided = NO_GAPS;
@@ -58,6 +69,7 @@ export class GapEvidence {
     gaps.#undecided = stored.undecided ?? NO_GAPS;
     gaps.knownLossEnd = stored.knownLossEnd ?? 0;
     gaps.#digests = stored.digests ?? NO_DIGESTS;
+    gaps.#activeDigest = stored.activeDigest ?? null;
     return { gaps, baseOffsets: stored.baseOffsets };
   }
 
@@ -72,6 +84,7 @@ export class GapEvidence {
       undecided: this.#undecided,
       knownLossEnd: this.knownLossEnd,
       digests: this.#digests,
+      activeDigest: this.#activeDigest,
     };
     return withChecksum(JSON.stringify(stored), compute);
   }
@@ -122,8 +135,45 @@ export class GapEvidence {
     return this.#digests;
   }
 
+  /** After a crash during a roll, the digest may belong to a sealed segment. */
+  activeDigestOf({ baseOffset }: SegmentExtent): GapDigest | null {
+    return this.#activeDigest?.[0] === baseOffset ? this.#activeDigest : null;
+  }
+
+  /** The end offset of the batch that ends at `position`, or null unless the active digest ends with it. */
+  digestedOffsetAt(segment: SegmentExtent, position: number): number | null {
+    const digest = this.activeDigestOf(segment);
+    return digest?.[2] === position ? digest[1] : null;
+  }
+
+  /** @param endOffset the end of the segment's last batch */
+  setActiveDigest(active: SegmentExtent & DigestState, endOffset: number): void {
+    const { gapDigest, digestMarks, baseOffset, sizeBytes } = active;
+    const [oldBaseOffset, , oldSizeBytes = 0] = this.#activeDigest ?? [];
+    if (gapDigest === null || oldBaseOffset !== baseOffset || oldSizeBytes > sizeBytes)
+      this.clearActiveDigest();
+    if (gapDigest === null) return;
+    this.#activeDigest = gapDigestOf(active, endOffset, gapDigest, digestMarks);
+    this.isDirty = true;
+  }
+
+  clearActiveDigest(): void {
+    if (this.#activeDigest === null) return;
+    this.#activeDigest = null;
+    this.isDirty = true;
+    this.hasStaleDigests = true;
+  }
+
+  onRolled(sealed: SegmentExtent, nextBaseOffset: number): void {
+    const [, , , digest, marks] = this.activeDigestOf(sealed) ?? [];
+    if (digest !== undefined) this.addDigest(gapDigestOf(sealed, nextBaseOffset, digest, marks));
+    this.#activeDigest = null;
+    this.isDirty = true;
+  }
+
   /** Whether the segment had other inner gaps when its digest was recorded. */
   contradicts(digest: GapDigest): boolean {
+    if (this.#activeDigest?.[0] === digest[0]) return this.#activeDigest[3] !== digest[3];
     return compareDigest(this.#digests, digest) === 'mismatch';
   }
 
@@ -170,7 +220,8 @@ export class GapEvidence {
   /** Drops the evidence from `offset` on, because those offsets will be written again. */
   truncateFromEnd(offset: number): void {
     this.dropUndecided((lostOffset) => lostOffset >= offset);
-    this.isDirty ||= this.#digests.some(([, end]) => end > offset);
+    this.hasStaleDigests ||= this.#digests.some(([, end]) => end > offset);
+    this.isDirty ||= this.hasStaleDigests;
     this.#dropDigests(([, end]) => end > offset);
     this.isDirty ||= offset < this.knownLossEnd;
     this.knownLossEnd = Math.min(this.knownLossEnd, offset);

@@ -26,6 +26,7 @@ export function createGapMarker(disk: Disk, directory: string, headers: HeaderEv
 
 /**
  * Durably removes outdated evidence that a full disk prevents from being rewritten. The marker goes first.
+ * @param keepsMarker whether the log may have an unrepaired loss, which must not be adopted as a legal gap
  * @returns the error if the directory could not be flushed
  * @throws DiskError
  */
@@ -33,11 +34,12 @@ export function* removeGapEvidence(
   disk: Disk,
   location: LogLocation,
   headers: HeaderEvidence,
+  keepsMarker: boolean,
 ): Steps<DiskError | null> {
   const directory = location.path;
-  headers.hasGapEvidence = false;
+  headers.hasGapEvidence = keepsMarker;
   if (headers.exists) headers.save(disk, location);
-  for (const name of [GAP_MARKER_FILE, GAP_EVIDENCE_FILE]) {
+  for (const name of keepsMarker ? [GAP_EVIDENCE_FILE] : [GAP_MARKER_FILE, GAP_EVIDENCE_FILE]) {
     if (disk.exists(`${directory}/${name}`)) disk.remove(`${directory}/${name}`);
     const error = yield* awaitDisk((done) => disk.flushDirectory(directory, done));
     if (error !== null) return error;

@@ -92,7 +92,7 @@ export class LogStartDeletion {
     if (this.#core.offline) return false;
     // Both kinds of evidence may still cover the segment. The retry writes the gap evidence again.
     this.#core.resetHeaderEvidence();
-    const error = yield* removeGapEvidence(disk, location, this.#core.headers);
+    const error = yield* removeGapEvidence(disk, location, this.#core.headers, this.#core.hasFoundLoss);
     if (error !== null || this.#core.offline) return false;
     yield* this.#deleter.unlinkOldest();
     return true;

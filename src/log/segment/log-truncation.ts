@@ -8,7 +8,8 @@ import { newScanner } from '../log-resources.ts';
 import { inspectOffset } from '../read/checked-lookup.ts';
 import { replayProducers } from '../producer/producer-replay.ts';
 import { ProducerStateManager } from '../producer/producer-state-manager.ts';
-import { restoreGapDigest, truncateGapDigest } from './digest-rebuild.ts';
+import { truncateWithDigest } from './active-digest.ts';
+import { removeGapEvidence } from './gap-marker.ts';
 import { createSegment, type Segment } from './segment.ts';
 import type { SegmentDeleter } from './segment-deleter.ts';
 import { finishSteps, runSteps, type Steps } from '../../base/steps.ts';
@@ -23,7 +24,6 @@ export interface TruncationHost {
   /** Lowers any checkpointed offsets that are ahead of the log. */
   readonly resetCheckpoints: (done: DiskCallback) => void;
   readonly takeOffline: (cause: Error) => void;
-  readonly scheduleGapSeal: () => void;
 }
 
 /** Old entries beyond this many are released before a rebuild, because two copies may not fit the heap. */
@@ -127,8 +127,7 @@ export class LogTruncation {
     function* flush(): Steps<void> {
       if (!isFull) yield* completeDisk((flushed) => core.segments.active.file.flush(flushed));
       yield* retryWhileExhausted(core, () => flushPartitionDirectory(core));
-      // Stale evidence would contradict the next roll after a crash. The next flush retries a failed write.
-      yield* awaitDisk((saved) => core.saveGaps(saved));
+      yield* retryWhileExhausted(core, () => replaceGapEvidence(core));
     }
     core.background.begin();
     runSteps(core.resources.environment.clock, flush(), (error) => {
@@ -159,7 +158,6 @@ export class LogTruncation {
     core.headers.unconfirmedOffset = null;
     core.resetHeaderEvidence();
     core.resources.quarantine.release(core);
-    this.#host.scheduleGapSeal();
     pipeline.reset();
     core.onReadableRangeChanged?.();
     return null;
@@ -175,17 +173,14 @@ export class LogTruncation {
     const { segments, producers, snapshots, scanner, gaps } = this.#core;
     const index = segments.floor(offset);
     const active = segments.at(index) as Segment;
-    const next = segments.at(index + 1);
-    const { outcome, position, endOffset } = inspectOffset(this.#core, active, offset);
-    if (next !== undefined) {
-      restoreGapDigest(gaps, active, next.baseOffset);
-      for (const segment of segments.removeFrom(index + 1)) segment.discard();
-    }
-    active.indexes.loadLastEntries();
-    active.truncate(position, endOffset, scanner);
-    // The next append would follow a gap that it does not record.
-    if (endOffset < offset) active.gapDigest = null;
-    else if (position === 0 || gaps.mayBeSparse(endOffset)) truncateGapDigest(this.#core, active);
+    const cut = inspectOffset(this.#core, active, offset);
+    const { outcome, position, endOffset } = cut;
+    const isIntact = truncateWithDigest(this.#core, active, cut, () => {
+      if (active !== segments.active) for (const segment of segments.removeFrom(index + 1)) segment.discard();
+      active.indexes.loadLastEntries();
+      active.truncate(position, endOffset, scanner);
+    });
+    if (!isIntact) this.#reportMissingRecords(active, endOffset - 1);
     gaps.truncateFromEnd(endOffset);
     if (endOffset < offset && outcome === 'corrupt') this.#reportMissingRecords(active, endOffset);
     else if (endOffset < offset) this.#recordGap(endOffset, offset);
@@ -205,6 +200,8 @@ export class LogTruncation {
     const core = this.#core;
     core.gaps.allowTailGap(start, end);
     if (!core.expectsGaps) core.irregularities.add('offset-gap');
+    // Tells the next append where its gap starts.
+    core.gaps.setActiveDigest(core.segments.active, start);
     // The next flush retries a failed write.
     core.saveGaps(() => {});
   }
@@ -220,6 +217,7 @@ export class LogTruncation {
     finishSteps(this.#host.deleter.renameQueued());
     for (const segment of segments.all().toReversed()) segment.discard();
     segments.replaceAll(createSegment(disk, location.path, offset, clock.wallMs()));
+    this.#core.gaps.clearActiveDigest();
     this.#core.gaps.truncateFromEnd(0);
     this.#core.gaps.isDirty = true;
     // Remove all snapshots.
@@ -271,4 +269,16 @@ export class LogTruncation {
     if (corruptOffset !== null && corruptOffset >= offsets.start)
       this.#reportMissingRecords(segments.at(segments.floor(corruptOffset)) as Segment, corruptOffset);
   }
+}
+
+/** The next flush retries a failed write, but stale digests must be gone before the next append. */
+function* replaceGapEvidence(core: LogCore): Steps<void> {
+  const { gaps, resources, location, headers } = core;
+  const saveError = yield* awaitDisk((saved) => core.saveGaps(saved));
+  if (saveError !== null && gaps.hasStaleDigests && !core.offline) {
+    gaps.isDirty = true;
+    const error = yield* removeGapEvidence(resources.environment.disk, location, headers, core.hasFoundLoss);
+    if (error !== null) throw error;
+  }
+  gaps.hasStaleDigests = false;
 }

@@ -1,0 +1,214 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { expectErrors } from '../../../test/harness/error-guard.ts';
+import { ErrorCode } from '../../base/errors.ts';
+import { runSteps } from '../../base/steps.ts';
+import { assignOffsetAndEpoch } from '../../records/batch.ts';
+import { LogHarness, readAll } from '../testing/log-harness.ts';
+import { repairWith } from '../testing/run-repair.ts';
+
+expectErrors('log.records_missing_in_segment', 'log.records_missing_between_segments');
+
+/** A number replicates a record at that offset. */
+type Step = number | `truncate ${number}` | 'roll' | 'restart' | 'process' | 'power' | 'full disk';
+
+const STOPS = ['restart', 'process', 'power'] as const;
+
+class Follower {
+  readonly harness = new LogHarness({ config: { cleanupPolicy: ['compact'], segmentBytes: 1 << 26 } }).open();
+  /** The leader's batches by offset. */
+  readonly batches = new Map<number, Buffer>();
+  batchBytes = 100;
+
+  run(...steps: readonly Step[]): this {
+    const { harness } = this;
+    for (const step of steps) {
+      const log = harness.log();
+      if (typeof step === 'number') {
+        const batch = harness.batchOf(this.batchBytes, { key: String(step) });
+        assignOffsetAndEpoch(batch, 0, step, 0);
+        this.batches.set(step, batch);
+        harness.produce(log, batch, { origin: 'replica' });
+      } else if (step === 'restart') harness.close();
+      else if (step === 'process' || step === 'power') harness.crash(step);
+      else if (step === 'roll') runSteps(harness.clock, log.sealActive(), assert.ifError);
+      else if (step === 'full disk')
+        harness.disk.faults.add({
+          operation: ['open', 'write', 'append'],
+          matches: (path) => path.includes('gap-evidence.deleted.'),
+          code: 'ENOSPC',
+        });
+      else {
+        const endOffset = Number(step.split(' ')[1]);
+        log.truncateTo(endOffset, assert.ifError);
+        for (const offset of this.batches.keys()) if (offset >= endOffset) this.batches.delete(offset);
+      }
+      if (harness.manager === null) harness.open();
+      harness.clock.runFor(50);
+    }
+    return this;
+  }
+
+  /** Durably corrupts a base offset. */
+  move(from: number, to: number): this {
+    const { harness } = this;
+    const { file } = harness.log().segments.findLast(({ baseOffset }) => baseOffset <= from) ?? assert.fail();
+    file.write(
+      harness.disk.readFile(file.path).indexOf(this.batches.get(from) ?? assert.fail()) + 7,
+      Buffer.of(to),
+    );
+    file.flush(assert.ifError);
+    harness.clock.runFor(50);
+    return this;
+  }
+
+  canRead(offset: number): boolean {
+    this.harness.disk.evict();
+    const options = {
+      maxBytes: 1,
+      upperBoundOffset: 99,
+      minOneBatch: true,
+      checkOffsets: 'untrusted',
+    } as const;
+    const { range, errorCode } = this.harness.log().read(offset, options);
+    range?.release();
+    return errorCode === ErrorCode.NONE;
+  }
+
+  repair(): this {
+    repairWith(this.harness, Buffer.concat([...this.batches.values()]));
+    return this;
+  }
+
+  assertIntact(): this {
+    const offsets = [...this.batches.keys()];
+    assert.deepEqual(
+      readAll(this.harness.log()).map(({ offset }) => offset),
+      offsets,
+    );
+    assert.deepEqual(
+      offsets.filter((offset) => !this.canRead(offset)),
+      [],
+    );
+    return this;
+  }
+}
+
+/** Each history leaves offset 28 after a gap. */
+const HISTORIES: readonly (readonly Step[])[] = [
+  [23, 28, 29],
+  [23, 28, 29, 33, 34],
+  [23, 28, 29, 'roll'],
+  [23, 28, 'roll'],
+  [23, 'restart', 28, 29],
+  [23, 'process', 28, 29],
+  ['restart', 23, 28, 29],
+  [0, 1, 'restart', 23, 28, 29],
+  [0, 1, 'restart', 'truncate 0', 23, 28, 29],
+  [23, 28, 29, 30, 'restart', 'truncate 30'],
+  [23, 28, 29, 35, 'roll', 'restart', 'truncate 30'],
+  [23, 26, 'truncate 24', 28, 29],
+  [23, 30, 'truncate 28', 28, 29],
+  [23, 30, 'truncate 26', 28, 29],
+];
+
+for (const history of HISTORIES)
+  test(`a batch that moves within a replicated gap is found and repaired after ${history.join(', ')}`, () => {
+    for (const stop of [[], ...STOPS.map((step) => [step])]) {
+      const follower = new Follower().run(...history).assertIntact();
+      follower.harness.flush(follower.harness.log());
+      follower.move(28, 24).run(...stop);
+      const { logEndOffset } = follower.harness.log();
+      // After a power loss, the log ends at a corrupt batch above the recovery point.
+      if (stop[0] === 'power' && logEndOffset === 24)
+        follower.run(...[...follower.batches.keys()].filter((offset) => offset > 24));
+      else assert.deepEqual([follower.canRead(24), follower.canRead(28)], [false, false], stop[0]);
+      follower.repair().assertIntact().run('restart').assertIntact();
+    }
+  });
+
+test('recovery reports a moved batch without waiting for a fetch', () => {
+  for (const stop of ['process', 'power'] as const) {
+    const { harness } = new Follower().run(3, 8, 12).move(8, 5).run(stop);
+    assert.equal(harness.log().corruption.takeMissingOffset(), 0);
+  }
+});
+
+test('a last batch that moved down does not decide the log end offset', () => {
+  expectErrors('log.records_missing_at_end');
+  for (const stop of STOPS) {
+    const follower = new Follower().run(3, 8).move(8, 4).run(stop);
+    assert.equal(follower.harness.log().logEndOffset, 4);
+    follower.run(8).assertIntact();
+  }
+});
+
+test('a truncation does not adopt the offset of a moved batch', () => {
+  for (const roll of [[], ['roll']] as const) {
+    const follower = new Follower()
+      .run(3, 8, 12, 16, ...roll)
+      .move(8, 5)
+      .run('truncate 13');
+    assert.ok(!follower.canRead(5));
+    assert.ok(!follower.run('restart').canRead(5));
+    follower.repair().assertIntact();
+  }
+});
+
+test('a moved batch stays unreadable if the leader cannot replace it', () => {
+  for (const last of [9, 12]) {
+    const follower = new Follower().run(3, 8, last).move(8, 5);
+    repairWith(follower.harness, null);
+    assert.ok(!follower.canRead(5));
+    assert.ok(!follower.run('restart').canRead(5));
+    follower.repair().assertIntact();
+  }
+});
+
+test('a moved batch fails only nearby fetches of a large segment that was truncated and recovered', () => {
+  const follower = new Follower();
+  follower.batchBytes = 400_000;
+  follower
+    .run(2, 4, 6, 8, 10, 12, 14, 16, 18, 20, 'truncate 17', 19, 'process', 21)
+    .assertIntact()
+    .move(10, 9);
+  assert.deepEqual(
+    [...follower.batches.keys()].filter((offset) => !follower.canRead(offset)),
+    [8, 10, 12],
+  );
+  follower.repair().assertIntact();
+});
+
+test('a truncation leaves no stale digest if the disk is full', () => {
+  for (const roll of [[], ['roll']] as const) {
+    const follower = new Follower().run(
+      3,
+      8,
+      9,
+      ...roll,
+      'full disk',
+      'truncate 4',
+      6,
+      9,
+      ...roll,
+      'process',
+    );
+    assert.equal(follower.harness.log().corruption.takeMissingOffset(), null);
+    follower.assertIntact();
+  }
+});
+
+test('a loss survives the removal of the evidence from a full disk', () => {
+  const follower = new Follower().run(0, 'roll', 1, 'roll', 2, 5);
+  const { harness } = follower;
+  harness.close();
+  harness.disk.remove('/data/t-0/00000000000000000001.log');
+  harness.open();
+  follower.run('full disk', 'truncate 3', 'process');
+  assert.ok(!follower.canRead(1));
+});
+
+test('replicated gaps do not keep a full disk from shutting down cleanly', () => {
+  const { harness } = new Follower().run(3, 8, 9, 'full disk', 'restart');
+  assert.ok(harness.directories.every(({ hadCleanShutdown }) => hadCleanShutdown));
+});
