@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { assignOffsetAndEpoch, BatchField } from '../../records/batch.ts';
+import { GAP_EVIDENCE_FILE } from '../segment/gap-evidence.ts';
+import { GAP_MARKER_FILE } from '../segment/gap-marker.ts';
 import { isHeaderEvidenceFile } from '../segment/header-evidence.ts';
 import { LogHarness, readAll } from '../testing/log-harness.ts';
 import { expectErrors } from '../../../test/harness/error-guard.ts';
@@ -182,7 +184,12 @@ test('a backup with outdated evidence keeps a last batch whose epoch the checkpo
 });
 
 /** Restarts with the segments from after `change`, but the evidence and checkpoints from before it. */
-function restoreAfter(harness: LogHarness, hasRebooted: boolean, change: () => void): void {
+function restoreAfter(
+  harness: LogHarness,
+  hasRebooted: boolean,
+  change: () => void,
+  newFiles: readonly string[] = [],
+): void {
   const { disk } = harness;
   const outdatedPath = evidencePath(harness);
   change();
@@ -191,6 +198,7 @@ function restoreAfter(harness: LogHarness, hasRebooted: boolean, change: () => v
   if (!disk.exists(outdatedPath)) disk.rename(evidencePath(harness), outdatedPath);
   for (const path of [CHECKPOINT, '/data/recovery-point-offset-checkpoint'])
     if (disk.exists(path)) disk.remove(path);
+  for (const name of newFiles) disk.remove(`/data/t-0/${name}`);
   harness.open();
 }
 
@@ -211,12 +219,21 @@ for (const hasRebooted of [false, true])
 
     test('a last batch after a newer gap is kept, and stays unconfirmed across restarts', () => {
       const harness = compactedWithOffsets([0, 1]);
-      restoreAfter(harness, hasRebooted, () => replicate(harness, 5, 0));
+      restoreAfter(harness, hasRebooted, () => replicate(harness, 5, 0), [
+        GAP_EVIDENCE_FILE,
+        GAP_MARKER_FILE,
+      ]);
       for (const stop of Object.values(STOPS)) {
         stop(harness);
         const log = harness.open().log();
         assert.deepEqual([log.unconfirmedOffset, log.logEndOffset], [2, 6]);
       }
+    });
+
+    test('a stored digest confirms a last batch after a newer gap', () => {
+      const harness = compactedWithOffsets([0, 1]);
+      restoreAfter(harness, hasRebooted, () => replicate(harness, 5, 0));
+      assert.deepEqual([harness.log().unconfirmedOffset, harness.log().logEndOffset], [null, 6]);
     });
 
     test('a batch that later appends have confirmed is not doubted again', () => {
