@@ -157,6 +157,7 @@ export type LogEvent =
   | 'metadata.snapshot_read_failed'
   | 'metadata.snapshot_write_failed'
   | 'metadata.snapshot_written'
+  | 'metadata.unreadable'
   | 'metrics.lag_lookup_denied'
   | 'metrics.render_failed'
   | 'node.cluster_id_ignored'

@@ -28,9 +28,10 @@ import { OriginGuard } from './origin-guard.ts';
 import { QuorumStateWriter } from './quorum-state-writer.ts';
 import { SnapshotDownloader } from './snapshots/snapshot-downloader.ts';
 import { RaftLog, type RaftLogListener } from './raft-log.ts';
-import { parseBatches, buildResponse, sliceBatches } from './raft-records.ts';
+import { parseBatches, sliceBatches } from './raft-records.ts';
 import { quorumStatePath } from './raft-startup.ts';
 import type { PeerResponseCallback, PeerRequest, RaftSendResult, RaftTransport } from './raft-transport.ts';
+import { ResponseReader } from './response-reader.ts';
 import type { QuorumFile, WriteOutageMonitor } from './write-outage-monitor.ts';
 
 /** The offset range, epoch and timestamp assigned to a batch. */
@@ -100,6 +101,7 @@ export class RaftClient {
   /** Null on a broker, which can fetch any lost records again. */
   readonly #checkpoint: CommitCheckpoint | null;
   readonly #downloader: SnapshotDownloader;
+  readonly #reader: ResponseReader;
   /** Response callbacks of inbound requests, keyed by request ID. */
   readonly #responseCallbacks = new Map<number, PeerResponseCallback>();
   /** The payload of the response that is currently being processed. */
@@ -170,6 +172,7 @@ export class RaftClient {
       (error) => outageMonitor.recordFailure('log', error.message),
     );
     this.machine = new RaftMachine(options.raft, options.initialState, clock.monotonicMs());
+    this.#reader = this.#createReader(options);
     this.#transport =
       options.transport &&
       new OriginGuard({
@@ -180,6 +183,12 @@ export class RaftClient {
         hasCommitted: () => Math.max(committedOffset, this.readableEndOffset) > 0,
         onFatalError: (error) => listener.onFatalError(error),
       });
+  }
+
+  #createReader({ environment, log, store }: RaftClientOptions): ResponseReader {
+    const { machine } = this;
+    const resign = (): void => this.dispatch((nowMs) => machine.resign(machine.epoch, nowMs));
+    return new ResponseReader({ environment, logger: this.#logger, log, store, machine, resign });
   }
 
   #createRaftLog(listener: RaftLogListener, { canBecomeVoter }: RaftOptions): RaftLog {
@@ -295,6 +304,7 @@ export class RaftClient {
   close(): void {
     this.#closed = true;
     this.#raftLog.close();
+    this.#reader.close();
     this.#quorumState.close();
     this.#checkpoint?.close();
     this.#transport?.close();
@@ -429,7 +439,7 @@ export class RaftClient {
     this.#responseCallbacks.delete(effect.requestId);
     if (done === undefined) return;
     try {
-      done(buildResponse(effect, this.#log, this.#store));
+      done(this.#reader.complete(effect));
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       this.#logger.warn('Failed to read metadata snapshot; failing the FetchSnapshot request', {

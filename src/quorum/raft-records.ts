@@ -1,16 +1,8 @@
 import { ErrorCode } from '../base/errors.ts';
 import type { Compute } from '../io/compute.ts';
-import { ApiKey } from '../protocol/api-keys.ts';
-import type { MetadataSnapshotStore } from './snapshots/snapshot-store.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import type { Steps } from '../base/steps.ts';
-import type {
-  OutboundResponse,
-  FetchedBatch,
-  QuorumRecord,
-  RaftApis,
-  ServedApiKey,
-} from '../raft/raft-api.ts';
+import type { FetchedBatch, QuorumRecord } from '../raft/raft-api.ts';
 import { BATCH_HEADER_BYTES, BatchView, isCrcValid } from '../records/batch.ts';
 import { decodeControlRecord } from '../records/control-records.ts';
 import { readRecords, RecordFormatError } from '../records/reader.ts';
@@ -91,7 +83,7 @@ export function* scanQuorumRecords(
  * Reads batches starting at `fromOffset`; the last one may be incomplete. Returns null if there are none or
  * the log rejects the read.
  */
-function readRange(
+export function readRange(
   log: PartitionLog,
   fromOffset: number,
   endOffset: number,
@@ -111,47 +103,4 @@ function readRange(
   } finally {
     range.release();
   }
-}
-
-/**
- * Completes a response from the machine by reading the records or snapshot chunk that it refers to.
- * @throws DiskError if the snapshot cannot be read
- */
-export function buildResponse(
-  effect: OutboundResponse,
-  log: PartitionLog,
-  store: MetadataSnapshotStore,
-): RaftApis[ServedApiKey]['responseInput'] {
-  if (effect.apiKey === ApiKey.FETCH && effect.records !== null) {
-    const { fromOffset, endOffset, maxBytes } = effect.records;
-    const records = readRange(log, fromOffset, endOffset, maxBytes);
-    const { body } = effect;
-    return {
-      ...body,
-      responses: body.responses.map((topic) => ({
-        ...topic,
-        partitions: topic.partitions.map((partition) => ({ ...partition, records })),
-      })),
-    };
-  }
-  if (effect.apiKey === ApiKey.FETCH_SNAPSHOT && effect.snapshot !== null) {
-    const { id, position, maxBytes } = effect.snapshot;
-    const reader = store.openReader(id);
-    const target = Buffer.allocUnsafe(maxBytes);
-    let unalignedRecords: Buffer;
-    try {
-      unalignedRecords = target.subarray(0, reader.read(position, target, maxBytes));
-    } finally {
-      reader.close();
-    }
-    const { body } = effect;
-    return {
-      ...body,
-      topics: body.topics.map((topic) => ({
-        ...topic,
-        partitions: topic.partitions.map((partition) => ({ ...partition, unalignedRecords })),
-      })),
-    };
-  }
-  return effect.body;
 }
