@@ -115,7 +115,7 @@ test('a failed assertion is not contained', (t) => {
 });
 
 for (const remedy of ['a truncation removes', 'an aborted repair confirms'])
-  test(`compaction resumes once ${remedy} the gap at which it failed`, () => {
+  test(`compaction leaves quarantine once ${remedy} the gap at which it failed`, () => {
     expectErrors('cleaner.uncleanable', /log.records_missing/);
     const { harness, bad: closed } = open({ cleanupPolicy: ['compact'] });
     const [, lost = '', next = ''] = closed.segments.map(({ file }) => file.path);

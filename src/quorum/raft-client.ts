@@ -117,8 +117,7 @@ export class RaftClient {
     const { environment, log, store, listener, outageMonitor } = options;
     const { clock, disk } = environment;
     this.#environment = environment;
-    const limits = { ...WARNING_LIMITS, monotonicMs: () => clock.monotonicMs() };
-    this.#logger = limitRepeats(environment.logger.child({ component: 'raft' }), limits).logger;
+    this.#logger = createLogger(environment);
     this.#log = log;
     this.#store = store;
     this.#listener = listener;
@@ -462,6 +461,11 @@ export class RaftClient {
     });
     this.#timer = { handle, deadlineMs };
   }
+}
+
+function createLogger({ clock, logger }: LogEnvironment): Logger {
+  const limits = { ...WARNING_LIMITS, monotonicMs: () => clock.monotonicMs() };
+  return limitRepeats(logger.child({ component: 'raft' }), limits).logger;
 }
 
 /** Returns the records of a Fetch response or the snapshot chunk of a FetchSnapshot response. */

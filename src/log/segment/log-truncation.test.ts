@@ -375,3 +375,15 @@ test('a truncation without free file descriptors completes only once it is durab
   harness.crash('power');
   assert.equal(harness.open().log().logEndOffset, 1);
 });
+
+test('a truncation fails if its log goes offline meanwhile', () => {
+  expectErrors('log.offline');
+  const harness = new LogHarness({ config: CONFIG }).open();
+  const log = harness.log();
+  for (let i = 0; i < 3; i++) harness.produce(log, harness.batchOf(800));
+  log.flush(() => log.takeOffline(new Error('injected')));
+  const codes: unknown[] = [];
+  log.truncateTo(1, (error) => void codes.push(error?.code));
+  harness.clock.runFor(1000);
+  assert.deepEqual(codes, ['EIO']);
+});
