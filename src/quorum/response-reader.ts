@@ -2,6 +2,7 @@ import { BrokerError } from '../base/broker-error.ts';
 import type { Logger } from '../base/logger.ts';
 import { runSteps, type Steps } from '../base/steps.ts';
 import { DiskError } from '../io/disk.ts';
+import { isResourceExhausted } from '../log/disk-errors.ts';
 import type { LogEnvironment } from '../log/log-environment.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
@@ -60,7 +61,7 @@ export class ResponseReader {
     const { fromOffset } = range;
     if (fromOffset < log.logStartOffset || fromOffset >= log.logEndOffset) return { records: null };
     const records = this.#readValidBatches(range);
-    if (records !== null && records.length > 0) return { records };
+    if (records === null || records.length > 0) return { records };
     this.#logUnreadable(log.path, `the batch at offset ${fromOffset} is corrupt or unreadable`);
     const snapshotId = store.ids.find((id) => id.endOffset === machine.latestSnapshotEndOffset);
     if (snapshotId !== undefined && snapshotId.endOffset > fromOffset) return { records: null, snapshotId };
@@ -68,13 +69,15 @@ export class ResponseReader {
     return { records: null };
   }
 
+  /** Returns no bytes if the first batch is corrupt or unreadable, and null after a transient error. */
   #readValidBatches({ fromOffset, endOffset, maxBytes }: RecordsToRead): Buffer | null {
     try {
       const bytes = readRange(this.#options.log, fromOffset, endOffset, maxBytes);
-      return bytes?.subarray(0, this.#validLength(bytes, fromOffset)) ?? null;
+      if (bytes === null) return this.#options.log.hasFoundLoss ? Buffer.alloc(0) : null;
+      return bytes.subarray(0, this.#validLength(bytes, fromOffset));
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      return null;
+      return isResourceExhausted(error) ? null : Buffer.alloc(0);
     }
   }
 
@@ -117,6 +120,7 @@ export class ResponseReader {
       this.#nextCheckMs = clock.monotonicMs() + RETRY_INTERVAL_MS;
       if (error === null || this.#isClosed || !store.has(id)) return;
       if (!(error instanceof DiskError) && !(error instanceof BrokerError)) throw error;
+      if (error instanceof DiskError && isResourceExhausted(error)) return;
       this.#logUnreadable(path, error.message);
       this.#resign();
     });

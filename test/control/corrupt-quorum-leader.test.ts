@@ -63,3 +63,25 @@ test('a quorum leader resigns if a new broker needs its corrupt snapshot', async
   cluster.disk(5).removeTree(METADATA);
   await assertBrokerStarts();
 });
+
+test('a quorum leader that is out of file descriptors does not report its snapshot as corrupt', async () => {
+  const { cluster, disk } = await withStaleBroker([1, 2, 3], SNAPSHOTS);
+  await cluster.runFor(65_000);
+  const leader = await cluster.activeController();
+  const matches = (path: string): boolean => path.endsWith('.checkpoint');
+  disk.faults.add({ operation: 'open', matches, code: 'EMFILE', times: 3 });
+  cluster.disk(5).removeTree(METADATA);
+  await cluster.wait(cluster.node(5).start(), 30_000);
+  assert.equal((await cluster.activeController()).id, leader.id);
+  assert.ok(leader.log.every(({ event }) => event !== 'metadata.unreadable'));
+});
+
+test('a quorum leader that is out of file descriptors does not report its log as corrupt', async () => {
+  expectErrors('log.read_failed');
+  const { cluster, disk } = await withStaleBroker([1, 2, 3]);
+  const leader = await cluster.activeController();
+  disk.faults.add({ operation: 'read', pathPrefix: SEGMENT, code: 'EMFILE', times: 3 });
+  await cluster.wait(cluster.node(5).start(), 30_000);
+  assert.equal((await cluster.activeController()).id, leader.id);
+  assert.ok(leader.log.every(({ event }) => event !== 'metadata.unreadable'));
+});

@@ -206,6 +206,7 @@ export class LogWriter implements AppendHost {
       core.gaps.digestedOffsetAt(segment, position) ?? Math.max(core.offsets.end, segment.baseOffset);
     if (gapStart === baseOffset) return;
     recordGap(segment, position, gapStart, baseOffset);
+    core.gaps.markIfFlushed(core.offsets.flushedEnd);
     core.gaps.setActiveDigest(segment, endOffset);
     this.#hasNewGap = true;
   }

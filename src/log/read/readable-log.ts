@@ -77,6 +77,11 @@ export abstract class ReadableLog {
     return this.#core.offsets.end;
   }
 
+  /** See `LogCore.hasFoundLoss`. */
+  get hasFoundLoss(): boolean {
+    return this.#core.hasFoundLoss;
+  }
+
   /** Every record below this offset is durable. */
   get flushedEndOffset(): number {
     return this.#core.offsets.flushedEnd;

@@ -200,6 +200,7 @@ export function* finishGapEvidence(
   const { gaps, request, expectedBaseOffsets: expected, files, resources, headers } = context;
   const baseOffsets = segments.map(({ baseOffset }) => baseOffset);
   const [firstOffset = 0] = baseOffsets;
+  gaps.truncateFromStart(firstOffset);
   gaps.truncateFromEnd(logEndOffset);
   // A log with one segment has no tail gaps, and adopting it again is cheaper than writing the file.
   if (expected === null)

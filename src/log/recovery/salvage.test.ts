@@ -157,3 +157,14 @@ test('two corrupt base offsets in a row do not extend the log', () => {
     assert.equal(saved?.sizeBytes, 500);
   }
 });
+
+test('a flushed last batch with a lowered last offset delta does not end the log inside that batch', () => {
+  expectErrors('log.records_missing_at_end');
+  const harness = new LogHarness().open();
+  harness.produce(harness.log(), harness.batchOf(100));
+  harness.produce(harness.log(), harness.batch(2));
+  harness.close();
+  harness.open().log().segments[0]?.file.write(126, Buffer.of(0));
+  harness.crash('process');
+  assert.equal(harness.open().log().logEndOffset, 1);
+});

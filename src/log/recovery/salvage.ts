@@ -159,12 +159,21 @@ function* findRuns(
       const overlaps = isAdjacent && baseOffset < last.endOffset;
       const nextOffset = scanner.peekNext()?.baseOffset;
       const isContiguous = isAdjacent && !last.isSuspect && baseOffset === last.endOffset;
+      const isConfirmed =
+        (nextOffset ?? knownEndOffset) === end.endOffset ||
+        gaps.digestedOffsetAt(segment, position) === baseOffset ||
+        // The previous batch leaves no room for this one, so the previous one has moved.
+        (overlaps &&
+          last.isSuspect &&
+          nextOffset !== undefined &&
+          lastOffset < nextOffset &&
+          last.endOffset + lastOffset - baseOffset >= nextOffset);
       // Either of two overlapping batches may be misplaced, unless its other neighbor confirms it.
       const isSuspect =
         position === segment.sizeBytes ||
         lastOffset - segment.baseOffset > MAX_INDEX_VALUE ||
         (gaps.digestedOffsetAt(segment, endPosition) ?? end.endOffset) !== end.endOffset ||
-        (overlaps && (nextOffset ?? knownEndOffset) !== end.endOffset) ||
+        (overlaps && !isConfirmed) ||
         (!isContiguous && lastOffset >= Math.max(nextOffset ?? Infinity, knownEndOffset));
       if (isAdjacent && !overlaps && !last.isSuspect && !isSuspect) Object.assign(last, end);
       else runs.push({ position, baseOffset, isSuspect, ...end });

@@ -113,7 +113,7 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
   }
   const stored = options.gaps.activeDigestOf(segment);
   if (stored !== null || lastGapEnd > 0) {
-    const digested = restoreGapDigest(segment, stored);
+    const digested = restoreGapDigest(segment, stored, options.gaps.flushedMark);
     if (lastGapEnd > digested[1]) yield* extendGapDigest(options, segment, digested);
     if ((segment.gapDigest ?? digest) !== digest) options.onCorruptHeader(segment.baseOffset);
   }
@@ -255,9 +255,15 @@ function isValidNextBatch(
 }
 
 /** If not, the length or the last offset of the scanner's current batch may be corrupt. */
-function fitsSuccessor(segment: Segment, { scanner, nextSegmentOffset }: RecoveryOptions): boolean {
+function fitsSuccessor(
+  segment: Segment,
+  { scanner, nextSegmentOffset, durableOffset }: RecoveryOptions,
+): boolean {
   const { endPosition, lastOffset } = scanner;
-  if (endPosition === segment.file.sizeBytes) return nextSegmentOffset < 0 || lastOffset < nextSegmentOffset;
+  if (endPosition === segment.file.sizeBytes) {
+    if (nextSegmentOffset >= 0) return lastOffset < nextSegmentOffset;
+    return lastOffset + 1 === durableOffset || durableOffset === Number.POSITIVE_INFINITY;
+  }
   const next = scanner.peekNext();
   if (next === null) return scanner.magic !== CURRENT_MAGIC;
   return next.baseOffset > lastOffset && next.baseOffset - segment.baseOffset <= MAX_INDEX_VALUE;
@@ -277,6 +283,9 @@ function acceptGap(
   if (scanner.magic !== CURRENT_MAGIC) return true;
   const { lastOffset } = scanner;
   const nextBaseOffset = scanner.peekNext()?.baseOffset ?? nextSegmentOffset;
+  // A successor that would overlap the batch even without the gap is corrupt itself.
+  const isNextCorrupt = nextBaseOffset <= start + lastOffset - scanner.baseOffset;
+  if (isNextCorrupt && headers.exists && lastOffset < trustedEndOffset) return true;
   if (nextBaseOffset >= 0 && nextBaseOffset <= lastOffset + 1) return lastOffset < nextBaseOffset;
   if (lastOffset < trustedEndOffset) return true;
   if (nextBaseOffset >= 0) {

@@ -212,3 +212,66 @@ test('replicated gaps do not keep a full disk from shutting down cleanly', () =>
   const { harness } = new Follower().run(3, 8, 9, 'full disk', 'restart');
   assert.ok(harness.directories.every(({ hadCleanShutdown }) => hadCleanShutdown));
 });
+
+test('a batch that moves far does not take a valid neighbor out of the log', () => {
+  for (const [from, to] of [
+    [8, 72],
+    [8, 0],
+    [16, 80],
+  ] as const)
+    for (const stop of ['restart', 'process'] as const) {
+      const follower = new Follower().run(3, 8, 12, 16, 17).move(from, to).run(stop);
+      assert.deepEqual(
+        [...follower.batches.keys()].filter((offset) => !follower.canRead(offset)),
+        [from],
+      );
+    }
+});
+
+test('a tail gap stays legal if a crash undoes the deletion of its segment', () => {
+  const follower = new Follower().run(3, 8, 'truncate 6', 'roll', 6, 7);
+  const { harness } = follower;
+  const clearFault = harness.disk.faults.add({ pathPrefix: '/data/log-start-offset', code: 'EMFILE' });
+  harness.log().highWatermark = 7;
+  harness.log().advanceLogStart(7);
+  harness.clock.runFor(50);
+  clearFault();
+  follower.run('process');
+  assert.equal(harness.log().corruption.takeMissingOffset(), null);
+  follower.assertIntact();
+});
+
+test('a truncation inside a batch is not taken for a loss if the disk is full', () => {
+  const follower = new Follower().run(0, 'roll', 1);
+  const { harness } = follower;
+  harness.produce(harness.log(), harness.batch(3));
+  follower.run('full disk', 'truncate 3', 'roll', 3, 'process');
+  assert.equal(harness.log().corruption.takeMissingOffset(), null);
+  follower.assertIntact();
+});
+
+test('a digest that is ahead of the batches after a crash still covers the flushed ones', () => {
+  const follower = new Follower().run(3, 8, 12, 16).move(8, 5);
+  follower.harness.log().segments[0]?.file.truncate(300);
+  follower.batches.delete(16);
+  assert.ok(!follower.run('process').canRead(5));
+  follower.repair().assertIntact();
+});
+
+test('a crash during a truncation does not adopt the offset of a moved batch', () => {
+  for (const roll of [[], ['roll']] as const) {
+    const follower = new Follower().run(3, 8, 12, 16, 20, ...roll).move(8, 5);
+    const log = follower.harness.log();
+    // Stalls the truncation after the file is cut.
+    const clearFault = follower.harness.disk.faults.add({
+      operation: 'flushDirectory',
+      matches: () => log.logEndOffset === 13,
+      code: 'EMFILE',
+    });
+    log.truncateTo(13, assert.ifError);
+    follower.harness.clock.runFor(50);
+    clearFault();
+    assert.ok(!follower.run('process').canRead(5));
+    follower.run('truncate 13').repair().assertIntact();
+  }
+});

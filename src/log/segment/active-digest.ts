@@ -3,7 +3,7 @@ import { finishSteps, type Steps } from '../../base/steps.ts';
 import type { Compute } from '../../io/compute.ts';
 import { CURRENT_MAGIC } from '../../records/batch.ts';
 import type { LogCore } from '../log-core.ts';
-import type { Inspection } from '../read/checked-lookup.ts';
+import { type Inspection, inspectOffset } from '../read/checked-lookup.ts';
 import { hasMovedBatch } from '../read/moved-batches.ts';
 import type { BatchScanner } from './batch-scanner.ts';
 import {
@@ -25,11 +25,17 @@ interface BatchSource {
 }
 
 /** Gives the segment the part of `stored` that it still has batches for, and returns where that part ends. */
-export function restoreGapDigest(segment: Segment, stored: GapDigest | null): DigestMark {
+export function restoreGapDigest(
+  segment: Segment,
+  stored: GapDigest | null,
+  flushed: DigestMark | null = null,
+): DigestMark {
   const { baseOffset, sizeBytes } = segment;
   const [, endOffset, endPosition, digest, marks] = stored ?? [baseOffset, baseOffset, 0, EMPTY_GAP_DIGEST];
   segment.digestMarks = marks?.filter(([position]) => position < sizeBytes) ?? null;
-  const end: DigestMark = endPosition <= sizeBytes ? [endPosition, endOffset, digest] : lastMarkOf(segment);
+  let end = lastMarkOf(segment);
+  if (endPosition <= sizeBytes) end = [endPosition, endOffset, digest];
+  else if (flushed !== null && flushed[0] > end[0] && flushed[0] <= sizeBytes) end = flushed;
   segment.gapDigest = end[2];
   return end;
 }
@@ -71,17 +77,15 @@ export function loadActiveDigest(gaps: GapEvidence, active: Segment, logEndOffse
   else gaps.clearActiveDigest();
 }
 
-/**
- * Runs `truncate`, which makes `segment` the active one and cuts it at `cut`, and updates its digest.
- * @returns false if a remaining batch may have moved; the digest then matches nothing until a repair
- * @throws DiskError
- */
-export function truncateWithDigest(
-  core: LogCore,
-  segment: Segment,
-  { position, endOffset }: Inspection,
-  truncate: () => void,
-): boolean {
+interface CheckedCut {
+  readonly stored: GapDigest | null;
+  readonly other: GapDigest | null | undefined;
+  readonly keepsAllGaps: boolean;
+  readonly hasMoved: boolean;
+}
+
+/** @throws DiskError */
+function checkCut(core: LogCore, segment: Segment, position: number): CheckedCut {
   const { segments, gaps } = core;
   const next = segments.at(segments.floor(segment.baseOffset) + 1);
   const [stored = null, other] =
@@ -95,6 +99,37 @@ export function truncateWithDigest(
   ];
   const lastSpan = { fetchOffset: markOffset, position: markPosition, lengthBytes: 1, nonBlocking: false };
   const hasMoved = !keepsAllGaps && position > 0 && hasMovedBatch(core, segment, lastSpan);
+  return { stored, other, keepsAllGaps, hasMoved };
+}
+
+/**
+ * Records a moved batch that a truncation would keep, since a crash would leave no digest to reveal it.
+ * @returns whether the evidence must be saved before the truncation
+ * @throws DiskError
+ */
+export function markMovedBeforeCut(core: LogCore, offset: number): boolean {
+  const { segments, gaps } = core;
+  const segment = segments.at(segments.floor(offset));
+  if (segment === undefined) return false;
+  const { position, endOffset } = inspectOffset(core, segment, offset);
+  if (!checkCut(core, segment, position).hasMoved) return false;
+  gaps.markMismatch(segment, position, endOffset);
+  return true;
+}
+
+/**
+ * Runs `truncate`, which makes `segment` the active one and cuts it at `cut`, and updates its digest.
+ * @returns false if a remaining batch may have moved; the digest then matches nothing until a repair
+ * @throws DiskError
+ */
+export function truncateWithDigest(
+  core: LogCore,
+  segment: Segment,
+  { position, endOffset }: Inspection,
+  truncate: () => void,
+): boolean {
+  const { gaps } = core;
+  const { stored, other, keepsAllGaps, hasMoved } = checkCut(core, segment, position);
   truncate();
   if (position === 0) restoreGapDigest(segment, null);
   if (keepsAllGaps) return true;

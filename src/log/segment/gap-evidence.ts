@@ -1,6 +1,7 @@
 import type { Compute } from '../../io/compute.ts';
 import {
   compareDigest,
+  type DigestMark,
   type DigestState,
   type GapDigest,
   gapDigestOf,
@@ -27,6 +28,7 @@ interface StoredEvidence {
   readonly knownLossEnd?: number;
   readonly digests?: readonly GapDigest[];
   readonly activeDigest?: GapDigest | null;
+  readonly flushedMark?: DigestMark | null;
 }
 
 const NO_GAPS: readonly OffsetRange[] = [];
@@ -41,7 +43,7 @@ const NO_DIGESTS: readonly GapDigest[] = [];
 export class GapEvidence {
   /** Whether the file is out of date. */
   isDirty = false;
-  /** Whether the file may have a digest of batches that are gone. It would contradict their replacements. */
+  /** Whether the file may contradict the next appends, as a digest of batches that are gone would. */
   hasStaleDigests = false;
   /** Records below this offset were lost to corruption, so a gap there is not an unflushed tail. */
   knownLossEnd = 0;
@@ -52,6 +54,8 @@ export class GapEvidence {
   #digests = NO_DIGESTS;
   /** Covers the active segment at least up to its last gap, so other appends do not change it. */
   #activeDigest: GapDigest | null = null;
+  /** An earlier state of the active digest, for a crash that loses the newest batches. */
+  #flushedMark: DigestMark | null = null;
   #hasLostEnd = false;
   /** Inclusive. Each runs from a transaction's start to a loss that may hide its marker or first batch. */
   #undecided = NO_GAPS;
@@ -70,21 +74,22 @@ export class GapEvidence {
     gaps.knownLossEnd = stored.knownLossEnd ?? 0;
     gaps.#digests = stored.digests ?? NO_DIGESTS;
     gaps.#activeDigest = stored.activeDigest ?? null;
+    gaps.#flushedMark = stored.flushedMark ?? null;
     return { gaps, baseOffsets: stored.baseOffsets };
   }
 
   format(baseOffsets: readonly number[], compute: Compute): string {
-    this.#dropDigests(([, end]) => end <= (baseOffsets[0] ?? 0));
     const stored: StoredEvidence = {
       version: VERSION,
       sparseEndOffset: this.#sparseEndOffset,
-      tailGaps: this.#tailGaps.filter(([, end]) => end > (baseOffsets[0] ?? 0)),
+      tailGaps: this.#tailGaps,
       baseOffsets,
       hasLostEnd: this.#hasLostEnd,
       undecided: this.#undecided,
       knownLossEnd: this.knownLossEnd,
       digests: this.#digests,
       activeDigest: this.#activeDigest,
+      flushedMark: this.#flushedMark,
     };
     return withChecksum(JSON.stringify(stored), compute);
   }
@@ -157,9 +162,28 @@ export class GapEvidence {
     this.isDirty = true;
   }
 
+  get flushedMark(): DigestMark | null {
+    return this.#flushedMark;
+  }
+
+  /** Call before the active digest is extended. */
+  markIfFlushed(flushedEndOffset: number): void {
+    if (this.#activeDigest === null) return;
+    const [, endOffset, position, digest] = this.#activeDigest;
+    if (endOffset <= flushedEndOffset) this.#flushedMark = [position, endOffset, digest];
+  }
+
+  /** Makes the batches before `position` contradict the digest once the segment is truncated there. */
+  markMismatch(segment: SegmentExtent, position: number, endOffset: number): void {
+    this.#activeDigest = this.activeDigestOf(segment) ?? [segment.baseOffset, endOffset, position, -1, null];
+    this.#flushedMark = [position, endOffset, -1];
+    this.isDirty = true;
+  }
+
   clearActiveDigest(): void {
     if (this.#activeDigest === null) return;
     this.#activeDigest = null;
+    this.#flushedMark = null;
     this.isDirty = true;
     this.hasStaleDigests = true;
   }
@@ -168,6 +192,7 @@ export class GapEvidence {
     const [, , , digest, marks] = this.activeDigestOf(sealed) ?? [];
     if (digest !== undefined) this.addDigest(gapDigestOf(sealed, nextBaseOffset, digest, marks));
     this.#activeDigest = null;
+    this.#flushedMark = null;
     this.isDirty = true;
   }
 
@@ -215,6 +240,12 @@ export class GapEvidence {
     let first = Number.POSITIVE_INFINITY;
     for (const [start, end] of this.#undecided) if (offset <= end) first = Math.min(first, start);
     return Math.max(first, offset);
+  }
+
+  /** Drops the evidence below `offset`. Call once no crash can restore the segments there. */
+  truncateFromStart(offset: number): void {
+    this.#dropDigests(([, end]) => end <= offset);
+    if (this.#tailGaps.length > 0) this.#tailGaps = this.#tailGaps.filter(([, end]) => end > offset);
   }
 
   /** Drops the evidence from `offset` on, because those offsets will be written again. */

@@ -119,6 +119,7 @@ export class LogStartDeletion {
 
   *#deleteSegments(endOffset: number): Steps<void> {
     const { location, resources, segments, snapshots, logger } = this.#core;
+    this.#core.gaps.truncateFromStart(Math.min(endOffset, segments.first.baseOffset));
     const deletionCount = this.#unsyncedDeletions;
     yield* this.#deleter.renameQueued({ isDue: ({ baseOffset }) => baseOffset < endOffset });
     if (this.#core.offline) return;

@@ -8,7 +8,7 @@ import { newScanner } from '../log-resources.ts';
 import { inspectOffset } from '../read/checked-lookup.ts';
 import { replayProducers } from '../producer/producer-replay.ts';
 import { ProducerStateManager } from '../producer/producer-state-manager.ts';
-import { truncateWithDigest } from './active-digest.ts';
+import { markMovedBeforeCut, truncateWithDigest } from './active-digest.ts';
 import { removeGapEvidence } from './gap-marker.ts';
 import { createSegment, type Segment } from './segment.ts';
 import type { SegmentDeleter } from './segment-deleter.ts';
@@ -113,11 +113,23 @@ export class LogTruncation {
   }
 
   /** A full truncation also deletes the queued segments, which the gap evidence must then no longer list. */
-  #prepare({ isFull }: PendingTruncation, done: DiskCallback): void {
+  #prepare({ isFull, offset }: PendingTruncation, done: DiskCallback): void {
     this.#host.resetCheckpoints((error) => {
       if (error === null && isFull && !this.#host.deleter.isQueueEmpty) this.#core.saveGaps(done);
+      else if (error === null && !isFull && this.#markMovedBatch(offset))
+        this.#core.saveGaps(() => done(null));
       else done(error);
     });
+  }
+
+  #markMovedBatch(offset: number): boolean {
+    try {
+      return !this.#core.offline && markMovedBeforeCut(this.#core, offset);
+    } catch (error) {
+      // The truncation repeats the read and handles its failure.
+      if (!(error instanceof DiskError)) throw error;
+      return false;
+    }
   }
 
   /** Otherwise a power loss may mix truncated batches with newer ones, which hides the divergence. */
@@ -202,7 +214,8 @@ export class LogTruncation {
     if (!core.expectsGaps) core.irregularities.add('offset-gap');
     // Tells the next append where its gap starts.
     core.gaps.setActiveDigest(core.segments.active, start);
-    // The next flush retries a failed write.
+    // Evidence that lacks this gap would report it as a loss, so it must be rewritten or removed.
+    core.gaps.hasStaleDigests = true;
     core.saveGaps(() => {});
   }
 
