@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { expectErrors } from '../../test/harness/error-guard.ts';
 import { AssertionFailure } from '../base/assert.ts';
 import { ErrorCode } from '../base/errors.ts';
+import { BatchField } from '../records/batch.ts';
 import { DEFAULT_CLEANER_SETTINGS } from './cleaner/log-cleaner.ts';
 import type { LogConfig } from './log-config.ts';
 import type { PartitionLog } from './partition-log.ts';
@@ -135,3 +136,14 @@ for (const remedy of ['a truncation removes', 'an aborted repair confirms'])
     harness.clock.runFor(60_000);
     assert.deepEqual([log.corruption.repairCount, quarantined(harness)], [0, []]);
   });
+
+test('compaction does not drop a batch whose record count is corrupt', () => {
+  expectErrors('cleaner.uncleanable');
+  const { harness, bad } = open({ cleanupPolicy: ['compact'] });
+  const { file } = bad.segments[2] ?? assert.fail();
+  const { path } = file;
+  file.write(BatchField.recordCount + 3, Buffer.of(0));
+  harness.clock.runFor(60_000);
+  assert.deepEqual(quarantined(harness), ['bad compaction task']);
+  assert.equal(harness.disk.readFile(path).length, 300);
+});

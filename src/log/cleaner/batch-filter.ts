@@ -5,7 +5,6 @@ import {
   BatchAttribute,
   BatchField,
   type BatchView,
-  isCrcValid,
   isKnownCodec,
   NONE,
 } from '../../records/batch.ts';
@@ -73,7 +72,6 @@ export function* decompressRecords(batch: BatchView, compute: Compute): Steps<Re
   const { buffer, start, codec, sizeBytes } = batch;
   const recordsStart = start + BATCH_HEADER_BYTES;
   const end = start + sizeBytes;
-  if (!isCrcValid(compute, buffer, start, sizeBytes)) throw corruptBatchError(batch, 'invalid CRC');
   if (codec === 0) return { buffer, start: recordsStart, end };
   if (!isKnownCodec(codec)) throw corruptBatchError(batch, `unknown compression codec ${codec}`);
   const block = yield* awaitBytes((done) =>

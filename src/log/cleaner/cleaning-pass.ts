@@ -1,5 +1,5 @@
 import { DiskError } from '../../io/disk.ts';
-import { BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
+import { BatchView, CURRENT_MAGIC, isCrcValid } from '../../records/batch.ts';
 import { BatchCursor } from '../../records/batch-cursor.ts';
 import type { RecordCursor } from '../../records/record-cursor.ts';
 import type { LogCore } from '../log-core.ts';
@@ -196,16 +196,18 @@ export class CleaningPass {
   }
 
   /**
-   * Moves the view to a batch and validates its offsets, which the CRC does not cover.
+   * Moves the view to a batch and validates its CRC and offsets, because its header alone may get it dropped.
    * @throws UncleanableLogError
    */
   #moveTo(buffer: Buffer, start: number): void {
-    const { baseOffset, endOffset } = this.#view.moveTo(buffer, start);
+    const { baseOffset, endOffset, sizeBytes } = this.#view.moveTo(buffer, start);
     if (baseOffset < this.#nextOffset || endOffset > this.#endOffset || endOffset <= baseOffset)
       throw new UncleanableLogError(
         `Batch at offset ${baseOffset} has invalid offsets; they must be in the range ` +
           `[${this.#nextOffset}, ${this.#endOffset})`,
       );
+    if (!isCrcValid(this.#core.compute, buffer, start, sizeBytes))
+      throw corruptBatchError(this.#view, 'invalid CRC');
     this.#nextOffset = endOffset;
   }
 
