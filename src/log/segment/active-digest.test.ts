@@ -119,8 +119,8 @@ for (const history of HISTORIES)
       follower.harness.flush(follower.harness.log());
       follower.move(28, 24).run(...stop);
       const { logEndOffset } = follower.harness.log();
-      // After a power loss, the log ends at a corrupt batch above the recovery point.
-      if (stop[0] === 'power' && logEndOffset === 24)
+      // After a power loss, the active segment ends at a corrupt batch above the recovery point.
+      if (stop[0] === 'power' && history.at(-1) !== 'roll' && logEndOffset === 24)
         follower.run(...[...follower.batches.keys()].filter((offset) => offset > 24));
       else assert.deepEqual([follower.canRead(24), follower.canRead(28)], [false, false], stop[0]);
       follower.repair().assertIntact().run('restart').assertIntact();
