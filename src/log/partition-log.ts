@@ -16,6 +16,7 @@ import { LogTruncation } from './segment/log-truncation.ts';
 import { LogWriter } from './append/log-writer.ts';
 import { ReadableLog } from './read/readable-log.ts';
 import { adoptUnconfirmedBatch } from './recovery/unconfirmed-batch.ts';
+import { UnverifiedGaps } from './recovery/unverified-gaps.ts';
 import { LogCorruption } from './repair/log-corruption.ts';
 import { verifyDeletableSegments, countDeletableSegments, retentionDeadlineMs } from './segment/retention.ts';
 import { BatchView } from '../records/batch.ts';
@@ -130,6 +131,8 @@ export class PartitionLog extends ReadableLog {
    * persisted by a flush once the epoch has records.
    */
   assignEpoch(epoch: number, startOffset: number): void {
+    this.unverifiedGaps?.accept();
+    this.#core.gaps.unverifiedOffset = null;
     if (this.unconfirmedOffset !== null) adoptUnconfirmedBatch(this.#core, this.unconfirmedOffset, epoch);
     this.#core.epochs.assign(epoch, startOffset);
   }
@@ -139,6 +142,16 @@ export class PartitionLog extends ReadableLog {
     const { headers, offsets } = this.#core;
     if (headers.unconfirmedOffset === null || offsets.start === offsets.end) return null;
     return Math.max(headers.unconfirmedOffset, offsets.start);
+  }
+
+  /** Non-null until a follower has compared these gaps with its leader's, or a leader has accepted them. */
+  get unverifiedGaps(): UnverifiedGaps | null {
+    return UnverifiedGaps.of(this.#core, this);
+  }
+
+  /** The first unverified or unconfirmed offset, or null. */
+  get refetchOffset(): number | null {
+    return this.unverifiedGaps?.offset ?? this.unconfirmedOffset;
   }
 
   /** See `HeaderEvidence.expectedEpoch`. */

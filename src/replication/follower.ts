@@ -4,6 +4,7 @@ import type { AppendResult } from '../log/append/append-request.ts';
 import { confirmedBatches } from '../log/append/confirmed-batches.ts';
 import type { EpochEnd } from '../log/read/read-types.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
+import type { UnverifiedGaps } from '../log/recovery/unverified-gaps.ts';
 import { BATCH_HEADER_BYTES, BatchField, BatchView, CURRENT_MAGIC } from '../records/batch.ts';
 import { readInt64 } from '../records/int64.ts';
 import type { FetchedRecords, FollowerCallback, FollowerPosition } from './fetched-records.ts';
@@ -95,11 +96,10 @@ export class Follower {
   get position(): FollowerPosition {
     const repairPosition = this.isRepairing ? this.#repair?.position : null;
     if (repairPosition) return repairPosition;
-    const { logEndOffset, latestEpoch, logStartOffset, unconfirmedOffset } = this.#log;
+    const { logEndOffset, latestEpoch, logStartOffset, refetchOffset } = this.#log;
     return {
-      fetchOffset: unconfirmedOffset ?? logEndOffset,
-      lastFetchedEpoch:
-        unconfirmedOffset === null ? latestEpoch : this.#log.epochOfOffset(unconfirmedOffset - 1),
+      fetchOffset: refetchOffset ?? logEndOffset,
+      lastFetchedEpoch: refetchOffset === null ? latestEpoch : this.#log.epochOfOffset(refetchOffset - 1),
       logStartOffset: Math.min(logStartOffset, this.#durableLogStartOffset),
     };
   }
@@ -107,7 +107,7 @@ export class Follower {
   /** Equals `position.fetchOffset`. */
   get fetchOffset(): number {
     if (this.#repair !== null) return this.position.fetchOffset;
-    return this.#log.unconfirmedOffset ?? this.#log.logEndOffset;
+    return this.#log.refetchOffset ?? this.#log.logEndOffset;
   }
 
   /** Ends the epoch. Calls `done`, possibly synchronously, when no operation is in progress. */
@@ -132,7 +132,7 @@ export class Follower {
    */
   tryAdoptHighWatermark(highWatermark: number, logStartOffset: number): boolean {
     const log = this.#log;
-    if (this.isRepairing || this.#ended || log.offline || log.unconfirmedOffset !== null) return false;
+    if (this.isRepairing || this.#ended || log.offline || log.refetchOffset !== null) return false;
     if (logStartOffset > Math.min(this.#durableLogStartOffset, log.logStartOffset)) return false;
     this.#adoptHighWatermark(highWatermark);
     this.#onProgress();
@@ -143,7 +143,7 @@ export class Follower {
   processResponse(fetched: FetchedRecords, nowMs: number, done: FollowerCallback): void {
     const finish = this.#beginOperation(done);
     // Until a leader responds, this may be the only copy of the batch.
-    const { unconfirmedOffset } = this.#log;
+    const { unconfirmedOffset, unverifiedGaps } = this.#log;
     if (unconfirmedOffset !== null)
       return this.#log.truncateTo(unconfirmedOffset, this.#afterTruncation(finish));
     if (fetched.divergingEpoch !== null)
@@ -152,6 +152,7 @@ export class Follower {
         this.#afterTruncation(finish),
       );
     if (this.isRepairing) return this.#repair?.processResponse(fetched, finish);
+    if (unverifiedGaps !== null) return this.#verify(unverifiedGaps, fetched, finish);
     if (fetched.records.length === 0)
       return this.#applyLeaderOffsets(fetched, () => finish(ErrorCode.NONE, null));
     if (this.#startsWithSuspectGap(fetched) && this.#gapRefetches++ < MAX_GAP_REFETCHES)
@@ -160,10 +161,24 @@ export class Follower {
     return this.#append(fetched, nowMs, finish);
   }
 
-  /** Lets a repair give up on records that the leader has lost too. */
+  #verify(gaps: UnverifiedGaps, { records, highWatermark }: FetchedRecords, done: FollowerCallback): void {
+    // Below the high watermark, an empty response is only throttled or full.
+    const agrees = records.length === 0 ? gaps.offset < highWatermark : gaps.compare(records);
+    if (agrees) done(ErrorCode.NONE, null);
+    else this.#log.truncateTo(gaps.offset, this.#afterTruncation(done));
+  }
+
+  /** Whether the fetch position is that of a repair or a verification, rather than the log end. */
+  get isRefetching(): boolean {
+    return this.isRepairing || this.#log.unverifiedGaps !== null;
+  }
+
+  /** Lets a repair or a verification give up on records that the leader has lost. */
   processCorruptLeader(done: FollowerCallback): void {
-    if (this.#ended || this.#repair === null) done(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
-    else this.#repair.processCorruptLeader(this.#beginOperation(done));
+    if (this.#ended) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
+    if (this.isRepairing) return this.#repair?.processCorruptLeader(this.#beginOperation(done));
+    this.#log.unverifiedGaps?.accept();
+    return done(ErrorCode.NONE, null);
   }
 
   /** Lets a repair give up on a batch that the leader does not have. */
@@ -185,14 +200,15 @@ export class Follower {
     const onTruncated = this.#afterTruncation(finish);
     // A repair may be fetching below the leader's log start offset. Those batches are deleted instead of
     // repaired.
-    if (this.isRepairing) this.#log.advanceLogStart(Math.min(leader.startOffset, logEndOffset));
+    const { isRefetching, fetchOffset } = this;
+    if (isRefetching) this.#log.advanceLogStart(Math.min(leader.startOffset, logEndOffset));
     // The follower is ahead of the leader, for example after an unclean election.
     if (leader.endOffset < logEndOffset) return this.#log.truncateTo(leader.endOffset, onTruncated);
     // The follower is so far behind that the leader has deleted the records it needs next.
     if (leader.startOffset > logEndOffset)
       return this.#log.truncateFullyAndStartAt(leader.startOffset, onTruncated);
     // Restart the repair from the new log start offset.
-    if (this.isRepairing) return onTruncated(null);
+    if (this.isRepairing || (isRefetching && fetchOffset < leader.startOffset)) return onTruncated(null);
     const corruptOffset = this.#log.unconfirmedOffset ?? this.#corruptEpochOffset();
     if (corruptOffset !== null) return this.#log.truncateTo(corruptOffset, onTruncated);
     // Nothing has changed, so an immediate fetch would fail in the same way.

@@ -188,7 +188,7 @@ export class ReplicaMoves {
     const nowMs = clock.monotonicMs();
     // Finishing pauses appends until the log is idle, so it must not start during a segment swap. The copy
     // of an unconfirmed batch would count as confirmed.
-    const isBlocked = log.isSwappingSegments || log.unconfirmedOffset !== null;
+    const isBlocked = log.isSwappingSegments || log.refetchOffset !== null;
     const waitMs = isBlocked ? BLOCKED_POLL_MS : quota.waitMs(nowMs);
     if (waitMs > 0) {
       move.timer = clock.schedule(nowMs + waitMs, () => this.#step(move));
@@ -350,7 +350,7 @@ export class ReplicaMoves {
  * follower diverges from its leader. Returns false, without calling `done`, if there is nothing to truncate.
  */
 function maybeTruncateFuture({ log, future }: Move, done: StepCallback): boolean {
-  const truncatedTo = log.takeTruncationOffset();
+  const truncatedTo = Math.min(log.takeTruncationOffset(), future.refetchOffset ?? Infinity);
   if (truncatedTo >= future.logEndOffset) return false;
   const onTruncated = (error: DiskError | null): void => done(error?.message ?? null);
   const startOffset = truncatedTo > future.logStartOffset ? null : firstBatchOffset(log);

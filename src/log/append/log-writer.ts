@@ -15,6 +15,9 @@ import { createSegment, type Segment } from '../segment/segment.ts';
 import { isReadOnly, isResourceExhausted } from '../disk-errors.ts';
 import type { DiskHeadroom, WriteClass } from '../volume/disk-headroom.ts';
 
+/** Until the digest of a copied gap is flushed, only the leader can verify that gap after a crash. */
+const GAP_FLUSH_MS = 1000;
+
 /**
  * Performs the log operations of the `AppendPipeline`: choosing and rolling segments, and publishing written
  * batches.
@@ -58,6 +61,11 @@ export class LogWriter implements AppendHost {
     if (this.#headroom?.hasCredit(entry.sizeBytes) === false) {
       const error = this.#headroom.admit(this.#writeClassOf(entry), entry.sizeBytes);
       if (error !== null) throw error;
+    }
+    if (entry.hasGaps) {
+      // Written ahead, so that recovery notices a last batch whose corrupt base offset hides its gap.
+      this.#core.trustGapsBelow(entry.endOffset);
+      this.#core.saveHeaderEvidence();
     }
     if (!this.#needsRoll(segments.active, entry)) return segments.active;
     // Start the new segment at the log end offset rather than at the batch's base offset, so that recovery
@@ -206,7 +214,6 @@ export class LogWriter implements AppendHost {
       core.gaps.digestedOffsetAt(segment, position) ?? Math.max(core.offsets.end, segment.baseOffset);
     if (gapStart === baseOffset) return;
     recordGap(segment, position, gapStart, baseOffset);
-    core.gaps.markIfFlushed(core.offsets.flushedEnd);
     core.gaps.setActiveDigest(segment, endOffset);
     this.#hasNewGap = true;
   }
@@ -253,9 +260,8 @@ export class LogWriter implements AppendHost {
     core.saveHeaderEvidence();
     this.onAppended?.();
     if (isFirstEvidence) core.syncHeaderEvidence();
-    // Until its digest is durable, recovery cannot tell a gap from a corrupt base offset.
-    if (this.#hasNewGap) this.#flusher.flushNow();
-    else this.#flusher.onPublished();
+    if (this.#hasNewGap && !core.offline) core.resources.flushTimer.schedule(this.#flusher, GAP_FLUSH_MS);
+    this.#flusher.onPublished();
     this.#hasNewGap = false;
   }
 

@@ -196,6 +196,7 @@ export class LogFlusher implements FlushHost {
   flushAuxiliaryFiles(done: DiskCallback): void {
     const core = this.#core;
     const paths: string[] = [];
+    core.gaps.onFlushStarted();
     core.maybeRequireDirectorySync();
     if (core.directoryDirty) paths.push(core.location.path);
     if (core.parentDirty) paths.push(core.directory.path);
@@ -270,7 +271,8 @@ export class LogFlusher implements FlushHost {
   }
 
   onFlushSucceeded(endOffset: number): void {
-    const { offsets, headers } = this.#core;
+    const { offsets, headers, gaps } = this.#core;
+    gaps.onFlushSucceeded();
     headers.hasUnflushedTruncation = false;
     this.#core.saveHeaderEvidence();
     if (endOffset <= offsets.flushedEnd) return;

@@ -197,7 +197,7 @@ export function* finishGapEvidence(
   { segments, logEndOffset }: LoadedSegments,
   hasLostRecords: boolean,
 ): Steps<void> {
-  const { gaps, request, expectedBaseOffsets: expected, files, resources, headers } = context;
+  const { gaps, request, expectedBaseOffsets: expected, files, headers } = context;
   const baseOffsets = segments.map(({ baseOffset }) => baseOffset);
   const [firstOffset = 0] = baseOffsets;
   gaps.truncateFromStart(firstOffset);
@@ -209,7 +209,7 @@ export function* finishGapEvidence(
   const active = segments.at(-1) as Segment;
   const storedDigest = gaps.activeDigestOf(active);
   loadActiveDigest(gaps, active, logEndOffset);
-  const hasNewDigest = gaps.activeDigestOf(active) !== storedDigest;
+  const hasNewDigest = gaps.activeDigestOf(active) !== storedDigest || gaps.unverifiedOffset !== null;
   for (const [i, segment] of segments.slice(0, -1).entries()) {
     if (!hasDigestedGaps(segment)) continue;
     const digest = gapDigestOf(segment, baseOffsets[i + 1] as number, segment.gapDigest, segment.digestMarks);
@@ -224,9 +224,9 @@ export function* finishGapEvidence(
   if (!hasLostEnd && !isStale && !wasDeleting && !hasNewDigest) return;
   // The next checkpoints no longer show the loss or the deletion. The write also flushes the directory.
   yield* saveGapEvidence(context, baseOffsets);
+  if (!gaps.isDirty || !isStale) return;
   const hasFoundLoss = context.missingOffsets.length > 0;
-  if (gaps.isDirty && isStale)
-    yield* removeGapEvidence(resources.environment.disk, request.location, headers, hasFoundLoss);
+  yield* removeGapEvidence({ ...context, location: request.location, hasFoundLoss }, segments);
 }
 
 /** A full disk must not prevent loading, so after a failure the write is left to the log's next flush. */

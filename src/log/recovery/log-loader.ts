@@ -108,6 +108,7 @@ function* load(context: LoadContext): Steps<PartitionLog> {
   yield* finishGapEvidence(context, { segments, logEndOffset }, hasLostRecords);
   yield* findUndecidedTransactions(context, { segments, logEndOffset });
   const firstMissingOffset = Math.max(Math.min(...context.missingOffsets), logStartOffset);
+  const verifiedOffset = context.gaps.unverifiedOffset ?? logEndOffset;
   return new PartitionLog(resources, {
     topic: request.topic,
     partition: request.partition,
@@ -128,7 +129,7 @@ function* load(context: LoadContext): Steps<PartitionLog> {
         flushedEnd: request.trusted
           ? logEndOffset
           : Math.max(Math.min(checkpointed.recoveryPoint, logEndOffset), logStartOffset),
-        highWatermark: Math.max(Math.min(checkpointed.highWatermark, logEndOffset), logStartOffset),
+        highWatermark: Math.max(Math.min(checkpointed.highWatermark, verifiedOffset), logStartOffset),
       },
       { ...checkpointed },
     ),

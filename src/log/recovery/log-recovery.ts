@@ -1,4 +1,4 @@
-import { LOG_SUFFIX, offsetFileName } from '../directory/file-names.ts';
+import { LOG_SUFFIX, METADATA_TOPIC, offsetFileName } from '../directory/file-names.ts';
 import { removeSegmentFiles } from './interrupted-operations.ts';
 import {
   recoveryOptions,
@@ -45,6 +45,7 @@ function* recoverSegmentAt(
   const { corruptOffset, lastGapEnd } = recovered;
   // The evidence for a replicated gap becomes durable only with the next flush.
   if (lastGapEnd >= durableOffset) context.gaps.allowInnerGapsBelow(lastGapEnd);
+  markUnverified(context, segment, recovered, baseOffsets[i + 1]);
   if (corruptOffset >= 0) {
     context.incompleteReplays.add(baseOffset);
     logger.error(
@@ -57,6 +58,25 @@ function* recoverSegmentAt(
     );
   }
   return { segment, ...recovered };
+}
+
+/** Flushed batches are exempt, because a comparison with the leader may end in a truncation. */
+function markUnverified(
+  { request, gaps, headers }: LoadContext,
+  segment: Segment,
+  { undigestedOffset, endOffset }: RecoveredSegment,
+  nextOffset: number | undefined,
+): void {
+  const { recoveryPoint, cleaned } = request.checkpointed;
+  const offset = Math.max(undigestedOffset, recoveryPoint, cleaned);
+  if (request.trusted || request.topic === METADATA_TOPIC || offset >= endOffset) return;
+  // The sealed segments of a log from another broker never had digests.
+  if (
+    nextOffset !== undefined &&
+    (!headers.exists || digestsOfSegment(gaps.digests, segment, nextOffset).length > 0)
+  )
+    return;
+  gaps.unverifiedOffset = Math.min(gaps.unverifiedOffset ?? offset, offset);
 }
 
 /**

@@ -62,6 +62,8 @@ export interface RecoveredSegment {
   readonly tornBytes: number;
   /** The end of the last offset gap before or between the batches, or 0 if there is none. */
   readonly lastGapEnd: number;
+  /** Batches from here on may have moved without contradicting the stored digest of the active segment. */
+  readonly undigestedOffset: number;
   /** Base offset of the first flushed batch of a producer that is corrupt, or -1 if there is none. */
   readonly corruptOffset: number;
   readonly hasMarkers: boolean;
@@ -79,6 +81,8 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
   let endOffset = segment.baseOffset;
   let { previousEndOffset } = options;
   let lastGapEnd = 0;
+  // The start of the last batch before the first unflushed gap, which that batch may have caused.
+  let contiguousOffset = endOffset;
   let digest = EMPTY_GAP_DIGEST;
   let corruptOffset = -1;
   let hasMarkers = false;
@@ -106,18 +110,26 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
       if (scanner.magic === CURRENT_MAGIC) digest = addGap(digest, endOffset, lastGapEnd);
       headers.trustBelow(scanner.lastOffset + 1);
     }
+    if (lastGapEnd <= options.durableOffset) contiguousOffset = endOffset;
     if (leaderEpoch !== NO_EPOCH) lastEpoch = leaderEpoch;
     endOffset = scanner.lastOffset + 1;
     previousEndOffset = endOffset;
     yield;
   }
   const stored = options.gaps.activeDigestOf(segment);
+  let digestedOffset = segment.baseOffset;
   if (stored !== null || lastGapEnd > 0) {
     const digested = restoreGapDigest(segment, stored, options.gaps.flushedMark);
+    [, digestedOffset] = digested;
     if (lastGapEnd > digested[1]) yield* extendGapDigest(options, segment, digested);
     if ((segment.gapDigest ?? digest) !== digest) options.onCorruptHeader(segment.baseOffset);
   }
-  return { endOffset, tornBytes: fileBytes - segment.sizeBytes, lastGapEnd, corruptOffset, hasMarkers };
+  // A last batch that has moved down may hide the gap before it.
+  const mayHideGap = options.nextSegmentOffset < 0 && headers.trustedEndOffset > endOffset;
+  const isUndigested = mayHideGap || lastGapEnd > Math.max(digestedOffset, options.durableOffset);
+  const undigestedOffset = isUndigested ? Math.max(digestedOffset, contiguousOffset) : endOffset;
+  const tornBytes = fileBytes - segment.sizeBytes;
+  return { endOffset, tornBytes, lastGapEnd, undigestedOffset, corruptOffset, hasMarkers };
 }
 
 /** A lost batch may have started an epoch that is newer than the checkpoint. */

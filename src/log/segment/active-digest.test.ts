@@ -44,7 +44,8 @@ class Follower {
         for (const offset of this.batches.keys()) if (offset >= endOffset) this.batches.delete(offset);
       }
       if (harness.manager === null) harness.open();
-      harness.clock.runFor(50);
+      // Long enough to flush a copied gap.
+      harness.clock.runFor(1050);
     }
     return this;
   }
@@ -274,4 +275,29 @@ test('a crash during a truncation does not adopt the offset of a moved batch', (
     assert.ok(!follower.run('process').canRead(5));
     follower.run('truncate 13').repair().assertIntact();
   }
+});
+
+test('a loss that nothing has read yet survives the removal of the evidence from a full disk', () => {
+  const follower = new Follower().run(0, 1, 'roll', 2, 5);
+  const { harness } = follower;
+  harness.close();
+  const file = harness.disk.open('/data/t-0/00000000000000000000.log', 'read-write');
+  file.truncate(100);
+  file.close();
+  harness.open();
+  follower.run('full disk', 'truncate 3');
+  // The time index would show the loss too.
+  harness.disk.remove('/data/t-0/00000000000000000000.timeindex');
+  assert.ok(!follower.run('process').canRead(1));
+});
+
+test('a truncation keeps the evidence while file descriptors are exhausted', () => {
+  const follower = new Follower().run(3, 8, 12, 'roll', 16, 20).move(8, 5);
+  const clearFault = follower.harness.disk.faults.add({
+    matches: (path) => path.includes('gap-evidence.deleted.'),
+    code: 'EMFILE',
+  });
+  follower.run('truncate 17');
+  clearFault();
+  assert.ok(!follower.run('process').canRead(5));
 });

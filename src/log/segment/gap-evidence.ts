@@ -15,6 +15,8 @@ import {
 export const GAP_EVIDENCE_FILE = 'gap-evidence.deleted';
 
 const VERSION = 0;
+/** Stands for a digest that the batches are known to contradict. */
+const MISMATCH = -1;
 
 type OffsetRange = readonly [start: number, end: number];
 
@@ -29,6 +31,7 @@ interface StoredEvidence {
   readonly digests?: readonly GapDigest[];
   readonly activeDigest?: GapDigest | null;
   readonly flushedMark?: DigestMark | null;
+  readonly unverifiedOffset?: number | null;
 }
 
 const NO_GAPS: readonly OffsetRange[] = [];
@@ -56,6 +59,8 @@ export class GapEvidence {
   #activeDigest: GapDigest | null = null;
   /** An earlier state of the active digest, for a crash that loses the newest batches. */
   #flushedMark: DigestMark | null = null;
+  #flushingDigest: GapDigest | null = null;
+  #unverifiedOffset: number | null = null;
   #hasLostEnd = false;
   /** Inclusive. Each runs from a transaction's start to a loss that may hide its marker or first batch. */
   #undecided = NO_GAPS;
@@ -75,6 +80,7 @@ export class GapEvidence {
     gaps.#digests = stored.digests ?? NO_DIGESTS;
     gaps.#activeDigest = stored.activeDigest ?? null;
     gaps.#flushedMark = stored.flushedMark ?? null;
+    gaps.#unverifiedOffset = stored.unverifiedOffset ?? null;
     return { gaps, baseOffsets: stored.baseOffsets };
   }
 
@@ -90,6 +96,7 @@ export class GapEvidence {
       digests: this.#digests,
       activeDigest: this.#activeDigest,
       flushedMark: this.#flushedMark,
+      unverifiedOffset: this.#unverifiedOffset,
     };
     return withChecksum(JSON.stringify(stored), compute);
   }
@@ -104,6 +111,16 @@ export class GapEvidence {
     this.#hasLostEnd = hasLostEnd;
   }
 
+  /** From this offset on, recovery digested the batches as it found them; see `UnverifiedGaps`. */
+  get unverifiedOffset(): number | null {
+    return this.#unverifiedOffset;
+  }
+
+  set unverifiedOffset(offset: number | null) {
+    this.isDirty ||= offset !== this.#unverifiedOffset;
+    this.#unverifiedOffset = offset;
+  }
+
   /** Whether compaction may have removed records at or after `offset`. */
   mayBeSparse(offset: number): boolean {
     return offset < this.#sparseEndOffset;
@@ -116,7 +133,12 @@ export class GapEvidence {
 
   /** An empty range needs no evidence. */
   explainsTailGap(start: number, end: number): boolean {
-    return start >= end || this.#tailGaps.some((gap) => gap[0] <= start && end <= gap[1]);
+    return start >= end || this.tailGapStart(end) <= start;
+  }
+
+  /** The start of the legal tail gap that reaches `end`, or `end` if there is none. */
+  tailGapStart(end: number): number {
+    return this.#tailGaps.find((gap) => gap[0] < end && end <= gap[1])?.[0] ?? end;
   }
 
   allowInnerGapsBelow(offset: number): void {
@@ -166,17 +188,27 @@ export class GapEvidence {
     return this.#flushedMark;
   }
 
-  /** Call before the active digest is extended. */
-  markIfFlushed(flushedEndOffset: number): void {
-    if (this.#activeDigest === null) return;
-    const [, endOffset, position, digest] = this.#activeDigest;
-    if (endOffset <= flushedEndOffset) this.#flushedMark = [position, endOffset, digest];
+  onFlushStarted(): void {
+    this.#flushingDigest = this.#activeDigest;
+  }
+
+  /** The mark is saved with the next digest, which may reach the disk before its batches. */
+  onFlushSucceeded(): void {
+    if (this.#flushingDigest === null || this.#flushedMark?.[2] === MISMATCH) return;
+    const [baseOffset, endOffset, position, digest] = this.#flushingDigest;
+    if (baseOffset === this.#activeDigest?.[0]) this.#flushedMark = [position, endOffset, digest];
   }
 
   /** Makes the batches before `position` contradict the digest once the segment is truncated there. */
   markMismatch(segment: SegmentExtent, position: number, endOffset: number): void {
-    this.#activeDigest = this.activeDigestOf(segment) ?? [segment.baseOffset, endOffset, position, -1, null];
-    this.#flushedMark = [position, endOffset, -1];
+    this.#activeDigest = this.activeDigestOf(segment) ?? [
+      segment.baseOffset,
+      endOffset,
+      position,
+      MISMATCH,
+      null,
+    ];
+    this.#flushedMark = [position, endOffset, MISMATCH];
     this.isDirty = true;
   }
 
@@ -184,6 +216,7 @@ export class GapEvidence {
     if (this.#activeDigest === null) return;
     this.#activeDigest = null;
     this.#flushedMark = null;
+    this.#flushingDigest = null;
     this.isDirty = true;
     this.hasStaleDigests = true;
   }
@@ -251,6 +284,7 @@ export class GapEvidence {
   /** Drops the evidence from `offset` on, because those offsets will be written again. */
   truncateFromEnd(offset: number): void {
     this.dropUndecided((lostOffset) => lostOffset >= offset);
+    if (offset <= (this.#unverifiedOffset ?? -1)) this.unverifiedOffset = null;
     this.hasStaleDigests ||= this.#digests.some(([, end]) => end > offset);
     this.isDirty ||= this.hasStaleDigests;
     this.#dropDigests(([, end]) => end > offset);

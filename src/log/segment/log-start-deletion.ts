@@ -87,12 +87,10 @@ export class LogStartDeletion {
    * @returns false if the directory flush failed or the log is offline
    */
   *#unlinkOldest(): Steps<boolean> {
-    const { location, resources } = this.#core;
-    const { disk } = resources.environment;
     if (this.#core.offline) return false;
     // Both kinds of evidence may still cover the segment. The retry writes the gap evidence again.
     this.#core.resetHeaderEvidence();
-    const error = yield* removeGapEvidence(disk, location, this.#core.headers, this.#core.hasFoundLoss);
+    const error = yield* removeGapEvidence(this.#core, this.#core.segments.all());
     if (error !== null || this.#core.offline) return false;
     yield* this.#deleter.unlinkOldest();
     return true;

@@ -1,6 +1,7 @@
 import { type DiskCallback, DiskError } from '../../io/disk.ts';
 import { awaitDisk, completeDisk } from '../../io/disk-steps.ts';
 import type { AppendPipeline } from '../append/append-pipeline.ts';
+import { isOutOfDescriptors } from '../disk-errors.ts';
 import { flushPartitionDirectory, retryWhileExhausted } from '../flush/required-steps.ts';
 import type { LogCore } from '../log-core.ts';
 import type { PendingTruncation } from '../log-offsets.ts';
@@ -286,11 +287,13 @@ export class LogTruncation {
 
 /** The next flush retries a failed write, but stale digests must be gone before the next append. */
 function* replaceGapEvidence(core: LogCore): Steps<void> {
-  const { gaps, resources, location, headers } = core;
+  const { gaps, segments } = core;
   const saveError = yield* awaitDisk((saved) => core.saveGaps(saved));
   if (saveError !== null && gaps.hasStaleDigests && !core.offline) {
     gaps.isDirty = true;
-    const error = yield* removeGapEvidence(resources.environment.disk, location, headers, core.hasFoundLoss);
+    // A full disk may last, but descriptors are worth waiting for.
+    if (isOutOfDescriptors(saveError)) throw saveError;
+    const error = yield* removeGapEvidence(core, segments.all());
     if (error !== null) throw error;
   }
   gaps.hasStaleDigests = false;

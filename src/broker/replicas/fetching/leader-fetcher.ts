@@ -415,7 +415,7 @@ export class LeaderFetcher {
     const { errorCode, divergingEpoch } = data;
     if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE)
       return this.#handleOutOfRange(fetchState, this.#beginWrite(fetchState, round));
-    if (errorCode === ErrorCode.CORRUPT_MESSAGE && fetchState.follower.isRepairing)
+    if (errorCode === ErrorCode.CORRUPT_MESSAGE && fetchState.follower.isRefetching)
       return fetchState.follower.processCorruptLeader(this.#beginWrite(fetchState, round));
     if (errorCode !== ErrorCode.NONE)
       return this.#onPartitionError(fetchState, errorCode, 'error in the Fetch response');

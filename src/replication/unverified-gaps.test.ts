@@ -1,0 +1,139 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ErrorCode } from '../base/errors.ts';
+import { LogHarness, readAll } from '../log/testing/log-harness.ts';
+import { assignOffsetAndEpoch } from '../records/batch.ts';
+import { Follower } from './follower.ts';
+import type { FollowerCallback } from './fetched-records.ts';
+
+const BATCH_BYTES = 100;
+
+/** A follower that copies a compacted log of single-record batches. */
+class Copy {
+  readonly harness = new LogHarness({ config: { cleanupPolicy: ['compact'] } }).open();
+  /** The leader's batches by offset. */
+  readonly batches = new Map<number, Buffer>();
+
+  get log() {
+    return this.harness.log();
+  }
+
+  get offsets(): number[] {
+    return readAll(this.log).map(({ offset }) => offset);
+  }
+
+  append(...offsets: number[]): this {
+    for (const offset of offsets) {
+      const batch = this.harness.batchOf(BATCH_BYTES, { key: String(offset) });
+      assignOffsetAndEpoch(batch, 0, offset, 0);
+      this.batches.set(offset, batch);
+      this.harness.produce(this.log, batch, { origin: 'replica' });
+    }
+    return this;
+  }
+
+  awaitFlush(): this {
+    this.harness.clock.runFor(1050);
+    return this;
+  }
+
+  /** Corrupts base offsets and makes the batches durable, but not their digest. */
+  crash(kind: 'process' | 'power', moves: Record<number, number> = {}): this {
+    const { file } = this.log.segments.at(-1) ?? assert.fail();
+    for (const [from, to] of Object.entries(moves))
+      file.write([...this.batches.keys()].indexOf(Number(from)) * BATCH_BYTES + 7, Buffer.of(to));
+    file.flush(assert.ifError);
+    this.harness.disk.flushDirectory(this.log.path, assert.ifError);
+    this.harness.clock.runFor(50);
+    this.harness.crash(kind);
+    this.harness.open();
+    return this;
+  }
+
+  step(action: (follower: Follower, done: FollowerCallback) => void): this {
+    let result: ErrorCode | null = null;
+    const follower = new Follower(this.log, { leaderId: 1, leaderEpoch: 0, beganInSync: false });
+    action(follower, (errorCode) => void (result = errorCode));
+    assert.ok(this.harness.clock.runUntilTrue(() => result !== null));
+    assert.equal(result, ErrorCode.NONE);
+    return this;
+  }
+
+  fetch(maxBytes = 2.5 * BATCH_BYTES): this {
+    return this.step((follower, done) => {
+      const rest = [...this.batches].filter(([offset]) => offset >= follower.fetchOffset);
+      const records = Buffer.concat(rest.map(([, batch]) => batch)).subarray(0, maxBytes);
+      const highWatermark = Math.max(...this.batches.keys()) + 1;
+      follower.processResponse({ records, highWatermark, logStartOffset: 0, divergingEpoch: null }, 0, done);
+    });
+  }
+
+  catchUp(): this {
+    for (let i = 0; i < this.batches.size + 3; i++) this.fetch();
+    assert.equal(this.log.refetchOffset, null);
+    return this;
+  }
+}
+
+for (const kind of ['process', 'power'] as const) {
+  test(`a batch that moves before its digest is flushed is fetched again (${kind})`, () => {
+    for (const moves of [{ 8: 5 }, { 8: 4 }, { 8: 11 }, { 16: 13 }, { 16: 15 }, { 8: 9, 12: 14 }])
+      for (const isFirstFlushed of [false, true]) {
+        const copy = new Copy().append(3);
+        if (isFirstFlushed) copy.awaitFlush();
+        copy.append(8, 12, 16).crash(kind, moves);
+        assert.deepEqual(copy.catchUp().offsets, [3, 8, 12, 16]);
+      }
+  });
+
+  test(`a batch that moves to the start of the first gap is fetched again (${kind})`, () => {
+    for (const later of [[], [9]]) {
+      const copy = new Copy().append(0, 1, 8, ...later).crash(kind, { 8: 2 });
+      assert.deepEqual(copy.crash(kind).catchUp().offsets, [0, 1, 8, ...later]);
+    }
+  });
+
+  test(`gaps with a flushed digest need no verification (${kind})`, () => {
+    assert.equal(new Copy().append(3, 8).awaitFlush().append(9).crash(kind).log.refetchOffset, null);
+  });
+}
+
+test('verification discards no intact batch, even if responses are empty or partial', () => {
+  const copy = new Copy().append(3).awaitFlush().append(8, 12, 16, 17).crash('process');
+  assert.equal(copy.fetch(0).fetch(70).log.refetchOffset, 4);
+  assert.equal(copy.catchUp().log.takeTruncationOffset(), Infinity);
+  assert.equal(copy.crash('process').log.refetchOffset, null);
+});
+
+test('verification resumes after a restart, and holds back the high watermark', () => {
+  const copy = new Copy().append(3, 8, 12, 16).crash('process', { 12: 10 }).fetch();
+  copy.log.highWatermark = 17;
+  copy.harness.close();
+  copy.harness.open();
+  assert.deepEqual([copy.log.refetchOffset, copy.log.highWatermark], [4, 4]);
+  assert.deepEqual(copy.catchUp().offsets, [3, 8, 12, 16]);
+});
+
+test('verification follows a leader that has compacted, truncated or deleted the batches since', () => {
+  for (const removed of [[8], [12, 16]]) {
+    const copy = new Copy().append(3, 8, 12, 16).crash('process');
+    for (const offset of removed) copy.batches.delete(offset);
+    assert.deepEqual(copy.catchUp().offsets, [...copy.batches.keys()]);
+  }
+  const copy = new Copy().append(3, 8, 12, 16).crash('process', { 12: 14 });
+  copy.step((follower, done) => follower.handleOffsetOutOfRange({ startOffset: 10, endOffset: 17 }, done));
+  assert.deepEqual(copy.catchUp().offsets, [12, 16]);
+});
+
+test('unverified batches are kept if the leader is corrupt, or if the replica leads', () => {
+  const actions: ((copy: Copy) => unknown)[] = [
+    (copy) => copy.log.assignEpoch(1, copy.log.logEndOffset),
+    (copy) => copy.step((follower, done) => follower.processCorruptLeader(done)),
+    (copy) => copy.batches.get(8)?.fill(0, 70) && copy.catchUp(),
+  ];
+  for (const action of actions) {
+    const copy = new Copy().append(3, 8, 12).crash('process');
+    action(copy);
+    assert.deepEqual([copy.log.refetchOffset, copy.offsets], [null, [3, 8, 12]]);
+  }
+});
