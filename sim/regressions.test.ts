@@ -34,6 +34,11 @@ const BROKER_SEEDS: readonly { title: string; seed: number; scenario?: Simulatio
     seed: 41801,
     scenario: 'groups-everything',
   },
+  {
+    title: 'a produce queued before a power loss is not sent until the recovered end offsets are known',
+    seed: 170026,
+    scenario: 'everything',
+  },
 ];
 
 /** Seeds that exposed bugs in the group coordinator or in the simulated group clients. */

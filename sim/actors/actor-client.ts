@@ -94,7 +94,7 @@ export class ActorClient {
     if (this.#stopped || this.#connection !== null) return;
     if (this.ports.paused()) return this.schedule(MEAN_RECONNECT_DELAY_MS, () => this.#connect());
     const { network, clock, address } = this.ports;
-    this.#connection = new Connection(
+    const connection = new Connection(
       {
         network,
         clock,
@@ -104,12 +104,19 @@ export class ActorClient {
         requestTimeoutMs: REQUEST_TIMEOUT_MS,
         maxResponseBytes: MAX_RESPONSE_BYTES,
         budget: { maxBytes: MAX_RESPONSE_BYTES, usedBytes: 0 },
+        // A connection attempt can outlast a power loss. Its queued requests must not reach the new broker.
+        onVersions: () => {
+          if (this.ports.paused()) this.drop();
+        },
       },
       () => {
+        // A connection that is dropped in `onVersions` reports its closure twice.
+        if (this.#connection !== connection) return;
         this.#connection = null;
         this.schedule(MEAN_RECONNECT_DELAY_MS, () => this.#connect());
       },
     );
+    this.#connection = connection;
     this.#onReady();
   }
 }
