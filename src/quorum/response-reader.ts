@@ -46,9 +46,7 @@ export class ResponseReader {
       return { ...effect.body, responses: withFields(effect.body.responses, this.#fetch(effect.records)) };
     if (effect.apiKey !== ApiKey.FETCH_SNAPSHOT || effect.snapshot === null) return effect.body;
     const { id, position, maxBytes } = effect.snapshot;
-    if (position === 0) this.#onDownloadStarted(id);
-    const target = Buffer.allocUnsafe(maxBytes);
-    const unalignedRecords = target.subarray(0, this.#readChunk(id, position, target, maxBytes));
+    const unalignedRecords = this.#fetchSnapshot(id, position, maxBytes);
     return { ...effect.body, topics: withFields(effect.body.topics, { unalignedRecords }) };
   }
 
@@ -102,14 +100,31 @@ export class ResponseReader {
     return position;
   }
 
+  #fetchSnapshot(id: SnapshotId, position: number, maxBytes: number): Buffer {
+    if (position === 0) this.#onDownloadStarted(id);
+    const target = Buffer.allocUnsafe(maxBytes);
+    try {
+      return target.subarray(0, this.#readChunk(id, position, target, maxBytes));
+    } catch (error) {
+      // The replica retries this chunk without restarting the download.
+      if (error instanceof DiskError && !isResourceExhausted(error)) this.#checkSnapshot(id);
+      throw error;
+    }
+  }
+
   /** A replica that cannot load a snapshot downloads it again. */
   #onDownloadStarted(id: SnapshotId): void {
+    const path = this.#options.store.pathOf(id);
+    if (path === this.#lastSentSnapshot) this.#checkSnapshot(id);
+    this.#lastSentSnapshot = path;
+  }
+
+  /** Reads the entire snapshot in the background, and resigns if it is corrupt or unreadable. */
+  #checkSnapshot(id: SnapshotId): void {
     const { store, environment } = this.#options;
     const { clock, compute } = environment;
     const path = store.pathOf(id);
-    const isRepeated = path === this.#lastSentSnapshot;
-    this.#lastSentSnapshot = path;
-    if (!isRepeated || clock.monotonicMs() < this.#nextCheckMs) return;
+    if (clock.monotonicMs() < this.#nextCheckMs) return;
     this.#nextCheckMs = Infinity;
     const read = (position: number, target: Buffer, lengthBytes: number): number =>
       this.#isClosed ? 0 : this.#readChunk(id, position, target, lengthBytes);

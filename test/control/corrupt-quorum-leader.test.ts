@@ -9,6 +9,15 @@ expectErrors('metadata.unreadable', 'log.records_missing_in_segment');
 const METADATA = `${LOG_DIR}/__cluster_metadata-0`;
 const SEGMENT = `${METADATA}/00000000000000000000.log`;
 const SNAPSHOTS = { 'metadata.log.max.snapshot.interval.ms': '60000' };
+const CHUNK_BYTES = 200;
+const SMALL_CHUNKS = { ...SNAPSHOTS, 'controller.quorum.fetch.snapshot.max.bytes': String(CHUNK_BYTES) };
+const CORRUPT_FIELDS = {
+  'base offset': BatchField.baseOffset + 7,
+  length: BatchField.baseOffset + 10,
+  epoch: BatchField.partitionLeaderEpoch + 3,
+  magic: BatchField.magic,
+  record: 70,
+};
 
 /** Broker 5 is down and does not know the topic `late`. */
 async function withStaleBroker(controllers: number[], settings = {}) {
@@ -32,16 +41,40 @@ async function withStaleBroker(controllers: number[], settings = {}) {
     await cluster.createTopic('later', [[5]]);
     assert.equal(leader.log.filter(({ event }) => event === 'metadata.unreadable').length, 1);
   };
-  return { cluster, disk, flip, batchStart: batch.start, assertBrokerStarts };
+  const assertLeaderServesBroker = async (): Promise<void> => {
+    await cluster.wait(cluster.node(5).start(), 30_000);
+    assert.equal((await cluster.activeController()).id, leader.id);
+    assert.ok(leader.log.every(({ event }) => event !== 'metadata.unreadable'));
+  };
+  return { cluster, disk, flip, batchStart: batch.start, assertBrokerStarts, assertLeaderServesBroker };
 }
 
-for (const [field, position] of Object.entries({
-  'base offset': BatchField.baseOffset + 7,
-  length: BatchField.baseOffset + 10,
-  epoch: BatchField.partitionLeaderEpoch + 3,
-  magic: BatchField.magic,
-  record: 70,
-}))
+/** Broker 5 has no metadata and needs several fetches to reach the topic `late`. */
+async function withSmallFetches(maxBytes: number) {
+  const setup = await withStaleBroker([1, 2, 3], { 'controller.quorum.fetch.max.bytes': String(maxBytes) });
+  assert.ok(setup.batchStart > 3 * maxBytes);
+  setup.cluster.disk(5).removeTree(METADATA);
+  return setup;
+}
+
+/** Broker 5 has no metadata and needs the leader's snapshot, which has several chunks. */
+async function withChunkedSnapshot() {
+  const setup = await withStaleBroker([1, 2, 3], SMALL_CHUNKS);
+  const { cluster, disk } = setup;
+  await cluster.runFor(65_000);
+  const names = disk.list(METADATA).map(({ name }) => name);
+  const path = `${METADATA}/${names.sort().findLast((name) => name.endsWith('.checkpoint'))}`;
+  const sizeBytes = disk.readFile(path).length;
+  assert.ok(sizeBytes > 5 * CHUNK_BYTES);
+  cluster.disk(5).removeTree(METADATA);
+  const failAfterThreeChunks = (times: number): void => {
+    let reads = 0;
+    disk.faults.add({ operation: 'read', matches: (other) => other === path && ++reads > 3, times });
+  };
+  return { ...setup, path, sizeBytes, failAfterThreeChunks };
+}
+
+for (const [field, position] of Object.entries(CORRUPT_FIELDS))
   test(`a quorum leader resigns if a broker needs a batch with a corrupt ${field}`, async () => {
     const { flip, batchStart, assertBrokerStarts } = await withStaleBroker([1, 2, 3]);
     flip(SEGMENT, batchStart + position);
@@ -65,23 +98,66 @@ test('a quorum leader resigns if a new broker needs its corrupt snapshot', async
 });
 
 test('a quorum leader that is out of file descriptors does not report its snapshot as corrupt', async () => {
-  const { cluster, disk } = await withStaleBroker([1, 2, 3], SNAPSHOTS);
+  const { cluster, disk, assertLeaderServesBroker } = await withStaleBroker([1, 2, 3], SNAPSHOTS);
   await cluster.runFor(65_000);
-  const leader = await cluster.activeController();
   const matches = (path: string): boolean => path.endsWith('.checkpoint');
   disk.faults.add({ operation: 'open', matches, code: 'EMFILE', times: 3 });
   cluster.disk(5).removeTree(METADATA);
-  await cluster.wait(cluster.node(5).start(), 30_000);
-  assert.equal((await cluster.activeController()).id, leader.id);
-  assert.ok(leader.log.every(({ event }) => event !== 'metadata.unreadable'));
+  await assertLeaderServesBroker();
 });
 
 test('a quorum leader that is out of file descriptors does not report its log as corrupt', async () => {
   expectErrors('log.read_failed');
-  const { cluster, disk } = await withStaleBroker([1, 2, 3]);
-  const leader = await cluster.activeController();
+  const { disk, assertLeaderServesBroker } = await withStaleBroker([1, 2, 3]);
   disk.faults.add({ operation: 'read', pathPrefix: SEGMENT, code: 'EMFILE', times: 3 });
-  await cluster.wait(cluster.node(5).start(), 30_000);
-  assert.equal((await cluster.activeController()).id, leader.id);
-  assert.ok(leader.log.every(({ event }) => event !== 'metadata.unreadable'));
+  await assertLeaderServesBroker();
+});
+
+// A limit of 1 byte returns one batch per response; 300 bytes also ends reads inside a batch.
+for (const maxBytes of [1, 300]) {
+  test(`a quorum leader serves a valid log in ${maxBytes}-byte fetches`, async () => {
+    const { assertLeaderServesBroker } = await withSmallFetches(maxBytes);
+    await assertLeaderServesBroker();
+  });
+
+  for (const [field, position] of Object.entries(CORRUPT_FIELDS))
+    test(`a quorum leader resigns at a corrupt ${field} after several ${maxBytes}-byte fetches`, async () => {
+      const { flip, batchStart, assertBrokerStarts } = await withSmallFetches(maxBytes);
+      flip(SEGMENT, batchStart + position);
+      await assertBrokerStarts();
+    });
+}
+
+test('a quorum leader serves a valid snapshot of several chunks repeatedly', async () => {
+  const { cluster, assertLeaderServesBroker } = await withChunkedSnapshot();
+  await assertLeaderServesBroker();
+  await cluster.stopNode(5);
+  cluster.disk(5).removeTree(METADATA);
+  await assertLeaderServesBroker();
+});
+
+test('a quorum leader resigns if the last chunk of its snapshot is corrupt', async () => {
+  const { flip, path, sizeBytes, assertBrokerStarts } = await withChunkedSnapshot();
+  flip(path, sizeBytes - 1);
+  await assertBrokerStarts();
+});
+
+test('a quorum leader resigns if its snapshot is truncated after several chunks', async () => {
+  const { disk, path, assertBrokerStarts } = await withChunkedSnapshot();
+  const file = disk.open(path, 'read-write');
+  file.truncate(3.5 * CHUNK_BYTES);
+  file.close();
+  await assertBrokerStarts();
+});
+
+test('a quorum leader resigns if its snapshot is unreadable after several chunks', async () => {
+  const { failAfterThreeChunks, assertBrokerStarts } = await withChunkedSnapshot();
+  failAfterThreeChunks(Infinity);
+  await assertBrokerStarts();
+});
+
+test('a quorum leader does not resign after a single failed read of a snapshot chunk', async () => {
+  const { failAfterThreeChunks, assertLeaderServesBroker } = await withChunkedSnapshot();
+  failAfterThreeChunks(1);
+  await assertLeaderServesBroker();
 });
