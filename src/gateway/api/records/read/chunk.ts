@@ -1,14 +1,16 @@
-/** The record batches of one partition in a Fetch response. Only their headers are read here. */
+/** The record batches of one partition in a Fetch response. Their records are not decoded here. */
 import { ClientError } from '../../../../client/client-error.ts';
 import {
   type AbortedTransaction,
   AbortedTransactionFilter,
 } from '../../../../client/consumer/aborted-transaction-filter.ts';
+import type { Compute } from '../../../../io/compute.ts';
 import {
   BATCH_HEADER_BYTES,
   BatchView,
   CURRENT_MAGIC,
   HEADER_BYTES_TO_MAGIC,
+  isCrcValid,
 } from '../../../../records/batch.ts';
 
 export interface Chunk {
@@ -29,8 +31,11 @@ export interface ChunkSource {
   readonly aborted: readonly AbortedTransaction[];
 }
 
-/** An unreadable batch ends the chunk, and is an error only if it is the first. */
-export function toChunk({ partition, fetchOffset, bytes, aborted }: ChunkSource): Chunk | ClientError {
+/** An unreadable batch ends the chunk, and is an error only if it is the first. An overlap always is. */
+export function toChunk(
+  { partition, fetchOffset, bytes, aborted }: ChunkSource,
+  compute: Compute,
+): Chunk | ClientError {
   const filter = new AbortedTransactionFilter(aborted);
   const batch = new BatchView();
   const batches: number[] = [];
@@ -43,10 +48,16 @@ export function toChunk({ partition, fetchOffset, bytes, aborted }: ChunkSource)
       return malformedBatch(batch.baseOffset, `has ${problem}`);
     }
     if (position + batch.sizeBytes > bytes.length) break;
-    const isAborted = filter.shouldSkip(batch);
-    if (batch.endOffset <= fetchOffset) continue;
-    nextOffset = batch.endOffset;
-    if (!isAborted && !batch.isControl && batch.recordCount > 0) batches.push(position);
+    if (nextOffset > fetchOffset && batch.baseOffset < nextOffset)
+      return malformedBatch(batch.baseOffset, 'overlaps the previous one');
+    const hasRecords = !filter.shouldSkip(batch) && !batch.isControl && batch.recordCount > 0;
+    // `Scanner` checks the CRCs of only the visible batches.
+    if (hasRecords && batch.endOffset > fetchOffset) batches.push(position);
+    else if (!isCrcValid(compute, bytes, position, batch.sizeBytes)) {
+      if (nextOffset > fetchOffset) break;
+      return malformedBatch(batch.baseOffset, 'has an invalid CRC');
+    }
+    if (batch.endOffset > fetchOffset) nextOffset = batch.endOffset;
   }
   return { partition, bytes, batches, nextOffset };
 }

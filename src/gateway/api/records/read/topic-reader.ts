@@ -216,7 +216,8 @@ export class TopicReader {
       }
       this.#isAuthorized ||= data !== undefined;
       const aborted = (isCommitted ? data?.abortedTransactions : null) ?? [];
-      const chunk = toChunk({ partition, fetchOffset, bytes: data?.records ?? NO_BYTES, aborted });
+      const bytes = data?.records ?? NO_BYTES;
+      const chunk = toChunk({ partition, fetchOffset, bytes, aborted }, this.ports.compute);
       const endOffset = (isCommitted ? data?.lastStableOffset : data?.highWatermark) ?? -1;
       results.set(partition, chunk instanceof ClientError ? chunk : { ...chunk, endOffset });
     }
