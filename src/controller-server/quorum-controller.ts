@@ -142,6 +142,7 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     });
     this.#follower = new MetadataFollower({
       clock: environment.clock,
+      compute: environment.compute,
       log,
       snapshots: this.#snapshots,
       state: this.#controller,
@@ -441,10 +442,10 @@ export class QuorumController extends RequestChannel implements MetadataSource {
       this.#follower.loadedSnapshot = yield* replaySnapshot(log, this.#snapshots, this.#controller);
     }
     yield* this.#follower.catchUpFromSnapshot();
-    const onBytesReplayed = (sizeBytes: number): void => this.#snapshots.addBytes(sizeBytes);
-    const replayed = yield* replayLog(log, this.#controller, onBytesReplayed, epochStartOffset);
+    const replay = { compute, onBatchReplayed: (sizeBytes: number) => this.#snapshots.addBytes(sizeBytes) };
+    const replayed = yield* replayLog(log, this.#controller, replay, epochStartOffset);
     const previousEpochs = yield* mergePublications(this.#follower.loadedSnapshot, replayed);
-    const currentEpoch = yield* replayLog(log, this.#controller, onBytesReplayed);
+    const currentEpoch = yield* replayLog(log, this.#controller, replay);
     const options = { isNew: epochStartOffset === 0, nowMs: clock.wallMs() };
     const bootstrap = yield* openBootstrap(disk, compute, this.#directory.path, options);
     if (this.#isStopped() || this.#leadership !== leadership) return;

@@ -1,5 +1,6 @@
 import { runSteps, type Steps } from '../base/steps.ts';
 import type { Clock } from '../io/clock.ts';
+import type { Compute } from '../io/compute.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import type { MetadataPublication } from '../metadata/metadata-loader.ts';
 import { mergePublications, replayLog, replaySnapshot } from './metadata-replay.ts';
@@ -9,6 +10,7 @@ import type { RaftClient } from './raft-client.ts';
 
 export interface MetadataFollowerOptions {
   readonly clock: Clock;
+  readonly compute: Compute;
   readonly log: PartitionLog;
   readonly snapshots: MetadataSnapshots;
   readonly state: FollowerReplayer;
@@ -78,10 +80,10 @@ export class MetadataFollower {
   }
 
   *#replayTo(endOffset: number): Steps<void> {
-    const { log, snapshots, state, commit, isStopped } = this.#options;
+    const { compute, log, snapshots, state, commit, isStopped } = this.#options;
     yield* this.catchUpFromSnapshot();
-    const onBatchReplayed = (sizeBytes: number): void => snapshots.addBytes(sizeBytes);
-    const replayed = yield* replayLog(log, state, onBatchReplayed, Math.min(endOffset, log.logEndOffset));
+    const options = { compute, onBatchReplayed: (sizeBytes: number) => snapshots.addBytes(sizeBytes) };
+    const replayed = yield* replayLog(log, state, options, Math.min(endOffset, log.logEndOffset));
     const publication = yield* mergePublications(this.loadedSnapshot, replayed);
     this.loadedSnapshot = null;
     if (publication !== null && !isStopped()) commit(publication);

@@ -60,6 +60,7 @@ export class MetadataObserver implements MetadataSource {
     });
     this.#follower = new MetadataFollower({
       clock,
+      compute: environment.compute,
       log,
       snapshots: this.#snapshots,
       state: this.#replica,

@@ -1,6 +1,7 @@
 import { BrokerError } from '../base/broker-error.ts';
 import { ErrorCode } from '../base/errors.ts';
 import type { Steps } from '../base/steps.ts';
+import type { Compute } from '../io/compute.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import { MetadataDelta } from '../metadata/metadata-delta.ts';
 import type { MetadataProvenance } from '../metadata/metadata-image.ts';
@@ -8,7 +9,7 @@ import type { MetadataPublication } from '../metadata/metadata-loader.ts';
 import { decodeRecord, type MetadataRecord } from '../metadata/metadata-record.ts';
 import { MAX_KRAFT_VERSION } from '../raft/quorum.ts';
 import type { MetadataSnapshots } from './snapshots/metadata-snapshots.ts';
-import { BATCH_HEADER_BYTES, BatchView } from '../records/batch.ts';
+import { BATCH_HEADER_BYTES, BatchView, isCrcValid } from '../records/batch.ts';
 import { decodeControlRecord } from '../records/control-records.ts';
 import { readRecords, RecordFormatError, iterateRecords } from '../records/reader.ts';
 
@@ -28,6 +29,11 @@ export interface MetadataReplayer {
    * committed.
    */
   completeBatchInSteps(provenance: MetadataProvenance): Steps<MetadataPublication>;
+}
+
+interface ReplayOptions {
+  readonly compute: Compute;
+  readonly onBatchReplayed: (sizeBytes: number) => void;
 }
 
 /**
@@ -83,7 +89,7 @@ export function* mergePublications(
 export function* replayLog(
   log: PartitionLog,
   target: MetadataReplayer,
-  onBatchReplayed: (sizeBytes: number) => void,
+  { compute, onBatchReplayed }: ReplayOptions,
   endOffset = log.logEndOffset,
 ): Steps<MetadataPublication | null> {
   let offset = target.nextOffset;
@@ -102,6 +108,8 @@ export function* replayLog(
       if (buffer.length - position < BATCH_HEADER_BYTES) break;
       view.moveTo(buffer, position);
       if (position + view.sizeBytes > buffer.length) break;
+      if (view.sizeBytes < BATCH_HEADER_BYTES || !isCrcValid(compute, buffer, position, view.sizeBytes))
+        throw corruptLogError(log, `the batch at offset ${view.baseOffset} has an invalid CRC`);
       if (view.lastOffset < offset) continue;
       last = { offset: view.lastOffset, epoch: view.partitionLeaderEpoch, timestampMs: view.maxTimestamp };
       offset = view.endOffset;
