@@ -167,3 +167,38 @@ test('a move between log directories reports a corrupt source', async () => {
   });
   await brokers.waitUntil('the replica is repaired', () => hasLogged('replica.repaired', 'moved'));
 });
+
+test('a corrupt last offset delta does not pass for a compaction gap', async () => {
+  const topic = { 'cleanup.policy': 'compact', 'segment.ms': '10000' };
+  await cluster.createQueue('delta', { topic });
+  const produce = (keys: string) =>
+    cluster.produceBatch(
+      'delta',
+      keys.split('').map((key) => ({ key, value: 'v' })),
+    );
+  // Compaction leaves offsets 1 and 4 in the second batch.
+  for (const keys of ['a', 'bccc', 'd', 'e']) await produce(keys);
+  await brokers.runFor(11_000);
+  await produce('f');
+  await brokers.runFor(40_000);
+  modifyBatch('delta', (batch) => {
+    assert.equal(batch.readInt32BE(BatchField.recordCount), 2);
+    batch.writeInt32BE(1, BatchField.lastOffsetDelta);
+  });
+  const a = await cluster.member('delta');
+  assert.equal(await a.fetch(), '0');
+  await a.acknowledge('accept 0');
+  assert.doesNotMatch(await a.fetch(), /\d/);
+  assert.equal(await fetchAfterRepair('delta'), '1-6');
+});
+
+test('records that a corrupt last offset delta covers are delivered from an intact replica', async () => {
+  await cluster.createQueue('covered');
+  await cluster.produce('covered', 1, 1, 2);
+  modifyBatch('covered', (batch) => batch.writeInt32BE(2, BatchField.lastOffsetDelta));
+  const a = await cluster.member('covered');
+  assert.equal(await a.fetch(), '0');
+  await a.acknowledge('accept 0');
+  assert.doesNotMatch(await a.fetch(), /\d/);
+  assert.equal(await fetchAfterRepair('covered'), '1-3');
+});

@@ -90,12 +90,25 @@ function scanHeaders(core: LogCore, scan: HeaderScan): BatchHeader[] {
     const hasData = isLegacy || (!view.isControl && view.recordCount > 0);
     const transactionalProducerId = !isLegacy && view.isTransactional ? view.producerId : -1;
     // No consumer will check the CRC of a batch that is skipped.
-    if (!hasData && !scanner.isValid(core.resources.environment.compute)) break;
+    const needsCrcCheck = !hasData || (!isLegacy && !isLastOffsetConfirmed(core));
+    if (needsCrcCheck && !scanner.isValid(core.resources.environment.compute)) break;
     headers.push({ baseOffset, endOffset, position, sizeBytes, hasData, transactionalProducerId });
     scanner.setReadSize(headerReadBytes(sizeBytes));
   }
   const isExact = headers[0]?.baseOffset === scan.fetchOffset;
   return isExact || confirmBatch(core, segment, range.position, scan.fetchOffset) ? headers : [];
+}
+
+/**
+ * Whether the record count or the next batch confirms the last offset of the scanner's batch. One that is too
+ * low looks like a compaction gap, and one that is too high covers the records of other batches.
+ * @throws DiskError, ColdRead
+ */
+function isLastOffsetConfirmed({ scanner, gaps }: LogCore): boolean {
+  const endOffset = scanner.lastOffset + 1;
+  const isDense = scanner.view.recordCount === endOffset - scanner.baseOffset;
+  if (isDense && !gaps.explainsInnerGap(endOffset, endOffset + 1)) return true;
+  return scanner.peekNext()?.baseOffset === endOffset;
 }
 
 /** Implements `PartitionLog.leaseBatches`. */
