@@ -126,8 +126,8 @@ interface MaxScan {
 }
 
 /**
- * Runs one step of a scan. Returns the batch that contains the log start offset if only its records can tell
- * its remaining timestamps.
+ * Runs one step of a scan. Returns a batch whose header cannot tell its remaining timestamps, because it
+ * contains the log start offset or is corrupt.
  * @throws DiskError, ColdRead
  */
 function scanHeaders(lookup: Lookup, scan: MaxScan): Buffer | 'corrupt' | null {
@@ -140,7 +140,8 @@ function scanHeaders(lookup: Lookup, scan: MaxScan): Buffer | 'corrupt' | null {
     const { scanner } = log;
     const endPosition = scanner.position + STEP_BYTES;
     do {
-      const partial = scanner.baseOffset < log.logStartOffset ? readMatchingBatch(scanner, 0) : null;
+      const mustOpen = scanner.baseOffset < log.logStartOffset || hasInvalidCrc(log);
+      const partial = mustOpen ? readMatchingBatch(scanner, 0) : null;
       // The cleaner keeps the max timestamp in the header of a batch that it has emptied.
       const isEmpty = scanner.magic === CURRENT_MAGIC && scanner.sizeBytes === BATCH_HEADER_BYTES;
       if (partial === null && !isEmpty)
@@ -164,7 +165,7 @@ function verifyMaxTimestampAt(lookup: Lookup, offset: number): number {
   const log = lookup.log();
   if (log === null) return -1;
   const i = Math.max(log.segments.floor(offset), 0);
-  if (log.segments.at(i)?.verifyMaxTimestamp(log.scanner) !== true) return offset;
+  if (log.segments.at(i)?.verifyMaxTimestamp(log) !== true) return offset;
   return log.segments.at(i + 1)?.baseOffset ?? -1;
 }
 
@@ -218,7 +219,7 @@ function searchStep(lookup: Lookup, timestampMs: number, offset: number): StepRe
   const from = Math.max(offset, log.logStartOffset);
   const i = Math.max(segments.floor(from), 0);
   const segment = segments.at(i) as Segment;
-  if (!segment.verifyMaxTimestamp(scanner)) return { kind: 'continue', offset: from };
+  if (!segment.verifyMaxTimestamp(log)) return { kind: 'continue', offset: from };
   if (segment.hasCorruptIndex) log.scheduleIndexRebuild(segment);
   const mayContain = segment.maxTimestampMs >= timestampMs;
   const outcome = mayContain ? findBatch(log, segment, from, timestampMs) : skipSegment(log, i, timestampMs);
@@ -233,6 +234,7 @@ function searchStep(lookup: Lookup, timestampMs: number, offset: number): StepRe
 
 /**
  * Moves the scanner to the first batch that has a last offset >= `from` and a max timestamp >= `timestampMs`.
+ * Also stops at a corrupt batch, whose timestamps are unknown.
  * @returns the outcome, or the offset to continue at if the step's byte limit is reached first
  * @throws DiskError, ColdRead
  */
@@ -251,9 +253,15 @@ function findBatch(
   const endPosition = scanner.position + STEP_BYTES;
   for (; outcome === 'found'; outcome = nextBatch(log, segment)) {
     if (scanner.maxTimestampHigh * 0x1_0000_0000 + scanner.maxTimestampLow >= timestampMs) return 'found';
+    if (hasInvalidCrc(log)) return 'found';
     if (scanner.endPosition >= endPosition) return scanner.lastOffset + 1;
   }
   return outcome;
+}
+
+/** @throws DiskError, ColdRead */
+function hasInvalidCrc({ scanner, compute }: ReadContext): boolean {
+  return scanner.magic === CURRENT_MAGIC && !scanner.isValid(compute);
 }
 
 /** @throws DiskError, ColdRead */

@@ -35,7 +35,7 @@ export function countDeletableSegments(core: LogCore, nowMs: number): number {
   for (;;) {
     const { count, unverified } = findDeletable(core, nowMs);
     if (unverified.length === 0) return count;
-    for (const segment of unverified) while (!segment.verifyMaxTimestamp(core.scanner));
+    for (const segment of unverified) while (!segment.verifyMaxTimestamp(core));
   }
 }
 
@@ -55,10 +55,7 @@ export function* verifyDeletableSegments(core: LogCore, nowMs: number): Steps<bo
       const { unverified } = findDeletable(core, nowMs);
       if (unverified.length === 0) return true;
       for (const segment of unverified) {
-        while (
-          shouldContinue() &&
-          !(yield* retryOnColdRead(disk, () => segment.verifyMaxTimestamp(core.scanner)))
-        )
+        while (shouldContinue() && !(yield* retryOnColdRead(disk, () => segment.verifyMaxTimestamp(core))))
           yield;
         yield;
       }

@@ -439,8 +439,13 @@ suite('max timestamp of a loaded segment', () => {
     segment.timeIndex.table.truncate(entries);
     segment.restore(segment.sizeBytes);
     let steps = 1;
-    const scanner = newScanner();
-    while (!segment.verifyMaxTimestamp(scanner)) steps++;
+    const log = {
+      scanner: newScanner(),
+      compute: harness.compute,
+      logStartOffset: 0,
+      reportCorruption: () => assert.fail(),
+    };
+    while (!segment.verifyMaxTimestamp(log)) steps++;
     assert.ok(steps > 3, `the scan should be incremental, but took ${steps} steps`);
     assert.deepEqual([segment.maxTimestampMs, segment.offsetOfMaxTimestamp], [newest, 0]);
     return segment;

@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.ts';
+import type { Compute } from '../../io/compute.ts';
 import type { Disk, DiskCallback, DiskFile } from '../../io/disk.ts';
 import { BatchField } from '../../records/batch.ts';
 import { compareHalves, fromHalves } from '../../records/int64.ts';
@@ -39,6 +40,13 @@ export interface SegmentParts {
   readonly timeIndex: TimeIndex;
   readonly txnIndex: TransactionIndex;
   readonly createdMs: number;
+}
+
+interface VerificationContext {
+  readonly scanner: BatchScanner;
+  readonly compute: Compute;
+  readonly logStartOffset: number;
+  reportCorruption(offset: number, reason: string): void;
 }
 
 /** The progress of a scan for the max timestamp. */
@@ -246,13 +254,23 @@ export class Segment {
    * @returns true once the verification is complete
    * @throws DiskError
    */
-  verifyMaxTimestamp(scanner: BatchScanner): boolean {
+  verifyMaxTimestamp(log: VerificationContext): boolean {
     if (!this.#isMaxTimestampUnverified) return true;
+    const { scanner, compute } = log;
     const scan = (this.#timestampScan ??= this.#startTimestampScan(scanner));
     const end = scan.position + TIMESTAMP_SCAN_STEP_BYTES;
     scanner.over(this.file, scan.position, this.sizeBytes, TIMESTAMP_SCAN_READ_BYTES);
     while (scanner.next()) {
-      updateMaxTimestamp(scan, scanner);
+      // If the index and a header disagree, only the CRC can tell which of them is corrupt.
+      const timestampMs = fromHalves(scanner.maxTimestampHigh, scanner.maxTimestampLow);
+      const isDisputed = this.hasCorruptIndex || timestampMs > this.maxTimestampMs;
+      if (!isDisputed || scanner.isValid(compute)) updateMaxTimestamp(scan, scanner);
+      else {
+        const { maxTimestampHigh, maxTimestampLow, offsetOfMaxTimestamp: lastOffset } = this;
+        updateMaxTimestamp(scan, { maxTimestampHigh, maxTimestampLow, lastOffset });
+        const offset = Math.max(this.baseOffset, log.logStartOffset);
+        log.reportCorruption(offset, 'a max timestamp check found an invalid CRC');
+      }
       // Save progress after each batch, because a `ColdRead` aborts the call and it is then retried.
       scan.position = scanner.endPosition;
       if (scan.position >= end) return false;

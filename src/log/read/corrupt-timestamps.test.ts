@@ -1,0 +1,55 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ErrorCode } from '../../base/errors.ts';
+import { BatchField } from '../../records/batch.ts';
+import type { LookupCallback } from './timestamp-lookup.ts';
+import { LogHarness } from '../testing/log-harness.ts';
+
+const BATCH_BYTES = 200;
+const RETENTION_MS = 3_600_000;
+const LOWERING_BIT = 40n;
+const RAISING_BIT = 50n;
+
+/** Loads a log with one batch of each age, and a flipped bit in the max timestamp of the last one. */
+function open(agesMs: number[], bit: bigint) {
+  const harness = new LogHarness({ config: { retentionMs: RETENTION_MS } }).open();
+  const nowMs = Math.floor(harness.clock.wallMs());
+  for (const ageMs of agesMs)
+    harness.produce(harness.log(), harness.batchOf(BATCH_BYTES, { timestampMs: nowMs - ageMs }));
+  const { file } = harness.log().segments[0] ?? assert.fail();
+  const bytes = Buffer.from(harness.disk.readFile(file.path));
+  const position = bytes.length - BATCH_BYTES + BatchField.maxTimestamp;
+  bytes.writeBigInt64BE(bytes.readBigInt64BE(position) ^ (1n << bit), position);
+  file.write(0, bytes);
+  harness.close();
+  const log = harness.open().log();
+  log.highWatermark = log.logEndOffset;
+  return { harness, log, nowMs };
+}
+
+function errorOf({ clock }: LogHarness, lookUp: (done: LookupCallback) => void): ErrorCode | undefined {
+  const errors: ErrorCode[] = [];
+  lookUp((errorCode) => errors.push(errorCode));
+  clock.runFor(1000);
+  return errors[0];
+}
+
+test('a corrupt max timestamp does not keep a segment from expiring', () => {
+  const { log, nowMs } = open([2 * RETENTION_MS, 0], RAISING_BIT);
+  log.applyRetention(nowMs + RETENTION_MS + 1);
+  assert.equal(log.logStartOffset, 2);
+});
+
+test('a timestamp lookup does not skip a batch whose max timestamp is corrupt', () => {
+  const { harness, log, nowMs } = open([0, 2000, 1000], LOWERING_BIT);
+  log.advanceLogStart(1);
+  const errorCode = errorOf(harness, (done) => log.offsetForTimestamp(nowMs - 1000, done));
+  assert.equal(errorCode, ErrorCode.CORRUPT_MESSAGE);
+});
+
+test('a corrupt max timestamp does not hide the newest record above the log start offset', () => {
+  const { harness, log } = open([0, 2000, 1000], LOWERING_BIT);
+  log.advanceLogStart(1);
+  const errorCode = errorOf(harness, (done) => log.offsetForMaxTimestamp(done));
+  assert.equal(errorCode, ErrorCode.CORRUPT_MESSAGE);
+});
