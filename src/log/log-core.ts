@@ -354,7 +354,7 @@ export class LogCore implements IndexOwner {
   #rebuildIndexes(segment: Segment, rebuilding: WeakSet<Segment>): void {
     const isSealed = (): boolean => segment !== this.segments.active;
     const { clock } = this.resources.environment;
-    const steps = rebuildIndexes(segment, this.config.indexIntervalBytes, isSealed);
+    const steps = rebuildIndexes(segment, this.config.indexIntervalBytes, isSealed, this.compute);
     runSteps(clock, steps, (error, isRebuilt) => {
       // After a success or a transient error, the segment may be rebuilt again. After any other failure it
       // stays in `#rebuilding`, so that the rebuild is attempted and logged only once.

@@ -1,3 +1,4 @@
+import type { Compute } from '../../io/compute.ts';
 import { compareHalves } from '../../records/int64.ts';
 import { newScanner } from '../log-resources.ts';
 import { MAX_INDEX_VALUE } from '../segment/roll-policy.ts';
@@ -16,13 +17,14 @@ interface IndexPoint {
 
 /**
  * Rebuilds a segment's offset and time indexes from its batches, while reads and appends continue.
- * @returns false, with the indexes unchanged, if the batches are malformed or out of order
+ * @returns false, with the indexes unchanged, if the batches are corrupt or out of order
  * @throws DiskError
  */
 export function* rebuildIndexes(
   segment: Segment,
   indexIntervalBytes: number,
   isSealed: () => boolean,
+  compute: Compute,
 ): Steps<boolean> {
   const scanner = newScanner();
   const points: IndexPoint[] = [];
@@ -39,6 +41,8 @@ export function* rebuildIndexes(
       // Offsets that overlap or run backward indicate a corrupt header, so no valid index can be built.
       if (baseOffset < nextOffset || lastOffset < baseOffset) return false;
       if (lastOffset - segment.baseOffset > MAX_INDEX_VALUE) return false;
+      // Retention would act on a corrupt max timestamp.
+      if (!scanner.isValid(compute)) return false;
       nextOffset = lastOffset + 1;
       if (compareHalves(maxTimestampHigh, maxTimestampLow, max.high, max.low) > 0)
         Object.assign(max, { high: maxTimestampHigh, low: maxTimestampLow, offset: lastOffset });

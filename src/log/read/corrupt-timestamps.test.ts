@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { expectErrors } from '../../../test/harness/error-guard.ts';
 import { ErrorCode } from '../../base/errors.ts';
 import { BatchField } from '../../records/batch.ts';
 import type { LookupCallback } from './timestamp-lookup.ts';
 import { LogHarness } from '../testing/log-harness.ts';
 
+expectErrors('index.rebuild_failed');
 const BATCH_BYTES = 200;
 const RETENTION_MS = 3_600_000;
 const LOWERING_BIT = 40n;
@@ -34,16 +36,20 @@ function errorOf({ clock }: LogHarness, lookUp: (done: LookupCallback) => void):
   return errors[0];
 }
 
-test('a corrupt max timestamp does not keep a segment from expiring', () => {
-  const { log, nowMs } = open([2 * RETENTION_MS, 0], RAISING_BIT);
-  log.applyRetention(nowMs + RETENTION_MS + 1);
-  assert.equal(log.logStartOffset, 2);
-});
+for (const bit of [LOWERING_BIT, RAISING_BIT])
+  test(`a flip of bit ${bit} in a max timestamp does not change when the segment expires`, () => {
+    const { harness, log, nowMs } = open([2 * RETENTION_MS, 0], bit);
+    // A lookup compares the time index with the batches, and schedules a rebuild.
+    errorOf(harness, (done) => log.offsetForTimestamp(0, done));
+    log.applyRetention(nowMs + RETENTION_MS);
+    assert.deepEqual([log.logStartOffset, log.hasFoundLoss], [0, true]);
+    log.applyRetention(nowMs + RETENTION_MS + 1);
+    assert.equal(log.logStartOffset, 2);
+  });
 
 test('a timestamp lookup does not skip a batch whose max timestamp is corrupt', () => {
-  const { harness, log, nowMs } = open([0, 2000, 1000], LOWERING_BIT);
-  log.advanceLogStart(1);
-  const errorCode = errorOf(harness, (done) => log.offsetForTimestamp(nowMs - 1000, done));
+  const { harness, log, nowMs } = open([1000, 0], LOWERING_BIT);
+  const errorCode = errorOf(harness, (done) => log.offsetForTimestamp(nowMs, done));
   assert.equal(errorCode, ErrorCode.CORRUPT_MESSAGE);
 });
 
@@ -52,4 +58,13 @@ test('a corrupt max timestamp does not hide the newest record above the log star
   log.advanceLogStart(1);
   const errorCode = errorOf(harness, (done) => log.offsetForMaxTimestamp(done));
   assert.equal(errorCode, ErrorCode.CORRUPT_MESSAGE);
+});
+
+test('recovery does not let a flushed batch with a corrupt max timestamp expire early', () => {
+  const { harness, nowMs } = open([2 * RETENTION_MS, 0], LOWERING_BIT);
+  harness.crash('process');
+  const log = harness.open().log();
+  log.highWatermark = log.logEndOffset;
+  log.applyRetention(nowMs + RETENTION_MS);
+  assert.deepEqual([log.logStartOffset, log.corruption.takeMissingOffset()], [0, 1]);
 });

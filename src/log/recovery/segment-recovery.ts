@@ -1,5 +1,6 @@
 import type { Compute } from '../../io/compute.ts';
 import { CURRENT_MAGIC } from '../../records/batch.ts';
+import { highHalf, lowHalf } from '../../records/int64.ts';
 import type { BatchScanner } from '../segment/batch-scanner.ts';
 import type { LeaderEpochCache } from '../index/leader-epoch-cache.ts';
 import { continuesSequence, isCorruptProducerBatch } from '../producer/corrupt-batches.ts';
@@ -30,8 +31,8 @@ export interface RecoveryOptions {
   /** The producer state to apply the batches to, or null if it needs no update. */
   readonly producers: ProducerStateManager<unknown> | null;
   /**
-   * Batches entirely below this offset were flushed, so their CRCs are not checked, unless they belong
-   * to a producer and are applied to `producers`.
+   * Batches entirely below this offset were flushed, so one with an invalid CRC is kept for repair if its
+   * successor confirms its offsets.
    */
   readonly durableOffset: number;
   /** Base offset of the next segment, or -1 if there is none. */
@@ -99,7 +100,7 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
     const isEpochLower = leaderEpoch < lastEpoch && leaderEpoch !== NO_EPOCH;
     if (isEpochLower && scanner.baseOffset >= options.staleFromOffset) break;
     if (leaderEpoch !== scanner.leaderEpoch) restoreEpoch(segment, leaderEpoch, options);
-    segment.add(scanner, options.indexIntervalBytes);
+    indexBatch(segment, options);
     hasMarkers ||= scanner.magic === CURRENT_MAGIC && scanner.view.isControl;
     if (scanner.baseOffset > previousEndOffset) recoverEpochsInGap(options, leaderEpoch, previousEndOffset);
     epochs.recover(leaderEpoch, scanner.baseOffset, previousEndOffset, checkpointedEpochs);
@@ -130,6 +131,18 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
   const undigestedOffset = isUndigested ? Math.max(digestedOffset, contiguousOffset) : endOffset;
   const tornBytes = fileBytes - segment.sizeBytes;
   return { endOffset, tornBytes, lastGapEnd, undigestedOffset, corruptOffset, hasMarkers };
+}
+
+/** Retention must not act on the timestamp of a corrupt batch, so the file's modification time stands in. */
+function indexBatch(segment: Segment, options: RecoveryOptions): void {
+  const { scanner, indexIntervalBytes } = options;
+  const { baseOffset, lastOffset, position, sizeBytes } = scanner;
+  if (lastOffset >= options.durableOffset || scanner.isValid(options.compute))
+    return segment.add(scanner, indexIntervalBytes);
+  options.onCorruptHeader(baseOffset);
+  const timeMs = Math.floor(segment.createdMs);
+  const timestamp = { maxTimestampHigh: highHalf(timeMs), maxTimestampLow: lowHalf(timeMs) };
+  segment.add({ lastOffset, position, sizeBytes, ...timestamp }, indexIntervalBytes);
 }
 
 /** A lost batch may have started an epoch that is newer than the checkpoint. */
