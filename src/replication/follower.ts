@@ -161,10 +161,8 @@ export class Follower {
     return this.#append(fetched, nowMs, finish);
   }
 
-  #verify(gaps: UnverifiedGaps, { records, highWatermark }: FetchedRecords, done: FollowerCallback): void {
-    // Below the high watermark, an empty response is only throttled or full.
-    const agrees = records.length === 0 ? gaps.offset < highWatermark : gaps.compare(records);
-    if (agrees) done(ErrorCode.NONE, null);
+  #verify(gaps: UnverifiedGaps, fetched: FetchedRecords, done: FollowerCallback): void {
+    if (gaps.compare(fetched.records)) this.#applyLeaderOffsets(fetched, () => done(ErrorCode.NONE, null));
     else this.#log.truncateTo(gaps.offset, this.#afterTruncation(done));
   }
 
@@ -181,10 +179,13 @@ export class Follower {
     return done(ErrorCode.NONE, null);
   }
 
-  /** Lets a repair give up on a batch that the leader does not have. */
+  /** Lets a repair or a verification give up on a batch that the leader does not have. */
   processLeaderEndOffset(endOffset: number, done: FollowerCallback): void {
-    if (this.#ended || this.#repair === null) done(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
-    else this.#repair.processLeaderEndOffset(endOffset, this.#beginOperation(done));
+    if (this.#ended) return done(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
+    const finish = this.#beginOperation(done);
+    if (this.isRepairing) return this.#repair?.processLeaderEndOffset(endOffset, finish);
+    if (endOffset > this.fetchOffset) return finish(ErrorCode.NONE, null);
+    return this.#log.truncateTo(this.fetchOffset, this.#afterTruncation(finish));
   }
 
   /**
@@ -203,7 +204,11 @@ export class Follower {
     const { isRefetching, fetchOffset } = this;
     if (isRefetching) this.#log.advanceLogStart(Math.min(leader.startOffset, logEndOffset));
     // The follower is ahead of the leader, for example after an unclean election.
-    if (leader.endOffset < logEndOffset) return this.#log.truncateTo(leader.endOffset, onTruncated);
+    if (leader.endOffset < logEndOffset)
+      return this.#log.truncateTo(
+        Math.min(leader.endOffset, this.#log.refetchOffset ?? Infinity),
+        onTruncated,
+      );
     // The follower is so far behind that the leader has deleted the records it needs next.
     if (leader.startOffset > logEndOffset)
       return this.#log.truncateFullyAndStartAt(leader.startOffset, onTruncated);
@@ -330,8 +335,8 @@ export class Follower {
   }
 
   /**
-   * Adopts the leader's high watermark, capped at the local log end offset, and its log start offset, capped
-   * at the local high watermark.
+   * Adopts the leader's high watermark, capped at the fetch offset, and its log start offset, capped at the
+   * local high watermark.
    */
   #applyLeaderOffsets({ highWatermark, logStartOffset }: FetchedRecords, done: () => void): void {
     const log = this.#log;
@@ -352,7 +357,7 @@ export class Follower {
 
   #adoptHighWatermark(highWatermark: number): void {
     const log = this.#log;
-    log.highWatermark = Math.max(log.highWatermark, Math.min(highWatermark, log.logEndOffset));
+    log.highWatermark = Math.max(log.highWatermark, Math.min(highWatermark, this.fetchOffset));
   }
 }
 

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { expectErrors } from '../../test/harness/error-guard.ts';
 import { ErrorCode } from '../base/errors.ts';
+import { runSteps } from '../base/steps.ts';
 import { LogHarness, readAll } from '../log/testing/log-harness.ts';
 import { assignOffsetAndEpoch } from '../records/batch.ts';
 import { Follower } from './follower.ts';
@@ -37,9 +39,21 @@ class Copy {
     return this;
   }
 
+  restart(): this {
+    this.harness.close();
+    this.harness.open();
+    return this;
+  }
+
+  /** Simulates a power loss that keeps only the first `count` batches. */
+  keepBatches(count: number): this {
+    this.log.segments[0]?.file.truncate(count * BATCH_BYTES);
+    return this;
+  }
+
   /** Corrupts base offsets and makes the batches durable, but not their digest. */
   crash(kind: 'process' | 'power', moves: Record<number, number> = {}): this {
-    const { file } = this.log.segments.at(-1) ?? assert.fail();
+    const { file } = this.log.segments[0] ?? assert.fail();
     for (const [from, to] of Object.entries(moves))
       file.write([...this.batches.keys()].indexOf(Number(from)) * BATCH_BYTES + 7, Buffer.of(to));
     file.flush(assert.ifError);
@@ -59,17 +73,26 @@ class Copy {
     return this;
   }
 
-  fetch(maxBytes = 2.5 * BATCH_BYTES): this {
+  get leaderEndOffset(): number {
+    return Math.max(...this.batches.keys()) + 1;
+  }
+
+  fetch(maxBytes = 2.5 * BATCH_BYTES, highWatermark = this.leaderEndOffset): this {
     return this.step((follower, done) => {
       const rest = [...this.batches].filter(([offset]) => offset >= follower.fetchOffset);
       const records = Buffer.concat(rest.map(([, batch]) => batch)).subarray(0, maxBytes);
-      const highWatermark = Math.max(...this.batches.keys()) + 1;
       follower.processResponse({ records, highWatermark, logStartOffset: 0, divergingEpoch: null }, 0, done);
     });
   }
 
   catchUp(): this {
-    for (let i = 0; i < this.batches.size + 3; i++) this.fetch();
+    // A fetch session sends no response at the leader's log end offset.
+    for (let i = 0; (this.log.refetchOffset ?? this.log.logEndOffset) < this.leaderEndOffset; i++) {
+      assert.ok(i < this.batches.size + 3);
+      this.fetch();
+    }
+    this.step((follower, done) => follower.processLeaderEndOffset(this.leaderEndOffset, done));
+    assert.equal(this.log.highWatermark, this.leaderEndOffset);
     assert.equal(this.log.refetchOffset, null);
     return this;
   }
@@ -108,8 +131,7 @@ test('verification discards no intact batch, even if responses are empty or part
 test('verification resumes after a restart, and holds back the high watermark', () => {
   const copy = new Copy().append(3, 8, 12, 16).crash('process', { 12: 10 }).fetch();
   copy.log.highWatermark = 17;
-  copy.harness.close();
-  copy.harness.open();
+  copy.restart();
   assert.deepEqual([copy.log.refetchOffset, copy.log.highWatermark], [4, 4]);
   assert.deepEqual(copy.catchUp().offsets, [3, 8, 12, 16]);
 });
@@ -136,4 +158,81 @@ test('unverified batches are kept if the leader is corrupt, or if the replica le
     action(copy);
     assert.deepEqual([copy.log.refetchOffset, copy.offsets], [null, [3, 8, 12]]);
   }
+});
+
+test('an empty response discards nothing while the high watermark of a new leader lags', () => {
+  const copy = new Copy().append(3, 8, 12).crash('process').fetch(0, 0);
+  copy.step((follower, done) => follower.processLeaderEndOffset(13, done));
+  assert.deepEqual(copy.offsets, [3, 8, 12]);
+});
+
+test('the high watermark advances only over verified batches', () => {
+  assert.equal(new Copy().append(3, 8, 12, 16).crash('process', { 12: 10 }).fetch().log.highWatermark, 4);
+});
+
+test('a batch that hides its gap is fetched again if the crash preceded its publication', () => {
+  const copy = new Copy().append(0, 1);
+  const { file } = copy.log.segments[0] ?? assert.fail();
+  const batch = copy.harness.batchOf(BATCH_BYTES, { key: '8' });
+  assignOffsetAndEpoch(batch, 0, 8, 0);
+  copy.batches.set(8, batch);
+  const append = file.append.bind(file);
+  file.append = (buffers) => append(buffers, assert.ifError);
+  copy.log.append(copy.harness.request(batch, { origin: 'replica' }), () => assert.fail());
+  copy.harness.clock.runFor(50);
+  assert.deepEqual(copy.crash('process', { 8: 2 }).catchUp().offsets, [0, 1, 8]);
+});
+
+test('a flushed batch that moves past the recovery point is fetched again', () => {
+  for (const to of [5, 7]) {
+    const copy = new Copy().append(3, 4).restart().append(12).keepBatches(2).crash('power', { 4: to });
+    assert.deepEqual(copy.catchUp().offsets, [3, 4, 12]);
+  }
+});
+
+test('flushed batches are verified if their digest was replaced by that of lost batches', () => {
+  const copy = new Copy().append(3, 8, 12).restart().append(16).awaitFlush().keepBatches(3);
+  assert.deepEqual(copy.crash('power', { 8: 5 }).catchUp().offsets, [3, 8, 12, 16]);
+});
+
+test('a batch that hides its gap is fetched again if the crash interrupted the first roll', () => {
+  const copy = new Copy().append(0, 1, 8);
+  const { disk, clock } = copy.harness;
+  const clearFault = disk.faults.add({
+    matches: (path) => path.includes('gap-evidence.deleted.'),
+    code: 'EMFILE',
+  });
+  runSteps(clock, copy.log.sealActive(), assert.ifError);
+  clock.runFor(50);
+  copy.append(9).crash('process', { 8: 2 });
+  clearFault();
+  assert.deepEqual(copy.catchUp().offsets, [0, 1, 8, 9]);
+});
+
+test('a sealed segment with a digest needs no verification', () => {
+  const copy = new Copy().append(3, 8);
+  runSteps(copy.harness.clock, copy.log.sealActive(), assert.ifError);
+  assert.equal(copy.awaitFlush().crash('process').log.refetchOffset, null);
+});
+
+test('flushed gaps from another broker need no verification', () => {
+  const copy = new Copy().append(3, 8).restart().append(9);
+  copy.harness.removeEvidence();
+  assert.equal(copy.crash('process').log.refetchOffset, null);
+});
+
+test('a corrupt flushed batch is left to a repair', () => {
+  expectErrors('log.records_missing_between_segments');
+  const copy = new Copy().append(3, 8, 12, 16).restart().crash('process', { 8: 0 });
+  assert.equal(copy.log.refetchOffset, null);
+});
+
+test("a batch that moves past the leader's log end offset leaves no gap in its place", () => {
+  const copy = new Copy().append(8).crash('process', { 8: 20 });
+  copy.step((follower, done) => follower.handleOffsetOutOfRange({ startOffset: 5, endOffset: 9 }, done));
+  assert.deepEqual(copy.catchUp().offsets, [8]);
+});
+
+test('batches that were fetched again need no verification', () => {
+  assert.equal(new Copy().append(3, 8).crash('process', { 3: 5 }).fetch().fetch().log.refetchOffset, null);
 });

@@ -191,3 +191,16 @@ test('a move preserves a log start offset below the offset of the first batch', 
   assert.ok(harness.clock.runUntilTrue(() => replica.log.directory.path === to));
   assert.deepEqual([replica.log.logStartOffset, replica.log.logEndOffset], [0, 6]);
 });
+
+test('a move waits while the source log has unverified gaps', () => {
+  const replica = new FollowerFixture(1, undefined, (harness) => {
+    harness.produce(harness.log(), harness.batch(1, { baseOffset: 5 }), { origin: 'replica' });
+    harness.produce(harness.log(), harness.batch(1, { baseOffset: 6 }), { origin: 'replica' });
+    harness.crash('process');
+    harness.open();
+  });
+  const to = replica.log.directory.path === '/a' ? '/b' : '/a';
+  assert.equal(replica.moves.move('t', 0, to), ErrorCode.NONE);
+  replica.harness.clock.runFor(1000);
+  assert.equal(replica.log.refetchOffset, 0);
+});

@@ -350,7 +350,7 @@ export class ReplicaMoves {
  * follower diverges from its leader. Returns false, without calling `done`, if there is nothing to truncate.
  */
 function maybeTruncateFuture({ log, future }: Move, done: StepCallback): boolean {
-  const truncatedTo = Math.min(log.takeTruncationOffset(), future.refetchOffset ?? Infinity);
+  const truncatedTo = log.takeTruncationOffset();
   if (truncatedTo >= future.logEndOffset) return false;
   const onTruncated = (error: DiskError | null): void => done(error?.message ?? null);
   const startOffset = truncatedTo > future.logStartOffset ? null : firstBatchOffset(log);

@@ -60,7 +60,6 @@ function* recoverSegmentAt(
   return { segment, ...recovered };
 }
 
-/** Flushed batches are exempt, because a comparison with the leader may end in a truncation. */
 function markUnverified(
   { request, gaps, headers }: LoadContext,
   segment: Segment,
@@ -68,8 +67,10 @@ function markUnverified(
   nextOffset: number | undefined,
 ): void {
   const { recoveryPoint, cleaned } = request.checkpointed;
-  const offset = Math.max(undigestedOffset, recoveryPoint, cleaned);
+  const offset = Math.max(undigestedOffset, cleaned);
   if (request.trusted || request.topic === METADATA_TOPIC || offset >= endOffset) return;
+  // A loss of flushed batches is left to a repair, which truncates none of the later ones.
+  if (endOffset < recoveryPoint) return;
   // The sealed segments of a log from another broker never had digests.
   if (
     nextOffset !== undefined &&

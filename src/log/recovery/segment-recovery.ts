@@ -84,6 +84,7 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
   let lastGapEnd = 0;
   // The start of the last batch before the first unflushed gap, which that batch may have caused.
   let contiguousOffset = endOffset;
+  let hasUnflushedGap = false;
   let digest = EMPTY_GAP_DIGEST;
   let corruptOffset = -1;
   let hasMarkers = false;
@@ -108,10 +109,11 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
       corruptOffset = scanner.baseOffset;
     if (scanner.baseOffset > endOffset) {
       lastGapEnd = scanner.baseOffset;
+      hasUnflushedGap = scanner.lastOffset >= options.durableOffset;
       if (scanner.magic === CURRENT_MAGIC) digest = addGap(digest, endOffset, lastGapEnd);
       headers.trustBelow(scanner.lastOffset + 1);
     }
-    if (lastGapEnd <= options.durableOffset) contiguousOffset = endOffset;
+    if (!hasUnflushedGap) contiguousOffset = endOffset;
     if (leaderEpoch !== NO_EPOCH) lastEpoch = leaderEpoch;
     endOffset = scanner.lastOffset + 1;
     previousEndOffset = endOffset;
@@ -126,9 +128,12 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
     if ((segment.gapDigest ?? digest) !== digest) options.onCorruptHeader(segment.baseOffset);
   }
   // A last batch that has moved down may hide the gap before it.
-  const mayHideGap = options.nextSegmentOffset < 0 && headers.trustedEndOffset > endOffset;
-  const isUndigested = mayHideGap || lastGapEnd > Math.max(digestedOffset, options.durableOffset);
-  const undigestedOffset = isUndigested ? Math.max(digestedOffset, contiguousOffset) : endOffset;
+  const mayHideGap = options.nextSegmentOffset !== endOffset && headers.trustedEndOffset > endOffset;
+  const isUndigested = mayHideGap || (hasUnflushedGap && lastGapEnd > digestedOffset);
+  let undigestedOffset = isUndigested ? Math.max(digestedOffset, contiguousOffset) : endOffset;
+  // A digest of lost batches may have replaced that of flushed ones.
+  if ((stored?.[2] ?? 0) > segment.sizeBytes && lastGapEnd > digestedOffset)
+    undigestedOffset = digestedOffset;
   const tornBytes = fileBytes - segment.sizeBytes;
   return { endOffset, tornBytes, lastGapEnd, undigestedOffset, corruptOffset, hasMarkers };
 }

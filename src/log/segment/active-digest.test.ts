@@ -6,6 +6,7 @@ import { runSteps } from '../../base/steps.ts';
 import { assignOffsetAndEpoch } from '../../records/batch.ts';
 import { LogHarness, readAll } from '../testing/log-harness.ts';
 import { repairWith } from '../testing/run-repair.ts';
+import { GapEvidence } from './gap-evidence.ts';
 
 expectErrors('log.records_missing_in_segment', 'log.records_missing_between_segments');
 
@@ -300,4 +301,47 @@ test('a truncation keeps the evidence while file descriptors are exhausted', () 
   follower.run('truncate 17');
   clearFault();
   assert.ok(!follower.run('process').canRead(5));
+});
+
+test('a last batch that moved down is found after a clean shutdown although no index has it', () => {
+  expectErrors('log.records_missing_at_end');
+  const follower = new Follower().run(3);
+  const { harness } = follower;
+  const batch = harness.batchOf(100, { key: '8', timestampMs: 1 });
+  assignOffsetAndEpoch(batch, 0, 8, 0);
+  follower.batches.set(8, batch);
+  harness.produce(harness.log(), batch, { origin: 'replica' });
+  follower.move(8, 4).run('restart');
+  assert.equal(harness.log().logEndOffset, 4);
+});
+
+test('recovery does not salvage a batch that contradicts the end of the digest', () => {
+  const { harness } = new Follower().run(3, 8, 12, 16).move(8, 0).move(16, 14).run('process');
+  assert.equal(harness.log().logEndOffset, 13);
+});
+
+test('a truncation inside a batch starts a gap that the digest covers', () => {
+  const follower = new Follower().run(2, 3);
+  follower.harness.produce(follower.harness.log(), follower.harness.batch(3));
+  follower.run('truncate 6', 6, 9).assertIntact().run('process').assertIntact();
+});
+
+test('a truncation does not lose a first batch that has moved past the truncation offset', () => {
+  const follower = new Follower().run(3, 8).move(3, 5).run('truncate 4');
+  assert.ok(!follower.canRead(3));
+  follower.repair().assertIntact();
+});
+
+test('a flush that completes after a roll or a mismatch does not change the flushed mark', () => {
+  const segment = { baseOffset: 0, sizeBytes: 200, gapDigest: 7, digestMarks: null };
+  for (const isRoll of [false, true]) {
+    const gaps = new GapEvidence();
+    gaps.setActiveDigest(segment, 9);
+    gaps.onFlushStarted();
+    if (isRoll) gaps.onRolled(segment, 9);
+    else gaps.markMismatch(segment, 100, 4);
+    const { flushedMark } = gaps;
+    gaps.onFlushSucceeded();
+    assert.equal(gaps.flushedMark, flushedMark);
+  }
 });

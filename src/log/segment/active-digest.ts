@@ -98,7 +98,7 @@ function checkCut(core: LogCore, segment: Segment, position: number): CheckedCut
     segment.baseOffset,
   ];
   const lastSpan = { fetchOffset: markOffset, position: markPosition, lengthBytes: 1, nonBlocking: false };
-  const hasMoved = !keepsAllGaps && position > 0 && hasMovedBatch(core, segment, lastSpan);
+  const hasMoved = !keepsAllGaps && hasMovedBatch(core, segment, lastSpan);
   return { stored, other, keepsAllGaps, hasMoved };
 }
 
@@ -112,14 +112,14 @@ export function markMovedBeforeCut(core: LogCore, offset: number): boolean {
   const segment = segments.at(segments.floor(offset));
   if (segment === undefined) return false;
   const { position, endOffset } = inspectOffset(core, segment, offset);
-  if (!checkCut(core, segment, position).hasMoved) return false;
+  if (position === 0 || !checkCut(core, segment, position).hasMoved) return false;
   gaps.markMismatch(segment, position, endOffset);
   return true;
 }
 
 /**
  * Runs `truncate`, which makes `segment` the active one and cuts it at `cut`, and updates its digest.
- * @returns false if a remaining batch may have moved; the digest then matches nothing until a repair
+ * @returns false if a batch may have moved; any remaining ones then contradict the digest until a repair
  * @throws DiskError
  */
 export function truncateWithDigest(
@@ -137,7 +137,7 @@ export function truncateWithDigest(
     restoreGapDigest(segment, stored);
     finishSteps(extendGapDigest(core, segment, lastMarkOf(segment), MARK_SPAN_BYTES));
   } else if (segment.gapDigest !== EMPTY_GAP_DIGEST) segment.gapDigest = null;
-  if (hasMoved) segment.gapDigest = ~(segment.gapDigest ?? EMPTY_GAP_DIGEST);
+  if (hasMoved && position > 0) segment.gapDigest = ~(segment.gapDigest ?? EMPTY_GAP_DIGEST);
   if (hasDigestedGaps(segment)) gaps.setActiveDigest(segment, endOffset);
   else gaps.clearActiveDigest();
   return !hasMoved;

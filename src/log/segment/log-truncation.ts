@@ -193,9 +193,11 @@ export class LogTruncation {
       active.indexes.loadLastEntries();
       active.truncate(position, endOffset, scanner);
     });
-    if (!isIntact) this.#reportMissingRecords(active, endOffset - 1);
+    if (!isIntact && position > 0) this.#reportMissingRecords(active, endOffset - 1);
     gaps.truncateFromEnd(endOffset);
-    if (endOffset < offset && outcome === 'corrupt') this.#reportMissingRecords(active, endOffset);
+    // The first batch may have moved up from below `offset`.
+    const mayLackRecords = outcome === 'corrupt' || (!isIntact && position === 0);
+    if (endOffset < offset && mayLackRecords) this.#reportMissingRecords(active, endOffset);
     else if (endOffset < offset) this.#recordGap(endOffset, offset);
     snapshots.removeAbove(offset);
     return producers.needsRebuildAfterTruncation(offset);

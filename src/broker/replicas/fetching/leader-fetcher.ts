@@ -438,7 +438,7 @@ export class LeaderFetcher {
         records: data.records ?? NO_RECORDS,
       },
       round.wallMs,
-      follower.isRepairing ? this.#checkLeaderEndAfter(follower, data.highWatermark, done) : done,
+      follower.isRefetching ? this.#checkLeaderEndAfter(follower, data.highWatermark, done) : done,
     );
   }
 
@@ -504,12 +504,12 @@ export class LeaderFetcher {
   }
 
   /**
-   * Returns the callback for a repair step. If the repair then needs a batch at or above the high watermark,
+   * Returns the callback for a refetch. If the follower then needs a batch at or above the high watermark,
    * the leader may lack it. A fetch session would send no response, so look up the leader's log end offset.
    */
   #checkLeaderEndAfter(follower: Follower, highWatermark: number, done: WriteCallback): WriteCallback {
     return (errorCode, errorMessage) => {
-      const isWaiting = errorCode === ErrorCode.NONE && !follower.ended && follower.isRepairing;
+      const isWaiting = errorCode === ErrorCode.NONE && !follower.ended && follower.isRefetching;
       if (!isWaiting || follower.fetchOffset < highWatermark) return done(errorCode, errorMessage);
       return this.#listOffset(follower, LATEST_TIMESTAMP, done, (endOffset) =>
         follower.processLeaderEndOffset(endOffset, done),

@@ -7,6 +7,7 @@ import { UNSECURED } from '../../../security/peer-security.ts';
 import { LogHarness } from '../../../log/testing/log-harness.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
 import type { FetchRequest } from '../../../protocol/messages/fetch.ts';
+import { assignOffsetAndEpoch } from '../../../records/batch.ts';
 import { Follower } from '../../../replication/follower.ts';
 import { ReplicationQuota } from '../../../replication/replication-quota.ts';
 import { Counters } from '../../../server/counters.ts';
@@ -28,13 +29,11 @@ function followerOf(harness: LogHarness, topic: string, topicId: string, partiti
   return new Follower(log, { leaderId: 1, leaderEpoch: 3, beganInSync: true });
 }
 
-test('a silent connection for new partitions does not stall the main fetcher', () => {
-  const { clock, network, broker } = createClientFixture();
-  broker.createTopic('t', 2);
-  const harness = new LogHarness().open();
-  const follower = (partition: number): Follower =>
-    followerOf(harness, 't', broker.topics.get('t')?.id ?? '', partition);
-  const fetchers = new ReplicaFetchers({
+function createFetchers({
+  clock,
+  network,
+}: Pick<ReturnType<typeof createClientFixture>, 'clock' | 'network'>): ReplicaFetchers {
+  return new ReplicaFetchers({
     brokerId: 2,
     brokerEpoch: () => 12,
     addressOf: () => ({ host: 'model', port: MOCK_PORT }),
@@ -46,6 +45,15 @@ test('a silent connection for new partitions does not stall the main fetcher', (
     clock,
     logger: nullLogger,
   });
+}
+
+test('a silent connection for new partitions does not stall the main fetcher', () => {
+  const { clock, network, broker } = createClientFixture();
+  broker.createTopic('t', 2);
+  const harness = new LogHarness().open();
+  const follower = (partition: number): Follower =>
+    followerOf(harness, 't', broker.topics.get('t')?.id ?? '', partition);
+  const fetchers = createFetchers({ clock, network });
   let mainFetches = 0;
   let isHandedOver = false;
   broker.injectFault = ({ apiKey, body }) => {
@@ -84,3 +92,26 @@ test('without a fetch session, partitions with records take turns being first in
   }
   assert.deepEqual(served, [1, 2, 3, 4, 1, 2, 3, 4]);
 });
+
+for (const isLeaderCorrupt of [false, true])
+  test(`gap verification ends if the leader's batches are ${isLeaderCorrupt ? 'corrupt' : 'gone'}`, () => {
+    const { clock, network, broker } = createClientFixture();
+    broker.createTopic('t', 1);
+    const harness = new LogHarness({ config: { cleanupPolicy: ['compact'] } }).open();
+    harness.manager?.create('t', 0, broker.topics.get('t')?.id ?? '');
+    const batch = harness.batch(1);
+    assignOffsetAndEpoch(batch, 0, 5, 0);
+    harness.produce(harness.log(), batch, { origin: 'replica' });
+    harness.crash('process');
+    const log = harness.open().log();
+    assert.equal(log.refetchOffset, 0);
+    if (isLeaderCorrupt)
+      broker.injectFault = ({ apiKey }) =>
+        apiKey === ApiKey.FETCH ? { errorCode: ErrorCode.CORRUPT_MESSAGE } : null;
+    const fetchers = createFetchers({ clock, network });
+    fetchers.follow(new Follower(log, { leaderId: 1, leaderEpoch: 3, beganInSync: false }));
+    clock.runUntilTrue(() => log.refetchOffset === null || broker.requests.length > 10);
+    harness.clock.runFor(50);
+    assert.deepEqual([log.refetchOffset, log.logEndOffset], [null, isLeaderCorrupt ? 6 : 0]);
+    fetchers.close();
+  });
