@@ -1,6 +1,6 @@
 import { assert } from '../../base/assert.ts';
 import { ColdRead, DiskError, type FileRange } from '../../io/disk.ts';
-import { BATCH_HEADER_BYTES, CURRENT_MAGIC } from '../../records/batch.ts';
+import { BATCH_HEADER_BYTES, CURRENT_MAGIC, isCrcValid } from '../../records/batch.ts';
 import type { LogCore } from '../log-core.ts';
 import type { Segment } from '../segment/segment.ts';
 import { confirmBatch } from './checked-lookup.ts';
@@ -34,6 +34,8 @@ export interface HeaderScan extends FetchedRange {
 
 /** After a batch of at least this size, only the next header is read. */
 const LARGE_BATCH_BYTES = LOOKUP_READ_BYTES / 2;
+/** Bounds the allocation that a corrupt batch length can cause. */
+const MAX_SINGLE_READ_BYTES = 32 << 20;
 
 export function headerReadBytes(previousBatchBytes: number): number {
   return previousBatchBytes >= LARGE_BATCH_BYTES ? BATCH_HEADER_BYTES : LOOKUP_READ_BYTES;
@@ -90,8 +92,8 @@ function scanHeaders(core: LogCore, scan: HeaderScan): BatchHeader[] {
     const hasData = isLegacy || (!view.isControl && view.recordCount > 0);
     const transactionalProducerId = !isLegacy && view.isTransactional ? view.producerId : -1;
     // No consumer will check the CRC of a batch that is skipped.
-    const needsCrcCheck = !hasData || (!isLegacy && !isLastOffsetConfirmed(core));
-    if (needsCrcCheck && !scanner.isValid(core.resources.environment.compute)) break;
+    if (!hasData && !scanner.isValid(core.compute)) break;
+    if (hasData && !isLegacy && !isLastOffsetConfirmed(core) && hasInvalidCrc(core)) break;
     headers.push({ baseOffset, endOffset, position, sizeBytes, hasData, transactionalProducerId });
     scanner.setReadSize(headerReadBytes(sizeBytes));
   }
@@ -109,6 +111,19 @@ function isLastOffsetConfirmed({ scanner, gaps }: LogCore): boolean {
   const isDense = scanner.view.recordCount === endOffset - scanner.baseOffset;
   if (isDense && !gaps.explainsInnerGap(endOffset, endOffset + 1)) return true;
   return scanner.peekNext()?.baseOffset === endOffset;
+}
+
+/**
+ * Whether the scanner's batch has magic 2 and an invalid CRC. Raises the scanner's read size, because every
+ * read that misses the page cache restarts a non-blocking scan.
+ * @throws DiskError, ColdRead
+ */
+export function hasInvalidCrc({ scanner, compute }: Pick<LogCore, 'scanner' | 'compute'>): boolean {
+  if (scanner.magic !== CURRENT_MAGIC) return false;
+  if (scanner.sizeBytes > MAX_SINGLE_READ_BYTES) return !scanner.isValid(compute);
+  scanner.setReadSize(scanner.chunk.length);
+  const batch = scanner.readBatch();
+  return batch === null || !isCrcValid(compute, batch.buffer, batch.batchStart, scanner.sizeBytes);
 }
 
 /** Implements `PartitionLog.leaseBatches`. */

@@ -9,6 +9,7 @@ import type { LogEnvironment } from '../log-environment.ts';
 import type { LogCore } from '../log-core.ts';
 import type { TimestampAndOffset } from './read-types.ts';
 import type { ReadContext } from './range-lookup.ts';
+import { hasInvalidCrc } from './batch-headers.ts';
 import { type LookupOutcome, seekBatch } from './checked-lookup.ts';
 import { verifyTimeIndexEntry } from './offset-lookup.ts';
 import type { Segment } from '../segment/segment.ts';
@@ -257,11 +258,6 @@ function findBatch(
     if (scanner.endPosition >= endPosition) return scanner.lastOffset + 1;
   }
   return outcome;
-}
-
-/** @throws DiskError, ColdRead */
-function hasInvalidCrc({ scanner, compute }: ReadContext): boolean {
-  return scanner.magic === CURRENT_MAGIC && !scanner.isValid(compute);
 }
 
 /** @throws DiskError, ColdRead */
