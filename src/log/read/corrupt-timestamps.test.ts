@@ -68,3 +68,35 @@ test('recovery does not let a flushed batch with a corrupt max timestamp expire 
   log.applyRetention(nowMs + RETENTION_MS);
   assert.deepEqual([log.logStartOffset, log.corruption.takeMissingOffset()], [0, 1]);
 });
+
+/** Recovers a flushed log whose timestamps equal their offsets, with corrupt records at `offsets`. */
+function recover(count: number, offsets: number[]): LogHarness {
+  const harness = new LogHarness().open();
+  const batches = Array.from({ length: count }, (_, i) =>
+    harness.batchOf(100, { baseOffset: i, partitionLeaderEpoch: 0, timestampMs: i }),
+  );
+  const bytes = Buffer.concat(batches);
+  harness.produce(harness.log(), bytes, { origin: 'replica' });
+  for (const offset of offsets) bytes.writeUInt8(1, offset * 100 + 99);
+  harness.log().segments[0]?.file.write(0, bytes);
+  harness.close();
+  harness.open().log();
+  harness.crash('process');
+  return harness.open();
+}
+
+test('a corrupt batch that recovery keeps does not fail lookups in the rest of its segment', () => {
+  const harness = recover(200, [10]);
+  const lookUp = (timeMs: number) =>
+    errorOf(harness, (done) => harness.log().offsetForTimestamp(timeMs, done));
+  for (let run = 0; run < 2; run++) {
+    assert.deepEqual([10, 150].map(lookUp), [ErrorCode.CORRUPT_MESSAGE, ErrorCode.NONE]);
+    harness.close();
+    harness.open();
+  }
+});
+
+test('a log with more corrupt batches than a call can take arguments still loads', () => {
+  const offsets = Array.from({ length: 150_000 }, (_, offset) => offset);
+  assert.equal(recover(offsets.length, offsets).log().logEndOffset, offsets.length);
+});

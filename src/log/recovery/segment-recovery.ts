@@ -16,6 +16,7 @@ import type { Steps } from '../../base/steps.ts';
 
 /** The epoch of a batch that was never appended by a leader. */
 const NO_EPOCH = -1;
+const NO_TIMESTAMP = { maxTimestampHigh: highHalf(-1), maxTimestampLow: lowHalf(-1) };
 
 export interface RecoveryOptions {
   readonly compute: Compute;
@@ -87,6 +88,7 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
   let hasUnflushedGap = false;
   let digest = EMPTY_GAP_DIGEST;
   let corruptOffset = -1;
+  let invalidCrcOffset = -1;
   let hasMarkers = false;
   let lastEpoch = epochs.epochOf(segment.baseOffset - 1);
   scanner.over(segment.file, 0, fileBytes);
@@ -101,7 +103,7 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
     const isEpochLower = leaderEpoch < lastEpoch && leaderEpoch !== NO_EPOCH;
     if (isEpochLower && scanner.baseOffset >= options.staleFromOffset) break;
     if (leaderEpoch !== scanner.leaderEpoch) restoreEpoch(segment, leaderEpoch, options);
-    indexBatch(segment, options);
+    if (!indexBatch(segment, options) && invalidCrcOffset < 0) invalidCrcOffset = scanner.baseOffset;
     hasMarkers ||= scanner.magic === CURRENT_MAGIC && scanner.view.isControl;
     if (scanner.baseOffset > previousEndOffset) recoverEpochsInGap(options, leaderEpoch, previousEndOffset);
     epochs.recover(leaderEpoch, scanner.baseOffset, previousEndOffset, checkpointedEpochs);
@@ -118,6 +120,10 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
     endOffset = scanner.lastOffset + 1;
     previousEndOffset = endOffset;
     yield;
+  }
+  if (invalidCrcOffset >= 0) {
+    options.onCorruptHeader(invalidCrcOffset);
+    raiseMaxTimestamp(segment, endOffset - 1);
   }
   const stored = options.gaps.activeDigestOf(segment);
   let digestedOffset = segment.baseOffset;
@@ -138,16 +144,25 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
   return { endOffset, tornBytes, lastGapEnd, undigestedOffset, corruptOffset, hasMarkers };
 }
 
-/** Retention must not act on the timestamp of a corrupt batch, so the file's modification time stands in. */
-function indexBatch(segment: Segment, options: RecoveryOptions): void {
+/** Returns false if the batch is corrupt. Its timestamp is then left out of the time index. */
+function indexBatch(segment: Segment, options: RecoveryOptions): boolean {
   const { scanner, indexIntervalBytes } = options;
-  const { baseOffset, lastOffset, position, sizeBytes } = scanner;
-  if (lastOffset >= options.durableOffset || scanner.isValid(options.compute))
-    return segment.add(scanner, indexIntervalBytes);
-  options.onCorruptHeader(baseOffset);
+  const { lastOffset, position, sizeBytes } = scanner;
+  const isValid = lastOffset >= options.durableOffset || scanner.isValid(options.compute);
+  segment.add(isValid ? scanner : { lastOffset, position, sizeBytes, ...NO_TIMESTAMP }, indexIntervalBytes);
+  return isValid;
+}
+
+/**
+ * For retention, the file's modification time stands in for the timestamps of corrupt batches. It is assigned
+ * to the last offset, because it would keep later batches out of the time index.
+ */
+function raiseMaxTimestamp(segment: Segment, lastOffset: number): void {
   const timeMs = Math.floor(segment.createdMs);
-  const timestamp = { maxTimestampHigh: highHalf(timeMs), maxTimestampLow: lowHalf(timeMs) };
-  segment.add({ lastOffset, position, sizeBytes, ...timestamp }, indexIntervalBytes);
+  if (timeMs <= segment.maxTimestampMs) return;
+  segment.maxTimestampHigh = highHalf(timeMs);
+  segment.maxTimestampLow = lowHalf(timeMs);
+  segment.offsetOfMaxTimestamp = lastOffset;
 }
 
 /** A lost batch may have started an epoch that is newer than the checkpoint. */
