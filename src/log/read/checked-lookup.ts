@@ -41,8 +41,29 @@ export function seekBatch(log: LookupContext, segment: Segment, offset: number):
   }
   const { outcome, position } = inspectOffset(log, segment, from);
   if (outcome === 'found') scanner.over(segment.file, position, segment.sizeBytes, LOOKUP_READ_BYTES).next();
-  if (outcome === 'corrupt') log.onRecordsMissing(segment, from);
-  return outcome;
+  if (outcome !== 'corrupt') return outcome;
+  log.onRecordsMissing(segment, from);
+  return seekPastMovedBatch(log, segment, position, from) ? 'found' : 'corrupt';
+}
+
+/**
+ * Finds the batch that starts at `offset` after the one at `position`, if only base offsets are corrupt. A
+ * follower that has the moved batch must be able to catch up, or no replica could take over and repair it.
+ */
+function seekPastMovedBatch(log: LookupContext, segment: Segment, position: number, offset: number): boolean {
+  const scanner = log.scanner.over(segment.file, position, segment.sizeBytes, LOOKUP_READ_BYTES);
+  if (!scanner.next() || !scanner.isValid(log.compute)) return false;
+  while (scanner.next()) {
+    if (scanner.lastOffset < offset) continue;
+    // Only an adjacent successor shows that this is not the batch that has moved.
+    const nextOffset = scanner.peekNext()?.baseOffset ?? segmentEndOffset(log, segment);
+    return scanner.baseOffset === offset && nextOffset === scanner.lastOffset + 1;
+  }
+  return false;
+}
+
+function segmentEndOffset({ segments, logEndOffset }: LookupContext, segment: Segment): number {
+  return segments.at(segments.floor(segment.baseOffset) + 1)?.baseOffset ?? logEndOffset;
 }
 
 /**
@@ -70,9 +91,9 @@ export function confirmBatch(
  * @throws DiskError
  */
 export function inspectOffset(log: LookupContext, segment: Segment, offset: number): Inspection {
-  const { scanner, segments, gaps } = log;
+  const { scanner, gaps } = log;
   const { file, sizeBytes, offsetIndex } = segment;
-  const segmentEnd = segments.at(segments.floor(segment.baseOffset) + 1)?.baseOffset ?? log.logEndOffset;
+  const segmentEnd = segmentEndOffset(log, segment);
   // Start with a batch that ends below the offset.
   let entry = offsetIndex.floorOfOffset(offset - 1);
   while (entry >= 0 && !(verifyOffsetIndexEntry(segment, scanner, entry) && scanner.lastOffset < offset))
