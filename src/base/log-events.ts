@@ -101,6 +101,7 @@ export type LogEvent =
   | 'log.load_postponed'
   | 'log.loaded'
   | 'log.loading'
+  | 'log.moved_batch_refetched'
   | 'log.noncontiguous_segments_deleted'
   | 'log.offline'
   | 'log.offset_gap'

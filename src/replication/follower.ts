@@ -151,6 +151,9 @@ export class Follower {
         this.#truncationOffset(fetched.divergingEpoch),
         this.#afterTruncation(finish),
       );
+    // A repair's fetch may have admitted the replica to the ISR, which rules out a truncation below it.
+    if (this.fetchOffset >= fetched.highWatermark && this.fetchOffset > (unverifiedGaps?.offset ?? Infinity))
+      unverifiedGaps?.accept();
     if (this.isRepairing) return this.#repair?.processResponse(fetched, finish);
     if (unverifiedGaps !== null) return this.#verify(unverifiedGaps, fetched, finish);
     if (fetched.records.length === 0)

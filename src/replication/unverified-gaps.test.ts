@@ -117,7 +117,9 @@ for (const kind of ['process', 'power'] as const) {
   });
 
   test(`gaps with a flushed digest need no verification (${kind})`, () => {
-    assert.equal(new Copy().append(3, 8).awaitFlush().append(9).crash(kind).log.refetchOffset, null);
+    const { log } = new Copy().append(3, 8).awaitFlush().append(9, 10).crash(kind);
+    // After a power loss, the last batch may hide a gap.
+    assert.equal(log.refetchOffset, kind === 'power' ? 10 : null);
   });
 }
 
@@ -235,4 +237,48 @@ test("a batch that moves past the leader's log end offset leaves no gap in its p
 
 test('batches that were fetched again need no verification', () => {
   assert.equal(new Copy().append(3, 8).crash('process', { 3: 5 }).fetch().fetch().log.refetchOffset, null);
+});
+
+test('a last batch that hides its gap is fetched again if a power loss undid the header evidence', () => {
+  const copy = new Copy().append(0, 1);
+  const { disk } = copy.harness;
+  const evidence = () =>
+    disk.list(copy.log.path).find(({ name }) => name.startsWith('header-evidence'))?.name;
+  const before = evidence();
+  copy.append(8);
+  disk.rename(`${copy.log.path}/${evidence()}`, `${copy.log.path}/${before}`);
+  assert.deepEqual(copy.crash('power', { 8: 2 }).catchUp().offsets, [0, 1, 8]);
+});
+
+test('a repair that fetches at the high watermark ends the verification of earlier batches', () => {
+  for (const highWatermark of [9, 17]) {
+    const copy = new Copy().append(3, 7, 8, 9, 16).crash('process');
+    copy.log.segments[0]?.file.write(3 * BATCH_BYTES + 70, Buffer.alloc(20));
+    copy.step((follower, done) => {
+      const progress = { verifiedOffset: 0, isComplete: false, mayLackRecords: false, replacedBatches: 0 };
+      follower.setRepairTask({ ...progress, unrecoverableRanges: new Map(), onComplete() {} });
+      const records = copy.batches.get(9) ?? assert.fail();
+      follower.prepare(() =>
+        follower.processResponse(
+          { records, highWatermark, logStartOffset: 0, divergingEpoch: null },
+          0,
+          done,
+        ),
+      );
+    });
+    assert.equal(copy.log.refetchOffset, highWatermark === 9 ? null : 0);
+  }
+});
+
+test('a last batch that moves below the recovery point is fetched again', () => {
+  expectErrors('log.records_missing_at_end');
+  const copy = new Copy().append(3, 8).restart().append(16).awaitFlush().keepBatches(2);
+  assert.deepEqual(copy.crash('power', { 8: 5 }).catchUp().offsets, [3, 8, 16]);
+});
+
+test('flushed batches are verified if a power loss shortens their segment after its roll', () => {
+  const copy = new Copy().append(3, 8, 9).restart().append(16);
+  runSteps(copy.harness.clock, copy.log.sealActive(), assert.ifError);
+  copy.awaitFlush().keepBatches(3).crash('power', { 3: 1 });
+  assert.deepEqual(copy.catchUp().offsets, [3, 8, 9, 16]);
 });

@@ -1,7 +1,7 @@
 /** Reconciles a log's gap evidence with its files when the log is loaded. */
 import type { Steps } from '../../base/steps.ts';
 import type { DirectoryEntry } from '../../io/disk.ts';
-import { awaitDisk } from '../../io/disk-steps.ts';
+import { awaitDisk, completeDisk } from '../../io/disk-steps.ts';
 import { LOG_SUFFIX, METADATA_TOPIC, offsetFileName } from '../directory/file-names.ts';
 import { LOOKUP_READ_BYTES } from '../read/offset-lookup.ts';
 import { loadActiveDigest } from '../segment/active-digest.ts';
@@ -219,6 +219,9 @@ export function* finishGapEvidence(
   const hasLostEnd = hasLostRecords && request.trusted;
   if (hasLostEnd) gaps.hasLostEnd = true;
   const isStale = gaps.hasStaleDigests || (expected?.[0] ?? firstOffset) < firstOffset;
+  // A power loss must not bring back a moved batch once the digest that revealed it is gone.
+  for (const segment of gaps.hasStaleDigests ? segments : [])
+    if (segment.needsFlush(segment !== active)) yield* completeDisk((done) => segment.file.flush(done));
   gaps.hasStaleDigests = false;
   const wasDeleting = !request.trusted && firstOffset > 0 && context.logStartOffset === firstOffset;
   if (!hasLostEnd && !isStale && !wasDeleting && !hasNewDigest) return;

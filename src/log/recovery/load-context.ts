@@ -141,6 +141,17 @@ function mayBeNewGap(context: LoadContext, start: number): boolean {
   return scanner.lastOffset < (start < recoveryPoint ? recoveryPoint : plausibleEndOffset(context));
 }
 
+/** Whether the last batch may have moved down to `endOffset`, which would close the gap before it. */
+function mayHideGap(context: LoadContext, endOffset: number): boolean {
+  if (context.headers.trustedEndOffset > endOffset) return true;
+  // A power loss may have kept the batch but not the header evidence.
+  const { keepAfterGaps, checkpointed } = context.request;
+  const isCheckpointed = endOffset === checkpointed.highWatermark || endOffset === checkpointed.recoveryPoint;
+  return (
+    keepAfterGaps === 'flushed' && !isCheckpointed && plausibleEndOffset(context) === Number.POSITIVE_INFINITY
+  );
+}
+
 /** @throws DiskError */
 function peekSegment(
   { baseOffsets, resources, path }: LoadContext,
@@ -175,6 +186,7 @@ export function recoveryOptions(context: LoadContext, i: number, previousEndOffs
     nextSegmentOffset: context.baseOffsets[i + 1] ?? -1,
     trustedEndOffset: trustedEndOffset(context),
     mayBeNewGap: (start: number) => mayBeNewGap(context, start),
+    mayHideGap: (endOffset: number) => mayHideGap(context, endOffset),
     peekNextSegment: () => peekSegment(context, i + 1),
     staleFromOffset: staleFromOffset(context),
     isMetadataLog: context.request.topic === METADATA_TOPIC,

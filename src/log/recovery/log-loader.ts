@@ -107,7 +107,10 @@ function* load(context: LoadContext): Steps<PartitionLog> {
   prepareForAppends(segments.at(-1) as Segment, logEndOffset);
   yield* finishGapEvidence(context, { segments, logEndOffset }, hasLostRecords);
   yield* findUndecidedTransactions(context, { segments, logEndOffset });
-  const firstMissingOffset = Math.max(Math.min(...context.missingOffsets), logStartOffset);
+  const firstMissingOffset = Math.max(
+    context.missingOffsets.reduce((a, b) => Math.min(a, b), Infinity),
+    logStartOffset,
+  );
   const verifiedOffset = context.gaps.unverifiedOffset ?? logEndOffset;
   return new PartitionLog(resources, {
     topic: request.topic,

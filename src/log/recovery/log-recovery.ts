@@ -45,7 +45,6 @@ function* recoverSegmentAt(
   const { corruptOffset, lastGapEnd } = recovered;
   // The evidence for a replicated gap becomes durable only with the next flush.
   if (lastGapEnd >= durableOffset) context.gaps.allowInnerGapsBelow(lastGapEnd);
-  markUnverified(context, segment, recovered, baseOffsets[i + 1]);
   if (corruptOffset >= 0) {
     context.incompleteReplays.add(baseOffset);
     logger.error(
@@ -61,16 +60,16 @@ function* recoverSegmentAt(
 }
 
 function markUnverified(
-  { request, gaps, headers }: LoadContext,
-  segment: Segment,
-  { undigestedOffset, endOffset }: RecoveredSegment,
+  context: LoadContext,
+  { segment, undigestedOffset, endOffset }: RecoveredSegment & { readonly segment: Segment },
   nextOffset: number | undefined,
 ): void {
+  const { request, gaps, headers } = context;
   const { recoveryPoint, cleaned } = request.checkpointed;
   const offset = Math.max(undigestedOffset, cleaned);
   if (request.trusted || request.topic === METADATA_TOPIC || offset >= endOffset) return;
   // A loss of flushed batches is left to a repair, which truncates none of the later ones.
-  if (endOffset < recoveryPoint) return;
+  if (nextOffset !== undefined && endOffset < recoveryPoint && !mayBeUnflushed(context, nextOffset)) return;
   // The sealed segments of a log from another broker never had digests.
   if (
     nextOffset !== undefined &&
@@ -121,12 +120,14 @@ export function* recoverFrom(context: LoadContext, loaded: LoadedSegments): Step
     if (i > first) checkSealedEnd(context, segments.at(-1) as Segment, logEndOffset, baseOffset);
     if (i > first && baseOffset <= request.checkpointed.recoveryPoint)
       yield* dropExpiredProducers(source, baseOffset);
-    const { segment, endOffset, tornBytes } = yield* recoverSegmentAt(context, i, logEndOffset);
+    const recovered = yield* recoverSegmentAt(context, i, logEndOffset);
+    const { segment, endOffset, tornBytes } = recovered;
     segments.push(segment);
     logEndOffset = endOffset;
     request.onChecked?.(segment.file.sizeBytes);
     if (tornBytes > 0) yield* truncateInvalidTail(context, segment, logEndOffset, tornBytes);
     const next = baseOffsets[i + 1];
+    markUnverified(context, recovered, next);
     if (next === undefined) break;
     // The later segments stay if no records were cut off, or if a repair must fill the gap.
     if (tornBytes > 0 && next !== logEndOffset && endsLog(context, next)) {

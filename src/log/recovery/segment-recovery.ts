@@ -1,61 +1,19 @@
-import type { Compute } from '../../io/compute.ts';
 import { CURRENT_MAGIC } from '../../records/batch.ts';
 import { highHalf, lowHalf } from '../../records/int64.ts';
 import type { BatchScanner } from '../segment/batch-scanner.ts';
-import type { LeaderEpochCache } from '../index/leader-epoch-cache.ts';
 import { continuesSequence, isCorruptProducerBatch } from '../producer/corrupt-batches.ts';
 import { applyCurrentBatch } from '../producer/producer-replay.ts';
 import type { ProducerStateManager } from '../producer/producer-state-manager.ts';
-import { extendGapDigest, restoreGapDigest } from '../segment/active-digest.ts';
 import { addGap, EMPTY_GAP_DIGEST } from '../segment/gap-digests.ts';
-import type { GapEvidence } from '../segment/gap-evidence.ts';
-import type { HeaderEvidence } from '../segment/header-evidence.ts';
 import { MAX_INDEX_VALUE } from '../segment/roll-policy.ts';
 import type { Segment } from '../segment/segment.ts';
 import type { Steps } from '../../base/steps.ts';
+import { recoverGapDigest } from './digest-recovery.ts';
+import type { RecoveryOptions } from './recovery-options.ts';
 
 /** The epoch of a batch that was never appended by a leader. */
 const NO_EPOCH = -1;
 const NO_TIMESTAMP = { maxTimestampHigh: highHalf(-1), maxTimestampLow: lowHalf(-1) };
-
-export interface RecoveryOptions {
-  readonly compute: Compute;
-  readonly scanner: BatchScanner;
-  readonly indexIntervalBytes: number;
-  readonly epochs: LeaderEpochCache;
-  /** The epochs in the checkpoint, which may be older or newer than the log. */
-  readonly checkpointedEpochs: LeaderEpochCache;
-  readonly headers: HeaderEvidence;
-  readonly gaps: GapEvidence;
-  /** End offset of the last batch before the segment. */
-  readonly previousEndOffset: number;
-  /** The producer state to apply the batches to, or null if it needs no update. */
-  readonly producers: ProducerStateManager<unknown> | null;
-  /**
-   * Batches entirely below this offset were flushed, so one with an invalid CRC is kept for repair if its
-   * successor confirms its offsets.
-   */
-  readonly durableOffset: number;
-  /** Base offset of the next segment, or -1 if there is none. */
-  readonly nextSegmentOffset: number;
-  /** The log's last batch is trusted even after an offset gap if it is entirely below this offset. */
-  readonly trustedEndOffset: number;
-  /** Whether a gap from `start` to the scanner's current batch may be newer than the header evidence. */
-  readonly mayBeNewGap: (start: number) => boolean;
-  /** Reads the first header of the next segment. */
-  readonly peekNextSegment: BatchScanner['peekNext'];
-  /**
-   * From this offset on, a power loss may have undone a truncation, so a lower leader epoch indicates a stale
-   * batch. Below it, a lower epoch is legal: the earlier batches were imported from another topic.
-   */
-  readonly staleFromOffset: number;
-  /** The metadata log has no gaps, and its epochs never decrease. */
-  readonly isMetadataLog: boolean;
-  /** Whether the log is known to have imported batches with higher epochs than later ones. */
-  readonly hasEpochDecrease: boolean;
-  /** Receives an offset at or before a batch that is kept despite a corrupt leader epoch or base offset. */
-  readonly onCorruptHeader: (offset: number) => void;
-}
 
 export interface RecoveredSegment {
   /** Offset after the last valid batch, or the base offset if there is none. */
@@ -83,8 +41,8 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
   let endOffset = segment.baseOffset;
   let { previousEndOffset } = options;
   let lastGapEnd = 0;
-  // The start of the last batch before the first unflushed gap, which that batch may have caused.
   let contiguousOffset = endOffset;
+  let lastBatchOffset = endOffset;
   let hasUnflushedGap = false;
   let digest = EMPTY_GAP_DIGEST;
   let corruptOffset = -1;
@@ -115,6 +73,7 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
       if (scanner.magic === CURRENT_MAGIC) digest = addGap(digest, endOffset, lastGapEnd);
       headers.trustBelow(scanner.lastOffset + 1);
     }
+    lastBatchOffset = endOffset;
     if (!hasUnflushedGap) contiguousOffset = endOffset;
     if (leaderEpoch !== NO_EPOCH) lastEpoch = leaderEpoch;
     endOffset = scanner.lastOffset + 1;
@@ -125,21 +84,9 @@ export function* recoverSegment(segment: Segment, options: RecoveryOptions): Ste
     options.onCorruptHeader(invalidCrcOffset);
     raiseMaxTimestamp(segment, endOffset - 1);
   }
-  const stored = options.gaps.activeDigestOf(segment);
-  let digestedOffset = segment.baseOffset;
-  if (stored !== null || lastGapEnd > 0) {
-    const digested = restoreGapDigest(segment, stored, options.gaps.flushedMark);
-    [, digestedOffset] = digested;
-    if (lastGapEnd > digested[1]) yield* extendGapDigest(options, segment, digested);
-    if ((segment.gapDigest ?? digest) !== digest) options.onCorruptHeader(segment.baseOffset);
-  }
-  // A last batch that has moved down may hide the gap before it.
-  const mayHideGap = options.nextSegmentOffset !== endOffset && headers.trustedEndOffset > endOffset;
-  const isUndigested = mayHideGap || (hasUnflushedGap && lastGapEnd > digestedOffset);
-  let undigestedOffset = isUndigested ? Math.max(digestedOffset, contiguousOffset) : endOffset;
-  // A digest of lost batches may have replaced that of flushed ones.
-  if ((stored?.[2] ?? 0) > segment.sizeBytes && lastGapEnd > digestedOffset)
-    undigestedOffset = digestedOffset;
+  const unflushedGapOffset = hasUnflushedGap ? contiguousOffset : null;
+  const scanned = { digest, lastGapEnd, unflushedGapOffset, lastBatchOffset, endOffset };
+  const undigestedOffset = yield* recoverGapDigest(segment, scanned, options);
   const tornBytes = fileBytes - segment.sizeBytes;
   return { endOffset, tornBytes, lastGapEnd, undigestedOffset, corruptOffset, hasMarkers };
 }

@@ -52,21 +52,30 @@ export class UnverifiedGaps {
     if (verifiedOffset >= this.#endOffset) this.#clear();
     else if (verifiedOffset > this.offset) this.#core.gaps.unverifiedOffset = verifiedOffset;
     else if (view.moveTo(leader, 0).sizeBytes <= leader.length) {
-      if (hasValidCrc(this.#core.compute, view, view.sizeBytes)) return false;
+      if (hasValidCrc(this.#core.compute, view, view.sizeBytes)) {
+        this.#warnIfMoved(local.subarray(0, view.sizeBytes), leader.subarray(0, view.sizeBytes));
+        return false;
+      }
       this.accept();
     }
     return true;
   }
 
+  /** Compaction or a divergence explains any other difference. */
+  #warnIfMoved(local: Buffer, leader: Buffer): void {
+    if (!hasSameContent(local, leader)) return;
+    this.#core.logger.warn('Fetching a batch with a corrupt base offset again; check the disk', {
+      event: 'log.moved_batch_refetched',
+      offset: this.offset,
+    });
+  }
+
   /** Keeps the batches as they are, because no other replica can vouch for them. */
   accept(): void {
-    this.#core.logger.warn(
-      'Accepting offset gaps that were copied just before a crash without verifying them',
-      {
-        event: 'log.unverified_gaps_accepted',
-        offset: this.offset,
-      },
-    );
+    this.#core.logger.warn('Keeping batches whose offsets no other replica has verified since a crash', {
+      event: 'log.unverified_gaps_accepted',
+      offset: this.offset,
+    });
     this.#clear();
   }
 
@@ -95,8 +104,9 @@ export class UnverifiedGaps {
 
 /** Ignores the leader epoch, which may be corrupt on the leader. Every fetch checks it separately. */
 function isSameBatch(a: Buffer, b: Buffer): boolean {
-  return (
-    a.compare(b, 0, BATCH_OVERHEAD_BYTES, 0, BATCH_OVERHEAD_BYTES) === 0 &&
-    a.subarray(BatchField.magic).equals(b.subarray(BatchField.magic))
-  );
+  return a.compare(b, 0, BATCH_OVERHEAD_BYTES, 0, BATCH_OVERHEAD_BYTES) === 0 && hasSameContent(a, b);
+}
+
+function hasSameContent(a: Buffer, b: Buffer): boolean {
+  return a.subarray(BatchField.magic).equals(b.subarray(BatchField.magic));
 }

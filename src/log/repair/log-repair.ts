@@ -356,12 +356,15 @@ export class LogRepair {
       position < source.sizeBytes
         ? findNextValidBatch(this.#core, source, position, { nextOffset, endOffset })
         : { position, offset: endOffset };
+    const isBelowStart = resume.offset <= this.#core.offsets.start;
+    // Kept in place, a corrupt header would fail the lookups in a later gap.
+    if (isBelowStart && this.#core.gaps.mayBeSparse(source.baseOffset) && this.#replaceAll(rewrite))
+      return false;
     rewrite.resumePoint = resume;
     rewrite.corruptOffset = nextOffset;
     if (isMisplaced) this.unrecoverableRanges.set(nextOffset, resume.offset);
     // Records below the log start offset need no repair, and the leader may no longer have them.
-    if (resume.offset <= this.#core.offsets.start || this.unrecoverableRanges.has(nextOffset))
-      yield* this.#copyCorruptBytes(rewrite);
+    if (isBelowStart || this.unrecoverableRanges.has(nextOffset)) yield* this.#copyCorruptBytes(rewrite);
     else this.fetchOffset = Math.max(nextOffset, this.#core.offsets.start);
     return false;
   }

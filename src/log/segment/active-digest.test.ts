@@ -16,10 +16,17 @@ type Step = number | `truncate ${number}` | 'roll' | 'restart' | 'process' | 'po
 const STOPS = ['restart', 'process', 'power'] as const;
 
 class Follower {
-  readonly harness = new LogHarness({ config: { cleanupPolicy: ['compact'], segmentBytes: 1 << 26 } }).open();
+  readonly harness: LogHarness;
   /** The leader's batches by offset. */
   readonly batches = new Map<number, Buffer>();
   batchBytes = 100;
+
+  constructor(seed = 1) {
+    this.harness = new LogHarness({
+      seed,
+      config: { cleanupPolicy: ['compact'], segmentBytes: 1 << 26 },
+    }).open();
+  }
 
   run(...steps: readonly Step[]): this {
     const { harness } = this;
@@ -343,5 +350,48 @@ test('a flush that completes after a roll or a mismatch does not change the flus
     const { flushedMark } = gaps;
     gaps.onFlushSucceeded();
     assert.equal(gaps.flushedMark, flushedMark);
+  }
+});
+
+test('the batches after one with a corrupt base offset stay readable, so that followers can catch up', () => {
+  const follower = new Follower().run(0, 1, 2, 3, 'roll', 4, 'restart').move(1, 90);
+  assert.deepEqual(
+    [1, 2, 3].map((offset) => follower.canRead(offset)),
+    [false, true, true],
+  );
+});
+
+test('a batch that moves onto its predecessor is not served in its place', () => {
+  const follower = new Follower().run(3, 8, 12, 16, 'roll', 17, 'restart').move(12, 6);
+  assert.ok(!follower.canRead(6));
+});
+
+test('a segment that a repair has emptied can be truncated', () => {
+  const follower = new Follower().run(0, 'roll', 3, 'roll', 4).move(3, 90);
+  follower.batches.delete(3);
+  follower.repair().run('truncate 1', 2).assertIntact();
+});
+
+test('a truncation does not make the place of a moved batch a legal gap', () => {
+  const follower = new Follower().run(3, 8, 'roll', 9).move(3, 0).run('restart', 'truncate 4');
+  assert.ok(!follower.canRead(3));
+  follower.repair().assertIntact();
+});
+
+test('a batch that moves across the log start offset is repaired', () => {
+  const follower = new Follower().run(0, 6, 7, 12, 16, 'roll', 17);
+  follower.harness.log().advanceLogStart(9);
+  follower.move(6, 90).run('restart').repair();
+  assert.ok(follower.canRead(9));
+});
+
+test('a second power loss does not bring back a moved batch that recovery removed', () => {
+  for (let seed = 0; seed < 8; seed++) {
+    const follower = new Follower(seed).run(4, 5, 'restart').move(4, 0);
+    for (let i = 0; i < 2; i++) {
+      follower.harness.crash('power');
+      follower.harness.open().log();
+    }
+    follower.repair().assertIntact();
   }
 });

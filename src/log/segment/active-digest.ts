@@ -98,7 +98,7 @@ function checkCut(core: LogCore, segment: Segment, position: number): CheckedCut
     segment.baseOffset,
   ];
   const lastSpan = { fetchOffset: markOffset, position: markPosition, lengthBytes: 1, nonBlocking: false };
-  const hasMoved = !keepsAllGaps && hasMovedBatch(core, segment, lastSpan);
+  const hasMoved = !keepsAllGaps && segment.sizeBytes > 0 && hasMovedBatch(core, segment, lastSpan);
   return { stored, other, keepsAllGaps, hasMoved };
 }
 

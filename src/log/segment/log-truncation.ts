@@ -195,8 +195,8 @@ export class LogTruncation {
     });
     if (!isIntact && position > 0) this.#reportMissingRecords(active, endOffset - 1);
     gaps.truncateFromEnd(endOffset);
-    // The first batch may have moved up from below `offset`.
-    const mayLackRecords = outcome === 'corrupt' || (!isIntact && position === 0);
+    // A moved batch may belong in the gap below `offset`.
+    const mayLackRecords = outcome === 'corrupt' || !isIntact;
     if (endOffset < offset && mayLackRecords) this.#reportMissingRecords(active, endOffset);
     else if (endOffset < offset) this.#recordGap(endOffset, offset);
     snapshots.removeAbove(offset);
