@@ -81,7 +81,10 @@ export function mergeAborted(
     while (i < length && (replayed[i] as AbortedTransaction).lastOffset < known.lastOffset) i++;
     const entry = replayed[i];
     if (entry?.lastOffset !== known.lastOffset) {
-      replayed.push(known);
+      // An entry that spans an abort marker of its producer was derived while that marker had moved.
+      const previous = replayed[i - 1];
+      const isStale = previous?.producerId === known.producerId && previous.lastOffset > known.firstOffset;
+      if (!isStale) replayed.push(known);
       continue;
     }
     const firstOffset = Math.min(known.firstOffset, Math.max(entry.firstOffset, repairOffset));
