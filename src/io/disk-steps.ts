@@ -2,7 +2,7 @@ import type { Steps } from '../base/steps.ts';
 import { ColdRead, type Disk, type DiskCallback, type DiskError } from './disk.ts';
 
 /** Maximum number of non-blocking attempts before falling back to blocking reads. */
-const MAX_COLD_READS = 64;
+export const MAX_COLD_READS = 64;
 
 /** Waits for a disk operation and returns its error, or null on success. */
 export function* awaitDisk(start: (done: DiskCallback) => void): Steps<DiskError | null> {

@@ -41,16 +41,17 @@ export function seekBatch(log: LookupContext, segment: Segment, offset: number):
   }
   const { outcome, position } = inspectOffset(log, segment, from);
   if (outcome === 'found') scanner.over(segment.file, position, segment.sizeBytes, LOOKUP_READ_BYTES).next();
-  if (outcome !== 'corrupt') return outcome;
-  log.onRecordsMissing(segment, from);
-  return seekPastMovedBatch(log, segment, position, from) ? 'found' : 'corrupt';
+  if (outcome === 'corrupt') log.onRecordsMissing(segment, from);
+  return outcome;
 }
 
 /**
- * Finds the batch that starts at `offset` after the one at `position`, if only base offsets are corrupt. A
+ * Finds the batch that starts at `offset` if `seekBatch` stopped at an earlier corrupt base offset. A
  * follower that has the moved batch must be able to catch up, or no replica could take over and repair it.
+ * @throws DiskError
  */
-function seekPastMovedBatch(log: LookupContext, segment: Segment, position: number, offset: number): boolean {
+export function seekPastMovedBatch(log: LookupContext, segment: Segment, offset: number): boolean {
+  const { position } = inspectOffset(log, segment, offset);
   const scanner = log.scanner.over(segment.file, position, segment.sizeBytes, LOOKUP_READ_BYTES);
   if (!scanner.next() || !scanner.isValid(log.compute)) return false;
   while (scanner.next()) {
@@ -62,7 +63,7 @@ function seekPastMovedBatch(log: LookupContext, segment: Segment, position: numb
   return false;
 }
 
-function segmentEndOffset({ segments, logEndOffset }: LookupContext, segment: Segment): number {
+export function segmentEndOffset({ segments, logEndOffset }: LookupContext, segment: Segment): number {
   return segments.at(segments.floor(segment.baseOffset) + 1)?.baseOffset ?? logEndOffset;
 }
 

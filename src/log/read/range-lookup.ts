@@ -3,7 +3,13 @@ import { ColdRead, DiskError } from '../../io/disk.ts';
 import { BATCH_HEADER_BYTES } from '../../records/batch.ts';
 import type { BatchPositionCache } from './batch-position-cache.ts';
 import type { ReadResult, ReadOptions } from './read-types.ts';
-import { type LookupContext, type LookupOutcome, inspectOffset, seekBatch } from './checked-lookup.ts';
+import {
+  type LookupContext,
+  type LookupOutcome,
+  inspectOffset,
+  seekBatch,
+  seekPastMovedBatch,
+} from './checked-lookup.ts';
 import type { Segment } from '../segment/segment.ts';
 import type { SegmentList } from '../segment/segment-list.ts';
 import type { TailPositions } from './tail-positions.ts';
@@ -52,7 +58,11 @@ export function readLog(log: ReadContext, fetchOffset: number, options: ReadOpti
     const segment = segments.at(i) as Segment;
     if (segment.baseOffset >= upperBound) return EMPTY_RESULT;
     const outcome = findBatch(log, segment, fetchOffset);
-    if (outcome === 'corrupt') return CORRUPT;
+    if (outcome === 'corrupt') {
+      // The lookup of an upper bound within the log might fail in the same way.
+      if (upperBound < logEndOffset || !seekPastMovedBatch(log, segment, fetchOffset)) return CORRUPT;
+      locateAtScanner(log);
+    }
     if (outcome === 'end') continue;
     if (located.baseOffset >= upperBound) return EMPTY_RESULT;
     if (
@@ -124,12 +134,16 @@ function findBatch(log: ReadContext, segment: Segment, offset: number): LookupOu
   const outcome = seekBatch(log, segment, offset);
   if (segment.hasCorruptIndex) log.scheduleIndexRebuild(segment);
   if (outcome !== 'found') return outcome;
-  located.position = scanner.position;
-  located.sizeBytes = scanner.sizeBytes;
-  located.baseOffset = scanner.baseOffset;
+  locateAtScanner(log);
   // Cache only exact matches: in a corrupt log, a search for the batch's own offset may find another batch.
   if (scanner.baseOffset === offset) positionCache.put(segment, offset, scanner.position, scanner.sizeBytes);
   return 'found';
+}
+
+function locateAtScanner({ scanner }: ReadContext): void {
+  located.position = scanner.position;
+  located.sizeBytes = scanner.sizeBytes;
+  located.baseOffset = scanner.baseOffset;
 }
 
 /** Returns the position after the last batch in segment `i` that is entirely below `upperBound`. */

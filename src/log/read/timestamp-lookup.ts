@@ -10,10 +10,11 @@ import type { LogCore } from '../log-core.ts';
 import type { TimestampAndOffset } from './read-types.ts';
 import type { ReadContext } from './range-lookup.ts';
 import { hasInvalidCrc } from './batch-headers.ts';
-import { type LookupOutcome, seekBatch } from './checked-lookup.ts';
+import { type LookupOutcome, seekBatch, segmentEndOffset } from './checked-lookup.ts';
+import { checkedRead } from './checked-read.ts';
 import { verifyTimeIndexEntry } from './offset-lookup.ts';
 import type { Segment } from '../segment/segment.ts';
-import { retryOnColdRead } from '../../io/disk-steps.ts';
+import { MAX_COLD_READS, retryOnColdRead } from '../../io/disk-steps.ts';
 import { runSteps, type Steps } from '../../base/steps.ts';
 
 /** Bytes scanned per search step. This bounds a step to a few dozen reads, so retrying one is cheap. */
@@ -25,7 +26,7 @@ export type LookupCallback = (errorCode: ErrorCode, found: TimestampAndOffset | 
 /** A lookup tracks its progress by offset rather than position, because the log may change between steps. */
 interface Lookup {
   /** Returns null once the log is offline. */
-  readonly log: () => (ReadContext & Pick<LogCore, 'tasks' | 'reportCorruption'>) | null;
+  readonly log: () => LogCore | null;
   readonly environment: LogEnvironment;
 }
 
@@ -205,11 +206,33 @@ function* search(lookup: Lookup, timestampMs: number, offset: number): Steps<Loo
       if (block === null) return { errorCode: ErrorCode.CORRUPT_MESSAGE, found: null };
       const view = new BatchView().moveTo(step.batch, 0);
       const found = findRecord(view, block, Math.max(from, lookup.log()?.logStartOffset ?? 0), timestampMs);
-      if (found !== null) return { errorCode: ErrorCode.NONE, found };
+      if (found !== null) return yield* confirmOffset(lookup, found);
       from = view.endOffset;
     } else from = step.offset;
     yield;
   }
+}
+
+/** Applies the checks of a fetch, because the batch may have moved within a compaction gap. */
+function* confirmOffset(lookup: Lookup, found: TimestampAndOffset): Steps<LookupResult> {
+  for (let misses = 0; ; misses++) {
+    const log = lookup.log();
+    if (log === null) return STORAGE_ERROR;
+    if (!log.gaps.mayBeSparse(log.segments.first.baseOffset)) break;
+    const { errorCode, range, cold } = checkedRead(log, found.offset, {
+      maxBytes: 1,
+      minOneBatch: true,
+      upperBoundOffset: log.logEndOffset,
+      checkOffsets: 'first',
+      nonBlocking: misses < MAX_COLD_READS,
+    });
+    range?.release();
+    // The record may have been deleted meanwhile, as it may be after the response.
+    if (errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE) return STORAGE_ERROR;
+    if (cold === null) break;
+    yield (resume) => cold.warm(resume);
+  }
+  return { errorCode: ErrorCode.NONE, found };
 }
 
 /** @throws DiskError, ColdRead */
@@ -225,7 +248,15 @@ function searchStep(lookup: Lookup, timestampMs: number, offset: number): StepRe
   const mayContain = segment.maxTimestampMs >= timestampMs;
   const outcome = mayContain ? findBatch(log, segment, from, timestampMs) : skipSegment(log, i, timestampMs);
   if (outcome === 'corrupt') return { kind: 'done', result: STORAGE_ERROR };
-  if (outcome === 'found') return readMatchingBatch(scanner, timestampMs);
+  if (outcome === 'found') {
+    const { baseOffset, lastOffset } = scanner;
+    const mayHaveMovedUp =
+      baseOffset !== scanner.previousEndOffset && log.gaps.mayBeSparse(segment.baseOffset);
+    if (!mayHaveMovedUp || lastOffset < (scanner.peekNext()?.baseOffset ?? segmentEndOffset(log, segment)))
+      return readMatchingBatch(scanner, timestampMs);
+    log.onRecordsMissing(segment, Math.max(from, segment.baseOffset));
+    return { kind: 'done', result: STORAGE_ERROR };
+  }
   if (outcome !== 'end') return { kind: 'continue', offset: outcome };
   const next = segments.at(i + 1);
   return next === undefined
@@ -264,13 +295,20 @@ function findBatch(
 function nextBatch(log: ReadContext, segment: Segment): LookupOutcome {
   const { scanner, gaps } = log;
   const offset = scanner.lastOffset + 1;
+  const position = scanner.endPosition;
   const follows =
     scanner.next() &&
     scanner.baseOffset >= offset &&
     scanner.lastOffset >= scanner.baseOffset &&
     scanner.lastOffset < log.logEndOffset &&
     gaps.explainsInnerGap(offset, scanner.baseOffset);
-  return follows ? 'found' : seekBatch(log, segment, offset);
+  if (follows) return 'found';
+  const outcome = seekBatch(log, segment, offset);
+  const reached = outcome === 'found' ? scanner.position : segment.sizeBytes;
+  if (outcome === 'corrupt' || reached === position) return outcome;
+  // The previous batch has moved past the ones that the search skipped.
+  log.onRecordsMissing(segment, offset);
+  return 'corrupt';
 }
 
 /**

@@ -395,3 +395,41 @@ test('a second power loss does not bring back a moved batch that recovery remove
     follower.repair().assertIntact();
   }
 });
+
+test('a timestamp lookup does not skip the batches that another one has moved past', () => {
+  const follower = new Follower().run(0, 3);
+  const { harness } = follower;
+  const timestampMs = Math.floor(harness.clock.wallMs());
+  follower.run(4, 7, 8, 'restart').move(3, 6);
+  const errors: ErrorCode[] = [];
+  harness.log().offsetForTimestamp(timestampMs, (errorCode) => errors.push(errorCode));
+  harness.clock.runFor(50);
+  assert.deepEqual(errors, [ErrorCode.KAFKA_STORAGE_ERROR]);
+});
+
+test('a timestamp lookup does not return the offset that a batch has moved to', () => {
+  for (const to of [1, 5, 7, 8]) {
+    const follower = new Follower().run(0);
+    const { harness } = follower;
+    const timestampMs = Math.floor(harness.clock.wallMs());
+    follower.run(3, 7, 8, 12, 'restart').move(3, to);
+    harness.disk.evict();
+    const errors: ErrorCode[] = [];
+    harness.log().offsetForTimestamp(timestampMs, (errorCode) => errors.push(errorCode));
+    harness.clock.runFor(50);
+    assert.deepEqual(errors, [ErrorCode.KAFKA_STORAGE_ERROR]);
+  }
+});
+
+test('a timestamp lookup does not end at a batch that has moved to the end of the log', () => {
+  const follower = new Follower();
+  const { harness } = follower;
+  follower.batchBytes = 5000;
+  follower.run(0, 1);
+  const timestampMs = Math.floor(harness.clock.wallMs());
+  follower.run(2, 3, 4, 'restart').move(1, 4);
+  const errors: ErrorCode[] = [];
+  harness.log().offsetForTimestamp(timestampMs, (errorCode) => errors.push(errorCode));
+  harness.clock.runFor(50);
+  assert.deepEqual(errors, [ErrorCode.KAFKA_STORAGE_ERROR]);
+});
