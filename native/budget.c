@@ -41,9 +41,13 @@ static bool needs_memory(const struct connection *connection) {
          (assembly->received == assembly->capacity && assembly->received < assembly->size);
 }
 
+bool budget_exhausted(const struct budget *budget) {
+  return budget->cell[BUDGET_USED_BYTES] >= budget->cell[BUDGET_MAX_BYTES];
+}
+
 bool budget_admits(struct reactor *reactor, struct connection *connection) {
   struct budget *budget = connection->limits.budget;
-  bool fits = budget->cell[BUDGET_USED_BYTES] < budget->cell[BUDGET_MAX_BYTES] || !needs_memory(connection);
+  bool fits = !budget_exhausted(budget) || !needs_memory(connection);
   if (!fits && !budget->exempt) budget->exempt = connection;
   if (fits || budget->exempt == connection) {
     link_remove(&connection->waiting);
@@ -65,12 +69,14 @@ static bool check_unreported_progress(struct reactor *reactor, struct connection
   return true;
 }
 
-// Whether the connection holds a sizable partial frame that has made no progress within the stall timeout.
+// Whether the connection holds a sizable partial frame or the exemption, and has made no progress in time.
 static bool is_stalled(const struct reactor *reactor, const struct connection *connection) {
   const struct assembly *assembly = &connection->assembly;
   if (connection->state != CONNECTION_OPEN || connection->credits <= 0 || !link_empty(&connection->waiting))
     return false;
-  if (assembly->capacity < PROGRESS_BYTES || assembly_complete(assembly)) return false;
+  bool blocks_others =
+      assembly->capacity >= PROGRESS_BYTES || connection->limits.budget->exempt == connection;
+  if (!blocks_others || assembly_complete(assembly)) return false;
   return reactor->now_ms - connection->progress_ms >= connection->limits.budget->cell[BUDGET_STALL_MS];
 }
 

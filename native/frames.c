@@ -266,6 +266,13 @@ static size_t shared_space(const struct reactor *reactor, const struct connectio
   // Read just enough of a large frame for it to get its whole buffer, and leave the rest to a network thread.
   size_t max_bytes = connection->expects_large_frame ? FRAME_HEADROOM_THRESHOLD_BYTES + RECEIVE_MIN_BYTES
                                                      : SMALL_FRAME_BYTES;
+  // Any read may start a large frame, whose buffer then exceeds an exhausted budget while it waits.
+  if (budget_exhausted(connection->limits.budget)) {
+    const struct assembly *assembly = &connection->assembly;
+    max_bytes = RECEIVE_MIN_BYTES;
+    if (assembly->size <= SMALL_FRAME_BYTES && assembly->size - assembly->received > max_bytes)
+      max_bytes = assembly->size - assembly->received;
+  }
   return available < max_bytes ? available : max_bytes;
 }
 

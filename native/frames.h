@@ -14,6 +14,7 @@ void budget_release(struct reactor *reactor, struct connection *connection, uint
 // Whether the connection may keep reading. To guarantee progress, one connection at a time is exempt from the
 // limit while the others wait. A socket event can bring a waiting connection here before it is resumed.
 bool budget_admits(struct reactor *reactor, struct connection *connection);
+bool budget_exhausted(const struct budget *budget);
 // Ends the connection's exemption from the limit if it holds no memory or has no credits, then resumes
 // waiters. Must be called whenever either changes, even if the exemption went unused; otherwise the next
 // waiter would block forever.

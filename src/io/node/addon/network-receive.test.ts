@@ -362,6 +362,45 @@ test('closes a connection with a partial frame only if it stalls while others ar
   assert.equal(budget.usedBytes, 0);
 });
 
+test('a large frame that waits for the budget holds at most 8 KiB', { skip }, async (t) => {
+  assert.ok(binding);
+  const budget = { maxBytes: 1 << 20, usedBytes: 0 };
+  const { network, recorder, port } = startServer(t, binding, { budget });
+  recorder.onOpenHook = (connection) => network.setCredits(connection, 10);
+  let peakBytes = 0;
+  recorder.onFrameHook = () => (peakBytes = Math.max(peakBytes, budget.usedBytes));
+  const clients = await Promise.all(Array.from({ length: 100 }, () => connectClient(t, port)));
+  await waitUntil(() => recorder.opened.length === clients.length, 'the connections');
+  const frame = framed(pattern(300_000));
+  for (const { socket } of clients) socket.write(frame);
+  await waitUntil(() => recorder.frames.length === clients.length, 'all frames');
+  // The last admitted frame and the exempt one may exceed the budget.
+  const maxBytes = budget.maxBytes + 2 * frame.length + clients.length * 8192;
+  assert.ok(peakBytes <= maxBytes, `${peakBytes} bytes were held`);
+});
+
+test('closes a connection that stalls with a small buffer while it is exempt from the budget', {
+  skip,
+}, async (t) => {
+  assert.ok(binding);
+  const budget = { maxBytes: 100, usedBytes: 0, stallMs: 200 };
+  const { network, recorder, port } = startServer(t, binding, { budget });
+  recorder.onOpenHook = (connection) => network.setCredits(connection, 10);
+  const frame = framed(pattern(100_000));
+  const stalled = await connectClient(t, port);
+  for (const start of [0, 1000]) {
+    const { usedBytes } = budget;
+    stalled.socket.write(frame.subarray(start, 1000 + 2 * start));
+    await waitUntil(() => budget.usedBytes > usedBytes, 'the partial frame');
+  }
+  (await connectClient(t, port)).socket.write(frame);
+  await waitUntil(() => recorder.frames.length === 1, 'the waiting frame');
+  assert.deepEqual(
+    recorder.closed.map(({ reason }) => reason),
+    ['frame-timeout'],
+  );
+});
+
 test('a muted connection that holds budget memory does not block other connections', { skip }, async (t) => {
   assert.ok(binding);
   const budget = { maxBytes: 50_000, usedBytes: 0 };
