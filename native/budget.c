@@ -54,7 +54,7 @@ bool budget_admits(struct reactor *reactor, struct connection *connection) {
     return true;
   }
   if (link_empty(&connection->waiting)) link_append(&budget->waiting, &connection->waiting);
-  reactor_tick_within(reactor, TICK_MAX_MS * 10);
+  reactor_tick_within(reactor, (uint32_t)budget->cell[BUDGET_STALL_MS]);
   return false;
 }
 
