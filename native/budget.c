@@ -7,11 +7,15 @@ void progress_restart(const struct reactor *reactor, struct connection *connecti
   connection->progress_bytes = 0;
 }
 
+static bool can_exempt(const struct budget *budget) {
+  return !budget->exempt && budget->cell[BUDGET_CONGESTED] == 0;
+}
+
 // Resumes as many waiting connections as the free memory allows. If no memory is free and no connection is
 // exempt from the limit, resumes the first waiter so that it can take the exemption.
 static void budget_resume(struct reactor *reactor, struct budget *budget) {
   double available = budget->cell[BUDGET_MAX_BYTES] - budget->cell[BUDGET_USED_BYTES];
-  while (!link_empty(&budget->waiting) && (available > 0 || !budget->exempt)) {
+  while (!link_empty(&budget->waiting) && (available > 0 || can_exempt(budget))) {
     struct connection *connection = CONTAINER_OF(budget->waiting.next, struct connection, waiting);
     link_remove(&connection->waiting);
     progress_restart(reactor, connection);
@@ -47,8 +51,11 @@ bool budget_exhausted(const struct budget *budget) {
 
 bool budget_admits(struct reactor *reactor, struct connection *connection) {
   struct budget *budget = connection->limits.budget;
+  bool has_delivered = connection->delivery_round == reactor->round;
+  // JS may want to mute the connection. Otherwise it continues in the next round.
+  if (has_delivered && budget->cell[BUDGET_CONGESTED] != 0) return false;
   bool fits = !budget_exhausted(budget) || !needs_memory(connection);
-  if (!fits && !budget->exempt) budget->exempt = connection;
+  if (!fits && !has_delivered && can_exempt(budget)) budget->exempt = connection;
   if (fits || budget->exempt == connection) {
     link_remove(&connection->waiting);
     return true;
@@ -80,13 +87,18 @@ static bool is_stalled(const struct reactor *reactor, const struct connection *c
   return reactor->now_ms - connection->progress_ms >= connection->limits.budget->cell[BUDGET_STALL_MS];
 }
 
-bool budgets_reclaim(struct reactor *reactor) {
+bool budgets_resume(struct reactor *reactor) {
   bool waiting = false;
   for (uint32_t i = 0; i < reactor->budget_count; i++) {
-    // JS may have released memory.
     budget_resume(reactor, reactor->budgets[i]);
     waiting |= !link_empty(&reactor->budgets[i]->waiting);
   }
+  return waiting;
+}
+
+bool budgets_reclaim(struct reactor *reactor) {
+  // JS may have released memory.
+  bool waiting = budgets_resume(reactor);
   for (uint32_t slot = 0; waiting && slot < reactor->slot_count; slot++) {
     struct connection *connection = reactor->slots[slot];
     if (!connection || link_empty(&connection->limits.budget->waiting)) continue;

@@ -11,7 +11,7 @@ void progress_restart(const struct reactor *reactor, struct connection *connecti
 void budget_charge(struct reactor *reactor, struct connection *connection, uint64_t bytes);
 // The caller must call `budget_update` when it is done with the connection.
 void budget_release(struct reactor *reactor, struct connection *connection, uint64_t bytes);
-// Whether the connection may keep reading. To guarantee progress, one connection at a time is exempt from the
+// Whether the connection may keep reading. To guarantee progress, one frame at a time is exempt from the
 // limit while the others wait. A socket event can bring a waiting connection here before it is resumed.
 bool budget_admits(struct reactor *reactor, struct connection *connection);
 bool budget_exhausted(const struct budget *budget);

@@ -115,6 +115,17 @@ static napi_value network_add_budget(napi_env env, napi_callback_info info) {
   return addon_make_number(env, reactor->budget_count++);
 }
 
+// networkResume(handle)
+static napi_value network_resume(napi_env env, napi_callback_info info) {
+  napi_value arguments[1];
+  if (!addon_arguments(env, info, arguments, 1)) return NULL;
+  struct reactor *reactor = reactor_of(env, arguments[0]);
+  if (!reactor) return NULL;
+  budgets_resume(reactor);
+  reactor_rearm(reactor);
+  return NULL;
+}
+
 // Parses the arguments maxFrameBytes, sendBufferBytes, receiveBufferBytes and budget.
 static bool read_limits(napi_env env, struct reactor *reactor, const napi_value *values,
                         struct limits *limits) {
@@ -313,6 +324,7 @@ bool network_define(napi_env env, napi_value exports) {
       {"networkIdle", network_idle},
       {"networkLimit", network_limit},
       {"networkAddBudget", network_add_budget},
+      {"networkResume", network_resume},
       {"networkSetThreads", network_set_threads},
       {"networkThreadBytes", network_thread_bytes},
   };

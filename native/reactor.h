@@ -135,6 +135,7 @@ enum budget_field {
   BUDGET_PRIORITY,    // nonzero if the budget's connections are serviced first
   BUDGET_STALL_MS,    // timeout for a stalled frame while other connections are waiting for memory
   BUDGET_MAX_FRAMES,  // maximum frames delivered to JS per round
+  BUDGET_CONGESTED,   // nonzero while JS has more frames than it can process
   BUDGET_FIELDS,
 };
 
@@ -442,6 +443,8 @@ void connection_set_credits(struct reactor *reactor, struct connection *connecti
 void connection_set_limits(struct reactor *reactor, struct connection *connection, uint32_t max_frame_bytes,
                            struct budget *budget);
 void connection_drop_received(struct reactor *reactor, struct connection *connection);
+// Resumes waiting connections after JS has changed a budget. Returns whether any are still waiting.
+bool budgets_resume(struct reactor *reactor);
 // Closes connections with stalled frames while others are waiting for memory. Returns whether any connection
 // was waiting.
 bool budgets_reclaim(struct reactor *reactor);

@@ -291,6 +291,10 @@ export class VirtualNetwork implements Network, EndpointOwner {
     this.#endpoints.get(connection)?.setLimits(limits);
   }
 
+  setCongested(budget: ReceiveBudget, isCongested: boolean): void {
+    this.budgetGateFor({ budget }).setCongested(isCongested);
+  }
+
   /** Poisons the frame to expose any use after recycling. */
   recycle(frame: Buffer): void {
     frame.fill(POISON_BYTE);
@@ -399,7 +403,7 @@ export class VirtualNetwork implements Network, EndpointOwner {
     for (const endpoint of this.#endpoints.values()) endpoint.unblock();
   }
 
-  budgetGateFor(limits: ConnectionLimits): BudgetGate {
+  budgetGateFor(limits: Pick<ConnectionLimits, 'budget'>): BudgetGate {
     let gate = this.#gates.get(limits.budget);
     if (gate === undefined)
       this.#gates.set(limits.budget, (gate = new BudgetGate(limits.budget, this.clock)));

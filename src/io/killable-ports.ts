@@ -96,12 +96,14 @@ export class KillablePorts implements NodePorts {
     };
     return {
       zeroCopyAboveBytes: network.zeroCopyAboveBytes,
+      socketBytes: (usesTls) => network.socketBytes?.(usesTls) ?? 0,
       listen: (options) =>
         networkIfAlive().listen({ ...options, handler: this.#guardedHandler(options.handler) }),
       connect: (options) => network.connect({ ...options, handler: this.#guardedHandler(options.handler) }),
       send: (connection, parts) => network.send(connection, parts),
       setCredits: (connection, credits) => network.setCredits(connection, credits),
       setLimits: (connection, limits) => network.setLimits?.(connection, limits),
+      setCongested: (budget, isCongested) => network.setCongested?.(budget, isCongested),
       setThreads: (count) => network.setThreads?.(count),
       threadBytes: (direction) => network.threadBytes?.(direction) ?? 0,
       prioritize: (connection) => network.prioritize?.(connection),

@@ -25,7 +25,7 @@ export type CloseReason =
   | 'local' // close() was called
   | 'reset' // socket error
   | 'frame-size' // the size prefix was negative or over the limit
-  | 'frame-timeout' // a partial frame stalled while other connections were waiting for its memory
+  | 'frame-timeout' // memory was exhausted, and a partial frame stalled or too many were waiting
   | 'range' // a file range was revoked, truncated or unreadable
   | 'connect'; // an outgoing connection could not be established
 
@@ -115,7 +115,7 @@ export const DEFAULT_STALL_MS = 10_000;
 /**
  * Limits the memory used by partial frames. Data listeners share one budget, and controller listeners have a
  * separate one. When it is exhausted, frames larger than `SMALL_FRAME_BYTES` cannot grow until memory is
- * freed, except on one connection at a time, which guarantees progress. Smaller frames are always accepted.
+ * freed, except for one frame at a time, which guarantees progress. Smaller frames are always accepted.
  */
 export interface ReceiveBudget {
   readonly maxBytes: number;
@@ -165,6 +165,11 @@ export interface Network {
    */
   readonly zeroCopyAboveBytes?: number | undefined;
   /**
+   * Estimates the memory that an accepted connection keeps until it closes, excluding partial frames and
+   * unsent bytes. Omitted by implementations without real sockets.
+   */
+  socketBytes?(usesTls: boolean): number;
+  /**
    * Binds and listens; see `Listener.binding`. An empty host means all interfaces. `backlog` is the length of
    * the kernel's accept queue and defaults to 511.
    * @throws BrokerError `LISTEN_FAILED` with the address and the system error
@@ -200,6 +205,12 @@ export interface Network {
    * socket buffer sizes are not affected. Omitted by implementations that enforce no limits.
    */
   setLimits?(connection: ConnectionId, limits: ConnectionLimits): void;
+  /**
+   * Reports whether the handler has more frames than it can process. Meanwhile, no further frame is exempted
+   * from the budget, and a connection is not read again until its handler has had a chance to mute it.
+   * Omitted by implementations that enforce no limits.
+   */
+  setCongested?(budget: ReceiveBudget, isCongested: boolean): void;
   /**
    * Marks a connection as latency-sensitive, so that large responses on it are sent as promptly as small
    * ones. Omitted by implementations that treat all responses alike.

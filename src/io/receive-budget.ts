@@ -1,5 +1,8 @@
 import type { Clock, TimerHandle } from './clock.ts';
-import { DEFAULT_STALL_MS, type ReceiveBudget } from './network.ts';
+import { DEFAULT_STALL_MS, type ReceiveBudget, SMALL_FRAME_BYTES } from './network.ts';
+
+/** This many connections may wait, however small the budget is. */
+const MIN_WAITING_LIMIT = 512;
 
 /** A connection whose memory is charged to a budget. */
 export interface BudgetUser {
@@ -21,7 +24,7 @@ export interface BudgetUser {
 /**
  * Enforces a `ReceiveBudget` on the connections of one network. While the budget is exceeded, connections
  * that need more memory wait in FIFO order until some is freed. To guarantee progress, one connection at a
- * time is exempt and may keep reading until it holds no memory or runs out of credits.
+ * time is exempt and may keep reading until its frame is complete or it runs out of credits.
  */
 export class BudgetGate {
   readonly #budget: ReceiveBudget;
@@ -29,6 +32,7 @@ export class BudgetGate {
   readonly #heldBytes = new Map<BudgetUser, number>();
   readonly #waiting = new Set<BudgetUser>();
   #exempt: BudgetUser | null = null;
+  #isCongested = false;
   #timer: TimerHandle | null = null;
 
   constructor(budget: ReceiveBudget, clock: Clock) {
@@ -50,7 +54,7 @@ export class BudgetGate {
   /** Whether a connection that needs more memory may keep reading. If not, it is queued and resumed later. */
   canRead(user: BudgetUser): boolean {
     if (this.#budget.usedBytes <= this.#budget.maxBytes || this.#exempt === user) return true;
-    if (this.#exempt === null || !this.#exempt.wantsBytes) {
+    if (this.#canExempt()) {
       this.#exempt = user;
       return true;
     }
@@ -60,12 +64,26 @@ export class BudgetGate {
   }
 
   /**
-   * Stops waiting for memory and gives up any exemption. Called when a connection runs out of credits or
-   * closes.
+   * Whether the connection that was queued last must close. Node.js reads ahead in chunks of
+   * `SMALL_FRAME_BYTES`, so every waiting connection holds memory beyond the budget.
+   */
+  get hasTooManyWaiting(): boolean {
+    return this.#waiting.size > Math.max(MIN_WAITING_LIMIT, this.#budget.maxBytes / SMALL_FRAME_BYTES);
+  }
+
+  /**
+   * Stops waiting for memory and gives up any exemption. Called when a connection completes a frame, runs out
+   * of credits or closes.
    */
   withdraw(user: BudgetUser): void {
     this.#waiting.delete(user);
     if (this.#exempt === user) this.#exempt = null;
+    this.#wake();
+  }
+
+  /** See `Network.setCongested`. */
+  setCongested(isCongested: boolean): void {
+    this.#isCongested = isCongested;
     this.#wake();
   }
 
@@ -76,10 +94,14 @@ export class BudgetGate {
     this.#waiting.clear();
   }
 
+  #canExempt(): boolean {
+    return !this.#isCongested && this.#exempt?.wantsBytes !== true;
+  }
+
   #wake(): void {
     for (const user of this.#waiting) {
       const hasCapacity = this.#budget.usedBytes <= this.#budget.maxBytes;
-      if (!hasCapacity && this.#exempt !== null && this.#exempt.wantsBytes) return;
+      if (!hasCapacity && !this.#canExempt()) return;
       this.#waiting.delete(user);
       if (!hasCapacity) this.#exempt = user;
       user.resumeReading();

@@ -112,7 +112,10 @@ export class ReceiveSide implements BudgetUser {
     this.#delivering = true;
     while (!this.#closed && this.#receiver.credits > 0 && this.#receiver.hasBacklog) {
       this.#receiver.drainTo(batch);
-      if (batch.count > 0) this.#handler.onFrames(batch);
+      if (batch.count > 0) {
+        this.#handler.onFrames(batch);
+        this.#gate.withdraw(this);
+      }
       batch.clear();
     }
     this.#delivering = false;
@@ -124,8 +127,8 @@ export class ReceiveSide implements BudgetUser {
     if (this.#closed) return;
     this.#closed = true;
     this.#receiver.clear();
-    this.#gate.setHeldBytes(this, 0);
     this.#gate.withdraw(this);
+    this.#gate.setHeldBytes(this, 0);
   }
 
   resumeReading(): void {
@@ -165,6 +168,10 @@ export class ReceiveSide implements BudgetUser {
     if (receiver.credits === 0) this.#gate.withdraw(this);
     const canConsume = receiver.credits > 0 && !receiver.hasBacklog;
     const reading = canConsume && (!receiver.needsMemory || this.#gate.canRead(this));
+    if (canConsume && !reading && this.#gate.hasTooManyWaiting) {
+      this.#source.abort('frame-timeout', 'too many connections were already waiting for memory');
+      return;
+    }
     if (reading && receiver.needsMemory) {
       receiver.grow();
       this.#gate.setHeldBytes(this, receiver.heldBytes);

@@ -1,4 +1,4 @@
-import type { ReceiveBudget } from '../io/network.ts';
+import type { Network, ReceiveBudget } from '../io/network.ts';
 import type { Connection } from './connections/connection.ts';
 
 export interface RequestMemoryOptions {
@@ -7,6 +7,7 @@ export interface RequestMemoryOptions {
    * starts.
    */
   readonly maxRetainedBytes: number;
+  readonly network: Network;
   /** The network's budget for frames that are being received. */
   readonly budget: ReceiveBudget;
   /** Called when a starved connection may continue. */
@@ -23,6 +24,8 @@ export class RequestMemory {
   readonly #starved = new Set<Connection>();
   #pendingBytes = 0;
   #queuedBytes = 0;
+  /** True from when pending bytes exceed the limit until they drop to half of it. */
+  #isCongested = false;
 
   constructor(options: RequestMemoryOptions) {
     this.#options = options;
@@ -34,6 +37,10 @@ export class RequestMemory {
 
   get pendingBytes(): number {
     return this.#pendingBytes;
+  }
+
+  get isFull(): boolean {
+    return this.#pendingBytes > this.#options.maxRetainedBytes;
   }
 
   /** Whether a large request may start. If not, the connection is starved until `onAvailable`. */
@@ -54,10 +61,12 @@ export class RequestMemory {
 
   retainPending(sizeBytes: number): void {
     this.#pendingBytes += sizeBytes;
+    if (this.isFull) this.#setCongested(true);
   }
 
   releasePending(sizeBytes: number): void {
     this.#pendingBytes -= sizeBytes;
+    if (this.#pendingBytes <= this.#options.maxRetainedBytes / 2) this.#setCongested(false);
     this.#wakeStarved();
   }
 
@@ -75,6 +84,12 @@ export class RequestMemory {
   remove(connection: Connection): void {
     this.#starved.delete(connection);
     for (const buffer of connection.queuedFrames ?? []) this.#adjustQueued(-buffer.length);
+  }
+
+  #setCongested(isCongested: boolean): void {
+    if (this.#isCongested === isCongested) return;
+    this.#isCongested = isCongested;
+    this.#options.network.setCongested?.(this.#options.budget, isCongested);
   }
 
   #adjustQueued(deltaBytes: number): void {

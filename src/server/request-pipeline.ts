@@ -247,7 +247,7 @@ export class RequestPipeline implements ResponseSink {
       connection.isPaused ||
       connection.isSerialized ||
       connection.queuedFrames !== null ||
-      connection.pendingCount >= MAX_OVERLAPPING ||
+      connection.pendingCount >= (this.#memory.isFull ? 1 : MAX_OVERLAPPING) ||
       this.#isDraining;
     if (isBlocked) {
       if (connection.credits > 0) this.revokeCredits(connection);

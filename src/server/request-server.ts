@@ -7,6 +7,7 @@ import type { ListenerEndpoint } from '../config/endpoints.ts';
 import type { ConnectionLimits, Listener, Network, ReceiveBudget } from '../io/network.ts';
 import type { SecurityPorts } from '../io/secrets.ts';
 import { listenerTls } from '../security/tls/listener-tls.ts';
+import { isEncrypted } from '../security/tls/node-tls.ts';
 import { ConfigurationsImage } from '../metadata/configs/configurations-image.ts';
 import { saslApis } from './api/sasl.ts';
 import { ConnectionAuthenticator } from './authentication/connection-authenticator.ts';
@@ -105,7 +106,7 @@ export class RequestServer {
         interBrokerListener: config.listeners.interBrokerName,
         // Clients must not be able to lock out the quorum.
         memory: options.highPriority === true ? undefined : memory.connections,
-        tlsListeners: listenerNames(options, true),
+        socketBytes: socketBytesByListener(options),
         sampleCount: config.get('quota.window.num'),
         sampleMs: config.get('quota.window.size.seconds') * 1000,
       }),
@@ -114,7 +115,7 @@ export class RequestServer {
       peerLogger: this.#peerLog.logger,
       maxRetainedBytes: maxBytes,
       responseShare: options.highPriority === true ? undefined : memory.responses,
-      plaintextListeners: listenerNames(options, false),
+      plaintextListeners: plaintextListenerNames(options),
       budget: this.#budget,
       maxIdleMs: config.get('connections.max.idle.ms'),
     });
@@ -211,8 +212,17 @@ export class RequestServer {
   }
 }
 
-function listenerNames({ config }: RequestServerOptions, usesTls: boolean): string[] {
+function socketBytesByListener({ config, network }: RequestServerOptions): Map<string, number> {
+  return new Map(
+    config.listeners.broker.map(({ listenerName, securityProtocol }) => [
+      listenerName,
+      network.socketBytes?.(isEncrypted(securityProtocol)) ?? 0,
+    ]),
+  );
+}
+
+function plaintextListenerNames({ config }: RequestServerOptions): string[] {
   return config.listeners.broker
-    .filter(({ securityProtocol }) => securityProtocol.endsWith('SSL') === usesTls)
+    .filter(({ securityProtocol }) => !isEncrypted(securityProtocol))
     .map(({ listenerName }) => listenerName);
 }

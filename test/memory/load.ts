@@ -66,10 +66,18 @@ export function offerLargeBatches(open: Connect, total: number): Promise<Outcome
   });
 }
 
-/** Runs in a worker, because the handshakes would stall the other clients. */
-export async function offerTlsClients(port: number, ca: string, total: number): Promise<Outcomes> {
+/**
+ * Runs in a worker, because the handshakes would stall the other clients.
+ * @param closesExcess whether the node closes excess connections instead of leaving them in the backlog
+ */
+export async function offerTlsClients(
+  port: number,
+  ca: string,
+  total: number,
+  closesExcess: boolean,
+): Promise<Outcomes> {
   const worker = new Worker(new URL('./tls-clients.ts', import.meta.url), {
-    workerData: { port, ca, total },
+    workerData: { port, ca, total, closesExcess },
   });
   const [outcomes] = await once(worker, 'message');
   return outcomes as Outcomes;

@@ -36,6 +36,7 @@ const { NONE, COORDINATOR_LOAD_IN_PROGRESS } = ErrorCode;
 const { values: flags } = parseArgs({
   options: {
     cgroup: { type: 'string' },
+    portable: { type: 'boolean', default: false },
     program: { type: 'string', default: join(import.meta.dirname, '../../dist/odradek.mjs') },
   },
 });
@@ -62,6 +63,7 @@ function createNode(): BrokerProcess {
     name: 'Odradek',
     port,
     startTimeoutMs: 30_000,
+    env: flags.portable ? { ODRADEK_ADDON: 'off' } : {},
     ...cgroup.wrap([...program, ...settings]),
   });
 }
@@ -138,7 +140,7 @@ async function overload(): Promise<void> {
   ]);
   await report('Full of state');
   await Promise.all([
-    expectOutcomes('TLS clients', offerTlsClients(tlsPort, ca.certificate, 3000), [NONE]),
+    expectOutcomes('TLS clients', offerTlsClients(tlsPort, ca.certificate, 3000, flags.portable), [NONE]),
     // The batches arrive while the TLS clients hold their connections.
     expectOutcomes(
       'Batches of 1 MB',

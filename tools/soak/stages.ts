@@ -111,6 +111,7 @@ function chaosRuns(seedArgs: readonly string[]): Stage[] {
       args: ['test/chaos/main.ts', ...seedArgs, '--from', commit, '--minutes', '2'],
     })),
     { name: 'memory', args: ['test/memory/main.ts'] },
+    { name: 'memory-portable', args: ['test/memory/main.ts', '--portable'] },
     { name: 'scale', args: ['test/scale/main.ts'] },
     { name: 'chaos-combined', args: ['test/chaos/main.ts', ...seedArgs, '--minutes=15', '--sasl'] },
     {

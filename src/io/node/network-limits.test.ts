@@ -1,4 +1,4 @@
-// Tests `setLimits` on every network implementation.
+// Tests `setLimits` and `setCongested` on every network implementation.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
@@ -92,4 +92,42 @@ for (const [name, factory] of Object.entries(FACTORIES)) {
       assert.equal(server.frames[0]?.connection, second);
       assert.ok(server.received[0]?.equals(frame.subarray(0, 500_000)));
     }));
+
+  test(`${name} network: only small frames pass an exhausted budget while it is congested`, (context) =>
+    withNetwork(context, factory, async (fixture) => {
+      const budget = { maxBytes: 1000, usedBytes: 0 };
+      const { server, client, clientId, listener } = await connectPair(fixture, {
+        serverLimits: limits({ budget }),
+      });
+      server.withoutCallbacks(() => fixture.server.setCongested?.(budget, true));
+      // Larger than the buffer that the first frame gets from an empty budget.
+      const large = pattern(2_000_000);
+      fixture.client.send(clientId, [framed(large, large)]);
+      await fixture.waitUntil(() => budget.usedBytes > budget.maxBytes, 'the first bytes');
+      const target = { host: fixture.host, port: listener.port, limits: limits(), handler: client };
+      const small = pattern(60_000);
+      fixture.client.send(fixture.client.connect(target), [framed(small, small, small)]);
+      await fixture.waitUntil(() => server.frames.length >= 3, 'the small frames');
+      await fixture.advance(20);
+      assert.equal(server.frames.length, 3);
+      server.withoutCallbacks(() => fixture.server.setCongested?.(budget, false));
+      await fixture.waitUntil(() => server.frames.length === 5, 'the large frames');
+      assert.deepEqual(server.received, [small, small, small, large, large]);
+    }));
 }
+
+test('virtual network: 512 connections wait for a small budget, and further ones are closed', (context) =>
+  withNetwork(context, virtualNetworkFactory(3), async (fixture) => {
+    const budget = { maxBytes: 1000, usedBytes: 0 };
+    const { server, client, listener } = await connectPair(fixture, { serverLimits: limits({ budget }) });
+    fixture.server.setCongested?.(budget, true);
+    const target = { host: fixture.host, port: listener.port, limits: limits(), handler: client };
+    const frame = framed(pattern(100_000));
+    const ids = Array.from({ length: 520 }, () => fixture.client.connect(target));
+    for (const id of ids) fixture.client.send(id, [frame.subarray(0, 1000)]);
+    await fixture.waitUntil(() => server.closed.size === 8, 'the excess connections to close');
+    for (const id of ids) fixture.client.send(id, [frame.subarray(1000)]);
+    fixture.server.setCongested?.(budget, false);
+    await fixture.waitUntil(() => server.frames.length === 512, 'the frames of the others');
+    assert.deepEqual([server.closed.size, budget.usedBytes], [8, 0]);
+  }));

@@ -7,9 +7,8 @@ import type { IpConnectionRates } from './ip-connection-rates.ts';
  * Maximum number of addresses whose connection rate is tracked. The least recently used are evicted first.
  */
 const MAX_TRACKED_ADDRESSES = 100_000;
+/** The server's own state for a connection. */
 const CONNECTION_BYTES = 3 * 1024;
-/** Includes an allowance for the buffers of handshakes. */
-const TLS_CONNECTION_BYTES = 32 * 1024;
 
 /** The connection limits of one listener. */
 export interface ListenerQuota {
@@ -39,7 +38,8 @@ export interface ConnectionQuotasOptions {
   readonly sampleMs: number;
   /** A broker-wide limit, like `max.connections`. */
   readonly memory?: MemoryShare | undefined;
-  readonly tlsListeners?: readonly string[];
+  /** `Network.socketBytes` by listener name. */
+  readonly socketBytes?: ReadonlyMap<string, number>;
 }
 
 /** Counts a broker's connections and enforces their limits, following Kafka's `ConnectionQuotas`. */
@@ -65,8 +65,7 @@ export class ConnectionQuotas {
   #memoryBytes(): number {
     let bytes = 0;
     for (const [listener, count] of this.#countByListener)
-      bytes +=
-        count * (this.#options.tlsListeners?.includes(listener) ? TLS_CONNECTION_BYTES : CONNECTION_BYTES);
+      bytes += count * (CONNECTION_BYTES + (this.#options.socketBytes?.get(listener) ?? 0));
     return bytes;
   }
 

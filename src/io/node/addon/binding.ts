@@ -17,6 +17,8 @@ export interface NetworkBinding extends TlsBinding {
   ): NativeHandle;
   /** Registers the shared cell of a receive budget and returns its index. */
   networkAddBudget(handle: NativeHandle, cell: Float64Array): number;
+  /** Resumes the connections that no longer have to wait for their budget. */
+  networkResume(handle: NativeHandle): void;
   /** Starts listening and returns `index * 65536 + port`. */
   networkListen(
     handle: NativeHandle,

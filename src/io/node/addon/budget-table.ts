@@ -3,7 +3,7 @@ import { DEFAULT_STALL_MS, type ReceiveBudget } from '../../network.ts';
 import { BUDGET_FIELDS, type SharedMemory } from './layout.ts';
 
 /** Indexes into a budget's cell; must match `enum budget_field` in native/reactor.h. */
-const Field = { MAX_BYTES: 0, USED_BYTES: 1, PRIORITY: 2, STALL_MS: 3, MAX_FRAMES: 4 } as const;
+const Field = { MAX_BYTES: 0, USED_BYTES: 1, PRIORITY: 2, STALL_MS: 3, MAX_FRAMES: 4, CONGESTED: 5 } as const;
 
 interface Entry {
   readonly index: number;
@@ -21,6 +21,8 @@ export class BudgetTable {
   readonly #cells: Float64Array[];
   readonly #register: (cell: Float64Array) => number;
   readonly #entries = new Map<ReceiveBudget, Entry>();
+  /** Outlives the entries, because requests can be pending after their connections have closed. */
+  readonly #congested = new WeakSet<ReceiveBudget>();
   readonly #free: number[] = [];
 
   /** @param register passes a new cell to the native side and returns its index */
@@ -44,6 +46,7 @@ export class BudgetTable {
       cell[Field.PRIORITY] = budget.highPriority === true ? 1 : 0;
       cell[Field.STALL_MS] = budget.stallMs ?? DEFAULT_STALL_MS;
       cell[Field.MAX_FRAMES] = budget.maxFrames ?? Number.POSITIVE_INFINITY;
+      cell[Field.CONGESTED] = this.#congested.has(budget) ? 1 : 0;
       this.#update(budget, entry);
     }
     entry.references++;
@@ -65,6 +68,13 @@ export class BudgetTable {
     budget.usedBytes -= entry.usedBytes;
     this.#entries.delete(budget);
     this.#free.push(entry.index);
+  }
+
+  setCongested(budget: ReceiveBudget, isCongested: boolean): void {
+    if (isCongested) this.#congested.add(budget);
+    else this.#congested.delete(budget);
+    const entry = this.#entries.get(budget);
+    if (entry !== undefined) entry.cell[Field.CONGESTED] = isCongested ? 1 : 0;
   }
 
   /** Copies native usage into each budget, and reduces the native limit by what other networks are using. */

@@ -21,7 +21,7 @@ const EVENT_CAPACITY = 4096;
 export const OPERATION_CAPACITY = 64 * 1024;
 
 /** Budget fields: limit, used bytes, 1 if high priority, `stallMs`, `maxFrames`. */
-export const BUDGET_FIELDS = 5;
+export const BUDGET_FIELDS = 6;
 
 /**
  * Frame fields: slot, buffer ID (0 for the shared buffer, `1 + i` for `pool[i]`, negated once retained),

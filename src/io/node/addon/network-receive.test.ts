@@ -281,7 +281,7 @@ test('a connection that is woken by its socket while waiting for the budget leav
   skip,
 }, async (t) => {
   assert.ok(binding);
-  const budget = { maxBytes: 1000, usedBytes: 0 };
+  const budget = { maxBytes: 1000, usedBytes: 0, stallMs: 1000 };
   const { network, recorder, port } = startServer(t, binding, { budget });
   recorder.onOpenHook = (connection) => network.setCredits(connection, recorder.opened.length === 1 ? 1 : 10);
   const clients = [];
@@ -298,10 +298,11 @@ test('a connection that is woken by its socket while waiting for the budget leav
     await sleep(5); // the first connection keeps reading; the others now wait
   }
   first.write(frame.subarray(200));
-  third.end(Buffer.concat([frame.subarray(200), frame.subarray(0, 50)]));
+  // It takes the exemption and stalls, which would go unnoticed if it still counted as waiting.
+  third.write(frame.subarray(200, 300));
   await waitUntil(() => recorder.closed.length === 1, 'the third connection to close');
   second.write(frame.subarray(200));
-  await waitUntil(() => recorder.frames.length === 4, "the second connection's frame");
+  await waitUntil(() => recorder.frames.length === 3, "the second connection's frame");
 });
 
 test('frames up to 64 KiB are not delayed when partial frames exhaust the budget', {

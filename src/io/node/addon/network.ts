@@ -8,6 +8,7 @@ import type {
   Network,
   NetworkHandler,
   Peer,
+  ReceiveBudget,
   SendPart,
 } from '../../network.ts';
 import type { TlsClient, TlsServer } from '../../tls.ts';
@@ -40,6 +41,8 @@ import { AddonTls, type AddonTlsOptions } from './tls/addon-tls.ts';
 
 /** Default length of the kernel's accept queue. */
 const LISTEN_BACKLOG = 511;
+/** Includes an allowance for the buffers of handshakes. */
+const TLS_SESSION_BYTES = 29 * 1024;
 /** Minimum size of a large-frame buffer. Anything smaller is either a copy or a view of shared memory. */
 const LARGE_FRAME_BUFFER_BYTES = 128 * 1024;
 /** The IDs of connections on Node's TLS stack start here, far above any ID that the addon will assign. */
@@ -139,6 +142,11 @@ export class AddonNetwork implements Network {
     );
   }
 
+  socketBytes(usesTls: boolean): number {
+    if (!usesTls) return 0;
+    return this.#tls.isAvailable ? TLS_SESSION_BYTES : (this.#ensureTlsNetwork().socketBytes?.(true) ?? 0);
+  }
+
   listen(options: {
     host: string;
     port: number;
@@ -220,6 +228,13 @@ export class AddonNetwork implements Network {
     this.#budgets.release(connection.limits.budget);
     connection.limits = limits;
     this.#budgets.update();
+  }
+
+  setCongested(budget: ReceiveBudget, isCongested: boolean): void {
+    if (this.#isShutDown) return;
+    this.#tlsNetwork?.setCongested?.(budget, isCongested);
+    this.#budgets.setCongested(budget, isCongested);
+    if (!isCongested) this.#binding.networkResume(this.#handle);
   }
 
   prioritize(id: ConnectionId): void {

@@ -19,6 +19,8 @@ const SOCKET_BACKLOG_BYTES = 256 * 1024;
  * others.
  */
 const MAX_BYTES_PER_ITERATION = 1024 * 1024;
+/** A TLS socket keeps a buffer for the ciphertext of its largest write until it closes. */
+export const MAX_TLS_WRITE_BYTES = 64 * 1024;
 
 /** State shared by the connections of one `PortableNetwork`. */
 export interface SharedConnectionState extends SharedReceiveState {
@@ -203,18 +205,17 @@ export class PortableConnection implements ReceiveSource {
     }
   }
 
-  /** Returns up to one chunk of queued bytes as a contiguous buffer. */
+  /** Returns the queued bytes for one TLS write as a contiguous buffer. */
   #takeCoalesced(): Buffer | null {
-    const { chunkBytes } = this.#shared.chunks;
-    const first = this.#queue.take(chunkBytes, this.#acquireChunk);
-    if (first === null || this.#queue.unsentBytes === 0 || first.length === chunkBytes) return first;
+    const first = this.#queue.take(MAX_TLS_WRITE_BYTES, this.#acquireChunk);
+    if (first === null || this.#queue.unsentBytes === 0 || first.length === MAX_TLS_WRITE_BYTES) return first;
     // File data is already at the start of a pooled chunk, which can be filled up in place.
     const isPooledChunk = first.buffer === this.#pendingChunks.at(-1)?.buffer;
     const chunk = isPooledChunk ? (this.#pendingChunks.at(-1) as Buffer) : this.#acquireChunk();
     if (!isPooledChunk) first.copy(chunk);
     let filledBytes = first.length;
-    while (filledBytes < chunkBytes) {
-      const rest = chunk.subarray(filledBytes);
+    while (filledBytes < MAX_TLS_WRITE_BYTES) {
+      const rest = chunk.subarray(filledBytes, MAX_TLS_WRITE_BYTES);
       const next = this.#queue.take(rest.length, () => rest);
       if (next === null) break;
       if (next.buffer !== chunk.buffer) next.copy(rest);

@@ -18,12 +18,15 @@ import { resolveHost } from '../host-address.ts';
 import { HostResolver } from '../host-resolver.ts';
 import { TlsConnector } from '../tls/connector.ts';
 import { ChunkPool } from './chunk-pool.ts';
-import { type SharedConnectionState, PortableConnection } from './connection.ts';
+import { MAX_TLS_WRITE_BYTES, type SharedConnectionState, PortableConnection } from './connection.ts';
 import { TlsListener } from './tls-listener.ts';
 import { bind } from './bind.ts';
 
 /** In tests, this byte overwrites recycled frames. */
 const POISON = 0xdb;
+const SOCKET_BYTES = 3 * 1024;
+/** A TLS socket of Node.js starts with about 60 KiB, and its read and write buffers never shrink. */
+const TLS_SOCKET_BYTES = 128 * 1024 + MAX_TLS_WRITE_BYTES;
 
 export interface PortableNetworkOptions {
   readonly clock: Clock;
@@ -73,6 +76,10 @@ export class PortableNetwork implements Network {
       gateFor: (limits) => this.#gateFor(limits.budget),
       unregister: (id) => this.#unregister(id),
     };
+  }
+
+  socketBytes(usesTls: boolean): number {
+    return usesTls ? TLS_SOCKET_BYTES : SOCKET_BYTES;
   }
 
   listen(options: {
@@ -151,6 +158,10 @@ export class PortableNetwork implements Network {
 
   setLimits(connection: ConnectionId, limits: ConnectionLimits): void {
     this.#connections.get(connection)?.setLimits(limits);
+  }
+
+  setCongested(budget: ReceiveBudget, isCongested: boolean): void {
+    this.#gateFor(budget).setCongested(isCongested);
   }
 
   recycle(frame: Buffer): void {
