@@ -52,13 +52,12 @@ bool budget_exhausted(const struct budget *budget) {
 bool budget_admits(struct reactor *reactor, struct connection *connection) {
   struct budget *budget = connection->limits.budget;
   bool has_delivered = connection->delivery_round == reactor->round;
-  // JS may want to mute the connection. Otherwise it continues in the next round.
-  if (has_delivered && budget->cell[BUDGET_CONGESTED] != 0) return false;
   bool fits = !budget_exhausted(budget) || !needs_memory(connection);
   if (!fits && !has_delivered && can_exempt(budget)) budget->exempt = connection;
   if (fits || budget->exempt == connection) {
     link_remove(&connection->waiting);
-    return true;
+    // While memory is short, JS gets a chance to mute the connection before it delivers more frames.
+    return !has_delivered || (budget->cell[BUDGET_CONGESTED] == 0 && !budget_exhausted(budget));
   }
   if (link_empty(&connection->waiting)) link_append(&budget->waiting, &connection->waiting);
   reactor_tick_within(reactor, (uint32_t)budget->cell[BUDGET_STALL_MS]);

@@ -25,7 +25,7 @@ export type CloseReason =
   | 'local' // close() was called
   | 'reset' // socket error
   | 'frame-size' // the size prefix was negative or over the limit
-  | 'frame-timeout' // memory was exhausted, and a partial frame stalled or too many were waiting
+  | 'frame-timeout' // a partial frame stalled while other connections were waiting for its memory
   | 'range' // a file range was revoked, truncated or unreadable
   | 'connect'; // an outgoing connection could not be established
 
@@ -165,7 +165,7 @@ export interface Network {
    */
   readonly zeroCopyAboveBytes?: number | undefined;
   /**
-   * Estimates the memory that an accepted connection keeps until it closes, excluding partial frames and
+   * Estimates the memory that an accepted connection can hold beyond its `ReceiveBudget` and its
    * unsent bytes. Omitted by implementations without real sockets.
    */
   socketBytes?(usesTls: boolean): number;

@@ -1,8 +1,5 @@
 import type { Clock, TimerHandle } from './clock.ts';
-import { DEFAULT_STALL_MS, type ReceiveBudget, SMALL_FRAME_BYTES } from './network.ts';
-
-/** This many connections may wait, however small the budget is. */
-const MIN_WAITING_LIMIT = 512;
+import { DEFAULT_STALL_MS, type ReceiveBudget } from './network.ts';
 
 /** A connection whose memory is charged to a budget. */
 export interface BudgetUser {
@@ -61,14 +58,6 @@ export class BudgetGate {
     this.#waiting.add(user);
     this.#scheduleStallCheck();
     return false;
-  }
-
-  /**
-   * Whether the connection that was queued last must close. Node.js reads ahead in chunks of
-   * `SMALL_FRAME_BYTES`, so every waiting connection holds memory beyond the budget.
-   */
-  get hasTooManyWaiting(): boolean {
-    return this.#waiting.size > Math.max(MIN_WAITING_LIMIT, this.#budget.maxBytes / SMALL_FRAME_BYTES);
   }
 
   /**

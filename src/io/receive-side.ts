@@ -127,8 +127,8 @@ export class ReceiveSide implements BudgetUser {
     if (this.#closed) return;
     this.#closed = true;
     this.#receiver.clear();
-    this.#gate.withdraw(this);
     this.#gate.setHeldBytes(this, 0);
+    this.#gate.withdraw(this);
   }
 
   resumeReading(): void {
@@ -168,10 +168,6 @@ export class ReceiveSide implements BudgetUser {
     if (receiver.credits === 0) this.#gate.withdraw(this);
     const canConsume = receiver.credits > 0 && !receiver.hasBacklog;
     const reading = canConsume && (!receiver.needsMemory || this.#gate.canRead(this));
-    if (canConsume && !reading && this.#gate.hasTooManyWaiting) {
-      this.#source.abort('frame-timeout', 'too many connections were already waiting for memory');
-      return;
-    }
     if (reading && receiver.needsMemory) {
       receiver.grow();
       this.#gate.setHeldBytes(this, receiver.heldBytes);

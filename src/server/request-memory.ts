@@ -24,8 +24,6 @@ export class RequestMemory {
   readonly #starved = new Set<Connection>();
   #pendingBytes = 0;
   #queuedBytes = 0;
-  /** True from when pending bytes exceed the limit until they drop to half of it. */
-  #isCongested = false;
 
   constructor(options: RequestMemoryOptions) {
     this.#options = options;
@@ -60,13 +58,11 @@ export class RequestMemory {
   }
 
   retainPending(sizeBytes: number): void {
-    this.#pendingBytes += sizeBytes;
-    if (this.isFull) this.#setCongested(true);
+    this.#adjustPending(sizeBytes);
   }
 
   releasePending(sizeBytes: number): void {
-    this.#pendingBytes -= sizeBytes;
-    if (this.#pendingBytes <= this.#options.maxRetainedBytes / 2) this.#setCongested(false);
+    this.#adjustPending(-sizeBytes);
     this.#wakeStarved();
   }
 
@@ -84,12 +80,13 @@ export class RequestMemory {
   remove(connection: Connection): void {
     this.#starved.delete(connection);
     for (const buffer of connection.queuedFrames ?? []) this.#adjustQueued(-buffer.length);
+    this.#wakeStarved();
   }
 
-  #setCongested(isCongested: boolean): void {
-    if (this.#isCongested === isCongested) return;
-    this.#isCongested = isCongested;
-    this.#options.network.setCongested?.(this.#options.budget, isCongested);
+  #adjustPending(deltaBytes: number): void {
+    const wasFull = this.isFull;
+    this.#pendingBytes += deltaBytes;
+    if (this.isFull !== wasFull) this.#options.network.setCongested?.(this.#options.budget, this.isFull);
   }
 
   #adjustQueued(deltaBytes: number): void {
@@ -98,14 +95,15 @@ export class RequestMemory {
   }
 
   /**
-   * Wakes starved connections once pending bytes drop to half the limit. A connection without a queued frame
-   * would receive more data, so it also needs queued bytes to be that low.
+   * Wakes starved connections as soon as pending bytes are within the limit: a hung disk may keep them from
+   * dropping further. A connection without a queued frame would receive more data, so it also needs queued
+   * bytes to be within the limit.
    */
   #wakeStarved(): void {
-    const lowWaterBytes = this.#options.maxRetainedBytes / 2;
-    if (this.#starved.size === 0 || this.#pendingBytes > lowWaterBytes) return;
-    for (const connection of this.#starved) {
-      if (connection.queuedFrames === null && this.#queuedBytes > lowWaterBytes) continue;
+    if (this.#starved.size === 0 || this.isFull) return;
+    // The scheduler runs the last one first, and that should be the one that has waited longest.
+    for (const connection of [...this.#starved].reverse()) {
+      if (connection.queuedFrames === null && this.#queuedBytes > this.#options.maxRetainedBytes) continue;
       this.#starved.delete(connection);
       this.#options.onAvailable(connection);
     }

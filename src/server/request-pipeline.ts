@@ -145,6 +145,7 @@ export class RequestPipeline implements ResponseSink {
     connection.queuedFrames = null;
     this.#sender.discard(connection);
     connection.cancelRequests();
+    this.scheduler.resumeDirty();
   }
 
   encode(context: RequestContext, body: object): SendPart[] {

@@ -331,6 +331,28 @@ test('large requests wait once the retained bytes of all connections exceed the 
   assert.equal(connections.retainedBytes, 0);
 });
 
+test('large requests start in arrival order while stuck ones hold most of the limit', () => {
+  const { network, overlapping, open } = createFixture(100_000);
+  const big = Buffer.alloc(90_000);
+  for (let i = 0; i < 6; i++) network.wakeUp([produce(open(), i, big)]);
+  for (let i = 1; i < 6; i++) {
+    assert.equal(overlapping.length, i + 1);
+    assert.equal(overlapping[i]?.context.correlationId, i);
+    overlapping[i]?.context.respond(produceResponse);
+  }
+});
+
+test('closing a connection with queued frames resumes the connections that they starved', () => {
+  const { network, overlapping, open } = createFixture(100_000);
+  const [blocked, starved] = [open(), open()];
+  network.wakeUp([heartbeat(blocked, 1, 'slow'), produce(blocked, 2, Buffer.alloc(200_000))]);
+  network.wakeUp([produce(starved, 3, Buffer.alloc(90_000))]);
+  overlapping[0]?.context.respond(produceResponse);
+  assert.equal(network.stateOf(starved).credits, 0);
+  network.end(blocked, 'peer');
+  assert.ok(network.stateOf(starved).credits > 0);
+});
+
 test('closing a connection cancels its pending requests and discards late responses', () => {
   const { network, serial, overlapping, connections, open } = createFixture();
   const id = open();

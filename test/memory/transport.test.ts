@@ -1,17 +1,21 @@
 // The memory that connections and their requests hold.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { createConnection } from 'node:net';
 import { test } from 'node:test';
 import { connect } from 'node:tls';
 import { SSD_LATENCY } from '../../sim/virtual/disk.ts';
 import { ErrorCode } from '../../src/base/errors.ts';
 import type { Broker } from '../../src/node/broker.ts';
-import { ApiVersions, CreateTopics } from '../broker/helpers/apis.ts';
+import { ApiKey } from '../../src/protocol/api-keys.ts';
+import { encodeRequest } from '../../src/protocol/headers.ts';
+import { ApiVersions, CreateTopics, Produce } from '../broker/helpers/apis.ts';
 import { batchOf } from '../broker/helpers/broker-harness.ts';
 import { createVirtualEnv, type TestEnv, testInEnvs } from '../broker/helpers/test-env.ts';
 import { parseMetrics } from '../harness/metrics-page.ts';
 import { certificateFor, testCa } from '../harness/security/tls.ts';
-import { append, TOPIC } from './requests.ts';
+import { eventually } from '../harness/wait.ts';
+import { append, produceRequest, TOPIC } from './requests.ts';
 
 async function usedBytes(env: TestEnv, broker: Broker, component: string): Promise<number> {
   const metrics = parseMetrics(String((await env.http(broker, '/metrics')).body));
@@ -53,6 +57,23 @@ for (const [batchBytes, inFlight] of [
   });
 
 testInEnvs(
+  'a request that is cancelled during an injected delay releases its frame',
+  async (env) => {
+    const broker = await env.start({ 'odradek.admin.port': '0' });
+    const fault = { errorCode: ErrorCode.NONE, disconnect: null, delayMs: 60_000, times: 1 };
+    broker.faults.add(ApiKey.PRODUCE, { ...fault, matches: () => true });
+    const socket = createConnection(broker.addresses[0]?.port ?? 0, '127.0.0.1');
+    const request = produceRequest(batchOf(['v']));
+    socket.write(Buffer.concat(encodeRequest(Produce, 11, 1, 'test', request) as Buffer[]));
+    const isHeld = async () => (await usedBytes(env, broker, 'requests')) > 0;
+    await eventually('the frame is held', isHeld, { timeoutMs: 10_000 });
+    socket.resetAndDestroy();
+    await eventually('the frame is released', async () => !(await isHeld()), { timeoutMs: 10_000 });
+  },
+  ['addon'],
+);
+
+testInEnvs(
   'a TLS connection is charged for the buffers of its transport',
   async (env) => {
     const { key, certificate } = certificateFor('node');
@@ -68,7 +89,7 @@ testInEnvs(
     await once(socket, 'secureConnect');
     const chargedBytes = await usedBytes(env, broker, 'connections');
     socket.destroy();
-    assert.equal(chargedBytes / 1024, env.name === 'addon' ? 32 : 195);
+    assert.equal(chargedBytes / 1024, env.name === 'addon' ? 32 : 323);
   },
   ['addon', 'portable'],
 );

@@ -1,6 +1,7 @@
 // Tests `setLimits` and `setCongested` on every network implementation.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { TLSSocket } from 'node:tls';
 import {
   connectPair,
   framed,
@@ -26,6 +27,9 @@ const FACTORIES: Readonly<Record<string, NetworkFactory>> = {
   preferred: factoryOf(() => createPorts(portsOptions).network),
   portable: factoryOf(() => createPorts({ ...portsOptions, prefer: 'portable' }).network),
   TLS: factoryOf(() => overTls(createPorts(portsOptions).network, tlsServer(), tlsClient())),
+  'fallback TLS': factoryOf(() =>
+    overTls(createPorts({ ...portsOptions, nodeTls: true }).network, tlsServer(), tlsClient()),
+  ),
   virtual: virtualNetworkFactory(3),
 };
 const SMALL = { maxFrameBytes: 1000 };
@@ -114,20 +118,35 @@ for (const [name, factory] of Object.entries(FACTORIES)) {
       await fixture.waitUntil(() => server.frames.length === 5, 'the large frames');
       assert.deepEqual(server.received, [small, small, small, large, large]);
     }));
+
+  test(`${name} network: connections take turns at exceeding the budget`, (context) =>
+    withNetwork(context, factory, async (fixture) => {
+      const budget = { maxBytes: 1000, usedBytes: 0 };
+      const { server, client, clientId, listener } = await connectPair(fixture, {
+        serverLimits: limits({ budget }),
+      });
+      server.withoutCallbacks(() => fixture.server.setCongested?.(budget, true));
+      const [large, other] = [pattern(2_000_000), pattern(300_000)];
+      fixture.client.send(clientId, [framed(large, large, large)]);
+      await fixture.waitUntil(() => budget.usedBytes > budget.maxBytes, 'the first connection');
+      const { usedBytes } = budget;
+      const target = { host: fixture.host, port: listener.port, limits: limits(), handler: client };
+      fixture.client.send(fixture.client.connect(target), [framed(other)]);
+      await fixture.waitUntil(() => budget.usedBytes > usedBytes, 'the second connection');
+      await fixture.advance(20);
+      server.withoutCallbacks(() => fixture.server.setCongested?.(budget, false));
+      await fixture.waitUntil(() => server.frames.length === 4, 'all frames');
+      assert.equal(server.received[3]?.length, large.length);
+    }));
 }
 
-test('virtual network: 512 connections wait for a small budget, and further ones are closed', (context) =>
-  withNetwork(context, virtualNetworkFactory(3), async (fixture) => {
-    const budget = { maxBytes: 1000, usedBytes: 0 };
-    const { server, client, listener } = await connectPair(fixture, { serverLimits: limits({ budget }) });
-    fixture.server.setCongested?.(budget, true);
-    const target = { host: fixture.host, port: listener.port, limits: limits(), handler: client };
-    const frame = framed(pattern(100_000));
-    const ids = Array.from({ length: 520 }, () => fixture.client.connect(target));
-    for (const id of ids) fixture.client.send(id, [frame.subarray(0, 1000)]);
-    await fixture.waitUntil(() => server.closed.size === 8, 'the excess connections to close');
-    for (const id of ids) fixture.client.send(id, [frame.subarray(1000)]);
-    fixture.server.setCongested?.(budget, false);
-    await fixture.waitUntil(() => server.frames.length === 512, 'the frames of the others');
-    assert.deepEqual([server.closed.size, budget.usedBytes], [8, 0]);
+test('TLS writes to a socket of Node.js are at most 64 KiB', (context) =>
+  withNetwork(context, FACTORIES['fallback TLS'] as NetworkFactory, async (fixture) => {
+    const { server, clientId } = await connectPair(fixture);
+    const write = context.mock.method(TLSSocket.prototype, 'write');
+    const frame = pattern(500_000);
+    fixture.client.send(clientId, [sizePrefix(frame.length), frame]);
+    await fixture.waitUntil(() => server.frames.length === 1, 'the frame');
+    assert.ok(server.received[0]?.equals(frame));
+    assert.equal(Math.max(...write.mock.calls.map((call) => call.arguments[0].length)), 64 * 1024);
   }));

@@ -145,6 +145,7 @@ export class FaultInjector {
     context.onCancelled = () => {
       this.#timerWheel.cancel(delayed.timer);
       this.#delayed.delete(delayed);
+      context.releaseFrame();
     };
     this.#delayed.add(delayed);
     this.#timerWheel.schedule(delayed.timer, this.#monotonicMs() + delayMs);
@@ -192,8 +193,10 @@ function executeAndIntercept(
   const sink: ResponseSink = {
     encode: (inner, body) => table.encode(inner, body),
     onCompleted: (inner) => {
-      if (context.cancelled) releaseParts(inner.parts);
-      else if (inner.outcome === 'close') context.closeConnection();
+      if (context.cancelled) {
+        releaseParts(inner.parts);
+        context.releaseFrame();
+      } else if (inner.outcome === 'close') context.closeConnection();
       else context.guard(() => onResponse(inner.parts));
     },
     onFrameReleased: () => context.releaseFrame(),

@@ -363,6 +363,18 @@ test('closes a connection with a partial frame only if it stalls while others ar
   assert.equal(budget.usedBytes, 0);
 });
 
+test('while congested, a connection can be muted before it uses all its credits', { skip }, async (t) => {
+  assert.ok(binding);
+  const { network, recorder, port, limits } = startServer(t, binding);
+  network.setCongested(limits.budget, true);
+  recorder.onOpenHook = (connection) => network.setCredits(connection, 8);
+  recorder.onFrameHook = (connection) => network.setCredits(connection, 0);
+  const frame = framed(pattern(40_000));
+  (await connectClient(t, port)).socket.write(Buffer.concat(Array.from({ length: 8 }, () => frame)));
+  await waitUntil(() => recorder.frames.length > 0, 'a frame');
+  assert.ok(recorder.frames.length <= 2, `${recorder.frames.length} frames were delivered`);
+});
+
 test('a large frame that waits for the budget holds at most 8 KiB', { skip }, async (t) => {
   assert.ok(binding);
   const budget = { maxBytes: 1 << 20, usedBytes: 0 };

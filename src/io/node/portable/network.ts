@@ -24,9 +24,10 @@ import { bind } from './bind.ts';
 
 /** In tests, this byte overwrites recycled frames. */
 const POISON = 0xdb;
-const SOCKET_BYTES = 3 * 1024;
+/** Node.js reads 64 KiB at a time, and once more after a pause, even if the receive budget is exhausted. */
+const SOCKET_BYTES = 128 * 1024;
 /** A TLS socket of Node.js starts with about 60 KiB, and its read and write buffers never shrink. */
-const TLS_SOCKET_BYTES = 128 * 1024 + MAX_TLS_WRITE_BYTES;
+const TLS_SOCKET_BYTES = SOCKET_BYTES + 128 * 1024 + MAX_TLS_WRITE_BYTES;
 
 export interface PortableNetworkOptions {
   readonly clock: Clock;
