@@ -143,6 +143,7 @@ enum budget_field {
 struct budget {
   double *cell;
   uint32_t round, frames;     // `frames` is the number delivered to JS in round `round`
+  uint64_t turns;             // the latest `assembly.turn`
   struct link waiting;        // connections waiting for memory for a large frame
   struct connection *exempt;  // the one connection allowed to exceed the limit
 };
@@ -158,6 +159,7 @@ struct pool_buffer {
 struct assembly {
   uint8_t prefix[4];
   uint8_t prefix_bytes;
+  uint64_t turn;  // order in which it first reached the front of the budget's queue; 0 until then
   uint8_t *data;
   uint32_t size, received, capacity;  // `size` is known once the length prefix is complete
   int32_t large;                      // index of the pool buffer backing `data`, or -1 if `data` is malloc'd

@@ -1,10 +1,10 @@
-import type { Network, ReceiveBudget } from '../io/network.ts';
+import { type Network, type ReceiveBudget, SMALL_FRAME_BYTES } from '../io/network.ts';
 import type { Connection } from './connections/connection.ts';
 
 export interface RequestMemoryOptions {
   /**
-   * Limit on the frames retained by pending requests across all connections. Above it, no large request
-   * starts.
+   * Limit on the frames retained by pending requests across all connections. Above it, large requests start
+   * one at a time.
    */
   readonly maxRetainedBytes: number;
   readonly network: Network;
@@ -23,6 +23,7 @@ export class RequestMemory {
   readonly #options: RequestMemoryOptions;
   readonly #starved = new Set<Connection>();
   #pendingBytes = 0;
+  #pendingLargeCount = 0;
   #queuedBytes = 0;
 
   constructor(options: RequestMemoryOptions) {
@@ -33,26 +34,37 @@ export class RequestMemory {
     return this.#pendingBytes + this.#queuedBytes;
   }
 
+  /** The pending bytes within the limit. Those above it are charged to the receive budget. */
   get pendingBytes(): number {
-    return this.#pendingBytes;
+    return Math.min(this.#pendingBytes, this.#options.maxRetainedBytes);
   }
 
-  get isFull(): boolean {
+  get #isFull(): boolean {
     return this.#pendingBytes > this.#options.maxRetainedBytes;
+  }
+
+  /** Small requests always start and can keep the memory full, so one large request may start too. */
+  get #isCongested(): boolean {
+    return this.#isFull && this.#pendingLargeCount > 0;
+  }
+
+  /** Whether a connection may receive more frames while it has pending requests. */
+  allowsPipelining(connection: Connection): boolean {
+    const { usedBytes, maxBytes } = this.#options.budget;
+    // A response may throttle the connection, which would then hold a frame that was exempt from the budget.
+    return !this.#isFull && (usedBytes < maxBytes || !connection.lastRequestWasLarge);
   }
 
   /** Whether a large request may start. If not, the connection is starved until `onAvailable`. */
   admitLargeRequest(connection: Connection): boolean {
-    return this.#admit(connection, this.#pendingBytes);
+    if (!this.#isCongested) return true;
+    this.#starved.add(connection);
+    return false;
   }
 
   /** Whether more large frames may be received. If not, the connection is starved until `onAvailable`. */
   admitLargeFrames(connection: Connection): boolean {
-    return this.#admit(connection, Math.max(this.#pendingBytes, this.#queuedBytes));
-  }
-
-  #admit(connection: Connection, usedBytes: number): boolean {
-    if (usedBytes <= this.#options.maxRetainedBytes) return true;
+    if (this.#queuedBytes <= this.#options.maxRetainedBytes) return this.admitLargeRequest(connection);
     this.#starved.add(connection);
     return false;
   }
@@ -84,9 +96,13 @@ export class RequestMemory {
   }
 
   #adjustPending(deltaBytes: number): void {
-    const wasFull = this.isFull;
+    const { budget, network } = this.#options;
+    const wasCongested = this.#isCongested;
+    const excessBytes = this.#pendingBytes - this.pendingBytes;
     this.#pendingBytes += deltaBytes;
-    if (this.isFull !== wasFull) this.#options.network.setCongested?.(this.#options.budget, this.isFull);
+    budget.usedBytes += this.#pendingBytes - this.pendingBytes - excessBytes;
+    if (Math.abs(deltaBytes) > SMALL_FRAME_BYTES) this.#pendingLargeCount += Math.sign(deltaBytes);
+    if (this.#isCongested !== wasCongested) network.setCongested?.(budget, !wasCongested);
   }
 
   #adjustQueued(deltaBytes: number): void {
@@ -95,12 +111,12 @@ export class RequestMemory {
   }
 
   /**
-   * Wakes starved connections as soon as pending bytes are within the limit: a hung disk may keep them from
+   * Wakes starved connections as soon as a large request may start: a hung disk may keep pending bytes from
    * dropping further. A connection without a queued frame would receive more data, so it also needs queued
    * bytes to be within the limit.
    */
   #wakeStarved(): void {
-    if (this.#starved.size === 0 || this.isFull) return;
+    if (this.#starved.size === 0 || this.#isCongested) return;
     // The scheduler runs the last one first, and that should be the one that has waited longest.
     for (const connection of [...this.#starved].reverse()) {
       if (connection.queuedFrames === null && this.#queuedBytes > this.#options.maxRetainedBytes) continue;

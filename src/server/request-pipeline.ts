@@ -248,7 +248,7 @@ export class RequestPipeline implements ResponseSink {
       connection.isPaused ||
       connection.isSerialized ||
       connection.queuedFrames !== null ||
-      connection.pendingCount >= (this.#memory.isFull ? 1 : MAX_OVERLAPPING) ||
+      connection.pendingCount >= (this.#memory.allowsPipelining(connection) ? MAX_OVERLAPPING : 1) ||
       this.#isDraining;
     if (isBlocked) {
       if (connection.credits > 0) this.revokeCredits(connection);

@@ -119,7 +119,7 @@ export class RequestServer {
       budget: this.#budget,
       maxIdleMs: config.get('connections.max.idle.ms'),
     });
-    // The receive budget includes the queued frames.
+    // The receive budget includes the queued frames and the pending ones above their limit.
     memory.requests.track(
       () => this.#budget.usedBytes + this.#unauthenticatedBudget.usedBytes + this.connections.pendingBytes,
     );

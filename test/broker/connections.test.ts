@@ -85,6 +85,7 @@ function createFixture(maxRetainedBytes = 1 << 20) {
     }),
   ];
   for (const handler of handlers) table.add(handler);
+  const budget = { maxBytes: 1 << 20, usedBytes: 0 };
   const connections = new ConnectionManager({
     network,
     timerWheel,
@@ -94,7 +95,7 @@ function createFixture(maxRetainedBytes = 1 << 20) {
     logger,
     peerLogger: logger,
     maxRetainedBytes,
-    budget: { maxBytes: 1 << 20, usedBytes: 0 },
+    budget,
     maxIdleMs: 600_000,
     quotas: createQuotas(),
     setAccepting() {},
@@ -111,6 +112,7 @@ function createFixture(maxRetainedBytes = 1 << 20) {
     connections,
     serial,
     overlapping,
+    budget,
     open: () => network.open(handler),
   };
 }
@@ -340,6 +342,26 @@ test('large requests start in arrival order while stuck ones hold most of the li
     assert.equal(overlapping[i]?.context.correlationId, i);
     overlapping[i]?.context.respond(produceResponse);
   }
+});
+
+test('large requests start one at a time while small ones keep the memory full', () => {
+  const { network, overlapping, open } = createFixture(100_000);
+  for (const [i, size] of [60_000, 60_000, 90_000, 90_000].entries())
+    network.wakeUp([produce(open(), i, Buffer.alloc(size))]);
+  assert.equal(overlapping.length, 3);
+  overlapping[2]?.context.respond(produceResponse);
+  assert.equal(overlapping.length, 4);
+});
+
+test('large requests are not pipelined while the receive budget is exhausted', () => {
+  const { network, overlapping, open, budget } = createFixture();
+  const [large, small] = [open(), open()];
+  budget.usedBytes = budget.maxBytes;
+  network.wakeUp([produce(large, 1, Buffer.alloc(90_000)), produce(small, 2, Buffer.alloc(100))]);
+  assert.equal(network.stateOf(large).credits, 0);
+  assert.ok(network.stateOf(small).credits > 0);
+  overlapping[0]?.context.respond(produceResponse);
+  assert.ok(network.stateOf(large).credits > 0);
 });
 
 test('closing a connection with queued frames resumes the connections that they starved', () => {

@@ -375,6 +375,29 @@ test('while congested, a connection can be muted before it uses all its credits'
   assert.ok(recorder.frames.length <= 2, `${recorder.frames.length} frames were delivered`);
 });
 
+test('a frame that is resumed but has to wait again keeps its place', { skip }, async (t) => {
+  assert.ok(binding);
+  const budget = { maxBytes: 1000, usedBytes: 1000 };
+  const { network, recorder, port } = startServer(t, binding, { budget });
+  network.setCongested(budget, true);
+  recorder.onOpenHook = (connection) => network.setCredits(connection, 8);
+  const sizes = [70_000, 70_001, 70_002];
+  for (const size of sizes) {
+    const { usedBytes } = budget;
+    (await connectClient(t, port)).socket.write(framed(pattern(size)));
+    await waitUntil(() => budget.usedBytes > usedBytes, 'the frame to wait');
+  }
+  network.setCongested(budget, false);
+  network.setCongested(budget, true);
+  await sleep(20);
+  network.setCongested(budget, false);
+  await waitUntil(() => recorder.frames.length === sizes.length, 'the frames');
+  assert.deepEqual(
+    recorder.frames.map(({ bytes }) => bytes.length),
+    sizes,
+  );
+});
+
 test('a large frame that waits for the budget holds at most 8 KiB', { skip }, async (t) => {
   assert.ok(binding);
   const budget = { maxBytes: 1 << 20, usedBytes: 0 };

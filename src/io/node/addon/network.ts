@@ -234,11 +234,7 @@ export class AddonNetwork implements Network {
     if (this.#isShutDown) return;
     this.#tlsNetwork?.setCongested?.(budget, isCongested);
     this.#budgets.setCongested(budget, isCongested);
-    if (isCongested) return;
-    // Queued frames often restore the congestion at once, and a resumed waiter would then lose its turn.
-    this.#deferred.defer(() => {
-      if (!this.#isShutDown) this.#binding.networkResume(this.#handle);
-    });
+    if (!isCongested) this.#binding.networkResume(this.#handle);
   }
 
   prioritize(id: ConnectionId): void {
