@@ -30,6 +30,7 @@ export class BudgetGate {
   readonly #waiting = new Set<BudgetUser>();
   #exempt: BudgetUser | null = null;
   #isCongested = false;
+  #congestionReports = 0;
   #timer: TimerHandle | null = null;
 
   constructor(budget: ReceiveBudget, clock: Clock) {
@@ -72,8 +73,17 @@ export class BudgetGate {
 
   /** See `Network.setCongested`. */
   setCongested(isCongested: boolean): void {
-    this.#isCongested = isCongested;
-    this.#wake();
+    const report = ++this.#congestionReports;
+    if (isCongested) {
+      this.#isCongested = true;
+      return;
+    }
+    // A queued frame may restore the congestion at once, and no frame must become exempt in between.
+    this.#clock.defer(() => {
+      if (report !== this.#congestionReports) return;
+      this.#isCongested = false;
+      this.#wake();
+    });
   }
 
   /** Cancels the timer. Called on network shutdown. */

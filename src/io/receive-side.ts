@@ -71,7 +71,7 @@ export class ReceiveSide implements BudgetUser {
     this.deliver();
   }
 
-  /** Called at end of stream. The connection closes once all received frames have been delivered. */
+  /** Called at end of stream. The connection closes once it has credits and no frames to deliver. */
   onEnd(): void {
     this.#peerEnded = true;
     this.#update();
@@ -158,7 +158,8 @@ export class ReceiveSide implements BudgetUser {
       );
       return;
     }
-    if (this.#peerEnded && !receiver.hasBacklog) {
+    // The handler of a muted connection may still have frames to process.
+    if (this.#peerEnded && !receiver.hasBacklog && receiver.credits > 0) {
       this.#source.abort(
         'peer',
         receiver.incomplete ? 'closed by the peer in the middle of a frame' : 'closed by the peer',

@@ -158,6 +158,7 @@ export class RequestPipeline implements ResponseSink {
     if (context.cancelled || connection.closing) {
       releaseParts(context.parts);
       context.parts = null;
+      this.scheduler.resumeDirty();
       return;
     }
     if (!this.#sender.collect(connection)) this.#flushAndClose(connection);

@@ -22,6 +22,13 @@ async function usedBytes(env: TestEnv, broker: Broker, component: string): Promi
   return metrics.get(`odradek_memory_used_bytes{component="${component}"}`) ?? assert.fail();
 }
 
+async function createTopic(env: TestEnv, broker: Broker) {
+  const admin = await env.connect(broker);
+  const topic = { name: TOPIC, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] };
+  await env.wait(admin.call(CreateTopics, 7, { topics: [topic], timeoutMs: 30_000 }));
+  return admin;
+}
+
 for (const [batchBytes, inFlight] of [
   [1_000_000, 1],
   [60_000, 16],
@@ -34,9 +41,7 @@ for (const [batchBytes, inFlight] of [
       'odradek.admin.port': '0',
       'odradek.memory.limit.bytes': String(64 << 20),
     });
-    const admin = await env.connect(broker);
-    const topic = { name: TOPIC, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] };
-    await env.wait(admin.call(CreateTopics, 7, { topics: [topic], timeoutMs: 30_000 }));
+    const admin = await createTopic(env, broker);
     const batch = batchOf(['x'.repeat(batchBytes)], {}, env.wallMs());
     assert.equal(await env.wait(append(admin, batch)), ErrorCode.NONE);
 
@@ -71,6 +76,24 @@ testInEnvs(
     await eventually('the frame is released', async () => !(await isHeld()), { timeoutMs: 10_000 });
   },
   ['addon'],
+);
+
+testInEnvs(
+  'queued acks=0 batches are appended after their producer has closed its connection',
+  async (env) => {
+    const broker = await env.start();
+    await append(await createTopic(env, broker), batchOf(['v']));
+    const fault = { errorCode: ErrorCode.NONE, disconnect: null, delayMs: 200, times: 1 };
+    broker.faults.add(ApiKey.PRODUCE, { ...fault, matches: () => true });
+    const values = ['delayed', 'queued'];
+    const frames = values.flatMap((value, i) =>
+      encodeRequest(Produce, 11, i, 'test', { ...produceRequest(batchOf([value])), acks: 0 }),
+    );
+    createConnection(broker.addresses[0]?.port ?? 0, '127.0.0.1').end(Buffer.concat(frames as Buffer[]));
+    const areAppended = () => values.every((value) => env.segmentBytes(`${TOPIC}-0`).includes(value));
+    await eventually('both batches are appended', areAppended, { timeoutMs: 10_000 });
+  },
+  ['addon', 'portable'],
 );
 
 testInEnvs(

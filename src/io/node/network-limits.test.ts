@@ -112,7 +112,8 @@ for (const [name, factory] of Object.entries(FACTORIES)) {
       const small = pattern(60_000);
       fixture.client.send(fixture.client.connect(target), [framed(small, small, small)]);
       await fixture.waitUntil(() => server.frames.length >= 3, 'the small frames');
-      await fixture.advance(20);
+      for (const isCongested of [false, true]) fixture.server.setCongested?.(budget, isCongested);
+      await fixture.advance(100);
       assert.equal(server.frames.length, 3);
       server.withoutCallbacks(() => fixture.server.setCongested?.(budget, false));
       await fixture.waitUntil(() => server.frames.length === 5, 'the large frames');

@@ -140,6 +140,7 @@ export class ConnectionManager {
 
   /** Closes all connections immediately. */
   closeAll(): void {
+    this.#pipeline.drain();
     for (const connection of this.#byId.values()) this.#close(connection, 'now');
   }
 

@@ -20,7 +20,7 @@ const EVENT_CAPACITY = 4096;
 /** Length of the operations array. */
 export const OPERATION_CAPACITY = 64 * 1024;
 
-/** Budget fields: limit, used bytes, 1 if high priority, `stallMs`, `maxFrames`. */
+/** Budget fields: limit, used bytes, 1 if high priority, `stallMs`, `maxFrames`, 1 if congested. */
 export const BUDGET_FIELDS = 6;
 
 /**
