@@ -1,5 +1,5 @@
 # Single-node broker: docker build -t odradek . && docker run -p 9092:9092 -v odradek:/var/lib/odradek odradek
-# Configure it with Kafka's environment variables, e.g. -e KAFKA_NUM_PARTITIONS=3. See docs/operations.md.
+# Configure it with Kafka's environment variables, e.g. -e KAFKA_NUM_PARTITIONS=3. See docs/guides/operations.md.
 FROM node:24-bookworm-slim AS build
 RUN apt-get update && apt-get install -y --no-install-recommends gcc libc6-dev
 WORKDIR /build

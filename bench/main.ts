@@ -1,5 +1,5 @@
 // Runs the benchmarks and prints a table for each. `npm run bench` runs all of them and `npm run bench --
-// fetch ingest` a subset. `--write` also replaces the corresponding tables in docs/performance.md.
+// fetch ingest` a subset. `--write` also replaces the corresponding tables in docs/reference/performance.md.
 // `--profile` shows where the brokers spent their time.
 //
 // `npm run bench -- against <commit> fetch ingest small` builds that commit and compares its broker with the

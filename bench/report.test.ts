@@ -21,20 +21,21 @@ test('writing a report replaces its own section, chart and summary, and nothing 
     const read = (path: string): string => readFileSync(join(root, path), 'utf8');
     const page = (content: string): string =>
       `# Page\n\n<!-- bench one -->\n${content}<!-- /bench one -->\n\n<!-- bench two -->\nkept\n<!-- /bench two -->\n`;
-    mkdirSync(join(root, 'docs'));
-    for (const path of ['README.md', 'docs/performance.md']) writeFileSync(join(root, path), page('stale\n'));
+    mkdirSync(join(root, 'docs/reference'), { recursive: true });
+    for (const path of ['README.md', 'docs/reference/performance.md'])
+      writeFileSync(join(root, path), page('stale\n'));
     const report = { cells: [['A'], ['1']], chart: { description: 'Bars', svg: '<svg/>' }, summary: 'Fast' };
 
     writeReport({ name: 'unpublished', title: 'Title' }, [], report, root);
-    assert.equal(read('docs/performance.md'), page('stale\n'));
+    assert.equal(read('docs/reference/performance.md'), page('stale\n'));
     assert.equal(existsSync(join(root, 'docs/unpublished.svg')), false);
 
     writeReport({ name: 'one', title: 'Title' }, ['--rounds=7'], report, root);
     assert.equal(
-      read('docs/performance.md').replace(/ · commit .*/, ''),
+      read('docs/reference/performance.md').replace(/ · commit .*/, ''),
       page('### Title\n\n![Bars](one.svg)\n\n| A |\n| --- |\n| 1 |\n\n`npm run bench -- one --rounds=7`\n\n'),
     );
-    assert.equal(read('docs/one.svg'), '<svg/>');
+    assert.equal(read('docs/reference/one.svg'), '<svg/>');
     assert.equal(read('README.md'), page('Fast\n\n'));
   });
 });

@@ -1,4 +1,4 @@
-/** Formats result tables for the terminal and for docs/performance.md. */
+/** Formats result tables for the terminal and for docs/reference/performance.md. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { cpus, release, totalmem } from 'node:os';
@@ -16,7 +16,7 @@ export interface Report {
   readonly summary?: string;
 }
 
-const PAGE = 'docs/performance.md';
+const PAGE = 'docs/reference/performance.md';
 const HEADERS: Required<Row> = {
   label: 'Measurement',
   measured: 'Odradek',
@@ -64,7 +64,7 @@ export function markdownTable([header = [], ...body]: Report['cells']): string {
 }
 
 /**
- * Writes the table between the benchmark's markers in docs/performance.md, the chart to `docs/NAME.svg` and
+ * Writes the table between the benchmark's markers in performance.md, the chart to `docs/NAME.svg` and
  * the summary to the README. A benchmark that has no markers on the page is not published.
  * @param flags the options of the run, which are shown with the results
  */
@@ -85,7 +85,7 @@ export function writeReport(
     console.log(`Not written: ${PAGE} has no section for ${name}\n`);
     return;
   }
-  if (chart !== undefined) writeFileSync(join(root, `docs/${name}.svg`), chart.svg);
+  if (chart !== undefined) writeFileSync(join(root, `docs/reference/${name}.svg`), chart.svg);
   if (summary !== undefined) replaceSection(join(root, 'README.md'), name, summary);
 }
 

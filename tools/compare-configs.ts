@@ -54,7 +54,7 @@ function differences(
       if (IGNORED_COLUMNS.has(column) || own[column] === value) continue;
       if (INTENDED_DIFFERENCES.has(`${key} ${column}`)) continue;
       // These counts may be 0, and their defaults depend on the host.
-      // See the differences in docs/compatibility.md.
+      // See the differences in docs/reference/compatibility.md.
       if (column === 'default' && /^(queued\.max\.requests|socket\.(listen|send|receive)\.)/.test(key))
         continue;
       if (isIoThreadConfig(key) && (column === 'default' || column === 'valid')) continue;

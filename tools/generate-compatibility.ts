@@ -1,4 +1,4 @@
-// Generates the API table in docs/compatibility.md from the versions that a broker advertises, Kafka's
+// Generates the API table in compatibility.md from the versions that a broker advertises, Kafka's
 // version ranges and the handlers' header comments. `--check` only verifies that the page is up to date.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -141,6 +141,6 @@ function wrap(text: string): string {
   return text.replaceAll(new RegExp(`(.{1,${MAX_DOC_COLUMNS - 1}})(?: |$)`, 'g'), '$1\n').trimEnd();
 }
 
-writeGeneratedSection('docs/compatibility.md', await apiList());
+writeGeneratedSection('docs/reference/compatibility.md', await apiList());
 // The broker is never shut down, so exit explicitly.
 process.exit();

@@ -3,6 +3,6 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { configurationPage, PAGE } from './generate-config-docs.ts';
 
-test('docs/configuration.md matches the config definitions', () => {
+test('docs/reference/configuration.md matches the config definitions', () => {
   assert.equal(readFileSync(PAGE, 'utf8'), configurationPage(), 'run node tools/generate-config-docs.ts');
 });

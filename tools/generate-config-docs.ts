@@ -1,5 +1,5 @@
 /**
- * Generates docs/configuration.md from the config definitions in src/config/.
+ * Generates docs/reference/configuration.md from the config definitions in src/config/.
  *
  * Usage: node tools/generate-config-docs.ts
  */
@@ -32,7 +32,7 @@ import { topicConfigs } from '../src/config/tables/topic.ts';
 import { transactionConfigs } from '../src/config/tables/transactions.ts';
 
 /** Path of the generated page. */
-export const PAGE = join(import.meta.dirname, '../docs/configuration.md');
+export const PAGE = join(import.meta.dirname, '../docs/reference/configuration.md');
 
 type Table = Readonly<Record<string, ConfigDefinition>>;
 
@@ -51,7 +51,7 @@ const brokerSections: readonly (readonly [string, Table])[] = [
   ['Tiered storage metadata (prefix `rlmm.config.`)', remoteLogMetadataConfigs],
 ];
 
-/** Renders the contents of docs/configuration.md. */
+/** Renders the contents of docs/reference/configuration.md. */
 export function configurationPage(): string {
   const parts = [
     INTRODUCTION,
@@ -137,7 +137,7 @@ Environment variables override the file and use the naming scheme of Kafka's con
 | \`KAFKA_CLUSTER_ID\`, \`KAFKA_KRAFT_CLUSTER_ID\`, \`CLUSTER_ID\` | \`odradek.cluster.id\`, used only to format new directories |
 | \`KAFKA_SSL_KEYSTORE_FILENAME\`, \`KAFKA_SSL_TRUSTSTORE_FILENAME\` | \`ssl.keystore.location\` and \`ssl.truststore.location\`, as file names in \`/etc/kafka/secrets\` |
 | \`KAFKA_SSL_KEY_CREDENTIALS\`, \`KAFKA_SSL_KEYSTORE_CREDENTIALS\`, \`KAFKA_SSL_TRUSTSTORE_CREDENTIALS\` | the key, keystore and truststore passwords, each read from the named file in \`/etc/kafka/secrets\` |
-| \`KAFKA_OPTS\` | only \`-Djava.security.auth.login.config\`, which names a [JAAS file](sasl.md#jaas-files) |
+| \`KAFKA_OPTS\` | only \`-Djava.security.auth.login.config\`, which names a [JAAS file](../guides/sasl.md#jaas-files) |
 
 Other \`KAFKA_\` variables are ignored with a warning, which suggests the correct name for a likely typo. Variables that belong to Kafka's
 scripts, JVM and images or to Kubernetes are ignored silently: ${SILENTLY_IGNORED.map(code).join(', ')}.

@@ -11,7 +11,7 @@ test('every log statement has a declared event code, and every code has one leve
   assert.deepEqual(eventViolations(statements, readDeclaredEvents()), []);
 });
 
-test('docs/log-events.md is up to date', () => {
+test('docs/reference/log-events.md is up to date', () => {
   assert.equal(
     readFileSync(PAGE, 'utf8'),
     logEventsPage(statements),

@@ -1,5 +1,5 @@
 /**
- * Generates docs/log-events.md from the log statements in src/.
+ * Generates docs/reference/log-events.md from the log statements in src/.
  *
  * Usage: node tools/generate-log-events.ts
  */
@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { type LogStatement, readLogStatements } from './log-statements.ts';
 
 /** Path of the generated page. */
-export const PAGE = join(import.meta.dirname, '../docs/log-events.md');
+export const PAGE = join(import.meta.dirname, '../docs/reference/log-events.md');
 
 const INTRODUCTION = `# Log events
 
@@ -16,7 +16,8 @@ const INTRODUCTION = `# Log events
 
 Every log line has an \`event\` field with a code of the form \`area.snake_case\`. Codes are stable across
 releases and messages are not, so match the code in alerts and scripts. It is the last field in both the JSON
-and the human format. A logger passed to an [embedded broker](embedding.md) receives it with the other fields.
+and the human format. A logger passed to an [embedded broker](../getting-started/embedding.md) receives it
+with the other fields.
 
 \`\`\`json
 {"time":"2026-01-31T12:00:00.000Z","level":"info","message":"Shutdown complete","event":"node.stopped"}

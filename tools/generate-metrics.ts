@@ -1,4 +1,4 @@
-// Generates the tables in docs/metrics.md. `--check` only verifies that they are up to date.
+// Generates the tables in docs/reference/metrics.md. `--check` only verifies that they are up to date.
 import { FAMILIES } from '../src/node/metrics/families.ts';
 import { writeGeneratedSection } from './generated-section.ts';
 
@@ -9,4 +9,4 @@ const sections = Object.entries(FAMILIES).map(([title, families]) => {
   });
   return `### ${title}\n\n| metric | kind | meaning |\n| --- | --- | --- |\n${rows.join('\n')}\n`;
 });
-writeGeneratedSection('docs/metrics.md', sections.join('\n'));
+writeGeneratedSection('docs/reference/metrics.md', sections.join('\n'));

@@ -11,7 +11,7 @@ function check(generator: string): void {
   assert.equal(run.status, 0, run.stdout + run.stderr);
 }
 
-test('docs/compatibility.md lists the APIs that the broker advertises', () =>
+test('docs/reference/compatibility.md lists the APIs that the broker advertises', () =>
   check('generate-compatibility.ts'));
 
-test('docs/metrics.md lists the metrics', () => check('generate-metrics.ts'));
+test('docs/reference/metrics.md lists the metrics', () => check('generate-metrics.ts'));

@@ -14,7 +14,7 @@ export type EventFields = LogFields & { readonly event: LogEvent };
 
 /**
  * Writes one line per call. Messages are constant strings, and variable data is passed in `fields`. The
- * broker sets the `event` field of every line to a stable code (see docs/log-events.md).
+ * broker sets the `event` field of every line to a stable code (see docs/reference/log-events.md).
  */
 export interface Logger {
   debug(message: string, fields?: LogFields): void;

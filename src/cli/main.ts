@@ -39,7 +39,7 @@ Examples:
 Configuration:
   Precedence, highest first: options, environment variables (e.g. KAFKA_LOG_DIRS
   for log.dirs), the config file or development defaults. For all settings, see
-  docs/configuration.md in the Odradek repository.
+  docs/reference/configuration.md in the Odradek repository.
 
 Exit codes:
   0         success or clean shutdown

@@ -188,7 +188,7 @@ export class OriginGuard implements RaftTransport {
       `${this.#options.log.path} was created ${describe(this.#origin())}, but the quorum leader's metadata log ` +
       `${describe(leaderOrigin)}. Controllers with empty disks or a different controller.quorum.voters have ` +
       'created a second cluster with the same ID. Do not delete this log if the running cluster lacks your ' +
-      'topics; see "A controller that lost its disk" in docs/recovery.md';
+      'topics; see "A controller that lost its disk" in docs/guides/recovery.md';
     this.#options.onFatalError(new BrokerError('METADATA_CORRUPT', message));
   }
 }

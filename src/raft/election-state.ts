@@ -6,7 +6,7 @@ export const NO_NODE = -1;
 /**
  * The state that a voter must persist: its current epoch, that epoch's leader, and its vote. The driver
  * writes it to `quorum-state`, using data version 0 or 1 depending on `kraftVersion`. See
- * docs/formats.md §17.
+ * formats.md §17.
  */
 export interface ElectionState {
   readonly epoch: number;

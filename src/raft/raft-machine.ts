@@ -388,7 +388,7 @@ export class RaftMachine {
     const { clusterId } = this.#quorum.options;
     this.#quorum.warn(
       'Peer belongs to a different cluster; compare cluster.id in meta.properties on both nodes. If the IDs ' +
-        'match, controllers were formatted again or restored from a backup; see docs/recovery.md',
+        'match, controllers were formatted again or restored from a backup; see docs/guides/recovery.md',
       { event: 'raft.cluster_id_mismatch', peer: `${host}:${port}`, localClusterId: clusterId },
     );
   }

@@ -15,7 +15,7 @@ export interface PartitionReadOptions {
   readonly isolation: ReadIsolation;
   /** The leader epoch known to the fetcher, or -1 to skip the check. */
   readonly currentLeaderEpoch: number;
-  /** The epoch of the fetcher's last record, or -1 to skip the divergence check (docs/formats.md §25). */
+  /** The epoch of the fetcher's last record, or -1 to skip the divergence check (formats.md §25). */
   readonly lastFetchedEpoch: number;
   /** Whether to set `PartitionRead.cold` instead of blocking on the disk. */
   readonly nonBlocking?: boolean;

@@ -46,7 +46,7 @@ test('a cluster grows from one node to four and shrinks to three under load', as
       program: ODRADEK_NODE,
     })),
   });
-  // The steps follow "From one node to three" and "Adding and removing brokers" in docs/operations.md.
+  // The steps follow "From one node to three" and "Adding and removing brokers" in docs/guides/operations.md.
   const first = cluster.node(1);
   first.configure({
     listeners: `PLAINTEXT://${first.process.bootstrap}`,

@@ -1,4 +1,4 @@
-// Checks docs/command-line.md against the CLI. The examples must print the documented output, and the
+// Checks command-line.md against the CLI. The examples must print the documented output, and the
 // commands and options in the comparison table must exist.
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -12,7 +12,7 @@ import { ODRADEK_PROGRAM } from '../harness/brokers/odradek-broker.ts';
 import { run } from '../harness/run.ts';
 import { startTarget } from '../harness/brokers/interop-target.ts';
 
-const PAGE = readFileSync(join(ROOT_DIRECTORY, 'docs', 'command-line.md'), 'utf8');
+const PAGE = readFileSync(join(ROOT_DIRECTORY, 'docs/reference/command-line.md'), 'utf8');
 
 test('the examples print the documented output', async (t) => {
   const target = await startTarget(t);

@@ -1,4 +1,4 @@
-// Follows "Individual partitions" in docs/migration.md.
+// Follows "Individual partitions" in docs/guides/migration.md.
 import assert from 'node:assert/strict';
 import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

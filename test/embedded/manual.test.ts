@@ -1,4 +1,4 @@
-// Runs the examples in docs/embedding.md.
+// Runs the examples in docs/getting-started/embedding.md.
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,8 +7,8 @@ import { test } from 'node:test';
 import { ROOT_DIRECTORY } from '../harness/environment.ts';
 import { run } from '../harness/run.ts';
 
-test('the code blocks in docs/embedding.md run as one program', async () => {
-  const page = readFileSync(join(ROOT_DIRECTORY, 'docs/embedding.md'), 'utf8');
+test('the code blocks in docs/getting-started/embedding.md run as one program', async () => {
+  const page = readFileSync(join(ROOT_DIRECTORY, 'docs/getting-started/embedding.md'), 'utf8');
   const blocks = [...page.matchAll(/^```js\n(.*?)^```$/gms)].map(([, block]) => block);
   assert.ok(blocks.length >= 5, 'the page contains at least five examples');
   const { stdout } = await run(process.execPath, ['--input-type=module', '-e', blocks.join('\n')], {

@@ -1,4 +1,4 @@
-/** `npm run memory`: overloads a node in a memory cgroup of 512 MiB. See docs/testing.md. */
+/** `npm run memory`: overloads a node in a memory cgroup of 512 MiB. See docs/internals/testing.md. */
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-// Runs the commands of "Individual partitions" in docs/migration.md on a log whose producer ID collides.
+// Runs the commands of "Individual partitions" in migration.md on a log whose producer ID collides.
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { cpSync, globSync, readFileSync, rmSync } from 'node:fs';
@@ -16,7 +16,7 @@ import { temporaryDirectory } from '../harness/temporary.ts';
 import { errorsIn } from '../requests/schema-values.ts';
 import { prepareBroker } from '../released/write-directories.ts';
 
-const GUIDE = readFileSync(join(ROOT_DIRECTORY, 'docs/migration.md'), 'utf8');
+const GUIDE = readFileSync(join(ROOT_DIRECTORY, 'docs/guides/migration.md'), 'utf8');
 const COMMANDS = /## Individual partitions.*?```sh\n(.*?)```/s.exec(GUIDE)?.[1] ?? '';
 
 async function produce({ port }: BrokerProcess, producerId: number, value: string): Promise<void> {

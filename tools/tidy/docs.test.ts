@@ -27,11 +27,11 @@ test('links and paths in the docs refer to existing files', () => {
   assert.deepEqual(linkViolations(pages), []);
 });
 
-test('comments refer only to existing sections of docs/formats.md', () => {
+test('comments refer only to existing sections of docs/internals/formats.md', () => {
   const code = readCode();
   assert.ok(
     code.filter(({ text }) => /formats(\.md)? §\d/.test(text)).length > 30,
-    'too few references to docs/formats.md were found',
+    'too few references to docs/internals/formats.md were found',
   );
   assert.deepEqual(formatsViolations(code, pages), []);
 });
@@ -41,7 +41,7 @@ test('ARCHITECTURE.md lists the folders with their allowed imports', () => {
 });
 
 test('the documentation rules detect violations', () => {
-  const adr = (text: string) => [{ path: 'docs/adr/0001-x.md', text }];
+  const adr = (text: string) => [{ path: 'docs/internals/adr/0001-x.md', text }];
   assert.equal(lengthViolations(adr('a\n'.repeat(MAX_ADR_LINES))).length, 0);
   assert.equal(lengthViolations(adr('a\n'.repeat(MAX_ADR_LINES + 1))).length, 1);
   const long = 'a'.repeat(111);
@@ -54,12 +54,12 @@ test('the documentation rules detect violations', () => {
   assert.equal(commentViolations(code(` *     ${'word '.repeat(22)}`)).length, 0);
   assert.equal(linkViolations(adr('[a](../no-such-page.md#part) and [b](0000-none.md)')).length, 2);
   assert.equal(
-    linkViolations(adr('[a](../../README.md#part), [b](https://kafka.apache.org), [c](#d)')).length,
+    linkViolations(adr('[a](../../../README.md#part), [b](https://kafka.apache.org), [c](#d)')).length,
     0,
   );
   assert.equal(linkViolations(adr('`src/no-such-folder/` and `src/log/`')).length, 1);
   assert.equal(folderTableViolations([]).length, Object.keys(MODULES).length);
-  const formats = [{ path: 'docs/formats.md', text: '## 9. Nine\n\n## 29. Twenty-nine\n' }];
+  const formats = [{ path: 'docs/internals/formats.md', text: '## 9. Nine\n\n## 29. Twenty-nine\n' }];
   const comment = (text: string) => [{ path: 'src/log/x.ts', text: `/** ${text} */` }];
   // The section numbers are interpolated so that the rule does not flag this file itself.
   assert.equal(formatsViolations(comment(`See formats.md ${'§9, §29'}.`), formats).length, 0);

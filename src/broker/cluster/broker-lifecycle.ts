@@ -1,6 +1,6 @@
 /**
  * Manages a broker's cluster membership: registration, heartbeats and controlled shutdown (KIP-631). See
- * docs/formats.md §27.
+ * formats.md §27.
  *
  *   state          next state
  *   starting       registered, when the controller accepts the registration; stopped, if registration fails

@@ -5,7 +5,7 @@ const MULTIPLIER = 0x5bd1e995;
 
 /**
  * The murmur2 variant that Kafka clients use to hash keys. Returns a signed 32-bit integer. See
- * docs/formats.md §18.
+ * formats.md §18.
  */
 export function murmur2(data: Buffer): number {
   const alignedBytes = data.length & ~3;

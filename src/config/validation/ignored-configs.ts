@@ -1,6 +1,6 @@
 /**
  * Configs that are parsed and validated but have no effect in this version. Setting one logs a warning at
- * startup, and docs/configuration.md marks them. tools/tidy/config-usage.test.ts checks this table against
+ * startup, and configuration.md marks them. tools/tidy/config-usage.test.ts checks this table against
  * the source code, so remove an entry once the config is implemented.
  */
 import type { BrokerConfigName } from '../tables/broker.ts';

@@ -25,7 +25,7 @@ type PartitionResponse =
 
 /**
  * Handles AlterPartition (KIP-497), with which a leader proposes new ISRs for its partitions
- * (docs/formats.md §27).
+ * (formats.md §27).
  */
 export function alterPartition(
   context: ControllerContext,

@@ -1,4 +1,4 @@
-/** The schema registry: Confluent's REST API over a compacted topic. See docs/schema-registry.md. */
+/** The schema registry: Confluent's REST API over a compacted topic. See docs/guides/schema-registry.md. */
 import { AccessControl } from './access.ts';
 import { createApp } from './rest/app.ts';
 import type { RegistryOptions, RegistryService } from './service.ts';

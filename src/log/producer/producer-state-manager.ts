@@ -71,7 +71,7 @@ export interface ProducerExpiration {
 
 /**
  * Tracks the producers of one log: sequences and epochs for idempotence, and open transactions
- * (docs/formats.md §29). A batch is reserved when it is accepted and published once it is written. Reserved
+ * (formats.md §29). A batch is reserved when it is accepted and published once it is written. Reserved
  * batches are tracked separately, so that a failed write can roll them back.
  */
 export class ProducerStateManager<Ticket> {
@@ -202,7 +202,7 @@ export class ProducerStateManager<Ticket> {
   }
 
   /**
-   * Validates a marker as the next append (docs/formats.md §29). From transaction version 2 on, a marker's
+   * Validates a marker as the next append (formats.md §29). From transaction version 2 on, a marker's
    * epoch must exceed that of the open transaction. A retried marker may have the same epoch, since the
    * transaction is then closed.
    */

@@ -1,5 +1,5 @@
 // Producer and marker validation on append: each rejection returns Kafka's error code and appends nothing
-// (docs/formats.md §29).
+// (formats.md §29).
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { SSD_LATENCY } from '../../../sim/virtual/disk.ts';

@@ -9,7 +9,7 @@ import { ELR_FEATURE, PRODUCT_MARKER } from '../features/supported-features.ts';
  *
  * Kafka's controller adds 1. Released versions of Odradek add 0, and the current version never writes the
  * record. The record does not identify its writer, so the result is a guess while both Kafka and a released
- * version are registered. See docs/recovery.md for the repair procedure.
+ * version are registered. See docs/guides/recovery.md for the repair procedure.
  */
 export function clearElrEpochBump(controllers: Iterable<ControllerRegistration>): number {
   return [...controllers].every(isOdradek) ? 0 : 1;

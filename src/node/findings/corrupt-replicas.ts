@@ -16,7 +16,7 @@ export function corruptReplicaFindings({ replication }: NodeParts, { config }: N
           code: 'replica_unrepairable',
           message: `Broker ${config.nodeId} has corrupt or missing records in ${formatSomePartitions(replicas)} that no in-sync replica can supply.`,
           action:
-            'Start the other replicas or restore the files. To give the records up, see "Offset gaps" in docs/recovery.md.',
+            'Start the other replicas or restore the files. To give the records up, see "Offset gaps" in docs/guides/recovery.md.',
         }
       : {
           severity: 'warning',

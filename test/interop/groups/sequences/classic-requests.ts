@@ -68,7 +68,7 @@ export class ClassicRequests {
   }
 
   /**
-   * After a downgrade during reconciliation the brokers differ by design (docs/compatibility.md), until the
+   * After a downgrade during reconciliation the brokers differ by design (compatibility.md), until the
    * next rebalance.
    */
   async rebalanceIfDowngraded(): Promise<void> {
