@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
 import { withDirectory } from './harness.ts';
+import { formatRatio, formatTarget } from './ratios.ts';
 import { formatTable, markdownTable, reportOf, writeReport } from './report.ts';
 
 const rows = [
@@ -37,5 +38,28 @@ test('writing a report replaces its own section, chart and summary, and nothing 
     );
     assert.equal(read('docs/reference/one.svg'), '<svg/>');
     assert.equal(read('README.md'), page('Fast\n\n'));
+  });
+});
+
+test('the page gets every figure, but no target or verdict', async () => {
+  await withDirectory(async (root) => {
+    const path = join(root, 'docs/reference/performance.md');
+    mkdirSync(join(root, 'docs/reference'), { recursive: true });
+    writeFileSync(path, '<!-- bench one -->\n<!-- /bench one -->\n');
+    const write = (...cells: string[][]) => writeReport({ name: 'one', title: 'Title' }, [], { cells }, root);
+    const target = { atMost: 0.4 };
+    const missed = formatRatio({ median: 0.5, min: 0.3, max: 0.7 }, target);
+    write(
+      ['Name', `Ratio, ${formatTarget(target)}`, 'Limit', 'Verdict'],
+      [`TLS, ${formatTarget({ atLeast: 1 })} (NOT WARM: Kafka)`, missed, 'target ≤ 150 ms', 'MISSED'],
+      ['metadata', '0.10× met', '', 'met'],
+    );
+    assert.deepEqual(readFileSync(path, 'utf8').match(/^\|.*/gm), [
+      '| Name | Ratio |',
+      '| --- | --- |',
+      '| TLS (NOT WARM: Kafka) | 0.50× (0.30 to 0.70) |',
+      '| metadata | 0.10× |',
+    ]);
+    assert.throws(() => write(['Ratio'], ['2×, above the target']), /Cannot remove the target/);
   });
 });

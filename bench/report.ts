@@ -17,6 +17,8 @@ export interface Report {
 }
 
 const PAGE = 'docs/reference/performance.md';
+/** A target such as `target ≤ 0.4×` or `target ≤ 150 ms`, or the verdict at the end of a cell. */
+const TARGET_OR_VERDICT = /(?:^|, )target [≤≥] [\d.]+(?:×| \w+)|(?:^| )(?:MISSED|met)$/g;
 const HEADERS: Required<Row> = {
   label: 'Measurement',
   measured: 'Odradek',
@@ -64,7 +66,7 @@ export function markdownTable([header = [], ...body]: Report['cells']): string {
 }
 
 /**
- * Writes the table between the benchmark's markers in performance.md, the chart to `docs/NAME.svg` and
+ * Writes the table between the benchmark's markers in performance.md, the chart next to it and
  * the summary to the README. A benchmark that has no markers on the page is not published.
  * @param flags the options of the run, which are shown with the results
  */
@@ -77,7 +79,7 @@ export function writeReport(
   const paragraphs = [
     `### ${title}`,
     ...(chart === undefined ? [] : [`![${chart.description}](${name}.svg)`]),
-    markdownTable(cells),
+    markdownTable(withoutTargets(cells)),
     ...(caption === undefined ? [] : [caption]),
     `\`${['npm run bench --', name, ...flags].join(' ')}\` · ${environmentLine()}`,
   ];
@@ -87,6 +89,15 @@ export function writeReport(
   }
   if (chart !== undefined) writeFileSync(join(root, `docs/reference/${name}.svg`), chart.svg);
   if (summary !== undefined) replaceSection(join(root, 'README.md'), name, summary);
+}
+
+/** Targets are for developers, so only the terminal shows them. Also drops the columns that this empties. */
+function withoutTargets(cells: Report['cells']): Report['cells'] {
+  const rows = cells.map((row) => row.map((cell) => cell.replaceAll(TARGET_OR_VERDICT, '')));
+  const leftover = rows.flat().find((cell) => /\btarget\b|MISSED/.test(cell));
+  if (leftover !== undefined)
+    throw new Error(`Cannot remove the target from "${leftover}": use formatTarget`);
+  return rows.map((row) => row.filter((_, column) => rows.slice(1).some((other) => other[column] !== '')));
 }
 
 /** Returns false, and leaves the file unchanged, if it has no such section. */

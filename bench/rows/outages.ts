@@ -15,6 +15,7 @@ import { KafkaTools } from '../../test/harness/brokers/kafka-tools.ts';
 import { temporaryDirectory } from '../../test/harness/temporary.ts';
 import { eventually, sleep } from '../../test/harness/wait.ts';
 import type { Row } from '../harness.ts';
+import { formatTarget } from '../ratios.ts';
 import { OutageMeter } from '../outage-meter.ts';
 
 const NODE_IDS = [1, 2, 3];
@@ -80,7 +81,7 @@ export async function outageRows(): Promise<Row[]> {
       label: rounds > 1 ? `${label}, median of ${rounds}` : label,
       measured: `${odradekMs.toLocaleString('en')} ms`,
       reference: `Apache Kafka ${kafkaMs.toLocaleString('en')} ms`,
-      ratio: `${ratio.toFixed(2)}×, ${ratio <= target ? 'meets' : 'misses'} the target of ${target.toFixed(1)}×`,
+      ratio: `${ratio.toFixed(2)}×, ${formatTarget({ atMost: target })}${ratio > target ? ' MISSED' : ''}`,
     };
   });
 }

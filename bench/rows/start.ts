@@ -36,7 +36,7 @@ export async function startRows(baseline?: string): Promise<Row[]> {
     const measured = `${median(values).toFixed(0)} ${unit}`;
     if (other === null) {
       const ratio = median(values) <= limit ? 'met' : 'MISSED';
-      return { label, measured, reference: `at most ${limit} ${unit}`, ratio };
+      return { label, measured, reference: `target ≤ ${limit} ${unit}`, ratio };
     }
     const references = other.samples.map((sample) => sample[key]);
     const ratios = references.map((reference, round) => (values[round] as number) / reference);

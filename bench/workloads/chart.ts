@@ -12,7 +12,6 @@ export interface ChartBar {
 /** Panels are drawn side by side and share their rows. */
 export interface ChartPanel {
   readonly title: string;
-  readonly target: number;
   readonly bars: readonly ChartBar[];
 }
 
@@ -58,17 +57,16 @@ export function ratioChart(panels: readonly ChartPanel[], referenceName: string)
     ),
     ...panels.flatMap((panel, i) => {
       const left = LABEL_WIDTH + i * PANEL_WIDTH;
-      const rule = (ratio: number, label: string, style = ''): string[] => {
+      const rule = (ratio: number, label: string): string[] => {
         const x = left + ratio * UNIT_WIDTH;
         return [
-          `<path d="M${x} ${TOP}V${bottom}" stroke="${MUTED}" ${style}/>`,
+          `<path d="M${x} ${TOP}V${bottom}" stroke="${MUTED}"/>`,
           text(x, bottom + 16, label, `text-anchor="middle" fill="${MUTED}"`),
         ];
       };
       return [
         text(left, TOP - 10, panel.title, 'font-weight="bold"'),
         ...rule(0, '0'),
-        ...rule(panel.target, 'target', 'stroke-dasharray="3 3"'),
         ...rule(1, referenceName),
         ...panel.bars.flatMap(({ group, series: name, ratio }) => {
           const index = series.indexOf(name);

@@ -29,8 +29,8 @@ export function workloadReport(results: readonly Result[], referenceName: string
   const comparisons = results.filter(isComparison);
   if (comparisons.length === 0) return { cells: odradekCells(results) };
   const panels = [
-    panelOf('Server CPU per record', comparisons, 'cpuUs', CPU_TARGET.atMost),
-    panelOf('End-to-end p99 latency', comparisons.filter(hasFixedRate), 'p99Ms', P99_TARGET.atMost),
+    panelOf('Server CPU per record', comparisons, 'cpuUs'),
+    panelOf('End-to-end p99 latency', comparisons.filter(hasFixedRate), 'p99Ms'),
   ];
   return {
     cells: comparisonCells(comparisons, referenceName, { cpu: CPU_TARGET, p99: P99_TARGET }),
@@ -120,18 +120,13 @@ function comparisonCells(
   return [header, ...rows];
 }
 
-function panelOf(
-  title: string,
-  comparisons: readonly Comparison[],
-  metric: Metric,
-  target: number,
-): ChartPanel {
+function panelOf(title: string, comparisons: readonly Comparison[], metric: Metric): ChartPanel {
   const bars = comparisons.map((comparison) => ({
     group: comparison.workload.label,
     series: comparison.nodes === 1 ? '1 node' : `${comparison.nodes} nodes, RF ${comparison.nodes}`,
     ratio: ratioOf(comparison, metric),
   }));
-  return { title, target, bars };
+  return { title, bars };
 }
 
 function hasFixedRate({ workload }: Result): boolean {
