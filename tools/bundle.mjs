@@ -15,6 +15,7 @@ import {
 } from 'node:fs';
 import { basename, join } from 'node:path';
 import { writeDeclarations } from './declarations.mjs';
+import { licenseTexts, npmComponent } from './release/components.ts';
 
 /** Packages that load native code and therefore cannot be bundled. */
 const nativePackages = ['snappy', 'lz4-napi'];
@@ -90,23 +91,13 @@ function sourceHash(root, addons) {
   return hash.digest('hex');
 }
 
-/** Returns the license texts of the bundled packages and of `others`, which must accompany their code. */
-function licenseTexts(root, built, others = []) {
-  const packages = new Set(others.map((name) => `node_modules/${name}`));
-  for (const { metafile } of built)
-    for (const input of Object.keys(metafile.inputs)) {
-      const match = /^(?:[\w-]+:)?(node_modules\/(?:@[^/]+\/)?[^/]+)\//.exec(input);
-      if (match !== null) packages.add(match[1]);
-    }
-  const texts = [...packages]
-    .sort((a, b) => (a < b ? -1 : 1))
-    .map((path) => {
-      const { name, version } = JSON.parse(readFileSync(join(root, path, 'package.json'), 'utf8'));
-      const file = readdirSync(join(root, path)).find((entry) => /^licen[cs]e/i.test(entry));
-      if (file === undefined) throw new Error(`${path} is bundled but has no license file`);
-      return `${name} ${version}\n\n${readFileSync(join(root, path, file), 'utf8').trim()}\n`;
-    });
-  return texts.join(`\n${'-'.repeat(80)}\n\n`);
+/** Returns the packages that contributed code to the results of esbuild. */
+function bundledComponents(root, built) {
+  const inputs = built.flatMap(({ metafile }) => Object.keys(metafile.inputs));
+  const paths = inputs.flatMap(
+    (input) => /^(?:[\w-]+:)?(.*node_modules\/(?:@[^/]+\/)?[^/]+)\//.exec(input)?.[1] ?? [],
+  );
+  return [...new Set(paths)].map((path) => npmComponent(join(root, path)));
 }
 
 /**
@@ -184,18 +175,18 @@ function bundleGateway(build, options, directory) {
 
 /**
  * Bundles the CLI with all of its JavaScript dependencies, for a single executable.
- * @param {{ root: string, outfile: string, assetDirectory: string, packages: string[] }} options
- * `assetDirectory` receives `gatewayFiles`, and `packages` are embedded separately
- * @returns the license texts
+ * @param {{ root: string, outfile: string, assetDirectory: string }} options
+ * `assetDirectory` receives `gatewayFiles`
+ * @returns the bundled packages
  */
-export async function bundleStandalone({ root, outfile, assetDirectory, packages }) {
+export async function bundleStandalone({ root, outfile, assetDirectory }) {
   const { build } = await import('esbuild');
   const options = { ...programOptions(root, { ODRADEK_EXECUTABLE: 'true' }), external: nativePackages };
   const built = await Promise.all([
     build({ ...options, outfile }),
     ...bundleGateway(build, options, assetDirectory),
   ]);
-  return licenseTexts(root, built, packages);
+  return bundledComponents(root, built);
 }
 
 /**
@@ -241,7 +232,8 @@ export async function bundle({ root, release = false, addons = [], log = () => {
     }),
     ...bundleGateway(build, programOptions(root), dist),
   ]);
-  writeFileSync(join(dist, 'licenses.txt'), licenseTexts(root, built));
+  const components = bundledComponents(root, built);
+  writeFileSync(join(dist, 'licenses.txt'), licenseTexts(components));
   copyFileSync(join(root, 'tools/package/index.cjs'), join(dist, 'index.cjs'));
   const program = createHash('sha256').update(readFileSync(join(dist, 'program.js')));
   await build({
@@ -260,5 +252,6 @@ export async function bundle({ root, release = false, addons = [], log = () => {
   for (const path of addons) copyFileSync(path, join(dist, basename(path)));
   if (release) writeDeclarations({ root, log });
   mkdirSync(join(root, '.build'), { recursive: true });
+  writeFileSync(join(root, '.build/dist-components.json'), JSON.stringify(components));
   writeFileSync(stamp, release ? `${hash}\n${released}` : hash);
 }

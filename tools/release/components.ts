@@ -1,0 +1,28 @@
+/** Describes third-party software for the SBOM and the license files. */
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Component } from './release.ts';
+
+/** @throws Error if the package has no license file, which must accompany its code */
+export function npmComponent(directory: string): Component {
+  const manifest = readFileSync(join(directory, 'package.json'), 'utf8');
+  const { name, version, license } = JSON.parse(manifest) as Record<'name' | 'version' | 'license', string>;
+  const file = readdirSync(directory).find((entry) => /^licen[cs]e/i.test(entry));
+  if (file === undefined) throw new Error(`${directory} has no license file`);
+  const licenseText = readFileSync(join(directory, file), 'utf8');
+  return { name, version, purl: `pkg:npm/${name.replace('@', '%40')}@${version}`, license, licenseText };
+}
+
+/** Removes duplicates and sorts by package URL. */
+export function uniqueComponents(components: readonly Component[]): Component[] {
+  const byPurl = new Map(components.map((component) => [component.purl, component]));
+  return [...byPurl.values()].sort((a, b) => (a.purl < b.purl ? -1 : 1));
+}
+
+/** Returns the contents of a license file. A package that is built for several architectures appears once. */
+export function licenseTexts(components: readonly Component[]): string {
+  const texts = uniqueComponents(components).map(
+    ({ name, version, licenseText }) => `${name} ${version}\n\n${licenseText.trim()}\n`,
+  );
+  return [...new Set(texts)].join(`\n${'-'.repeat(80)}\n\n`);
+}
