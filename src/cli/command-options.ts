@@ -16,6 +16,8 @@ export interface ConnectionFlags {
   /** Unparsed duration, such as `30s`. */
   readonly timeout: string;
   readonly json?: boolean;
+  /** Retries the initial connection until the timeout. Set by Kafka's tools, not by an option. */
+  readonly waitsForBroker?: boolean;
 }
 
 /** Options of destructive commands. */

@@ -10,6 +10,8 @@ import { nearestName } from '../config/validation/nearest-name.ts';
 import { exitAfterOutput, lineSink } from '../io/process/output.ts';
 import { commandArguments } from '../io/process/process.ts';
 import { EXIT_FAILURE, EXIT_USAGE } from './exit-codes.ts';
+import { findKafkaTool } from './kafka-tools/names.ts';
+import { configureOutput } from './output/command-output.ts';
 import { formatError } from './output/format-error.ts';
 import { addAliases, normalizeArguments } from './aliases.ts';
 import { COMMANDS } from './commands.ts';
@@ -52,7 +54,13 @@ const USAGE_ERROR_CODES: ReadonlySet<string> = new Set(['USAGE', 'CONFIG_INVALID
 
 /** Runs the command line. Resolves when the command has finished or the broker is starting. */
 async function main(): Promise<void> {
-  const out = lineSink('stdout');
+  const args = normalizeArguments(commandArguments());
+  const [commandName = ''] = args;
+  const kafkaTool = findKafkaTool(commandName);
+  if (kafkaTool !== undefined) {
+    await (await import('./kafka-tools/run-tool.ts')).runKafkaTool(kafkaTool, args.slice(1));
+    return;
+  }
   const err = lineSink('stderr');
   const program = new Command('odradek');
   const start = startCommand();
@@ -64,8 +72,6 @@ async function main(): Promise<void> {
     .helpCommand(false)
     .addCommand(start, { isDefault: true, hidden: true })
     .addHelpText('after', () => `\n${formatCommandList()}\n\n${formatStartOptions(start)}\n${EXAMPLES}`);
-  const args = normalizeArguments(commandArguments());
-  const [commandName = ''] = args;
   const lazyCommand = COMMANDS.find(({ name }) => name === commandName);
   if (lazyCommand !== undefined) program.addCommand(await lazyCommand.load());
   else if (commandName !== '' && !commandName.startsWith('-') && commandName !== 'start') {
@@ -82,7 +88,7 @@ async function main(): Promise<void> {
     if (command.options.some(({ long }) => long === '--property'))
       (await import('./profile/option-properties.ts')).applyOptionProperties(command);
   });
-  configureOutput(program, out, err);
+  configureOutput(program, (command) => `run "${commandPath(command)} --help" for usage`);
   unquoteDefaults(program);
   rejectRepeatedOptions(program);
   try {
@@ -96,28 +102,6 @@ async function main(): Promise<void> {
       error instanceof BrokerError && USAGE_ERROR_CODES.has(error.code) ? EXIT_USAGE : EXIT_FAILURE,
     );
   }
-}
-
-/** Redirects the output of a command and its subcommands, and makes them throw instead of exiting. */
-function configureOutput(command: Command, out: (line: string) => void, err: (line: string) => void): void {
-  // By default, Commander does not wrap descriptions next to long command or option names.
-  command.configureHelp({ ...command.configureHelp(), minWidthToWrap: 25 });
-  command.exitOverride().configureOutput({
-    writeOut: (text) => out(text.trimEnd()),
-    // Commander prints multi-line help to stderr when a subcommand is missing, so sanitize each line
-    // separately.
-    writeErr: (text) => {
-      for (const line of text.trimEnd().split('\n')) err(printable(line, 500));
-    },
-    outputError: (text, write) =>
-      write(
-        `${text
-          .trim()
-          .replace(/^error:/, 'odradek:')
-          .replaceAll('\n', ' ')}; run ` + `"${commandPath(command)} --help" for usage`,
-      ),
-  });
-  for (const subcommand of command.commands) configureOutput(subcommand, out, err);
 }
 
 /** Makes the help show string defaults as they are typed. Commander would quote them. */

@@ -1,4 +1,5 @@
 import { ErrorCode } from '../base/errors.ts';
+import { printable } from '../base/printable.ts';
 import { Admin } from '../client/admin/admin.ts';
 import { ClientError } from '../client/client-error.ts';
 import type { ClientPorts } from '../client/cluster.ts';
@@ -37,8 +38,7 @@ export interface Session {
 }
 
 /**
- * Connects to the cluster, runs `action` and exits the process. If the initial connection fails, the command
- * fails immediately instead of retrying until `--timeout`. Errors from `action` propagate to the caller.
+ * Connects to the cluster, runs `action` and exits the process. Errors from `action` propagate to the caller.
  */
 export async function withSession(
   flags: ConnectionFlags & { readonly dryRun?: boolean },
@@ -59,7 +59,7 @@ export async function withSession(
   });
   let failed = false;
   try {
-    await admin.probe().catch((error: unknown) => {
+    await connect(admin, flags).catch((error: unknown) => {
       throw withConnectionHint(error, origin, security);
     });
     await action({
@@ -82,6 +82,17 @@ export async function withSession(
     await closePorts(ports);
   }
   await exitAfterOutput(failed ? EXIT_FAILURE : 0);
+}
+
+/** Fails immediately instead of retrying until `--timeout`, unless `waitsForBroker` is set. */
+async function connect(admin: Admin, { waitsForBroker = false }: ConnectionFlags): Promise<void> {
+  try {
+    await admin.probe();
+  } catch (error) {
+    if (!waitsForBroker || !(error instanceof ClientError) || !error.retriable) throw error;
+    lineSink('stderr')(`odradek: waiting for a broker: ${printable(error.message, 500)}`);
+    await admin.describeCluster();
+  }
 }
 
 /**

@@ -4,10 +4,13 @@ import { type ConnectionFlags, expandUnits, parseKeyValuePairs, parseInteger } f
 import { withConfigSuggestion } from '../configs/changes.ts';
 import { withSession } from '../session.ts';
 
-export interface CreateTopicsFlags extends ConnectionFlags {
+export interface NewTopicFlags {
   readonly partitions?: string;
   readonly replicationFactor?: string;
   readonly config?: readonly string[];
+}
+
+export interface CreateTopicsFlags extends ConnectionFlags, NewTopicFlags {
   readonly ifNotExists?: boolean;
   readonly dryRun?: boolean;
 }
@@ -17,27 +20,7 @@ const MAX_REPLICATION_FACTOR = 32_767;
 
 /** Implements `odradek topics create`. */
 export async function createTopics(names: readonly string[], flags: CreateTopicsFlags): Promise<void> {
-  const topicOptions = {
-    ...(flags.partitions === undefined
-      ? {}
-      : { numPartitions: parseInteger('--partitions', flags.partitions, 1) }),
-    ...(flags.replicationFactor === undefined
-      ? {}
-      : {
-          replicationFactor: parseInteger(
-            '--replication-factor',
-            flags.replicationFactor,
-            1,
-            MAX_REPLICATION_FACTOR,
-          ),
-        }),
-    configs: Object.fromEntries(
-      Object.entries(parseKeyValuePairs('--config', flags.config ?? [])).map(([name, value]) => [
-        name,
-        expandUnits(name, value),
-      ]),
-    ),
-  };
+  const topicOptions = parseNewTopic(flags);
   const validateOnly = flags.dryRun ?? false;
   await withSession(flags, async (session) => {
     const topics = names.map((name) => ({ name, ...topicOptions }));
@@ -59,4 +42,29 @@ export async function createTopics(names: readonly string[], flags: CreateTopics
         session.out(validateOnly ? `Would create topic ${name}.` : `Created topic ${name}.`);
     }
   });
+}
+
+/** @throws UsageError */
+export function parseNewTopic(flags: NewTopicFlags) {
+  return {
+    ...(flags.partitions === undefined
+      ? {}
+      : { numPartitions: parseInteger('--partitions', flags.partitions, 1) }),
+    ...(flags.replicationFactor === undefined
+      ? {}
+      : {
+          replicationFactor: parseInteger(
+            '--replication-factor',
+            flags.replicationFactor,
+            1,
+            MAX_REPLICATION_FACTOR,
+          ),
+        }),
+    configs: Object.fromEntries(
+      Object.entries(parseKeyValuePairs('--config', flags.config ?? [])).map(([name, value]) => [
+        name,
+        expandUnits(name, value),
+      ]),
+    ),
+  };
 }

@@ -1,0 +1,28 @@
+import type { Command } from 'commander';
+import { printable } from '../../base/printable.ts';
+import { lineSink } from '../../io/process/output.ts';
+
+/**
+ * Redirects the output of a command and its subcommands, and makes them throw instead of exiting.
+ * @param usageHint returns the advice that ends a usage error
+ */
+export function configureOutput(command: Command, usageHint: (command: Command) => string): void {
+  // By default, Commander does not wrap descriptions next to long command or option names.
+  command.configureHelp({ ...command.configureHelp(), minWidthToWrap: 25 });
+  command.exitOverride().configureOutput({
+    writeOut: (text) => lineSink('stdout')(text.trimEnd()),
+    // Commander prints multi-line help to stderr when a subcommand is missing, so sanitize each line
+    // separately.
+    writeErr: (text) => {
+      for (const line of text.trimEnd().split('\n')) lineSink('stderr')(printable(line, 500));
+    },
+    outputError: (text, write) =>
+      write(
+        `${text
+          .trim()
+          .replace(/^error:/, 'odradek:')
+          .replaceAll('\n', ' ')}; ${usageHint(command)}`,
+      ),
+  });
+  for (const subcommand of command.commands) configureOutput(subcommand, usageHint);
+}
