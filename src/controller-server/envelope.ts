@@ -1,6 +1,7 @@
 /**
  * Envelope (KIP-590): a broker forwards a client's request together with the client's principal and address.
- * The inner request is handled as if the client had sent it directly.
+ * The inner request is handled as if the client had sent it directly. It and its response are embedded with
+ * their headers but without size prefixes.
  */
 import { ErrorCode } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';

@@ -36,7 +36,7 @@ export function* openBootstrap(
   return records;
 }
 
-/** Encodes the records as a bootstrap file, which is a snapshot with epoch 0 (formats.md §16). */
+/** Encodes the records as a bootstrap file, which is a snapshot with epoch 0 (formats.md §11). */
 export function formatBootstrap(records: readonly MetadataRecord[], nowMs: number, compute: Compute): Buffer {
   const preamble = { lastContainedLogTimestampMs: 0, kraftVersion: 0, voters: null };
   return Buffer.concat([...encodeSnapshotBatches(preamble, records, { epoch: 0, nowMs }, compute)]);

@@ -144,7 +144,7 @@ test("a truncated snapshot is rejected, as is corruption of any byte except a ba
     const bad = Buffer.from(good);
     bad[byteIndex] = (bad[byteIndex] as number) ^ 0x10;
     // The CRC does not cover the partition leader epoch, and no other check detects a change to it
-    // (formats.md §5).
+    // (formats.md §2).
     const view = new BatchView();
     let start = 0;
     for (view.moveTo(good, 0); start + view.sizeBytes <= byteIndex; view.moveTo(good, start))

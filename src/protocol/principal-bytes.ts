@@ -1,4 +1,4 @@
-/** Encodes a client's principal and address for Envelope requests (formats.md §23). */
+/** Encodes a client's principal and address for Envelope requests. */
 import { codecOf } from './codec.ts';
 import { DefaultPrincipalData } from './messages/default-principal-data.ts';
 import { ProtocolError } from './protocol-error.ts';

@@ -10,7 +10,7 @@ const UUID_PATTERN = /^[\w-]{22}$/;
 /**
  * Serializes `quorum-state` as one line of JSON with the fields in Kafka's order. Uses data version 1 for a
  * dynamic quorum (kraft.version 1), and otherwise version 0, which lists the static voters. See
- * formats.md §17.
+ * formats.md §12.
  */
 export function formatQuorumState(state: ElectionState): string {
   if (state.kraftVersion > 0) {

@@ -6,7 +6,7 @@ export const NO_NODE = -1;
 /**
  * The state that a voter must persist: its current epoch, that epoch's leader, and its vote. The driver
  * writes it to `quorum-state`, using data version 0 or 1 depending on `kraftVersion`. See
- * formats.md §17.
+ * formats.md §12.
  */
 export interface ElectionState {
   readonly epoch: number;

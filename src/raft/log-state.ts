@@ -128,7 +128,6 @@ export class LogState {
 
   /**
    * Validates the log end of a replica, given as its fetch offset and last fetched epoch, against this log.
-   * See formats.md §26.
    */
   validateFetchOffset(fetchOffset: number, lastFetchedEpoch: number): FetchValidation {
     const latest = this.latestSnapshot;

@@ -16,7 +16,7 @@ export interface ReplicaKey {
   readonly directoryId: Uuid;
 }
 
-/** A voter as encoded in the KRAFT_VOTERS control record (formats.md §7). */
+/** A voter as encoded in the KRAFT_VOTERS control record (formats.md §4). */
 export interface Voter {
   readonly voterId: number;
   readonly voterDirectoryId: Uuid;

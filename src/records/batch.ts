@@ -3,7 +3,7 @@ import { shiftCrcDifference } from './crc-shift.ts';
 import { fromHalves, readInt64, writeInt64 } from './int64.ts';
 
 /**
- * Record batch format (magic 2). The header is 61 bytes, big-endian (formats.md §5):
+ * Record batch format (magic 2). The header is 61 bytes, big-endian (formats.md §2):
  *
  * ```
  *  0 baseOffset           int64   21 attributes      int16   43 producerId     int64

@@ -9,7 +9,7 @@ import { RecordFormatError } from './reader.ts';
 /**
  * Control record types. The key is an int16 version (0) followed by the int16 type. For transaction markers
  * the value is an int16 version and the coordinator epoch. For types 2–6 it is version 0 of a flexible schema
- * whose first field is a version. See formats.md §7.
+ * whose first field is a version. See formats.md §4.
  */
 export const ControlType = {
   ABORT: 0,

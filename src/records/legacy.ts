@@ -3,7 +3,7 @@ import { readInt64 } from './int64.ts';
 
 /**
  * Legacy message sets (magic 0 and 1). They are never accepted or written, but old log directories may still
- * contain them, so scanning and recovery must be able to skip them. See formats.md §6.
+ * contain them, so scanning and recovery must be able to skip them. See formats.md §3.
  *
  * ```
  *  0 offset     int64    16 magic      int8

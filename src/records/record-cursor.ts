@@ -2,7 +2,7 @@ import { readVarint, readVarlong, readVarlongWide, varintEnd } from '../base/var
 
 /**
  * Iterates over uncompressed magic 2 records and checks that they are well formed. The record format is
- * (formats.md §5):
+ * (formats.md §2):
  *
  * ```
  * length varint | attributes int8 | timestampDelta varlong | offsetDelta varint

@@ -5,7 +5,7 @@ import { RecordCursor } from './record-cursor.ts';
 
 /**
  * A marker that ends a transaction in a partition. The producer ID and epoch are in the batch header. See
- * formats.md §7.
+ * formats.md §4.
  */
 export interface TransactionMarker {
   readonly type: 'ABORT' | 'COMMIT';

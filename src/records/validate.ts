@@ -23,7 +23,7 @@ import { inspectRecords, renumberOffsets } from './record-inspection.ts';
  * Validates a produced batch before the leader appends it, and applies in-place edits. A batch that can be
  * appended as it is usually needs only `Compute.validateBatch`. All others take the full path, which decides
  * the error: one pass for the CRC, one for the records, and a third for batches that may be rejected or that
- * have timestamps beyond 2^53. See formats.md §9.
+ * have timestamps beyond 2^53.
  */
 
 /** A topic's validation rules for produced batches, built once per config change. */

@@ -15,7 +15,7 @@ export interface PartitionReadOptions {
   readonly isolation: ReadIsolation;
   /** The leader epoch known to the fetcher, or -1 to skip the check. */
   readonly currentLeaderEpoch: number;
-  /** The epoch of the fetcher's last record, or -1 to skip the divergence check (formats.md §25). */
+  /** The epoch of the fetcher's last record, or -1 to skip the divergence check. */
   readonly lastFetchedEpoch: number;
   /** Whether to set `PartitionRead.cold` instead of blocking on the disk. */
   readonly nonBlocking?: boolean;
@@ -40,7 +40,10 @@ export interface PartitionRead {
   lengthBytes: number;
   /** Set if the read would have blocked on the disk; see `ReadResult.cold`. */
   cold: ColdRead | null;
-  /** Where the fetcher's log diverges from this one, or null if it does not. */
+  /**
+   * Where the fetcher's log diverges from this one, or null if it does not. It diverges if this log lacks its
+   * last epoch, or ends that epoch below the fetch offset.
+   */
   divergingEpoch: EpochEnd | null;
 }
 

@@ -1,4 +1,4 @@
-/** Protocol codes of the ACL operations (formats.md §30). */
+/** Protocol codes of the ACL operations. */
 export const AclOperation = {
   ALL: 2,
   READ: 3,
@@ -16,7 +16,7 @@ export const AclOperation = {
   TWO_PHASE_COMMIT: 15,
 } as const;
 
-/** Protocol codes of the ACL resource types (formats.md §30). */
+/** Protocol codes of the ACL resource types. */
 export const ResourceType = {
   TOPIC: 2,
   GROUP: 3,

@@ -1,7 +1,7 @@
 /**
  * Produce validation on a single node. Each invalid batch must get Kafka's error code and leave the log
  * byte-for-byte unchanged, and each valid boundary case must be appended. Producer sequences are covered by
- * `sequences.test.ts`. See formats.md §9.
+ * `sequences.test.ts`.
  */
 import assert from 'node:assert/strict';
 import { ErrorCode, errorName } from '../../src/base/errors.ts';

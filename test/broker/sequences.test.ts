@@ -1,4 +1,4 @@
-/** Sequence number validation for idempotent, non-transactional producers (formats.md §29). */
+/** Sequence number validation for idempotent, non-transactional producers. */
 import assert from 'node:assert/strict';
 import { ErrorCode, errorName } from '../../src/base/errors.ts';
 import { BrokerHarness, batchOf } from './helpers/broker-harness.ts';

@@ -1,6 +1,5 @@
 /**
- * Manages a broker's cluster membership: registration, heartbeats and controlled shutdown (KIP-631). See
- * formats.md §27.
+ * Manages a broker's cluster membership: registration, heartbeats and controlled shutdown (KIP-631).
  *
  *   state          next state
  *   starting       registered, when the controller accepts the registration; stopped, if registration fails

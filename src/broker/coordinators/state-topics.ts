@@ -6,7 +6,7 @@ import {
   SHARE_STATE_TOPIC,
 } from '../../metadata/topics/internal-topics.ts';
 
-/** Returns the settings for creating `__consumer_offsets` (formats.md §18). */
+/** Returns the settings for creating `__consumer_offsets` (formats.md §13). */
 export function offsetsTopicSettings(config: BrokerConfig): NewTopicSettings {
   return {
     name: GROUP_METADATA_TOPIC,
@@ -20,7 +20,7 @@ export function offsetsTopicSettings(config: BrokerConfig): NewTopicSettings {
   };
 }
 
-/** Returns the settings for creating `__transaction_state` (formats.md §18). */
+/** Returns the settings for creating `__transaction_state` (formats.md §13). */
 export function transactionTopicSettings(config: BrokerConfig): NewTopicSettings {
   return {
     name: TRANSACTION_STATE_TOPIC,

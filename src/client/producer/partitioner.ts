@@ -3,10 +3,7 @@ import type { Random } from '../../base/random.ts';
 const SEED = 0x9747b28c;
 const MULTIPLIER = 0x5bd1e995;
 
-/**
- * The murmur2 variant that Kafka clients use to hash keys. Returns a signed 32-bit integer. See
- * formats.md §18.
- */
+/** The murmur2 variant that Kafka clients use to hash keys. Returns a signed 32-bit integer. */
 export function murmur2(data: Buffer): number {
   const alignedBytes = data.length & ~3;
   let hash = SEED ^ data.length;

@@ -86,7 +86,7 @@ interface PendingRecord {
   readonly done: DeliveryCallback;
 }
 
-/** Maximum encoded size of a record excluding its key, value and headers (formats.md §5). */
+/** Maximum encoded size of a record excluding its key, value and headers (formats.md §2). */
 const MAX_RECORD_OVERHEAD_BYTES = 21;
 /** A header has two varint lengths of up to five bytes each. */
 const MAX_HEADER_OVERHEAD_BYTES = 10;

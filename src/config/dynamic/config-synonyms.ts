@@ -4,7 +4,7 @@ import { brokerConfigByName } from '../tables/broker.ts';
 import type { ConfigDefinition } from '../definition.ts';
 import type { RawConfigs } from './dynamic-broker-configs.ts';
 
-/** Config source ids, as returned by DescribeConfigs (formats.md §30). */
+/** Config source ids, as returned by DescribeConfigs. */
 export const ConfigSource = {
   TOPIC: 1,
   DYNAMIC_BROKER: 2,

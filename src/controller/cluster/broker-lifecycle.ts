@@ -30,7 +30,7 @@ type RegistrationRequest = ControllerApis[typeof ApiKey.BROKER_REGISTRATION]['re
 /**
  * Handles BrokerRegistration. A new incarnation starts fenced, with the offset of its record as the broker
  * epoch. A repeated registration keeps its epoch and state. A new incarnation is rejected while the previous
- * one is unfenced and has a valid session. See formats.md §27.
+ * one is unfenced and has a valid session.
  */
 export function registerBroker(
   context: ControllerContext,
@@ -76,7 +76,7 @@ export function registerBroker(
   };
 }
 
-/** Handles BrokerHeartbeat. See `nextState` and formats.md §27 for the state transitions. */
+/** Handles BrokerHeartbeat. See `nextState` for the state transitions. */
 export function processBrokerHeartbeat(
   context: ControllerContext,
   request: ControllerApis[typeof ApiKey.BROKER_HEARTBEAT]['request'],
@@ -181,10 +181,7 @@ export function unregisterBroker(
   };
 }
 
-/**
- * State of a registered broker. In `shutdown-now`, the broker is fenced and permitted to exit. See
- * formats.md §27.
- */
+/** State of a registered broker. In `shutdown-now`, the broker is fenced and permitted to exit. */
 type BrokerState = 'fenced' | 'unfenced' | 'controlled-shutdown' | 'shutdown-now';
 
 function stateOf(broker: BrokerRegistration): BrokerState {

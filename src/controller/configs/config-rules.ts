@@ -19,7 +19,7 @@ import {
 } from '../../config/topic-config.ts';
 import { type ApiError, apiError } from '../controller-request.ts';
 
-/** Protocol codes for the source of a config value (formats.md §30). */
+/** Protocol codes for the source of a config value. */
 const ConfigSource = {
   TOPIC: 1,
   DYNAMIC_BROKER: 2,

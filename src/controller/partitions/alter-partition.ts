@@ -23,10 +23,7 @@ type PartitionRequest = Request['topics'][number]['partitions'][number];
 type PartitionResponse =
   ControllerApis[typeof ApiKey.ALTER_PARTITION]['response']['topics'][number]['partitions'][number];
 
-/**
- * Handles AlterPartition (KIP-497), with which a leader proposes new ISRs for its partitions
- * (formats.md §27).
- */
+/** Handles AlterPartition (KIP-497), with which a leader proposes new ISRs for its partitions. */
 export function alterPartition(
   context: ControllerContext,
   request: Request,

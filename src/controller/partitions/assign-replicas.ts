@@ -17,7 +17,7 @@ type Response = ControllerApis[typeof ApiKey.ASSIGN_REPLICAS_TO_DIRS]['response'
 /**
  * Handles AssignReplicasToDirs (KIP-858), with which a broker reports the log directory of each replica. If
  * that directory failed before the assignment reached the controller, the replica is removed from the ISR.
- * See formats.md §27. The same API carries log reports, under any metadata version.
+ * The same API carries log reports, under any metadata version.
  */
 export function* assignReplicasToDirs(
   context: ControllerContext,

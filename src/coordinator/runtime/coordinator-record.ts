@@ -4,7 +4,7 @@ import { ProtocolError } from '../../protocol/protocol-error.ts';
 import type { MessageOf, MessageSpec } from '../../protocol/schema.ts';
 
 /**
- * A record in one of the internal topics where coordinators store their state (formats.md §18):
+ * A record in one of the internal topics where coordinators store their state (formats.md §13):
  *
  *     key    int16 type (the key schema's `apiKey`), key message at version 0
  *     value  int16 version, value message at that version; null is a tombstone

@@ -2,7 +2,7 @@ import type { Uuid } from '../../base/uuid.ts';
 
 /**
  * Maps a key to a partition of an internal topic: abs(h) mod n, where h is Java's `String.hashCode`
- * (formats.md §18).
+ * (formats.md §13).
  */
 export function partitionFor(key: string, partitionCount: number): number {
   let hash = 0;

@@ -3,7 +3,7 @@ import type { EncodedRecord } from './coordinator-record.ts';
 import type { TransactionalProducer } from './coordinator-result.ts';
 
 /**
- * Size of a batch header (formats.md §5), and a record's maximum overhead on top of its key and value.
+ * Size of a batch header (formats.md §2), and a record's maximum overhead on top of its key and value.
  */
 const BATCH_HEADER_BYTES = 61;
 const RECORD_OVERHEAD_BYTES = 36;

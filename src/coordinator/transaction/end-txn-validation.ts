@@ -37,7 +37,7 @@ export function validateEndTxn(
 
 /**
  * Validates EndTxn from a producer whose epoch is bumped by every transaction (KIP-890). A retry is
- * recognized by its previous epoch (formats.md §28).
+ * recognized by its previous epoch.
  */
 export function validateEndTxnWithEpochBump(
   transaction: Transaction,

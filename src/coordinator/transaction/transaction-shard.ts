@@ -1,8 +1,7 @@
 /**
- * The transaction coordinator for one partition of `__transaction_state` (KIP-98, KIP-360, KIP-890;
- * formats.md §28). A transaction ends in two phases: a PrepareCommit or PrepareAbort record decides the
- * outcome, markers are written once that record is committed, and the transaction completes when all markers
- * are written.
+ * The transaction coordinator for one partition of `__transaction_state` (KIP-98, KIP-360, KIP-890). A
+ * transaction ends in two phases: a PrepareCommit or PrepareAbort record decides the outcome, markers are
+ * written once that record is committed, and the transaction completes when all markers are written.
  */
 import { assert } from '../../base/assert.ts';
 import { ErrorCode } from '../../base/errors.ts';

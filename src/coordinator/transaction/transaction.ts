@@ -1,7 +1,7 @@
 import type { TransactionLogValue } from '../../protocol/records/transaction-log.ts';
 
 /**
- * Transaction states, with their values in the transaction log (formats.md §28):
+ * Transaction states, with their values in the transaction log (formats.md §13):
  *
  *     Empty ──▶ Ongoing ──▶ PrepareCommit ──▶ CompleteCommit
  *                  │

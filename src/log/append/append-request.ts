@@ -4,7 +4,7 @@ import type { VerificationGuard } from '../producer/verification-guard.ts';
 
 /**
  * The source of an append, which determines how it is validated.
- * - `client`: a Produce request with one batch, fully validated (formats.md §9, §29).
+ * - `client`: a Produce request with one batch, fully validated.
  * - `coordinator`: a local coordinator. Control batches are allowed, and producer epochs are checked.
  * - `raft`: the metadata log leader. Batches are trusted; the pipeline assigns offsets and the epoch.
  * - `replica`: a follower. Offsets and epochs come from the leader. Batch headers and CRCs are checked, but

@@ -27,7 +27,7 @@ interface Message {
 }
 
 /**
- * Converts a magic 0 or 1 entry (formats.md §6) to magic 2 batches with the same offsets, one batch per
+ * Converts a magic 0 or 1 entry (formats.md §3) to magic 2 batches with the same offsets, one batch per
  * contiguous run of offsets, as Kafka's cleaner does.
  * @throws UncleanableLogError if the entry is corrupt
  */

@@ -1,5 +1,5 @@
 /**
- * Kafka's text checkpoint format (formats.md §13): the version `0`, the entry count, and then the
+ * Kafka's text checkpoint format (formats.md §9): the version `0`, the entry count, and then the
  * entries, each on a newline-terminated line. An empty file has no entries.
  */
 

@@ -1,6 +1,6 @@
 import type { Random } from '../../base/random.ts';
 
-/** File and directory names within a log directory (formats.md §10). */
+/** File and directory names within a log directory (formats.md §6). */
 
 /** Empty file that is locked while a broker uses the log directory. */
 export const LOCK_FILE = '.lock';

@@ -3,7 +3,7 @@ import type { EpochEntry } from '../directory/checkpoint-file.ts';
 import type { EpochEnd } from '../read/read-types.ts';
 
 /**
- * Maps each leader epoch to its start offset (KIP-101; formats.md §13, §25). Both epochs and start
+ * Maps each leader epoch to its start offset (KIP-101; formats.md §9). Both epochs and start
  * offsets are strictly increasing.
  */
 export class LeaderEpochCache {

@@ -12,7 +12,7 @@ const POSITION_FIELD = 4;
 const MAX_INTERPOLATION_PROBES = 2;
 
 /**
- * `{baseOffset}.index` (formats.md §11). Each entry maps the last offset of a batch to its file
+ * `{baseOffset}.index` (formats.md §7). Each entry maps the last offset of a batch to its file
  * position. Both are strictly increasing.
  */
 export class OffsetIndex {

@@ -7,7 +7,7 @@ import { EntryTable } from './entry-table.ts';
 export const TIME_ENTRY_BYTES = 12;
 
 /**
- * `{baseOffset}.timeindex` (formats.md §11). Each entry holds the max timestamp so far and the last
+ * `{baseOffset}.timeindex` (formats.md §7). Each entry holds the max timestamp so far and the last
  * offset of the batch that has it. Timestamps are strictly increasing, and offsets never decrease.
  */
 export class TimeIndex {

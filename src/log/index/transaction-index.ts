@@ -38,7 +38,7 @@ export interface TxnIndexChecksum {
 }
 
 /**
- * `{baseOffset}.txnindex` (formats.md §11): the aborted transactions whose markers are in a segment, in
+ * `{baseOffset}.txnindex` (formats.md §7): the aborted transactions whose markers are in a segment, in
  * marker order. The file is created with the first entry, so most segments have none.
  */
 export class TransactionIndex {

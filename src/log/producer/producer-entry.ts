@@ -26,7 +26,7 @@ export function firstSequenceOf(batch: ProducerBatch): number {
 const FIELDS_PER_BATCH = 4;
 
 /**
- * The state of one producer ID in a log (formats.md §12, §29). A log may have very many producers, so
+ * The state of one producer ID in a log (formats.md §8). A log may have very many producers, so
  * batches are packed into a number array instead of objects.
  */
 export class ProducerEntry {

@@ -6,7 +6,7 @@ import { type EntryFilter, ProducerEntry } from './producer-entry.ts';
 import { finishSteps, type Steps } from '../../base/steps.ts';
 
 /**
- * `{offset}.snapshot` (formats.md §12): an int16 version (1), a uint32 CRC-32C of the rest of the file,
+ * `{offset}.snapshot` (formats.md §8): an int16 version (1), a uint32 CRC-32C of the rest of the file,
  * an int32 count, and then 46-byte entries:
  *
  * ```

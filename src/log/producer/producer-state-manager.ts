@@ -70,9 +70,9 @@ export interface ProducerExpiration {
 }
 
 /**
- * Tracks the producers of one log: sequences and epochs for idempotence, and open transactions
- * (formats.md §29). A batch is reserved when it is accepted and published once it is written. Reserved
- * batches are tracked separately, so that a failed write can roll them back.
+ * Tracks the producers of one log: sequences and epochs for idempotence, and open transactions. A batch is
+ * reserved when it is accepted and published once it is written. Reserved batches are tracked separately, so
+ * that a failed write can roll them back.
  */
 export class ProducerStateManager<Ticket> {
   /** The maps are allocated lazily, because most logs on a large broker are idle. */
@@ -202,9 +202,8 @@ export class ProducerStateManager<Ticket> {
   }
 
   /**
-   * Validates a marker as the next append (formats.md §29). From transaction version 2 on, a marker's
-   * epoch must exceed that of the open transaction. A retried marker may have the same epoch, since the
-   * transaction is then closed.
+   * Validates a marker as the next append. From transaction version 2 on, a marker's epoch must exceed that
+   * of the open transaction. A retried marker may have the same epoch, since the transaction is then closed.
    */
   checkMarker(
     batch: BatchView,

@@ -1,5 +1,4 @@
-// Producer and marker validation on append: each rejection returns Kafka's error code and appends nothing
-// (formats.md §29).
+// Producer and marker validation on append: each rejection returns Kafka's error code and appends nothing.
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { SSD_LATENCY } from '../../../sim/virtual/disk.ts';

@@ -32,7 +32,7 @@ export function findAbortedTransactions(
 
 /**
  * Returns the aborted transactions that overlap a range just read at `fetchOffset`, so that a READ_COMMITTED
- * consumer can skip their batches (formats.md §11). The end of the range is estimated from the offset
+ * consumer can skip their batches (formats.md §7). The end of the range is estimated from the offset
  * index, so the result may include transactions that start after it. Returns null if the range may include a
  * transaction whose marker is lost.
  * @throws DiskError

@@ -186,7 +186,7 @@ export abstract class ReadableLog {
 
   /**
    * The largest known epoch <= `epoch` and its end offset. Null if `epoch` is negative or above all known
-   * epochs. See formats.md §25.
+   * epochs.
    */
   endOffsetForEpoch(epoch: number): EpochEnd | null {
     return this.#core.epochs.endOffsetFor(epoch, this.logEndOffset);

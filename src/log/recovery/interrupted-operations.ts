@@ -25,8 +25,8 @@ const TEMP_SUFFIX_PATTERN = /\.(deleted|tmp|cleaned|swap)$/;
 
 /**
  * Completes or rolls back the file operations that were in progress in a partition directory when the broker
- * stopped (formats.md §14, steps 1 to 3). Files marked for deletion are removed. A segment swap is
- * completed if its `.swap` files are valid or it has already begun to delete the source segments.
+ * stopped. Files marked for deletion are removed. A segment swap is completed if its `.swap` files are valid
+ * or it has already begun to delete the source segments.
  * @param entries the current directory listing
  * @returns the remaining entries by name
  * @throws DiskError

@@ -48,9 +48,9 @@ import {
 } from './trusted-segments.ts';
 
 /**
- * Opens the log in a partition directory (formats.md §14). After a clean shutdown, the indexes are
- * trusted and little is read. Otherwise the log is validated from the recovery point on and truncated at the
- * first invalid batch, and its derived state is rebuilt. Needs exclusive use of `scanner`.
+ * Opens the log in a partition directory. After a clean shutdown, the indexes are trusted and little is read.
+ * Otherwise the log is validated from the recovery point on and truncated at the first invalid batch, and its
+ * derived state is rebuilt. Needs exclusive use of `scanner`.
  * @throws DiskError after closing all files
  */
 export function* loadLog(

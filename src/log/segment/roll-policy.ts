@@ -14,7 +14,7 @@ export interface RollParams {
 }
 
 /**
- * Whether the append must go to a new segment (formats.md §10). An empty segment accepts any append
+ * Whether the append must go to a new segment (formats.md §6). An empty segment accepts any append
  * whose offsets fit into its indexes.
  * @throws DiskError
  */

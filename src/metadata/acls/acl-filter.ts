@@ -1,6 +1,6 @@
 import { type Acl, PatternType, WILDCARD } from './acl-index.ts';
 
-/** Filter code that matches any resource type, operation or permission type (formats.md §30). */
+/** Filter code that matches any resource type, operation or permission type. */
 export const ANY = 1;
 /** The highest valid protocol code of each kind. */
 export const MAX_RESOURCE_TYPE = 7;

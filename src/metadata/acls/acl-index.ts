@@ -5,7 +5,7 @@ import { NameTree } from './name-tree.ts';
 /** An access control entry, which either allows or denies an operation. */
 export type Acl = TableRecord<'AccessControlEntryRecord'>['value'];
 
-/** Protocol codes for resource pattern types (formats.md §30). */
+/** Protocol codes for resource pattern types. */
 export const PatternType = { ANY: 1, MATCH: 2, LITERAL: 3, PREFIXED: 4 } as const;
 
 /** A literal pattern with this name matches every resource of its type. */

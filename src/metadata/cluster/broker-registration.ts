@@ -10,7 +10,7 @@ export interface NodeEndpoint {
   readonly host: string;
   /** 0..65535. */
   readonly port: number;
-  /** 0 = PLAINTEXT, 1 = SSL, 2 = SASL_PLAINTEXT, 3 = SASL_SSL (formats.md §30). */
+  /** 0 = PLAINTEXT, 1 = SSL, 2 = SASL_PLAINTEXT, 3 = SASL_SSL. */
   readonly securityProtocol: number;
 }
 

@@ -8,7 +8,7 @@ import { dynamicGroupConfigs } from '../../config/tables/group.ts';
 import { topicConfigs } from '../../config/tables/topic.ts';
 import { ConfigResourceType } from './configurations-image.ts';
 
-/** Protocol codes for IncrementalAlterConfigs operations (formats.md §30). */
+/** Protocol codes for IncrementalAlterConfigs operations. */
 export const ConfigOperationType = { SET: 0, DELETE: 1, APPEND: 2, SUBTRACT: 3 } as const;
 
 export interface ConfigOperation {

@@ -2,7 +2,7 @@ import { type MutableMap, PersistentMap } from '../../base/timeline/persistent-m
 import type { ConfigRecord } from '../../protocol/records/config-record.ts';
 import { type MetadataRecord, metadataRecord } from '../metadata-record.ts';
 
-/** Protocol codes for config resource types (formats.md §30). */
+/** Protocol codes for config resource types. */
 export const ConfigResourceType = {
   TOPIC: 2,
   BROKER: 4,

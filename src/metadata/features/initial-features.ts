@@ -56,7 +56,7 @@ export function initialFeatureLevels(options: InitialFeatureOptions): FeatureLev
 
 /**
  * Returns the records that `format` writes to `bootstrap.checkpoint`. Disabled features are omitted, as is
- * `kraft.version`, which is stored in a Raft control record. See formats.md §31.
+ * `kraft.version`, which is stored in a Raft control record.
  */
 export function featureLevelRecords(levels: FeatureLevels): MetadataRecord[] {
   return [...levels]

@@ -1,4 +1,4 @@
-/** A level of the `metadata.version` feature, from 7 (3.3-IV3) to 33 (4.4-IV2). See formats.md §31. */
+/** A level of the `metadata.version` feature, from 7 (3.3-IV3) to 33 (4.4-IV2). See formats.md §10. */
 export type MetadataVersion = number;
 
 /** The feature that determines the format of metadata records. */

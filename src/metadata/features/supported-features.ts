@@ -4,7 +4,7 @@ import {
   MINIMUM_METADATA_VERSION,
 } from './metadata-version.ts';
 
-/** Supported levels and defaults of a feature, matching Kafka 4.4 (formats.md §31). */
+/** Supported levels and defaults of a feature, matching Kafka 4.4. */
 export interface FeatureDescription {
   readonly name: string;
   /** Inclusive range of supported levels. A minimum of 0 means that the feature can be disabled. */

@@ -7,7 +7,7 @@ export const SHARE_STATE_TOPIC = '__share_group_state';
 
 /**
  * Topics in which coordinators store their state. Keys are assigned to partitions by hash modulo the
- * partition count, so the count cannot change after creation. See formats.md §30.
+ * partition count, so the count cannot change after creation.
  */
 export const INTERNAL_TOPICS: ReadonlySet<string> = new Set([
   GROUP_METADATA_TOPIC,

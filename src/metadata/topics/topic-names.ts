@@ -2,7 +2,7 @@ export const MAX_TOPIC_NAME_LENGTH = 249;
 
 const VALID_NAME_PATTERN = /^[a-zA-Z0-9._-]+$/;
 
-/** Returns an error message for the client if the name is invalid, or null (formats.md §30). */
+/** Returns an error message for the client if the name is invalid, or null. */
 export function validateTopicName(name: string): string | null {
   if (name === '') return 'Topic name is invalid: the empty string is not allowed';
   if (name === '.' || name === '..') return `Topic name is invalid: '.' or '..' is not allowed`;

@@ -1,6 +1,6 @@
 /**
  * The files of a formatted log directory, as written by the StorageTool of Apache Kafka 4.2. Later releases
- * read them too (formats.md §13, §16):
+ * read them too (formats.md §9, §11):
  * - `bootstrap.checkpoint`: the cluster's initial records
  * - `__cluster_metadata-0/00000000000000000000-0000000000.checkpoint`: the initial voters of a dynamic
  *   quorum, in the metadata log directory only

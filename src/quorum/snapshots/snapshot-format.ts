@@ -19,7 +19,7 @@ import {
 
 /**
  * The format of metadata snapshots and `bootstrap.checkpoint`: uncompressed magic 2 batches, with offsets
- * starting at 0 in each file. See formats.md §16.
+ * starting at 0 in each file. See formats.md §11.
  *
  *     control batch   SNAPSHOT_HEADER; with kraft.version >= 1 also KRAFT_VERSION and, if known, KRAFT_VOTERS
  *     data batches    metadata records that rebuild the state from an empty image

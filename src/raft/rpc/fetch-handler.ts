@@ -26,7 +26,7 @@ type FetchPartition = RaftApis[typeof ApiKey.FETCH]['request']['topics'][number]
 
 /**
  * Handles a Fetch of the metadata log. The response is delayed until there is new data or `maxWaitMs`
- * expires. See formats.md §25, §26.
+ * expires.
  */
 export function handleFetch(quorum: Quorum, request: RaftRequest<typeof ApiKey.FETCH>): void {
   const { body, requestId } = request;

@@ -5,7 +5,7 @@ import type { FeaturesImage } from '../../metadata/features/features-image.ts';
 import { hasCidrAcls } from '../../metadata/features/metadata-version.ts';
 import { encodeAddress } from '../../protocol/principal-bytes.ts';
 
-/** The protocol code of the DENY permission type (formats.md §30). */
+/** The protocol code of the DENY permission type. */
 export const DENY = 2;
 
 /** Whether the host of an ACL covers a client's IP address. */

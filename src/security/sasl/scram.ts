@@ -28,7 +28,7 @@ export function randomSalt(secrets: Secrets): Buffer {
   return secrets.random(SALT_BYTES);
 }
 
-/** Computes the salted password with PBKDF2 on the thread pool. */
+/** Computes the salted password with PBKDF2 on the thread pool. As in Kafka, SASLprep is not applied. */
 export function saltPassword(
   secrets: Secrets,
   hash: SecretHash,

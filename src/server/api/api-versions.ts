@@ -1,7 +1,7 @@
 /**
  * ApiVersions, versions 0–5: reports the APIs in the dispatch table, the supported features and the cluster's
  * finalized features. An unsupported request version gets a version 0 response with UNSUPPORTED_VERSION and a
- * single entry giving the supported ApiVersions range. See formats.md §2.
+ * single entry giving the supported ApiVersions range.
  */
 import { ErrorCode } from '../../base/errors.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';

@@ -19,7 +19,7 @@ export function edgeCaseSuite(name: string, createEnv: () => ComputeEnv): void {
   framingSuite(name, createEnv);
 }
 
-/** Every level that Kafka accepts, or a sample where the range is too large (formats.md §8). */
+/** Every level that Kafka accepts, or a sample where the range is too large (formats.md §5). */
 const LEVELS: readonly (readonly [CompressionCodec, string, readonly number[]])[] = [
   [GZIP, 'gzip', [-1, 1, 2, 3, 4, 5, 6, 7, 8, 9]],
   [LZ4, 'lz4', Array.from({ length: 17 }, (_, i) => i + 1)],

@@ -1,6 +1,6 @@
 /**
  * Fetch sessions (KIP-227). The broker caches the partitions a client fetches, so that requests and responses
- * only need to carry changes. See formats.md §24.
+ * only need to carry changes.
  *
  *     sessionId  epoch  behavior
  *     0          -1     full fetch without a session

@@ -10,7 +10,7 @@ const TOPICS_PER_STEP = 2000;
  * two during a rolling upgrade of their consumers.
  */
 const MAX_CACHED_LISTS = 8;
-/** Size of the version prefix of an embedded subscription (formats.md §19). */
+/** Size of the version prefix of an embedded subscription (formats.md §13). */
 const VERSION_BYTES = 2;
 
 /**

@@ -6,7 +6,7 @@ import { ConsumerProtocolSubscription } from '../../../../protocol/messages/cons
 import { ProtocolError } from '../../../../protocol/protocol-error.ts';
 import { type Partitions, partitionsFrom, type TopicPartitions } from '../../modern/partitions.ts';
 
-/** Size of the version prefix of an embedded message (formats.md §19). */
+/** Size of the version prefix of an embedded message (formats.md §13). */
 const VERSION_BYTES = 2;
 /** Highest known version of both messages. Later versions start with the same fields. */
 const HIGHEST_VERSION = 3;
