@@ -6,7 +6,7 @@ const TASK_DIRECTORY = '/proc/self/task';
 /**
  * Prevents V8's compiler and GC threads from preempting the event loop when it wakes them, since clients are
  * waiting on the event loop. Their niceness is unchanged, because the event loop waits for them at the end of
- * a GC (ADR 16). The threads are identified by name. Has no effect if they are unnamed, outside Linux, or
+ * a GC (ADR 43). The threads are identified by name. Has no effect if they are unnamed, outside Linux, or
  * without the addon.
  * @returns the number of threads changed
  */
