@@ -1,13 +1,15 @@
 image:
-  # Build the repository's Dockerfile and push the image to a registry that your cluster can reach.
+  # Push the image to a registry that your cluster can reach.
   repository: odradek
-  tag: latest
+  # Defaults to the chart's appVersion: the release's version in an archive, and `latest` in a clone.
+  tag: ''
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
 # Number of brokers. Before lowering it, decommission the brokers with the highest IDs.
 replicas: 3
 # How many of the brokers are also controllers, at most `replicas`. It cannot change after the installation.
+# It also sets the default replication factor, up to 3.
 controllers: 3
 # Defaults to an ID derived from the namespace and the release name. Used only to format empty volumes.
 clusterId: ''
@@ -24,12 +26,68 @@ tls:
   # A secret with tls.crt, tls.key and ca.crt. Setting it enables TLS on all listeners.
   secretName: ''
   # A key of that secret with both the private key and the certificate chain, such as cert-manager's
-  # tls-combined.pem. It is used instead of tls.key and tls.crt.
+  # tls-combined.pem. It is used instead of tls.key and tls.crt. The console and the registry require it.
   combinedKey: ''
   # Whether clients need a certificate: none, requested or required. Nodes always need one.
   clientAuth: none
 
+sasl:
+  # Requires SASL on all listeners. Clients use PLAIN, or SCRAM if you create them with `odradek users add`.
+  # Without TLS, PLAIN sends passwords in cleartext, including the nodes' own.
+  enabled: false
+  # A secret with one key per PLAIN user, whose value is the password. Pods read it when they are created.
+  usersSecretName: ''
+  # A secret with the passwords of the super users, in the keys `admin` and `node`. By default the chart
+  # generates NAME-system-users once, and keeps it after an uninstall. Set this if you deploy with
+  # `helm template`, as Argo CD does, because every rendering would generate new passwords.
+  systemSecretName: ''
+  # Denies other users whatever no ACL allows. `super.users` in `config` adds to the chart's super users.
+  acls: false
+
+racks:
+  # Sets broker.rack from a label of the Kubernetes node, spreads the pods over its values, and lets consumers
+  # with client.rack fetch from their own rack. Creates a ClusterRole that can get nodes.
+  enabled: false
+  topologyKey: topology.kubernetes.io/zone
+  # Use ScheduleAnyway if existing volumes tie the pods to an uneven distribution.
+  whenUnsatisfiable: DoNotSchedule
+
+external:
+  # NodePort or LoadBalancer (port 9095). Creates the bootstrap Service NAME-external and a Service NAME-ext-ID
+  # for each broker, with the same TLS and SASL settings as inside Kubernetes.
+  type: ''
+  # The host that brokers advertise, such as kafka-{id}.example.com, where {id} is the node ID. TLS requires
+  # it. By default a new pod looks up the address of its load balancer, or its node's external or else internal
+  # IP address, which needs a ClusterRole that can get nodes.
+  host: ''
+  # Fixes the node ports: broker ID uses this port + 1 + ID. With 0, Kubernetes allocates them.
+  bootstrapNodePort: 0
+  # Annotations of the Services. In a value, {id} stands for the node ID, or for `bootstrap`.
+  annotations: {}
+  # Local preserves client addresses, but opens a broker's node port only on its own Kubernetes node.
+  trafficPolicy: Cluster
+  loadBalancerClass: ''
+  # CIDR blocks that may connect to the load balancers. Empty allows all.
+  loadBalancerSourceRanges: []
+  # Allows external access without SASL or required client certificates.
+  allowUnauthenticated: false
+
+console:
+  # Serves the console from every broker, behind the Service NAME-console on port 8080. A session belongs to
+  # one pod, so an Ingress needs sticky sessions.
+  enabled: false
+  readOnly: false
+  # Host names besides the Service's, such as that of an Ingress.
+  allowedHosts: []
+
+schemaRegistry:
+  # Serves the registry from every broker, behind the Service NAME-registry on port 8081.
+  enabled: false
+  # Host names besides the Service's.
+  allowedHosts: []
+
 storage:
+  # `helm upgrade` alone cannot change it; see "Growing volumes" in the Kubernetes guide.
   size: 20Gi
   # Empty for the default storage class.
   className: ''

@@ -1,3 +1,8 @@
+{{/*
+`helm upgrade --reuse-values` does not apply the defaults of values that the installed chart lacked. Templates
+therefore read optional features as `(.Values.sasl).enabled`, and repeat their non-empty defaults.
+*/}}
+
 {{/* Short enough for the suffixes that Kubernetes adds to the names and labels of pods. */}}
 {{- define "odradek.name" -}}
 {{- $name := ternary .Release.Name (printf "%s-odradek" .Release.Name) (contains "odradek" .Release.Name) -}}
@@ -28,63 +33,35 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{ .Values.clusterId | default $derived }}
 {{- end -}}
 
-{{/*
-The configs that all nodes share, as JSON. They must not depend on `replicas`, or adding a broker would
-restart the others.
-*/}}
-{{- define "odradek.config" -}}
-{{- $controllers := int .Values.controllers -}}
-{{- $voters := list -}}
-{{- range until $controllers -}}
-{{- $host := printf "%s-%d.%s" (include "odradek.name" $) . (include "odradek.podDomain" $) -}}
-{{- $voters = append $voters (printf "%d@%s:9093" . $host) -}}
+{{- define "odradek.systemSecretName" -}}
+{{ .Values.sasl.systemSecretName | default (printf "%s-system-users" (include "odradek.name" .)) }}
 {{- end -}}
-{{- $protocol := ternary "SSL" "PLAINTEXT" (not (empty .Values.tls.secretName)) -}}
-{{- $factor := min $controllers 3 -}}
-{{- $minIsr := max 1 (sub $factor 1) -}}
-{{- $config := dict
-  "controller.quorum.voters" (join "," $voters)
-  "controller.listener.names" "CONTROLLER"
-  "inter.broker.listener.name" "INTERNAL"
-  "listener.security.protocol.map" (printf "CLIENT:%s,INTERNAL:%s,CONTROLLER:%s" $protocol $protocol $protocol)
-  "log.dirs" "/var/lib/odradek/data"
-  "default.replication.factor" $factor
-  "offsets.topic.replication.factor" $factor
-  "transaction.state.log.replication.factor" $factor
-  "min.insync.replicas" $minIsr
-  "transaction.state.log.min.isr" $minIsr
--}}
-{{- if .Values.tls.secretName -}}
-{{- $config = merge $config (dict
-  "ssl.keystore.type" "PEM"
-  "ssl.truststore.type" "PEM"
-  "ssl.truststore.location" "/mnt/tls/ca.crt"
-  "ssl.client.auth" "required"
-  "listener.name.client.ssl.client.auth" .Values.tls.clientAuth
-) -}}
-{{- if .Values.tls.combinedKey -}}
-{{- $_ := set $config "ssl.keystore.location" (printf "/mnt/tls/%s" .Values.tls.combinedKey) -}}
-{{- else -}}
-{{- $config = merge $config (dict
-  "config.providers" "dir"
-  "config.providers.dir.class" "org.apache.kafka.common.config.provider.DirectoryConfigProvider"
-  "config.providers.dir.param.allowed.paths" "/mnt/tls"
-  "ssl.keystore.key" "${dir:/mnt/tls:tls.key}"
-  "ssl.keystore.certificate.chain" "${dir:/mnt/tls:tls.crt}"
-) -}}
+
+{{- define "odradek.rackLabel" -}}
+{{ .Values.racks.topologyKey | default "topology.kubernetes.io/zone" }}
 {{- end -}}
+
+{{/* The enabled HTTP servers by the suffix of their Service, as YAML. */}}
+{{- define "odradek.webServices" -}}
+{{- if (.Values.console).enabled }}
+console: { port: 8080, affinity: ClientIP, allowedHosts: {{ toJson .Values.console.allowedHosts }} }
+{{- end }}
+{{- if (.Values.schemaRegistry).enabled }}
+registry: { port: 8081, affinity: None, allowedHosts: {{ toJson .Values.schemaRegistry.allowedHosts }} }
+{{- end }}
 {{- end -}}
-{{- range $name, $value := .Values.config -}}
-{{- if kindIs "map" $value -}}
-{{- fail (printf "config.%s is a map; with --set, escape the dots in a config name as \\." $name) -}}
-{{- end -}}
-{{- if kindIs "invalid" $value -}}
-{{- $_ := unset $config $name -}}
-{{- else -}}
-{{- $_ := set $config $name $value -}}
-{{- end -}}
-{{- end -}}
-{{- toJson $config -}}
+
+{{/* The fields that the init container and the broker container share. */}}
+{{- define "odradek.container" -}}
+{{- $tag := include "odradek.text" (.Values.image.tag | default .Chart.AppVersion) -}}
+image: {{ printf "%s:%s" .Values.image.repository $tag | quote }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+resources: {{- toYaml .Values.resources | nindent 2 }}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities:
+    drop: [ALL]
 {{- end -}}
 
 {{/* Formats a value as text: a list with commas, and a large number without an exponent. */}}

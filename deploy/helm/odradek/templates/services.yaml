@@ -26,3 +26,17 @@ spec:
     - { name: controller, port: 9093, targetPort: controller }
     - { name: internal, port: 9094, targetPort: internal }
     - { name: admin, port: 9644, targetPort: admin }
+{{- range $suffix, $service := include "odradek.webServices" . | fromYaml }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "odradek.name" $ }}-{{ $suffix }}
+  namespace: {{ $.Release.Namespace | quote }}
+  labels: {{- include "odradek.labels" $ | nindent 4 }}
+spec:
+  selector: {{- include "odradek.selector" $ | nindent 4 }}
+  sessionAffinity: {{ $service.affinity }}
+  ports:
+    - { name: {{ $suffix }}, port: {{ $service.port }}, targetPort: {{ $suffix }} }
+{{- end }}

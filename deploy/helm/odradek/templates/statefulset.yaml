@@ -1,6 +1,6 @@
-{{- if or (lt (int .Values.controllers) 1) (gt (int .Values.controllers) (int .Values.replicas)) }}
-{{- fail "controllers must be between 1 and replicas" }}
-{{- end }}
+{{- include "odradek.validateValues" . }}
+{{- include "odradek.validateUpgrade" . }}
+{{- $prepares := include "odradek.prepareSettings" . }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -22,6 +22,9 @@ spec:
       annotations: {{- toYaml .Values.podAnnotations | nindent 8 }}
     spec:
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
+      {{- if include "odradek.lookups" . }}
+      serviceAccountName: {{ include "odradek.name" . }}
+      {{- end }}
       automountServiceAccountToken: false
       enableServiceLinks: false
       imagePullSecrets: {{- toYaml .Values.imagePullSecrets | nindent 8 }}
@@ -39,6 +42,14 @@ spec:
                 labelSelector:
                   matchLabels: {{- include "odradek.selector" . | nindent 20 }}
         {{- end }}
+      {{- if (.Values.racks).enabled }}
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: {{ include "odradek.rackLabel" . | quote }}
+          whenUnsatisfiable: {{ .Values.racks.whenUnsatisfiable | default "DoNotSchedule" }}
+          labelSelector:
+            matchLabels: {{- include "odradek.selector" . | nindent 14 }}
+      {{- end }}
       securityContext:
         runAsNonRoot: true
         runAsUser: 1000
@@ -47,10 +58,12 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
           type: RuntimeDefault
+      {{- if $prepares }}
+      initContainers: {{- include "odradek.prepareContainer" . | nindent 8 }}
+      {{- end }}
       containers:
         - name: odradek
-          image: {{ printf "%s:%s" .Values.image.repository (include "odradek.text" .Values.image.tag) | quote }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- include "odradek.container" . | nindent 10 }}
           # The node ID is the ordinal of the pod.
           command:
             - sh
@@ -69,6 +82,27 @@ spec:
                 KAFKA_LISTENERS="$KAFKA_LISTENERS,CONTROLLER://:9093"
                 KAFKA_ADVERTISED_LISTENERS="$KAFKA_ADVERTISED_LISTENERS,CONTROLLER://$host:9093"
               fi
+              {{- if $prepares }}
+              . /mnt/pod/env
+              {{- end }}
+              {{- if (.Values.racks).enabled }}
+              export KAFKA_BROKER_RACK
+              {{- end }}
+              {{- if (.Values.external).type }}
+              KAFKA_LISTENERS="$KAFKA_LISTENERS,EXTERNAL://:9095"
+              KAFKA_ADVERTISED_LISTENERS="$KAFKA_ADVERTISED_LISTENERS,EXTERNAL://$EXTERNAL_ADDRESS"
+              {{- end }}
+              {{- if (.Values.sasl).enabled }}
+              export KAFKA_LISTENER_NAME_CONTROLLER_PLAIN_SASL_JAAS_CONFIG="$NODE_JAAS"
+              export KAFKA_LISTENER_NAME_INTERNAL_PLAIN_SASL_JAAS_CONFIG="$NODE_JAAS"
+              export KAFKA_LISTENER_NAME_CLIENT_PLAIN_SASL_JAAS_CONFIG="$CLIENT_JAAS"
+              {{- if (.Values.external).type }}
+              export KAFKA_LISTENER_NAME_EXTERNAL_PLAIN_SASL_JAAS_CONFIG="$CLIENT_JAAS"
+              {{- end }}
+              {{- end }}
+              {{- if include "odradek.webServices" . }}
+              export KAFKA_ODRADEK_CONSOLE_HOST=$any KAFKA_ODRADEK_SCHEMA_REGISTRY_HOST=$any
+              {{- end }}
               exec odradek start "$@"
             - odradek
           args:
@@ -95,6 +129,12 @@ spec:
             - { name: controller, containerPort: 9093 }
             - { name: internal, containerPort: 9094 }
             - { name: admin, containerPort: 9644 }
+            {{- if (.Values.external).type }}
+            - { name: external, containerPort: 9095 }
+            {{- end }}
+            {{- range $name, $service := include "odradek.webServices" . | fromYaml }}
+            - { name: {{ $name }}, containerPort: {{ $service.port }} }
+            {{- end }}
           # /livez responds during log recovery, so no startup probe is needed.
           livenessProbe:
             httpGet: { path: /livez, port: admin }
@@ -106,17 +146,14 @@ spec:
             httpGet: { path: /insyncz, port: admin }
             periodSeconds: 5
             timeoutSeconds: 5
-          resources: {{- toYaml .Values.resources | nindent 12 }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
           volumeMounts:
             - { name: data, mountPath: /var/lib/odradek }
             - { name: tmp, mountPath: /tmp }
             {{- if .Values.tls.secretName }}
             - { name: tls, mountPath: /mnt/tls, readOnly: true }
+            {{- end }}
+            {{- if $prepares }}
+            - { name: pod, mountPath: /mnt/pod, readOnly: true }
             {{- end }}
       volumes:
         - name: tmp
@@ -125,6 +162,9 @@ spec:
         - name: tls
           secret:
             secretName: {{ .Values.tls.secretName | quote }}
+        {{- end }}
+        {{- if $prepares }}
+        {{- include "odradek.prepareVolumes" . | nindent 8 }}
         {{- end }}
   volumeClaimTemplates:
     - metadata:
