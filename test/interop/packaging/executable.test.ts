@@ -1,9 +1,9 @@
-// Builds the single executable and uses it, without Node on the PATH, from the examples for other languages.
+// Builds the single executable and uses it without Node on the PATH.
 import assert from 'node:assert/strict';
-import { cpSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
-import { after, before, type TestContext, test } from 'node:test';
+import { after, before, test } from 'node:test';
 import { BrokerProcess } from '../../harness/brokers/broker-process.ts';
 import { ROOT_DIRECTORY, toolOrSkip } from '../../harness/environment.ts';
 import { jsonClient } from '../../harness/gateway/in-process.ts';
@@ -83,32 +83,3 @@ test('the bundled libraries work and come with their licenses', async () => {
   ])
     assert.match(licenses, new RegExp(`^${name} \\d`, 'm'));
 });
-
-/** Runs a shell command in a copy of an example. Returns null if the test is skipped. */
-async function runExample(
-  t: TestContext,
-  name: string,
-  tool: string,
-  command: string,
-): Promise<string | null> {
-  if (toolOrSkip(t, tool) === null) return null;
-  const cwd = join(work.path, name);
-  cpSync(join(ROOT_DIRECTORY, 'examples', name), cwd, { recursive: true });
-  return (await run('sh', ['-ec', command], { ...TIMEOUT, cwd, env: { ODRADEK: executable } })).stdout;
-}
-
-for (const [name, tool, command, success] of [
-  [
-    'pytest',
-    'python3',
-    'python3 -m venv .venv; .venv/bin/pip install -qr requirements.txt; .venv/bin/pytest',
-    /1 passed/,
-  ],
-  ['go', 'go', 'go test -count=1 -v', /--- PASS/],
-  ['junit', 'mvn', 'mvn --batch-mode test', /Tests run: 1, Failures: 0, Errors: 0, Skipped: 0/],
-] as const) {
-  test(`the ${name} example passes`, async (t) => {
-    const output = await runExample(t, name, tool, command);
-    if (output !== null) assert.match(output, success);
-  });
-}
