@@ -93,7 +93,11 @@ export async function buildAddon({ root, arch = process.arch, log = () => {} }) 
       // Remove the outdated binary so that it is not loaded with the new sources.
       rmSync(stamp, { force: true });
       rmSync(path, { force: true });
-      log(`cannot build the addon for ${arch}; the portable implementation will be used: ${problem}`);
+      if (arch === process.arch)
+        log(`cannot build the addon for ${arch}; the portable implementation will be used: ${problem}`);
+      // Only a package is used on other machines, so other commands need no cross compiler.
+      else if (process.env.npm_command === 'pack' || process.env.npm_lifecycle_event === 'release')
+        log(`cannot cross-compile the addon for ${arch}: ${problem}`);
       return { reason: problem };
     }
     renameSync(temporaryPath, path);
