@@ -4,6 +4,7 @@ import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path';
 import process from 'node:process';
 import { CACHE_DIRECTORY } from '../test/harness/environment.ts';
+import releases from '../testdata/released/formats.json' with { type: 'json' };
 
 const ROOT = join(import.meta.dirname, '..');
 /** Buffer limit for the output of `git archive`. The tree is only a few megabytes. */
@@ -19,11 +20,12 @@ export interface BuiltCommit {
 
 /**
  * Extracts a commit into the cache and runs `npm ci` and `npm run build`, unless it is already there.
- * @param revision any git revision
+ * @param revision a released version or any git revision
  * @throws Error if the commit does not exist or fails to build
  */
 export function buildCommit(revision: string): BuiltCommit {
-  const commit = execFileSync('git', ['rev-parse', '--verify', `${revision}^{commit}`], {
+  const name = releases.find(({ version }) => version === revision)?.commit ?? revision;
+  const commit = execFileSync('git', ['rev-parse', '--verify', `${name}^{commit}`], {
     cwd: ROOT,
     encoding: 'utf8',
   }).trim();

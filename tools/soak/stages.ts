@@ -106,9 +106,9 @@ function chaosRuns(seedArgs: readonly string[]): Stage[] {
       name: 'upgrade-eceb4b5',
       args: ['test/chaos/main.ts', ...seedArgs, '--from', 'eceb4b5', '--replicas', '1', '--minutes', '2'],
     },
-    ...['9546be5', 'd9c3d0b7'].map((commit) => ({
-      name: `upgrade-${commit}`,
-      args: ['test/chaos/main.ts', ...seedArgs, '--from', commit, '--minutes', '2'],
+    ...['0.2.0', '0.3.0'].map((version) => ({
+      name: `upgrade-${version}`,
+      args: ['test/chaos/main.ts', ...seedArgs, '--from', version, '--minutes', '2'],
     })),
     { name: 'memory', args: ['test/memory/main.ts'] },
     { name: 'memory-portable', args: ['test/memory/main.ts', '--portable'] },

@@ -22,7 +22,7 @@ interface Probe {
 
 /**
  * Keeps share groups and streams groups from starting during a rolling upgrade, when their coordinator could
- * move to a broker that does not serve them. Feature levels cannot tell, because release 9546be5 finalizes
+ * move to a broker that does not serve them. Feature levels cannot tell, because release 0.2.0 finalizes
  * `share.version` and `streams.version` too. Brokers that may run it are asked for their ApiVersions, on
  * first use and once per registration.
  */

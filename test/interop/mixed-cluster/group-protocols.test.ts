@@ -1,4 +1,4 @@
-// Release 9546be5 and Kafka 4.2 have the same feature levels, but only Kafka serves share and streams groups.
+// Release 0.2.0 and Kafka 4.2 have the same feature levels, but only Kafka serves share and streams groups.
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -29,7 +29,7 @@ const StreamsHeartbeat = { request: StreamsGroupHeartbeatRequest, response: Stre
 test('members join share and streams groups only while every active broker serves them', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
-  const released = odradekProgram(join(buildCommit('9546be5').directory, 'dist', 'odradek.mjs'), '9546be5');
+  const released = odradekProgram(join(buildCommit('0.2.0').directory, 'dist', 'odradek.mjs'), '0.2.0');
   const cluster = await NodeCluster.prepare(t, {
     voters: 'configured',
     releaseVersion: '4.2',
