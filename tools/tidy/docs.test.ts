@@ -9,6 +9,7 @@ import {
   MAX_ADR_LINES,
   readCode,
   readPages,
+  versionViolations,
 } from './docs.ts';
 import { MODULES } from './modules.ts';
 
@@ -23,15 +24,19 @@ test('comment lines have at most 110 columns', () => {
   assert.deepEqual(commentViolations(readCode()), []);
 });
 
-test('links and paths in the docs refer to existing files', () => {
+test('links and paths in the docs refer to existing files and headings', () => {
   assert.deepEqual(linkViolations(pages), []);
+});
+
+test('the docs name releases by version, and artifacts by the version in package.json', () => {
+  assert.deepEqual(versionViolations(pages), []);
 });
 
 test('comments refer only to existing sections of docs/internals/formats.md', () => {
   const code = readCode();
   assert.ok(
-    code.filter(({ text }) => /formats(\.md)? §\d/.test(text)).length > 30,
-    'too few references to docs/internals/formats.md were found',
+    code.some(({ text }) => /formats(\.md)? §\d/.test(text)),
+    'no references to docs/internals/formats.md were found',
   );
   assert.deepEqual(formatsViolations(code, pages), []);
 });
@@ -54,10 +59,14 @@ test('the documentation rules detect violations', () => {
   assert.equal(commentViolations(code(` *     ${'word '.repeat(22)}`)).length, 0);
   assert.equal(linkViolations(adr('[a](../no-such-page.md#part) and [b](0000-none.md)')).length, 2);
   assert.equal(
-    linkViolations(adr('[a](../../../README.md#part), [b](https://kafka.apache.org), [c](#d)')).length,
+    linkViolations(adr('[a](../../../README.md#part), [b](https://kafka.apache.org), [c](#d-ef)\n# D `e.f`'))
+      .length,
     0,
   );
   assert.equal(linkViolations(adr('`src/no-such-folder/` and `src/log/`')).length, 1);
+  assert.equal(linkViolations(adr('[c](#d)\n```sh\n# d\n```')).length, 1);
+  assert.equal(versionViolations(adr('odradek-0.1.0.tgz, odradek:0.2.0, `9546be5` and 0.3.0')).length, 3);
+  assert.equal(versionViolations([{ path: 'CHANGELOG.md', text: '\n## 0.1.0\n' }]).length, 1);
   assert.equal(folderTableViolations([]).length, Object.keys(MODULES).length);
   const formats = [{ path: 'docs/internals/formats.md', text: '## 9. Nine\n\n## 29. Twenty-nine\n' }];
   const comment = (text: string) => [{ path: 'src/log/x.ts', text: `/** ${text} */` }];

@@ -1,6 +1,8 @@
 /** Documentation rules: ADR and line lengths, links, paths, and code references to formats.md. */
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join, posix } from 'node:path';
+import manifest from '../../package.json' with { type: 'json' };
+import releases from '../../testdata/released/formats.json' with { type: 'json' };
 import { MODULES } from './modules.ts';
 import { listFiles, ROOT } from './source.ts';
 
@@ -18,6 +20,9 @@ export const MAX_DOC_COLUMNS = 110;
 const GENERATED_PAGE = 'docs/reference/configuration.md';
 const FORMATS_PAGE = 'docs/internals/formats.md';
 const ARCHITECTURE_PAGE = 'ARCHITECTURE.md';
+export const CHANGELOG_PAGE = 'CHANGELOG.md';
+/** The name of an artifact, an image or a Maven dependency. Captures the version. */
+export const VERSIONED_NAME: RegExp = /\bodradek[a-z-]*(?:[-:]|<\/artifactId>\s*<version>)(\d+\.\d+\.\d+)/g;
 
 /** Reads all Markdown pages. */
 export function readPages(): Page[] {
@@ -63,21 +68,44 @@ export function commentViolations(code: readonly Page[]): string[] {
   return violations;
 }
 
-/** Reports links and backticked repository paths that point to missing files. */
+/** Reports links and backticked repository paths that point to missing files or headings. */
 export function linkViolations(pages: readonly Page[]): string[] {
+  const anchors = new Map(pages.map((page) => [page.path, anchorsOf(page)]));
   const violations: string[] = [];
   for (const { path, text } of pages) {
     const withoutCode = text.replaceAll(/`[^`\n]*`/g, '');
     for (const [, target = ''] of withoutCode.matchAll(/\]\(([^)\s]+)\)/g)) {
-      if (/^[a-z]+:/.test(target) || target.startsWith('#')) continue;
-      const file = posix.join(dirname(path), target.replace(/#.*$/, ''));
-      if (!existsSync(join(ROOT, file))) violations.push(`${path} links to ${target}: no such file`);
+      if (/^[a-z]+:/.test(target)) continue;
+      const [relative = '', anchor] = target.split('#');
+      const file = relative === '' ? path : posix.join(dirname(path), relative);
+      if (file !== path && !existsSync(join(ROOT, file)))
+        violations.push(`${path} links to ${target}: no such file`);
+      else if (anchor !== undefined && anchors.get(file)?.includes(anchor) === false)
+        violations.push(`${path} links to ${target}: no such heading`);
     }
     for (const [, target = ''] of text.matchAll(
-      /`((?:src|console|sim|test|tools|bench|native|testdata|docs|examples)\/[\w./-]*)`/g,
+      /`((?:src|console|sim|test|tools|bench|native|testdata|docs|examples|deploy|packages)\/[\w./-]*)`/g,
     )) {
       if (!existsSync(join(ROOT, target))) violations.push(`${path} refers to ${target}: no such file`);
     }
+  }
+  return violations;
+}
+
+/** Reports releases that are named by commit, and artifact names with another version than package.json. */
+export function versionViolations(pages: readonly Page[]): string[] {
+  const violations: string[] = [];
+  for (const { path, text } of pages) {
+    if (path === CHANGELOG_PAGE) {
+      if (!text.includes(`\n## ${manifest.version}\n`)) violations.push(`${path} has no ${manifest.version}`);
+      continue;
+    }
+    for (const { version, commit } of releases)
+      if (text.includes(commit.slice(0, 7)))
+        violations.push(`${path} names release ${version} by its commit`);
+    for (const [name, version] of text.matchAll(VERSIONED_NAME))
+      if (version !== manifest.version)
+        violations.push(`${path}: ${name} is not version ${manifest.version}`);
   }
   return violations;
 }
@@ -110,6 +138,17 @@ export function folderTableViolations(pages: readonly Page[]): string[] {
   return Object.entries(MODULES)
     .filter(([folder, imports]) => rows.get(folder) !== imports.join(', '))
     .map(([folder, imports]) => `${ARCHITECTURE_PAGE}: ${folder}/ may import ${imports.join(', ') || '–'}`);
+}
+
+function anchorsOf(page: Page): string[] {
+  return proseOf(page)
+    .flatMap(({ text }) => /^#+ (.+)/.exec(text)?.[1] ?? [])
+    .map((heading) =>
+      heading
+        .toLowerCase()
+        .replaceAll(/[^\w -]/g, '')
+        .replaceAll(' ', '-'),
+    );
 }
 
 /** Returns the lines outside tables, code blocks and generated benchmark sections. */
