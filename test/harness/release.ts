@@ -36,6 +36,17 @@ export async function releaseArtifact(
   return join(directory, file);
 }
 
+/** Unpacks the archive of an executable into `directory`, and returns the executable's path. */
+export async function unpackExecutable(directory: string, arch: string = process.arch): Promise<string> {
+  const archive = await releaseArtifact(
+    'executable',
+    new RegExp(`^odradek-[\\d.]+-linux-${arch}\\.tar\\.gz$`),
+    arch,
+  );
+  await run('tar', ['-xf', archive, '--strip-components=1'], { timeoutMs: BUILD_TIMEOUT_MS, cwd: directory });
+  return join(directory, 'odradek');
+}
+
 async function build(flags: readonly string[]): Promise<string> {
   const { path, remove } = temporaryDirectory('artifacts');
   process.once('exit', remove);

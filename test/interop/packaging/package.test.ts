@@ -147,6 +147,12 @@ suite('npm package', () => {
       assert.ok(names.includes(name), name);
   });
 
+  test('has no scripts', async () => {
+    const { stdout } = await run('tar', ['xzOf', tarball, 'package/package.json'], { timeoutMs: TIMEOUT_MS });
+    const { name, scripts } = JSON.parse(stdout);
+    assert.deepEqual({ name, scripts }, { name: 'odradek', scripts: undefined });
+  });
+
   for (const npm of npmVersions('11')) {
     test(`works when npm ${npm} installs it from a tarball with scripts disabled`, async () => {
       const directory = await install(`tarball-${npm}`, npm, tarball, { npm_config_ignore_scripts: 'true' });

@@ -1,17 +1,18 @@
 // Runs the examples in README.md verbatim and in order, except for RUN_ELSEWHERE, and checks the documented
 // output.
 import assert from 'node:assert/strict';
-import { readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, globSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { type TestContext, test } from 'node:test';
+import manifest from '../../../package.json' with { type: 'json' };
 import { BrokerProcess } from '../../harness/brokers/broker-process.ts';
 import { copyCheckout } from '../../harness/system/checkout-copy.ts';
 import { ROOT_DIRECTORY, toolOrSkip } from '../../harness/environment.ts';
 import { isEvent } from '../../harness/logged-events.ts';
 import { run } from '../../harness/run.ts';
-import { temporaryDirectory } from '../../harness/temporary.ts';
 import { eventually } from '../../harness/wait.ts';
+import { createProject, runIn, userEnvironment, workDirectory } from './user-project.ts';
 
 const TIMEOUT_MS = 120_000;
 const DEFAULT_PORT = 9092;
@@ -34,18 +35,23 @@ function parseCodeBlocks(page: string): Block[] {
 /** Simulates a user who follows the README in a terminal. */
 class ReadmeRunner {
   readonly #t: TestContext;
-  readonly #environment: Readonly<Record<string, string | undefined>>;
+  readonly #checkout: string;
+  readonly #requiredNode: string;
   #directory: string;
   #broker: BrokerProcess | null = null;
 
-  constructor(t: TestContext, directory: string) {
+  constructor(t: TestContext, checkout: string, requiredNode: string) {
     this.#t = t;
-    this.#directory = directory;
-    const inherited = Object.keys(process.env).filter((name) =>
-      /^(npm_|NODE_TEST_CONTEXT|INIT_CWD)/i.test(name),
-    );
-    const path = `${join(ROOT_DIRECTORY, 'node_modules/.bin')}:${process.env['PATH'] ?? ''}`;
-    this.#environment = { ...Object.fromEntries(inherited.map((name) => [name, undefined])), PATH: path };
+    this.#checkout = checkout;
+    this.#directory = checkout;
+    this.#requiredNode = requiredNode;
+  }
+
+  /** The pinned Node is not on a user's PATH. Outside the checkout, the one that the README requires is. */
+  get #environment(): Record<string, string | undefined> {
+    const path = (process.env['PATH'] ?? '').split(':').filter((entry) => !entry.includes('node_modules'));
+    if (this.#directory !== this.#checkout) path.unshift(this.#requiredNode);
+    return userEnvironment({ PATH: path.join(':') });
   }
 
   async runBlock({ language, text }: Block): Promise<void> {
@@ -118,16 +124,32 @@ class ReadmeRunner {
   }
 }
 
+/** Installs the oldest Node that the README allows for embedding, and returns the directory of the binary. */
+async function installRequiredNode(readme: string): Promise<string> {
+  const version = /^### A broker in a Node\.js test\n[^`]*Node\.js (\d+\.\d+) or later/m.exec(readme)?.[1];
+  assert.equal(`>=${version}`, manifest.engines.node);
+  const project = createProject('node');
+  await runIn(project, 'npm', [
+    'install',
+    '--no-audit',
+    `node-${process.platform}-${process.arch}@${version}.0`,
+  ]);
+  return join(project, 'node_modules/.bin');
+}
+
 test('the README examples work when run in order', async (t) => {
+  t.after(workDirectory.remove);
   if (toolOrSkip(t, 'kcat') === null) return;
-  const work = temporaryDirectory('readme');
-  t.after(work.remove);
-  const checkout = join(work.path, 'odradek');
+  const checkout = join(workDirectory.path, 'odradek');
   await copyCheckout(checkout);
+  // Stands in for `npm ci`.
   symlinkSync(join(ROOT_DIRECTORY, 'node_modules'), join(checkout, 'node_modules'));
-  const blocks = parseCodeBlocks(readFileSync(join(ROOT_DIRECTORY, 'README.md'), 'utf8'));
+  for (const path of globSync(['dist', '.build/{dist,odradek-linux-}*'], { cwd: ROOT_DIRECTORY }))
+    cpSync(join(ROOT_DIRECTORY, path), join(checkout, path), { recursive: true });
+  const readme = readFileSync(join(ROOT_DIRECTORY, 'README.md'), 'utf8');
+  const blocks = parseCodeBlocks(readme);
   assert.ok(blocks.length >= 7, 'expected at least 7 code blocks in the README');
-  const runner = new ReadmeRunner(t, checkout);
+  const runner = new ReadmeRunner(t, checkout, await installRequiredNode(readme));
   for (const block of blocks) await runner.runBlock(block);
   await runner.stopBroker();
 });

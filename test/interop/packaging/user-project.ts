@@ -1,8 +1,8 @@
 /** Runs package managers and test runners outside the checkout, as a user would. */
-import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import process from 'node:process';
-import { ROOT_DIRECTORY } from '../../harness/environment.ts';
+import { releaseArtifact } from '../../harness/release.ts';
 import { run, type RunResult } from '../../harness/run.ts';
 import { copyCheckout } from '../../harness/system/checkout-copy.ts';
 import { temporaryDirectory } from '../../harness/temporary.ts';
@@ -54,11 +54,6 @@ export async function createRepository(): Promise<string> {
   return `git+file://${repository}`;
 }
 
-/** The npm scripts made a release build, so packing does not replace the dist/ that other tests are using. */
-export async function createTarball(): Promise<string> {
-  const packed = process.env['ODRADEK_TARBALL'];
-  if (packed !== undefined) return packed;
-  const { path } = workDirectory;
-  await runIn(path, 'npm', ['pack', '--pack-destination', path, ROOT_DIRECTORY]);
-  return join(path, readdirSync(path).find((name) => name.endsWith('.tgz')) ?? '');
+export function createTarball(): Promise<string> {
+  return releaseArtifact('npm', /^odradek-[\d.]+\.tgz$/);
 }

@@ -1,0 +1,51 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_call:
+    inputs:
+      release:
+        description: Build the artifacts with full compression, test them, and attach them to the run.
+        type: boolean
+        required: true
+
+permissions:
+  contents: read
+
+jobs:
+  ci:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    # The scripts install Debian packages, and the tests create namespaces and mount file systems.
+    container:
+      image: node:24-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # The upgrade tests build earlier releases.
+          fetch-depth: 0
+          persist-credentials: false
+      - name: Trust the checkout, which belongs to the runner's user
+        run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - name: Build the release
+        if: inputs.release
+        run: |
+          .ci/install
+          export PATH="$PATH:$PWD/.build/tools/bin"
+          npm ci
+          npm run release
+          echo "ODRADEK_RELEASE=$PWD/release" >>"$GITHUB_ENV"
+      - run: .ci/run
+      - uses: actions/upload-artifact@v4
+        if: inputs.release
+        with:
+          name: release
+          path: release/
+          compression-level: 0
+          if-no-files-found: error
