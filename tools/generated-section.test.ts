@@ -15,3 +15,8 @@ test('docs/reference/compatibility.md lists the APIs that the broker advertises'
   check('generate-compatibility.ts'));
 
 test('docs/reference/metrics.md lists the metrics', () => check('generate-metrics.ts'));
+
+test('docs/reference/http-api.md describes the routes', () => check('generate-http-api.ts'));
+
+test('docs/reference/embedding-api.md describes the exports of the package', () =>
+  check('generate-embedding-api.ts'));
